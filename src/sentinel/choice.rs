@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use super::address::Address;
 use super::group::Group;
 use super::info::Upstream;
 use super::link::ServerId;
@@ -13,6 +14,10 @@ use crate::runtime::Monotonic;
 const INFO_AGE_MAX: Duration = Duration::from_secs(5);
 /// The tolerance when times are compared that INFO shows in whole seconds.
 const ROUNDING: Duration = Duration::from_secs(2);
+/// The place of a replication ID that is not known to be one of the group's.
+const UNKNOWN_STREAM: usize = usize::MAX;
+/// Within this time, sentinels of another group would have said that a server is their primary.
+const FOREIGN_SHOWS: Duration = Duration::from_secs(6);
 
 /// Whether a replica may be promoted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -45,7 +50,8 @@ pub struct Candidate {
 impl Candidate {
     fn rank(&self) -> impl Ord + use<> {
         let is_doubtful = self.standing != Standing::Good;
-        (is_doubtful, self.priority, self.stream, Reverse(self.offset), self.run_id.clone())
+        let is_last_resort = is_doubtful && self.stream == UNKNOWN_STREAM;
+        (is_doubtful, is_last_resort, self.priority, self.stream, Reverse(self.offset), self.run_id.clone())
     }
 }
 
@@ -105,12 +111,12 @@ impl Group {
         let is_last = self.last_stream(now).is_some_and(|last| streams.contains(last));
         let known = streams.iter().find_map(place).map(|place| place + 1);
         let has_data = server.info.keys > 0 && server.follows(&self.primary().address);
-        let stream = is_last.then_some(0).or(known).or(has_data.then_some(usize::MAX - 1));
+        let stream = is_last.then_some(0).or(known).or(has_data.then_some(UNKNOWN_STREAM - 1));
         Candidate {
             id,
             standing: self.standing(server, stream.is_some(), now),
             priority: server.info.priority,
-            stream: stream.unwrap_or(usize::MAX),
+            stream: stream.unwrap_or(UNKNOWN_STREAM),
             offset: server.info.offset,
             run_id: server.info.run_id.clone(),
         }
@@ -132,12 +138,24 @@ impl Group {
         } else if server.info.is_loading {
             Standing::Excluded("loading its data")
         } else if is_known && !has_our_data && had_data {
-            // It has nothing, or the data of another group.
-            Standing::Excluded("does not have this group's data")
+            self.standing_with_unknown_data(server, now)
         } else if !is_known && server.info.keys == 0 && had_data {
             Standing::Excluded("is empty, and the primary may have had data")
         } else {
             self.doubts(server, now).map_or(Standing::Good, Standing::Doubtful)
+        }
+    }
+
+    /// A server whose replication IDs are not the group's has nothing, or the data of another group. Or it has
+    /// restarted with this group's data, which gives it a new ID. That is assumed only as a last resort.
+    fn standing_with_unknown_data(&self, server: &Server, now: Monotonic) -> Standing {
+        let is_ours = |(host, port): &(String, u16)| self.find(&Address::new(host, *port)).is_some();
+        let has_strangers = !server.info.replicas.iter().chain(&server.info.follows).all(is_ours);
+        let is_unclaimed = server.hellos.age(now).is_some_and(|age| age > FOREIGN_SHOWS);
+        if server.info.keys > 0 && is_unclaimed && !has_strangers {
+            Standing::Doubtful("has restarted with data of unknown age")
+        } else {
+            Standing::Excluded("does not have this group's data")
         }
     }
 

@@ -148,3 +148,29 @@ fn what_a_new_primary_has_said_before_it_was_known_as_one_counts() {
     trial.pass(8);
     assert_eq!(trial.primary(), 7002, "{:#?}", trial.events);
 }
+
+/// The primary is down, and its replica 7001 has restarted as a primary, with its data.
+fn with_restarted_primary(replicas: u16) -> Trial {
+    let mut trial = Trial::new(replicas, "");
+    trial.kill(7000);
+    let restarted = Server { follows: None, stream: "b".repeat(40), run: 9, ..trial.kill(7001) };
+    trial.servers.insert(7001, restarted);
+    trial
+}
+
+#[test]
+fn a_server_that_has_restarted_as_a_primary_is_promoted_only_as_a_last_resort() {
+    for (replicas, promoted) in [(1, 7001), (2, 7002)] {
+        let mut trial = with_restarted_primary(replicas);
+        trial.pass(40);
+        assert_eq!(trial.primary(), promoted, "{:#?}", trial.events);
+    }
+}
+
+#[test]
+fn a_primary_with_replicas_of_another_group_is_no_last_resort() {
+    let mut trial = with_restarted_primary(1);
+    trial.servers.insert(7500, Server { follows: Some(7001), ..Server::default() });
+    trial.pass(40);
+    assert_eq!(trial.primary(), 7000, "{:#?}", trial.events);
+}
