@@ -25,6 +25,8 @@ use crate::runtime::Monotonic;
 const INFO_WAIT: Duration = Duration::from_millis(500);
 /// How long the selection waits for a primary to which there is a connection again.
 const ANSWER_WAIT: Duration = Duration::from_millis(200);
+/// How long the selection waits for further replicas after one has come back.
+const HEALING: Duration = Duration::from_millis(1500);
 /// How long the selection waits for a better replica than a doubtful one.
 const PATIENCE: Duration = Duration::from_secs(10);
 
@@ -94,11 +96,17 @@ impl Group {
         let is_complete = self.replicas().all(|(_, server)| server.is_reachable());
         let is_patient = now - since < PATIENCE && !is_complete;
         match best.map(|best| (best.id, best.standing)) {
+            _ if now - since < PATIENCE && (is_missing || !is_complete) && self.is_healing(now) => {}
             Some((id, Standing::Good)) => self.select_replica(common, id, now),
             Some((id, Standing::Doubtful(_))) if !is_patient => self.select_replica(common, id, now),
             _ if is_patient => self.explain_no_choice(common, now),
             _ => self.abort(common, "-failover-abort-no-good-slave", now),
         }
+    }
+
+    /// Whether a replica has just come back. If a partition has ended, better ones may follow in a moment.
+    fn is_healing(&self, now: Monotonic) -> bool {
+        self.replicas().any(|(_, server)| server.back_at.is_some_and(|at| now - at < HEALING))
     }
 
     fn select_replica(&mut self, common: &mut Common, id: ServerId, now: Monotonic) {

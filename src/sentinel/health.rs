@@ -31,6 +31,9 @@ impl Group {
         let Some(server) = self.servers.get_mut(&id) else { return };
         let was_down = server.down_since.is_some();
         server.down_since = is_down.then(|| server.down_since.unwrap_or(now));
+        if was_down && !is_down {
+            server.back_at = Some(now);
+        }
         // A server that is only being examined does not belong to the group.
         if self.claim.as_ref().is_none_or(|claim| claim.id != id) {
             self.tell_down(common, Subject::Server(id), was_down, is_down);

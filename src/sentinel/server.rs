@@ -54,6 +54,8 @@ pub struct Server {
     pub busy: Busy,
     /// Since when it has been considered down.
     pub down_since: Option<Monotonic>,
+    /// When it last stopped being considered down.
+    pub back_at: Option<Monotonic>,
     /// When it was last heard that it is the primary of another group. Its address has a new owner then.
     pub foreign_at: Option<Monotonic>,
     /// RESET has removed it, but it may come back as a primary. It is not shown until it does.
@@ -88,6 +90,7 @@ impl Server {
             rebooting_since: None,
             busy: Busy::No,
             down_since: None,
+            back_at: None,
             foreign_at: None,
             is_dropped: false,
             turning: None,

@@ -174,3 +174,18 @@ fn a_primary_with_replicas_of_another_group_is_no_last_resort() {
     trial.pass(40);
     assert_eq!(trial.primary(), 7000, "{:#?}", trial.events);
 }
+
+#[test]
+fn the_first_replica_that_comes_back_is_not_promoted_before_the_others_had_a_chance() {
+    let mut trial = Trial::new(2, "");
+    let [_, first, better] = [7000, 7001, 7002].map(|port| trial.kill(port));
+    trial.pass(4);
+    trial.servers.insert(7001, first);
+    while !trial.has_seen("-sdown slave 127.0.0.1:7001") {
+        trial.pass_tenths(1);
+    }
+    trial.pass_tenths(2);
+    trial.servers.insert(7002, Server { offset: 101, ..better });
+    trial.pass(4);
+    assert_eq!(trial.primary(), 7002, "{:#?}", trial.events);
+}
