@@ -87,6 +87,7 @@ impl Group {
         }
         if let Some(request) = request {
             return match self.choose(request, now) {
+                Some(id) if self.is_being_turned(id, now) => self.ask_info(common, id, ANSWER_WAIT, now),
                 Some(id) => self.select_for_operator(common, id, now),
                 None => self.abort(common, "-failover-abort-no-good-slave", now),
             };
@@ -102,6 +103,14 @@ impl Group {
             _ if is_patient => self.explain_no_choice(common, now),
             _ => self.abort(common, "-failover-abort-no-good-slave", now),
         }
+    }
+
+    /// Whether the leader of the last failover has yet to tell a replica of the primary. That order would undo a
+    /// promotion.
+    fn is_being_turned(&self, id: ServerId, now: Monotonic) -> bool {
+        let (primary, replica) = (self.primary(), &self.servers[&id]);
+        let is_recent = self.config_epoch > 0 && primary.is_reachable() && now - primary.role_since < PATIENCE;
+        is_recent && replica.info.role == Role::Replica && !replica.follows(&primary.address)
     }
 
     /// Whether a replica has just come back. If a partition has ended, better ones may follow in a moment.

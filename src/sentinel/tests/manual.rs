@@ -58,3 +58,18 @@ fn a_replica_without_data_is_promoted_only_if_the_operator_names_it() {
     trial.pass(2);
     assert_eq!(trial.primary(), 7001);
 }
+
+#[test]
+fn a_replica_that_the_last_leader_has_yet_to_turn_is_promoted_only_afterwards() {
+    let mut trial = Trial::new(2, "");
+    trial.kill(7000);
+    trial.servers.get_mut(&7001).unwrap().follows = None;
+    trial.say(26001, 7001, 1);
+    trial.pass_tenths(3);
+    trial.request(Request::Best).unwrap();
+    trial.pass(2);
+    assert_eq!(trial.servers[&7002].follows, Some(7000), "{:#?}", trial.events);
+    trial.servers.get_mut(&7002).unwrap().follows = Some(7001);
+    trial.pass(3);
+    assert_eq!(trial.primary(), 7002, "{:#?}", trial.events);
+}
