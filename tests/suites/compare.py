@@ -1,8 +1,8 @@
-"""Compares two runs of one test suite: `compare.py SUITE REFERENCE.xml OURS.xml REASONS`.
+"""Compares two runs of one test suite: `compare.py SUITE REFERENCE.xml OURS.xml REASONS [partial]`.
 
 Both are JUnit reports. Every test that passes against the reference has to pass against ours, but for those of the file of
 reasons: lines `SUITE PATTERN REASON`, the pattern (of fnmatch, against `class::test`) without blanks. A line that excuses
-nothing is an error too.
+nothing is an error too, unless only a part of the suite has run.
 """
 
 import collections
@@ -28,7 +28,7 @@ def reasons(path, suite):
     return {pattern: reason.strip() for name, pattern, reason in lines if name == suite}
 
 
-def main(suite, theirs_path, ours_path, reasons_path):
+def main(suite, theirs_path, ours_path, reasons_path, partial=False):
     theirs, ours, excused = outcomes(theirs_path), outcomes(ours_path), reasons(reasons_path, suite)
     print(f"{suite}: reference {dict(collections.Counter(theirs.values()))}, ours {dict(collections.Counter(ours.values()))}")
     used, wrong, skipped = collections.Counter(), [], 0
@@ -43,7 +43,7 @@ def main(suite, theirs_path, ours_path, reasons_path):
             wrong.append(f"{outcome}: {name}")
     for pattern, count in used.items():
         print(f"  {count:4} {pattern}: {excused[pattern]}")
-    unused = [pattern for pattern in excused if not used[pattern]]
+    unused = [pattern for pattern in excused if not used[pattern] and not partial]
     both = sum(outcome == "passed" and ours.get(name) == "passed" for name, outcome in theirs.items())
     print(f"  {both} pass against both, {sum(used.values())} are excused, {len(wrong)} differ")
     for line in wrong + [f"excuses nothing: {pattern}" for pattern in unused]:
