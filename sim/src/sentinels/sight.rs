@@ -39,6 +39,8 @@ pub struct Sight {
     pub servers: Vec<Known>,
     /// The number of other sentinels that it knows.
     pub others: usize,
+    /// The number of keys that the primary had when it last answered this sentinel.
+    pub keys: Option<u64>,
     /// Its last vote.
     pub vote: Vote,
     /// The last votes that others have sent to it: their ids, and the epochs.
@@ -73,6 +75,7 @@ impl Sight {
         });
         Some(Sight {
             life,
+            keys: group.keys,
             id: sentinel.common.id.clone(),
             epoch: sentinel.common.epoch,
             config_epoch: group.config_epoch,

@@ -12,11 +12,16 @@ use super::View;
 use crate::deployment::{Look, Number};
 use crate::sentinels::Sight;
 
+/// How often a sentinel asks a primary for INFO.
+const INFO_PERIOD: Duration = Duration::from_secs(10);
+
 /// A primary as it was last seen.
 #[derive(Clone, Copy, Debug)]
 struct Primary {
     stream: ReplicationId,
     keys: usize,
+    /// When it was last seen without keys.
+    empty_at: Option<Duration>,
     at: Duration,
 }
 
@@ -66,7 +71,10 @@ impl Choice {
                 self.born.insert(node, (look.life, view.now));
             }
             if view.is_writable(node) {
-                self.primaries.insert(node, Primary { stream: look.id(), keys: look.keys, at: view.now });
+                let empty_at =
+                    (look.keys == 0).then_some(view.now).or_else(|| self.primaries.get(&node)?.empty_at);
+                self.primaries
+                    .insert(node, Primary { stream: look.id(), keys: look.keys, empty_at, at: view.now });
             }
         }
     }
@@ -81,7 +89,10 @@ impl Choice {
     ) -> Result<(), String> {
         let primary = sight.primary.and_then(|primary| self.primaries.get(&primary));
         let (Some(primary), Some(taken)) = (primary, &view.looks[chosen]) else { return Ok(()) };
-        if taken.keys == 0 && primary.keys > 0 {
+        // No sentinel can know of first writes that came after its last INFO.
+        let seemed_empty =
+            sight.keys == Some(0) && primary.empty_at.is_some_and(|at| primary.at - at < INFO_PERIOD);
+        if taken.keys == 0 && primary.keys > 0 && !seemed_empty {
             return Err(format!(
                 "node {chosen} is promoted without data, and the primary had {}",
                 primary.keys

@@ -51,6 +51,7 @@ fn sentinel(id: &str, epoch: u64, stage: Option<Stage>) -> Option<Sight> {
     Some(Sight {
         life: 1,
         id: id.to_owned(),
+        keys: None,
         epoch,
         config_epoch: 0,
         primary: Some(0),
