@@ -7,6 +7,7 @@
 //! | [`node`] | the layer that awaits: sockets, timers, files, tasks; generic over [`runtime::Runtime`] |
 //! | [`commands`] | a folder for each command group; a command's entry stands beside its handler |
 //! | [`engine`] | runs one request at a time to completion: lookup, gates, handler, effects |
+//! | [`cluster`] | a node's part in a cluster: gossip, failures, elections, slots: decisions only |
 //! | [`sentinel`] | watches groups of servers, and replaces a primary that has failed: decisions only |
 //! | [`persistence`] | the formats of RDB file and AOF, and when the AOF is written and synced |
 //! | [`script`] | the Lua machine, which knows neither commands nor keys |
@@ -19,6 +20,7 @@
 //! | [`protocol`] | RESP2, RESP3, inline requests |
 //! | [`text`] | numbers, quoting, patterns, sizes: how Redis writes them |
 //! | [`runtime`] | the only access to time, randomness, network, disk and tasks |
+pub mod cluster;
 pub mod commands;
 pub mod config;
 pub mod dump;

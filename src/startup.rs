@@ -126,10 +126,9 @@ fn included(name: &str) -> Result<Vec<(String, Vec<u8>)>, String> {
 }
 
 /// Commands of Redis and Valkey that do not exist here. To hide them changes nothing.
-const ABSENT: [&[u8]; 17] = [
+const ABSENT: [&[u8]; 16] = [
     b"clusterscan",
     b"hotkeys",
-    b"migrate",
     b"trimslots",
     b"vadd",
     b"vcard",
@@ -247,7 +246,7 @@ pub fn announce(loaded: &Loaded) {
         );
     }
     let port = loaded.config.port;
-    let mode = if loaded.config.sentinel.is_some() { "sentinel" } else { "standalone" };
+    let mode = loaded.config.mode();
     info!("Running mode={mode}, port={port}.");
     if loaded.config.always_show_logo {
         for line in banner(port, pid) {
@@ -328,7 +327,10 @@ fn process_title(config: &Config, config_file: &str) -> String {
     let values = [
         ("{title}", "seawall".to_owned()),
         ("{listen-addr}", listens),
-        ("{server-mode}", config.sentinel.as_ref().map_or("", |_| "[sentinel]").to_owned()),
+        (
+            "{server-mode}",
+            if config.mode() == "standalone" { String::new() } else { format!("[{}]", config.mode()) },
+        ),
         ("{port}", config.port.to_string()),
         ("{tls-port}", "0".to_owned()),
         ("{unixsocket}", config.unixsocket.clone()),

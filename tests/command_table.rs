@@ -31,11 +31,9 @@ const NOT_YET: &[&str] = &[
     "module|load",
     "module|loadex",
     "module|unload",
-    // Migration of keys between servers.
-    "migrate",
     // Tracking of the most frequently used keys.
     "hotkeys",
-    // Migration of hash slots between nodes, and additions of newer versions to Cluster.
+    // Atomic migration of hash slots between nodes, and additions of newer versions to Cluster.
     "cluster|cancelslotmigrations",
     "cluster|flushslot",
     "cluster|getslotmigrations",

@@ -29,6 +29,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "text",
             "runtime",
             "sentinel",
+            "cluster",
         ],
     ),
     (
@@ -45,6 +46,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "text",
             "runtime",
             "sentinel",
+            "cluster",
         ],
     ),
     (
@@ -62,9 +64,11 @@ const LAYERS: &[(&str, &[&str])] = &[
             "text",
             "runtime",
             "sentinel",
+            "cluster",
         ],
     ),
-    ("sentinel", &["config", "protocol", "text", "runtime"]),
+    ("cluster", &["persistence", "keyspace", "config", "text", "runtime"]),
+    ("sentinel", &["persistence", "config", "protocol", "text", "runtime"]),
     ("persistence", &["dump", "types", "protocol", "text", "runtime"]),
     ("script", &["protocol", "text"]),
     ("dump", &["config", "types", "text"]),

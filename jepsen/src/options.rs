@@ -57,6 +57,10 @@ pub struct Options {
     /// The server program. Default: the one on the PATH, or the Seawall beside this program.
     #[arg(long)]
     pub server: Option<String>,
+    /// Different servers, one for each node in turn: seawall,redis8. Each is the name of a server, or the path of
+    /// its program. Default: the tested server.
+    #[arg(long, value_delimiter = ',')]
+    pub servers: Vec<String>,
     /// The sentinels, one for each node in turn: seawall,redis,valkey9. Each is the name of a server, or the
     /// path of its program. Default: the tested server.
     #[arg(long, value_delimiter = ',')]
@@ -114,31 +118,34 @@ impl Options {
 
     /// The programs of the sentinels, one for each node in turn.
     pub fn sentinels(&self) -> Vec<String> {
-        let named: Vec<String> = self.sentinels.iter().map(|name| program(name)).collect();
+        self.programs_named(&self.sentinels)
+    }
+
+    fn programs_named(&self, names: &[String]) -> Vec<String> {
+        let named: Vec<String> = names.iter().map(|name| program(name)).collect();
         if named.is_empty() { vec![self.program()] } else { named }
     }
 
-    /// The topology's name, with the sentinels if they were chosen.
+    /// The topology's name, with the servers and sentinels if they were chosen.
     pub fn deployment(&self) -> String {
         let topology = format!("{:?}", self.scenario.topology);
-        if self.sentinels.is_empty() {
-            return topology;
-        }
-        format!("{topology} ({})", self.sentinels.join(", "))
+        let chosen = [&self.servers, &self.sentinels].into_iter().filter(|names| !names.is_empty());
+        chosen.fold(topology, |text, names| format!("{text} ({})", names.join(", ")))
     }
 
     /// All programs that a run needs.
     pub fn programs(&self) -> Vec<String> {
         let has_sentinels = self.scenario.topology == Arrangement::Sentinel;
         let sentinels = if has_sentinels { self.sentinels() } else { Vec::new() };
-        ["ip".to_owned(), self.program()].into_iter().chain(sentinels).collect()
+        ["ip".to_owned(), self.program()]
+            .into_iter()
+            .chain(self.servers.iter().map(|name| program(name)))
+            .chain(sentinels)
+            .collect()
     }
 
     /// Refuses options that no machine could run.
     pub fn check(&self) -> Result<(), String> {
-        if self.target == Target::Seawall && self.scenario.topology == Arrangement::Cluster {
-            return Err("Seawall does not support Cluster yet. Use another --topology".into());
-        }
         if !self.sentinels.is_empty() && self.scenario.topology != Arrangement::Sentinel {
             return Err("--sentinels needs --topology sentinel".into());
         }
@@ -172,6 +179,7 @@ impl Options {
         let has_clocks = strikes.iter().any(|strike| strike.fault.harm() == Some(Harm::Clock));
         Ok(Plan {
             server: self.program(),
+            servers: self.programs_named(&self.servers),
             sentinels: self.sentinels(),
             conf: read(self.redis_conf.as_ref())?,
             lines: self.scenario.server_lines(),
@@ -365,7 +373,7 @@ mod tests {
 
     #[test]
     fn seawall_is_refused_what_it_does_not_have() {
-        assert!(options("--target seawall --topology cluster").check().is_err());
+        assert!(options("--target seawall --topology cluster").check().is_ok());
         assert!(options("--target seawall --topology sentinel").check().is_ok());
     }
 

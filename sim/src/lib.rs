@@ -30,6 +30,8 @@ compile_error!(
 pub mod bugs;
 pub mod client;
 pub mod clock;
+#[cfg(madsim)]
+mod cluster;
 pub mod coverage;
 #[cfg(madsim)]
 pub mod crashes;

@@ -15,6 +15,8 @@ use seawall_checker::{loss, notation};
 use seawall_scenario::recipes;
 use seawall_sim::bugs::Bug;
 use seawall_sim::scenario::{self, Judgement, Report, Scenario, Settings, written};
+use seawall_sim::world::World;
+use tracing_subscriber::fmt::format::Writer;
 
 /// Prints a line. Exits if stdout is closed: the reader wants no more.
 macro_rules! print_line {
@@ -160,7 +162,9 @@ fn run(arguments: &Run) -> Result<ExitCode, String> {
     let scenario = find_scenario(&arguments.scenario)?;
     let settings = Settings { seed: arguments.seed, plant: find_bug(&arguments.bug)? };
     if arguments.log {
-        tracing_subscriber::fmt().without_time().with_target(false).with_ansi(false).init();
+        let stamp: fn(&mut Writer<'_>) -> std::fmt::Result =
+            |out| out.write_str(&World::stamp().unwrap_or_default());
+        tracing_subscriber::fmt().with_timer(stamp).with_target(false).with_ansi(false).init();
     }
     let (report, cpu) = timed(|| (scenario.run)(settings));
     print_line!("{report}");

@@ -22,7 +22,7 @@ use crate::options::{DiskSettings, LinkSettings, LookupSettings, Options};
 use crate::random::Random;
 use crate::trace::Kind;
 use crate::world::{Host, World};
-use seawall::runtime::{Ended, UnixTime};
+use seawall::runtime::{Ended, Monotonic, UnixTime};
 
 /// How a run ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -317,6 +317,11 @@ impl Simulation {
     pub fn set_clock_drift(&self, node: NodeId, parts_per_billion: i64) {
         self.world
             .change_clock(node, Counter::ClockDrifts, |clock, now| clock.set_drift(now, parts_per_billion));
+    }
+
+    /// A node's monotonic clock, for invariants about its leases.
+    pub fn monotonic_clock_of(&self, node: NodeId) -> Monotonic {
+        self.world.on_env(|env| env.node(node).clock.monotonic(env.now))
     }
 
     /// A node's wall clock, for invariants that compare nodes.

@@ -91,6 +91,13 @@ impl World {
         WORLD.with(|world| world.borrow().clone()).expect("SimRuntime works only inside Simulation::run")
     }
 
+    /// The true time, and the name of the node whose code runs, for a line of the log.
+    pub fn stamp() -> Option<String> {
+        let world = WORLD.with(|world| world.borrow().clone())?;
+        let env = world.env.try_borrow().ok()?;
+        Some(format!("{:8.4} {}", env.now as f64 / 1e9, env.node(world.life().node).name))
+    }
+
     /// Sets or clears the world of the current thread. Returns the one before.
     pub fn enter(world: Option<Rc<World>>) -> Option<Rc<World>> {
         WORLD.with(|place| place.replace(world))

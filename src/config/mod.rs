@@ -11,6 +11,7 @@
 //! or a renamed command exists, is checked elsewhere.
 pub mod arguments;
 mod checks;
+mod cluster;
 pub mod error;
 mod file;
 pub mod kinds;
@@ -26,6 +27,7 @@ mod user;
 pub mod values;
 
 pub use arguments::{Sources, Startup};
+pub use cluster::ClusterSettings;
 pub use error::{ConfigError, Place, SetError, Warning};
 pub use file::Include;
 pub(crate) use file::is_variable;
@@ -34,7 +36,7 @@ pub use sentinel::{SentinelDirective, SentinelLine};
 pub use settings::Settings;
 pub use store::{Changed, Changes, Config, Rename};
 pub use values::{
-    AppendFsync, ClientClass, DisklessLoad, FileMode, KeyspaceEvents, LogLevel, MaxmemoryPolicy, MemoryShare,
-    OomScoreAdj, OomScoreAdjValues, OutputLimit, OutputLimits, Percentiles, Permission, RdbCompatibility,
-    SavePoint, SavePoints, Secret, Supervised,
+    AppendFsync, ClientClass, DisklessLoad, EndpointType, FileMode, KeyspaceEvents, LogLevel,
+    MaxmemoryPolicy, MemoryShare, OomScoreAdj, OomScoreAdjValues, OutputLimit, OutputLimits, Percentiles,
+    Permission, RdbCompatibility, SavePoint, SavePoints, Secret, Supervised,
 };

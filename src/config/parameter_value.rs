@@ -2,9 +2,9 @@
 //!
 //! `read` restores the value that `show` has written. If it cannot parse a text, it changes nothing.
 use super::values::{
-    AppendFsync, DisklessLoad, FileMode, KeyspaceEvents, LogLevel, MaxmemoryPolicy, MemoryShare, OomScoreAdj,
-    OomScoreAdjValues, OutputLimit, OutputLimits, Percentiles, Permission, RdbCompatibility, SavePoint,
-    SavePoints, Secret, Supervised,
+    AppendFsync, DisklessLoad, EndpointType, FileMode, KeyspaceEvents, LogLevel, MaxmemoryPolicy,
+    MemoryShare, OomScoreAdj, OomScoreAdjValues, OutputLimit, OutputLimits, Percentiles, Permission,
+    RdbCompatibility, SavePoint, SavePoints, Secret, Supervised,
 };
 
 /// A typed field that reads and writes the canonical text of its value.
@@ -59,6 +59,7 @@ choice_values!(
     OomScoreAdj,
     AppendFsync,
     DisklessLoad,
+    EndpointType,
     MaxmemoryPolicy,
     LogLevel,
     RdbCompatibility,

@@ -18,10 +18,10 @@ pub struct Field {
 
 /// Makes the [`Field`] for a field of the settings.
 macro_rules! field {
-    ($name:ident) => {
+    ($($name:ident).+) => {
         $crate::config::row::Field {
-            get: |settings| &settings.$name,
-            get_mut: |settings| &mut settings.$name,
+            get: |settings| &settings.$($name).+,
+            get_mut: |settings| &mut settings.$($name).+,
         }
     };
 }

@@ -3,6 +3,7 @@
 //! `Settings::default()` holds zeros and empty texts, not the defaults of redis.conf. Those stand in the rows
 //! and are
 //! filled in by `Config::default()`.
+use super::cluster::ClusterSettings;
 use super::values::{
     AppendFsync, DisklessLoad, FileMode, KeyspaceEvents, LogLevel, MaxmemoryPolicy, MemoryShare, OomScoreAdj,
     OomScoreAdjValues, OutputLimits, Percentiles, Permission, RdbCompatibility, SavePoints, Secret,
@@ -255,4 +256,6 @@ pub struct Settings {
     /// Redis; see P15
     /// in `docs/promises.md`.
     pub replica_accept_empty_primary: bool,
+    /// The parameters of Cluster.
+    pub cluster: ClusterSettings,
 }

@@ -130,6 +130,15 @@ impl Default for Config {
 }
 
 impl Config {
+    /// What kind of server this is: `standalone`, `cluster` or `sentinel`.
+    pub fn mode(&self) -> &'static str {
+        match self.sentinel {
+            Some(_) => "sentinel",
+            None if self.cluster.enabled => "cluster",
+            None => "standalone",
+        }
+    }
+
     /// The configuration of a sentinel before its file is read. It has no data, and clients come from other
     /// machines.
     pub fn of_sentinel() -> Config {

@@ -53,6 +53,19 @@ choices! {
 }
 
 choices! {
+    /// How clients are told where a node of a cluster is.
+    EndpointType {
+        /// By its IP address.
+        #[default]
+        Ip = "ip",
+        /// By its `cluster-announce-hostname`.
+        Hostname = "hostname",
+        /// By its port alone. Clients keep the host that they use.
+        Unknown = "unknown-endpoint",
+    }
+}
+
+choices! {
     /// Verbosity of the log. Each level includes those after it.
     LogLevel {
         /// Everything, for development.

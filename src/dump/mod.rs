@@ -19,6 +19,7 @@ mod limits;
 mod load;
 mod reader;
 mod save;
+mod slices;
 mod writer;
 
 pub use form::{Form, VERSION_7_4, VERSION_8_6, VERSION_MIN, VERSION_VALKEY_9, Version};
@@ -26,6 +27,7 @@ pub use limits::Limits;
 pub use load::{Begun, Building, Loaded, begin, value as load};
 pub use reader::{Fault, Reader};
 pub use save::{Parts, value as save};
+pub use slices::{Dumping, Restoring};
 pub use writer::Writer;
 
 use crate::types::Value;

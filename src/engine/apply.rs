@@ -71,7 +71,7 @@ impl Engine {
     /// Checks whether a command that has already happened can be run here.
     pub fn check_applied(&self, request: Request<'_>, prepared: Prepared) -> Result<(), Unapplied> {
         let refused = match gates::resolve(&self.table, prepared, request) {
-            Ok(row) if row.has(Flag::Admin) && !row.has(Flag::Write) => NOT_REPEATED,
+            Ok(row) if row.has(Flag::Admin) && !row.has(Flag::Write) && !is_for_cluster(row) => NOT_REPEATED,
             Ok(_) => return Ok(()),
             Err(_) if prepared.command.is_none() => UNKNOWN,
             Err(failure) => failure,
@@ -168,7 +168,12 @@ impl Engine {
 /// there.
 fn may_fail(row: &Row, has_changed: bool) -> bool {
     let runs_script = row.command.group == Group::Scripting && !row.has(Flag::Write);
-    row.has(Flag::ReadOnly) || row.has(Flag::PubSub) || runs_script && has_changed
+    row.has(Flag::ReadOnly) || row.has(Flag::PubSub) || is_for_cluster(row) || runs_script && has_changed
+}
+
+/// Whether a primary in a cluster sends this command to its replicas. It changes no data.
+fn is_for_cluster(row: &Row) -> bool {
+    matches!(row.command.name, "cluster|setslot" | "cluster|failover")
 }
 
 /// A command as one line, cut off if it is too long. Words with special characters are quoted.

@@ -156,6 +156,11 @@ impl<'a> Call<'a> {
         self.engine.nesting == 0
     }
 
+    /// Fails with this error if the node is part of a cluster.
+    pub fn refuse_in_cluster(&self, error: &'static str) -> Result<(), Failure> {
+        if self.engine.cluster.is_some() { Err(Failure::fixed(error)) } else { Ok(()) }
+    }
+
     /// Asks the node to do something after this command.
     pub fn then(&mut self, flow: Flow) {
         self.flow = flow;

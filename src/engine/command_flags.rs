@@ -56,6 +56,10 @@ pub enum Flag {
     RunsQueue,
     /// RESP2 clients with subscriptions may use it.
     Subscriber,
+    /// It has a payload of DUMP, which is decoded in slices if it is large.
+    Restores,
+    /// It sends keys to another server. In a transaction, that happens after the other commands.
+    Migrates,
 }
 
 impl Flag {

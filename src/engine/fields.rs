@@ -99,7 +99,8 @@ impl Engine {
         let fields = gone.iter().map(Vec::as_slice);
         let command: Vec<&[u8]> = [b"HDEL", key.bytes].into_iter().chain(fields).collect();
         self.effects.push(db, &command);
-        self.key_changed(db, key, None);
+        // MIGRATE need not send the hash again: these fields expire at the target, too.
+        self.tell_clients_of_change(db, key, None);
         self.key_event(db, Class::Hash, "hexpired", key);
         if removed {
             self.key_event(db, Class::Generic, "del", key);

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use super::migration::Migration;
 use super::persistence::SaveHead;
 use super::shutdown::Shutdown;
 use crate::config::Changes;
+use crate::persistence::saves::Change;
 use crate::runtime::Monotonic;
-use crate::sentinel::saves::Change;
 
 /// What the node has to do for the client after a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -80,6 +81,10 @@ pub enum Job {
     /// Do what the sentinel has asked for. Reply with the first text once this change of its state is on disk,
     /// or with the second if it cannot be saved.
     SentinelSaved(Change, [Vec<u8>; 2]),
+    /// Do what the cluster's state machine has asked for. Reply with this status once the change is on disk.
+    ClusterSaved(Change, String),
+    /// MIGRATE: move keys to another server, then reply `+OK` or an error.
+    Migrate(Box<Migration>),
     /// The jobs of a transaction. Each comes with the replies that follow its own.
     Several(Vec<(Job, Vec<u8>)>),
 }

@@ -9,7 +9,7 @@
 //! request's keys, and what it does with each. It costs nothing until a gate calls it.
 //!
 //! To add a gate, write its function here and call it at its place in these functions. Comments reserve the
-//! places for permissions and for redirections in a cluster.
+//! places for permissions.
 
 use super::client::{ClientRole, SessionHandle};
 use super::command::Flag;
@@ -31,6 +31,8 @@ const DEBUG_REFUSED: Failure = Failure::fixed(
      connection, otherwise you need to set this option in the configuration file, and then restart the server.",
 );
 const NOT_IN_TRANSACTION: Failure = Failure::fixed("ERR Command not allowed inside a transaction");
+const AFTER_MIGRATE: Failure =
+    Failure::fixed("ERR Writes are not allowed after MIGRATE inside a transaction");
 const NO_DATA_FOR_REPLICA: Failure = Failure::fixed("ERR Replica can't interact with the keyspace");
 const SAVE_FAILED: Failure = Failure::fixed(
     "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. Commands that may \
@@ -113,10 +115,22 @@ pub(super) fn authenticated(admission: &Admission<'_>) -> Result<(), Failure> {
 /// Refuses commands that must not be queued, if the client is in a transaction.
 #[inline]
 pub(super) fn allowed_in_transaction(admission: &Admission<'_>) -> Result<(), Failure> {
-    let Admission { session, row, .. } = admission;
-    let is_inside = session.transaction.is_some() && row.has(Flag::NoMulti);
+    let Admission { session, row, intent, .. } = admission;
     // MULTI and WATCH have error messages of their own for this case.
-    if is_inside && !row.has(Flag::Unqueued) { Err(NOT_IN_TRANSACTION) } else { Ok(()) }
+    let Some(transaction) = session.transaction.as_ref().filter(|_| !row.has(Flag::Unqueued)) else {
+        return Ok(());
+    };
+    if transaction.intent().has_any(Flag::Migrates) && intent.may_replicate() && !row.has(Flag::Migrates) {
+        return Err(AFTER_MIGRATE);
+    }
+    if row.has(Flag::NoMulti) { Err(NOT_IN_TRANSACTION) } else { Ok(()) }
+}
+
+/// Whether the request would write a key that MIGRATE is sending.
+#[inline]
+pub(super) fn waits_for_migration(admission: &Admission<'_>) -> bool {
+    let &Admission { engine, session, row, request, intent, .. } = admission;
+    !engine.migrations.is_empty() && intent.may_replicate() && engine.touches_locked(session, row, request)
 }
 
 /// Until when the request waits for a long script of another client, before it is refused

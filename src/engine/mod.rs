@@ -31,6 +31,7 @@ mod blocking;
 mod call;
 mod client;
 mod client_memory;
+mod cluster;
 pub mod command;
 mod command_flags;
 mod debug;
@@ -50,6 +51,7 @@ pub mod key_flags;
 mod key_range;
 mod key_spec;
 mod memory;
+mod migration;
 mod monitor;
 mod nested;
 mod notify;
@@ -85,6 +87,7 @@ pub use flow::{Flow, Job, Reload};
 pub use identity::{Identity, REDIS_VERSION, SEAWALL_VERSION, address_text, is_local, random_id};
 pub use key_range::KeyRange;
 pub use memory::ReplicationMemory;
+pub use migration::{Cargo, Migration, Migrations};
 pub use nested::Nested;
 pub use notify::Class;
 pub use pause::{Pause, PausePurpose, PauseScope};
@@ -104,6 +107,7 @@ use std::time::Duration;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
 
+use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::keyspace::eviction::Pool;
 use crate::keyspace::{Access, Hasher, Key, Keyspace};
@@ -167,6 +171,11 @@ pub struct Engine {
     pub following: replication::following::Following,
     /// The sentinel, if this node is one.
     pub sentinel: Option<Box<Sentinel>>,
+    /// What this node knows about its cluster, if it is part of one.
+    pub cluster: Option<Box<Cluster>>,
+    shard: cluster::Shard,
+    /// The keys that MIGRATE is sending.
+    pub migrations: Migrations,
     /// Whether the expiry cycle runs (DEBUG SET-ACTIVE-EXPIRE).
     pub active_expire: bool,
     /// The other switches of DEBUG.
@@ -238,10 +247,11 @@ impl Engine {
             table.rename(&rename.from, &rename.to);
         }
         let id = ReplicationId::from_random([random.next_u64(), random.next_u64(), random.next_u64()]);
-        let hasher = Hasher::new(random.next_u64(), random.next_u64(), false);
+        let hasher = Hasher::new(random.next_u64(), random.next_u64(), config.cluster.enabled);
+        let databases = if config.cluster.enabled { 1 } else { config.databases as usize };
         let replication = Replication::new(id, configured_primary(&config, identity.started.mono));
         Engine {
-            keyspace: Keyspace::new(config.databases as usize, hasher),
+            keyspace: Keyspace::new(databases, hasher),
             sessions: Sessions::default(),
             stats: Stats::new(table.rows().len()),
             slowlog: CommandLog::default(),
@@ -260,6 +270,9 @@ impl Engine {
             replication,
             following: replication::following::Following::default(),
             sentinel: None,
+            cluster: None,
+            shard: cluster::Shard::default(),
+            migrations: Migrations::default(),
             active_expire: true,
             debug: DebugSwitches::default(),
             process_memory: ProcessMemory::default(),
@@ -317,10 +330,25 @@ impl Engine {
         let mut key = None;
         if row.first_key != 0 && row.first_key < request.len() {
             let hashed = self.keyspace.hasher().key(request.arg(row.first_key));
-            self.keyspace.databases[db].prefetch_bucket(&hashed);
+            match self.keyspace.hasher().is_cluster() {
+                true => self.keyspace.databases[db].prefetch_table(&hashed),
+                false => self.keyspace.databases[db].prefetch_bucket(&hashed),
+            }
             key = Some((hashed.hash, hashed.slot));
         }
         Prepared { command: Some(id), key }
+    }
+
+    /// Prefetches the entries of a batch of prepared requests. In a cluster, only their tables have been fetched so
+    /// far, so the buckets come first.
+    #[inline]
+    pub fn prefetch_all(&self, db: usize, batch: &[Prepared]) {
+        if self.keyspace.hasher().is_cluster() {
+            for (hash, slot) in batch.iter().filter_map(|prepared| prepared.key) {
+                self.keyspace.databases[db].prefetch_bucket(&Key { bytes: &[], hash, slot });
+            }
+        }
+        batch.iter().for_each(|prepared| self.prefetch(db, prepared));
     }
 
     /// Prefetches the entry to which the bucket points. Call it some time after [`Engine::prepare`], when the

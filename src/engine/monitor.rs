@@ -3,6 +3,7 @@
 use super::Engine;
 use super::command::Command;
 use super::identity::address_text;
+use super::request_keys::migrate_options;
 use super::running::Source;
 use super::session::SessionHandle;
 use crate::config::rows;
@@ -68,6 +69,12 @@ pub(super) fn shown_words<'a>(command: &Command, request: Request<'a>) -> Vec<&'
             Some(auth) => (auth + 1..words.len().min(auth + 3)).collect(),
             None => Vec::new(),
         },
+        "migrate" => {
+            let logins = migrate_options(request).filter(|(_, name)| *name != "keys");
+            logins
+                .flat_map(|(at, name)| at + 1..words.len().min(at + 2 + usize::from(name == "auth2")))
+                .collect()
+        }
         "config|set" => (3..words.len()).step_by(2).filter(|at| is_secret(words[at - 1])).collect(),
         _ => Vec::new(),
     };

@@ -48,6 +48,15 @@ impl Engine {
     /// or `None` if the key expired or was evicted.
     #[inline]
     pub fn key_changed(&mut self, db: usize, key: &Key<'_>, by: Option<SessionHandle>) {
+        if !self.migrations.is_empty() {
+            self.migrations.note_change(db, key.bytes);
+        }
+        self.tell_clients_of_change(db, key, by);
+    }
+
+    /// The part of [`Engine::key_changed`] for clients that track, await or watch the key.
+    #[inline]
+    pub(super) fn tell_clients_of_change(&mut self, db: usize, key: &Key<'_>, by: Option<SessionHandle>) {
         if self.tracking.is_on() {
             self.tracked_key_changed(key.bytes, by);
         }
@@ -71,6 +80,7 @@ impl Engine {
         let cleared = self.keyspace.databases[db].clear();
         self.changes += keys as u64;
         self.waiting.touch_all(db);
+        self.migrations.note_replacement(db);
         Some((keys, cleared))
     }
 
@@ -84,6 +94,8 @@ impl Engine {
         self.changes += 1;
         self.waiting.touch_all(a);
         self.waiting.touch_all(b);
+        self.migrations.note_replacement(a);
+        self.migrations.note_replacement(b);
     }
 
     /// Publishes a keyspace notification, if its class is enabled.

@@ -15,6 +15,8 @@ pub struct Transaction {
     intent: Intent,
     /// A request was refused, so EXEC will not run the others.
     pub(super) refused: bool,
+    /// ASKING came before MULTI.
+    pub(super) is_asking: bool,
     /// The memory of the requests in bytes. `argument_bytes` is the part that their arguments take.
     bytes: usize,
     argument_bytes: usize,

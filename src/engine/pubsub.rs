@@ -49,6 +49,12 @@ impl PubSub {
         self.spaces[space as usize].iter().map(|(name, subscribers)| (&**name, subscribers.len()))
     }
 
+    /// All subscriptions in this space.
+    pub(super) fn all(&self, space: Space) -> impl Iterator<Item = (Name, SessionHandle)> {
+        let names = self.spaces[space as usize].iter();
+        names.flat_map(|(name, clients)| clients.iter().map(|client| (name.clone(), *client)))
+    }
+
     /// The number of names with subscribers in this space.
     pub fn len(&self, space: Space) -> usize {
         self.spaces[space as usize].len()

@@ -22,7 +22,29 @@ fn positions(command: &str, spec: &KeySpec, request: Request<'_>) -> Option<Posi
     if is_hidden && spec.flags.contains(OW) && command == "sort" {
         return sort_destination(request).map(|at| (at..=at).step_by(1));
     }
+    if command == "migrate" {
+        return match (spec.begin, migrate_options(request).find(|(_, name)| *name == "keys")) {
+            (Begin::Index(_), None) => spec.positions(request),
+            (Begin::Keyword(..), Some((at, _))) if request.arg(3).is_empty() => {
+                Some((at + 1..=request.len() - 1).step_by(1))
+            }
+            _ => None,
+        };
+    }
     spec.positions(request)
+}
+
+/// The options of MIGRATE that have arguments, with their positions. A password or key may look like an option.
+pub(super) fn migrate_options(request: Request<'_>) -> impl Iterator<Item = (usize, &'static str)> {
+    let options = [("auth", 1), ("auth2", 2), ("keys", request.len())];
+    let mut next = 6;
+    (next..request.len()).filter_map(move |at| {
+        let (name, arguments) = options
+            .iter()
+            .find(|(name, _)| at >= next && request.arg(at).eq_ignore_ascii_case(name.as_bytes()))?;
+        next = at + 1 + arguments;
+        Some((at, *name))
+    })
 }
 
 /// The position of SORT's destination, which follows its last STORE.

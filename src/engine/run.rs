@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::call::Finished;
+use super::cluster::gate::served_here;
 use super::command::{Command, Flag};
 use super::command_flags::Intent;
 use super::gates::{self, Admission};
@@ -14,6 +15,9 @@ use super::{Call, Engine, Failure, Flow, PauseScope, Prepared, monitor};
 use crate::protocol::reply::Reply;
 use crate::protocol::request::Request;
 use crate::runtime::{Monotonic, Now};
+
+/// A request that waits for the cluster or for MIGRATE is woken when it may run, and tries again after this time.
+const RECHECK: Duration = Duration::from_secs(1);
 
 impl Engine {
     /// Runs a client's request and appends its reply to `out`.
@@ -62,6 +66,7 @@ impl Engine {
                 Flow::Abort
             }
             Err(failure) => {
+                self.sessions[client].restoring = None;
                 let failure = self.refuse_transaction(client, prepared, failure);
                 self.count_rejected(prepared, &failure);
                 Reply::new(out, version).error(failure.text());
@@ -109,7 +114,10 @@ impl Engine {
         gates::protected(&admission)?;
         gates::authenticated(&admission)?;
         gates::allowed_in_transaction(&admission)?;
-        // Permissions belong here, and after them redirections in a cluster.
+        // Permissions belong here.
+        if served_here(&admission)? || gates::waits_for_migration(&admission) {
+            return Ok(Admitted::Wait(now.mono + RECHECK));
+        }
         if let Some(until) = gates::waits_for_script(&admission) {
             return Ok(Admitted::Wait(until));
         }
@@ -119,7 +127,7 @@ impl Engine {
             return Err(failure);
         }
         let is_queued = admission.session.transaction.is_some() && !row.has(Flag::Unqueued);
-        let command = row.command;
+        let (command, restores) = (row.command, row.has(Flag::Restores));
         self.make_room_if_limited(intent.has_any(Flag::DenyOom), now)?;
         if let Some(until) = self.waits_for_pause(client, intent, now) {
             return Ok(Admitted::Wait(until));
@@ -129,6 +137,9 @@ impl Engine {
         }
         if let Some(until) = self.waits_for_replicas(intent, now) {
             return Ok(Admitted::Wait(until));
+        }
+        if restores && !self.prepare_restore(client, request) {
+            return Ok(Admitted::Wait(now.mono));
         }
         Ok(Admitted::Run(command))
     }

@@ -9,7 +9,7 @@ use crate::sentinel::report::CHANNEL;
 impl Engine {
     /// What kind of server this is, in INFO and HELLO.
     pub fn mode(&self) -> &'static str {
-        if self.sentinel.is_some() { "sentinel" } else { "standalone" }
+        self.config.mode()
     }
 
     /// What the node has to do for the sentinel, in this order. Events have been published and logged.

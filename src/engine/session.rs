@@ -12,6 +12,7 @@ use super::pubsub::Subscriptions;
 use super::tracking::ClientTracking;
 use super::wait::Blocked;
 use crate::config::ClientClass;
+use crate::dump::Restoring;
 use crate::protocol::reply::Version;
 use crate::runtime::{Address, Monotonic, Now};
 
@@ -55,6 +56,12 @@ pub struct Session {
     pub no_evict: bool,
     /// Whether its commands leave access clocks as they are (CLIENT NO-TOUCH).
     pub no_touch: bool,
+    /// Whether a replica in a cluster serves its reads (READONLY).
+    pub accepts_replica: bool,
+    /// The number of the command that follows its last ASKING.
+    pub asking_for: u64,
+    /// The payload of its waiting RESTORE, as far as it has been decoded.
+    pub(super) restoring: Option<Box<Restoring>>,
     /// Whether its next request waits for the end of a pause or a script.
     pub waiting: bool,
     /// The number of that request among all that were made to wait. They continue in this order.
@@ -97,7 +104,13 @@ impl Session {
         self.monitor = false;
         self.no_evict = false;
         self.no_touch = false;
+        self.accepts_replica = false;
         self.reply_mode = ReplyMode::On;
+    }
+
+    /// Whether ASKING applies to the present request. It holds for one command, or for a whole transaction.
+    pub fn is_asking(&self) -> bool {
+        self.asking_for == self.commands || self.transaction.as_ref().is_some_and(|open| open.is_asking)
     }
 
     /// The user that ACL WHOAMI and CLIENT LIST show. As in Redis, it is `default` before the client has
@@ -192,6 +205,9 @@ impl Sessions {
             monitor: false,
             no_evict: false,
             no_touch: false,
+            accepts_replica: false,
+            asking_for: 0,
+            restoring: None,
             waiting: false,
             place_in_line: 0,
             transaction: None,

@@ -4,7 +4,7 @@
 //! import `commands/`, and a test can pass other commands. `rename-command` only changes the names that
 //! clients use. The AOF and the replication stream contain the original names.
 
-use super::command::{Command, Flag};
+use super::command::{Command, Find, Flag, KeySpec};
 
 pub use super::prepared::CommandId;
 
@@ -17,6 +17,8 @@ pub struct Row {
     pub flags: u32,
     /// The index of the first key among the arguments, or 0 if it is not fixed. Its bucket can be prefetched.
     pub first_key: usize,
+    /// Whether the key at `first_key` is the only one of every request.
+    pub has_one_key: bool,
     /// The sub-commands.
     pub subcommands: Vec<CommandId>,
 }
@@ -94,7 +96,8 @@ impl CommandTable {
             Some(super::command::Begin::Index(index)) => index as usize,
             _ => 0,
         };
-        self.rows.push(Row { command, flags, first_key, subcommands: Vec::new() });
+        let has_one_key = matches!(command.keys, [KeySpec { find: Find::Range { last: 0, .. }, .. }]);
+        self.rows.push(Row { command, flags, first_key, has_one_key, subcommands: Vec::new() });
         for sub in command.subcommands {
             let sub = self.add(sub);
             self.rows[id as usize].subcommands.push(sub);

@@ -9,6 +9,7 @@
 //! If a script within a transaction takes long, both are suspended together. The batch stays open, and the
 //! replies so far are kept. When the script has ended, the transaction continues.
 
+use super::cluster::gate::is_redirection;
 use super::command::Flag;
 use super::nested::Nested;
 use super::pending::{Left, Performance, Queued};
@@ -90,6 +91,9 @@ impl Engine {
         let is_exec = prepared.command.is_some_and(|id| self.table.row(id).has(Flag::RunsQueue));
         if is_exec {
             self.drop_transaction(client);
+            if is_redirection(&failure) {
+                return failure;
+            }
             let text = failure.text().strip_prefix(b"ERR ").unwrap_or(failure.text());
             return Failure::new([b"EXECABORT Transaction discarded because of: ", text].concat());
         }
@@ -157,9 +161,10 @@ impl Engine {
 
     /// Begins a transaction. False if the client has begun one already.
     pub fn begin_transaction(&mut self, client: SessionHandle) -> bool {
+        let is_asking = self.sessions[client].is_asking();
         let transaction = &mut self.sessions[client].transaction;
         let begins = transaction.is_none();
-        transaction.get_or_insert_default();
+        transaction.get_or_insert_default().is_asking = is_asking;
         begins
     }
 
@@ -178,7 +183,12 @@ impl Engine {
         }
         let changed = self.is_watch_broken(client, now);
         self.unwatch(client);
-        match self.sessions[client].transaction.take() {
+        let session = &mut self.sessions[client];
+        if session.is_asking() {
+            // Scripts in the transaction need it.
+            session.asking_for = session.commands;
+        }
+        match session.transaction.take() {
             None => Outcome::None,
             Some(transaction) if transaction.refused => Outcome::Refused,
             Some(_) if changed => Outcome::Changed,

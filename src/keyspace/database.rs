@@ -90,6 +90,12 @@ impl Database {
         self.slot_table(slot).map_or(0, Table::len)
     }
 
+    /// The hash slots that have keys, in rising order. Outside a cluster there are none.
+    pub fn slots_with_keys(&self) -> impl Iterator<Item = u16> {
+        let next = |from| self.slots()?.next_with_keys(from);
+        std::iter::successors(next(0), move |slot| next(slot + 1)).map(|slot| slot as u16)
+    }
+
     /// Calls `each` for up to `count` keys of a hash slot. Outside a cluster there are none.
     pub fn slot_keys(&self, slot: u16, count: usize, mut each: impl FnMut(EntryRef<'_>)) {
         let Some(table) = self.slot_table(slot) else { return };
@@ -123,6 +129,12 @@ impl Database {
         if let [table] = &mut self.tables[..] {
             table.expect(keys);
         }
+    }
+
+    /// Prefetches the table of a key's hash slot. In a cluster, this comes before the other passes.
+    #[inline]
+    pub fn prefetch_table(&self, key: &Key<'_>) {
+        self.table(key).prefetch_fields();
     }
 
     /// Prefetches the cache line of a key's bucket. For a batch of keys, this is the first pass.

@@ -1,5 +1,6 @@
 //! Keys with their hash. A key is hashed once, when a request arrives.
 
+use super::crc16::sum_and_find;
 use crate::types::HashKey;
 
 /// The number of hash slots in a cluster.
@@ -72,11 +73,17 @@ impl Hasher {
 
 /// The hash slot of a key: CRC-16/XMODEM of its hash tag, modulo [`SLOT_COUNT`].
 pub fn hash_slot(key: &[u8]) -> u16 {
-    crc16::State::<crc16::XMODEM>::calculate(hash_tag(key)) % SLOT_COUNT
+    let (sum, may_have_tag) = sum_and_find(key, b'{');
+    (if may_have_tag { sum_of_tag(key) } else { sum }) % SLOT_COUNT
+}
+
+#[inline(never)]
+fn sum_of_tag(key: &[u8]) -> u16 {
+    sum_and_find(hash_tag(key), b'{').0
 }
 
 /// The part of a key between the first `{` and the next `}`. If there is none or it is empty, the whole key.
-fn hash_tag(key: &[u8]) -> &[u8] {
+pub fn hash_tag(key: &[u8]) -> &[u8] {
     let Some(open) = key.iter().position(|byte| *byte == b'{') else { return key };
     let tag = &key[open + 1..];
     match tag.iter().position(|byte| *byte == b'}') {

@@ -12,6 +12,7 @@
 
 pub mod access;
 mod cleared;
+mod crc16;
 pub mod database;
 mod databases;
 pub mod digest;

@@ -125,6 +125,7 @@ fn housekeeping<R: Runtime>(shared: &Shared<R>, ticks: u64, at: Now) {
         look_after_unsent(&mut engine);
     }
     engine.evict_clients();
+    engine.migrations.cached_sockets = shared.targets.borrow_mut().close_idle(at.mono);
     if engine.pause.take_ended(at.mono) {
         engine.wake_held_back();
     }

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use super::config_file::rewrite_config;
 use super::shared::Shared;
-use super::{configure, persistence, replication, sentinel, shutdown};
+use super::{cluster, configure, migrate, persistence, replication, sentinel, shutdown};
 use crate::config::Config;
 use crate::engine::Job;
 use crate::engine::session::SessionHandle;
+use crate::protocol::reply::{Reply, Version};
 use crate::runtime::Runtime;
 
 /// The reply to BGSAVE if the RDB file is not replaced. It must not say that a save has started, because
@@ -76,6 +77,16 @@ pub(super) async fn run<R: Runtime>(
             let is_saved = sentinel::wait_until_saved(shared, change).await;
             output.extend_from_slice(if is_saved { &reply } else { &refusal });
         }
+        Job::ClusterSaved(change, status) => match cluster::wait_until_saved(shared, change).await {
+            Ok(()) => output.extend_from_slice(format!("+{status}\r\n").as_bytes()),
+            Err(why) => {
+                answer(Err(format!("ERR error saving the cluster node config: {why}").into()), output)
+            }
+        },
+        Job::Migrate(migration) => match migrate::run(shared, &migration, client).await {
+            Ok(()) => output.extend_from_slice(b"+OK\r\n"),
+            Err(failure) => Reply::new(output, Version::Resp2).error(failure.text()),
+        },
         Job::AbortShutdown if shutdown::abort(shared) => output.extend_from_slice(b"+OK\r\n"),
         Job::AbortShutdown => output.extend_from_slice(b"-ERR No shutdown in progress.\r\n"),
     }

@@ -56,18 +56,22 @@ pub(super) struct Wanted {
 
 /// The addresses of `bind`, with `port`. Empty if the port is 0. May wait for a name server.
 pub(super) fn addresses<R: Runtime>(config: &Config) -> io::Result<Vec<Wanted>> {
-    let bind = if config.port == 0 { &[][..] } else { &config.bind };
+    addresses_at::<R>(config, config.port)
+}
+
+/// The addresses of `bind`, with this port.
+pub(super) fn addresses_at<R: Runtime>(config: &Config, port: u16) -> io::Result<Vec<Wanted>> {
+    let bind = if port == 0 { &[][..] } else { &config.bind };
     let wanted = |text: &String| {
         let (name, is_optional) = text.strip_prefix('-').map_or((text.as_str(), false), |rest| (rest, true));
         match ip::<R>(name) {
-            Ok(ip) => Some(Ok(Wanted { address: SocketAddr::new(ip, config.port), is_optional })),
+            Ok(ip) => Some(Ok(Wanted { address: SocketAddr::new(ip, port), is_optional })),
             Err(e) if is_optional => {
                 debug!(name, "address not available: {e}");
                 None
             }
             Err(e) => {
-                let text =
-                    format!("Could not create server TCP listening socket {name}:{}: {e}", config.port);
+                let text = format!("Could not create server TCP listening socket {name}:{port}: {e}");
                 Some(Err(io::Error::new(e.kind(), text)))
             }
         }

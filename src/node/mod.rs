@@ -13,6 +13,8 @@
 //! | `cron`, `shutdown` | the periodic work; the steps of a shutdown |
 //! | `replication` | the connections to replicas, and to the primary |
 //! | `peer` | connections that this node opens to other servers |
+//! | `cluster` | the bus and the file of a node in a cluster |
+//! | `migrate` | sends keys to another server |
 //! | `sentinel` | the connections, saves and scripts of a sentinel |
 //! | `persistence` | the data on disk |
 //! | `effects` | passes the effects of commands to the AOF and the replicas |
@@ -21,6 +23,7 @@
 
 mod clients;
 mod clock;
+mod cluster;
 mod config_file;
 mod configure;
 mod connection;
@@ -28,6 +31,7 @@ mod cron;
 mod effects;
 mod jobs;
 mod listeners;
+mod migrate;
 mod options;
 mod peer;
 mod persistence;

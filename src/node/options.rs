@@ -1,5 +1,6 @@
 //! What a node needs to start.
 
+use crate::cluster::ClusterFaults;
 use crate::config::{Apply, Config};
 use crate::engine::Identity;
 use crate::engine::replication::ReplicationFaults;
@@ -41,4 +42,6 @@ pub struct Faults {
     pub replication: ReplicationFaults,
     /// Injected bugs of sentinels.
     pub sentinel: SentinelFaults,
+    /// Injected bugs of Cluster.
+    pub cluster: ClusterFaults,
 }

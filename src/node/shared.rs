@@ -7,6 +7,8 @@ use std::task::{Context, Poll, Waker};
 
 use tokio::sync::oneshot;
 
+use super::cluster::outside::Bus;
+use super::migrate::pool::Pool;
 use super::options::{ApplyHook, Faults};
 use super::persistence::AofWriter;
 use super::replication::Syncs;
@@ -48,6 +50,10 @@ pub(super) struct Shared<R: Runtime> {
     following: RefCell<Option<Waker>>,
     /// The connections of a sentinel, and who waits for its saves.
     pub sentinel: Outside,
+    /// The tasks of the cluster bus.
+    pub bus: Bus,
+    /// Idle connections of MIGRATE.
+    pub targets: RefCell<Pool<R>>,
     runtime: std::marker::PhantomData<fn() -> R>,
 }
 
@@ -83,6 +89,8 @@ impl<R: Runtime> Shared<R> {
             shutdown_askers: RefCell::default(),
             following: RefCell::default(),
             sentinel: Outside::default(),
+            bus: Bus::default(),
+            targets: RefCell::default(),
             runtime: std::marker::PhantomData,
         }
     }
@@ -130,6 +138,9 @@ impl<R: Runtime> Shared<R> {
     pub fn deliver(&self) -> bool {
         let mut engine = self.engine.borrow_mut();
         engine.stats.event_loop_cycles += 1;
+        if engine.cluster.as_ref().is_some_and(|cluster| cluster.has_effects()) {
+            self.bus.work.notify_one();
+        }
         let woken = engine.take_woken();
         if woken.is_empty() {
             return false;

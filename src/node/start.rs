@@ -7,6 +7,7 @@ use tracing::info;
 
 use super::clients::accept_from;
 use super::clock::{TICK_MAX, now};
+use super::cluster::{self, Seat};
 use super::listeners::{self, Listeners};
 use super::options::NodeOptions;
 use super::shared::Shared;
@@ -35,6 +36,8 @@ impl<R: Runtime> Node<R> {
         engine.replication.faults = faults.replication;
         engine.scripts.is_simulated = faults.simulated_scripts;
         let is_sentinel = engine.config.sentinel.is_some();
+        let is_in_cluster = engine.config.cluster.enabled && !is_sentinel;
+        let seat = is_in_cluster.then(|| cluster::load::<R>(&mut engine, faults.cluster)).transpose()?;
         let found = if is_sentinel {
             sentinel::load::<R>(&mut engine, faults.sentinel)?;
             None
@@ -53,12 +56,8 @@ impl<R: Runtime> Node<R> {
         }
         R::spawn(cron::run(shared.clone()));
         match found {
-            Some(plan) => R::spawn(bring_up(shared.clone(), plan, listeners)),
-            None => {
-                accept_from(&shared, listeners);
-                R::tell_phase(Phase::Serving);
-                info!("Ready to accept connections");
-            }
+            Some(plan) => R::spawn(bring_up(shared.clone(), plan, listeners, seat)),
+            None => begin_serving(&shared, Some(listeners), seat),
         }
         Ok(Node { shared })
     }
@@ -99,7 +98,12 @@ impl<R: Runtime> Node<R> {
 }
 
 /// Loads the data from disk. If that takes long, clients are accepted meanwhile and get `-LOADING`.
-async fn bring_up<R: Runtime>(shared: Rc<Shared<R>>, plan: persistence::Plan<R>, listeners: Listeners<R>) {
+async fn bring_up<R: Runtime>(
+    shared: Rc<Shared<R>>,
+    plan: persistence::Plan<R>,
+    listeners: Listeners<R>,
+    seat: Option<Seat<R>>,
+) {
     R::tell_phase(Phase::Loading);
     let mut listeners = Some(listeners);
     let mut patience = std::pin::pin!(R::sleep(TICK_MAX));
@@ -111,11 +115,14 @@ async fn bring_up<R: Runtime>(shared: Rc<Shared<R>>, plan: persistence::Plan<R>,
         work.as_mut().poll(cx)
     });
     match ended.await {
-        Ok(()) => {
-            listeners.into_iter().for_each(|listeners| accept_from(&shared, listeners));
-            R::tell_phase(Phase::Serving);
-            info!("Ready to accept connections");
-        }
+        Ok(()) => begin_serving(&shared, listeners, seat),
         Err(e) => shared.fail(e),
     }
+}
+
+fn begin_serving<R: Runtime>(shared: &Rc<Shared<R>>, listeners: Option<Listeners<R>>, seat: Option<Seat<R>>) {
+    seat.into_iter().for_each(|seat| cluster::start(shared, seat));
+    listeners.into_iter().for_each(|listeners| accept_from(shared, listeners));
+    R::tell_phase(Phase::Serving);
+    info!("Ready to accept connections");
 }

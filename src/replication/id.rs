@@ -7,6 +7,11 @@ use std::fmt;
 pub struct ReplicationId([u8; ReplicationId::LENGTH]);
 
 impl ReplicationId {
+    /// A short form that tells IDs apart, for messages without room for the whole.
+    pub fn digest(&self) -> u32 {
+        xxhash_rust::xxh3::xxh3_64(&self.0) as u32
+    }
+
     /// The length of an ID in bytes.
     pub const LENGTH: usize = 40;
 

@@ -109,7 +109,8 @@ impl Group {
     /// promotion.
     fn is_being_turned(&self, id: ServerId, now: Monotonic) -> bool {
         let (primary, replica) = (self.primary(), &self.servers[&id]);
-        let is_recent = self.config_epoch > 0 && primary.is_reachable() && now - primary.role_since < PATIENCE;
+        let is_recent =
+            self.config_epoch > 0 && primary.is_reachable() && now - primary.role_since < PATIENCE;
         is_recent && replica.info.role == Role::Replica && !replica.follows(&primary.address)
     }
 

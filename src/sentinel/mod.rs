@@ -64,7 +64,6 @@ pub mod pulse;
 mod repair;
 pub mod report;
 pub mod risks;
-pub mod saves;
 pub mod scripts;
 pub mod server;
 pub mod settings;
@@ -76,4 +75,5 @@ mod turning;
 mod upkeep;
 mod warnings;
 
+pub use crate::persistence::saves;
 pub use state::Sentinel;

@@ -233,7 +233,7 @@ fn directives_without_effect_are_named() {
 /// not exist.
 #[test]
 fn what_is_not_safe_to_ignore_is_refused() {
-    for line in ["cluster-enabled yes", "tls-port 6380", "user default off", "loadmodule module.so"] {
+    for line in ["tls-port 6380", "user default off", "loadmodule module.so"] {
         let error = load(&mut Config::default(), line.as_bytes()).expect_err(line);
         assert!(error.reason.contains("not supported"), "{line}: {}", error.reason);
     }

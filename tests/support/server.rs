@@ -39,8 +39,20 @@ impl Target {
         self.start_with(|port| {
             let port = port.to_string();
             let own = ["--port", &port, "--bind", "127.0.0.1", "--save", ""];
-            Ok(own.map(String::from).into_iter().chain(options.iter().cloned()).collect())
+            let mut arguments = [&own.map(String::from), options].concat();
+            if options.iter().any(|option| option == "--cluster-enabled") {
+                arguments.extend(["--dir".into(), self.empty_directory(&port)?]);
+            }
+            Ok(arguments)
         })
+    }
+
+    /// A node of a cluster must not find the nodes.conf of another.
+    fn empty_directory(&self, port: &str) -> Result<String, String> {
+        let path = self.directory.join(format!("node-{port}"));
+        let _ = std::fs::remove_dir_all(&path);
+        std::fs::create_dir(&path).map_err(|error| error.to_string())?;
+        Ok(path.display().to_string())
     }
 
     /// Starts a sentinel with these lines in its configuration file.

@@ -113,6 +113,8 @@ pub struct Choice {
 pub struct Plan {
     /// Path of the server program.
     pub server: String,
+    /// Paths of other server programs, one for each node in turn. If there are none, all nodes run `server`.
+    pub servers: Vec<String>,
     /// Paths of the sentinel programs, one for each node in turn.
     pub sentinels: Vec<String>,
     /// The user's redis.conf; empty if there is none.
@@ -158,7 +160,7 @@ impl Deployment {
                 home.clone(),
                 plan.disk.as_ref(),
                 plan.clock.as_deref(),
-                (&plan.server, &conf),
+                (plan.servers.iter().cycle().nth(node).unwrap_or(&plan.server), &conf),
                 sentinel.as_deref().map(|conf| (program.as_str(), conf)),
             );
             all.push(laid_out.map_err(|e| format!("{}: {e}", home.display()))?);

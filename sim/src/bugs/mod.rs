@@ -11,6 +11,7 @@ mod strings;
 
 use std::sync::OnceLock;
 
+use seawall::cluster::ClusterFaults;
 use seawall::commands;
 use seawall::config::Config;
 use seawall::engine::command::{Command, Flag, Handler};
@@ -96,11 +97,29 @@ pub enum Bug {
     LaterVotes,
     /// A sentinel that has not heard of a promotion demotes the new primary at once.
     HastyDemotion,
+    /// A primary of a cluster serves without a lease.
+    NoLease,
+    /// A vote is sent before it is in nodes.conf.
+    UnsavedVote,
+    /// Replicas vote too.
+    AllNodesVote,
+    /// A primary that has restarted without its data keeps its role.
+    EmptyPrimary,
+    /// A voter forgets in which epoch it has voted.
+    DoubleVote,
+    /// A primary accepts writes during CLUSTER FAILOVER.
+    UnpausedHandover,
+    /// Writes to a key that MIGRATE is sending go unnoticed.
+    UnlockedMigration,
+    /// Replicas are not told which slots are being moved.
+    HiddenOpenSlots,
+    /// The keys of a lost slot stay on the replicas.
+    UnreplicatedDrop,
 }
 
 /// Parts of the failure messages that injected bugs cause. Any other failure, such as a panic, does not show
 /// that the bug can be found.
-const SYMPTOMS: [&str; 24] = [
+const SYMPTOMS: [&str; 26] = [
     "Not linearizable",
     "lost",
     "has ended",
@@ -124,6 +143,8 @@ const SYMPTOMS: [&str; 24] = [
     "has named a writable primary",
     "names a server of another deployment",
     "does not name node",
+    "both accept writes",
+    "after its lease",
     "no convergence after the last fault",
 ];
 
@@ -134,7 +155,7 @@ impl Bug {
     }
 
     /// All injected bugs.
-    pub const ALL: [Bug; 36] = [
+    pub const ALL: [Bug; 45] = [
         Bug::ReplyBeforeWrite,
         Bug::LostIncrement,
         Bug::StaleRead,
@@ -171,6 +192,15 @@ impl Bug {
         Bug::ForeignHello,
         Bug::LaterVotes,
         Bug::HastyDemotion,
+        Bug::NoLease,
+        Bug::UnsavedVote,
+        Bug::AllNodesVote,
+        Bug::EmptyPrimary,
+        Bug::DoubleVote,
+        Bug::UnpausedHandover,
+        Bug::UnlockedMigration,
+        Bug::HiddenOpenSlots,
+        Bug::UnreplicatedDrop,
     ];
 
     /// The scenario that can find it.
@@ -205,6 +235,10 @@ impl Bug {
             | Bug::ForeignHello => "sentinel-failover",
             Bug::LaterVotes => "sentinel-groups",
             Bug::HastyDemotion => "sentinel-changes",
+            Bug::NoLease | Bug::UnsavedVote | Bug::AllNodesVote | Bug::EmptyPrimary => "cluster-failures",
+            Bug::DoubleVote | Bug::UnpausedHandover => "cluster-handovers",
+            Bug::UnlockedMigration | Bug::HiddenOpenSlots => "cluster-moves",
+            Bug::UnreplicatedDrop => "cluster-membership",
         }
     }
 
@@ -247,6 +281,15 @@ impl Bug {
             Bug::ForeignHello => "foreign-hello",
             Bug::LaterVotes => "later-votes",
             Bug::HastyDemotion => "hasty-demotion",
+            Bug::NoLease => "no-lease",
+            Bug::UnsavedVote => "unsaved-vote",
+            Bug::AllNodesVote => "all-nodes-vote",
+            Bug::EmptyPrimary => "empty-primary",
+            Bug::DoubleVote => "double-vote",
+            Bug::UnpausedHandover => "unpaused-handover",
+            Bug::UnlockedMigration => "unlocked-migration",
+            Bug::HiddenOpenSlots => "hidden-open-slots",
+            Bug::UnreplicatedDrop => "unreplicated-drop",
         }
     }
 
@@ -295,6 +338,17 @@ impl Bug {
                 takes_later_votes: self == Bug::LaterVotes,
                 demotes_at_once: self == Bug::HastyDemotion,
             },
+            cluster: ClusterFaults {
+                ignores_lease: self == Bug::NoLease,
+                votes_before_save: self == Bug::UnsavedVote,
+                all_nodes_vote: self == Bug::AllNodesVote,
+
+                votes_twice: self == Bug::DoubleVote,
+                writes_in_handover: self == Bug::UnpausedHandover,
+                migrates_unlocked: self == Bug::UnlockedMigration,
+                hides_open_slots: self == Bug::HiddenOpenSlots,
+                drops_keys_alone: self == Bug::UnreplicatedDrop,
+            },
         }
     }
 
@@ -324,6 +378,7 @@ impl Bug {
 
     /// Changes the node's configuration.
     pub fn configure(self, config: &mut Config) {
+        config.replica_accept_empty_primary |= self == Bug::EmptyPrimary;
         if self == Bug::HastyStop {
             config.shutdown_timeout_seconds = 0;
         }

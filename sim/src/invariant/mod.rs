@@ -4,6 +4,7 @@
 //! the first violation that it finds; the scenario then ends the run and reports it. The invariants
 //! themselves are pure: they get what was seen of the nodes, not the world.
 
+pub(crate) mod cluster;
 mod data;
 mod offsets;
 mod prefix;

@@ -3,6 +3,7 @@
 //! A scenario is a function of its seed. Its report says whether the promises held, and which events and
 //! faults occurred. A run in which no fault occurred proves nothing.
 
+mod cluster;
 mod consumer_groups;
 mod data_types;
 mod durability;
@@ -114,6 +115,11 @@ pub const ALL: &[Scenario] = &[
     sentinel::INCIDENTS,
     sentinel::CHANGES,
     sentinel::groups::SCENARIO,
+    cluster::FAILOVER,
+    cluster::FAILURES,
+    cluster::HANDOVERS,
+    cluster::MOVES,
+    cluster::MEMBERSHIP,
 ];
 
 /// The scenario of this name.

@@ -1,10 +1,15 @@
-//! CLUSTER, ASKING, READONLY and READWRITE on a node without cluster support. Clients and tools call them to
-//! find out whether a server is in a cluster, and read the answer from the error.
+//! CLUSTER, ASKING, READONLY and READWRITE.
 
+mod access;
+mod info;
+mod members;
+mod slots;
+mod views;
+
+use super::help;
 use crate::engine::command::{Category, Command, Flag, Group};
+use crate::engine::session::Session;
 use crate::engine::{Call, Failure};
-
-const DISABLED: Failure = Failure::fixed("ERR This instance has cluster support disabled");
 
 /// The cluster commands.
 pub const COMMANDS: &[Command] = &[CLUSTER, ASKING, READONLY, READWRITE];
@@ -23,15 +28,22 @@ const CLUSTER: Command = Command {
 const READONLY: Command = Command {
     name: "readonly",
     summary: "Allows the connection to read from a cluster replica.",
+    handler: |call| set_mode(call, |session| session.accepts_replica = true),
     ..CONNECTION
 };
 
-const READWRITE: Command = Command { name: "readwrite", summary: "Reverts READONLY.", ..CONNECTION };
+const READWRITE: Command = Command {
+    name: "readwrite",
+    summary: "Reverts READONLY.",
+    handler: |call| set_mode(call, |session| session.accepts_replica = false),
+    ..CONNECTION
+};
 
 const ASKING: Command = Command {
     name: "asking",
     flags: &[Flag::Fast],
     summary: "Allows the next command to use a hash slot that this node is importing.",
+    handler: |call| set_mode(call, |session| session.asking_for = session.commands + 1),
     ..CONNECTION
 };
 
@@ -48,7 +60,6 @@ const VIEW: Command = Command {
     flags: &[Flag::Loading, Flag::Stale],
     group: Group::Cluster,
     since: "3.0.0",
-    handler: disabled,
     ..Command::DEFAULT
 };
 
@@ -61,6 +72,7 @@ const SUBCOMMANDS: &[Command] = &[
         arity: -3,
         summary: "Assigns hash slots to this node.",
         syntax: "slot [slot ...]",
+        handler: slots::add,
         ..CHANGE
     },
     Command {
@@ -69,6 +81,7 @@ const SUBCOMMANDS: &[Command] = &[
         since: "7.0.0",
         summary: "Assigns ranges of hash slots to this node.",
         syntax: "start-slot end-slot [start-slot end-slot ...]",
+        handler: slots::add,
         ..CHANGE
     },
     Command {
@@ -76,6 +89,7 @@ const SUBCOMMANDS: &[Command] = &[
         arity: 2,
         summary: "Increments the configuration epoch of this node.",
         tips: &["nondeterministic_output"],
+        handler: members::bumpepoch,
         ..CHANGE
     },
     Command {
@@ -85,6 +99,7 @@ const SUBCOMMANDS: &[Command] = &[
         summary: "Returns the number of nodes that report a node as failing.",
         syntax: "node-id",
         tips: &["nondeterministic_output"],
+        handler: views::count_failure_reports,
         ..VIEW
     },
     Command {
@@ -93,6 +108,7 @@ const SUBCOMMANDS: &[Command] = &[
         flags: &[Flag::Stale],
         summary: "Returns the number of keys in one hash slot.",
         syntax: "slot",
+        handler: slots::countkeysinslot,
         ..VIEW
     },
     Command {
@@ -100,6 +116,7 @@ const SUBCOMMANDS: &[Command] = &[
         arity: -3,
         summary: "Removes hash slots from this node.",
         syntax: "slot [slot ...]",
+        handler: slots::delete,
         ..CHANGE
     },
     Command {
@@ -108,6 +125,7 @@ const SUBCOMMANDS: &[Command] = &[
         since: "7.0.0",
         summary: "Removes ranges of hash slots from this node.",
         syntax: "start-slot end-slot [start-slot end-slot ...]",
+        handler: slots::delete,
         ..CHANGE
     },
     Command {
@@ -115,12 +133,14 @@ const SUBCOMMANDS: &[Command] = &[
         arity: -2,
         summary: "Promotes this replica to the primary of its shard.",
         syntax: "[FORCE | TAKEOVER]",
+        handler: members::failover,
         ..CHANGE
     },
     Command {
         name: "cluster|flushslots",
         arity: 2,
         summary: "Removes all hash slots from this node.",
+        handler: slots::flushslots,
         ..CHANGE
     },
     Command {
@@ -128,6 +148,7 @@ const SUBCOMMANDS: &[Command] = &[
         arity: 3,
         summary: "Removes a node from this node's list of known nodes.",
         syntax: "node-id",
+        handler: members::forget,
         ..CHANGE
     },
     Command {
@@ -137,14 +158,23 @@ const SUBCOMMANDS: &[Command] = &[
         summary: "Returns keys of a hash slot, up to a limit.",
         syntax: "slot count",
         tips: &["nondeterministic_output"],
+        handler: slots::getkeysinslot,
         ..VIEW
     },
-    Command { name: "cluster|help", arity: 2, since: "5.0.0", summary: "Prints this help.", ..VIEW },
+    Command {
+        name: "cluster|help",
+        arity: 2,
+        since: "5.0.0",
+        summary: "Prints this help.",
+        handler: help,
+        ..VIEW
+    },
     Command {
         name: "cluster|info",
         arity: 2,
         summary: "Returns the state of the cluster.",
         tips: &["nondeterministic_output"],
+        handler: info::info,
         ..VIEW
     },
     Command {
@@ -153,6 +183,7 @@ const SUBCOMMANDS: &[Command] = &[
         flags: &[Flag::Stale],
         summary: "Computes the hash slot of a key.",
         syntax: "key",
+        handler: slots::keyslot,
         ..VIEW
     },
     Command {
@@ -162,6 +193,7 @@ const SUBCOMMANDS: &[Command] = &[
         since: "7.0.0",
         summary: "Lists the connections to and from other nodes.",
         tips: &["nondeterministic_output"],
+        handler: views::links,
         ..VIEW
     },
     Command {
@@ -169,15 +201,23 @@ const SUBCOMMANDS: &[Command] = &[
         arity: -4,
         summary: "Connects this node to another node, so that both are in the same cluster.",
         syntax: "ip port [cluster-bus-port]",
+        handler: members::meet,
         ..CHANGE
     },
-    Command { name: "cluster|myid", arity: 2, summary: "Returns the cluster ID of this node.", ..VIEW },
+    Command {
+        name: "cluster|myid",
+        arity: 2,
+        summary: "Returns the cluster ID of this node.",
+        handler: views::myid,
+        ..VIEW
+    },
     Command {
         name: "cluster|myshardid",
         arity: 2,
         since: "7.2.0",
         summary: "Returns the ID of the shard of this node.",
         tips: &["nondeterministic_output"],
+        handler: views::myshardid,
         ..VIEW
     },
     Command {
@@ -185,6 +225,7 @@ const SUBCOMMANDS: &[Command] = &[
         arity: 2,
         summary: "Returns all known nodes, in the format of nodes.conf.",
         tips: &["nondeterministic_output"],
+        handler: views::nodes,
         ..VIEW
     },
     Command {
@@ -195,6 +236,7 @@ const SUBCOMMANDS: &[Command] = &[
         summary: "Lists the replicas of a primary.",
         syntax: "node-id",
         tips: &["nondeterministic_output"],
+        handler: views::replicas,
         ..VIEW
     },
     Command {
@@ -202,6 +244,7 @@ const SUBCOMMANDS: &[Command] = &[
         arity: -3,
         summary: "Makes this node a replica of another.",
         syntax: "node-id",
+        handler: members::replicate,
         ..CHANGE
     },
     Command {
@@ -210,12 +253,14 @@ const SUBCOMMANDS: &[Command] = &[
         flags: &[Flag::Admin, Flag::NoScript, Flag::Stale],
         summary: "Removes all knowledge of the cluster from this node.",
         syntax: "[HARD | SOFT]",
+        handler: members::reset,
         ..VIEW
     },
     Command {
         name: "cluster|saveconfig",
         arity: 2,
         summary: "Writes the cluster configuration to nodes.conf.",
+        handler: members::saveconfig,
         ..CHANGE
     },
     Command {
@@ -223,13 +268,16 @@ const SUBCOMMANDS: &[Command] = &[
         arity: 3,
         summary: "Sets the configuration epoch of a new node.",
         syntax: "config-epoch",
+        handler: members::set_config_epoch,
         ..CHANGE
     },
     Command {
         name: "cluster|setslot",
         arity: -4,
+        flags: &[Flag::Admin, Flag::Stale, Flag::NoAsyncLoading, Flag::MayReplicate],
         summary: "Sets the owner of a hash slot, or its state during a migration.",
         syntax: "slot <IMPORTING node-id | MIGRATING node-id | NODE node-id | STABLE>",
+        handler: slots::setslot,
         ..CHANGE
     },
     Command {
@@ -238,6 +286,7 @@ const SUBCOMMANDS: &[Command] = &[
         since: "7.0.0",
         summary: "Lists the shards with their hash slots and nodes.",
         tips: &["nondeterministic_output"],
+        handler: views::shards,
         ..VIEW
     },
     Command {
@@ -247,6 +296,7 @@ const SUBCOMMANDS: &[Command] = &[
         summary: "Lists the replicas of a primary.",
         syntax: "node-id",
         tips: &["nondeterministic_output"],
+        handler: views::replicas,
         ..VIEW
     },
     Command {
@@ -254,10 +304,19 @@ const SUBCOMMANDS: &[Command] = &[
         arity: 2,
         summary: "Lists the hash slots with the nodes that serve them.",
         tips: &["nondeterministic_output"],
+        handler: views::slots,
         ..VIEW
     },
 ];
 
-fn disabled(_: &mut Call<'_>) -> Result<(), Failure> {
-    Err(DISABLED)
+fn help(call: &mut Call<'_>) -> Result<(), Failure> {
+    access::enabled(call)?;
+    help::of_container(call)
+}
+
+fn set_mode(call: &mut Call<'_>, set: fn(&mut Session)) -> Result<(), Failure> {
+    access::enabled(call)?;
+    set(call.session());
+    call.reply.ok();
+    Ok(())
 }

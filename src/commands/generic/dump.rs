@@ -38,7 +38,7 @@ fn dump(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) const RESTORE: Command = Command {
     name: "restore",
     arity: -4,
-    flags: &[Flag::Write, Flag::DenyOom],
+    flags: &[Flag::Write, Flag::DenyOom, Flag::Restores],
     group: Group::Generic,
     categories: &[Category::Keyspace, Category::Dangerous],
     keys: &[KeySpec::one(1, &[OW, UPDATE])],
@@ -52,7 +52,7 @@ pub(super) const RESTORE: Command = Command {
 
 pub(super) const RESTORE_ASKING: Command = Command {
     name: "restore-asking",
-    flags: &[Flag::Write, Flag::DenyOom, Flag::Asking],
+    flags: &[Flag::Write, Flag::DenyOom, Flag::Restores, Flag::Asking],
     group: Group::Server,
     since: "3.0.0",
     summary: "Restores a key into a hash slot that this node is importing (internal command).",
@@ -75,6 +75,7 @@ struct Options {
 }
 
 fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
+    let decoded = call.take_restored();
     let options = Options::parse(call)?;
     let key = call.key(1);
     if !options.replace && call.peek(&key).0.is_some() {
@@ -82,11 +83,7 @@ fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::fixed("BUSYKEY Target key name already exists."));
     }
     let expiry_ms = expiry_ms(call, options.absolute)?;
-    let open = if call.engine.debug.skips_checksums { footer::open_unverified } else { footer::open };
-    let body =
-        open(call.arg(PAYLOAD)).ok_or(Failure::fixed("ERR DUMP payload version or checksum are wrong"))?;
-    let limits = Limits::of(&call.engine.config, call.engine.keyspace.hasher().hash_key());
-    let loaded = dump::value(body, &limits).ok_or(Failure::fixed("ERR Bad data format"))?;
+    let loaded = decoded.map_or_else(|| decode(call), Ok)?;
     let removed = call.remove(&key);
     let existed = removed.is_some();
     call.engine.discard(removed);
@@ -98,6 +95,14 @@ fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     call.reply.ok();
     Ok(())
+}
+
+fn decode<'a>(call: &Call<'a>) -> Result<Loaded<'a>, Failure> {
+    let open = if call.engine.debug.skips_checksums { footer::open_unverified } else { footer::open };
+    let body =
+        open(call.arg(PAYLOAD)).ok_or(Failure::fixed("ERR DUMP payload version or checksum are wrong"))?;
+    let limits = Limits::of(&call.engine.config, call.engine.keyspace.hasher().hash_key());
+    dump::value(body, &limits).ok_or(Failure::fixed("ERR Bad data format"))
 }
 
 impl Options {

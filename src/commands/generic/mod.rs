@@ -3,6 +3,7 @@
 mod dump;
 mod expire;
 mod keys;
+mod migrate;
 mod object;
 mod relocate;
 pub(super) mod scan;
@@ -23,6 +24,7 @@ pub const COMMANDS: &[Command] = &[
     expire::EXPIREAT,
     expire::EXPIRETIME,
     scan::KEYS,
+    migrate::MIGRATE,
     relocate::MOVE,
     object::OBJECT,
     expire::PERSIST,

@@ -126,6 +126,9 @@ fn database(call: &Call<'_>, i: usize) -> Result<usize, Failure> {
         Failure::fixed("ERR value is out of range, value must between -2147483648 and 2147483647")
     })?;
     let exists = |db: &usize| *db < call.engine.keyspace.databases.len();
+    if number != 0 {
+        call.refuse_in_cluster("ERR Copying to another database is not allowed in cluster mode")?;
+    }
     usize::try_from(number).ok().filter(exists).ok_or(Failure::DB_INDEX)
 }
 
@@ -150,6 +153,7 @@ pub(super) const MOVE: Command = Command {
 };
 
 fn move_to(call: &mut Call<'_>) -> Result<(), Failure> {
+    call.refuse_in_cluster("ERR MOVE is not allowed in cluster mode")?;
     let (key, db) = (call.key(1), database(call, 2)?);
     if db == call.db_index() {
         return Err(SAME_PLACE);

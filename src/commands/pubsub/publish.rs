@@ -1,5 +1,6 @@
 //! PUBLISH and SPUBLISH.
 
+use crate::cluster::message::Published;
 use crate::engine::command::{Command, Flag, Group, KeySpec};
 use crate::engine::key_flags::NOT_KEY;
 use crate::engine::pubsub::Space;
@@ -29,11 +30,18 @@ pub(super) const SPUBLISH: Command = Command {
     ..PUBLISH
 };
 
-/// Publishes a message here and on the replicas, which have subscribers of their own.
+/// Publishes a message here and on the replicas, which have subscribers of their own. In a cluster it goes over
+/// the bus instead.
 fn publish(call: &mut Call<'_>, space: Space) -> Result<(), Failure> {
     let (channel, message) = (call.arg(1), call.arg(2));
     let received = call.engine.publish(space, channel, message);
-    call.propagate_to_replicas(&[call.original_name(), channel, message]);
+    let is_new = !call.engine.is_applying();
+    match &mut call.engine.cluster {
+        Some(cluster) if is_new => {
+            cluster.publish(Published { is_sharded: space == Space::Shards, channel, text: message })
+        }
+        _ => call.propagate_to_replicas(&[call.original_name(), channel, message]),
+    }
     call.reply.integer(received as i64);
     Ok(())
 }

@@ -83,6 +83,7 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::LOADING);
     }
     let changes = call.engine.config.set(&pairs, local).map_err(|e| Failure::new(e.to_string()))?;
+    call.engine.refresh_cluster(call.now);
     if changes.ask_for(Apply::Memory) {
         call.engine.memory_policy_changed();
     }

@@ -101,6 +101,7 @@ pub(super) const SWAPDB: Command = Command {
 };
 
 fn swapdb(call: &mut Call<'_>) -> Result<(), Failure> {
+    call.refuse_in_cluster("ERR SWAPDB is not allowed in cluster mode")?;
     let number = |word: &[u8]| number::parse_i64(word).and_then(|index| i32::try_from(index).ok());
     let a = number(call.arg(1)).ok_or(Failure::fixed("ERR invalid first DB index"))?;
     let b = number(call.arg(2)).ok_or(Failure::fixed("ERR invalid second DB index"))?;

@@ -145,7 +145,7 @@ fn whole(memory: &MemoryUse) -> Vec<(&'static str, i64)> {
         ("replication.backlog", memory.replication.backlog as i64),
         ("clients.slaves", memory.replication.replicas as i64),
         ("clients.normal", memory.clients as i64),
-        ("cluster.links", 0),
+        ("cluster.links", memory.bus as i64),
         ("aof.buffer", memory.aof_buffer as i64),
         ("lua.caches", memory.scripts as i64),
         ("functions.caches", memory.functions as i64),

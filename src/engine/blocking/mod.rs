@@ -31,6 +31,7 @@ pub(super) use queues::Queues;
 
 use std::time::Duration;
 
+use super::cluster::gate::served_here;
 use super::command::{Flag, Group};
 use super::gates::{self, Admission};
 use super::running::{Running, Source};
@@ -134,12 +135,16 @@ impl Engine {
 
     /// Releases a blocked client without what it waits for. False if it is not blocked.
     pub fn unblock(&mut self, client: SessionHandle, how: Unblocked, now: Now) -> bool {
+        self.release(client, how.failure(), now)
+    }
+
+    /// Releases a blocked client with an error, or as after a timeout.
+    pub(super) fn release(&mut self, client: SessionHandle, failure: Option<Failure>, now: Now) -> bool {
         let Some(blocked) = self.stop_waiting(client) else { return false };
         let prepared = self.prepare(blocked.db, blocked.request.request());
         let session = &mut self.sessions[client];
         let start = session.outbox.len();
         let mut reply = Reply::new(&mut session.outbox, session.version);
-        let failure = how.failure();
         match (&failure, blocked.goal) {
             (Some(failure), _) => reply.error(failure.text()),
             (None, Some(goal)) => self.answer_copies(client, goal),
@@ -278,7 +283,8 @@ impl Engine {
         }
     }
 
-    /// Admits a request that has passed the gates before. Only memory may have run out since.
+    /// Admits a request that has passed the gates before. Since then, its keys may have moved to another node, or
+    /// memory may have run out.
     fn admit_again(
         &mut self,
         client: SessionHandle,
@@ -289,6 +295,7 @@ impl Engine {
     ) -> Result<Running, Failure> {
         let row = gates::resolve(&self.table, prepared, request)?;
         let admission = Admission::new(self, client, row, (request, prepared), now);
+        served_here(&admission)?;
         let (running, intent) = (admission.running(version, Source::Waiting), admission.intent);
         self.make_room_if_limited(intent.has_any(Flag::DenyOom), now)?;
         Ok(running)

@@ -4,13 +4,15 @@ use std::time::Duration;
 
 use super::Unit::{Bytes, Count, Milliseconds};
 use super::View;
-use super::row::{Row, gauge, never, state};
+use super::row::{Row, gauge, state};
 use crate::engine::session::{ClientRole, Traffic};
 use crate::engine::{PausePurpose, PauseScope};
 
 pub(super) const ROWS: &[Row] = &[
     gauge("connected_clients", Count, |view| connected(view).into()),
-    gauge("cluster_connections", Count, never),
+    gauge("cluster_connections", Count, |view| {
+        view.engine.cluster.as_ref().map_or(0, |cluster| cluster.links.len()).into()
+    }),
     gauge("maxclients", Count, |view| view.config.maxclients.into()),
     gauge("client_recent_max_input_buffer", Bytes, |view| {
         largest(view, |traffic| traffic.query_bytes + traffic.query_free_bytes).into()

@@ -1,5 +1,5 @@
 //! Figures about Cluster.
 
-use super::row::{Row, flag, never};
+use super::row::{Row, flag};
 
-pub(super) const ROWS: &[Row] = &[flag("cluster_enabled", never)];
+pub(super) const ROWS: &[Row] = &[flag("cluster_enabled", |view| view.engine.cluster.is_some().into())];

@@ -56,7 +56,7 @@ pub(super) const ROWS: &[Row] = &[
     gauge("mem_total_replication_buffers", Bytes, |view| view.memory().replication.total().into()),
     gauge("mem_clients_slaves", Bytes, |view| view.memory().replication.replicas.into()),
     gauge("mem_clients_normal", Bytes, |view| whole(view.memory().clients)),
-    gauge("mem_cluster_links", Bytes, never),
+    gauge("mem_cluster_links", Bytes, |view| view.engine.bus_bytes().into()),
     gauge("mem_aof_buffer", Bytes, |view| view.engine.aof.policy.held().into()),
     text("mem_allocator", |_| "jemalloc".into()),
     gauge("active_defrag_running", Percent, never),

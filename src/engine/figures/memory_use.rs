@@ -50,6 +50,8 @@ pub struct MemoryUse {
     pub replication: ReplicationMemory,
     /// What the AOF has not written yet.
     pub aof_buffer: usize,
+    /// What waits to be sent on the cluster bus.
+    pub bus: usize,
     /// The memory that the allocator has given out.
     pub allocated: f64,
     /// The allocator's pages in use.
@@ -87,6 +89,7 @@ impl MemoryUse {
             functions: scripts.library_bytes,
             keys: engine.keyspace.len(),
             replication,
+            bus: engine.bus_bytes(),
             aof_buffer,
             allocated: process.allocated as f64,
             active: process.active as f64,

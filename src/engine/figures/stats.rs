@@ -49,7 +49,7 @@ pub(super) const ROWS: &[Row] = &[
     gauge("slave_expires_tracked_keys", Count, |view| view.engine.following.own_expiries().into()),
     gauge("latest_fork_usec", Microseconds, never),
     counter("total_forks", Count, never),
-    gauge("migrate_cached_sockets", Count, never),
+    gauge("migrate_cached_sockets", Count, |view| view.engine.migrations.cached_sockets.into()),
     counter("active_defrag_hits", Count, never),
     counter("active_defrag_misses", Count, never),
     counter("active_defrag_key_hits", Count, never),

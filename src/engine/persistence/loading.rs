@@ -1,5 +1,7 @@
 //! Loads: the entries of a file, and what is known about them meanwhile.
 
+use std::borrow::Cow;
+
 use super::{LoadFigures, Loading};
 use crate::dump::Loaded;
 use crate::engine::Engine;
@@ -8,6 +10,9 @@ use crate::persistence::rdb::Activity;
 use crate::runtime::Now;
 use crate::types::Object;
 use crate::types::stream::Stream;
+
+/// A loaded string of this size keeps the buffer that it has.
+const UNCOPIED_BYTES_MIN: usize = 256 << 10;
 
 impl Engine {
     /// Notes that the data loaded from now on comes from an AOF.
@@ -95,11 +100,11 @@ impl Engine {
             self.persistence.loaded.expired += 1;
             return Ok(());
         }
-        let database = self
-            .loading_keyspace()
-            .databases
-            .get_mut(db)
-            .ok_or("the file uses more databases than are configured")?;
+        let missing = match self.cluster {
+            Some(_) => "the file has keys in another database than 0, which cluster mode does not allow",
+            None => "the file uses more databases than are configured",
+        };
+        let database = self.loading_keyspace().databases.get_mut(db).ok_or(missing)?;
         let Entry::Vacant(vacant) = database.entry(&key) else { return Err("duplicate key") };
         let may_have_expiries = matches!(&loaded, Loaded::Object(Object::Hash(_) | Object::Stream(_)));
         insert(vacant, loaded, expiry_ms, clock);
@@ -131,6 +136,7 @@ pub fn insert(vacant: Vacant<'_>, loaded: Loaded<'_>, expiry_ms: Option<i64>, cl
     let value = match loaded {
         Loaded::Int(number) => NewValue::Int(number),
         Loaded::Object(object) => NewValue::Object(object),
+        Loaded::Text(Cow::Owned(large)) if large.len() >= UNCOPIED_BYTES_MIN => NewValue::Heap(large),
         Loaded::Text(loaded) => {
             text = loaded;
             NewValue::Bytes(&text)

@@ -2,15 +2,23 @@
 //! been passed before it began.
 
 use super::running::{NOT_ALLOWED, Running};
+use crate::cluster::{Cluster, Redirect};
 use crate::engine::command::Flag;
 use crate::engine::gates::{Admission, writes_refused};
 use crate::engine::table::Row;
 use crate::engine::{Engine, Failure, Prepared};
+use crate::keyspace::hash_slot;
 use crate::protocol::request::Request;
 
 const STALE: Failure = Failure::fixed("ERR Can not execute the command on a stale replica");
 const READ_ONLY_SCRIPT: Failure =
     Failure::fixed("ERR Write commands are not allowed from read-only scripts.");
+const NOT_LOCAL: Failure = Failure::fixed("ERR Script attempted to access a non local key in a cluster node");
+const CROSS_SLOT: Failure =
+    Failure::fixed("ERR Script attempted to access keys that do not hash to the same slot");
+const DOWN: Failure = Failure::fixed("ERR Script attempted to execute a command while the cluster is down");
+const DOWN_FOR_WRITES: Failure =
+    Failure::fixed("ERR Script attempted to execute a write command while the cluster is down and readonly");
 
 impl Engine {
     /// Passes a request of a script through these gates.
@@ -24,9 +32,12 @@ impl Engine {
         let admission = Admission::new(self, running.client, row, (request, prepared), running.now);
         allowed_in_script(&admission)?;
         running.serves_stale_data(&admission)?;
-        // Permissions belong here. Redirections in a cluster belong at the end.
+        // Permissions belong here.
         running.may_write(&admission)?;
         running.has_memory(&admission)?;
+        if let Some(cluster) = self.cluster.as_ref().filter(|_| !self.is_applying()) {
+            running.stays_local(cluster, &admission)?;
+        }
         let writes = row.has(Flag::Write);
         running.wrote |= writes;
         self.scripts.batch_has_written |= writes;
@@ -54,6 +65,42 @@ fn allowed_in_script(admission: &Admission<'_>) -> Result<(), Failure> {
 }
 
 impl Running {
+    /// Notes the keys for which the gate of Cluster has admitted the script.
+    pub(super) fn declare<'a>(&mut self, cluster: &Cluster, keys: impl Iterator<Item = &'a [u8]>) {
+        let mut keys = keys.peekable();
+        self.slot = keys.peek().copied().map(hash_slot);
+        if self.slot.is_some_and(|slot| cluster.open.contains_key(&slot)) {
+            self.admitted = keys.map(<[u8]>::to_vec).collect();
+        }
+    }
+
+    /// Refuses keys of other nodes. A script may finish its writes if the cluster goes down meanwhile, and may
+    /// create a key again that it has deleted during a migration.
+    fn stays_local(&mut self, cluster: &Cluster, admission: &Admission<'_>) -> Result<(), Failure> {
+        let &Admission { engine, session, row, request, intent, now, .. } = admission;
+        let mut keys = row.command.keys_of(request).map(|(key, _)| key);
+        match engine.route(cluster, session, (row, request), intent.writes(), now) {
+            Ok(Some(slot)) if *self.slot.get_or_insert(slot) != slot && !self.may_cross_slots => {
+                Err(CROSS_SLOT)
+            }
+            Ok(_) => Ok(()),
+            Err(Redirect::Down | Redirect::DownForWrites)
+                if engine.scripts.batch_has_written
+                    && keys.all(|key| cluster.myself().slots.contains(hash_slot(key))) =>
+            {
+                Ok(())
+            }
+            Err(Redirect::Ask(..) | Redirect::TryAgain)
+                if keys.all(|key| self.admitted.iter().any(|own| own == key)) =>
+            {
+                Ok(())
+            }
+            Err(Redirect::Down) => Err(DOWN),
+            Err(Redirect::DownForWrites) => Err(DOWN_FOR_WRITES),
+            Err(_) => Err(NOT_LOCAL),
+        }
+    }
+
     /// Refuses reads of stale data, if `replica-serve-stale-data` is off.
     #[inline]
     fn serves_stale_data(&self, admission: &Admission<'_>) -> Result<(), Failure> {

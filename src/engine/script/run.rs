@@ -32,6 +32,9 @@ impl Call<'_> {
         read_only: bool,
     ) -> Result<(), Failure> {
         let mut running = self.begin_script(&runnable, read_only)?;
+        if let Some(cluster) = &self.engine.cluster {
+            running.declare(cluster, self.request.iter_from(first).take(keys));
+        }
         let mut machine = self.engine.scripts.machine.take().ok_or(NOT_ALLOWED)?;
         let (request, version, time_us) = (self.request, running.version, self.now.wall.0);
         let is_function = matches!(runnable.kind, Kind::Function(_));
@@ -74,6 +77,9 @@ impl Call<'_> {
         let is_applied = engine.is_applying();
         let is_stale = engine.is_master_down() && !is_applied;
         let shebang = runnable.shebang.unwrap_or_default();
+        if shebang.no_cluster && engine.cluster.is_some() && !is_applied {
+            return Err(Failure::fixed("ERR Can not run script on cluster, 'no-cluster' flag is set."));
+        }
         if is_stale && !shebang.allow_stale {
             return Err(gates::MASTER_DOWN);
         }
@@ -88,6 +94,9 @@ impl Call<'_> {
             is_memory_full: is_memory_full && !shebang.allow_oom && !is_applied,
             is_stale,
             wrote: false,
+            may_cross_slots: runnable.shebang.is_none() || shebang.allow_cross_slot_keys,
+            slot: None,
+            admitted: Vec::new(),
             now: self.now,
             db: self.session().db,
             version: self.reply.version(),

@@ -39,6 +39,12 @@ pub(super) struct Running {
     pub(super) is_stale: bool,
     /// The script has called a command that writes, so it cannot be killed.
     pub(super) wrote: bool,
+    /// In a cluster: whether it may use keys of several hash slots.
+    pub(super) may_cross_slots: bool,
+    /// In a cluster: the hash slot of the keys that it has declared or used.
+    pub(super) slot: Option<u16>,
+    /// In a cluster: the keys that it has declared, if their slot is being moved. They were here when it began.
+    pub(super) admitted: Vec<Vec<u8>>,
     /// The time at which the script began. It does not change for the script.
     pub(super) now: Now,
     /// The client's database before the script. SELECT in a script applies only to the script.

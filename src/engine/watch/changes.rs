@@ -93,7 +93,7 @@ impl Engine {
         found.into_iter().for_each(|client| self.release_watch(client));
     }
 
-    fn holds(&self, db: usize, key: &[u8]) -> bool {
+    pub(in crate::engine) fn holds(&self, db: usize, key: &[u8]) -> bool {
         let database: &Database = &self.keyspace.databases[db];
         database.get(&self.keyspace.hasher().key(key)).is_some()
     }

@@ -56,6 +56,12 @@ impl<R: Runtime> Connection<R> {
     /// Waits for the end of a pause, or until the client is woken. Earlier replies are sent meanwhile. Like in
     /// Redis, the requests of a client that is gone by then are dropped: it may have sent them again.
     pub async fn wait(&mut self, until: Monotonic) -> Wake {
+        if until <= R::now() {
+            // A request that works in slices only lets others run. It is completed even if its client has closed.
+            R::yield_now().await;
+            self.unparsed = !self.input.is_empty();
+            return Wake::Answered;
+        }
         // While DEBUG SLEEP lasts, nothing may be read.
         let is_frozen = self.shared.frozen_until.get() > R::now();
         let mut sleep = std::pin::pin!(R::sleep_until(until));

@@ -112,7 +112,7 @@ impl<R: Runtime> Connection<R> {
         prepared.clear();
         prepared.extend(batch.iter(input).map(|request| engine.prepare(db, request)));
         if prepared.len() > 1 {
-            prepared.iter().for_each(|request| engine.prefetch(db, request));
+            engine.prefetch_all(db, prepared);
         }
         let mut at: Now = now::<R>();
         // Requests for votes arrive together if many primaries fail at once. One save covers them all.

@@ -44,6 +44,12 @@ impl<R: Runtime> Connection<R> {
         Ok((self.stream.peer_address()?, self.stream.local_address()?))
     }
 
+    /// Whether a connection that was not used for a while is still open, and nothing has arrived on it.
+    pub fn is_idle(&self) -> bool {
+        self.bytes().is_empty()
+            && self.stream.try_read(&mut [0]).is_err_and(|e| e.kind() == io::ErrorKind::WouldBlock)
+    }
+
     /// Received bytes that have not been used yet.
     #[inline]
     pub fn bytes(&self) -> &[u8] {

@@ -235,7 +235,7 @@ fn note(engine: &mut Engine, name: &[u8], value: &[u8]) {
     match name {
         b"redis-ver" => info!("Loading RDB produced by version {}", text(value)),
         b"valkey-ver" => info!("Loading RDB produced by Valkey version {}", text(value)),
-        b"ctime" | b"used-mem" | b"redis-bits" => {}
+        b"ctime" | b"used-mem" | b"redis-bits" | b"slot-info" | b"cluster-asm-task" => {}
         b"repl-stream-db" | b"repl-id" | b"repl-offset" => engine.note_loaded_position(name, value),
         b"repl-origin" | b"repl-followed" => engine.note_loaded_origin(name, value),
         b"aof-base" | b"aof-preamble" => {}

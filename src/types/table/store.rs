@@ -110,6 +110,15 @@ impl<V: Payload> Table<V> {
         }
     }
 
+    /// Prefetches the table's own fields. Among thousands of tables, they are seldom in the cache.
+    #[inline]
+    pub fn prefetch_fields(&self) {
+        let start = std::ptr::from_ref(self).cast::<u8>();
+        [0, size_of::<Self>() / 2, size_of::<Self>() - 1]
+            .into_iter()
+            .for_each(|at| prefetch(start.wrapping_add(at)));
+    }
+
     /// Prefetches the cache line of bucket `index`.
     #[inline]
     pub(super) fn prefetch_first(&self, index: usize) {

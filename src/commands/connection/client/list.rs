@@ -165,6 +165,7 @@ pub(super) fn flags(session: &Session) -> String {
         ('R', session.tracking.as_ref().is_some_and(|tracking| tracking.broken)),
         ('B', session.tracking.as_ref().is_some_and(|tracking| tracking.broadcast)),
         ('U', matches!(session.peer, Address::Unix(_))),
+        ('r', session.accepts_replica),
         ('e', session.no_evict),
         ('T', session.no_touch),
     ];

@@ -1,6 +1,7 @@
 //! The options of SORT.
 
 use crate::engine::{Call, Failure};
+use crate::keyspace::key::{hash_slot, hash_tag};
 
 /// The options of a SORT request.
 pub(super) struct Options<'a> {
@@ -54,12 +55,14 @@ impl<'a> Options<'a> {
                 return Ok(2);
             }
             b"by" if left >= 1 => {
+                check_slot(call, at + 1, "ERR BY option of SORT denied in Cluster mode.")?;
                 self.by = Some(call.arg(at + 1));
                 // As in Redis, a BY without `*` turns off sorting even if another BY follows.
                 self.unsorted |= !call.arg(at + 1).contains(&b'*');
                 return Ok(2);
             }
             b"get" if left >= 1 => {
+                check_slot(call, at + 1, "ERR GET option of SORT denied in Cluster mode.")?;
                 self.get.push(call.arg(at + 1));
                 return Ok(2);
             }
@@ -75,4 +78,14 @@ impl<'a> Options<'a> {
         let count = if self.limit.1 < 0 { len } else { self.limit.1.min(len) };
         start as usize..(start + count).min(len) as usize
     }
+}
+
+/// In a cluster, a pattern may only name keys in the slot of the sorted key. So its hash tag must come before `*`.
+fn check_slot(call: &Call<'_>, pattern: usize, error: &'static str) -> Result<(), Failure> {
+    let pattern = call.arg(pattern);
+    let Some(fixed) = pattern.iter().position(|byte| *byte == b'*').map(|star| &pattern[..star]) else {
+        return Ok(());
+    };
+    let stays = hash_tag(fixed) != fixed && hash_slot(fixed) == hash_slot(call.arg(1));
+    if stays { Ok(()) } else { call.refuse_in_cluster(error) }
 }

@@ -3,6 +3,7 @@
 //! As in Redis, the subcommands are not in the command table. They are in the list [`TOOLS`], from which HELP
 //! is written.
 
+mod cluster;
 mod hooks;
 mod samples;
 mod values;
@@ -50,6 +51,13 @@ const TOOLS: &[Tool] = &[
         handler: hooks::change_replication_id,
     },
     Tool {
+        name: "clusterlink",
+        arguments: 5..=5,
+        usage: "CLUSTERLINK KILL <to|from|all> <node-id>",
+        about: "Closes links of the cluster bus.",
+        handler: cluster::kill_links,
+    },
+    Tool {
         name: "config-rewrite-force-all",
         arguments: 2..=2,
         usage: "CONFIG-REWRITE-FORCE-ALL",
@@ -69,6 +77,13 @@ const TOOLS: &[Tool] = &[
         usage: "DIGEST-VALUE <key> [<key> ...]",
         about: "Returns a checksum of each key's value.",
         handler: values::digest_value,
+    },
+    Tool {
+        name: "drop-cluster-packet-filter",
+        arguments: 3..=3,
+        usage: "DROP-CLUSTER-PACKET-FILTER <type>",
+        about: "Ignores messages of this type on the cluster bus; -1 for none.",
+        handler: cluster::drop_messages,
     },
     Tool {
         name: "error",

@@ -31,6 +31,9 @@ struct Wish {
 }
 
 fn failover(call: &mut Call<'_>) -> Result<(), Failure> {
+    call.refuse_in_cluster(
+        "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.",
+    )?;
     let wish = parse(call)?;
     let replication = &call.engine.replication;
     if wish.abort {

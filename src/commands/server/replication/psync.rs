@@ -44,6 +44,11 @@ fn may_ask(call: &mut Call<'_>) -> Result<bool, Failure> {
     if replication.upstream.as_ref().is_some_and(|upstream| !upstream.is_connected()) {
         return Err(LINK_DOWN);
     }
+    if call.engine.cluster.as_ref().is_some_and(|cluster| cluster.awaits_successor()) {
+        return Err(Failure::fixed(
+            "NOMASTERLINK Can't SYNC after a start without data while a replica may take over",
+        ));
+    }
     let replica = replication.replicas.get(&call.client);
     if replica.is_some_and(|replica| !replica.parts.is_all() && !replica.capabilities.eof) {
         return Err(FILTER_NEEDS_EOF);
@@ -54,6 +59,7 @@ fn may_ask(call: &mut Call<'_>) -> Result<bool, Failure> {
 /// Handles `PSYNC ... FAILOVER`: a primary asks this replica to take over its role, and then becomes its
 /// replica (see [`crate::replication::Failover`]).
 fn take_over(call: &mut Call<'_>) -> Result<(), Failure> {
+    call.refuse_in_cluster("ERR FAILOVER not allowed in cluster mode.")?;
     if !call.engine.replication.is_replica() {
         return Err(Failure::fixed("ERR PSYNC FAILOVER can't be sent to a master."));
     }

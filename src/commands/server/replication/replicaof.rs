@@ -25,6 +25,7 @@ pub(in crate::commands::server) const SLAVEOF: Command = Command {
 };
 
 fn replicaof(call: &mut Call<'_>) -> Result<(), Failure> {
+    call.refuse_in_cluster("ERR REPLICAOF not allowed in cluster mode.")?;
     if call.engine.replication.failover.is_under_way() {
         return Err(Failure::fixed("ERR REPLICAOF not allowed while failing over."));
     }

@@ -44,7 +44,10 @@ impl Engine {
         }
         let is_followed = replication.upstream.as_ref().is_some_and(|upstream| upstream.is_followed);
         let began_anew = glimpse.origin.is_some() && glimpse.origin != replication.origin;
+        let is_same_data = glimpse.origin.is_some() && !began_anew;
         match glimpse.is_empty {
+            // In a cluster a refusal causes a failover, and replicas move to empty shards by themselves.
+            true if self.cluster.is_some() && (!is_followed || is_same_data) => None,
             true => Some("is empty"),
             false => (is_followed && began_anew).then_some("has restarted without its data"),
         }
@@ -85,7 +88,7 @@ impl Engine {
     }
 
     /// Drops all data, and the replication ID and offset that belong to it.
-    fn forget_all(&mut self, now: Now) {
+    pub fn forget_all(&mut self, now: Now) {
         for db in 0..self.keyspace.databases.len() {
             if let Some((_, cleared)) = self.clear_database(db, now) {
                 self.discard_later(cleared);
@@ -142,6 +145,10 @@ impl Engine {
             // the stream that it gets.
             upstream.db = self.following.said.db.unwrap_or(0);
             upstream.refused = None;
+        }
+        if let Some(cluster) = &mut self.cluster {
+            // The primary names the slots that are still open after the snapshot.
+            cluster.open.clear();
         }
         self.changes += self.persistence.loaded.keys;
         self.end_sync_load();

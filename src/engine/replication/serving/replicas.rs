@@ -247,7 +247,9 @@ impl Engine {
     /// Call it before effects are handed over.
     #[inline]
     pub fn ask_for_acks(&mut self) {
-        if std::mem::take(&mut self.replication.serving.wants_acks) {
+        // A replica of Redis takes over only at exactly the offset that it was told.
+        let is_final = || self.cluster.as_ref().is_some_and(|cluster| cluster.is_handing_over());
+        if std::mem::take(&mut self.replication.serving.wants_acks) && !is_final() {
             self.tell_replicas(&[b"REPLCONF", b"GETACK", b"*"]);
         }
     }

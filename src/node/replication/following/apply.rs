@@ -174,7 +174,7 @@ impl<R: Runtime> Following<'_, R> {
         prepared.clear();
         prepared.extend((0..count).map(|index| engine.prepare_applied(db, batches.request(index, input))));
         if count > 1 {
-            prepared.iter().for_each(|request| engine.prefetch(db, request));
+            engine.prefetch_all(db, prepared);
         }
         let begun = now::<R>();
         let (mut at, mut done, mut asked, mut end, mut failed) = (begun, 0, false, 0, None);

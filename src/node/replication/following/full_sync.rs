@@ -31,7 +31,7 @@ use crate::config::DisklessLoad;
 use crate::engine::replication::following::Instead;
 use crate::node::clock::now;
 use crate::node::peer::Connection;
-use crate::node::persistence::{self, Behind, Intake};
+use crate::node::persistence::{self, Behind, Intake, Pace};
 use crate::node::shared::Shared;
 use crate::replication::{Form, Link, ReplicationId};
 use crate::runtime::{File, Monotonic, OpenMode, Runtime};
@@ -206,7 +206,7 @@ impl<R: Runtime> Sync<'_, R> {
         let mut intake = Intake::new(&self.shared.engine.borrow(), body.total().unwrap_or(u64::MAX));
         let applies_early = self.shared.engine.borrow().replication.faults.applies_early;
         let first = if applies_early { head.len() / 2 } else { head.len() };
-        let mut is_whole = self.take(&mut intake, &head[..first])?;
+        let mut is_whole = self.take(&mut intake, &head[..first]).await?;
         drop(head);
         while let Some(piece) = body.next(connection, self.hears()).await? {
             if applies_early {
@@ -215,7 +215,7 @@ impl<R: Runtime> Sync<'_, R> {
             if is_whole {
                 return Err(invalid("unexpected data after the end of the snapshot"));
             }
-            is_whole = self.take(&mut intake, piece)?;
+            is_whole = self.take(&mut intake, piece).await?;
             turns.pass(connection).await;
         }
         if !is_whole && !applies_early {
@@ -225,10 +225,12 @@ impl<R: Runtime> Sync<'_, R> {
         loading.end(self.place, intake.libraries())
     }
 
-    fn take(&self, intake: &mut Intake, piece: &[u8]) -> io::Result<bool> {
-        let mut engine = self.shared.engine.borrow_mut();
-        let is_whole = intake.take::<R>(&mut engine, piece);
-        engine.note_loaded(intake.position());
+    async fn take(&self, intake: &mut Intake, piece: &[u8]) -> io::Result<bool> {
+        let engine = &self.shared.engine;
+        let mut pace = Pace::Load(engine.borrow().persistence.loaded.keys);
+        let is_whole = intake.take::<R>(&mut engine.borrow_mut(), piece);
+        engine.borrow_mut().note_loaded(intake.position());
+        pace.keep(self.shared).await;
         is_whole.map_err(|e| invalid(format!("Failed trying to load the MASTER synchronization DB: {e}")))
     }
 
@@ -280,7 +282,7 @@ impl<R: Runtime> Sync<'_, R> {
             let length = file.read_at(&mut buffer, offset)?;
             offset += length as u64;
             let taken = if applies_early { length / 2 } else { length };
-            if self.take(&mut intake, &buffer[..taken])? || applies_early {
+            if self.take(&mut intake, &buffer[..taken]).await? || applies_early {
                 break;
             }
             if length == 0 {

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use tracing::{info, warn};
 
-use crate::config::Config;
+use crate::engine::Engine;
 use crate::node::clock::now;
 use crate::node::peer::Connection;
 use crate::node::shared::Shared;
@@ -51,13 +51,13 @@ pub(super) async fn greet<R: Runtime>(
         return Err(refused(format!("Error reply to PING from master: '{}'", text(&answer))));
     }
     info!("Master replied to PING, replication can continue...");
-    let introduction = introduction(&shared.engine.borrow().config);
+    let introduction = introduction(&shared.engine.borrow());
     introduce(connection, &introduction).await?;
     ask(shared, connection).await
 }
 
 /// AUTH and all REPLCONF options.
-fn introduction(config: &Config) -> Greeting {
+fn introduction(Engine { config, cluster, .. }: &Engine) -> Greeting {
     let mut greeting = Greeting::default();
     greeting.authenticate(&config.masteruser, &config.masterauth.0);
     let port = match config.replica_announce_port {
@@ -70,6 +70,13 @@ fn introduction(config: &Config) -> Greeting {
     }
     greeting.add("capa", &[b"REPLCONF", b"capa", b"eof", b"capa", b"psync2"]);
     greeting.add("version", &[b"REPLCONF", b"version", READS_DUMPS_OF, b"capa", READS_RDB]);
+    if let Some(cluster) = cluster.as_ref().filter(|cluster| cluster.my_head().is_valkey()) {
+        // With this, the primary can name this node as its successor when it shuts down.
+        greeting.add(
+            "set-cluster-node-id",
+            &[b"REPLCONF", b"set-cluster-node-id", cluster.myself().id.as_bytes()],
+        );
+    }
     greeting
 }
 

@@ -1,7 +1,7 @@
-//! Which changes of the state are on disk.
+//! Which changes of sentinel.conf or nodes.conf are on disk.
 //!
-//! A vote, or an epoch that this sentinel has begun, must be on disk before anybody else learns of it.
-//! Otherwise a sentinel that restarts could vote twice. So each change has a number, and what depends on it
+//! A vote, or an epoch that this node has begun, must be on disk before another node learns of it.
+//! Otherwise a node that restarts could vote twice. So each change has a number, and what depends on it
 //! waits until [`Saves::has`] confirms that number.
 
 use std::time::Duration;

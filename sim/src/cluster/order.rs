@@ -1,0 +1,83 @@
+//! What must hold some time after the last fault: all nodes agree, serve, and replicate.
+
+use std::collections::BTreeSet;
+
+use seawall::cluster::{Cluster, Health, Member};
+
+use super::nodes::{Nodes, WAIT_MAX};
+use crate::deployment::Number;
+
+impl Nodes {
+    /// Waits until all nodes agree about the cluster, and all replicas follow their primaries.
+    pub async fn wait_for_order(&self) -> Result<(), String> {
+        self.within(WAIT_MAX, async || self.all().try_for_each(|node| self.check_order(node))).await
+    }
+
+    fn check_order(&self, node: Number) -> Result<(), String> {
+        let look = self.deployment.look(node).ok_or_else(|| format!("node {node} is down"))?;
+        let is_detached = look.upstream.is_some() && !look.is_connected();
+        let trouble = self.view(node, |cluster| self.disorder(cluster)).flatten();
+        let trouble = trouble.or(is_detached.then(|| "it does not follow its primary".into()));
+        trouble.map_or(Ok(()), |trouble| Err(format!("node {node} is not in order: {trouble}")))
+    }
+
+    fn disorder(&self, cluster: &Cluster) -> Option<String> {
+        let epochs: BTreeSet<u64> = cluster.voters().map(|voter| voter.config_epoch).collect();
+        let is_misjudged = |other: &Number| !self.sees(*other, |own| is_known_to(cluster, own.myself()));
+        if let Some((why, _)) = cluster.down() {
+            Some(why.into())
+        } else if cluster.members().count() != self.layout.nodes {
+            Some(format!("it knows {} nodes", cluster.members().count()))
+        } else if epochs.len() < cluster.voters().count() {
+            Some("two primaries have the same epoch".into())
+        } else if !cluster.my_head().is_voter()
+            || cluster.is_handing_over()
+            || !cluster.saves.has(cluster.saves.last())
+        {
+            Some("its role is not settled".into())
+        } else {
+            self.all().find(is_misjudged).map(|other| format!("it is wrong about node {other}"))
+        }
+    }
+
+    /// Waits until each replica has the data of its primary. No client may write any more.
+    pub async fn wait_for_copies(&self) -> Result<(), String> {
+        self.within(WAIT_MAX, async || {
+            self.primaries().into_iter().try_for_each(|primary| self.check_copies(primary))
+        })
+        .await
+    }
+
+    fn check_copies(&self, primary: Number) -> Result<(), String> {
+        let deployment = &self.deployment;
+        let differs = |replica: &Number| deployment.fingerprint(*replica) != deployment.fingerprint(primary);
+        self.replicas(primary).into_iter().find(differs).map_or(Ok(()), |replica| {
+            Err(format!(
+                "node {replica} holds other data than node {primary}: {}",
+                deployment.difference(replica, primary)
+            ))
+        })
+    }
+
+    /// Checks that no node has keys of another shard.
+    pub fn check_strays(&self) -> Result<(), String> {
+        self.all().try_for_each(|node| {
+            let stray = self.deployment.inspect(node, |engine| {
+                let own = &engine.cluster.as_ref()?.my_head().slots;
+                engine.keyspace.databases[0].slots_with_keys().find(|slot| !own.contains(*slot))
+            });
+            stray
+                .flatten()
+                .map_or(Ok(()), |slot| Err(format!("keys of slot {slot} are doubled or lost at node {node}")))
+        })
+    }
+}
+
+/// Whether a node knows another as that knows itself.
+fn is_known_to(cluster: &Cluster, own: &Member) -> bool {
+    cluster.member(own.id).is_some_and(|known| {
+        (known.health, known.role, &known.address, &known.slots)
+            == (Health::Up, own.role, &own.address, &own.slots)
+            && (!own.is_voter() || known.config_epoch == own.config_epoch)
+    })
+}

@@ -1,0 +1,102 @@
+//! The invariants of Cluster.
+//!
+//! - *Owners*: a slot is served by one node in an epoch.
+//! - *Lease*: no two nodes accept writes for a slot at the same moment.
+//! - *Votes*: only owners of slots vote. Each has one vote in an epoch, also across restarts, and that is in its
+//!   nodes.conf before the candidate has it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seawall::cluster::{Cluster, NodeId};
+use seawall::keyspace::hash_slot;
+
+use crate::cluster::{Nodes, TAGS};
+use crate::deployment::Number;
+
+/// What has been seen of a cluster so far.
+#[derive(Debug, Default)]
+pub(crate) struct Rules {
+    /// An operator overrules the cluster, as with TAKEOVER. A slot may then have two owners.
+    pub is_forced: bool,
+    /// For each slot and epoch, the node that has served it.
+    owners: BTreeMap<(u16, u64), NodeId>,
+    /// For each voter and epoch, the node that has got the vote.
+    votes: BTreeMap<(NodeId, u64), NodeId>,
+    /// The nodes that have owned slots, and their machines.
+    voters: BTreeMap<NodeId, Number>,
+}
+
+impl Rules {
+    pub fn check(&mut self, nodes: &Nodes) -> Result<(), String> {
+        let mut writable = [None; TAGS.len()];
+        for node in nodes.all() {
+            nodes.view(node, |cluster| self.check_owners(nodes, node, cluster, &mut writable)).transpose()?;
+        }
+        for node in nodes.all() {
+            nodes.view(node, |cluster| self.check_elections(nodes, cluster)).transpose()?;
+        }
+        Ok(())
+    }
+
+    fn check_owners(
+        &mut self,
+        nodes: &Nodes,
+        node: Number,
+        cluster: &Cluster,
+        writable: &mut [Option<Number>],
+    ) -> Result<(), String> {
+        let (myself, deployment) = (cluster.myself(), &nodes.deployment);
+        if !myself.is_voter() && cluster.report.elected.is_none() {
+            return Ok(());
+        }
+        self.voters.insert(myself.id, node);
+        let (epoch, now) = (myself.config_epoch, deployment.sim().monotonic_clock_of(deployment.id(node)));
+        let slots = TAGS.iter().map(|tag| hash_slot(tag.as_bytes())).zip(writable);
+        for (slot, writer) in slots.filter(|(slot, _)| !self.is_forced && cluster.serves_plainly(*slot, now))
+        {
+            if let Some(other) =
+                self.owners.insert((slot, epoch), myself.id).filter(|other| *other != myself.id)
+            {
+                return Err(format!("{other} and {} both own slot {slot} in epoch {epoch}", myself.id));
+            }
+            if !cluster.is_handing_over()
+                && let Some(other) = writer.replace(node)
+            {
+                return Err(format!("nodes {other} and {node} both accept writes for slot {slot}"));
+            }
+        }
+        Ok(())
+    }
+
+    fn check_elections(&mut self, nodes: &Nodes, cluster: &Cluster) -> Result<(), String> {
+        let won = cluster.report.elected.as_ref().map(|(epoch, votes)| (*epoch, votes));
+        won.into_iter()
+            .chain(cluster.votes())
+            .try_for_each(|votes| self.check_votes(nodes, cluster.myself().id, votes))
+    }
+
+    fn check_votes(
+        &mut self,
+        nodes: &Nodes,
+        candidate: NodeId,
+        (epoch, votes): (u64, &BTreeSet<NodeId>),
+    ) -> Result<(), String> {
+        votes.iter().try_for_each(|voter| {
+            let wrong = match (self.votes.insert((*voter, epoch), candidate), self.voters.get(voter)) {
+                (Some(other), _) if other != candidate => "for two candidates",
+                (_, None) => "without owning slots",
+                (None, Some(node)) if saved_vote(nodes, *node) < Some(epoch) => {
+                    "before that was in its nodes.conf"
+                }
+                _ => return Ok(()),
+            };
+            Err(format!("{voter} has voted in epoch {epoch} {wrong}"))
+        })
+    }
+}
+
+/// `lastVoteEpoch`, which is the last word of the file.
+fn saved_vote(Nodes { deployment, .. }: &Nodes, node: Number) -> Option<u64> {
+    let text = deployment.sim().read_file(deployment.id(node), "nodes.conf".as_ref()).ok()?;
+    String::from_utf8_lossy(&text).split_whitespace().next_back()?.parse().ok()
+}

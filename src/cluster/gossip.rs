@@ -1,0 +1,243 @@
+//! How nodes join, change their addresses and leave, and what they tell each other about third nodes.
+
+use std::time::Duration;
+
+use tracing::{info, warn};
+
+use super::address::Address;
+use super::id::NodeId;
+use super::link::LinkId;
+use super::member::{Health, Member, Role};
+use super::message::{Gossip, Header, Rumour, node_flag};
+use super::state::Cluster;
+
+/// The limits on rumours in one message: about random nodes, and about suspected ones.
+const RANDOM_RUMOURS_MAX: usize = 20;
+const SUSPECTS_MAX: usize = 64;
+const HANDSHAKE_MIN: Duration = Duration::from_secs(1);
+/// The most nodes that a cluster may have.
+pub(super) const MEMBERS_MAX: usize = 16_384;
+
+impl Cluster {
+    /// CLUSTER MEET: invites the node at this address.
+    pub fn meet(&mut self, address: Address) {
+        self.begin_handshake(address, true);
+    }
+
+    fn begin_handshake(&mut self, address: Address, is_invited: bool) {
+        if !self.members().any(|member| !member.has_joined() && member.address == address) {
+            let (id, now) = (NodeId::random(&mut self.random), self.now.mono);
+            self.add(Member { handshake_since: Some(now), is_invited, ..Member::new(id, address, now) });
+        }
+    }
+
+    fn add(&mut self, member: Member) {
+        if self.members.len() < MEMBERS_MAX {
+            let id = member.id;
+            self.members.insert(id, member);
+            self.dial(id);
+        }
+    }
+
+    pub(super) fn remove(&mut self, id: NodeId) {
+        let Some(Member { contact, handshake_since, .. }) = self.members.remove(&id) else { return };
+        [contact.outbound, contact.inbound].into_iter().flatten().for_each(|link| self.close(link));
+        self.open.retain(|_, open| open.partner() != id);
+        if handshake_since.is_none() {
+            self.changed();
+        }
+    }
+
+    pub(super) fn expire_members(&mut self) {
+        let (now, limit) = (self.now.mono, self.timeout().max(HANDSHAKE_MIN));
+        self.forgotten.retain(|_, until| now < *until);
+        for id in self.others(|member| member.handshake_since.is_some_and(|since| now - since > limit)) {
+            warn!(
+                "Handshake with {} timed out: its cluster bus port does not answer",
+                self.members[&id].address
+            );
+            self.remove(id);
+        }
+    }
+
+    /// An unknown node has sent MEET.
+    pub(super) fn take_invitation(&mut self, link: LinkId, header: &Header, gossip: &Gossip) {
+        if let Some(address) = self.address_of_sender(link, header).filter(|_| header.sender != self.id) {
+            self.begin_handshake(address, false);
+            gossip.rumours.iter().for_each(|rumour| self.add_rumoured(rumour));
+        }
+    }
+
+    /// A node has answered on a link to `expected`. Returns whether the link is that node's.
+    pub(super) fn identify(
+        &mut self,
+        link: LinkId,
+        expected: NodeId,
+        dialled: Address,
+        header: &Header,
+    ) -> bool {
+        let Some(member) = self.members.get_mut(&expected) else { return false };
+        if !member.has_joined() {
+            return self.end_handshake(link, expected, dialled, header);
+        }
+        if expected == header.sender {
+            self.set_address(expected, dialled);
+            return true;
+        }
+        if dialled == member.address && !std::mem::replace(&mut member.is_displaced, true) {
+            warn!("Node {} answers at {dialled} instead of {expected}", header.sender);
+        }
+        self.close(link);
+        false
+    }
+
+    fn end_handshake(&mut self, link: LinkId, made_up: NodeId, dialled: Address, header: &Header) -> bool {
+        let id = header.sender;
+        if self.members.contains_key(&id) {
+            self.remove(made_up);
+            self.members.entry(id).and_modify(|known| known.rumoured = Some(dialled));
+            return false;
+        }
+        let Some(member) = self.members.remove(&made_up) else { return false };
+        info!("Handshake with node {id} at {dialled} completed");
+        self.members.insert(id, Member { id, handshake_since: None, ..member });
+        self.links.entry(link).and_modify(|link| link.member = Some(id));
+        self.forgotten.remove(&id);
+        self.due.announcement = true;
+        self.changed();
+        true
+    }
+
+    fn address_of_sender(&self, link: LinkId, header: &Header) -> Option<Address> {
+        let (_, remote) = self.links.get(&link)?.ends?;
+        let announced = &header.address;
+        let host = if announced.host.is_empty() { remote.to_string() } else { announced.host.clone() };
+        Some(Address { host, ..*announced })
+    }
+
+    /// A node itself is believed when it has a new address. What others say is tried first.
+    pub(super) fn learn_address(&mut self, link: LinkId, header: &Header) {
+        let Some((address, member)) = self.address_of_sender(link, header).zip(self.member(header.sender))
+        else {
+            return;
+        };
+        if member.contact.inbound == Some(link) && address != member.address {
+            member.contact.outbound.into_iter().for_each(|outdated| self.close(outdated));
+            self.set_address(header.sender, address);
+        }
+    }
+
+    fn set_address(&mut self, id: NodeId, address: Address) {
+        let Some(member) = self.members.get_mut(&id) else { return };
+        member.is_displaced = false;
+        if member.address != address {
+            info!("Address updated for node {id}, now {address}");
+            (member.address, self.due.save) = (address, true);
+        }
+    }
+
+    /// The address in nodes.conf may be from before a move, so the first node of the cluster that connects
+    /// corrects it.
+    pub(super) fn learn_own_host(&mut self, link: LinkId, is_trusted: bool) {
+        let is_wanted = is_trusted && !self.has_seen_own_host || self.myself().address.host.is_empty();
+        let ends = self.links.get(&link).and_then(|link| link.ends);
+        if let Some((local, _)) = ends.filter(|_| is_wanted && self.announced_host().is_none()) {
+            self.has_seen_own_host = is_trusted;
+            self.set_address(self.id, Address { host: local.to_string(), ..self.myself().address });
+        }
+    }
+
+    pub(super) fn take_gossip(&mut self, sender: NodeId, gossip: &Gossip) {
+        for (id, seconds) in &gossip.forgotten {
+            if ![self.id, self.my_head().id, sender].contains(id) && self.members.contains_key(id) {
+                self.ban(*id, Duration::from_secs(*seconds));
+            }
+        }
+        for rumour in &gossip.rumours {
+            self.add_rumoured(rumour);
+            self.take_rumour(sender, rumour);
+        }
+    }
+
+    /// Forgets a node, and ignores gossip about it for some time.
+    pub(super) fn ban(&mut self, id: NodeId, duration: Duration) {
+        self.forgotten.insert(id, self.now.mono + duration);
+        self.remove(id);
+    }
+
+    /// A node that the sender cannot reach is not added. Otherwise one node that
+    /// has missed CLUSTER FORGET would bring it back to all.
+    fn add_rumoured(&mut self, Rumour { id, address, flags, .. }: &Rumour) {
+        let is_usable = flags
+            & (node_flag::NO_ADDRESS | node_flag::HANDSHAKE | node_flag::FAILED | node_flag::SUSPECTED)
+            == 0;
+        if is_usable && !self.members.contains_key(id) && !self.forgotten.contains_key(id) {
+            let role = if flags & node_flag::REPLICA == 0 { Role::Primary } else { Role::Replica(None) };
+            self.add(Member { role, ..Member::new(*id, address.clone(), self.now.mono) });
+            self.due.announcement = true;
+            self.changed();
+        }
+    }
+
+    fn take_rumour(&mut self, sender: NodeId, rumour: &Rumour) {
+        let Some(member) = self.members.get_mut(&rumour.id).filter(|member| member.id != self.id) else {
+            return;
+        };
+        if rumour.flags & (node_flag::SUSPECTED | node_flag::FAILED) != 0 {
+            member.reports.insert(sender, self.now.mono);
+            return self.fail_if_agreed(rumour.id);
+        }
+        member.reports.remove(&sender);
+        if member.contact.awaited_since.is_some() && rumour.address != member.address {
+            member.rumoured = Some(rumour.address.clone());
+        }
+    }
+
+    pub(super) fn take_names(&mut self, sender: NodeId, gossip: &Gossip) {
+        let Some(member) = self.members.get_mut(&sender) else { return };
+        let shard = gossip.shard.unwrap_or(member.shard);
+        member.knows_shards = gossip.shard.is_some() || member.status.is_some();
+        if (&member.hostname, &member.nodename, member.shard) != (&gossip.hostname, &gossip.nodename, shard) {
+            (member.hostname, member.nodename) = (gossip.hostname.clone(), gossip.nodename.clone());
+            (member.shard, self.due.save) = (shard, true);
+        }
+    }
+
+    /// Redis 7.0 logs a warning for each extension but the host name, so it gets no others.
+    pub(super) fn gossip_for(&mut self, receiver: NodeId) -> Gossip {
+        let rumours =
+            self.choose_subjects(receiver).iter().map(|id| self.rumour(&self.members[id])).collect();
+        let mut gossip = Gossip { rumours, hostname: self.myself().hostname.clone(), ..Gossip::default() };
+        if self.member(receiver).is_some_and(|member| member.knows_shards) {
+            let forgotten =
+                self.forgotten.iter().map(|(id, until)| (*id, (*until - self.now.mono).as_secs()));
+            gossip.forgotten = forgotten.filter(|(_, seconds)| *seconds > 0).take(MEMBERS_MAX).collect();
+            (gossip.nodename, gossip.shard) = (self.myself().nodename.clone(), Some(self.my_head().shard));
+        }
+        gossip
+    }
+
+    fn choose_subjects(&mut self, receiver: NodeId) -> Vec<NodeId> {
+        let is_news = |member: &Member| member.health != Health::Up || member.contact.answered_at.is_some();
+        let subjects = self.others(|member| member.id != receiver && member.has_joined() && is_news(member));
+        let (suspects, rest) =
+            subjects.into_iter().partition(|id| self.members[id].health == Health::Suspected);
+        let wanted = (self.members.len() / 10).clamp(3, RANDOM_RUMOURS_MAX);
+        [self.sample(rest, wanted), self.sample(suspects, SUSPECTS_MAX)].concat()
+    }
+
+    fn sample(&mut self, mut ids: Vec<NodeId>, count: usize) -> Vec<NodeId> {
+        (0..count.min(ids.len())).map(|_| ids.swap_remove(self.random_below(ids.len()))).collect()
+    }
+
+    fn rumour(&self, member: &Member) -> Rumour {
+        let seconds = |at: Option<_>| at.map_or(0, |at| (self.unix_ms(at) / 1000) as u32);
+        Rumour {
+            id: member.id,
+            ping_sent_seconds: seconds(member.contact.awaited_since),
+            pong_received_seconds: seconds(member.contact.answered_at),
+            address: member.address.clone(),
+            flags: member.flags(),
+        }
+    }
+}

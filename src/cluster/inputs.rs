@@ -1,0 +1,149 @@
+//! Ticks and saves, and what comes before and after each input.
+
+use std::time::Duration;
+
+use tracing::{info, warn};
+
+use super::address::{BUS_PORT_OFFSET, is_host, is_name};
+use super::effect::Effect;
+use super::local::Local;
+use super::state::Cluster;
+use crate::config::Config;
+use crate::runtime::Now;
+
+/// The time between two calls of [`Cluster::tick`].
+pub const TICK: Duration = Duration::from_millis(100);
+const TICKS_PER_SECOND: u64 = 10;
+
+impl Cluster {
+    /// Takes note of the time, the parameters and the state of the data. Call it before each input.
+    pub fn observe(&mut self, config: &Config, local: Local, now: Now) {
+        (self.local, self.now) = (local, now);
+        self.configure(config);
+        if local.linked_at.is_some() {
+            (self.in_step_at, self.has_foreign_data) = (local.linked_at, false);
+        }
+        self.myself_mut().offset = local.offset.filter(|_| !self.has_foreign_data).unwrap_or(0);
+    }
+
+    fn configure(&mut self, config: &Config) {
+        self.repl_ping_period = Duration::from_secs(config.repl_ping_replica_period_seconds.into());
+        let port = first_set(config.cluster.announce_port, config.port);
+        if self.settings == config.cluster && self.myself().address.port == port {
+            return;
+        }
+        self.has_seen_own_host &= self.settings.announce_ip == config.cluster.announce_ip;
+        self.settings = config.cluster.clone();
+        (self.due.announcement, self.due.save) = (true, true);
+        let (settings, host) = (&config.cluster, self.announced_host().map(str::to_owned));
+        // The bus stays where it is if CONFIG SET changes the client port.
+        let bus_port = *self.listens_on.get_or_insert(Cluster::bus_port(config).unwrap_or(0));
+        let myself = self.myself_mut();
+        myself.address.port = port;
+        myself.address.bus_port = first_set(settings.announce_bus_port, bus_port);
+        myself.address.host = host.unwrap_or_else(|| myself.address.host.clone());
+        myself.hostname = settings.announce_hostname.clone();
+        myself.nodename =
+            Some(settings.announce_nodename.clone()).filter(|name| is_name(name)).unwrap_or_default();
+        myself.never_fails_over = settings.replica_no_failover;
+    }
+
+    /// The port on which the bus listens. `None` if the client port is too high to derive it.
+    pub fn bus_port(config: &Config) -> Option<u16> {
+        Some(config.cluster.port).filter(|port| *port != 0).or(config.port.checked_add(BUS_PORT_OFFSET))
+    }
+
+    pub(super) fn announced_host(&self) -> Option<&str> {
+        Some(self.settings.announce_ip.as_str()).filter(|host| !host.is_empty() && is_host(host))
+    }
+
+    /// Does what depends on time.
+    pub fn tick(&mut self) {
+        self.ticks += 1;
+        self.expire_members();
+        self.keep_links();
+        self.ping_due();
+        self.detect_failures();
+        self.tick_handover();
+        self.leave_chain();
+        self.help_orphans();
+        if self.ticks.is_multiple_of(TICKS_PER_SECOND) {
+            self.each_second();
+        }
+        if self.due.announcement || self.due.announced_flags != self.status().flags {
+            self.announce();
+        }
+    }
+
+    fn each_second(&mut self) {
+        self.ping_one();
+        self.settle_imports();
+        self.resign_if_empty();
+        if self.due.save {
+            self.saves.note();
+        }
+    }
+
+    /// Draws the conclusions from an input. Call it after each one.
+    pub fn conclude(&mut self) {
+        self.continue_restart();
+        self.continue_handover();
+        self.continue_candidacy();
+        self.send_vote();
+        self.judge_service();
+    }
+
+    /// What has to be done outside, in this order.
+    pub fn take_effects(&mut self) -> Vec<Effect> {
+        if self.saves.begin() || self.saves.retry(self.now.mono) {
+            (self.saving_claim, self.due.save) = (self.claim(), false);
+            self.effects.push(Effect::Save(self.nodes_conf()));
+        }
+        std::mem::take(&mut self.effects)
+    }
+
+    /// Whether a command has left something to do.
+    #[inline]
+    pub fn has_effects(&self) -> bool {
+        !self.effects.is_empty()
+    }
+
+    /// Whether requests may be served elsewhere than at the last call, or no longer have to wait.
+    pub fn take_rerouting(&mut self) -> bool {
+        std::mem::take(&mut self.due.rerouting)
+    }
+
+    /// The save of the last [`Effect::Save`] has ended.
+    pub fn saved(&mut self, result: Result<(), String>) {
+        match (&result, &self.saves.failure) {
+            (Err(why), None) => {
+                warn!(
+                    "Could not save the cluster config file: {why}. Until it can, this node neither votes nor claims new slots"
+                );
+            }
+            (Ok(()), Some(_)) => info!("The cluster config file can be saved again"),
+            _ => {}
+        }
+        if result.is_ok() && self.saved_claim != self.saving_claim {
+            self.publish_claim();
+        }
+        self.saves.end(result, self.now.mono);
+    }
+
+    fn publish_claim(&mut self) {
+        let is_promoted = self.saved_claim.primary.is_some() && self.saving_claim.primary.is_none();
+        let is_urgent = is_promoted || self.saved_claim.epoch != self.saving_claim.epoch;
+        self.saved_claim = self.saving_claim.clone();
+        if is_promoted {
+            self.service.lease_from = self.now.mono;
+        }
+        self.due.announcement = true;
+        if is_urgent {
+            self.announce();
+        }
+    }
+}
+
+fn first_set(port: u16, otherwise: u16) -> u16 {
+    if port == 0 { otherwise } else { port }
+}

@@ -1,0 +1,165 @@
+//! Reads messages from bytes that may be malformed.
+
+use super::parts::*;
+use crate::cluster::address::{Address, HOST_BYTES, is_host, is_name};
+use crate::cluster::id::NodeId;
+use crate::cluster::slots::SlotSet;
+
+/// The limit on messages that carry no data of clients or modules. The longest possible gossip fits.
+const CONTROL_BYTES_MAX: usize = 8 << 20;
+
+/// The bytes are not those of the bus. The link must be closed, since the next message cannot be found.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct NotBus;
+
+/// The length of the message with which the bytes begin. `None` if more bytes are needed to tell.
+pub fn length(bytes: &[u8]) -> Result<Option<usize>, NotBus> {
+    let mut input = Input(bytes);
+    if input.array().is_some_and(|signature| signature != SIGNATURE) {
+        return Err(NotBus);
+    }
+    let (Some(length), Some(_), Some(kind)) = (input.u32(), input.u32(), input.u16()) else {
+        return Ok(None);
+    };
+    let limit = if matches!(kind, 4 | 9 | 10) { usize::MAX } else { CONTROL_BYTES_MAX };
+    (HEADER_BYTES..=limit).contains(&(length as usize)).then_some(Some(length as usize)).ok_or(NotBus)
+}
+
+impl<'a> Message<'a> {
+    /// Reads one whole message. `None` if it is malformed, or of an unknown version or type.
+    pub fn parse(bytes: &'a [u8]) -> Option<Message<'a>> {
+        let mut input = Input(bytes);
+        let is_framed = input.array()? == SIGNATURE && input.u32()? as usize == bytes.len();
+        if !is_framed || input.u16()? != VERSION {
+            return None;
+        }
+        let (header, contents) = input.header()?;
+        let body = input.body(contents)?;
+        input.0.is_empty().then_some(Message { header, body })
+    }
+}
+
+/// What the header says about the body.
+#[derive(Clone, Copy)]
+struct Contents {
+    kind: u16,
+    rumours: u16,
+    extensions: u16,
+}
+
+/// The bytes that have not been read yet.
+struct Input<'a>(&'a [u8]);
+
+impl<'a> Input<'a> {
+    fn header(&mut self) -> Option<(Header, Contents)> {
+        let (port, kind, rumours) = (self.u16()?, self.u16()?, self.u16()?);
+        let (current_epoch, epoch, offset) = (self.u64()?, self.u64()?, self.u64()?);
+        let (sender, slots, primary) = (self.id()?, self.slots()?, self.optional_id()?);
+        let (host, extensions) = (self.host()?, self.u16()?);
+        let (_, status, _other_port) = (self.take(UNUSED_BYTES)?, status(*self.array()?), self.u16()?);
+        let (bus_port, node_flags, &[state, flags, _, _]) = (self.u16()?, self.u16()?, self.array()?);
+        let (address, claim) = (Address { host, port, bus_port }, Claim { primary, epoch, slots });
+        let is_down = state != 0;
+        let header =
+            Header { sender, address, current_epoch, claim, offset, node_flags, flags, is_down, status };
+        let extensions = if flags & flag::EXTENSIONS == 0 { 0 } else { extensions };
+        (primary != Some(sender)).then_some((header, Contents { kind, rumours, extensions }))
+    }
+
+    fn body(&mut self, contents: Contents) -> Option<Body<'a>> {
+        Some(match contents.kind {
+            0 => Body::Ping(self.gossip(contents)?),
+            1 => Body::Pong(self.gossip(contents)?),
+            2 => Body::Meet(self.gossip(contents)?),
+            3 => Body::Fail(self.id()?),
+            4 | 10 => Body::Publish(self.published(contents.kind == 10)?),
+            5 => Body::VoteRequest,
+            6 => Body::Vote,
+            7 => Body::Update { epoch: self.u64()?, owner: self.id()?, slots: Box::new(self.slots()?) },
+            8 => Body::HandoverRequest,
+            _ => return None,
+        })
+    }
+
+    fn published(&mut self, is_sharded: bool) -> Option<Published<'a>> {
+        let (channel, text) = (self.u32()? as usize, self.u32()? as usize);
+        Some(Published { is_sharded, channel: self.take(channel)?, text: self.take(text)? })
+    }
+
+    /// A damaged rumour is left out. The rest of the message still shows that its sender is alive.
+    fn gossip(&mut self, contents: Contents) -> Option<Gossip> {
+        let mut gossip = Gossip::default();
+        for _ in 0..contents.rumours {
+            gossip.rumours.extend(Input(self.take(104)?).rumour());
+        }
+        (0..contents.extensions).try_for_each(|_| self.extension(&mut gossip))?;
+        Some(gossip)
+    }
+
+    fn rumour(&mut self) -> Option<Rumour> {
+        let (id, ping_sent_seconds, pong_received_seconds) = (self.id()?, self.u32()?, self.u32()?);
+        let address = Address { host: self.host()?, port: self.u16()?, bus_port: self.u16()? };
+        Some(Rumour { id, ping_sent_seconds, pong_received_seconds, address, flags: self.u16()? })
+    }
+
+    /// Types from 4 on are skipped: Redis 8 sends a secret as type 4, and Valkey an address.
+    fn extension(&mut self, gossip: &mut Gossip) -> Option<()> {
+        let (length, kind, _) = (self.u32()? as usize, self.u16()?, self.u16()?);
+        let mut data = Input(self.take(length.checked_sub(8).filter(|length| length % 8 == 0)?)?);
+        match kind {
+            0 => gossip.hostname = text(data.0, is_name),
+            1 => gossip.nodename = text(data.0, is_name),
+            2 => gossip.forgotten.extend(data.id().zip(data.u64())),
+            3 => gossip.shard = data.id(),
+            _ => {}
+        }
+        Some(())
+    }
+
+    fn take(&mut self, length: usize) -> Option<&'a [u8]> {
+        self.0.split_off(..length)
+    }
+
+    fn array<const N: usize>(&mut self) -> Option<&'a [u8; N]> {
+        self.take(N)?.try_into().ok()
+    }
+
+    fn u16(&mut self) -> Option<u16> {
+        self.array().copied().map(u16::from_be_bytes)
+    }
+
+    fn u32(&mut self) -> Option<u32> {
+        self.array().copied().map(u32::from_be_bytes)
+    }
+
+    fn u64(&mut self) -> Option<u64> {
+        self.array().copied().map(u64::from_be_bytes)
+    }
+
+    fn id(&mut self) -> Option<NodeId> {
+        self.optional_id().flatten()
+    }
+
+    fn optional_id(&mut self) -> Option<Option<NodeId>> {
+        let bytes = self.take(NodeId::BYTES)?;
+        if bytes == [0; NodeId::BYTES] { Some(None) } else { NodeId::parse(bytes).map(Some) }
+    }
+
+    fn slots(&mut self) -> Option<SlotSet> {
+        self.array().map(SlotSet::from_bytes)
+    }
+
+    fn host(&mut self) -> Option<String> {
+        self.take(HOST_BYTES).map(|bytes| text(bytes, is_host))
+    }
+}
+
+fn status([a, b, c, flags, stream @ ..]: [u8; 8]) -> Option<Status> {
+    ([a, b, c] == STATUS_MARK).then(|| Status { flags, stream: u32::from_be_bytes(stream) })
+}
+
+/// The text before the first zero. One that could break nodes.conf or a reply counts as missing.
+fn text(bytes: &[u8], is_valid: fn(&str) -> bool) -> String {
+    let bytes = bytes.split(|byte| *byte == 0).next().unwrap_or_default();
+    str::from_utf8(bytes).ok().filter(|text| is_valid(text)).unwrap_or_default().to_owned()
+}

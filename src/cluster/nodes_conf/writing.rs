@@ -1,0 +1,65 @@
+//! Describes nodes as text.
+
+use super::FLAG_NAMES;
+use crate::cluster::member::Member;
+use crate::cluster::message::node_flag;
+use crate::cluster::slots::OpenSlot;
+use crate::cluster::state::Cluster;
+
+impl Cluster {
+    /// The content of nodes.conf.
+    pub fn nodes_conf(&self) -> String {
+        let joined = self.members().filter(|member| member.has_joined());
+        let lines: String =
+            joined.map(|member| self.line(member, &self.stored_names(member)) + "\n").collect();
+        format!("{lines}vars currentEpoch {} lastVoteEpoch {}\n", self.current_epoch, self.vote_epoch)
+    }
+
+    /// A node's line in CLUSTER NODES.
+    pub fn describe(&self, member: &Member) -> String {
+        self.line(member, &labelled(",", &member.hostname))
+    }
+
+    /// Other servers refuse a file in which a replica has another shard ID than its primary.
+    fn stored_names(&self, member: &Member) -> String {
+        let (nodename, shard) =
+            (labelled(",nodename=", &member.nodename), self.head_of(self.head_of(member)).shard);
+        format!(",{},tls-port=0{nodename},shard-id={shard}", member.hostname)
+    }
+
+    fn line(&self, member: &Member, names: &str) -> String {
+        let Member { id, address, contact, .. } = member;
+        let primary = member.primary().filter(|id| self.members.contains_key(id));
+        let primary = primary.map_or("-".into(), |id| id.to_string());
+        let [ping, pong] =
+            [contact.awaited_since, contact.answered_at].map(|at| at.map_or(0, |at| self.unix_ms(at)));
+        let link = if *id == self.id || self.link_to(*id).is_some() { "connected" } else { "disconnected" };
+        let (flags, epoch, slots) =
+            (self.flag_names(member), self.head_of(member).config_epoch, self.slot_words(member));
+        format!("{id} {address}{names} {flags} {primary} {ping} {pong} {epoch} {link}{slots}")
+    }
+
+    fn flag_names(&self, member: &Member) -> String {
+        let flags = member.flags() | if member.id == self.id { node_flag::MYSELF } else { 0 };
+        let names = FLAG_NAMES.iter().filter(|(flag, _)| flags & flag != 0);
+        names.map(|(_, name)| *name).collect::<Vec<_>>().join(",")
+    }
+
+    /// A replica does not show the open slots of its primary: tools would try to close them there.
+    fn slot_words(&self, member: &Member) -> String {
+        let owned = member.slots.ranges().map(|range| match range.into_inner() {
+            (first, last) if first == last => format!(" {first}"),
+            (first, last) => format!(" {first}-{last}"),
+        });
+        let open = (member.id == self.id && member.is_primary()).then_some(&self.open);
+        let open = open.into_iter().flatten().map(|(slot, open)| match open {
+            OpenSlot::Migrating(id) => format!(" [{slot}->-{id}]"),
+            OpenSlot::Importing(id) => format!(" [{slot}-<-{id}]"),
+        });
+        owned.chain(open).collect()
+    }
+}
+
+fn labelled(label: &str, text: &str) -> String {
+    if text.is_empty() { String::new() } else { format!("{label}{text}") }
+}

@@ -1,0 +1,92 @@
+//! What a primary does after its start. If it has lost its data, it lets a replica take over that still has them.
+
+use std::time::Duration;
+
+use tracing::warn;
+
+use super::member::{Health, Member};
+use super::message::{Body, Status};
+use super::slots::{OpenSlot, SlotSet};
+use super::state::Cluster;
+
+/// How long a primary waits for news of a successor after its start.
+const START_DELAY: Duration = Duration::from_secs(2);
+/// A replica of another kind gets three node timeouts to take over, but at least this time.
+const SUCCESSION_MIN: Duration = Duration::from_secs(5);
+
+impl Cluster {
+    /// The data have been loaded, and have keys in these slots.
+    pub fn start(&mut self, with_keys: &SlotSet) {
+        let now = self.now.mono;
+        self.changed();
+        if !self.myself().is_primary() {
+            return;
+        }
+        if self.members.len() > 1 {
+            (self.service.lease_until, self.service.rejoins_at) = (Some(now), now + START_DELAY);
+        }
+        let is_empty = with_keys.is_empty() && self.myself().offset == 0 && self.myself().is_voter();
+        self.service.empty_since = is_empty.then_some(now);
+        self.keep_strays(&with_keys.without(&self.myself().slots));
+    }
+
+    /// No key is deleted at the start. `redis-cli --cluster fix` moves those of open slots to their owner.
+    fn keep_strays(&mut self, strays: &SlotSet) {
+        let mut unowned = SlotSet::default();
+        for slot in strays.without(&self.open.keys().copied().collect()).iter() {
+            let Some(owner) = self.owner(slot).map(|owner| owner.id) else {
+                unowned.insert(slot);
+                continue;
+            };
+            warn!(
+                "I have keys for slot {slot}, but the slot is assigned to another node. Setting it to importing state."
+            );
+            self.open.insert(slot, OpenSlot::Importing(owner));
+        }
+        if !unowned.is_empty() {
+            warn!("I have keys for {} unassigned slots. Taking responsibility for them.", unowned.len());
+            self.assign(&unowned, Some(self.id));
+        }
+    }
+
+    /// Whether replicas must not copy this node, because they may have data that it has lost.
+    pub fn awaits_successor(&self) -> bool {
+        self.service.empty_since.is_some()
+    }
+
+    pub(super) fn is_resigning(&self, primary: &Member) -> bool {
+        if primary.id == self.id { self.awaits_successor() } else { primary.says(Status::EMPTY) }
+    }
+
+    pub(super) fn has_keys_of_primary(&self) -> bool {
+        self.my_primary()
+            .zip(self.local.keeps_keys_in)
+            .is_some_and(|(primary, slot)| primary.slots.contains(slot))
+    }
+
+    pub(super) fn continue_restart(&mut self) {
+        let Some(since) = self.service.empty_since else { return };
+        let is_early = self.age(since) < SUCCESSION_MIN.max(3 * self.timeout());
+        let may_succeed = |replica: &Member| match replica.status {
+            _ if replica.contact.answered_at.is_none() => self.age(since) < self.timeout(),
+            Some(_) => replica.says(Status::HAS_KEYS) && replica.health == Health::Up,
+            None => replica.offset > 0 && is_early,
+        };
+        if !self.myself().is_voter() || !self.replicas_of(self.id).any(may_succeed) {
+            if self.replicas_of(self.id).next().is_some() {
+                warn!(
+                    "This primary has started without data, and no replica has taken over. It serves its slots empty"
+                );
+            }
+            self.service.empty_since = None;
+        }
+    }
+
+    /// Replicas of other kinds take over only from a primary that is marked FAIL.
+    pub(super) fn resign_if_empty(&mut self) {
+        let needs_mark = |replica: &Member| replica.status.is_none() && replica.offset > 0;
+        if self.awaits_successor() && self.replicas_of(self.id).any(needs_mark) {
+            self.broadcast(Body::Fail(self.id));
+        }
+    }
+}

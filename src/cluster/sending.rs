@@ -1,0 +1,147 @@
+//! Builds messages, and queues them on links.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use tracing::warn;
+
+use super::address::Address;
+use super::effect::Effect;
+use super::id::NodeId;
+use super::link::LinkId;
+use super::member::Member;
+use super::message::{Body, Claim, Header, Message, Published, Status, flag, node_flag};
+use super::state::Cluster;
+
+/// If no replica has acknowledged a write for this long, the other nodes are told.
+const UNREPLICATED_AFTER: Duration = Duration::from_millis(500);
+/// The limit on answers that wait for a node that does not read them.
+const ANSWER_BYTES_MAX: u64 = 16 << 20;
+
+impl Cluster {
+    /// This node's role and slots, as they are in memory.
+    pub(super) fn claim(&self) -> Claim {
+        let head = self.my_head();
+        Claim { primary: self.myself().primary(), epoch: head.config_epoch, slots: (*head.slots).clone() }
+    }
+
+    /// The claim for messages. What this node gives up is told at once, and what it gains when that is on disk.
+    /// So PINGs and their answers never wait for the disk.
+    fn public_claim(&self) -> Claim {
+        let (myself, saved) = (self.myself(), &self.saved_claim);
+        if !myself.is_primary() {
+            self.claim()
+        } else if saved.slots == *myself.slots {
+            saved.clone()
+        } else {
+            Claim { slots: saved.slots.and(&myself.slots), ..*saved }
+        }
+    }
+
+    pub(super) fn status(&self) -> Status {
+        let flags = [
+            (!self.has_lease(self.now.mono), Status::LACKS_LEASE),
+            (self.local.best_replica_lag >= UNREPLICATED_AFTER, Status::UNREPLICATED),
+            (self.service.empty_since.is_some(), Status::EMPTY),
+            (self.has_keys_of_primary(), Status::HAS_KEYS),
+        ];
+        let flags = flags.iter().filter(|(is_set, _)| *is_set).map(|(_, flag)| flag).sum();
+        Status { flags, stream: self.local.stream }
+    }
+
+    pub(super) fn message<'a>(&self, body: Body<'a>) -> Message<'a> {
+        let (myself, claim) = (self.myself(), self.public_claim());
+        let role = if claim.primary.is_some() { node_flag::REPLICA } else { node_flag::PRIMARY };
+
+        let header = Header {
+            sender: self.id,
+            address: Address { host: self.announced_host().unwrap_or_default().to_owned(), ..myself.address },
+            current_epoch: self.current_epoch,
+            claim,
+            offset: myself.offset,
+            node_flags: node_flag::MYSELF | role | myself.flags() & node_flag::NO_FAILOVER,
+            flags: flag::EXTENSIONS,
+            is_down: self.service.down.is_some(),
+            status: Some(self.status()),
+        };
+        Message { header, body }
+    }
+
+    /// Sends a message to those of these nodes to which there is a link.
+    pub(super) fn send(&mut self, receivers: &[NodeId], message: &Message<'_>) {
+        let bytes: Rc<[u8]> = message.to_bytes().into();
+        for id in receivers {
+            if let Some(link) = self.member(*id).and_then(|member| member.contact.outbound) {
+                self.queue(link, message.body.kind(), bytes.clone());
+            }
+        }
+    }
+
+    pub(super) fn send_on(&mut self, link: LinkId, message: &Message<'_>) {
+        self.queue(link, message.body.kind(), message.to_bytes().into());
+    }
+
+    pub(super) fn broadcast(&mut self, body: Body<'_>) {
+        self.send(&self.others(Member::has_joined), &self.message(body));
+    }
+
+    fn queue(&mut self, id: LinkId, kind: u16, bytes: Rc<[u8]>) {
+        let Some(link) = self.links.get_mut(&id) else { return };
+        let limit =
+            if link.dialled.is_some() { self.settings.link_sendbuf_limit_bytes } else { ANSWER_BYTES_MAX };
+        if limit != 0 && link.unsent_bytes() as u64 > limit {
+            warn!(
+                "Freeing a cluster link with {} unsent bytes due to exceeding send buffer memory limit.",
+                link.unsent_bytes()
+            );
+            self.report.overfull_links += 1;
+            return self.close(id);
+        }
+        if link.unsent_bytes() == 0 {
+            self.effects.push(Effect::Attend(id));
+        }
+        link.push(bytes);
+        self.report.sent[usize::from(kind)] += 1;
+    }
+
+    pub(super) fn ping(&mut self, id: NodeId) {
+        let Some(link) = self.link_to(id) else { return };
+        let (gossip, now) = (self.gossip_for(id), self.now.mono);
+        let Some((member, line)) = self.members.get_mut(&id).zip(self.links.get_mut(&link)) else { return };
+        // After the handshake, only an answer on this link shows that the address is still that node's.
+        let is_verified = member.contact.answered_at.is_some_and(|at| at >= line.created_at.mono);
+        let invites = member.is_invited && (is_verified || !member.has_joined());
+        member.contact.awaited_since.get_or_insert(now);
+        member.contact.is_in_doubt = false;
+        line.pings.push_back(now);
+        let mut message = self.message(if invites { Body::Meet(gossip) } else { Body::Ping(gossip) });
+        message.header.flags |= self.pause_flag(id);
+        self.send_on(link, &message);
+    }
+
+    /// Answers a PING or MEET.
+    pub(super) fn pong(&mut self, link: LinkId, asker: &Header) {
+        let gossip = self.gossip_for(asker.sender);
+        let mut message = self.message(Body::Pong(gossip));
+        message.header.flags |= self.pause_flag(asker.sender);
+        if let Some(status) = message.header.status.as_mut().filter(|_| self.withholds_lease(asker)) {
+            status.flags |= Status::WITHHOLDS_LEASE;
+        }
+        self.send_on(link, &message);
+    }
+
+    /// Tells all nodes of this one's state.
+    pub(super) fn announce(&mut self) {
+        (self.due.announcement, self.due.announced_flags) = (false, self.status().flags);
+        self.others(Member::has_joined).into_iter().for_each(|id| self.ping(id));
+    }
+
+    /// Passes a client's message on to all nodes, or to those of this shard.
+    pub fn publish(&mut self, published: Published<'_>) {
+        let is_wanted = |member: &Member| !published.is_sharded || self.is_in_my_shard(member);
+        let receivers = self.others(|member| member.has_joined() && is_wanted(member));
+        if !receivers.is_empty() {
+            self.send(&receivers, &self.message(Body::Publish(published)));
+        }
+    }
+}

@@ -1,0 +1,5 @@
+//! Tests of the formats, and of orders of messages that random runs seldom meet.
+
+mod formats;
+mod orders;
+mod trial;

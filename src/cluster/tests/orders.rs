@@ -1,0 +1,119 @@
+//! Messages that come late, twice, or in the wrong order.
+
+use super::trial::{Trial, from, id, ping};
+use crate::cluster::message::{Body, Message, Status, flag};
+use crate::cluster::{FailoverMode, SlotChange};
+
+fn in_epoch(epoch: u64, mut message: Message<'static>) -> Message<'static> {
+    message.header.current_epoch = epoch;
+    message
+}
+
+/// A PING of a node that is a primary with this epoch.
+fn claim(node: u8, epoch: u64) -> Message<'static> {
+    let mut message = in_epoch(epoch, ping(node));
+    (message.header.claim.primary, message.header.claim.epoch) = (None, epoch);
+    message
+}
+
+/// Node 1 has been silent for longer than the node timeout, and is marked FAIL.
+fn after_failure(node: u8) -> Trial {
+    let mut trial = Trial::new(node);
+    trial.silent.push(1);
+    trial.tick(30);
+    trial.receive(&from(3, Body::Fail(id(1))));
+    trial
+}
+
+fn votes(trial: &Trial) -> usize {
+    trial.sent().filter(|message| message.body == Body::Vote).count()
+}
+
+#[test]
+fn messages_from_before_a_failover_do_not_undo_it() {
+    let mut trial = Trial::new(2);
+    for message in [claim(4, 4), in_epoch(4, ping(4)), ping(1)] {
+        trial.receive(&message);
+        assert_eq!(trial.cluster.owner(0).map(|owner| owner.id), Some(id(4)));
+    }
+    assert!(
+        trial
+            .sent()
+            .any(|message| matches!(message.body, Body::Update { owner, epoch: 4, .. } if owner == id(4)))
+    );
+}
+
+#[test]
+fn votes_count_once_and_only_in_their_epoch() {
+    let mut trial = after_failure(4);
+    trial.tick(55);
+    assert_eq!(trial.cluster.votes().map(|(epoch, _)| epoch), Some(5), "the first election has timed out");
+    for (voter, epoch) in [(2, 4), (3, 4), (2, 5), (2, 5), (3, 5)] {
+        assert!(!trial.cluster.myself().is_primary());
+        trial.receive(&in_epoch(epoch, from(voter, Body::Vote)));
+    }
+    assert!(trial.cluster.serves_plainly(0, trial.now.mono));
+}
+
+#[test]
+fn a_voter_that_hears_the_primary_refuses_and_says_why() {
+    let mut trial = after_failure(2);
+    trial.receive(&ping(1));
+    trial.receive(&in_epoch(4, from(4, Body::VoteRequest)));
+    assert_eq!(votes(&trial), 0);
+    assert!(trial.cluster.report.refused_vote.ends_with("was heard within the node timeout"));
+}
+
+#[test]
+fn a_voter_does_not_renew_the_lease_of_a_primary_that_it_has_voted_out() {
+    let mut trial = after_failure(2);
+    trial.receive(&in_epoch(4, from(4, Body::VoteRequest)));
+    trial.receive(&ping(1));
+    let answer = trial.sent().rfind(|message| matches!(message.body, Body::Pong(_))).unwrap();
+    assert_ne!(answer.header.status.unwrap().flags & Status::WITHHOLDS_LEASE, 0);
+}
+
+#[test]
+fn with_a_full_disk_a_node_answers_but_promises_nothing() {
+    let mut trial = after_failure(2);
+    trial.is_disk_full = true;
+    trial.receive(&in_epoch(4, from(4, Body::VoteRequest)));
+    trial.input(|cluster| assert!(cluster.bump_epoch()));
+    trial.receive(&ping(3));
+    let promised = |trial: &Trial| (votes(trial), trial.sent().next_back().unwrap().header.claim.epoch);
+    assert_eq!(promised(&trial), (0, 2));
+    trial.is_disk_full = false;
+    trial.tick(30);
+    assert_eq!(promised(&trial), (1, 5));
+}
+
+#[test]
+fn the_pause_of_an_earlier_handover_starts_no_election() {
+    let (mut trial, mut paused) = (Trial::new(4), ping(1));
+    paused.header.flags |= flag::PAUSED;
+    trial.input(|cluster| cluster.fail_over(FailoverMode::Coordinated).unwrap());
+    trial.receive(&paused);
+    trial.tick(51);
+    assert!(trial.sent().all(|message| message.body != Body::VoteRequest));
+    assert!(trial.cluster.report.last_failover.ends_with("did not pause its writes"));
+}
+
+#[test]
+fn an_imported_slot_is_not_lost_to_a_source_that_raises_its_epoch() {
+    let mut trial = Trial::new(2);
+    for change in [SlotChange::Importing(id(1).as_bytes()), SlotChange::Node(id(2).as_bytes())] {
+        trial.input(|cluster| cluster.set_slot(0, change, true).unwrap());
+    }
+    trial.receive(&claim(1, 9));
+    assert!(trial.cluster.serves_plainly(0, trial.now.mono));
+    assert_eq!(trial.cluster.myself().config_epoch, 10);
+}
+
+#[test]
+fn a_stranger_changes_nothing() {
+    let (mut trial, mut message) = (Trial::new(1), claim(1, 9));
+    message.header.sender = id(9);
+    let before = trial.cluster.nodes_conf();
+    trial.receive(&message);
+    assert_eq!(trial.cluster.nodes_conf(), before);
+}

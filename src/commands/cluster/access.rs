@@ -1,0 +1,55 @@
+//! How handlers reach the state machine.
+
+use crate::cluster::Cluster;
+use crate::engine::{Call, Failure, Flow, Job};
+use crate::keyspace::SLOT_COUNT;
+use crate::protocol::reply::Reply;
+
+/// Clients and tools find out by this error that a server is not in a cluster.
+const DISABLED: Failure = Failure::fixed("ERR This instance has cluster support disabled");
+
+pub(super) fn enabled<'a>(call: &'a Call<'_>) -> Result<&'a Cluster, Failure> {
+    call.engine.cluster.as_deref().ok_or(DISABLED)
+}
+
+/// Replies with something that is known about the cluster.
+pub(super) fn show(call: &mut Call<'_>, write: impl FnOnce(&Cluster, &mut Reply<'_>)) -> Result<(), Failure> {
+    call.engine.refresh_cluster(call.now);
+    write(call.engine.cluster.as_deref().ok_or(DISABLED)?, &mut call.reply);
+    Ok(())
+}
+
+/// Changes the cluster, and replies with OK when the change is on disk.
+pub(super) fn change(
+    call: &mut Call<'_>,
+    input: impl FnOnce(&mut Cluster) -> Result<(), String>,
+) -> Result<(), Failure> {
+    change_and_reply(call, |cluster| input(cluster).map(|()| "OK".into()))
+}
+
+/// Changes the cluster, and replies with the returned status when the change is on disk.
+pub(super) fn change_and_reply(
+    call: &mut Call<'_>,
+    input: impl FnOnce(&mut Cluster) -> Result<String, String>,
+) -> Result<(), Failure> {
+    let before = enabled(call)?.saves.last();
+    let status = call.engine.with_cluster(call.now, input).ok_or(DISABLED)?.map_err(Failure::new)?;
+    let change = enabled(call)?.saves.last();
+    // Transactions, scripts and the replication stream cannot wait. Their changes are saved at the next tick.
+    if change != before && call.may_block() {
+        call.then(Flow::Job(Job::ClusterSaved(change, status)));
+    } else {
+        call.reply.simple(&status);
+    }
+    Ok(())
+}
+
+/// Refuses a request with more arguments than this.
+pub(super) fn at_most(call: &Call<'_>, arguments: usize) -> Result<(), Failure> {
+    enabled(call)?;
+    if call.len() > arguments { Err(Failure::subcommand("cluster", call.arg(1))) } else { Ok(()) }
+}
+
+pub(super) fn as_slot(number: i64) -> Option<u16> {
+    u16::try_from(number).ok().filter(|slot| *slot < SLOT_COUNT)
+}

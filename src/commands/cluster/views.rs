@@ -1,0 +1,148 @@
+//! The subcommands that describe nodes, shards and links.
+
+use super::access::{enabled, show};
+use crate::cluster::{Cluster, Link, Member, NodeId};
+use crate::config::EndpointType;
+use crate::engine::{Call, Failure};
+use crate::protocol::reply::Reply;
+
+pub(super) fn myid(call: &mut Call<'_>) -> Result<(), Failure> {
+    show(call, |cluster, reply| reply.bulk(cluster.myself().id.as_bytes()))
+}
+
+pub(super) fn myshardid(call: &mut Call<'_>) -> Result<(), Failure> {
+    show(call, |cluster, reply| reply.bulk(cluster.my_head().shard.as_bytes()))
+}
+
+pub(super) fn nodes(call: &mut Call<'_>) -> Result<(), Failure> {
+    show(call, |cluster, reply| {
+        let text: String = cluster.members().map(|member| cluster.describe(member) + "\n").collect();
+        reply.verbatim("txt", text.as_bytes());
+    })
+}
+
+pub(super) fn replicas(call: &mut Call<'_>) -> Result<(), Failure> {
+    let primary = enabled(call)?.named(call.arg(2)).map_err(Failure::new)?;
+    let id = primary
+        .is_primary()
+        .then_some(primary.id)
+        .ok_or(Failure::fixed("ERR The specified node is not a master"))?;
+    show(call, |cluster, reply| {
+        list(reply, cluster.replicas_of(id), |reply, replica| {
+            reply.bulk(cluster.describe(replica).as_bytes())
+        })
+    })
+}
+
+pub(super) fn count_failure_reports(call: &mut Call<'_>) -> Result<(), Failure> {
+    let cluster = enabled(call)?;
+    let count = cluster.failure_reports(cluster.named(call.arg(2)).map_err(Failure::new)?);
+    call.reply.integer(count as i64);
+    Ok(())
+}
+
+pub(super) fn slots(call: &mut Call<'_>) -> Result<(), Failure> {
+    let preferred = call.engine.config.cluster.preferred_endpoint_type;
+    show(call, |cluster, reply| {
+        let mut ranges: Vec<_> = cluster
+            .voters()
+            .flat_map(|owner| owner.slots.ranges().map(move |range| (range, owner)))
+            .collect();
+        ranges.sort_unstable_by_key(|(range, _)| *range.start());
+        list(reply, ranges, |reply, (range, owner)| {
+            let replicas = || cluster.replicas_of(owner.id).filter(|replica| health(replica) == "online");
+            reply.array(3 + replicas().count());
+            [range.start(), range.end()].into_iter().for_each(|slot| reply.integer((*slot).into()));
+            [owner]
+                .into_iter()
+                .chain(replicas())
+                .for_each(|member| write_server(cluster, member, preferred, reply));
+        });
+    })
+}
+
+fn write_server(cluster: &Cluster, member: &Member, preferred: EndpointType, reply: &mut Reply<'_>) {
+    reply.array(4);
+    match preferred {
+        EndpointType::Unknown => reply.null(),
+        _ => reply.bulk(cluster.endpoint(member).as_bytes()),
+    }
+    reply.integer(member.address.port.into());
+    reply.bulk(member.id.as_bytes());
+    let ip = (preferred != EndpointType::Ip).then_some(("ip", &member.address.host));
+    let name = (preferred != EndpointType::Hostname && !member.hostname.is_empty())
+        .then_some(("hostname", &member.hostname));
+    reply.map(ip.iter().chain(&name).count());
+    ip.into_iter().chain(name).for_each(|(name, value)| text(reply, name, value));
+}
+
+pub(super) fn shards(call: &mut Call<'_>) -> Result<(), Failure> {
+    show(call, |cluster, reply| {
+        list(reply, cluster.members().filter(|member| member.is_primary()), |reply, primary| {
+            reply.map(2);
+            reply.bulk(b"slots");
+            let ends = primary.slots.ranges().flat_map(|range| [*range.start(), *range.end()]);
+            list(reply, ends, |reply, slot| reply.integer(slot.into()));
+            reply.bulk(b"nodes");
+            let members = [primary].into_iter().chain(cluster.replicas_of(primary.id));
+            list(reply, members, |reply, member| write_shard_member(cluster, member, reply));
+        });
+    })
+}
+
+fn write_shard_member(cluster: &Cluster, member: &Member, reply: &mut Reply<'_>) {
+    reply.map(7 + usize::from(!member.hostname.is_empty()));
+    text(reply, "id", member.id.as_bytes());
+    number(reply, "port", member.address.port.into());
+    text(reply, "ip", &member.address.host);
+    text(reply, "endpoint", cluster.endpoint(member));
+    if !member.hostname.is_empty() {
+        text(reply, "hostname", &member.hostname);
+    }
+    text(reply, "role", if member.is_primary() { "master" } else { "replica" });
+    number(reply, "replication-offset", member.offset as i64);
+    text(reply, "health", health(member));
+}
+
+fn health(member: &Member) -> &'static str {
+    match member.is_primary() || member.offset > 0 {
+        _ if member.has_failed() => "fail",
+        true => "online",
+        false => "loading",
+    }
+}
+
+pub(super) fn links(call: &mut Call<'_>) -> Result<(), Failure> {
+    show(call, |cluster, reply| {
+        let mut known: Vec<_> =
+            cluster.links.values().filter_map(|link| Some((link.member?, link))).collect();
+        known.sort_by_key(|(id, link)| (*id, link.dialled.is_none()));
+        list(reply, known, |reply, (id, link)| write_link(id, link, reply));
+    })
+}
+
+fn write_link(member: NodeId, link: &Link, reply: &mut Reply<'_>) {
+    reply.map(6);
+    text(reply, "direction", if link.dialled.is_some() { "to" } else { "from" });
+    text(reply, "node", member.as_bytes());
+    number(reply, "create-time", link.created_at.wall.millis());
+    text(reply, "events", if link.unsent_bytes() > 0 { "rw" } else { "r" });
+    number(reply, "send-buffer-allocated", link.unsent_bytes() as i64);
+    number(reply, "send-buffer-used", link.unsent_bytes() as i64);
+}
+
+fn list<T>(reply: &mut Reply<'_>, items: impl IntoIterator<Item = T>, write: impl Fn(&mut Reply<'_>, T)) {
+    let items: Vec<T> = items.into_iter().collect();
+    reply.array(items.len());
+    items.into_iter().for_each(|item| write(reply, item));
+}
+
+fn text(reply: &mut Reply<'_>, name: &str, value: impl AsRef<[u8]>) {
+    reply.bulk(name.as_bytes());
+    reply.bulk(value.as_ref());
+}
+
+fn number(reply: &mut Reply<'_>, name: &str, value: i64) {
+    reply.bulk(name.as_bytes());
+    reply.integer(value);
+}

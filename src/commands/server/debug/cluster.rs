@@ -1,0 +1,32 @@
+//! DEBUG subcommands that disturb the cluster bus.
+
+use crate::cluster::{Cluster, Link};
+use crate::engine::{Call, Failure};
+
+pub(super) fn drop_messages(call: &mut Call<'_>) -> Result<(), Failure> {
+    cluster(call)?.dropped_kind = u16::try_from(call.integer(2)?).ok();
+    call.reply.ok();
+    Ok(())
+}
+
+pub(super) fn kill_links(call: &mut Call<'_>) -> Result<(), Failure> {
+    let [to, from] = ["to", "from"].map(|direction| call.arg_is(3, direction) || call.arg_is(3, "all"));
+    if !call.arg_is(2, "kill") || !(to || from) {
+        return Err(Failure::SYNTAX);
+    }
+    let (name, cluster) = (call.arg(4), cluster(call)?);
+    let id = cluster.named(name).map_err(Failure::new)?.id;
+    let is_meant = |link: &Link| link.member == Some(id) && if link.dialled.is_some() { to } else { from };
+    let links: Vec<_> =
+        cluster.links.iter().filter(|(_, link)| is_meant(link)).map(|(link, _)| *link).collect();
+    links.into_iter().for_each(|link| cluster.close(link));
+    call.reply.ok();
+    Ok(())
+}
+
+fn cluster<'a>(call: &'a mut Call<'_>) -> Result<&'a mut Cluster, Failure> {
+    call.engine
+        .cluster
+        .as_deref_mut()
+        .ok_or(Failure::fixed("ERR Debug option only available for cluster mode enabled setup!"))
+}

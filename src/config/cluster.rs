@@ -1,0 +1,48 @@
+//! The typed fields of Cluster's parameters.
+
+use super::values::EndpointType;
+
+/// The parameters of Cluster. Fields have the names of redis.conf without `cluster-`.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ClusterSettings {
+    /// Whether this node is part of a cluster.
+    pub enabled: bool,
+    /// The file in which the node keeps what it knows about the cluster.
+    pub config_file: String,
+    /// The port of the bus; 0 for the client port plus 10000.
+    pub port: u16,
+    /// A node that is silent for this long is suspected to have failed.
+    pub node_timeout_ms: u64,
+    /// The address that other nodes and clients use; empty for that of the connection.
+    pub announce_ip: String,
+    /// The client port that others use; 0 for the real one.
+    pub announce_port: u16,
+    /// The bus port that others use; 0 for the real one.
+    pub announce_bus_port: u16,
+    /// A host name for clients.
+    pub announce_hostname: String,
+    /// A name for people.
+    pub announce_nodename: String,
+    /// What redirections name as the host.
+    pub preferred_endpoint_type: EndpointType,
+    /// The cluster is down while any slot is not served.
+    pub require_full_coverage: bool,
+    /// Reads are served while the cluster is down.
+    pub allow_reads_when_down: bool,
+    /// Shard channels are served while the cluster is down.
+    pub allow_pubsubshard_when_down: bool,
+    /// This node may move to another shard by itself.
+    pub allow_replica_migration: bool,
+    /// A replica moves only if its primary keeps this number of others.
+    pub migration_barrier: usize,
+    /// This replica takes over only when an operator asks for it.
+    pub replica_no_failover: bool,
+    /// A replica whose data are older than this number of node timeouts does not take over; 0 for no limit.
+    pub replica_validity_factor: u32,
+    /// CLUSTER FAILOVER is given up after this time.
+    pub manual_failover_timeout_ms: u64,
+    /// How long gossip cannot bring a forgotten node back.
+    pub blacklist_ttl_seconds: u64,
+    /// A link with more unsent bytes is closed; 0 for no limit.
+    pub link_sendbuf_limit_bytes: u64,
+}

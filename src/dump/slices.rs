@@ -1,0 +1,134 @@
+//! Makes and reads the payload of a large value in slices, between which other clients are served.
+
+use std::borrow::Cow;
+
+use super::footer::{self, Checksum};
+use super::form::{Form, Version};
+use super::limits::Limits;
+use super::load::{Begun, Building, Loaded, begin};
+use super::reader::{Fault, Reader};
+use super::save::Parts;
+use super::writer::Writer;
+use crate::types::{EntryRef, Frozen};
+
+const SLICE_ELEMENTS: usize = 2048;
+const DECODED_BYTES: usize = 128 << 10;
+/// To copy or to sum bytes is much faster than to decode them.
+const COPIED_BYTES: usize = 4 << 20;
+
+/// The payload of a value, as that was when the dump began.
+pub struct Dumping {
+    value: Frozen,
+    parts: Parts,
+    writer: Writer,
+    checksum: Checksum,
+    pieces: Vec<Vec<u8>>,
+}
+
+impl Dumping {
+    /// Begins a dump. `None` if the value is small, or if a snapshot is reading it.
+    pub fn begin(entry: EntryRef<'_>, version: Version, compress: bool) -> Option<Dumping> {
+        let value = Frozen::of_entry(entry)?;
+        let parts = Parts::new(value.head(), version);
+        let mut writer = Writer::new(vec![parts.form().code()], compress);
+        parts.head(&mut writer, value.head());
+        Some(Dumping { value, parts, writer, checksum: Checksum::default(), pieces: Vec::new() })
+    }
+
+    /// Does one slice of the work. After the last one, returns the payload in pieces.
+    pub fn step(&mut self) -> Option<Vec<Vec<u8>>> {
+        let is_shown = self.value.show(SLICE_ELEMENTS, |part| self.parts.part(&mut self.writer, part));
+        self.checksum.add(&self.writer.out);
+        self.pieces.push(std::mem::take(&mut self.writer.out));
+        (is_shown && self.value.free(SLICE_ELEMENTS)).then(|| {
+            let version = self.parts.form().version().to_le_bytes();
+            self.pieces.push([&version[..], &self.checksum.value_with(&version).to_le_bytes()].concat());
+            std::mem::take(&mut self.pieces)
+        })
+    }
+}
+
+/// A payload that is being read. Each step must get the same payload.
+#[derive(Debug, Default)]
+pub struct Restoring {
+    checksum: Checksum,
+    /// How many bytes have been decoded, and how many more than one slice the next element needs.
+    position: usize,
+    extra: usize,
+    stage: Stage,
+}
+
+#[derive(Debug, Default)]
+enum Stage {
+    #[default]
+    Summing,
+    Copying(Vec<u8>),
+    Building(Building),
+    /// Without a value if the payload is malformed, or can only be read as a whole.
+    Ended(Option<Loaded<'static>>),
+}
+
+impl Restoring {
+    /// Does one slice of the work. True if there is no more.
+    pub fn step(&mut self, payload: &[u8], limits: &Limits) -> bool {
+        let body = footer::open_unverified(payload).unwrap_or_default();
+        let next = match std::mem::take(&mut self.stage) {
+            Stage::Summing => self.sum(payload, body, limits),
+            Stage::Copying(text) => Some(copy(text, &body[self.position..])),
+            Stage::Building(building) => self.build(building, &body[self.position..], limits),
+            ended => Some(ended),
+        };
+        self.stage = next.unwrap_or(Stage::Ended(None));
+        matches!(self.stage, Stage::Ended(_))
+    }
+
+    /// The value. If there is none, the payload has to be read in the usual way, which also tells what is wrong.
+    pub fn into_value(self) -> Option<Loaded<'static>> {
+        if let Stage::Ended(value) = self.stage { value } else { None }
+    }
+
+    fn sum(&mut self, payload: &[u8], body: &[u8], limits: &Limits) -> Option<Stage> {
+        let (signed, given) = payload.split_last_chunk()?;
+        if let Some(slice) = signed[self.checksum.bytes() as usize..].chunks(COPIED_BYTES).next() {
+            self.checksum.add(slice);
+            return Some(Stage::Summing);
+        }
+        (self.checksum.value() == u64::from_le_bytes(*given)).then(|| self.begin(body, limits))?
+    }
+
+    fn begin(&mut self, body: &[u8], limits: &Limits) -> Option<Stage> {
+        let mut reader = Reader::new(body);
+        let stage = match Form::of_code(reader.byte()?)? {
+            Form::Text if reader.length()? != reader.rest().len() as u64 => return None,
+            Form::Text => Stage::Copying(Vec::with_capacity(reader.rest().len())),
+            form => match begin(form, &mut reader, limits)? {
+                Begun::Partly(building) => Stage::Building(building),
+                Begun::Whole(_) => return None,
+            },
+        };
+        self.position = body.len() - reader.rest().len();
+        Some(stage)
+    }
+
+    fn build(&mut self, mut building: Building, rest: &[u8], limits: &Limits) -> Option<Stage> {
+        let (slice, later) = rest.split_at(rest.len().min(DECODED_BYTES + self.extra));
+        let mut reader = Reader::of_part(slice, later.len() as u64);
+        if let Some(object) = building.go_on(&mut reader, limits) {
+            return Some(Stage::Ended(
+                (reader.rest().is_empty() && later.is_empty()).then_some(Loaded::Object(object)),
+            ));
+        }
+        let Fault::Missing(missing) = reader.fault() else { return None };
+        self.position += slice.len() - reader.rest().len();
+        self.extra = 2 * reader.rest().len() + missing as usize;
+        Some(Stage::Building(building))
+    }
+}
+
+fn copy(mut text: Vec<u8>, whole: &[u8]) -> Stage {
+    match whole[text.len()..].chunks(COPIED_BYTES).next() {
+        Some(slice) => text.extend_from_slice(slice),
+        None => return Stage::Ended(Some(Loaded::Text(Cow::Owned(text)))),
+    }
+    Stage::Copying(text)
+}

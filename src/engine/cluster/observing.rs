@@ -1,0 +1,96 @@
+//! Gives inputs to the state machine, with the state of the data.
+
+use std::time::Duration;
+
+use crate::cluster::message::Published;
+use crate::cluster::{Cluster, Link, LinkId, Local, SlotSet};
+use crate::engine::pubsub::Space;
+use crate::engine::{Engine, PausePurpose};
+use crate::replication::{Stage, Upstream};
+use crate::runtime::{Monotonic, Now};
+
+impl Engine {
+    /// Gives the state machine an input. `None` if this node is not part of a cluster.
+    pub fn with_cluster<T>(&mut self, now: Now, input: impl FnOnce(&mut Cluster) -> T) -> Option<T> {
+        let mut cluster = self.cluster.take()?;
+        let local = self.local(&cluster, now.mono);
+        cluster.observe(&self.config, local, now);
+        let result = input(&mut cluster);
+        cluster.conclude();
+        self.cluster = Some(cluster);
+        Some(result)
+    }
+
+    /// Lets the state machine see parameters, offsets and pauses as they are now.
+    pub fn refresh_cluster(&mut self, now: Now) {
+        self.with_cluster(now, |_| ());
+    }
+
+    /// Takes part in the cluster from now on. The data must have been loaded.
+    pub fn start_cluster(&mut self, now: Now) {
+        let with_keys: SlotSet = self.keyspace.databases[0].slots_with_keys().collect();
+        self.with_cluster(now, |cluster| {
+            cluster.start(&with_keys);
+            cluster.tick();
+        });
+        if !with_keys.is_empty() {
+            self.shard.best.follow_loaded(self.replication_offset());
+        }
+    }
+
+    /// Handles a message of the bus.
+    pub fn take_bus_message(&mut self, link: LinkId, bytes: &[u8], now: Now) {
+        let published = self.with_cluster(now, |cluster| cluster.received(link, bytes)).flatten();
+        if let Some(Published { is_sharded, channel, text }) = published {
+            self.publish(if is_sharded { Space::Shards } else { Space::Channels }, channel, text);
+        }
+    }
+
+    /// The bytes that wait to be sent on the bus.
+    pub fn bus_bytes(&self) -> usize {
+        self.cluster.iter().flat_map(|cluster| cluster.links.values()).map(Link::unsent_bytes).sum()
+    }
+
+    fn local(&mut self, cluster: &Cluster, now: Monotonic) -> Local {
+        let [best_replica_lag, worst_replica_lag] = self.replica_lags(cluster, now);
+        let upstream = self.replication.upstream.as_ref();
+        let current = upstream.filter(|upstream| is_primary_of(cluster, upstream));
+        let is_whole = self.persistence.loading().is_none() || self.following.incoming.is_some();
+        let keeps_keys = is_whole && !self.config.replica_accept_empty_primary;
+        Local {
+            offset: upstream.is_none_or(|upstream| upstream.has_position).then(|| self.replication_offset()),
+            stream: self.replication.stream.id().digest(),
+            linked_at: current.filter(|upstream| upstream.is_connected()).map(|upstream| upstream.heard_at),
+            keeps_keys_in: self.keyspace.databases[0].slots_with_keys().next().filter(|_| keeps_keys),
+            is_refusing: current.is_some() && self.is_refusing(),
+            is_quiet: self.is_quiet() || cluster.faults.writes_in_handover,
+            best_replica_lag,
+            worst_replica_lag,
+        }
+    }
+
+    fn is_quiet(&self) -> bool {
+        self.pause.is_for(PausePurpose::Failover) && !self.is_script_suspended() && self.migrations.is_empty()
+    }
+
+    /// The lag of the best replica, and of the worst. A replica that is not connected has acknowledged nothing.
+    fn replica_lags(&mut self, cluster: &Cluster, now: Monotonic) -> [Duration; 2] {
+        let known = cluster.replicas_of(cluster.myself().id).count();
+        let streaming =
+            self.replication.replicas.values().filter(|replica| replica.stage == Stage::Streaming);
+        let acked = streaming.map(|replica| replica.acked);
+        let (best, worst) = match self.replication.is_replica() || !cluster.expects_replicas() {
+            true => (Some(u64::MAX), Some(u64::MAX)),
+            false => (acked.clone().max(), acked.clone().min().filter(|_| acked.count() >= known)),
+        };
+        [self.shard.best.lag(best, now), self.shard.worst.lag(worst, now)]
+    }
+}
+
+/// Whether replication goes to the primary that the cluster names. A change may not have been obeyed yet.
+pub(super) fn is_primary_of(cluster: &Cluster, upstream: &Upstream) -> bool {
+    let address = cluster.my_primary().map(|primary| &primary.address);
+    address.is_some_and(|address| {
+        address.port == upstream.port && address.host.eq_ignore_ascii_case(&upstream.host)
+    })
+}

@@ -1,0 +1,30 @@
+//! The target's side of MIGRATE. A RESTORE with a large payload waits at the gates, and a slice of the payload is
+//! decoded each time that it tries to pass. So the command itself is short, and atomic as ever.
+
+use crate::dump::{Limits, Loaded};
+use crate::engine::session::SessionHandle;
+use crate::engine::{Call, Engine};
+use crate::protocol::request::Request;
+
+/// Larger payloads are decoded in slices.
+const WHOLE_BYTES_MAX: usize = 256 << 10;
+/// The index of the payload among the arguments of RESTORE.
+const PAYLOAD: usize = 3;
+
+impl Engine {
+    /// Decodes a slice of the payload of RESTORE. True if the command may run.
+    #[cold]
+    pub(in crate::engine) fn prepare_restore(&mut self, client: SessionHandle, request: Request<'_>) -> bool {
+        let payload = request.arg(PAYLOAD);
+        let limits = Limits::of(&self.config, self.keyspace.hasher().hash_key());
+        payload.len() <= WHOLE_BYTES_MAX
+            || self.sessions[client].restoring.get_or_insert_default().step(payload, &limits)
+    }
+}
+
+impl Call<'_> {
+    /// The value of this RESTORE, if it has been decoded already. The handler must call this first of all.
+    pub fn take_restored(&mut self) -> Option<Loaded<'static>> {
+        self.session().restoring.take()?.into_value()
+    }
+}

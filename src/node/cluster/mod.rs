@@ -1,0 +1,116 @@
+//! This node in a cluster: does what the state machine in `crate::cluster` asks for, and decides nothing.
+//!
+//! | file | what it does |
+//! |---|---|
+//! | `start` | locks and reads nodes.conf, and opens the bus port |
+//! | `links` | the connections of the bus |
+//! | `outside` | what these tasks share |
+
+mod links;
+pub(in crate::node) mod outside;
+mod start;
+
+use std::rc::Rc;
+
+pub(super) use start::{Seat, load};
+
+use super::clock::now;
+use super::effects::flush_effects;
+use super::shared::Shared;
+use super::{config_file, persistence};
+use crate::cluster::{Cluster, Effect, TICK};
+use crate::persistence::saves::Change;
+use crate::runtime::Runtime;
+
+/// Joins the bus. The data must have been loaded: until then, the other nodes take this one for dead.
+pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>, Seat { listeners, lock }: Seat<R>) {
+    shared.engine.borrow_mut().start_cluster(now::<R>());
+    listeners.into_iter().for_each(|listener| R::spawn(links::accept_all(shared.clone(), listener)));
+    R::spawn(run(shared.clone(), lock));
+}
+
+/// Ticks until the node ends, and holds the lock for as long.
+async fn run<R: Runtime>(shared: Rc<Shared<R>>, _lock: R::File) {
+    let mut next_tick = R::now();
+    loop {
+        thaw(&shared).await;
+        if R::now() >= next_tick {
+            next_tick = R::now() + TICK;
+            shared.engine.borrow_mut().tick_cluster(now::<R>());
+            shared.wake_following();
+        }
+        let is_busy = shared.engine.borrow_mut().drop_lost_keys(now::<R>());
+        flush_effects(&shared);
+        settle(&shared);
+        if is_busy {
+            R::yield_now().await;
+        } else {
+            let _ = R::timeout(next_tick - R::now(), shared.bus.work.notified()).await;
+        }
+    }
+}
+
+/// Waits for the end of DEBUG SLEEP, with which tests make a node look dead.
+async fn thaw<R: Runtime>(shared: &Shared<R>) {
+    if shared.frozen_until.get() > R::now() {
+        R::sleep_until(shared.frozen_until.get()).await;
+    }
+}
+
+/// Gives the state machine an input, and does what it asks for.
+fn with<R: Runtime, T>(shared: &Rc<Shared<R>>, input: impl FnOnce(&mut Cluster) -> T) -> Option<T> {
+    let result = shared.engine.borrow_mut().with_cluster(now::<R>(), input);
+    settle(shared);
+    result
+}
+
+/// Does what the state machine has asked for.
+fn settle<R: Runtime>(shared: &Rc<Shared<R>>) {
+    // Blocked clients must get their redirections before a change of role would disconnect them.
+    shared.engine.borrow_mut().obey_cluster(now::<R>());
+    if shared.engine.borrow().has_outdated_role() {
+        change_role(shared);
+    }
+    let effects = shared.engine.borrow_mut().cluster.as_mut().map(|cluster| cluster.take_effects());
+    for effect in effects.into_iter().flatten() {
+        match effect {
+            Effect::Open(link, host, port) => R::spawn(links::open(shared.clone(), link, host, port)),
+            Effect::Attend(link) => links::wake(shared, link),
+            Effect::Save(text) => R::spawn(save(shared.clone(), text)),
+        }
+    }
+    shared.deliver();
+}
+
+fn change_role<R: Runtime>(shared: &Rc<Shared<R>>) {
+    // Earlier effects belong to the replication stream of the old role.
+    flush_effects(shared);
+    shared.engine.borrow_mut().take_cluster_role(now::<R>());
+    persistence::renew_log(shared);
+    shared.wake_following();
+}
+
+async fn save<R: Runtime>(shared: Rc<Shared<R>>, text: String) {
+    let path = start::file(&shared.engine.borrow().config);
+    let saved = config_file::replace::<R>(&path, |_| text.into_bytes()).await;
+    with(&shared, |cluster| cluster.saved(saved.map_err(|e| e.to_string())));
+    shared.bus.saved.notify_waiters();
+}
+
+/// Does what a command has asked for, and waits until its change is on disk. The error says why it is not.
+pub(super) async fn wait_until_saved<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    change: Change,
+) -> Result<(), String> {
+    settle(shared);
+    loop {
+        match shared.engine.borrow().cluster.as_ref().map(|cluster| &cluster.saves) {
+            Some(saves) if saves.has_refused(change) => {
+                return Err(saves.failure.clone().unwrap_or_default());
+            }
+            Some(saves) if !saves.has(change) => {}
+            _ => return Ok(()),
+        }
+        shared.bus.saved.notified().await;
+    }
+}

@@ -1,0 +1,6 @@
+//! MIGRATE: sends keys to another server with RESTORE, and deletes those that it has acknowledged.
+
+pub(super) mod pool;
+mod transfer;
+
+pub(super) use transfer::run;

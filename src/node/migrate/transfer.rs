@@ -1,0 +1,239 @@
+//! One MIGRATE, from the lock on its keys to its reply.
+
+use std::io;
+use std::rc::Rc;
+use std::time::Duration;
+
+use crate::dump::Dumping;
+use crate::engine::session::SessionHandle;
+use crate::engine::{Cargo, Failure, Migration};
+use crate::node::clock::now;
+use crate::node::peer::{Connection, Peer};
+use crate::node::shared::Shared;
+use crate::protocol::client::{begin_argument, encode, encode_argument, encode_count};
+use crate::runtime::Runtime;
+
+/// How often it is checked whether a migration that waits may continue.
+const POLL: Duration = Duration::from_millis(2);
+/// Requests are collected up to this size. The timeout applies to each such portion.
+const PORTION_BYTES: usize = 64 << 10;
+/// How often a key that keeps changing is sent.
+const ROUNDS_MAX: usize = 8;
+
+const CONNECTING: Failure = Failure::fixed("IOERR error or timeout connecting to the client");
+const WRITING: Failure = Failure::fixed("IOERR error or timeout writing to target instance");
+const READING: Failure = Failure::fixed("IOERR error or timeout reading to target instance");
+const RESTLESS: Failure =
+    Failure::fixed("ERR A key keeps changing, and the target has an outdated copy. Try again with REPLACE");
+
+/// Does a migration.
+pub(in crate::node) async fn run<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    migration: &Migration,
+    client: SessionHandle,
+) -> Result<(), Failure> {
+    while !shared.engine.borrow_mut().begin_migration(migration, now::<R>()) {
+        R::sleep(POLL).await;
+    }
+    let result = connect_and_move(shared, migration, client).await;
+    shared.engine.borrow_mut().end_migration(migration);
+    shared.engine.borrow_mut().migrations.cached_sockets = shared.targets.borrow_mut().close_idle(R::now());
+    shared.deliver();
+    result
+}
+
+async fn connect_and_move<R: Runtime>(
+    shared: &Shared<R>,
+    migration: &Migration,
+    client: SessionHandle,
+) -> Result<(), Failure> {
+    let kept = shared.targets.borrow_mut().take(migration).filter(Connection::is_idle);
+    let connection = match kept {
+        Some(connection) => connection,
+        None => connect(shared, migration).await?,
+    };
+    let mut transfer = Transfer { shared, migration, client, connection, unsent: Vec::new(), refusal: None };
+    transfer.move_all().await?;
+    shared.targets.borrow_mut().keep(migration, transfer.connection);
+    transfer.refusal.map_or(Ok(()), Err)
+}
+
+async fn connect<R: Runtime>(shared: &Shared<R>, migration: &Migration) -> Result<Connection<R>, Failure> {
+    let ((host, port), timeout) = (migration.target.clone(), migration.timeout);
+    let source = shared.engine.borrow().config.bind_source_addr.clone();
+    let opened = R::timeout(timeout, Peer { host, port, source, known: None, timeout }.connect::<R>()).await;
+    let mut connection = opened.flatten().map_err(|_| CONNECTING)?;
+    if !migration.credentials.is_empty() {
+        accepted(connection.ask(&[&[b"AUTH".to_vec()], &migration.credentials[..]].concat()).await)??;
+    }
+    accepted(connection.ask(&["SELECT", &migration.target_db.to_string()]).await)??;
+    Ok(connection)
+}
+
+/// The outer error is that of the connection, the inner one that of the target.
+fn accepted(reply: io::Result<Vec<u8>>) -> Result<Result<(), Failure>, Failure> {
+    match reply.map_err(|_| READING)?.split_first() {
+        Some((b'+' | b':', _)) => Ok(Ok(())),
+        Some((b'-', error)) => {
+            Ok(Err(Failure::new([b"ERR Target instance replied with error: ", error].concat())))
+        }
+        _ => Err(READING),
+    }
+}
+
+struct Transfer<'a, R: Runtime> {
+    shared: &'a Shared<R>,
+    migration: &'a Migration,
+    client: SessionHandle,
+    connection: Connection<R>,
+    unsent: Vec<u8>,
+    /// The first error of the target. The other keys are moved all the same.
+    refusal: Option<Failure>,
+}
+
+impl<'a, R: Runtime> Transfer<'a, R> {
+    async fn move_all(&mut self) -> Result<(), Failure> {
+        let mut keys: Vec<&[u8]> = self.migration.keys.iter().map(Vec::as_slice).collect();
+        for round in 0..ROUNDS_MAX {
+            let sent = self.send_all(keys, round > 0).await?;
+            keys = self.read_replies(sent).await?;
+            if keys.is_empty() {
+                return Ok(());
+            }
+        }
+        Err(RESTLESS)
+    }
+
+    /// Returns the keys with the number of requests for each.
+    async fn send_all(
+        &mut self,
+        keys: Vec<&'a [u8]>,
+        is_again: bool,
+    ) -> Result<Vec<(&'a [u8], usize)>, Failure> {
+        let mut sent = Vec::new();
+        for key in keys {
+            let requests = match self.dump(key).await? {
+                Some((pieces, expiry_ms)) => {
+                    self.send_restore(key, pieces, expiry_ms, is_again).await.map(|()| 1)?
+                }
+                None if is_again => self.send_deletion(key),
+                None => continue,
+            };
+            sent.push((key, requests));
+        }
+        self.flush().await.map(|()| sent)
+    }
+
+    /// Returns the keys that have changed meanwhile.
+    async fn read_replies(&mut self, sent: Vec<(&'a [u8], usize)>) -> Result<Vec<&'a [u8]>, Failure> {
+        let mut changed = Vec::new();
+        for (key, requests) in sent {
+            let mut reply = Ok(());
+            for _ in 0..requests {
+                reply = accepted(self.connection.line().await)?;
+            }
+            match reply {
+                Err(refusal) => _ = self.refusal.get_or_insert(refusal),
+                Ok(()) if self.migration.copies || self.delete(key).await? => {}
+                Ok(()) => changed.push(key),
+            }
+        }
+        Ok(changed)
+    }
+
+    async fn delete(&self, key: &[u8]) -> Result<bool, Failure> {
+        self.wait_for_turn().await?;
+        Ok(self.shared.engine.borrow_mut().note_migrated(self.client, self.migration.db, key, now::<R>()))
+    }
+
+    async fn wait_for_turn(&self) -> Result<(), Failure> {
+        while !self.shared.engine.borrow().may_continue_migration(now::<R>()) {
+            R::sleep(POLL).await;
+        }
+        self.shared.engine.borrow().check_migration()
+    }
+
+    /// The payload of a key in pieces, and its expiry.
+    async fn dump(&self, key: &[u8]) -> Result<Option<(Vec<Vec<u8>>, Option<i64>)>, Failure> {
+        let deadline = R::now() + self.migration.timeout;
+        loop {
+            self.wait_for_turn().await?;
+            let cargo = self.shared.engine.borrow_mut().cargo(
+                self.migration.db,
+                key,
+                R::now() < deadline,
+                now::<R>(),
+            );
+            match cargo {
+                Cargo::Missing => return Ok(None),
+                Cargo::Busy => R::sleep(POLL).await,
+                Cargo::Whole(payload, expiry_ms) => return Ok(Some((vec![payload], expiry_ms))),
+                Cargo::Large(dumping, expiry_ms) => {
+                    return Ok(Some((finish::<R>(*dumping).await, expiry_ms)));
+                }
+            }
+        }
+    }
+
+    async fn send_restore(
+        &mut self,
+        key: &[u8],
+        pieces: Vec<Vec<u8>>,
+        expiry_ms: Option<i64>,
+        is_again: bool,
+    ) -> Result<(), Failure> {
+        let replaces = self.migration.replaces || is_again;
+        let name: &[u8] = if self.is_in_cluster() { b"RESTORE-ASKING" } else { b"RESTORE" };
+        let ttl_ms = expiry_ms.map_or(0, |at_ms| (at_ms - R::wall_clock().millis()).max(1)).to_string();
+        encode_count(&mut self.unsent, 4 + usize::from(replaces));
+        [name, key, ttl_ms.as_bytes()].iter().for_each(|word| encode_argument(&mut self.unsent, word));
+        self.send_argument(pieces).await?;
+        if replaces {
+            encode_argument(&mut self.unsent, b"REPLACE");
+        }
+        Ok(())
+    }
+
+    async fn send_argument(&mut self, pieces: Vec<Vec<u8>>) -> Result<(), Failure> {
+        begin_argument(&mut self.unsent, pieces.iter().map(Vec::len).sum());
+        for piece in pieces {
+            self.unsent.extend_from_slice(&piece);
+            if self.unsent.len() >= PORTION_BYTES {
+                self.flush().await?;
+                R::yield_now().await;
+            }
+        }
+        self.unsent.extend_from_slice(b"\r\n");
+        Ok(())
+    }
+
+    /// Takes back a key that was deleted here after it had been sent. Returns the number of requests.
+    fn send_deletion(&mut self, key: &[u8]) -> usize {
+        if self.is_in_cluster() {
+            encode(&mut self.unsent, &[b"ASKING"]);
+        }
+        encode(&mut self.unsent, &[b"DEL", key]);
+        1 + usize::from(self.is_in_cluster())
+    }
+
+    async fn flush(&mut self) -> Result<(), Failure> {
+        for portion in self.unsent.chunks(PORTION_BYTES) {
+            self.connection.send(portion).await.map_err(|_| WRITING)?;
+        }
+        self.unsent.clear();
+        Ok(())
+    }
+
+    fn is_in_cluster(&self) -> bool {
+        self.shared.engine.borrow().cluster.is_some()
+    }
+}
+
+async fn finish<R: Runtime>(mut dumping: Dumping) -> Vec<Vec<u8>> {
+    loop {
+        if let Some(pieces) = dumping.step() {
+            return pieces;
+        }
+        R::yield_now().await;
+    }
+}

@@ -1,0 +1,16 @@
+//! Nodes of a cluster as processes: their files, and MIGRATE.
+#![allow(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "a client outside the server: it needs real sockets, processes and files"
+)]
+
+mod files;
+mod migrate;
+mod open_slot;
+
+#[path = "../support/ports.rs"]
+mod ports;
+#[path = "../support/process.rs"]
+#[allow(dead_code, reason = "other tests use the rest")]
+mod process;
