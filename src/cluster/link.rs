@@ -30,6 +30,9 @@ pub struct Link {
     pub(super) active_at: Monotonic,
     /// Messages to send. Links share those that go to many nodes.
     queue: VecDeque<Rc<[u8]>>,
+    /// Messages of clients. They wait until `queue` is empty: behind a flood of them, a PING would come too late for
+    /// the lease.
+    published: VecDeque<Rc<[u8]>>,
     /// The part of the first message that has been sent.
     sent_bytes: usize,
     queued_bytes: usize,
@@ -40,9 +43,10 @@ impl Link {
         Link { created_at: now, active_at: now.mono, ..Link::default() }
     }
 
-    pub(super) fn push(&mut self, message: Rc<[u8]>) {
+    pub(super) fn push(&mut self, message: Rc<[u8]>, is_published: bool) {
         self.queued_bytes += message.len();
-        self.queue.push_back(message);
+        let waits = is_published && !self.queue.is_empty();
+        (if waits { &mut self.published } else { &mut self.queue }).push_back(message);
     }
 
     /// The next bytes to send.
@@ -62,6 +66,9 @@ impl Link {
         if self.unsent().is_some_and(<[u8]>::is_empty) {
             self.queue.pop_front();
             self.sent_bytes = 0;
+        }
+        if self.queue.is_empty() {
+            self.queue.extend(self.published.pop_front());
         }
     }
 

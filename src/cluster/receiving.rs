@@ -17,20 +17,20 @@ impl Cluster {
         }
         let asked_at = if matches!(body, Body::Pong(_)) { self.match_answer(link, header) } else { None };
         let is_known = header.sender != self.id && self.member(header.sender).is_some_and(Member::has_joined);
-        if is_known {
+        if let Body::Publish(published) = body {
+            // Later messages may have overtaken it, so its header is outdated.
+            self.members.get_mut(&header.sender)?.contact.heard_at = self.now.mono;
+            return is_known.then_some(*published);
+        } else if is_known {
             self.note_sender(link, header);
             self.take_body(link, header, body, asked_at);
         } else if let Body::Meet(gossip) = body {
             self.take_invitation(link, header, gossip);
         }
-        match body {
-            // The answer comes last, so that a replaced primary gets its UPDATE before it.
-            Body::Ping(_) | Body::Meet(_) => {
-                self.learn_own_host(link, is_known || matches!(body, Body::Meet(_)));
-                self.pong(link, header);
-            }
-            Body::Publish(published) if is_known => return Some(*published),
-            _ => {}
+        // The answer comes last, so that a replaced primary gets its UPDATE before it.
+        if let Body::Ping(_) | Body::Meet(_) = body {
+            self.learn_own_host(link, is_known || matches!(body, Body::Meet(_)));
+            self.pong(link, header);
         }
         None
     }

@@ -72,20 +72,20 @@ impl Cluster {
         let bytes: Rc<[u8]> = message.to_bytes().into();
         for id in receivers {
             if let Some(link) = self.member(*id).and_then(|member| member.contact.outbound) {
-                self.queue(link, message.body.kind(), bytes.clone());
+                self.queue(link, &message.body, bytes.clone());
             }
         }
     }
 
     pub(super) fn send_on(&mut self, link: LinkId, message: &Message<'_>) {
-        self.queue(link, message.body.kind(), message.to_bytes().into());
+        self.queue(link, &message.body, message.to_bytes().into());
     }
 
     pub(super) fn broadcast(&mut self, body: Body<'_>) {
         self.send(&self.others(Member::has_joined), &self.message(body));
     }
 
-    fn queue(&mut self, id: LinkId, kind: u16, bytes: Rc<[u8]>) {
+    fn queue(&mut self, id: LinkId, body: &Body<'_>, bytes: Rc<[u8]>) {
         let Some(link) = self.links.get_mut(&id) else { return };
         let limit =
             if link.dialled.is_some() { self.settings.link_sendbuf_limit_bytes } else { ANSWER_BYTES_MAX };
@@ -100,8 +100,8 @@ impl Cluster {
         if link.unsent_bytes() == 0 {
             self.effects.push(Effect::Attend(id));
         }
-        link.push(bytes);
-        self.report.sent[usize::from(kind)] += 1;
+        link.push(bytes, matches!(body, Body::Publish(_)));
+        self.report.sent[usize::from(body.kind())] += 1;
     }
 
     pub(super) fn ping(&mut self, id: NodeId) {

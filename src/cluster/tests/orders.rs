@@ -1,7 +1,7 @@
 //! Messages that come late, twice, or in the wrong order.
 
 use super::trial::{Trial, from, id, ping};
-use crate::cluster::message::{Body, Message, Status, flag};
+use crate::cluster::message::{Body, Message, Published, Status, flag};
 use crate::cluster::{FailoverMode, SlotChange};
 
 fn in_epoch(epoch: u64, mut message: Message<'static>) -> Message<'static> {
@@ -116,4 +116,18 @@ fn a_stranger_changes_nothing() {
     let before = trial.cluster.nodes_conf();
     trial.receive(&message);
     assert_eq!(trial.cluster.nodes_conf(), before);
+}
+
+#[test]
+fn a_ping_overtakes_published_messages_which_keep_their_order() {
+    let mut trial = Trial::new(1);
+    let before = trial.sent().count();
+    let messages = [b"1", b"2", b"3"].map(|text| Published { is_sharded: true, channel: b"a", text });
+    trial.input(|cluster| {
+        messages.into_iter().for_each(|message| cluster.publish(message));
+        cluster.ping(id(4));
+    });
+    let mut sent: Vec<Body<'_>> = trial.sent().skip(before).map(|message| message.body).collect();
+    assert!(matches!(sent.remove(1), Body::Ping(_)));
+    assert_eq!(sent, messages.map(Body::Publish));
 }

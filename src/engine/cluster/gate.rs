@@ -47,9 +47,10 @@ impl Engine {
     ) -> Result<Option<u16>, Redirect> {
         let mut keys = self.all_keys(session, row, request);
         let Some((first, flags)) = keys.next() else { return Ok(None) };
+        let slot = hash_slot(first);
         let access = Access {
-            slot: hash_slot(first),
-            crosses_slots: keys.any(|(key, _)| hash_slot(key) != hash_slot(first)),
+            slot,
+            crosses_slots: keys.any(|(key, _)| hash_slot(key) != slot),
             writes,
             is_for_channels: flags.contains(NOT_KEY) && !row.has(Flag::RunsQueue),
             migrates: row.has(Flag::Migrates),
@@ -57,7 +58,7 @@ impl Engine {
             accepts_replica: session.accepts_replica,
         };
         let presence = || self.presence(first, self.all_keys(session, row, request));
-        cluster.route(access, presence, now.mono).map(|()| Some(access.slot))
+        cluster.route(access, presence, now.mono).map(|()| Some(slot))
     }
 
     /// The keys of a request. Those of EXEC are the keys of the queued requests.
