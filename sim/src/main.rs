@@ -16,7 +16,9 @@ use seawall_scenario::recipes;
 use seawall_sim::bugs::Bug;
 use seawall_sim::scenario::{self, Judgement, Report, Scenario, Settings, written};
 use seawall_sim::world::World;
+use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::fmt::format::Writer;
+use tracing_subscriber::prelude::*;
 
 /// Prints a line. Exits if stdout is closed: the reader wants no more.
 macro_rules! print_line {
@@ -164,7 +166,9 @@ fn run(arguments: &Run) -> Result<ExitCode, String> {
     if arguments.log {
         let stamp: fn(&mut Writer<'_>) -> std::fmt::Result =
             |out| out.write_str(&World::stamp().unwrap_or_default());
-        tracing_subscriber::fmt().with_timer(stamp).with_target(false).with_ansi(false).init();
+        let lines = tracing_subscriber::fmt().with_timer(stamp).with_target(false).with_ansi(false).finish();
+        // The executor's spans would stand before every line.
+        lines.with(filter_fn(|about| about.is_event())).init();
     }
     let (report, cpu) = timed(|| (scenario.run)(settings));
     print_line!("{report}");

@@ -110,7 +110,7 @@ impl Group {
         let place = |wanted: &String| self.streams.iter().position(|known| known == wanted);
         let is_last = self.last_stream(now).is_some_and(|last| streams.contains(last));
         let known = streams.iter().find_map(place).map(|place| place + 1);
-        let has_data = server.info.keys > 0 && server.follows(&self.primary().address);
+        let has_data = server.info.keys > 0 && self.is_fed_by_primary(server);
         let stream = is_last.then_some(0).or(known).or(has_data.then_some(UNKNOWN_STREAM - 1));
         Candidate {
             id,
@@ -120,6 +120,13 @@ impl Group {
             offset: server.info.offset,
             run_id: server.info.run_id.clone(),
         }
+    }
+
+    /// Whether a server follows the primary, or one of its replicas.
+    fn is_fed_by_primary(&self, server: &Server) -> bool {
+        let primary = &self.primary().address;
+        let is_between = |other: &Server| other.follows(primary) && server.follows(&other.address);
+        server.follows(primary) || self.replicas().any(|(_, other)| is_between(other))
     }
 
     fn standing(&self, server: &Server, has_our_data: bool, now: Monotonic) -> Standing {

@@ -81,7 +81,8 @@ impl Group {
         }
         self.members.clear();
         self.drop_claim(common);
-        (self.down_since, self.next_attempt) = (None, now);
+        // Until the other sentinels have said hello again, this one's own vote would be a majority.
+        (self.down_since, self.next_attempt) = (None, now + 3 * common.periods.publish);
         if promoted.is_none() {
             self.failover = self.failover.take().filter(|failover| failover.stage == Stage::Turning);
             self.begin_anew(common, now);

@@ -189,3 +189,14 @@ fn the_first_replica_that_comes_back_is_not_promoted_before_the_others_had_a_cha
     trial.pass(4);
     assert_eq!(trial.primary(), 7002, "{:#?}", trial.events);
 }
+
+#[test]
+fn the_replica_of_a_replica_is_preferred_to_one_that_has_restarted() {
+    let mut trial = Trial::new(2, "");
+    trial.kill(7000);
+    let restarted = Server { stream: "b".repeat(40), run: 9, link_down: Some(-1), ..trial.kill(7001) };
+    let chained = Server { follows: Some(7001), stream: "c".repeat(40), link_down: None, ..trial.kill(7002) };
+    trial.servers.extend([(7001, restarted), (7002, chained)]);
+    trial.pass(20);
+    assert_eq!(trial.primary(), 7002, "{:#?}", trial.events);
+}

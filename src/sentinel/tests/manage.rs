@@ -79,3 +79,18 @@ fn of_several_options_none_is_set_if_one_is_refused() {
     assert_eq!(result, Err("Invalid argument '0' for SENTINEL SET 'parallel-syncs'".to_owned()));
     assert_eq!(trial.sentinel.groups["main"].options.quorum, 2);
 }
+
+#[test]
+fn after_a_reset_a_sentinel_listens_for_the_others_before_it_elects_itself() {
+    let mut trial = Trial::new(1, "");
+    let words: [&[u8]; 2] = [b"quorum", b"1"];
+    assert!(trial.change(|sentinel, now| sentinel.set("main", &words, now)).unwrap().is_ok());
+    trial.others.clear();
+    trial.kill(7000);
+    trial.pass(1);
+    trial.change(|sentinel, now| sentinel.reset(b"main", now));
+    trial.pass(5);
+    assert!(!trial.has_seen("+try-failover"), "{:#?}", trial.events);
+    trial.pass(5);
+    assert_eq!(trial.primary(), 7001, "{:#?}", trial.events);
+}

@@ -11,6 +11,9 @@ pub(crate) fn check(sights: &[Option<Sight>], primary: Number, servers: usize) -
         if sight.primary != Some(primary) {
             return Err(format!("sentinel {number} names another primary"));
         }
+        if sight.down[0] {
+            return Err(format!("sentinel {number} considers the primary down"));
+        }
         if sight.failover.is_some() {
             return Err(format!("sentinel {number} still does a failover"));
         }
