@@ -72,6 +72,7 @@ impl Hasher {
 }
 
 /// The hash slot of a key: CRC-16/XMODEM of its hash tag, modulo [`SLOT_COUNT`].
+#[inline]
 pub fn hash_slot(key: &[u8]) -> u16 {
     let (sum, may_have_tag) = sum_and_find(key, b'{');
     (if may_have_tag { sum_of_tag(key) } else { sum }) % SLOT_COUNT

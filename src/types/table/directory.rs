@@ -32,6 +32,8 @@ struct Chunk {
 /// must empty the buckets before the directory is dropped.
 pub(super) struct Directory {
     chunks: Vec<Chunk>,
+    /// The buckets of the first chunk. A cluster has thousands of small tables, whose lists are not in the cache.
+    first: *mut Bucket,
     /// The number of buckets: `2^level + split`, or 0.
     len: usize,
     /// `2^level - 1`.
@@ -45,7 +47,7 @@ pub(super) struct Directory {
 
 impl Directory {
     pub(super) const fn new() -> Self {
-        Self { chunks: Vec::new(), len: 0, mask: 0, first_capacity: 0, overflow: 0 }
+        Self { chunks: Vec::new(), first: ptr::null_mut(), len: 0, mask: 0, first_capacity: 0, overflow: 0 }
     }
 
     /// The number of buckets, without overflow buckets.
@@ -72,6 +74,9 @@ impl Directory {
     #[inline]
     pub(super) fn bucket(&self, index: usize) -> *mut Bucket {
         debug_assert!(index < self.len);
+        if self.len <= CHUNK {
+            return self.first.wrapping_add(index);
+        }
         // SAFETY: buckets below `len` are in allocated chunks.
         unsafe { self.chunks.get_unchecked(index >> CHUNK_BITS).buckets.add(index & (CHUNK - 1)) }
     }
@@ -160,13 +165,14 @@ impl Directory {
         } else {
             let buckets = allocate(capacity);
             if let Some(old) = old {
-                // SAFETY: both arrays have space for `len` buckets, and only the chunk points at its buckets.
+                // SAFETY: both arrays have space for `len` buckets, and only the directory points at them.
                 unsafe { ptr::copy_nonoverlapping(old.buckets, buckets, self.len) };
             }
             let volatile = old.map_or(0, |chunk| chunk.volatile);
             self.chunks.clear();
             self.chunks.reserve_exact(1);
             self.chunks.push(Chunk { buckets, volatile });
+            self.first = buckets;
         }
         if let Some(old) = old {
             free(old.buckets, self.first_capacity);

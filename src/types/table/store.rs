@@ -24,6 +24,8 @@ use crate::types::{HashKey, Payload};
 /// | 6 | 14.0 | one in five |
 const FILL_MAX: usize = 21;
 const FILL_UNIT: usize = 4;
+/// With fewer buckets than this, the tags lack the bit that decides a split. Each key is then read and hashed again.
+const SMALL: usize = 256;
 
 /// A hash table of entries. An entry has a byte string as its key, a [`Value`](crate::types::Value), an
 /// expiry and an access clock.
@@ -114,9 +116,7 @@ impl<V: Payload> Table<V> {
     #[inline]
     pub fn prefetch_fields(&self) {
         let start = std::ptr::from_ref(self).cast::<u8>();
-        [0, size_of::<Self>() / 2, size_of::<Self>() - 1]
-            .into_iter()
-            .for_each(|at| prefetch(start.wrapping_add(at)));
+        (0..size_of::<Self>()).step_by(size_of::<Bucket>()).for_each(|at| prefetch(start.wrapping_add(at)));
     }
 
     /// Prefetches the cache line of bucket `index`.
@@ -223,7 +223,7 @@ impl<V: Payload> Table<V> {
         self.volatile += usize::from(cell.volatile);
         self.push(self.directory.index_of(hash), cell);
         if self.len * FILL_UNIT > self.directory.len() * FILL_MAX {
-            self.split();
+            self.grow();
         }
     }
 
@@ -269,8 +269,19 @@ impl<V: Payload> Table<V> {
         }
     }
 
-    /// Adds a bucket, and distributes the entries of its buddy between the two.
+    /// Splits one bucket, or all buckets of a small table. Its memory doubles anyway, and its keys can then be
+    /// fetched together. In a cluster most tables are small.
     #[inline(never)]
+    fn grow(&mut self) {
+        let buckets = self.directory.len();
+        if buckets >= SMALL {
+            return self.split();
+        }
+        (0..buckets).for_each(|index| self.prefetch_entries(index));
+        (buckets..(buckets + 1).next_power_of_two()).for_each(|_| self.split());
+    }
+
+    /// Adds a bucket, and distributes the entries of its buddy between the two.
     fn split(&mut self) {
         self.directory.grow();
         let (last, buddy) = (self.directory.len() - 1, self.directory.buddy_of_last());
