@@ -1,0 +1,49 @@
+"""Two cluster nodes with both a plain and a TLS port. A client must be told the ports of its own kind."""
+import contextlib
+
+import data, nodes, users, wire
+from compare import dict_of
+from nodes import HOST, expect, wait_for
+
+RANGES = [(0, 8191), (8192, 16383)]
+
+
+def check_redirection(link, node, ports):
+    for (owner, port), (slot, _) in zip(ports.items(), RANGES):
+        if owner != node.id:
+            expect("the redirection", str(link.pipeline([["GET", data.tag_for(slot)]])[0]), f"MOVED {slot} {HOST}:{port}")
+
+
+def check_lists(link, ports, field):
+    expect("CLUSTER SLOTS", {row[2][2].decode(): row[2][1] for row in link.call("CLUSTER", "SLOTS")}, ports)
+    lines = map(nodes.parse_line, link.call("CLUSTER", "NODES").decode().splitlines())
+    expect("CLUSTER NODES", {node_id: int(line.address.partition("@")[0].partition(":")[2]) for node_id, line in lines}, ports)
+    members = (dict_of(dict_of(shard)[b"nodes"][0]) for shard in link.call("CLUSTER", "SHARDS"))
+    expect("CLUSTER SHARDS", {member[b"id"].decode(): member.get(field) for member in members}, ports)
+
+
+def check(cluster, plain, secure):
+    for node in cluster.nodes:
+        wait_for(f"{node.name} is up", node.is_up)
+    for node in cluster.nodes:
+        for link, ports, field in [(wire.Connection(plain[node.id], auth=users.ADMIN), plain, b"port"), (node.connect(), secure, b"tls-port")]:
+            cluster.step(f"a client at the {field.decode()} of {node.name}")
+            with contextlib.closing(link):
+                check_redirection(link, node, ports)
+                check_lists(link, ports, field)
+
+
+def run(cluster, ours, other, tls_cluster):
+    plain, secure = {}, {}
+    for program, slots in zip((ours, other), RANGES):
+        port = nodes.free_port()
+        node = cluster.start_node(program, f"port {port}", f"tls-cluster {tls_cluster}", f"tls-replication {tls_cluster}")
+        node.call("CLUSTER", "ADDSLOTSRANGE", *slots)
+        plain[node.id], secure[node.id] = port, node.port
+    first, second = cluster.nodes
+    first.call("CLUSTER", "MEET", HOST, (secure if tls_cluster == "yes" else plain)[second.id])
+    cluster.settle()
+    check(cluster, plain, secure)
+    first.shut_down()
+    cluster.restart(first)
+    check(cluster, plain, secure)
