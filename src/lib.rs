@@ -14,12 +14,15 @@
 //! | [`dump`] | values in the encoding of RDB files, both ways |
 //! | [`keyspace`] | databases, expiry, eviction, snapshot |
 //! | [`replication`] | replication IDs, the backlog, how far each replica is: decisions only |
+//! | [`tls`] | certificates, keys and cipher suites |
 //! | [`config`] | parameters and redis.conf |
+//! | [`acl`] | users and their rules |
 //! | [`stats`] | counters of INFO |
 //! | [`types`] | data structures: the hash table, listpacks, and every type of value |
 //! | [`protocol`] | RESP2, RESP3, inline requests |
 //! | [`text`] | numbers, quoting, patterns, sizes: how Redis writes them |
 //! | [`runtime`] | the only access to time, randomness, network, disk and tasks |
+pub mod acl;
 pub mod cluster;
 pub mod commands;
 pub mod config;
@@ -35,4 +38,5 @@ pub mod script;
 pub mod sentinel;
 pub mod stats;
 pub mod text;
+pub mod tls;
 pub mod types;

@@ -11,6 +11,7 @@ use seawall::commands;
 use seawall::config::arguments::{COMMAND_LINE, STANDARD_INPUT, Sources};
 use seawall::config::{Apply, Config, LogLevel, OomScoreAdj, Supervised, Warning};
 use seawall::dump::Limits;
+use seawall::engine::access::is_absent;
 use seawall::engine::{Identity, REDIS_VERSION, Shutdown};
 use seawall::persistence::rdb::{Check, Report};
 use seawall::runtime::tokio::Tokio;
@@ -102,6 +103,7 @@ pub fn load(sources: &Sources) -> Result<Loaded, String> {
     let texts: Vec<(&str, &[u8])> = texts.iter().map(|(source, text)| (*source, text.as_slice())).collect();
     loaded.warnings = loaded.config.load_all(&texts, &mut included).map_err(|e| e.to_string())?;
     check_renames(&loaded.config)?;
+    check_users(&loaded.config)?;
     if sources.is_sentinel {
         loaded.warnings.extend(sentinel::prepare(&mut loaded.config, &loaded.config_file)?);
     }
@@ -125,25 +127,11 @@ fn included(name: &str) -> Result<Vec<(String, Vec<u8>)>, String> {
     paths.map(|path| read(&path)).collect()
 }
 
-/// Commands of Redis and Valkey that do not exist here. To hide them changes nothing.
-const ABSENT: [&[u8]; 16] = [
-    b"clusterscan",
-    b"hotkeys",
-    b"trimslots",
-    b"vadd",
-    b"vcard",
-    b"vdim",
-    b"vemb",
-    b"vgetattr",
-    b"vinfo",
-    b"vismember",
-    b"vlinks",
-    b"vrandmember",
-    b"vrange",
-    b"vrem",
-    b"vsetattr",
-    b"vsim",
-];
+/// Only the command table can tell whether the rules of users name what exists.
+fn check_users(config: &Config) -> Result<(), String> {
+    let table = if config.sentinel.is_some() { commands::sentinel::table() } else { commands::table() };
+    config.check_users(&|rule| table.check_rule(rule)).map_err(|e| e.to_string())
+}
 
 /// Only the command table can tell whether `rename-command` makes sense.
 fn check_renames(config: &Config) -> Result<(), String> {
@@ -153,7 +141,7 @@ fn check_renames(config: &Config) -> Result<(), String> {
         // A sentinel has few commands. To hide one that only servers have changes nothing.
         let is_elsewhere =
             is_sentinel && table.find(&rename.from).is_none() && servers.find(&rename.from).is_some();
-        if is_elsewhere || ABSENT.contains(&rename.from.to_ascii_lowercase().as_slice()) {
+        if is_elsewhere || is_absent(&rename.from) {
             continue;
         }
         if table.find(&rename.from).is_none() {
@@ -245,7 +233,7 @@ pub fn announce(loaded: &Loaded) {
              you really want?"
         );
     }
-    let port = loaded.config.port;
+    let port = loaded.config.main_port();
     let mode = loaded.config.mode();
     info!("Running mode={mode}, port={port}.");
     if loaded.config.always_show_logo {
@@ -320,7 +308,7 @@ pub fn identity(config_file: &str) -> Identity {
 /// `proc-title-template` filled in: what `ps` shows.
 fn process_title(config: &Config, config_file: &str) -> String {
     let first = config.bind.first().map_or("*", |address| address.trim_start_matches('-'));
-    let listens = match (config.port, config.unixsocket.as_str()) {
+    let listens = match (config.main_port(), config.unixsocket.as_str()) {
         (0, path) => path.to_owned(),
         (port, _) => format!("{first}:{port}"),
     };
@@ -332,7 +320,7 @@ fn process_title(config: &Config, config_file: &str) -> String {
             if config.mode() == "standalone" { String::new() } else { format!("[{}]", config.mode()) },
         ),
         ("{port}", config.port.to_string()),
-        ("{tls-port}", "0".to_owned()),
+        ("{tls-port}", config.tls.port.to_string()),
         ("{unixsocket}", config.unixsocket.clone()),
         ("{config-file}", config_file.to_owned()),
     ];

@@ -22,11 +22,6 @@ const TARGETS: &[&str] = &["redis-7.0.15", "redis-8.6.3", "valkey-9.1.2"];
 
 /// Commands and subcommands that are not implemented yet.
 const NOT_YET: &[&str] = &[
-    // Users and permissions, except for the default user.
-    "acl|deluser",
-    "acl|dryrun",
-    "acl|log",
-    "acl|setuser",
     // Modules.
     "module|load",
     "module|loadex",

@@ -290,6 +290,12 @@ impl Simulation {
         self.world.on_env(|env| env.record(Kind::Scenario, first, second));
     }
 
+    /// Leaves the contents of segments and files out of the trace. The keys of TLS do not come from the seed, so only the
+    /// lengths of encrypted bytes are the same in each run.
+    pub fn trace_only_lengths(&self) {
+        self.world.on_env(|env| env.trace.is_blind = true);
+    }
+
     /// How often something was counted so far.
     pub fn counted(&self, counter: Counter) -> u64 {
         self.world.on_env(|env| env.coverage.of(counter))

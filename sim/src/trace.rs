@@ -28,11 +28,13 @@ pub enum Kind {
 pub struct Trace {
     hash: u64,
     entries: u64,
+    /// Of contents only the lengths count.
+    pub(crate) is_blind: bool,
 }
 
 impl Default for Trace {
     fn default() -> Self {
-        Trace { hash: 0xcbf2_9ce4_8422_2325, entries: 0 }
+        Trace { hash: 0xcbf2_9ce4_8422_2325, entries: 0, is_blind: false }
     }
 }
 
@@ -48,6 +50,9 @@ impl Trace {
 
     /// Adds the content of a segment, or of a write to a disk.
     pub fn bytes(&mut self, bytes: &[u8]) {
+        if self.is_blind {
+            return self.word(bytes.len() as u64);
+        }
         let (words, rest) = bytes.as_chunks::<8>();
         words.iter().for_each(|word| self.word(u64::from_le_bytes(*word)));
         self.word(rest.iter().fold(bytes.len() as u64, |word, byte| word << 8 | u64::from(*byte)));

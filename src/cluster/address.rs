@@ -13,8 +13,10 @@ const NAME_BYTES_MAX: usize = 255;
 pub struct Address {
     /// An IP address, or a host name from `cluster-announce-ip`. Empty if it is not known.
     pub host: String,
-    /// The port for clients.
+    /// The port for clients: with TLS if `tls-cluster` is set, otherwise without.
     pub port: u16,
+    /// The port for the other kind of clients; 0 if there is none.
+    pub other_port: u16,
     /// The port for other nodes.
     pub bus_port: u16,
 }

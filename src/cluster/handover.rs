@@ -61,6 +61,14 @@ impl Cluster {
         self.handover.is_some()
     }
 
+    /// Whether this node neither wants to take over, nor has waited longer than this for an answer of another.
+    pub fn is_calm(&self, patience: std::time::Duration) -> bool {
+        let mut awaited = self.members().filter_map(|member| member.contact.awaited_since);
+        self.request.is_none()
+            && self.candidacy.is_none()
+            && awaited.all(|since| self.now.mono - since <= patience)
+    }
+
     /// The flag that tells the replica which takes over that the offset is final.
     pub(super) fn pause_flag(&self, receiver: NodeId) -> u8 {
         if self.local.is_quiet && self.handover.is_some_and(|handover| handover.to == receiver) {

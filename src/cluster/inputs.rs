@@ -28,18 +28,19 @@ impl Cluster {
 
     fn configure(&mut self, config: &Config) {
         self.repl_ping_period = Duration::from_secs(config.repl_ping_replica_period_seconds.into());
-        let port = first_set(config.cluster.announce_port, config.port);
-        if self.settings == config.cluster && self.myself().address.port == port {
+        let (ports, address) = (announced_ports(config), &self.myself().address);
+        if self.settings == config.cluster && (address.port, address.other_port) == ports {
             return;
         }
         self.has_seen_own_host &= self.settings.announce_ip == config.cluster.announce_ip;
+        self.use_tls(config.cluster.tls);
         self.settings = config.cluster.clone();
         (self.due.announcement, self.due.save) = (true, true);
         let (settings, host) = (&config.cluster, self.announced_host().map(str::to_owned));
         // The bus stays where it is if CONFIG SET changes the client port.
         let bus_port = *self.listens_on.get_or_insert(Cluster::bus_port(config).unwrap_or(0));
         let myself = self.myself_mut();
-        myself.address.port = port;
+        (myself.address.port, myself.address.other_port) = ports;
         myself.address.bus_port = first_set(settings.announce_bus_port, bus_port);
         myself.address.host = host.unwrap_or_else(|| myself.address.host.clone());
         myself.hostname = settings.announce_hostname.clone();
@@ -48,9 +49,21 @@ impl Cluster {
         myself.never_fails_over = settings.replica_no_failover;
     }
 
+    /// Sets `tls-cluster`, which decides by which of its ports a node is known. nodes.conf is read as if it were off.
+    pub fn use_tls(&mut self, is_on: bool) {
+        if std::mem::replace(&mut self.settings.tls, is_on) != is_on {
+            let addresses = self.members.values_mut().map(|member| &mut member.address);
+            addresses
+                .filter(|at| at.other_port != 0)
+                .for_each(|at| std::mem::swap(&mut at.port, &mut at.other_port));
+        }
+    }
+
     /// The port on which the bus listens. `None` if the client port is too high to derive it.
     pub fn bus_port(config: &Config) -> Option<u16> {
-        Some(config.cluster.port).filter(|port| *port != 0).or(config.port.checked_add(BUS_PORT_OFFSET))
+        Some(config.cluster.port)
+            .filter(|port| *port != 0)
+            .or(config.port_for(config.cluster.tls).checked_add(BUS_PORT_OFFSET))
     }
 
     pub(super) fn announced_host(&self) -> Option<&str> {
@@ -141,6 +154,19 @@ impl Cluster {
         if is_urgent {
             self.announce();
         }
+    }
+}
+
+/// This node's client port and its other port. Before there was `cluster-announce-tls-port`, `cluster-announce-port` stood
+/// for the port with TLS.
+fn announced_ports(config: &Config) -> (u16, u16) {
+    let settings = &config.cluster;
+    let plain = first_set(settings.announce_port, config.port);
+    let tls = first_set(settings.announce_tls_port, config.tls.port);
+    match settings.tls {
+        true if config.port == 0 && settings.announce_tls_port == 0 => (first_set(plain, tls), 0),
+        true => (first_set(tls, plain), plain),
+        false => (plain, tls),
     }
 }
 

@@ -94,9 +94,11 @@ impl Cluster {
     }
 
     /// The error that the client gets.
-    pub fn explain(&self, redirect: Redirect) -> String {
-        let place =
-            |id| self.member(id).map(|member| format!("{}:{}", self.endpoint(member), member.address.port));
+    pub fn explain(&self, redirect: Redirect, uses_tls: bool) -> String {
+        let place = |id| {
+            self.member(id)
+                .map(|member| format!("{}:{}", self.endpoint(member), self.port_for(member, uses_tls)))
+        };
         match redirect {
             Redirect::Unowned => "CLUSTERDOWN Hash slot not served".into(),
             Redirect::CrossSlot => "CROSSSLOT Keys in request don't hash to the same slot".into(),
@@ -108,6 +110,21 @@ impl Cluster {
             Redirect::Ask(slot, id) => format!("ASK {slot} {}", place(id).unwrap_or_default()),
             Redirect::Moved(slot, id) => format!("MOVED {slot} {}", place(id).unwrap_or_default()),
         }
+    }
+
+    /// A node's port with TLS, or that without. `None` if it has none.
+    pub fn port_of(&self, member: &Member, uses_tls: bool) -> Option<u16> {
+        let Member { address, .. } = member;
+        if uses_tls == self.settings.tls {
+            Some(address.port)
+        } else {
+            Some(address.other_port).filter(|port| *port != 0)
+        }
+    }
+
+    /// The port that is shown to a client with TLS, or to one without.
+    pub fn port_for(&self, member: &Member, uses_tls: bool) -> u16 {
+        self.port_of(member, uses_tls).unwrap_or(member.address.port)
     }
 
     /// The host by which clients reach a node (`cluster-preferred-endpoint-type`).

@@ -17,6 +17,10 @@ pub struct ClusterSettings {
     pub announce_ip: String,
     /// The client port that others use; 0 for the real one.
     pub announce_port: u16,
+    /// The client port with TLS that others use; 0 for the real one.
+    pub announce_tls_port: u16,
+    /// `tls-cluster`: the bus and MIGRATE use TLS, and nodes know each other by their ports with TLS.
+    pub tls: bool,
     /// The bus port that others use; 0 for the real one.
     pub announce_bus_port: u16,
     /// A host name for clients.

@@ -9,9 +9,11 @@ use std::path::Path;
 use super::error::{ConfigError, Place, Warning};
 use super::kinds::{Origin, UNBALANCED};
 use super::row::{Row, Support};
+use super::rows;
 use super::sentinel::{self, SentinelDirective};
 use super::store::{Config, Rename};
-use super::{rows, user};
+use super::user_lines::{Home, UserLine, split_file};
+use crate::acl::DEFAULT;
 use crate::text::lines::{Unreadable, decode, lines};
 use crate::text::quote::split_args;
 
@@ -48,13 +50,14 @@ impl Config {
             is_behind_include: false,
             depth: 0,
             acl_file_at: None,
-            without_password: None,
+            users: Vec::new(),
         };
         for (source, text) in sources {
             loader.text(source, text)?;
         }
         loader.acl_file()?;
-        loader.warn_of_password();
+        // `Config::check_users` looks at the names of commands later.
+        loader.warnings.extend(loader.config.declare_all(&loader.users, &|_| Ok(()))?);
         Ok(loader.warnings)
     }
 }
@@ -71,19 +74,12 @@ struct Loader<'a> {
     depth: usize,
     /// Position of the `aclfile` line.
     acl_file_at: Option<Place>,
-    /// Position of a line that gives the default user no password.
-    without_password: Option<Place>,
+    /// The `user` lines so far.
+    users: Vec<UserLine>,
 }
-
-/// Handles one line, given its name and arguments.
-type Take<L> = fn(&mut L, &Place, &[u8], &[Vec<u8>]) -> Result<(), Fault>;
 
 impl Loader<'_> {
     fn text(&mut self, source: &str, text: &[u8]) -> Result<(), ConfigError> {
-        self.each_line(source, text, Self::directive)
-    }
-
-    fn each_line(&mut self, source: &str, text: &[u8], take: Take<Self>) -> Result<(), ConfigError> {
         let whole = |reason: Unreadable| {
             Place { source: source.to_owned(), line: 1, text: String::new() }.error(reason.0)
         };
@@ -102,7 +98,7 @@ impl Loader<'_> {
             };
             if let [name, args @ ..] = words.as_slice() {
                 hide_secret(&mut place, &words.join(&b' '));
-                take(self, &place, name, args).map_err(|fault| match fault {
+                self.directive(&place, name, args).map_err(|fault| match fault {
                     Fault::Here(reason) => place.error(reason + advice(name, args)),
                     Fault::Elsewhere(error) => error,
                 })?;
@@ -118,7 +114,16 @@ impl Loader<'_> {
                 self.config.renames.push(Rename { from: from.clone(), to: to.clone(), place: place.clone() });
                 Ok(())
             }
-            (b"user", [name, rules @ ..]) => self.user(place, name, rules),
+            (b"user", [name, rules @ ..]) => {
+                let home = if self.depth > 0 { Home::Included } else { Home::Main };
+                self.users.push(UserLine {
+                    place: place.clone(),
+                    name: name.clone(),
+                    rules: rules.to_vec(),
+                    home,
+                });
+                Ok(())
+            }
             (b"loadmodule", [_, ..]) => {
                 Err("Modules are not supported. Remove this line to start without the commands of this \
                      module"
@@ -141,39 +146,22 @@ impl Loader<'_> {
         }
     }
 
-    fn user(&mut self, place: &Place, name: &[u8], rules: &[Vec<u8>]) -> Result<(), Fault> {
-        let declared = user::declared(name, rules)?;
-        if declared.lacks_channels {
-            self.warn(place, "grants no Pub/Sub channels, but every user can access all channels here");
-        }
-        if declared.passwords.is_empty() {
-            self.without_password = Some(place.clone());
-        }
-        self.config.password_hashes.extend(declared.passwords);
-        Ok(())
-    }
-
     /// Reads the ACL file. As in Redis, that happens after all other lines.
     fn acl_file(&mut self) -> Result<(), ConfigError> {
         let Some(place) = self.acl_file_at.take().filter(|_| !self.config.aclfile.is_empty()) else {
             return Ok(());
         };
+        if let Some(line) = self.users.iter().find(|line| line.name != DEFAULT) {
+            return Err(line
+                .place
+                .error("Users can't be declared here if 'aclfile' is set. Move this line to that file"));
+        }
         let file = self.config.aclfile.clone();
         let texts = self.read(&file).map_err(|fault| fault.into_error(&place))?;
         for (source, text) in texts {
-            self.each_line(&source, &text, |loader, place, name, args| match args {
-                [user, rules @ ..] if name.eq_ignore_ascii_case(b"user") => loader.user(place, user, rules),
-                _ => Err("Lines of an ACL file must start with the user keyword and a username".into()),
-            })?;
+            self.users.extend(split_file(&source, &text)?);
         }
         Ok(())
-    }
-
-    /// Warns if a line says `nopass` although another sets a password. The password is required then.
-    fn warn_of_password(&mut self) {
-        if let Some(place) = self.without_password.take().filter(|_| !self.config.is_open()) {
-            self.warn(&place, "says 'nopass', but another line sets a password, so a password is required");
-        }
     }
 
     fn parameter(&mut self, place: &Place, name: &[u8], args: &[Vec<u8>]) -> Result<(), Fault> {
@@ -188,9 +176,6 @@ impl Loader<'_> {
         let replaces = row.name == "save" && std::mem::take(&mut self.is_behind_include);
         let origin = if self.seen.insert(row.name) || replaces { Origin::First } else { Origin::Further };
         self.config.assign(row, &args, origin)?;
-        if let Some(refusal) = row.refusal.filter(|_| self.config.show(row) != row.default.as_bytes()) {
-            return Err(refusal.into());
-        }
         if let "dir" | "logfile" = row.name {
             self.config.places.insert(row.name, place.clone());
         }

@@ -23,7 +23,9 @@ pub mod rows;
 pub mod sentinel;
 pub mod settings;
 mod store;
+mod tls;
 mod user;
+mod user_lines;
 pub mod values;
 
 pub use arguments::{Sources, Startup};
@@ -35,8 +37,10 @@ pub use row::Apply;
 pub use sentinel::{SentinelDirective, SentinelLine};
 pub use settings::Settings;
 pub use store::{Changed, Changes, Config, Rename};
+pub use tls::{KeyFiles, TlsSettings};
 pub use values::{
-    AppendFsync, ClientClass, DisklessLoad, EndpointType, FileMode, KeyspaceEvents, LogLevel,
-    MaxmemoryPolicy, MemoryShare, OomScoreAdj, OomScoreAdjValues, OutputLimit, OutputLimits, Percentiles,
-    Permission, RdbCompatibility, SavePoint, SavePoints, Secret, Supervised,
+    AppendFsync, CertificateUser, ChannelsDefault, ClientCertificates, ClientClass, DisklessLoad,
+    EndpointType, FileMode, KeyspaceEvents, LogLevel, MaxmemoryPolicy, MemoryShare, OomScoreAdj,
+    OomScoreAdjValues, OutputLimit, OutputLimits, Percentiles, Permission, RdbCompatibility, SavePoint,
+    SavePoints, Secret, Supervised,
 };

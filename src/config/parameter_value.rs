@@ -2,9 +2,9 @@
 //!
 //! `read` restores the value that `show` has written. If it cannot parse a text, it changes nothing.
 use super::values::{
-    AppendFsync, DisklessLoad, EndpointType, FileMode, KeyspaceEvents, LogLevel, MaxmemoryPolicy,
-    MemoryShare, OomScoreAdj, OomScoreAdjValues, OutputLimit, OutputLimits, Percentiles, Permission,
-    RdbCompatibility, SavePoint, SavePoints, Secret, Supervised,
+    AppendFsync, CertificateUser, ChannelsDefault, ClientCertificates, DisklessLoad, EndpointType, FileMode,
+    KeyspaceEvents, LogLevel, MaxmemoryPolicy, MemoryShare, OomScoreAdj, OomScoreAdjValues, OutputLimit,
+    OutputLimits, Percentiles, Permission, RdbCompatibility, SavePoint, SavePoints, Secret, Supervised,
 };
 
 /// A typed field that reads and writes the canonical text of its value.
@@ -58,6 +58,9 @@ number_values!(u8, u16, u32, u64, i32, i64, usize);
 choice_values!(
     OomScoreAdj,
     AppendFsync,
+    CertificateUser,
+    ChannelsDefault,
+    ClientCertificates,
     DisklessLoad,
     EndpointType,
     MaxmemoryPolicy,

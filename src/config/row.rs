@@ -56,6 +56,8 @@ pub enum Apply {
     Nothing,
     /// Open and close listeners.
     Listeners,
+    /// Read certificates and keys again, even if their names are the same.
+    Tls,
     /// Check that the system allows enough open files.
     MaxClients,
     /// Check whether keys must be evicted, or whether access times are now read in another way.
@@ -108,10 +110,6 @@ pub struct Row {
     pub moot: bool,
     /// Whether the server acts on the parameter although it has no field: its text is read when it is needed.
     pub looked_up: bool,
-    /// Set if ignoring a value other than the default would be dangerous: the operator would be wrong about
-    /// the data or
-    /// about access to it. Such a value is refused with this text, which says what to do instead.
-    pub refusal: Option<&'static str>,
     /// What the node must do after a change.
     pub apply: Apply,
 }
@@ -131,7 +129,6 @@ impl Row {
             secret: false,
             moot: false,
             looked_up: false,
-            refusal: None,
             apply: Apply::Nothing,
         }
     }
@@ -163,11 +160,6 @@ impl Row {
 
     pub(super) const fn secret(mut self) -> Self {
         self.secret = true;
-        self
-    }
-
-    pub(super) const fn refused(mut self, refusal: &'static str) -> Self {
-        self.refusal = Some(refusal);
         self
     }
 

@@ -94,7 +94,7 @@ pub fn subject(words: &[Vec<u8>]) -> Vec<u8> {
 }
 
 /// Whether a directive has a password, which messages must not show.
-pub(super) fn is_secret(name: &[u8]) -> bool {
+pub(crate) fn is_secret(name: &[u8]) -> bool {
     [&b"auth-pass"[..], b"sentinel-pass"].iter().any(|secret| secret.eq_ignore_ascii_case(name))
 }
 

@@ -4,10 +4,11 @@
 //! and are
 //! filled in by `Config::default()`.
 use super::cluster::ClusterSettings;
+use super::tls::TlsSettings;
 use super::values::{
-    AppendFsync, DisklessLoad, FileMode, KeyspaceEvents, LogLevel, MaxmemoryPolicy, MemoryShare, OomScoreAdj,
-    OomScoreAdjValues, OutputLimits, Percentiles, Permission, RdbCompatibility, SavePoints, Secret,
-    Supervised,
+    AppendFsync, ChannelsDefault, DisklessLoad, FileMode, KeyspaceEvents, LogLevel, MaxmemoryPolicy,
+    MemoryShare, OomScoreAdj, OomScoreAdjValues, OutputLimits, Percentiles, Permission, RdbCompatibility,
+    SavePoints, Secret, Supervised,
 };
 
 /// Parameters that the server acts on. Fields have the names of redis.conf, with the unit at the end.
@@ -146,8 +147,18 @@ pub struct Settings {
     pub always_show_logo: bool,
     /// Whether to change the process title that `ps` shows.
     pub set_proc_title: bool,
-    /// A file with further `user` lines, which are read as those of redis.conf; empty for none.
+    /// The file with the `user` lines, for ACL LOAD and ACL SAVE; empty for none.
     pub aclfile: String,
+    /// The channels that a new user may use.
+    pub acl_pubsub_default: ChannelsDefault,
+    /// Maximum number of entries in ACL LOG.
+    pub acllog_max_len: u64,
+    /// A client that has not authenticated after this time is closed; 0 for no limit.
+    pub auth_timeout_seconds: u32,
+    /// How long the error for a connection's first wrong password waits.
+    pub auth_failure_delay_ms: u64,
+    /// The parameters of TLS.
+    pub tls: TlsSettings,
     /// Password of the default user; empty for none.
     pub requirepass: Secret,
     /// How long a shutdown waits for replicas to catch up.

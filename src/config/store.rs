@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use super::arguments::COMMAND_LINE;
 use super::error::{Place, SetError};
@@ -12,7 +13,8 @@ use super::row::{Apply, Mutability, Row};
 use super::rows;
 use super::sentinel::SentinelDirective;
 use super::settings::Settings;
-use super::user::PasswordHash;
+use super::user::Users;
+use crate::acl::{DEFAULT, PasswordHash, User};
 use crate::text::pattern::{Case, matches};
 
 /// CONFIG SET raises a smaller backlog to this size.
@@ -57,8 +59,8 @@ impl std::fmt::Debug for Changed {
 pub struct Changes {
     /// The parameters whose values differ now.
     pub list: Vec<Changed>,
-    /// The former [`Config::password_hashes`]; `None` if they did not change.
-    password_hashes: Option<BTreeSet<PasswordHash>>,
+    /// If `requirepass` was set: the default user before that, and the new password.
+    passwords: Option<(Arc<User>, Option<PasswordHash>)>,
 }
 
 impl Changes {
@@ -80,8 +82,14 @@ pub struct Config {
     pub(super) places: BTreeMap<&'static str, Place>,
     /// The directives of a sentinel, in the order of the file. `None` for other servers, which refuse them.
     pub sentinel: Option<Vec<SentinelDirective>>,
-    /// Passwords of the default user in addition to `requirepass`, from its `user` line.
-    pub(super) password_hashes: BTreeSet<PasswordHash>,
+    /// All users. The default user is always among them, without the password of `requirepass`.
+    pub(super) users: Users,
+    /// The users as included files have them.
+    pub(super) included_users: Users,
+    /// The default user before the ACL file was read, if a line had declared it.
+    pub(super) configured_default: Option<(Arc<User>, Place)>,
+    /// Positions of the `user` lines.
+    pub(super) user_places: BTreeMap<Vec<u8>, Place>,
 }
 
 /// The text of a value. `Debug` hides it if it is secret.
@@ -119,7 +127,10 @@ impl Default for Config {
             renames: Vec::new(),
             places: BTreeMap::new(),
             sentinel: None,
-            password_hashes: BTreeSet::new(),
+            users: Users::from([(DEFAULT.to_vec(), Arc::new(User::unrestricted()))]),
+            included_users: Users::new(),
+            configured_default: None,
+            user_places: BTreeMap::new(),
         };
         for row in rows::all() {
             let written = config.write(row, row.default.as_bytes().to_vec());
@@ -173,7 +184,17 @@ impl Config {
     /// crashes do not leave
     /// many files behind. It contains the port, so that two servers can share a directory.
     pub fn temporary_path(&self, name: &str) -> PathBuf {
-        self.in_directory(&format!("temp-{}-{name}", self.port))
+        self.in_directory(&format!("temp-{}-{name}", self.main_port()))
+    }
+
+    /// `port`, or `tls-port` if there is no other.
+    pub fn main_port(&self) -> u16 {
+        if self.port == 0 { self.tls.port } else { self.port }
+    }
+
+    /// The port by which other nodes reach this one, if they use TLS or if they do not.
+    pub fn port_for(&self, uses_tls: bool) -> u16 {
+        if uses_tls && self.tls.port != 0 { self.tls.port } else { self.port }
     }
 
     /// Names and values, as CONFIG GET returns them. A pattern finds listed names. A name without wildcards
@@ -208,19 +229,17 @@ impl Config {
         for ((row, name), (_, value)) in rows.into_iter().zip(pairs) {
             let before = next.show(row);
             next.assign(row, &[value], Origin::Set).map_err(|reason| SetError::refused(name, reason))?;
-            if let Some(refusal) = row.refusal.filter(|_| next.show(row) != row.default.as_bytes()) {
-                return Err(SetError::refused(name, refusal));
-            }
             if row.name == "repl-backlog-size" && next.show(row) != before {
                 // As in Redis. A value from redis.conf may be smaller.
                 next.repl_backlog_size_bytes = next.repl_backlog_size_bytes.max(BACKLOG_BYTES_MIN);
             }
-            if next.show(row) != before {
+            if next.show(row) != before || row.apply == Apply::Tls {
                 changes.list.push(Changed { name: row.name, apply: row.apply, before });
             }
-            if row.name == "requirepass" && !next.password_hashes.is_empty() {
+            if row.name == "requirepass" {
                 // As in Redis, the new password replaces all others.
-                changes.password_hashes = Some(std::mem::take(&mut next.password_hashes));
+                changes.passwords = Some((next.users[DEFAULT].clone(), next.required_password()));
+                next.take_passwords(&User::unrestricted());
             }
         }
         *self = next;
@@ -228,13 +247,19 @@ impl Config {
     }
 
     /// Restores the values from before a [`Config::set`].
-    pub fn undo(&mut self, changes: Changes) {
+    pub fn undo(&mut self, mut changes: Changes) {
+        // In a transaction, a later command may have set other passwords. They stay.
+        let now = self.user(DEFAULT).unwrap_or_default();
+        match changes
+            .passwords
+            .filter(|(_, set)| now.passwords().eq(*set) && now.takes_any_password == set.is_none())
+        {
+            Some((before, _)) => self.take_passwords(&before),
+            None => changes.list.retain(|changed| changed.name != "requirepass"),
+        }
         for changed in changes.list {
             // These values were valid before, so `write` accepts them.
             let _ = rows::find(changed.name.as_bytes()).map(|(row, _)| self.write(row, changed.before));
-        }
-        if let Some(hashes) = changes.password_hashes {
-            self.password_hashes = hashes;
         }
     }
 

@@ -1,210 +1,89 @@
-//! The directive `user`. Redis 6 and later write one for the default user on each CONFIG REWRITE.
+//! The users of a server. They are part of the configuration, since CONFIG REWRITE saves them.
 //!
-//! There is no access control yet, so the default user has all rights. A line that grants all rights is
-//! accepted, and its passwords are valid in addition to `requirepass`. Any other line is refused, with the
-//! rule that is not supported.
-use std::collections::BTreeSet;
-use std::fmt;
+//! `requirepass` is always a password of the default user, in addition to those of its rules.
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use sha2::{Digest, Sha256};
-
+use super::error::ConfigError;
 use super::store::Config;
+use super::values::ChannelsDefault;
+use crate::acl::{DEFAULT, Grammar, Known, PasswordHash, User};
 
-/// The SHA-256 of a password.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct PasswordHash([u8; 32]);
-
-impl PasswordHash {
-    fn of(password: &[u8]) -> Self {
-        PasswordHash(Sha256::digest(password).into())
-    }
-
-    /// Parses 64 lower-case hexadecimal digits.
-    fn from_hex(digits: &[u8]) -> Option<Self> {
-        let value = |digit: u8| match digit {
-            b'0'..=b'9' => Some(digit - b'0'),
-            b'a'..=b'f' => Some(digit - b'a' + 10),
-            _ => None,
-        };
-        let (pairs, rest) = digits.as_chunks::<2>();
-        let bytes: Option<Vec<u8>> =
-            pairs.iter().map(|&[high, low]| Some(value(high)? << 4 | value(low)?)).collect();
-        Some(PasswordHash(bytes?.try_into().ok()?)).filter(|_| rest.is_empty())
-    }
-
-    /// Compares in constant time.
-    fn equals(&self, other: &Self) -> bool {
-        let difference = self.0.iter().zip(other.0).fold(0, |sum, (a, b)| sum | (a ^ b));
-        std::hint::black_box(difference) == 0
-    }
-}
-
-impl fmt::Display for PasswordHash {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
-    }
-}
-
-impl fmt::Debug for PasswordHash {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("(hidden)")
-    }
-}
+/// Users by name. They are shared, because each CONFIG SET copies the configuration.
+pub(super) type Users = BTreeMap<Vec<u8>, Arc<User>>;
 
 impl Config {
+    /// The user with this name.
+    pub fn user(&self, name: &[u8]) -> Option<Arc<User>> {
+        let mut user = self.users.get(name)?.clone();
+        if let Some(hash) = self.required_password().filter(|_| name == DEFAULT) {
+            Arc::make_mut(&mut user).add_password(hash);
+        }
+        Some(user)
+    }
+
+    pub(super) fn required_password(&self) -> Option<PasswordHash> {
+        (!self.requirepass.0.is_empty()).then(|| PasswordHash::of(&self.requirepass.0))
+    }
+
+    /// The names of all users, sorted.
+    pub fn user_names(&self) -> impl Iterator<Item = &[u8]> {
+        self.users.keys().map(Vec::as_slice)
+    }
+
+    /// Adds or replaces a user. If the default user loses the password that `requirepass` has, that is unset.
+    pub fn set_user(&mut self, name: &[u8], user: User) {
+        if name == DEFAULT && self.required_password().is_some_and(|hash| !user.has_password(hash)) {
+            self.requirepass.0.clear();
+        }
+        self.users.insert(name.to_vec(), Arc::new(user));
+    }
+
+    /// Removes a user other than the default one. False if there was none.
+    pub fn remove_user(&mut self, name: &[u8]) -> bool {
+        name != DEFAULT && self.users.remove(name).is_some()
+    }
+
+    /// Gives the default user the passwords of another.
+    pub(super) fn take_passwords(&mut self, other: &User) {
+        let user = Arc::make_mut(self.users.entry(DEFAULT.to_vec()).or_default());
+        user.reset_passwords(other.takes_any_password);
+        other.passwords().for_each(|hash| user.add_password(hash));
+    }
+
+    /// How rules are read with this configuration.
+    pub fn grammar<'a>(&self, known: Known<'a>) -> Grammar<'a> {
+        Grammar { grants_channels: self.acl_pubsub_default == ChannelsDefault::All, known }
+    }
+
+    /// Checks the names of commands and categories in the `user` lines that have been read.
+    pub fn check_users(&self, known: Known<'_>) -> Result<(), ConfigError> {
+        let mut declared =
+            self.user_places.iter().filter_map(|(name, place)| Some((self.users.get(name)?, place)));
+        declared.try_for_each(|(user, place)| user.check(known).map_err(|e| place.error(e.message())))
+    }
+
     /// Whether clients need no password.
-    #[inline]
     pub fn is_open(&self) -> bool {
-        self.requirepass.0.is_empty() && self.password_hashes.is_empty()
+        self.user(DEFAULT).is_some_and(|user| user.is_open())
     }
 
     /// Whether `given` is a password of the default user.
     pub fn has_password(&self, given: &[u8]) -> bool {
-        let given = PasswordHash::of(given);
-        // Compares with all of them, so that the time reveals nothing.
-        self.all_password_hashes().iter().fold(false, |found, hash| found | hash.equals(&given))
+        self.user(DEFAULT).is_some_and(|user| user.has_password(PasswordHash::of(given)))
     }
 
-    fn all_password_hashes(&self) -> BTreeSet<PasswordHash> {
-        let requirepass = Some(&self.requirepass.0).filter(|password| !password.is_empty());
-        let requirepass = requirepass.map(|password| PasswordHash::of(password));
-        self.password_hashes.iter().copied().chain(requirepass).collect()
-    }
-
-    /// The SHA-256 of each password of the default user, as in ACL GETUSER.
-    pub fn password_hashes_shown(&self) -> Vec<String> {
-        self.all_password_hashes().iter().map(PasswordHash::to_string).collect()
-    }
-
-    /// The default user as a `user` line of redis.conf, and as ACL LIST shows it.
+    /// The default user as ACL LIST shows it.
     pub fn default_user(&self) -> Vec<u8> {
-        let hashes = self.password_hashes_shown();
-        let passwords =
-            if hashes.is_empty() { "nopass".to_owned() } else { format!("#{}", hashes.join(" #")) };
-        format!("user default on {passwords} ~* &* +@all").into_bytes()
+        self.user_words(DEFAULT).join(&b' ')
     }
 
-    /// Whether the default user has passwords other than `requirepass`.
-    pub(super) fn has_further_passwords(&self) -> bool {
-        let requirepass = PasswordHash::of(&self.requirepass.0);
-        self.password_hashes.iter().any(|hash| *hash != requirepass)
-    }
-}
-
-/// The result of an accepted line `user default ...`.
-pub(super) struct Declared {
-    /// The SHA-256 of the passwords; empty for `nopass`.
-    pub passwords: BTreeSet<PasswordHash>,
-    /// Whether the line grants no channels.
-    pub lacks_channels: bool,
-}
-
-/// Parses the line `user NAME RULE...`. The error says why the line is refused.
-pub(super) fn declared(name: &[u8], rules: &[Vec<u8>]) -> Result<Declared, String> {
-    if name != b"default" {
-        return Err(
-            "Users other than 'default' are not supported yet. Remove this line, and let the clients \
-                    of this user log in as 'default'"
-                .to_owned(),
-        );
-    }
-    let mut user = User::default();
-    let mut rules = rules.iter().map(Vec::as_slice);
-    while let Some(rule) = rules.next() {
-        if rule.starts_with(b"(") {
-            // Skips a selector: it only adds rights.
-            let _ = rule.ends_with(b")") || rules.any(|rule| rule.ends_with(b")"));
-        } else {
-            user.apply(rule).map_err(|reason| {
-                format!("Error in user declaration '{}': {reason}", String::from_utf8_lossy(rule))
-            })?;
-        }
-    }
-    user.finish()
-}
-
-/// The user after the rules read so far. As in Redis, it begins disabled and without any rights.
-#[derive(Default)]
-struct User {
-    is_on: bool,
-    has_no_password: bool,
-    passwords: BTreeSet<PasswordHash>,
-    has_all_keys: bool,
-    has_all_commands: bool,
-    /// Commands and categories that rules remove from the set of all commands.
-    without: BTreeSet<Vec<u8>>,
-    /// A line without channel rules is accepted too: Redis 6.0 had no rights for channels, and an upgrade
-    /// leaves such lines.
-    has_all_channels: bool,
-    /// Patterns of channels, if only some are allowed.
-    channels: Vec<Vec<u8>>,
-}
-
-impl User {
-    fn apply(&mut self, rule: &[u8]) -> Result<(), &'static str> {
-        match rule.to_ascii_lowercase().as_slice() {
-            b"on" => self.is_on = true,
-            b"off" => self.is_on = false,
-            b"reset" => *self = User::default(),
-            b"nopass" => (self.has_no_password, self.passwords) = (true, BTreeSet::new()),
-            b"resetpass" => (self.has_no_password, self.passwords) = (false, BTreeSet::new()),
-            b"sanitize-payload" | b"skip-sanitize-payload" | b"clearselectors" => {}
-            b"allkeys" | b"~*" | b"%rw~*" | b"%wr~*" => self.has_all_keys = true,
-            b"resetkeys" => self.has_all_keys = false,
-            b"allchannels" | b"&*" => (self.has_all_channels, self.channels) = (true, Vec::new()),
-            b"resetchannels" => (self.has_all_channels, self.channels) = (false, Vec::new()),
-            b"allcommands" | b"+@all" => (self.has_all_commands, self.without) = (true, BTreeSet::new()),
-            b"nocommands" | b"-@all" => self.has_all_commands = false,
-            lower => return self.apply_prefixed(rule, lower),
-        }
-        Ok(())
+    pub(super) fn user_words(&self, name: &[u8]) -> Vec<Vec<u8>> {
+        self.user(name).unwrap_or_default().line(name)
     }
 
-    fn apply_prefixed(&mut self, rule: &[u8], lower: &[u8]) -> Result<(), &'static str> {
-        const INVALID_HASH: &str = "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters";
-        match rule {
-            [b'>', password @ ..] => self.add_password(PasswordHash::of(password)),
-            [b'#', hash @ ..] => self.add_password(PasswordHash::from_hex(hash).ok_or(INVALID_HASH)?),
-            [b'<', password @ ..] => drop(self.passwords.remove(&PasswordHash::of(password))),
-            [b'!', hash @ ..] => {
-                self.passwords.remove(&PasswordHash::from_hex(hash).ok_or(INVALID_HASH)?);
-            }
-            [b'&', channel @ ..] => self.channels.push(channel.to_vec()),
-            [b'-', ..] => drop(self.without.insert(lower[1..].to_vec())),
-            [b'+', ..] => drop(self.without.remove(&lower[1..])),
-            // A pattern of keys. It adds nothing if all keys are allowed, and is not enough otherwise.
-            [b'~' | b'%', ..] => {}
-            _ => return Err("Syntax error"),
-        }
-        Ok(())
-    }
-
-    fn add_password(&mut self, hash: PasswordHash) {
-        self.has_no_password = false;
-        self.passwords.insert(hash);
-    }
-
-    fn finish(self) -> Result<Declared, String> {
-        let lacks = if !self.is_on {
-            "the user is disabled: add 'on'".to_owned()
-        } else if !self.has_no_password && self.passwords.is_empty() {
-            "the user has no password: add 'nopass' or '>password'".to_owned()
-        } else if !self.has_all_keys {
-            "the user can't access all keys: add '~*'".to_owned()
-        } else if !self.has_all_commands {
-            "the user can't run all commands: add '+@all'".to_owned()
-        } else if let Some(name) = self.without.first() {
-            let name = String::from_utf8_lossy(name);
-            format!("'-{name}' forbids commands: remove it, and disable commands with 'rename-command'")
-        } else if let Some(channel) = self.channels.first() {
-            let channel = String::from_utf8_lossy(channel);
-            format!("'&{channel}' allows only some channels: replace it with '&*'")
-        } else {
-            return Ok(Declared { passwords: self.passwords, lacks_channels: !self.has_all_channels });
-        };
-        Err(format!(
-            "The default user must have all permissions, because restrictions are not supported yet. In \
-             this line, {lacks}"
-        ))
+    /// A line for each user, as in ACL LIST and the ACL file.
+    pub fn user_lines(&self) -> Vec<Vec<u8>> {
+        self.user_names().map(|name| self.user_words(name).join(&b' ')).collect()
     }
 }

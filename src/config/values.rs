@@ -66,6 +66,43 @@ choices! {
 }
 
 choices! {
+    /// The channels that a new user may use.
+    ChannelsDefault {
+        /// All, as in Redis 6.
+        All = "allchannels",
+        /// None.
+        #[default]
+        None = "resetchannels",
+    }
+}
+
+choices! {
+    /// Whether clients with TLS need a certificate.
+    ClientCertificates {
+        /// They are not asked for one.
+        No = "no",
+        /// They need one.
+        #[default]
+        Yes = "yes",
+        /// They need none, but one that they show must be valid.
+        Optional = "optional",
+    }
+}
+
+choices! {
+    /// The field of a client's certificate that names its user.
+    CertificateUser {
+        /// The common name of the subject.
+        CommonName = "CN",
+        /// A URI among the subject's alternative names.
+        Uri = "URI",
+        /// None: clients log in with a password.
+        #[default]
+        Off = "off",
+    }
+}
+
+choices! {
     /// Verbosity of the log. Each level includes those after it.
     LogLevel {
         /// Everything, for development.

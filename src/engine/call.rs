@@ -84,6 +84,22 @@ impl<'a> Call<'a> {
         self.has_failed = true;
     }
 
+    /// Whether a transaction or script runs this command.
+    pub fn is_nested(&self) -> bool {
+        self.engine.nesting > 0
+    }
+
+    /// Fails after a delay that holds up no other client.
+    pub fn fail_after(&mut self, delay: std::time::Duration, failure: Failure) -> Result<(), Failure> {
+        if delay.is_zero() {
+            return Err(failure);
+        }
+        self.note_failed();
+        self.engine.stats.count_error(failure.code());
+        self.then(Flow::Job(super::Job::RefuseAfter(delay, failure)));
+        Ok(())
+    }
+
     /// The number of arguments, the command's name included.
     pub fn len(&self) -> usize {
         self.request.len()

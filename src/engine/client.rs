@@ -12,25 +12,17 @@ impl SessionHandle {
     }
 }
 
-/// A user as which clients authenticate. There is only one so far.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// A client's user: the index of its account in [`Engine::accounts`](super::Engine::accounts).
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum User {
     /// `default`, the user of clients that give no name.
     Default,
-}
-
-impl User {
-    /// The user with this name.
-    pub fn named(name: &[u8]) -> Option<User> {
-        Some(User::Default).filter(|user| user.name().as_bytes() == name)
-    }
-
-    /// The user's name.
-    pub fn name(self) -> &'static str {
-        match self {
-            User::Default => "default",
-        }
-    }
+    /// Another user of the configuration.
+    Named(u32),
+    /// The primary or the AOF, to which no rule applies.
+    Internal,
+    /// A client that has lost its user or a subscription. It may do nothing until it is closed.
+    Removed,
 }
 
 /// Whether a client is an ordinary one, a replica or the primary.

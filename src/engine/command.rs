@@ -1,7 +1,7 @@
 //! The description of a command: one constant, declared beside its handler in `commands/`.
 //!
-//! Dispatch, gates, COMMAND and its sub-commands, and MONITOR all read this description. ACL and cluster
-//! routing will read it, too. Flags, categories and key specifications have Redis's names
+//! Dispatch, gates, permissions, routing in a cluster, COMMAND and MONITOR all read this description.
+//! Flags, categories and key specifications have Redis's names
 //! (<https://redis.io/docs/latest/commands/command/>,
 //! <https://redis.io/docs/latest/develop/reference/key-specs/>).
 

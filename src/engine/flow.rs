@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::failure::Failure;
 use super::migration::Migration;
 use super::persistence::SaveHead;
 use super::shutdown::Shutdown;
@@ -54,6 +55,12 @@ pub enum Job {
     RewriteConfig(String),
     /// DEBUG CONFIG-REWRITE-FORCE-ALL: like CONFIG REWRITE, but with `Config::rewrite_all`.
     RewriteWholeConfig(String),
+    /// ACL LOAD: read the ACL file and pass it to the engine, then reply `+OK` or an error.
+    LoadUsers,
+    /// ACL SAVE: replace the ACL file, then reply `+OK` or an error.
+    SaveUsers,
+    /// Let only this client wait for this time, then reply with the error.
+    RefuseAfter(Duration, Failure),
     /// REPLICAOF: follow this primary, or none, then reply `+OK`.
     Follow(Option<(String, u16)>),
     /// CONFIG SET of parameters that reach outside the engine: apply them, then reply `+OK`. If that fails,

@@ -8,8 +8,7 @@
 //! command's flags, since EXEC and scripts do more than their flags say. `Command::keys_of` finds the
 //! request's keys, and what it does with each. It costs nothing until a gate calls it.
 //!
-//! To add a gate, write its function here and call it at its place in these functions. Comments reserve the
-//! places for permissions.
+//! To add a gate, write its function here and call it at its place in these functions.
 
 use super::client::{ClientRole, SessionHandle};
 use super::command::Flag;

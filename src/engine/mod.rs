@@ -24,12 +24,13 @@
 //! - A request runs to completion or is refused.
 //! - A request's effects are recorded before its reply is handed to the node.
 
+pub mod access;
 pub mod aof;
 mod apply;
-mod authentication;
 mod blocking;
 mod call;
 mod client;
+pub mod client_line;
 mod client_memory;
 mod cluster;
 pub mod command;
@@ -66,6 +67,7 @@ mod request_keys;
 mod run;
 mod running;
 mod script;
+pub mod secrets;
 mod sentinel;
 pub mod session;
 pub mod shutdown;
@@ -137,6 +139,8 @@ pub struct Engine {
     pub keyspace: Keyspace,
     /// The clients' sessions.
     pub sessions: Sessions,
+    /// The users' permissions in force.
+    pub accounts: access::Accounts,
     /// The parameters in force.
     pub config: Config,
     /// The counters that INFO shows.
@@ -189,6 +193,8 @@ pub struct Engine {
     /// Reads the node's monotonic clock. It measures requests that run inside others or for clients that
     /// waited. No decision may depend on it.
     pub stopwatch: fn() -> Monotonic,
+    /// The node's source of secrets. The engine's own generator has a seed of only 64 bits.
+    pub entropy: Option<fn() -> u64>,
     table: CommandTable,
     random: ChaCha8Rng,
     woken: Vec<SessionHandle>,
@@ -253,6 +259,7 @@ impl Engine {
         Engine {
             keyspace: Keyspace::new(databases, hasher),
             sessions: Sessions::default(),
+            accounts: access::Accounts::new(&config, &table),
             stats: Stats::new(table.rows().len()),
             slowlog: CommandLog::default(),
             large_requests: CommandLog::default(),
@@ -279,6 +286,7 @@ impl Engine {
             process_cpu: ProcessCpu::default(),
             changes: 0,
             stopwatch: Monotonic::default,
+            entropy: None,
             table,
             random,
             woken: Vec::new(),
@@ -309,6 +317,11 @@ impl Engine {
     /// A random number from the engine's own generator.
     pub fn random(&mut self) -> u64 {
         self.random.next_u64()
+    }
+
+    /// A random number for a password.
+    pub fn secret_random(&mut self) -> u64 {
+        self.entropy.map_or_else(|| self.random(), |draw| draw())
     }
 
     /// Looks up the command, hashes the first key and prefetches its bucket.

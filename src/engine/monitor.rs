@@ -1,13 +1,9 @@
 //! MONITOR: sends a line for each command to the clients that asked for it.
 
 use super::Engine;
-use super::command::Command;
 use super::identity::address_text;
-use super::request_keys::migrate_options;
 use super::running::Source;
 use super::session::SessionHandle;
-use crate::config::rows;
-use crate::protocol::request::Request;
 use crate::runtime::{Address, Now, UnixTime};
 use crate::text::quote;
 
@@ -58,30 +54,4 @@ fn line(db: usize, from: &str, words: &[&[u8]], now: Now) -> Vec<u8> {
     }
     line.extend_from_slice(b"\r\n");
     line
-}
-
-/// A request's words for MONITOR and the slow log. Possible passwords are hidden.
-pub(super) fn shown_words<'a>(command: &Command, request: Request<'a>) -> Vec<&'a [u8]> {
-    let mut words: Vec<&[u8]> = request.iter().collect();
-    let secrets: Vec<usize> = match command.name {
-        "auth" => (1..words.len()).collect(),
-        "hello" => match words.iter().position(|word| word.eq_ignore_ascii_case(b"auth")) {
-            Some(auth) => (auth + 1..words.len().min(auth + 3)).collect(),
-            None => Vec::new(),
-        },
-        "migrate" => {
-            let logins = migrate_options(request).filter(|(_, name)| *name != "keys");
-            logins
-                .flat_map(|(at, name)| at + 1..words.len().min(at + 2 + usize::from(name == "auth2")))
-                .collect()
-        }
-        "config|set" => (3..words.len()).step_by(2).filter(|at| is_secret(words[at - 1])).collect(),
-        _ => Vec::new(),
-    };
-    secrets.into_iter().for_each(|at| words[at] = b"(redacted)");
-    words
-}
-
-fn is_secret(parameter: &[u8]) -> bool {
-    rows::find(parameter).is_some_and(|(row, _)| row.secret)
 }

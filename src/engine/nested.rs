@@ -4,6 +4,7 @@
 //! checked for them. Those that depend on the client and the node were checked for the outer request. A
 //! script has its own rules for writes, memory and forbidden commands.
 
+use super::access::gate::{Moment, is_permitted};
 use super::gates::{self, Admission};
 use super::running::{Running, Source};
 use super::session::{Closing, SessionHandle};
@@ -61,7 +62,7 @@ impl Engine {
 
     /// Passes a request through the gates that were not checked for the outer one.
     fn admit_nested(
-        &self,
+        &mut self,
         client: SessionHandle,
         request: Request<'_>,
         prepared: Prepared,
@@ -71,7 +72,10 @@ impl Engine {
         let row = gates::resolve(&self.table, prepared, request)?;
         let admission = Admission::new(self, client, row, (request, prepared), now);
         gates::protected(&admission)?;
-        // The permissions of a queued request belong here, since they may have changed after it was queued.
+        // Permissions may have changed since the request was queued. Those of a script's request have just been checked.
+        if how.source != Source::Script && !is_permitted(&admission) && !self.accounts.faults.trusts_queued {
+            return Err(self.deny(client, (request, prepared), Moment::Exec, now));
+        }
         Ok(admission.running(how.version, how.source))
     }
 }

@@ -15,6 +15,8 @@ pub struct Transaction {
     intent: Intent,
     /// A request was refused, so EXEC will not run the others.
     pub(super) refused: bool,
+    /// The database of its last SELECT. Permissions depend on it.
+    pub(super) selected: Option<usize>,
     /// ASKING came before MULTI.
     pub(super) is_asking: bool,
     /// The memory of the requests in bytes. `argument_bytes` is the part that their arguments take.

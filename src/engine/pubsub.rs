@@ -86,6 +86,10 @@ impl Subscriptions {
         self.names[space as usize].len()
     }
 
+    pub(super) fn names(&self, space: Space) -> impl Iterator<Item = &[u8]> {
+        self.names[space as usize].iter().map(|name| &**name)
+    }
+
     fn is_empty(&self) -> bool {
         self.names.iter().all(BTreeSet::is_empty)
     }

@@ -31,7 +31,33 @@ fn positions(command: &str, spec: &KeySpec, request: Request<'_>) -> Option<Posi
             _ => None,
         };
     }
-    spec.positions(request)
+    match spec.begin {
+        Begin::Keyword("STREAMS", _) => KeySpec { begin: first_stream(request)?, ..*spec }.positions(request),
+        Begin::Keyword(option, from) => {
+            geo_destination(option, from as usize, request).map(|at| (at..=at).step_by(1))
+        }
+        _ => spec.positions(request),
+    }
+}
+
+/// Where the keys of XREAD and XREADGROUP begin. A group or consumer may be called STREAMS.
+fn first_stream(request: Request<'_>) -> Option<Begin> {
+    let mut at = 1;
+    while !request.get(at)?.eq_ignore_ascii_case(b"streams") {
+        at += if request.arg(at).eq_ignore_ascii_case(b"group") { 3 } else { 1 };
+    }
+    Some(Begin::Index(at as i32 + 1))
+}
+
+/// The key after the last STORE or STOREDIST of GEORADIUS. A key may be called like these options.
+fn geo_destination(option: &str, mut at: usize, request: Request<'_>) -> Option<usize> {
+    let mut destination = None;
+    while at + 1 < request.len() {
+        let is = |name: &str| request.arg(at).eq_ignore_ascii_case(name.as_bytes());
+        destination = is(option).then_some(at + 1).or(destination);
+        at += if is("store") || is("storedist") { 2 } else { 1 };
+    }
+    destination
 }
 
 /// The options of MIGRATE that have arguments, with their positions. A password or key may look like an option.

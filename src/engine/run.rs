@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::access::gate::{Moment, is_permitted};
 use super::call::Finished;
 use super::cluster::gate::served_here;
 use super::command::{Command, Flag};
@@ -11,7 +12,7 @@ use super::identity::address_text;
 use super::running::{Running, Source};
 use super::session::{ClientRole, ReplyMode, SessionHandle};
 use super::table::CommandId;
-use super::{Call, Engine, Failure, Flow, PauseScope, Prepared, monitor};
+use super::{Call, Engine, Failure, Flow, PauseScope, Prepared, secrets};
 use crate::protocol::reply::Reply;
 use crate::protocol::request::Request;
 use crate::runtime::{Monotonic, Now};
@@ -114,7 +115,9 @@ impl Engine {
         gates::protected(&admission)?;
         gates::authenticated(&admission)?;
         gates::allowed_in_transaction(&admission)?;
-        // Permissions belong here.
+        if !is_permitted(&admission) {
+            return Err(self.deny(client, (request, prepared), Moment::Arrival, now));
+        }
         if served_here(&admission)? || gates::waits_for_migration(&admission) {
             return Ok(Admitted::Wait(now.mono + RECHECK));
         }
@@ -228,7 +231,7 @@ impl Engine {
             && source != Source::Waiting
             && !(command.has(Flag::SkipMonitor) || command.has(Flag::Admin) || flow == Flow::Close)
         {
-            self.feed_monitors(client, &monitor::shown_words(command, request), source, now);
+            self.feed_monitors(client, &secrets::shown_words(command, request), source, now);
         }
         flow
     }
@@ -350,7 +353,7 @@ impl Engine {
             return;
         }
         let (session, config) = (&self.sessions[client], &self.config);
-        let words: Vec<&[u8]> = monitor::shown_words(row.command, request);
+        let words: Vec<&[u8]> = secrets::shown_words(row.command, request);
         let large_request = (
             request.bytes() as i64,
             config.commandlog_request_larger_than_bytes,

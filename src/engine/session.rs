@@ -42,6 +42,12 @@ pub struct Session {
     pub version: Version,
     /// The user as which the client has authenticated.
     pub user: Option<User>,
+    /// When it connected, or last gave up its user by RESET. Its time to authenticate begins then.
+    pub reset_at: Monotonic,
+    /// The number of its wrong passwords, as far as they lengthen the delay.
+    pub(super) wrong_passwords: u8,
+    /// Whether it uses TLS.
+    pub is_encrypted: bool,
     /// When it connected.
     pub connected: Now,
     /// When it last sent a command.
@@ -100,7 +106,9 @@ impl Session {
         self.name.clear();
         self.db = 0;
         self.version = Version::Resp2;
-        self.user = user;
+        if std::mem::replace(&mut self.user, user).is_some() {
+            self.reset_at = self.active.mono;
+        }
         self.monitor = false;
         self.no_evict = false;
         self.no_touch = false;
@@ -113,8 +121,8 @@ impl Session {
         self.asking_for == self.commands || self.transaction.as_ref().is_some_and(|open| open.is_asking)
     }
 
-    /// The user that ACL WHOAMI and CLIENT LIST show. As in Redis, it is `default` before the client has
-    /// authenticated.
+    /// The user whose rules apply. As in Redis, it is `default` before the client has authenticated.
+    #[inline]
     pub fn shown_user(&self) -> User {
         self.user.unwrap_or(User::Default)
     }
@@ -198,6 +206,9 @@ impl Sessions {
             db: 0,
             version: Version::Resp2,
             user,
+            reset_at: now.mono,
+            wrong_passwords: 0,
+            is_encrypted: false,
             connected: now,
             active: now,
             last_command: "NULL",

@@ -18,6 +18,7 @@ use super::session::SessionHandle;
 use super::{Call, Engine, Failure, Flow, Prepared};
 use crate::protocol::request::Request;
 use crate::runtime::Now;
+use crate::text::number::parse_i64;
 
 /// What EXEC has to do.
 #[derive(Debug)]
@@ -75,9 +76,20 @@ impl Engine {
         {
             transaction.push(request.iter().collect(), prepared, flags, None);
         }
+        self.note_selection(client, request, prepared);
         // The request counts when it runs.
         self.uncounted = true;
         out.extend_from_slice(b"+QUEUED\r\n");
+    }
+
+    fn note_selection(&mut self, client: SessionHandle, request: Request<'_>, prepared: Prepared) {
+        if prepared.command.is_some_and(|id| self.table.row(id).command.name == "select")
+            && let Some(transaction) = &mut self.sessions[client].transaction
+        {
+            let db = parse_i64(request.arg(1)).and_then(|db| usize::try_from(db).ok());
+            transaction.selected =
+                db.filter(|db| *db < self.keyspace.databases.len()).or(transaction.selected);
+        }
     }
 
     /// Called when a request was refused. If the client is in a transaction, EXEC will refuse to run it. If

@@ -14,9 +14,12 @@ use super::listeners::Listeners;
 use super::replication::serving;
 use super::shared::Shared;
 use super::switch::Switch;
+use super::wire::{Service, Wire};
+use crate::config::CertificateUser;
 use crate::engine::session::SessionHandle;
 use crate::engine::{Engine, Flow};
 use crate::runtime::{Address, Listener, Runtime, Stream};
+use crate::tls::Certificate;
 
 const TOO_MANY: &[u8] = b"-ERR max number of clients reached\r\n";
 const DENIED: &[u8] = b"-DENIED Redis is running in protected mode because protected mode is enabled and no password \
@@ -30,21 +33,22 @@ the server manually just for testing, restart it with the '--protected-mode no' 
 password for the default user. NOTE: You only need to do one of the above things in order for the server to start \
 accepting connections from the outside.\r\n";
 
-/// Accepts clients from all listeners of a node.
-pub(super) fn accept_from<R: Runtime>(shared: &Rc<Shared<R>>, Listeners { tcp, unix }: Listeners<R>) {
-    accept_from_tcp(shared, tcp);
+/// Takes over a connection that a listener has accepted.
+type Welcome<R> = fn(&Rc<Shared<R>>, <R as Runtime>::Stream);
+
+/// Accepts clients from these listeners. [`close_tcp`] closes all but that of the Unix socket.
+pub(super) fn accept_from<R: Runtime>(shared: &Rc<Shared<R>>, Listeners { tcp, tls, unix }: Listeners<R>) {
+    tcp.into_iter().for_each(|listener| accept_from_tcp(shared, listener, admit_plain));
+    tls.into_iter().for_each(|listener| accept_from_tcp(shared, listener, admit_after_handshake));
     if let Some(unix) = unix {
-        R::spawn(accept_all(shared.clone(), unix, Rc::default()));
+        R::spawn(accept_all(shared.clone(), unix, Rc::default(), admit_plain));
     }
 }
 
-/// Accepts clients from these listeners until [`close_tcp`] closes them.
-pub(super) fn accept_from_tcp<R: Runtime>(shared: &Rc<Shared<R>>, listeners: Vec<R::Listener>) {
-    for listener in listeners {
-        let switch = Rc::new(Switch::default());
-        shared.listening.borrow_mut().push(switch.clone());
-        R::spawn(accept_all(shared.clone(), listener, switch));
-    }
+fn accept_from_tcp<R: Runtime>(shared: &Rc<Shared<R>>, listener: R::Listener, welcome: Welcome<R>) {
+    let switch = Rc::new(Switch::default());
+    shared.listening.borrow_mut().push(switch.clone());
+    R::spawn(accept_all(shared.clone(), listener, switch, welcome));
 }
 
 /// Closes the TCP listeners.
@@ -55,10 +59,15 @@ pub(super) async fn close_tcp<R: Runtime>(shared: &Shared<R>) {
     }
 }
 
-async fn accept_all<R: Runtime>(shared: Rc<Shared<R>>, listener: R::Listener, switch: Rc<Switch>) {
+async fn accept_all<R: Runtime>(
+    shared: Rc<Shared<R>>,
+    listener: R::Listener,
+    switch: Rc<Switch>,
+    welcome: Welcome<R>,
+) {
     while let Some(accepted) = accept_unless_off(&listener, &switch).await {
         match accepted {
-            Ok(stream) => admit(&shared, stream),
+            Ok(stream) => welcome(&shared, stream),
             Err(e) => {
                 warn!("Accepting client connection: {e}");
                 // The most likely reason is a lack of file descriptors. Without a pause this would be a busy
@@ -82,19 +91,42 @@ async fn accept_unless_off<L: Listener>(listener: &L, switch: &Switch) -> Option
     .await
 }
 
-fn admit<R: Runtime>(shared: &Rc<Shared<R>>, stream: R::Stream) {
-    let (Ok(peer), Ok(local)) = (stream.peer_address(), stream.local_address()) else { return };
+fn admit_plain<R: Runtime>(shared: &Rc<Shared<R>>, socket: R::Stream) {
+    admit(shared, Wire::plain(socket));
+    shared.limit_handshakes();
+}
+
+fn admit_after_handshake<R: Runtime>(shared: &Rc<Shared<R>>, socket: R::Stream) {
+    let shared = shared.clone();
+    R::spawn(async move {
+        if let Some(wire) = shared.accept_tls(socket, Service::Clients).await {
+            admit(&shared, wire);
+        }
+    });
+}
+
+/// The users that a client's certificate names (`tls-auth-clients-user`).
+fn certified_names(wire: &Wire<impl Stream>, field: CertificateUser) -> Vec<Vec<u8>> {
+    let certificate = wire.certificate().filter(|_| field != CertificateUser::Off);
+    certificate.and_then(|bytes| Some(Certificate::parse(bytes).ok()?.names(field))).unwrap_or_default()
+}
+
+fn admit<R: Runtime>(shared: &Rc<Shared<R>>, mut stream: Wire<R::Stream>) {
+    let (Ok(peer), Ok(local)) = (stream.socket.peer_address(), stream.socket.local_address()) else { return };
     let mut engine = shared.engine.borrow_mut();
     if let Some(refusal) = refusal(&mut engine, &peer) {
         // The client may be gone, so an error does not matter.
         let _ = stream.try_write(refusal);
         return;
     }
-    let _ = stream.set_nodelay(true);
+    let _ = stream.socket.set_nodelay(true);
     let keepalive = engine.config.tcp_keepalive_seconds;
-    let _ = stream.set_keepalive(Some(Duration::from_secs(keepalive.into())).filter(|d| !d.is_zero()));
+    let _ = stream.socket.set_keepalive(Some(Duration::from_secs(keepalive.into())).filter(|d| !d.is_zero()));
     let user = engine.initial_user();
     let client = engine.sessions.open(peer, local, user, now::<R>());
+    engine.sessions[client].is_encrypted = stream.is_encrypted();
+    let names = certified_names(&stream, engine.config.tls.auth_clients_user);
+    engine.authenticate_certified(client, &names, now::<R>());
     engine.stats.total_connections_received += 1;
     drop(engine);
     shared.open_mailbox(client);
@@ -107,7 +139,7 @@ fn refusal(engine: &mut Engine, peer: &Address) -> Option<&'static [u8]> {
         engine.stats.rejected_connections += 1;
         return Some(TOO_MANY);
     }
-    let exposed = engine.config.protected_mode && engine.config.is_open();
+    let exposed = engine.config.protected_mode && engine.accounts.is_open();
     if exposed && !crate::engine::is_local(peer) {
         engine.stats.rejected_connections += 1;
         return Some(DENIED);
@@ -116,7 +148,7 @@ fn refusal(engine: &mut Engine, peer: &Address) -> Option<&'static [u8]> {
 }
 
 /// Serves a client until its connection ends.
-async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: R::Stream, client: SessionHandle) {
+async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, client: SessionHandle) {
     let mut connection = Connection::new(shared.clone(), stream, client);
     loop {
         match std::future::poll_fn(|cx| connection.poll(cx)).await {

@@ -33,6 +33,7 @@ pub(super) async fn rewrite_config<R: Runtime>(
 }
 
 async fn try_rewrite<R: Runtime>(shared: &Shared<R>, path: &Path, rewrite: Rewrite) -> io::Result<()> {
+    let _turn = shared.rewriting.lock().await;
     replace::<R>(path, |old| rewrite(&shared.engine.borrow().config, old)).await
 }
 

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use tracing::warn;
 
-use super::clients::{accept_from_tcp, close_tcp};
+use super::clients::{accept_from, close_tcp};
 use super::shared::Shared;
 use super::{listeners, persistence};
 use crate::config::{Apply, Changes, SetError};
@@ -28,6 +28,7 @@ pub(super) async fn run<R: Runtime>(shared: &Rc<Shared<R>>, changes: Changes, ou
 /// completely.
 async fn apply<R: Runtime>(shared: &Rc<Shared<R>>, changes: &Changes) -> Result<(), SetError> {
     apply_to_host(shared, changes)?;
+    load_tls(shared, changes)?;
     if changes.ask_for(Apply::Directory) {
         tell_of_aof(shared);
     }
@@ -43,7 +44,10 @@ async fn apply<R: Runtime>(shared: &Rc<Shared<R>>, changes: &Changes) -> Result<
             warn!("Failed to listen on the new addresses: {e}");
             match name_of(changes, "bind") {
                 Some(name) => SetError::refused(name, "Failed to bind to specified addresses."),
-                None => SetError::refused("port", "Unable to listen on this port. Check server logs."),
+                None => SetError::refused(
+                    name_of(changes, "tls-port").unwrap_or("port"),
+                    "Unable to listen on this port. Check server logs.",
+                ),
             }
         })?;
     }
@@ -68,10 +72,15 @@ fn tell_of_aof<R: Runtime>(shared: &Shared<R>) {
 async fn undo<R: Runtime>(shared: &Rc<Shared<R>>, changes: Changes) {
     let had_listeners = changes.ask_for(Apply::Listeners);
     shared.engine.borrow_mut().config.undo(changes.clone());
+    shared.engine.borrow_mut().refresh_default_user();
     if changes.ask_for(Apply::Memory) {
         shared.engine.borrow_mut().memory_policy_changed();
     }
     persistence::leave_if_off(shared);
+    if changes.ask_for(Apply::Tls) {
+        // If the files themselves are wrong, the certificates from before are still in use.
+        let _ = shared.tls.load::<R>(&shared.engine.borrow().config);
+    }
     // These values were in force before, so this is unlikely to fail.
     if let Err(e) = apply_to_host(shared, &changes) {
         warn!("Failed to restore the previous settings: {e}");
@@ -89,6 +98,16 @@ fn apply_to_host<R: Runtime>(shared: &Shared<R>, changes: &Changes) -> Result<()
     Ok(())
 }
 
+fn load_tls<R: Runtime>(shared: &Shared<R>, changes: &Changes) -> Result<(), SetError> {
+    let Some(changed) = changes.list.iter().find(|changed| changed.name.starts_with("tls-")) else {
+        return Ok(());
+    };
+    shared.tls.load::<R>(&shared.engine.borrow().config).map_err(|why| {
+        warn!("{why}");
+        SetError::refused(changed.name, "Unable to update TLS configuration. Check server logs.")
+    })
+}
+
 fn name_of(changes: &Changes, name: &str) -> Option<&'static str> {
     changes.list.iter().map(|changed| changed.name).find(|changed| *changed == name)
 }
@@ -100,8 +119,8 @@ async fn listen_again<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<()> {
     let addresses = R::blocking(move || listeners::addresses::<R>(&config)).await??;
     close_tcp(shared).await;
     let backlog = shared.engine.borrow().config.tcp_backlog;
-    let opened = listeners::open_tcp::<R>(&addresses, backlog)?;
-    accept_from_tcp(shared, opened);
+    let opened = listeners::open_ports::<R>(&addresses, backlog)?;
+    accept_from(shared, opened);
     Ok(())
 }
 

@@ -124,6 +124,10 @@ fn housekeeping<R: Runtime>(shared: &Shared<R>, ticks: u64, at: Now) {
     if ticks.is_multiple_of(u64::from(engine.config.hz.max(1))) {
         look_after_unsent(&mut engine);
     }
+    if engine.sentinel.is_some() || ticks.is_multiple_of(u64::from(engine.config.hz.max(1))) {
+        engine.close_unauthenticated(at.mono);
+    }
+    shared.tls.tend::<R>(&engine.config, at.mono);
     engine.evict_clients();
     engine.migrations.cached_sockets = shared.targets.borrow_mut().close_idle(at.mono);
     if engine.pause.take_ended(at.mono) {

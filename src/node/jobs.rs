@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::config_file::rewrite_config;
 use super::shared::Shared;
-use super::{cluster, configure, migrate, persistence, replication, sentinel, shutdown};
+use super::{acl_file, cluster, configure, migrate, persistence, replication, sentinel, shutdown};
 use crate::config::Config;
-use crate::engine::Job;
 use crate::engine::session::SessionHandle;
+use crate::engine::{Failure, Job};
 use crate::protocol::reply::{Reply, Version};
 use crate::runtime::Runtime;
 
@@ -61,8 +61,8 @@ pub(super) async fn run<R: Runtime>(
             persistence::save_in_background(shared, *head);
             output.extend_from_slice(b"+Background saving started\r\n");
         }
-        Job::Reload(how) => answer(persistence::reload(shared, how).await, output),
-        Job::LoadAof => answer(persistence::load_aof(shared).await, output),
+        Job::Reload(how) => answer(persistence::reload(shared, how).await.map_err(Failure::new), output),
+        Job::LoadAof => answer(persistence::load_aof(shared).await.map_err(Failure::new), output),
         Job::SaveFlushed => persistence::save_flushed(shared).await,
         Job::Shutdown(how) => {
             if !shutdown::run(shared, how).await {
@@ -80,23 +80,27 @@ pub(super) async fn run<R: Runtime>(
         Job::ClusterSaved(change, status) => match cluster::wait_until_saved(shared, change).await {
             Ok(()) => output.extend_from_slice(format!("+{status}\r\n").as_bytes()),
             Err(why) => {
-                answer(Err(format!("ERR error saving the cluster node config: {why}").into()), output)
+                answer(Err(Failure::new(format!("ERR error saving the cluster node config: {why}"))), output)
             }
         },
-        Job::Migrate(migration) => match migrate::run(shared, &migration, client).await {
-            Ok(()) => output.extend_from_slice(b"+OK\r\n"),
-            Err(failure) => Reply::new(output, Version::Resp2).error(failure.text()),
-        },
+        Job::Migrate(migration) => answer(migrate::run(shared, &migration, client).await, output),
+        Job::LoadUsers => answer(acl_file::load(shared, client), output),
+        Job::SaveUsers => answer(acl_file::save(shared).await, output),
+        Job::RefuseAfter(delay, failure) => {
+            R::sleep(delay).await;
+            answer(Err(failure), output);
+        }
         Job::AbortShutdown if shutdown::abort(shared) => output.extend_from_slice(b"+OK\r\n"),
         Job::AbortShutdown => output.extend_from_slice(b"-ERR No shutdown in progress.\r\n"),
     }
 }
 
 /// Adds `+OK` or the error.
-fn answer(result: Result<(), Vec<u8>>, output: &mut Vec<u8>) {
+fn answer(result: Result<(), Failure>, output: &mut Vec<u8>) {
+    let mut reply = Reply::new(output, Version::Resp2);
     match result {
-        Ok(()) => output.extend_from_slice(b"+OK\r\n"),
-        Err(text) => output.extend_from_slice(&[b"-", text.as_slice(), b"\r\n"].concat()),
+        Ok(()) => reply.ok(),
+        Err(failure) => reply.error(failure.text()),
     }
 }
 

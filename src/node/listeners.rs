@@ -1,4 +1,4 @@
-//! Opens the sockets that clients connect to: `bind`, `port` and `unixsocket`.
+//! Opens the sockets that clients connect to: `bind`, `port`, `tls-port` and `unixsocket`.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -13,25 +13,34 @@ use crate::runtime::{Listener, Runtime};
 /// The listeners of a node. CONFIG SET can change the TCP addresses, but not the Unix socket.
 pub(super) struct Listeners<R: Runtime> {
     pub tcp: Vec<R::Listener>,
+    pub tls: Vec<R::Listener>,
     pub unix: Option<R::Listener>,
 }
 
-/// Opens the listeners for `bind`, `port` and `unixsocket`.
+/// Opens the listeners for `bind`, `port`, `tls-port` and `unixsocket`.
 pub(super) fn open<R: Runtime>(config: &Config) -> io::Result<Listeners<R>> {
-    let tcp = open_tcp::<R>(&addresses::<R>(config)?, config.tcp_backlog)?;
+    let Listeners { tcp, tls, .. } = open_ports::<R>(&addresses::<R>(config)?, config.tcp_backlog)?;
     let unix = open_unix::<R>(config)?;
-    for listener in tcp.iter().chain(&unix) {
+    for listener in tcp.iter().chain(&tls).chain(&unix) {
         if let Ok(address) = listener.local_address() {
             info!("Listening on {}", address_text(&address));
         }
     }
-    if tcp.is_empty() && unix.is_none() {
+    if tcp.is_empty() && tls.is_empty() && unix.is_none() {
         return Err(io::Error::new(
             io::ErrorKind::InvalidInput,
             "Configured to not listen anywhere, exiting.",
         ));
     }
-    Ok(Listeners { tcp, unix })
+    Ok(Listeners { tcp, tls, unix })
+}
+
+/// Opens the listeners for `port` and `tls-port`.
+pub(super) fn open_ports<R: Runtime>(
+    [tcp, tls]: &[Vec<Wanted>; 2],
+    backlog: u32,
+) -> io::Result<Listeners<R>> {
+    Ok(Listeners { tcp: open_tcp::<R>(tcp, backlog)?, tls: open_tcp::<R>(tls, backlog)?, unix: None })
 }
 
 fn open_unix<R: Runtime>(config: &Config) -> io::Result<Option<R::Listener>> {
@@ -54,9 +63,12 @@ pub(super) struct Wanted {
     is_optional: bool,
 }
 
-/// The addresses of `bind`, with `port`. Empty if the port is 0. May wait for a name server.
-pub(super) fn addresses<R: Runtime>(config: &Config) -> io::Result<Vec<Wanted>> {
-    addresses_at::<R>(config, config.port)
+/// The addresses of `bind`, with `port` and with `tls-port`. None for a port that is 0. May wait for a name server.
+pub(super) fn addresses<R: Runtime>(config: &Config) -> io::Result<[Vec<Wanted>; 2]> {
+    if config.port != 0 && config.port == config.tls.port {
+        return Err(io::Error::other("port and tls-port are the same. To use only TLS, set 'port 0'."));
+    }
+    Ok([addresses_at::<R>(config, config.port)?, addresses_at::<R>(config, config.tls.port)?])
 }
 
 /// The addresses of `bind`, with this port.

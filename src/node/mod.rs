@@ -9,10 +9,11 @@
 //! | `start` | starts and stops a node |
 //! | `clients`, `listeners`, `switch` | accept clients, and serve each in a task |
 //! | `connection` | reads a client's requests, runs them, sends the replies |
-//! | `jobs`, `configure`, `config_file` | what commands leave to the node: CONFIG SET and REWRITE, saves, SHUTDOWN |
+//! | `jobs`, `configure`, `config_file`, `acl_file` | what commands leave to the node: CONFIG SET and REWRITE, saves, SHUTDOWN |
 //! | `cron`, `shutdown` | the periodic work; the steps of a shutdown |
 //! | `replication` | the connections to replicas, and to the primary |
 //! | `peer` | connections that this node opens to other servers |
+//! | `wire` | TLS on any of these connections |
 //! | `cluster` | the bus and the file of a node in a cluster |
 //! | `migrate` | sends keys to another server |
 //! | `sentinel` | the connections, saves and scripts of a sentinel |
@@ -21,6 +22,7 @@
 //! | `shared`, `scratch` | the state that all these tasks share |
 //! | `options`, `clock` | what a node needs to start; the time |
 
+mod acl_file;
 mod clients;
 mod clock;
 mod cluster;
@@ -43,6 +45,7 @@ mod shared;
 mod shutdown;
 mod start;
 mod switch;
+mod wire;
 
 pub use options::{ApplyHook, Faults, NodeOptions};
 #[allow(deprecated, reason = "programs of earlier versions use them")]

@@ -3,6 +3,7 @@
 use crate::cluster::ClusterFaults;
 use crate::config::{Apply, Config};
 use crate::engine::Identity;
+use crate::engine::access::AccessFaults;
 use crate::engine::replication::ReplicationFaults;
 use crate::engine::table::CommandTable;
 use crate::sentinel::faults::SentinelFaults;
@@ -38,6 +39,8 @@ pub struct Faults {
     /// Runs scripts as a simulation needs them. Lua's memory does not count as used memory, since it depends
     /// on addresses. A time slice has few instructions, so that scripts with many slices are cheap.
     pub simulated_scripts: bool,
+    /// Injected bugs of access control.
+    pub access: AccessFaults,
     /// Injected bugs of replication.
     pub replication: ReplicationFaults,
     /// Injected bugs of sentinels.

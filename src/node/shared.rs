@@ -5,7 +5,7 @@ use std::io;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
-use tokio::sync::oneshot;
+use tokio::sync::{Mutex, oneshot};
 
 use super::cluster::outside::Bus;
 use super::migrate::pool::Pool;
@@ -15,6 +15,7 @@ use super::replication::Syncs;
 use super::scratch::Scratch;
 use super::sentinel::outside::Outside;
 use super::switch::Switch;
+use super::wire::{Secured, Service, Wire};
 use crate::engine::Engine;
 use crate::engine::session::{Closing, SessionHandle};
 use crate::runtime::{Monotonic, Runtime};
@@ -54,6 +55,10 @@ pub(super) struct Shared<R: Runtime> {
     pub bus: Bus,
     /// Idle connections of MIGRATE.
     pub targets: RefCell<Pool<R>>,
+    /// Certificates, and handshakes that are not over.
+    pub tls: Rc<Secured>,
+    /// Held by CONFIG REWRITE and ACL SAVE, so that an older text never replaces a newer one.
+    pub rewriting: Mutex<()>,
     runtime: std::marker::PhantomData<fn() -> R>,
 }
 
@@ -72,7 +77,7 @@ struct Stop {
 }
 
 impl<R: Runtime> Shared<R> {
-    pub fn new(engine: Engine, host: ApplyHook, faults: Faults) -> Self {
+    pub fn new(engine: Engine, host: ApplyHook, faults: Faults, tls: Rc<Secured>) -> Self {
         Shared {
             engine: RefCell::new(engine),
             host,
@@ -91,8 +96,25 @@ impl<R: Runtime> Shared<R> {
             sentinel: Outside::default(),
             bus: Bus::default(),
             targets: RefCell::default(),
+            tls,
+            rewriting: Mutex::default(),
             runtime: std::marker::PhantomData,
         }
+    }
+
+    /// Does the handshake of an accepted connection. `None` if it fails.
+    pub async fn accept_tls(&self, socket: R::Stream, service: Service) -> Option<Wire<R::Stream>> {
+        self.limit_handshakes();
+        self.tls.accept::<R>(socket, service).await
+    }
+
+    /// Handshakes may use the file descriptors that `maxclients` leaves, and a few to tell that there are no more.
+    pub fn limit_handshakes(&self) {
+        const SPARE: usize = 8;
+        let engine = self.engine.borrow();
+        self.tls.lobby.keep_at_most(
+            (engine.config.maxclients as usize).saturating_sub(engine.sessions.len()).max(SPARE),
+        );
     }
 
     /// Lets the task of a session be woken. Needed once for each session that has a task.

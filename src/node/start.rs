@@ -11,6 +11,7 @@ use super::cluster::{self, Seat};
 use super::listeners::{self, Listeners};
 use super::options::NodeOptions;
 use super::shared::Shared;
+use super::wire::Secured;
 use super::{cron, persistence, replication, sentinel, shutdown};
 use crate::engine::{Engine, Shutdown, random_id};
 use crate::runtime::{Phase, Runtime};
@@ -29,10 +30,13 @@ impl<R: Runtime> Node<R> {
         identity.started = now::<R>();
         identity.run_id = random_id(R::random);
         identity.startup_memory_bytes = R::process_memory().allocated as usize;
+        let tls = Secured::new::<R>(&config)?;
         let listeners = listeners::open::<R>(&config)?;
         info!("Server initialized");
         let mut engine = Engine::new(config, table, identity, R::random());
         engine.stopwatch = R::now;
+        engine.entropy = Some(R::random);
+        engine.accounts.faults = faults.access;
         engine.replication.faults = faults.replication;
         engine.scripts.is_simulated = faults.simulated_scripts;
         let is_sentinel = engine.config.sentinel.is_some();
@@ -44,7 +48,7 @@ impl<R: Runtime> Node<R> {
         } else {
             Some(persistence::find::<R>(&mut engine)?)
         };
-        let shared = Rc::new(Shared::new(engine, host, faults));
+        let shared = Rc::new(Shared::new(engine, host, faults, Rc::new(tls)));
         let found = found.and_then(|(found, owned)| {
             shared.aof.borrow_mut().owned = owned;
             found

@@ -62,7 +62,8 @@ pub struct Stats {
     pub keyspace_hits: u64,
     pub keyspace_misses: u64,
     pub total_error_replies: u64,
-    pub auth_failures: u64,
+    /// Indexed by the reason in ACL LOG.
+    pub denials: [u64; 6],
     pub client_query_buffer_limit_disconnections: u64,
     pub client_output_buffer_limit_disconnections: u64,
     pub lazyfreed_objects: u64,

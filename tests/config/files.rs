@@ -216,31 +216,23 @@ fn reasons_are_those_of_redis() {
 
 #[test]
 fn directives_without_effect_are_named() {
-    let text = b"appendonly no\nport 1\nacllog-max-len 5\nio-threads 4\ntls-key-file-pass secret\n";
+    let text = b"appendonly no\nport 1\ncluster-announce-client-tls-port 5\nio-threads 4\n";
     let warnings = load(&mut Config::default(), text).unwrap();
     let warnings: Vec<String> = warnings.iter().map(Warning::to_string).collect();
     assert_eq!(
         warnings,
         [
-            "redis.conf:3: 'acllog-max-len 5' is not supported yet and has no effect",
+            "redis.conf:3: 'cluster-announce-client-tls-port 5' is not supported yet and has no effect",
             "redis.conf:4: 'io-threads 4' does not apply to Seawall and has no effect",
-            "redis.conf:5: 'tls-key-file-pass (hidden)' is not supported yet and has no effect",
         ]
     );
 }
 
-/// These directives protect data or access. If they were ignored, users would rely on a protection that does
-/// not exist.
+/// If this directive were ignored, users would rely on commands that do not exist.
 #[test]
-fn what_is_not_safe_to_ignore_is_refused() {
-    for line in ["tls-port 6380", "user default off", "loadmodule module.so"] {
-        let error = load(&mut Config::default(), line.as_bytes()).expect_err(line);
-        assert!(error.reason.contains("not supported"), "{line}: {}", error.reason);
-    }
-    let mut config = Config::default();
-    let refused = config.set(&[(b"timeout", b"5"), (b"tls-port", b"6380")], true).unwrap_err();
-    assert!(refused.to_string().contains("TLS is not supported yet"), "{refused}");
-    assert_eq!(value(&config, "timeout"), "0");
+fn a_module_is_refused() {
+    let error = load(&mut Config::default(), b"loadmodule module.so").unwrap_err();
+    assert!(error.reason.contains("not supported"), "{}", error.reason);
 }
 
 #[test]

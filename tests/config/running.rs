@@ -185,16 +185,25 @@ fn linux_is_told_how_soon_to_end_the_process() {
 }
 
 #[test]
-fn an_acl_file_is_not_said_to_be_missing() {
+fn saved_users_outlast_a_restart_and_a_wrong_file_changes_nothing() {
     let test_dir = TestDir::new("acl-file");
-    std::fs::write(test_dir.0.join("users.acl"), "user default on nopass ~* &* +@all\n").unwrap();
-    let file = test_dir.0.join("users.acl").display().to_string();
-    let server = Server::start(OURS, &test_dir.0, &["--aclfile", &file]);
-    for name in ["LOAD", "SAVE"] {
-        let reply = server.client().ask(&["ACL", name]);
-        let text = String::from_utf8_lossy(reply.as_error().unwrap()).into_owned();
-        assert!(text.starts_with("ERR ACL LOAD and ACL SAVE are not supported yet"), "{name}: {text}");
-    }
+    let (file, options) = (test_dir.0.join("users.acl"), ["--aclfile", "users.acl"]);
+    std::fs::write(&file, "").unwrap();
+    let server = Server::start(OURS, &test_dir.0, &options);
+    server.client().run(&["ACL SETUSER app on >secret ~a* +@read (+set ~b)", "ACL SAVE"]);
+    let users = server.client().ask(&["ACL", "LIST"]);
+    assert!(!std::fs::read_to_string(&file).unwrap().contains("secret"));
+    server.kill();
+
+    let server = Server::start(OURS, &test_dir.0, &options);
+    std::fs::write(&file, "user other on\nuser app +@all -flushal\n").unwrap();
+    let refusal = server.client().ask(&["ACL", "LOAD"]);
+    assert!(
+        refusal.as_error().unwrap().starts_with(b"ERR users.acl:2: Error in applying operation '-flushal'")
+    );
+    assert_eq!(server.client().ask(&["ACL", "LIST"]), users);
+    server.kill();
+    assert!(!Server::spawn(OURS, &test_dir.0, &options).ended().success());
 }
 
 #[test]

@@ -14,6 +14,7 @@ use std::sync::OnceLock;
 use seawall::cluster::ClusterFaults;
 use seawall::commands;
 use seawall::config::Config;
+use seawall::engine::access::AccessFaults;
 use seawall::engine::command::{Command, Flag, Handler};
 use seawall::engine::replication::ReplicationFaults;
 use seawall::engine::table::CommandTable;
@@ -115,11 +116,17 @@ pub enum Bug {
     HiddenOpenSlots,
     /// The keys of a lost slot stay on the replicas.
     UnreplicatedDrop,
+    /// EXEC does not check the permissions of queued requests again.
+    TrustedQueue,
+    /// A blocked client is served although its user has lost the permission.
+    TrustedWaiter,
+    /// A subscriber stays although its user has lost the channel.
+    KeptSubscriber,
 }
 
 /// Parts of the failure messages that injected bugs cause. Any other failure, such as a panic, does not show
 /// that the bug can be found.
-const SYMPTOMS: [&str; 26] = [
+const SYMPTOMS: [&str; 27] = [
     "Not linearizable",
     "lost",
     "has ended",
@@ -145,6 +152,7 @@ const SYMPTOMS: [&str; 26] = [
     "does not name node",
     "both accept writes",
     "after its lease",
+    "was allowed, and",
     "no convergence after the last fault",
 ];
 
@@ -155,7 +163,7 @@ impl Bug {
     }
 
     /// All injected bugs.
-    pub const ALL: [Bug; 45] = [
+    pub const ALL: [Bug; 48] = [
         Bug::ReplyBeforeWrite,
         Bug::LostIncrement,
         Bug::StaleRead,
@@ -201,6 +209,9 @@ impl Bug {
         Bug::UnlockedMigration,
         Bug::HiddenOpenSlots,
         Bug::UnreplicatedDrop,
+        Bug::TrustedQueue,
+        Bug::TrustedWaiter,
+        Bug::KeptSubscriber,
     ];
 
     /// The scenario that can find it.
@@ -239,6 +250,7 @@ impl Bug {
             Bug::DoubleVote | Bug::UnpausedHandover => "cluster-handovers",
             Bug::UnlockedMigration | Bug::HiddenOpenSlots => "cluster-moves",
             Bug::UnreplicatedDrop => "cluster-membership",
+            Bug::TrustedQueue | Bug::TrustedWaiter | Bug::KeptSubscriber => "access-rules",
         }
     }
 
@@ -290,6 +302,9 @@ impl Bug {
             Bug::UnlockedMigration => "unlocked-migration",
             Bug::HiddenOpenSlots => "hidden-open-slots",
             Bug::UnreplicatedDrop => "unreplicated-drop",
+            Bug::TrustedQueue => "trusted-queue",
+            Bug::TrustedWaiter => "trusted-waiter",
+            Bug::KeptSubscriber => "kept-subscriber",
         }
     }
 
@@ -317,6 +332,11 @@ impl Bug {
             load_past_torn: self == Bug::LoadPastTorn,
             forget_expiry: self == Bug::ForgottenExpiry,
             simulated_scripts: true,
+            access: AccessFaults {
+                trusts_queued: self == Bug::TrustedQueue,
+                trusts_blocked: self == Bug::TrustedWaiter,
+                keeps_subscribers: self == Bug::KeptSubscriber,
+            },
             replication: ReplicationFaults {
                 wait_early: self == Bug::AcknowledgedEarly,
                 keeps_old_id: self == Bug::KeptName,
@@ -342,7 +362,6 @@ impl Bug {
                 ignores_lease: self == Bug::NoLease,
                 votes_before_save: self == Bug::UnsavedVote,
                 all_nodes_vote: self == Bug::AllNodesVote,
-
                 votes_twice: self == Bug::DoubleVote,
                 writes_in_handover: self == Bug::UnpausedHandover,
                 migrates_unlocked: self == Bug::UnlockedMigration,

@@ -152,7 +152,7 @@ impl Nodes {
     pub fn describe(&self) -> String {
         let own = |cluster: &Cluster| {
             let (line, down) =
-                (cluster.describe(cluster.myself()), cluster.down().map_or("ok", |(why, _)| why));
+                (cluster.describe(cluster.myself(), false), cluster.down().map_or("ok", |(why, _)| why));
             format!("    {line}; {down}; {}\n", cluster.report.obstacle)
         };
         self.all()

@@ -1,16 +1,29 @@
 //! What must hold some time after the last fault: all nodes agree, serve, and replicate.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use seawall::cluster::{Cluster, Health, Member};
 
 use super::nodes::{Nodes, WAIT_MAX};
 use crate::deployment::Number;
 
+/// A link that has recovered carries a PING and its answer within this time.
+const ANSWER_MAX: Duration = Duration::from_millis(500);
+
 impl Nodes {
     /// Waits until all nodes agree about the cluster, and all replicas follow their primaries.
     pub async fn wait_for_order(&self) -> Result<(), String> {
         self.within(WAIT_MAX, async || self.all().try_for_each(|node| self.check_order(node))).await
+    }
+
+    /// Waits until the order is also going to last. A request for votes may still be on its way after a partition.
+    pub async fn wait_for_calm(&self) -> Result<(), String> {
+        let check = |node| match self.sees(node, |cluster| cluster.is_calm(ANSWER_MAX)) {
+            true => self.check_order(node),
+            false => Err(format!("node {node} wants to take over, or waits for an answer")),
+        };
+        self.within(WAIT_MAX, async || self.all().try_for_each(check)).await
     }
 
     fn check_order(&self, node: Number) -> Result<(), String> {

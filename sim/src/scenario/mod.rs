@@ -3,10 +3,12 @@
 //! A scenario is a function of its seed. Its report says whether the promises held, and which events and
 //! faults occurred. A run in which no fault occurred proves nothing.
 
+mod access;
 mod cluster;
 mod consumer_groups;
 mod data_types;
 mod durability;
+mod few_nodes;
 mod flush;
 mod harness;
 mod loading;
@@ -14,6 +16,7 @@ mod replication;
 mod sentinel;
 mod settled;
 mod single_node;
+mod tls;
 pub mod written;
 
 use std::collections::BTreeMap;
@@ -120,6 +123,8 @@ pub const ALL: &[Scenario] = &[
     cluster::HANDOVERS,
     cluster::MOVES,
     cluster::MEMBERSHIP,
+    access::SCENARIO,
+    tls::SCENARIO,
 ];
 
 /// The scenario of this name.

@@ -56,9 +56,10 @@ impl<'a> Input<'a> {
         let (current_epoch, epoch, offset) = (self.u64()?, self.u64()?, self.u64()?);
         let (sender, slots, primary) = (self.id()?, self.slots()?, self.optional_id()?);
         let (host, extensions) = (self.host()?, self.u16()?);
-        let (_, status, _other_port) = (self.take(UNUSED_BYTES)?, status(*self.array()?), self.u16()?);
+        let (_, status, other_port) = (self.take(UNUSED_BYTES)?, status(*self.array()?), self.u16()?);
         let (bus_port, node_flags, &[state, flags, _, _]) = (self.u16()?, self.u16()?, self.array()?);
-        let (address, claim) = (Address { host, port, bus_port }, Claim { primary, epoch, slots });
+        let (address, claim) =
+            (Address { host, port, other_port, bus_port }, Claim { primary, epoch, slots });
         let is_down = state != 0;
         let header =
             Header { sender, address, current_epoch, claim, offset, node_flags, flags, is_down, status };
@@ -98,8 +99,9 @@ impl<'a> Input<'a> {
 
     fn rumour(&mut self) -> Option<Rumour> {
         let (id, ping_sent_seconds, pong_received_seconds) = (self.id()?, self.u32()?, self.u32()?);
-        let address = Address { host: self.host()?, port: self.u16()?, bus_port: self.u16()? };
-        Some(Rumour { id, ping_sent_seconds, pong_received_seconds, address, flags: self.u16()? })
+        let (host, port, bus_port, flags) = (self.host()?, self.u16()?, self.u16()?, self.u16()?);
+        let address = Address { host, port, other_port: self.u16()?, bus_port };
+        Some(Rumour { id, ping_sent_seconds, pong_received_seconds, address, flags })
     }
 
     /// Types from 4 on are skipped: Redis 8 sends a secret as type 4, and Valkey an address.

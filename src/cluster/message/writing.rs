@@ -29,7 +29,7 @@ impl Message<'_> {
         write_padded(out, address.host.as_bytes(), HOST_BYTES);
         write_padded(out, &extensions.to_be_bytes(), 2 + UNUSED_BYTES);
         write_status(out, self.header.status);
-        write_shorts(out, &[0, address.bus_port, *node_flags]);
+        write_shorts(out, &[address.other_port, address.bus_port, *node_flags]);
         out.extend([u8::from(self.header.is_down), self.header.flags, 0, 0]);
     }
 }
@@ -66,7 +66,10 @@ fn write_rumour(out: &mut Vec<u8>, rumour: &Rumour) {
     out.extend(rumour.ping_sent_seconds.to_be_bytes());
     out.extend(rumour.pong_received_seconds.to_be_bytes());
     write_padded(out, rumour.address.host.as_bytes(), HOST_BYTES);
-    write_shorts(out, &[rumour.address.port, rumour.address.bus_port, rumour.flags, 0, 0]);
+    write_shorts(
+        out,
+        &[rumour.address.port, rumour.address.bus_port, rumour.flags, rumour.address.other_port, 0],
+    );
 }
 
 /// The type and data of each extension.

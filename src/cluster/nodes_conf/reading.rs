@@ -156,7 +156,12 @@ fn address(word: &str) -> Option<Address> {
         Some((port, bus_port)) => (number(port)?, number(bus_port)?),
         None => (number(ports)?, BUS_PORT_OFFSET.checked_add(number(ports)?)?),
     };
-    is_host(host).then(|| Address { host: host.into(), port, bus_port })
+    let named = |name| word.split(',').find_map(|part| number::<u16>(part.strip_prefix(name)?));
+    let (port, other_port) = match (named("tcp-port="), named("tls-port=")) {
+        (Some(plain), tls) => (plain, tls.unwrap_or(port)),
+        (None, tls) => (port, tls.unwrap_or(0)),
+    };
+    is_host(host).then(|| Address { host: host.into(), port, other_port, bus_port })
 }
 
 fn flag_bits(word: &str) -> Option<u16> {

@@ -1,6 +1,7 @@
 //! Describes nodes as text.
 
 use super::FLAG_NAMES;
+use crate::cluster::address::Address;
 use crate::cluster::member::Member;
 use crate::cluster::message::node_flag;
 use crate::cluster::slots::OpenSlot;
@@ -10,25 +11,27 @@ impl Cluster {
     /// The content of nodes.conf.
     pub fn nodes_conf(&self) -> String {
         let joined = self.members().filter(|member| member.has_joined());
-        let lines: String =
-            joined.map(|member| self.line(member, &self.stored_names(member)) + "\n").collect();
+        let lines: String = joined
+            .map(|member| self.line(member, member.address.port, &self.stored_names(member)) + "\n")
+            .collect();
         format!("{lines}vars currentEpoch {} lastVoteEpoch {}\n", self.current_epoch, self.vote_epoch)
     }
 
     /// A node's line in CLUSTER NODES.
-    pub fn describe(&self, member: &Member) -> String {
-        self.line(member, &labelled(",", &member.hostname))
+    pub fn describe(&self, member: &Member, uses_tls: bool) -> String {
+        self.line(member, self.port_for(member, uses_tls), &labelled(",", &member.hostname))
     }
 
     /// Other servers refuse a file in which a replica has another shard ID than its primary.
     fn stored_names(&self, member: &Member) -> String {
         let (nodename, shard) =
             (labelled(",nodename=", &member.nodename), self.head_of(self.head_of(member)).shard);
-        format!(",{},tls-port=0{nodename},shard-id={shard}", member.hostname)
+        let other = if self.settings.tls { "tcp" } else { "tls" };
+        format!(",{},{other}-port={}{nodename},shard-id={shard}", member.hostname, member.address.other_port)
     }
 
-    fn line(&self, member: &Member, names: &str) -> String {
-        let Member { id, address, contact, .. } = member;
+    fn line(&self, member: &Member, port: u16, names: &str) -> String {
+        let (Member { id, contact, .. }, address) = (member, Address { port, ..member.address.clone() });
         let primary = member.primary().filter(|id| self.members.contains_key(id));
         let primary = primary.map_or("-".into(), |id| id.to_string());
         let [ping, pong] =

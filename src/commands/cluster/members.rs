@@ -25,7 +25,9 @@ fn address(call: &Call<'_>) -> Result<Address, Failure> {
     let bus_port =
         if call.len() == 5 { number(4, "bus")? } else { port.saturating_add(BUS_PORT_OFFSET.into()) };
     match (text(2).parse::<IpAddr>(), u16::try_from(port), u16::try_from(bus_port)) {
-        (Ok(ip), Ok(port @ 1..), Ok(bus_port @ 1..)) => Ok(Address { host: ip.to_string(), port, bus_port }),
+        (Ok(ip), Ok(port @ 1..), Ok(bus_port @ 1..)) => {
+            Ok(Address { host: ip.to_string(), port, other_port: 0, bus_port })
+        }
         _ => Err(Failure::new(format!("ERR Invalid node address specified: {}:{}", text(2), text(3)))),
     }
 }

@@ -15,13 +15,16 @@ pub(super) fn myshardid(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 pub(super) fn nodes(call: &mut Call<'_>) -> Result<(), Failure> {
+    let uses_tls = call.session().is_encrypted;
     show(call, |cluster, reply| {
-        let text: String = cluster.members().map(|member| cluster.describe(member) + "\n").collect();
+        let text: String =
+            cluster.members().map(|member| cluster.describe(member, uses_tls) + "\n").collect();
         reply.verbatim("txt", text.as_bytes());
     })
 }
 
 pub(super) fn replicas(call: &mut Call<'_>) -> Result<(), Failure> {
+    let uses_tls = call.session().is_encrypted;
     let primary = enabled(call)?.named(call.arg(2)).map_err(Failure::new)?;
     let id = primary
         .is_primary()
@@ -29,7 +32,7 @@ pub(super) fn replicas(call: &mut Call<'_>) -> Result<(), Failure> {
         .ok_or(Failure::fixed("ERR The specified node is not a master"))?;
     show(call, |cluster, reply| {
         list(reply, cluster.replicas_of(id), |reply, replica| {
-            reply.bulk(cluster.describe(replica).as_bytes())
+            reply.bulk(cluster.describe(replica, uses_tls).as_bytes())
         })
     })
 }
@@ -42,6 +45,7 @@ pub(super) fn count_failure_reports(call: &mut Call<'_>) -> Result<(), Failure> 
 }
 
 pub(super) fn slots(call: &mut Call<'_>) -> Result<(), Failure> {
+    let uses_tls = call.session().is_encrypted;
     let preferred = call.engine.config.cluster.preferred_endpoint_type;
     show(call, |cluster, reply| {
         let mut ranges: Vec<_> = cluster
@@ -56,18 +60,24 @@ pub(super) fn slots(call: &mut Call<'_>) -> Result<(), Failure> {
             [owner]
                 .into_iter()
                 .chain(replicas())
-                .for_each(|member| write_server(cluster, member, preferred, reply));
+                .for_each(|member| write_server(cluster, member, preferred, uses_tls, reply));
         });
     })
 }
 
-fn write_server(cluster: &Cluster, member: &Member, preferred: EndpointType, reply: &mut Reply<'_>) {
+fn write_server(
+    cluster: &Cluster,
+    member: &Member,
+    preferred: EndpointType,
+    uses_tls: bool,
+    reply: &mut Reply<'_>,
+) {
     reply.array(4);
     match preferred {
         EndpointType::Unknown => reply.null(),
         _ => reply.bulk(cluster.endpoint(member).as_bytes()),
     }
-    reply.integer(member.address.port.into());
+    reply.integer(cluster.port_for(member, uses_tls).into());
     reply.bulk(member.id.as_bytes());
     let ip = (preferred != EndpointType::Ip).then_some(("ip", &member.address.host));
     let name = (preferred != EndpointType::Hostname && !member.hostname.is_empty())
@@ -91,9 +101,11 @@ pub(super) fn shards(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 fn write_shard_member(cluster: &Cluster, member: &Member, reply: &mut Reply<'_>) {
-    reply.map(7 + usize::from(!member.hostname.is_empty()));
+    let ports =
+        [("port", false), ("tls-port", true)].map(|(name, tls)| Some(name).zip(cluster.port_of(member, tls)));
+    reply.map(6 + ports.iter().flatten().count() + usize::from(!member.hostname.is_empty()));
     text(reply, "id", member.id.as_bytes());
-    number(reply, "port", member.address.port.into());
+    ports.into_iter().flatten().for_each(|(name, port)| number(reply, name, port.into()));
     text(reply, "ip", &member.address.host);
     text(reply, "endpoint", cluster.endpoint(member));
     if !member.hostname.is_empty() {

@@ -1,8 +1,8 @@
 //! AUTH and HELLO: authentication and the choice of the protocol version.
 
 use super::client::settings::{NAME_REFUSED, is_plain};
+use crate::acl::DEFAULT;
 use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::session::User;
 use crate::engine::{Call, Failure, REDIS_VERSION};
 use crate::protocol::reply::Version;
 use crate::text::number;
@@ -33,18 +33,21 @@ pub(super) const AUTH: Command = Command {
 
 fn auth(call: &mut Call<'_>) -> Result<(), Failure> {
     let (user, password) = match call.len() {
-        2 if call.engine.config.is_open() => return Err(NO_PASSWORD),
-        2 => (User::Default.name().as_bytes(), call.arg(1)),
+        2 if call.engine.accounts.is_open() => return Err(NO_PASSWORD),
+        2 => (DEFAULT, call.arg(1)),
         3 => (call.arg(1), call.arg(2)),
         _ => return Err(Failure::SYNTAX),
     };
-    authenticate(call, user, password)?;
+    if !call.engine.authenticate(call.client, user, password) {
+        return refuse(call, user);
+    }
     call.reply.ok();
     Ok(())
 }
 
-fn authenticate(call: &mut Call<'_>, user: &[u8], password: &[u8]) -> Result<(), Failure> {
-    if call.engine.authenticate(call.client, user, password) { Ok(()) } else { Err(WRONG_PASSWORD) }
+fn refuse(call: &mut Call<'_>, user: &[u8]) -> Result<(), Failure> {
+    let delay = call.engine.note_wrong_password(call.client, call.arg(0), user, call.now);
+    call.fail_after(delay, WRONG_PASSWORD)
 }
 
 pub(super) const HELLO: Command = Command {
@@ -70,8 +73,10 @@ struct Greeting<'a> {
 
 fn hello(call: &mut Call<'_>) -> Result<(), Failure> {
     let greeting = greeting(call)?;
-    if let Some((user, password)) = greeting.credentials {
-        authenticate(call, user, password)?;
+    if let Some((user, password)) = greeting.credentials
+        && !call.engine.authenticate(call.client, user, password)
+    {
+        return refuse(call, user);
     }
     if call.engine.must_authenticate(&call.engine.sessions[call.client]) {
         return Err(HELLO_UNAUTHENTICATED);

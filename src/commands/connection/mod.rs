@@ -1,6 +1,4 @@
 //! Commands about the client's connection: authentication, protocol version, database, and CLIENT.
-//!
-//! There is only one user so far, `default`. Its password is `requirepass`.
 
 mod auth;
 mod basic;

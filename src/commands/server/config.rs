@@ -26,7 +26,7 @@ const SUBCOMMAND: Command = Command {
 
 /// Tips for subcommands that a client of a cluster must send to all nodes, because each node has its own
 /// configuration.
-const ON_ALL_NODES: &[&str] = &["request_policy:all_nodes", "response_policy:all_succeeded"];
+pub(super) const ON_ALL_NODES: &[&str] = &["request_policy:all_nodes", "response_policy:all_succeeded"];
 
 const HELP: Command = Command {
     name: "config|help",
@@ -83,6 +83,7 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::LOADING);
     }
     let changes = call.engine.config.set(&pairs, local).map_err(|e| Failure::new(e.to_string()))?;
+    call.engine.refresh_default_user();
     call.engine.refresh_cluster(call.now);
     if changes.ask_for(Apply::Memory) {
         call.engine.memory_policy_changed();

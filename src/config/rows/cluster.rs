@@ -22,7 +22,7 @@ pub(super) const ROWS: &[Row] = &[
         .field(field!(cluster.announce_nodename)),
     Row::new("cluster-announce-ip", Kind::Text, "").field(field!(cluster.announce_ip)),
     Row::new("cluster-announce-port", Kind::int(0, 65_535), "0").field(field!(cluster.announce_port)),
-    Row::new("cluster-announce-tls-port", Kind::int(0, 65_535), "0"),
+    Row::new("cluster-announce-tls-port", Kind::int(0, 65_535), "0").field(field!(cluster.announce_tls_port)),
     Row::new("cluster-blacklist-ttl", Kind::int(0, U32_MAX), "60")
         .unlisted()
         .field(field!(cluster.blacklist_ttl_seconds)),

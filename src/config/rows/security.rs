@@ -1,12 +1,15 @@
 //! Parameters of passwords, permissions and TLS.
 use crate::config::kinds::{I32_MAX, I64_MAX, Kind};
-use crate::config::row::{Row, field};
-use crate::config::values::Permission;
+use crate::config::row::{Apply, Field, Row, field};
+use crate::config::values::{CertificateUser, ChannelsDefault, ClientCertificates, Permission};
 
 pub(super) const ROWS: &[Row] = &[
-    Row::new("acl-pubsub-default", Kind::Enum(&["allchannels", "resetchannels"]), "resetchannels"),
+    Row::new("acl-pubsub-default", Kind::Enum(ChannelsDefault::NAMES), "resetchannels")
+        .field(field!(acl_pubsub_default)),
     Row::new("aclfile", Kind::Text, "").immutable().field(field!(aclfile)),
-    Row::new("acllog-max-len", Kind::int(0, I64_MAX), "128"),
+    Row::new("acllog-max-len", Kind::int(0, I64_MAX), "128").field(field!(acllog_max_len)),
+    Row::new("auth-failure-delay", Kind::int(0, 1000), "30").unlisted().field(field!(auth_failure_delay_ms)),
+    Row::new("auth-timeout", Kind::int(0, I32_MAX), "60").unlisted().field(field!(auth_timeout_seconds)),
     Row::new("enable-debug-command", Kind::Enum(Permission::NAMES), "no")
         .immutable()
         .field(field!(enable_debug_command)),
@@ -15,28 +18,32 @@ pub(super) const ROWS: &[Row] = &[
         .immutable()
         .field(field!(enable_protected_configs)),
     Row::new("requirepass", Kind::Text, "").secret().field(field!(requirepass)),
-    Row::new("tls-auth-clients", Kind::Enum(&["no", "yes", "optional"]), "yes"),
-    Row::new("tls-auth-clients-user", Kind::Enum(&["CN", "URI", "off"]), "off").unlisted(),
-    Row::new("tls-auto-reload-interval", Kind::int(0, I32_MAX), "0").unlisted(),
-    Row::new("tls-ca-cert-dir", Kind::Text, ""),
-    Row::new("tls-ca-cert-file", Kind::Text, ""),
-    Row::new("tls-cert-file", Kind::Text, ""),
-    Row::new("tls-ciphers", Kind::Text, ""),
-    Row::new("tls-ciphersuites", Kind::Text, ""),
-    Row::new("tls-client-cert-file", Kind::Text, ""),
-    Row::new("tls-client-key-file", Kind::Text, ""),
-    Row::new("tls-client-key-file-pass", Kind::Text, "").secret(),
-    Row::new("tls-cluster", Kind::Bool, "no"),
-    Row::new("tls-dh-params-file", Kind::Text, ""),
-    Row::new("tls-key-file", Kind::Text, ""),
-    Row::new("tls-key-file-pass", Kind::Text, "").secret(),
-    Row::new("tls-port", Kind::int(0, 65_535), "0").refused(
-        "TLS is not supported yet. Set 'tls-port 0', and use a proxy such as stunnel for encryption",
-    ),
-    Row::new("tls-prefer-server-ciphers", Kind::Bool, "no"),
-    Row::new("tls-protocols", Kind::Text, ""),
-    Row::new("tls-replication", Kind::Bool, "no"),
-    Row::new("tls-session-cache-size", Kind::int(0, I32_MAX), "20480"),
-    Row::new("tls-session-cache-timeout", Kind::int(0, I32_MAX), "300"),
-    Row::new("tls-session-caching", Kind::Bool, "yes"),
+    tls("tls-auth-clients", Kind::Enum(ClientCertificates::NAMES), "yes", field!(tls.auth_clients)),
+    tls("tls-auth-clients-user", Kind::Enum(CertificateUser::NAMES), "off", field!(tls.auth_clients_user))
+        .unlisted(),
+    tls("tls-auto-reload-interval", Kind::int(0, I32_MAX), "0", field!(tls.auto_reload_interval_seconds))
+        .unlisted(),
+    tls("tls-ca-cert-dir", Kind::Text, "", field!(tls.ca_cert_dir)),
+    tls("tls-ca-cert-file", Kind::Text, "", field!(tls.ca_cert_file)),
+    tls("tls-cert-file", Kind::Text, "", field!(tls.server.cert_file)),
+    tls("tls-ciphers", Kind::Text, "", field!(tls.ciphers)),
+    tls("tls-ciphersuites", Kind::Text, "", field!(tls.ciphersuites)),
+    tls("tls-client-cert-file", Kind::Text, "", field!(tls.client.cert_file)),
+    tls("tls-client-key-file", Kind::Text, "", field!(tls.client.key_file)),
+    tls("tls-client-key-file-pass", Kind::Text, "", field!(tls.client.key_file_pass)).secret(),
+    tls("tls-cluster", Kind::Bool, "no", field!(cluster.tls)),
+    Row::new("tls-dh-params-file", Kind::Text, "").moot(),
+    tls("tls-key-file", Kind::Text, "", field!(tls.server.key_file)),
+    tls("tls-key-file-pass", Kind::Text, "", field!(tls.server.key_file_pass)).secret(),
+    Row::new("tls-port", Kind::int(0, 65_535), "0").field(field!(tls.port)).apply(Apply::Listeners),
+    tls("tls-prefer-server-ciphers", Kind::Bool, "no", field!(tls.prefer_server_ciphers)),
+    tls("tls-protocols", Kind::Text, "", field!(tls.protocols)),
+    tls("tls-replication", Kind::Bool, "no", field!(tls.replication)),
+    tls("tls-session-cache-size", Kind::int(0, I32_MAX), "20480", field!(tls.session_cache_size)),
+    tls("tls-session-cache-timeout", Kind::int(0, I32_MAX), "300", field!(tls.session_cache_timeout_seconds)),
+    tls("tls-session-caching", Kind::Bool, "yes", field!(tls.session_caching)),
 ];
+
+const fn tls(name: &'static str, kind: Kind, default: &'static str, field: Field) -> Row {
+    Row::new(name, kind, default).field(field).apply(Apply::Tls)
+}

@@ -31,6 +31,7 @@ pub(super) use queues::Queues;
 
 use std::time::Duration;
 
+use super::access::gate::{Moment, is_permitted};
 use super::cluster::gate::served_here;
 use super::command::{Flag, Group};
 use super::gates::{self, Admission};
@@ -283,8 +284,8 @@ impl Engine {
         }
     }
 
-    /// Admits a request that has passed the gates before. Since then, its keys may have moved to another node, or
-    /// memory may have run out.
+    /// Admits a request that has passed the gates before. Since then, its user may have lost a permission, its keys
+    /// may have moved to another node, or memory may have run out.
     fn admit_again(
         &mut self,
         client: SessionHandle,
@@ -295,6 +296,9 @@ impl Engine {
     ) -> Result<Running, Failure> {
         let row = gates::resolve(&self.table, prepared, request)?;
         let admission = Admission::new(self, client, row, (request, prepared), now);
+        if !is_permitted(&admission) && !self.accounts.faults.trusts_blocked {
+            return Err(self.deny(client, (request, prepared), Moment::Arrival, now));
+        }
         served_here(&admission)?;
         let (running, intent) = (admission.running(version, Source::Waiting), admission.intent);
         self.make_room_if_limited(intent.has_any(Flag::DenyOom), now)?;

@@ -25,7 +25,7 @@ pub(in crate::engine) fn served_here(admission: &Admission<'_>) -> Result<bool, 
         Err(Redirect::Ask(..)) if session.transaction.is_some() && !row.has(Flag::Unqueued) => Ok(false),
         // Which keys are here is known when the script has ended. A later gate holds the request until then.
         Err(Redirect::Ask(..) | Redirect::TryAgain) if engine.is_script_suspended() => Ok(false),
-        Err(redirect) => Err(Failure::new(cluster.explain(redirect))),
+        Err(redirect) => Err(Failure::new(cluster.explain(redirect, session.is_encrypted))),
     }
 }
 
@@ -105,6 +105,6 @@ impl Engine {
             (hash_slot(session.blocked.as_ref()?.keys.first()?), session.accepts_replica);
         let access = Access { slot, writes, is_asking: true, accepts_replica, ..Access::default() };
         let redirect = cluster.route(access, Presence::default, now.mono).err()?;
-        Some(Failure::new(cluster.explain(redirect)))
+        Some(Failure::new(cluster.explain(redirect, session.is_encrypted)))
     }
 }

@@ -1,6 +1,6 @@
 //! Makes role, pauses, clients and keys agree with what the state machine has decided.
 
-use super::observing::is_primary_of;
+use super::observing::{is_primary_of, primary_of};
 use crate::engine::command::Flag;
 use crate::engine::pubsub::Space;
 use crate::engine::session::SessionHandle;
@@ -20,15 +20,16 @@ impl Engine {
             return false;
         };
         match &self.replication.upstream {
-            Some(upstream) => !is_primary_of(cluster, upstream),
+            Some(upstream) => !is_primary_of(cluster, &self.config, upstream),
             None => cluster.my_primary().is_some(),
         }
     }
 
     /// Takes the role that the cluster gives this node. All effects must have been handed over.
     pub fn take_cluster_role(&mut self, now: Now) {
-        match self.cluster.as_ref().and_then(|cluster| Some(cluster.my_primary()?.address.clone())) {
-            Some(address) => self.follow(&address.host, address.port, now),
+        let primary = self.cluster.as_ref().and_then(|cluster| primary_of(cluster, &self.config));
+        match primary.map(|(host, port)| (host.to_owned(), port)) {
+            Some((host, port)) => self.follow(&host, port, now),
             None => self.promote(now),
         };
         // The role belongs in nodes.conf. No server starts with `replicaof` in its file as well.

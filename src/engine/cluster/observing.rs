@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::cluster::message::Published;
 use crate::cluster::{Cluster, Link, LinkId, Local, SlotSet};
+use crate::config::Config;
 use crate::engine::pubsub::Space;
 use crate::engine::{Engine, PausePurpose};
 use crate::replication::{Stage, Upstream};
@@ -54,7 +55,7 @@ impl Engine {
     fn local(&mut self, cluster: &Cluster, now: Monotonic) -> Local {
         let [best_replica_lag, worst_replica_lag] = self.replica_lags(cluster, now);
         let upstream = self.replication.upstream.as_ref();
-        let current = upstream.filter(|upstream| is_primary_of(cluster, upstream));
+        let current = upstream.filter(|upstream| is_primary_of(cluster, &self.config, upstream));
         let is_whole = self.persistence.loading().is_none() || self.following.incoming.is_some();
         let keeps_keys = is_whole && !self.config.replica_accept_empty_primary;
         Local {
@@ -88,9 +89,14 @@ impl Engine {
 }
 
 /// Whether replication goes to the primary that the cluster names. A change may not have been obeyed yet.
-pub(super) fn is_primary_of(cluster: &Cluster, upstream: &Upstream) -> bool {
-    let address = cluster.my_primary().map(|primary| &primary.address);
-    address.is_some_and(|address| {
-        address.port == upstream.port && address.host.eq_ignore_ascii_case(&upstream.host)
-    })
+pub(super) fn is_primary_of(cluster: &Cluster, config: &Config, upstream: &Upstream) -> bool {
+    primary_of(cluster, config)
+        .is_some_and(|(host, port)| port == upstream.port && host.eq_ignore_ascii_case(&upstream.host))
+}
+
+/// Where replication has to go.
+pub(super) fn primary_of<'a>(cluster: &'a Cluster, config: &Config) -> Option<(&'a str, u16)> {
+    cluster
+        .my_primary()
+        .map(|primary| (&*primary.address.host, cluster.port_for(primary, config.tls.replication)))
 }

@@ -25,7 +25,7 @@ pub(super) const ROWS: &[Row] = &[
     text("process_id", |view| view.engine.identity.process_id.into()),
     text("process_supervised", |view| view.config.supervised.name().into()),
     text("run_id", |view| (&view.engine.identity.run_id).into()),
-    text("tcp_port", |view| view.config.port.into()),
+    text("tcp_port", |view| view.config.main_port().into()),
     gauge("server_time_usec", Microseconds, |view| view.now.wall.0.into()),
     gauge("uptime_in_seconds", Seconds, |view| uptime_seconds(view).into()),
     gauge("uptime_in_days", Days, |view| (uptime_seconds(view) / DAY_SECONDS).into()),
@@ -53,12 +53,15 @@ fn uptime_seconds(view: &View<'_>) -> u64 {
 fn listeners<'a>(view: &View<'a>) -> Vec<Member<'a>> {
     let config = view.config;
     let mut listeners = Vec::new();
+    let bind = config.bind.iter().map(|address| format!(",bind={address}")).collect::<String>();
     if config.port != 0 {
-        let bind = config.bind.iter().map(|address| format!(",bind={address}")).collect::<String>();
         listeners.push(format!("name=tcp{bind},port={}", config.port));
     }
     if !config.unixsocket.is_empty() {
         listeners.push(format!("name=unix,bind={}", config.unixsocket));
+    }
+    if config.tls.port != 0 {
+        listeners.push(format!("name=tls{bind},port={}", config.tls.port));
     }
     let numbered = listeners.into_iter().enumerate();
     numbered

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::Unit::{Bytes, Count, KibibytesPerSecond, Microseconds, Milliseconds, PerSecond, Percent};
 use super::row::{Row, counter, gauge, never};
 use super::{Value, View};
+use crate::acl::log::Reason;
 use crate::engine::pubsub::Space;
 use crate::stats::Rate;
 
@@ -62,10 +63,9 @@ pub(super) const ROWS: &[Row] = &[
     counter("io_threaded_writes_processed", Count, never),
     counter("reply_buffer_shrinks", Count, never),
     counter("reply_buffer_expands", Count, never),
-    // A user with all permissions is never refused these.
-    counter("acl_access_denied_cmd", Count, never),
-    counter("acl_access_denied_key", Count, never),
-    counter("acl_access_denied_channel", Count, never),
+    counter("acl_access_denied_cmd", Count, |view| denials(view, Reason::Command)),
+    counter("acl_access_denied_key", Count, |view| denials(view, Reason::Key)),
+    counter("acl_access_denied_channel", Count, |view| denials(view, Reason::Channel)),
     counter("total_error_replies", Count, |view| view.stats.total_error_replies.into()),
     counter("total_reads_processed", Count, |view| view.stats.total_reads_processed.into()),
     counter("total_writes_processed", Count, |view| view.stats.total_writes_processed.into()),
@@ -75,7 +75,9 @@ pub(super) const ROWS: &[Row] = &[
     counter("client_output_buffer_limit_disconnections", Count, |view| {
         view.stats.client_output_buffer_limit_disconnections.into()
     }),
-    counter("acl_access_denied_auth", Count, |view| view.stats.auth_failures.into()),
+    counter("acl_access_denied_auth", Count, |view| denials(view, Reason::Auth)),
+    counter("acl_access_denied_db", Count, |view| denials(view, Reason::Database)),
+    counter("acl_access_denied_tls_cert", Count, |view| denials(view, Reason::Certificate)),
     // A cycle is one turn of one connection: its requests have run, and other clients have been notified. The
     // loop's thread does nothing else, so the thread's CPU time is the loop's.
     counter("eventloop_cycles", Count, |view| view.stats.event_loop_cycles.into()),
@@ -84,6 +86,10 @@ pub(super) const ROWS: &[Row] = &[
     gauge("instantaneous_eventloop_cycles_per_sec", PerSecond, |view| whole_rate(&view.stats.cycles)),
     gauge("instantaneous_eventloop_duration_usec", Microseconds, |view| micros_per_cycle(view).into()),
 ];
+
+fn denials(view: &View<'_>, reason: Reason) -> Value<'static> {
+    view.stats.denials[reason as usize].into()
+}
 
 fn whole_rate(rate: &Rate) -> Value<'static> {
     (rate.per_second() as u64).into()

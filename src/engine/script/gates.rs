@@ -3,6 +3,7 @@
 
 use super::running::{NOT_ALLOWED, Running};
 use crate::cluster::{Cluster, Redirect};
+use crate::engine::access::gate::{Moment, is_permitted};
 use crate::engine::command::Flag;
 use crate::engine::gates::{Admission, writes_refused};
 use crate::engine::table::Row;
@@ -32,7 +33,9 @@ impl Engine {
         let admission = Admission::new(self, running.client, row, (request, prepared), running.now);
         allowed_in_script(&admission)?;
         running.serves_stale_data(&admission)?;
-        // Permissions belong here.
+        if !is_permitted(&admission) {
+            return Err(self.deny(running.client, (request, prepared), Moment::Script, running.now));
+        }
         running.may_write(&admission)?;
         running.has_memory(&admission)?;
         if let Some(cluster) = self.cluster.as_ref().filter(|_| !self.is_applying()) {

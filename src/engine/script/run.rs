@@ -118,10 +118,9 @@ impl Engine {
                     machine.go_on()
                 }
                 Step::Ask => {
-                    let known = machine
-                        .with_call(|request, _, _| self.prepare(0, request.request()).command.is_some());
-                    // There is only one user so far, which has all permissions.
-                    machine.answer(known.then_some(true));
+                    let answer =
+                        machine.with_call(|request, _, _| self.may_run(running.client, request.request()));
+                    machine.answer(answer);
                     machine.go_on()
                 }
                 // A script from the AOF or the primary runs to its end, since no connection would resume it.

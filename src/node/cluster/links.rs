@@ -16,6 +16,7 @@ use crate::cluster::{Link, LinkId, TICK, message};
 use crate::node::clock::now;
 use crate::node::peer::Peer;
 use crate::node::shared::Shared;
+use crate::node::wire::{Service, Wire};
 use crate::runtime::{Address, Listener, Runtime, Stream};
 
 /// The limit on opening a connection.
@@ -41,7 +42,12 @@ pub(super) async fn accept_all<R: Runtime>(shared: Rc<Shared<R>>, listener: R::L
     }
 }
 
-async fn admit<R: Runtime>(shared: Rc<Shared<R>>, stream: R::Stream) {
+async fn admit<R: Runtime>(shared: Rc<Shared<R>>, socket: R::Stream) {
+    let _ = socket.set_nodelay(true);
+    let uses_tls = shared.engine.borrow().config.cluster.tls;
+    let stream =
+        if uses_tls { shared.accept_tls(socket, Service::Bus).await } else { Some(Wire::plain(socket)) };
+    let Some(stream) = stream else { return };
     let Some((local, remote)) = ends(&stream) else { return };
     if let Some(link) = with(&shared, |cluster| cluster.accepted(local, remote)) {
         serve(&shared, link, stream).await;
@@ -51,8 +57,9 @@ async fn admit<R: Runtime>(shared: Rc<Shared<R>>, stream: R::Stream) {
 
 pub(super) async fn open<R: Runtime>(shared: Rc<Shared<R>>, link: LinkId, host: String, port: u16) {
     let source = shared.engine.borrow().config.bind_source_addr.clone();
-    let peer = Peer { host, port, source, known: None, timeout: CONNECT_MAX };
-    if let Ok(stream) = peer.open::<R>().await
+    let dialler = shared.tls.dialler(shared.engine.borrow().config.cluster.tls);
+    let peer = Peer { host, port, source, known: None, timeout: CONNECT_MAX, dialler };
+    if let Ok(stream) = peer.wire::<R>().await
         && let Some((local, remote)) = ends(&stream)
     {
         with(&shared, |cluster| cluster.opened(link, local, remote));
@@ -62,8 +69,8 @@ pub(super) async fn open<R: Runtime>(shared: Rc<Shared<R>>, link: LinkId, host: 
 }
 
 /// The local and the remote address.
-fn ends(stream: &impl Stream) -> Option<(IpAddr, IpAddr)> {
-    match (stream.local_address(), stream.peer_address()) {
+fn ends(stream: &Wire<impl Stream>) -> Option<(IpAddr, IpAddr)> {
+    match (stream.socket.local_address(), stream.socket.peer_address()) {
         (Ok(Address::Ip(local)), Ok(Address::Ip(remote))) => {
             Some((local.ip().to_canonical(), remote.ip().to_canonical()))
         }
@@ -71,8 +78,7 @@ fn ends(stream: &impl Stream) -> Option<(IpAddr, IpAddr)> {
     }
 }
 
-async fn serve<R: Runtime>(shared: &Rc<Shared<R>>, link: LinkId, stream: R::Stream) {
-    let _ = stream.set_nodelay(true);
+async fn serve<R: Runtime>(shared: &Rc<Shared<R>>, link: LinkId, stream: Wire<R::Stream>) {
     let Err(why) = Line { shared, link, stream, input: Vec::new() }.run().await;
     debug!("A link of the cluster bus has ended: {why}");
     shared.bus.links.borrow_mut().remove(&link);
@@ -81,7 +87,7 @@ async fn serve<R: Runtime>(shared: &Rc<Shared<R>>, link: LinkId, stream: R::Stre
 struct Line<'a, R: Runtime> {
     shared: &'a Rc<Shared<R>>,
     link: LinkId,
-    stream: R::Stream,
+    stream: Wire<R::Stream>,
     /// It grows with the bytes that arrive, not with the lengths that they announce.
     input: Vec<u8>,
 }

@@ -33,6 +33,7 @@ pub(in crate::node) fn load<R: Runtime>(engine: &mut Engine, faults: ClusterFaul
             .map_err(|e| io::Error::new(e.kind(), format!("{e} (cluster bus, see cluster-port)")))?;
     let mut cluster = read::<R>(&path)?;
     cluster.faults = faults;
+    cluster.use_tls(config.cluster.tls);
     engine.cluster = Some(Box::new(cluster));
     engine.take_cluster_role(now::<R>());
     Ok(Seat { listeners, lock })
@@ -42,8 +43,8 @@ pub(in crate::node) fn load<R: Runtime>(engine: &mut Engine, faults: ClusterFaul
 fn check(config: &Config) -> Result<u16, &'static str> {
     if !config.replicaof.is_empty() {
         Err("replicaof directive not allowed in cluster mode. Use CLUSTER REPLICATE.")
-    } else if config.port == 0 {
-        Err("A node of a cluster needs a TCP port.")
+    } else if config.port_for(config.cluster.tls) == 0 {
+        Err("A node of a cluster needs a TCP port. If it has only tls-port, set 'tls-cluster yes'.")
     } else if !is_host(&config.cluster.announce_ip) {
         Err(
             "cluster-announce-ip is not an address of at most 45 characters. For names, use cluster-announce-hostname.",

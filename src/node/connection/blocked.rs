@@ -137,7 +137,7 @@ impl<R: Runtime> Connection<R> {
         self.received_bytes += read.len() as u64;
         self.note_traffic(read.len(), 0);
         let mut engine = shared.engine.borrow_mut();
-        if self.input.len() as u64 > engine.config.client_query_buffer_limit_bytes {
+        if self.input.len() as u64 > self.input_bytes_max(&engine) {
             self.refuse_long_input(&mut engine, self.input.len(), &self.input);
             return Poll::Ready(Ok(0));
         }

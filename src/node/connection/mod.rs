@@ -36,6 +36,7 @@ use tracing::debug;
 use super::shared::Shared;
 use crate::engine::Job;
 use crate::engine::session::{Closing, SessionHandle};
+use crate::node::wire::Wire;
 use crate::protocol::request::{LargeArgument, Parser};
 use crate::replication::Blocks;
 use crate::runtime::{Monotonic, Runtime};
@@ -46,7 +47,7 @@ use output::Output;
 /// A client's connection.
 pub(super) struct Connection<R: Runtime> {
     shared: Rc<Shared<R>>,
-    stream: R::Stream,
+    stream: Wire<R::Stream>,
     client: SessionHandle,
     parser: Parser,
     /// An incomplete request, or requests that wait for the end of a pause or job.
@@ -104,7 +105,7 @@ enum Progress {
 }
 
 impl<R: Runtime> Connection<R> {
-    pub fn new(shared: Rc<Shared<R>>, stream: R::Stream, client: SessionHandle) -> Self {
+    pub fn new(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, client: SessionHandle) -> Self {
         Connection {
             shared,
             stream,
@@ -198,7 +199,7 @@ impl<R: Runtime> Connection<R> {
 
     /// Ends the service to a client that has become a replica. Returns its socket, the unsent replies, and
     /// what followed its request.
-    pub fn into_parts(self) -> (R::Stream, Vec<u8>, Vec<u8>) {
+    pub fn into_parts(self) -> (Wire<R::Stream>, Vec<u8>, Vec<u8>) {
         (self.stream, self.output.into_unsent(), self.input)
     }
 }

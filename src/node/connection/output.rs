@@ -10,11 +10,13 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
+use tokio::io::AsyncWrite;
+
 use super::chunk::Chunk;
 use crate::config::OutputLimit;
 use crate::node::effects::ReplyGate;
 use crate::protocol::reply::Gap;
-use crate::runtime::{Monotonic, Stream};
+use crate::runtime::Monotonic;
 
 /// Maximum size of a chunk, unless its bytes arrived together.
 const CHUNK_BYTES: usize = 64 * 1024;
@@ -203,7 +205,7 @@ impl Output {
 
     /// Sends replies. If nothing is unsent before them, they are not copied first. Keeps what the socket does
     /// not take, or what must wait for the AOF. Returns how many bytes were sent.
-    pub fn send<S: Stream>(
+    pub fn send<S: AsyncWrite + Unpin>(
         &mut self,
         stream: &mut S,
         replies: &mut Vec<u8>,
@@ -226,7 +228,7 @@ impl Output {
 
     /// Sends earlier replies that need not wait for the AOF. Ready when everything is sent. Returns how many
     /// bytes were sent.
-    pub fn poll_flush<S: Stream>(
+    pub fn poll_flush<S: AsyncWrite + Unpin>(
         &mut self,
         stream: &mut S,
         gate: ReplyGate,
@@ -280,7 +282,7 @@ impl Output {
 }
 
 /// Writes until the socket takes no more. Returns how many bytes it took.
-fn write<S: Stream>(stream: &mut S, bytes: &[u8], cx: &mut Context<'_>) -> io::Result<usize> {
+fn write<S: AsyncWrite + Unpin>(stream: &mut S, bytes: &[u8], cx: &mut Context<'_>) -> io::Result<usize> {
     let mut sent = 0;
     while sent < bytes.len() {
         match Pin::new(&mut *stream).poll_write(cx, &bytes[sent..]) {

@@ -8,11 +8,12 @@ use tokio::io::{AsyncRead, AsyncReadExt, ReadBuf};
 use tracing::warn;
 
 use super::{Connection, Progress, Yielding};
+use crate::engine::secrets::may_have_password;
 use crate::engine::session::Closing;
 use crate::engine::{Engine, address_text};
 use crate::node::scratch::Scratch;
 use crate::protocol::request::LargeArgument;
-use crate::runtime::{Runtime, Stream};
+use crate::runtime::Runtime;
 
 /// Minimum and maximum space reserved for the rest of an incomplete request. Within these limits it is at
 /// most what has arrived already. So a length that a client only announces costs no memory.
@@ -20,6 +21,9 @@ pub(super) const ROOM_BYTES: (usize, usize) = (16 * 1024, 1024 * 1024);
 
 /// Larger arguments are copied for the AOF and the replicas while they arrive.
 const COPIED_BYTES_MIN: usize = 1024 * 1024;
+
+/// The limit on input that waits, before a client has authenticated.
+const UNAUTHENTICATED_BYTES_MAX: u64 = 1024 * 1024;
 
 /// Length of refused input that the log shows.
 const SHOWN_BYTES: usize = 64;
@@ -138,27 +142,36 @@ impl<R: Runtime> Connection<R> {
     /// Whether unusable input of this length exceeds the limit, together with queued commands.
     pub(super) fn is_too_long(&self, engine: &Engine, bytes: usize) -> bool {
         let queued = engine.sessions[self.client].transaction.as_ref().map_or(0, |t| t.argument_bytes());
-        (bytes + queued) as u64 > engine.config.client_query_buffer_limit_bytes
+        (bytes + queued) as u64 > self.input_bytes_max(engine)
+    }
+
+    pub(super) fn input_bytes_max(&self, engine: &Engine) -> u64 {
+        match engine.must_authenticate(&engine.sessions[self.client]) {
+            true => UNAUTHENTICATED_BYTES_MAX,
+            false => engine.config.client_query_buffer_limit_bytes,
+        }
     }
 
     pub(super) fn refuse_long_input(&self, engine: &mut Engine, bytes: usize, input: &[u8]) {
         engine.stats.client_query_buffer_limit_disconnections += 1;
         let session = &mut engine.sessions[self.client];
         session.closing = Some(Closing::Now);
+        let start = &input[..input.len().min(SHOWN_BYTES)];
+        let shown = if may_have_password(start) { b"(redacted)" } else { start };
         warn!(
             "Closing client that reached max query buffer length: id={} addr={} name={} qbuf={} (qbuf initial bytes: \"{}\")",
             session.id,
             address_text(&session.peer),
             session.name.escape_ascii(),
             bytes,
-            input[..input.len().min(SHOWN_BYTES)].escape_ascii()
+            shown.escape_ascii()
         );
     }
 }
 
 /// Reads once and appends to a buffer, at most `room` bytes. Returns their number; 0 at the end of the
 /// stream.
-fn read_into<S: Stream>(
+fn read_into<S: AsyncRead + Unpin>(
     stream: &mut S,
     buffer: &mut Vec<u8>,
     room: usize,

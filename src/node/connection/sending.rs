@@ -7,6 +7,7 @@ use std::task::{Context, Poll};
 use tracing::debug;
 
 use super::{Connection, Progress, Yielding};
+use crate::engine::Engine;
 use crate::engine::session::Traffic;
 use crate::node::effects::flush_effects;
 use crate::node::scratch::Scratch;
@@ -19,6 +20,8 @@ const OUTPUT_KEPT_BYTES: usize = 256 * 1024;
 /// Larger replies are sent before other clients are read. If they were held, they would drop out of the
 /// cache.
 const HELD_BYTES_MAX: usize = 16 * 1024;
+/// The limit on unsent replies before a client has authenticated.
+const UNAUTHENTICATED_BYTES_MAX: usize = 256 * 1024;
 
 impl<R: Runtime> Connection<R> {
     /// After requests ran: sends the replies, wakes other clients with news, and updates statistics.
@@ -105,11 +108,19 @@ impl<R: Runtime> Connection<R> {
         let mut engine = shared.engine.borrow_mut();
         let limit = *engine.config.client_output_buffer_limits.of(engine.sessions[self.client].class());
         // The limit does not apply if the socket would take more and only our turn has ended.
-        let over = !self.output.is_cut_short() && self.output.is_over(&limit, R::now());
+        let over =
+            !self.output.is_cut_short() && (self.output.is_over(&limit, R::now()) || self.hoards(&engine));
         if over {
             engine.close_over_limit(self.client, self.output.unsent());
         }
         over
+    }
+
+    /// Whether a client that has never authenticated lets errors pile up. After RESET it may still have replies to read.
+    fn hoards(&self, engine: &Engine) -> bool {
+        let session = &engine.sessions[self.client];
+        let is_stranger = engine.must_authenticate(session) && session.reset_at == session.connected.mono;
+        is_stranger && self.output.unsent() > UNAUTHENTICATED_BYTES_MAX
     }
 
     pub(super) fn note_traffic(&mut self, received: usize, sent: usize) {

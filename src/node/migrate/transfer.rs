@@ -61,7 +61,9 @@ async fn connect_and_move<R: Runtime>(
 async fn connect<R: Runtime>(shared: &Shared<R>, migration: &Migration) -> Result<Connection<R>, Failure> {
     let ((host, port), timeout) = (migration.target.clone(), migration.timeout);
     let source = shared.engine.borrow().config.bind_source_addr.clone();
-    let opened = R::timeout(timeout, Peer { host, port, source, known: None, timeout }.connect::<R>()).await;
+    let dialler = shared.tls.dialler(shared.engine.borrow().config.cluster.tls);
+    let peer = Peer { host, port, source, known: None, timeout, dialler };
+    let opened = R::timeout(timeout, peer.connect::<R>()).await;
     let mut connection = opened.flatten().map_err(|_| CONNECTING)?;
     if !migration.credentials.is_empty() {
         accepted(connection.ask(&[&[b"AUTH".to_vec()], &migration.credentials[..]].concat()).await)??;

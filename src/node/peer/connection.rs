@@ -5,8 +5,9 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use tokio::io::{AsyncWriteExt, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWriteExt, ReadBuf};
 
+use crate::node::wire::Wire;
 use crate::protocol::client::encode;
 use crate::runtime::{Address, Runtime, Stream};
 
@@ -24,7 +25,7 @@ const UNSENT_BYTES_MAX: usize = 64 * 1024;
 
 /// A socket with a buffer for received bytes, and one for reports that are not sent yet.
 pub(in crate::node) struct Connection<R: Runtime> {
-    stream: R::Stream,
+    stream: Wire<R::Stream>,
     /// The limit on each wait for the other server.
     timeout: Duration,
     buffer: Vec<u8>,
@@ -35,19 +36,19 @@ pub(in crate::node) struct Connection<R: Runtime> {
 }
 
 impl<R: Runtime> Connection<R> {
-    pub(super) fn new(stream: R::Stream, timeout: Duration) -> Connection<R> {
+    pub(super) fn new(stream: Wire<R::Stream>, timeout: Duration) -> Connection<R> {
         Connection { stream, timeout, buffer: Vec::new(), start: 0, end: 0, unsent: Vec::new() }
     }
 
     /// The address of the other server, and that of this end.
     pub fn addresses(&self) -> io::Result<(Address, Address)> {
-        Ok((self.stream.peer_address()?, self.stream.local_address()?))
+        Ok((self.stream.socket.peer_address()?, self.stream.socket.local_address()?))
     }
 
     /// Whether a connection that was not used for a while is still open, and nothing has arrived on it.
     pub fn is_idle(&self) -> bool {
         self.bytes().is_empty()
-            && self.stream.try_read(&mut [0]).is_err_and(|e| e.kind() == io::ErrorKind::WouldBlock)
+            && self.stream.socket.try_read(&mut [0]).is_err_and(|e| e.kind() == io::ErrorKind::WouldBlock)
     }
 
     /// Received bytes that have not been used yet.
@@ -143,7 +144,7 @@ impl<R: Runtime> Connection<R> {
 }
 
 /// Reads what is available. Returns the number of bytes; the end of the stream is an error.
-fn read(stream: &mut impl Stream, buffer: &mut [u8], cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
+fn read(stream: &mut Wire<impl Stream>, buffer: &mut [u8], cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
     let mut buffer = ReadBuf::new(buffer);
     ready!(Pin::new(stream).poll_read(cx, &mut buffer))?;
     Poll::Ready(match buffer.filled().len() {

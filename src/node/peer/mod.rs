@@ -16,7 +16,11 @@ use std::time::Duration;
 
 pub(super) use connection::Connection;
 
+use super::wire::{Dialler, Wire};
 use crate::runtime::{Runtime, Stream};
+
+/// A handshake of TLS gets at least this time. It needs two round trips, and a busy server lets it wait.
+const HANDSHAKE_MIN: Duration = Duration::from_secs(3);
 
 /// Another server, and how to reach it.
 pub(super) struct Peer {
@@ -30,15 +34,22 @@ pub(super) struct Peer {
     pub known: Option<IpAddr>,
     /// The limit on opening a connection, and then on each wait for the other server.
     pub timeout: Duration,
+    /// Whether TLS is used.
+    pub dialler: Dialler,
 }
 
 impl Peer {
     /// Looks up the host, and connects to the first of its addresses that accepts.
     pub async fn connect<R: Runtime>(self) -> io::Result<Connection<R>> {
-        let stream = self.open::<R>().await?;
+        Ok(Connection::new(self.wire::<R>().await?, self.timeout))
+    }
+
+    /// Connects, for a caller with buffers of its own.
+    pub async fn wire<R: Runtime>(&self) -> io::Result<Wire<R::Stream>> {
+        let socket = self.open::<R>().await?;
         // Messages are small, and clients of the other server may wait for them.
-        let _ = stream.set_nodelay(true);
-        Ok(Connection::new(stream, self.timeout))
+        let _ = socket.set_nodelay(true);
+        self.dialler.wire::<R>(socket, &self.host, self.timeout.max(HANDSHAKE_MIN)).await
     }
 }
 

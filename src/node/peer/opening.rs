@@ -21,7 +21,7 @@ type Attempt<R> = Pin<Box<dyn Future<Output = io::Result<<R as Runtime>::Stream>
 
 impl Peer {
     /// Looks up the host, and connects to one of its addresses.
-    pub(in crate::node) async fn open<R: Runtime>(&self) -> io::Result<R::Stream> {
+    pub(super) async fn open<R: Runtime>(&self) -> io::Result<R::Stream> {
         let source = match self.source.as_str() {
             "" => None,
             source => R::resolve(source.to_owned(), 0).await?.first().map(SocketAddr::ip),

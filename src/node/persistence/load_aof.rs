@@ -86,7 +86,7 @@ async fn load<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<Engine> {
     }
     let files = Files::<R>::open(&directory, &manifest)?;
     let twin = shared.engine.borrow_mut().empty_twin();
-    let twin = Rc::new(Shared::new(twin, Box::new(|_, _| Ok(())), shared.faults));
+    let twin = Rc::new(Shared::new(twin, Box::new(|_, _| Ok(())), shared.faults, shared.tls.clone()));
     twin.engine.borrow_mut().begin_load(files.bytes(), now::<R>());
     replay::load(&twin, &files).await?;
     let twin = Rc::into_inner(twin).ok_or_else(|| io::Error::other("the AOF is still being loaded"))?;

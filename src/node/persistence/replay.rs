@@ -65,7 +65,7 @@ pub(super) async fn load<R: Runtime>(shared: &Rc<Shared<R>>, files: &Files<R>) -
         let mut engine = shared.engine.borrow_mut();
         engine.begin_replay(now::<R>());
         let nowhere = Address::Unix("AOF".into());
-        engine.sessions.open(nowhere.clone(), nowhere, Some(User::Default), now::<R>())
+        engine.sessions.open(nowhere.clone(), nowhere, Some(User::Internal), now::<R>())
     };
     let loaded = load_all(shared, files, client).await;
     let mut engine = shared.engine.borrow_mut();

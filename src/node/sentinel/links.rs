@@ -30,7 +30,8 @@ pub(super) fn open<R: Runtime>(
     let shared = shared.clone();
     R::spawn(async move {
         let source = shared.engine.borrow().config.bind_source_addr.clone();
-        let peer = Peer { host, port, source, known, timeout: CONNECT_MAX };
+        let dialler = shared.tls.dialler(shared.engine.borrow().config.tls.replication);
+        let peer = Peer { host, port, source, known, timeout: CONNECT_MAX, dialler };
         let ended = match peer.connect::<R>().await {
             Ok(stream) => serve(&shared, connection, stream, &line).await,
             Err(e) => e,

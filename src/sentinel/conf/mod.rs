@@ -19,7 +19,7 @@ impl Sentinel {
     /// A sentinel with this configuration. `id` is its id if the file has none.
     pub fn load(config: &Config, id: String, seed: u64, now: Monotonic) -> Result<Sentinel, ConfigError> {
         let settings = Settings {
-            port: config.port,
+            port: config.port_for(config.tls.replication),
             password: config.requirepass.0.clone(),
             deny_scripts_reconfig: true,
             ..Settings::default()

@@ -104,7 +104,7 @@ impl Run {
         while self.ledger.borrow().has_pending() {
             pass(PAUSE_MAX_MS).await;
         }
-        self.nodes.wait_for_order().await?;
+        self.nodes.wait_for_calm().await?;
         self.nodes.wait_for_copies().await?;
         self.nodes.check_strays()?;
         let ledger = self.ledger.borrow().clone();

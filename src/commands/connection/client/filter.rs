@@ -1,7 +1,8 @@
 //! Filters of CLIENT LIST and CLIENT KILL. A connection is selected if it passes all tests of the filter.
 //! `NOT-` in front of an option negates its test, except for SKIPME, MAXAGE and IDLE.
 
-use super::list::{Kind, flags};
+use super::list::Kind;
+use crate::engine::client_line::flags;
 use crate::engine::session::{Session, SessionHandle, User};
 use crate::engine::{Call, Failure, address_text};
 use crate::runtime::{Address, Monotonic};
@@ -76,9 +77,9 @@ impl<'a> Filter<'a> {
             b"addr" => Test::Address(value),
             b"laddr" => Test::LocalAddress(value),
             b"ip" => Test::Ip(value),
-            b"user" => {
-                Test::User(User::named(value).ok_or_else(|| quoting("ERR No such user '", value, "'"))?)
-            }
+            b"user" => Test::User(
+                call.engine.accounts.find(value).ok_or_else(|| quoting("ERR No such user '", value, "'"))?,
+            ),
             b"name" => Test::Name(value),
             b"lib-name" => Test::LibraryName(value),
             b"lib-ver" => Test::LibraryVersion(value),

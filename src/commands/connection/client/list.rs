@@ -1,16 +1,11 @@
 //! CLIENT LIST and CLIENT INFO: one line of text for each connection.
 
-use std::io::Write;
-
 use super::filter::Filter;
 use super::subcommand::{ADMINISTRATIVE, SUBCOMMAND};
 use crate::config::ClientClass;
 use crate::engine::command::{Command, Flag};
-use crate::engine::pubsub::Space;
-use crate::engine::session::{ClientRole, Closing, REPLY_BUFFER_BYTES, Session, SessionHandle};
-use crate::engine::{Call, Failure, address_text};
-use crate::protocol::reply::Version;
-use crate::runtime::{Address, Now};
+use crate::engine::session::{ClientRole, Session, SessionHandle};
+use crate::engine::{Call, Failure};
 use crate::text::number;
 
 pub(super) const LIST: Command = Command {
@@ -33,7 +28,8 @@ fn list(call: &mut Call<'_>) -> Result<(), Failure> {
     };
     let mut text = Vec::new();
     for client in clients {
-        write_line(&mut text, &call.engine.sessions[client], 0, call.now);
+        text.extend(call.engine.client_line(client, 0, call.now));
+        text.push(b'\n');
     }
     call.reply.verbatim("txt", &text);
     Ok(())
@@ -65,9 +61,8 @@ pub(super) const INFO: Command = Command {
 };
 
 fn info(call: &mut Call<'_>) -> Result<(), Failure> {
-    let mut text = Vec::new();
-    let request_bytes = call.request.bytes();
-    write_line(&mut text, &call.engine.sessions[call.client], request_bytes, call.now);
+    let mut text = call.engine.client_line(call.client, call.request.bytes(), call.now);
+    text.push(b'\n');
     call.reply.verbatim("txt", &text);
     Ok(())
 }
@@ -101,97 +96,5 @@ impl Kind {
             b"pubsub" => Ok(Kind::PubSub),
             _ => Err(Failure::new(format!("ERR Unknown client type '{}'", String::from_utf8_lossy(word)))),
         }
-    }
-}
-
-/// Writes the fields of Redis 7.0 in its order, then those that 7.2 added. `fd` is always -1, because only
-/// the runtime knows file descriptors.
-fn write_line(out: &mut Vec<u8>, session: &Session, request_bytes: usize, now: Now) {
-    let traffic = &session.traffic;
-    let (age, idle) = (now.mono - session.connected.mono, now.mono - session.active.mono);
-    let waiting = traffic.output_bytes + session.outbox.len();
-    let mut line = Line { out };
-    line.field("id", session.id);
-    line.field("addr", address_text(&session.peer));
-    line.field("laddr", address_text(&session.local));
-    line.field("fd", -1);
-    line.text("name", &session.name);
-    line.field("age", age.as_secs());
-    line.field("idle", idle.as_secs());
-    line.field("flags", flags(session));
-    line.field("db", session.db);
-    for (name, space) in [("sub", Space::Channels), ("psub", Space::Patterns), ("ssub", Space::Shards)] {
-        line.field(name, session.subscriptions.as_ref().map_or(0, |subscriptions| subscriptions.len(space)));
-    }
-    let transaction = session.transaction.as_deref();
-    line.field("multi", transaction.map_or(-1, |transaction| transaction.len() as i64));
-    line.field("watch", session.watch.len());
-    line.field("qbuf", traffic.query_bytes);
-    line.field("qbuf-free", traffic.query_free_bytes);
-    line.field("argv-mem", request_bytes);
-    line.field("multi-mem", transaction.map_or(0, |transaction| transaction.memory_bytes()));
-    let (buffered, listed) = session.unsent_bytes();
-    line.field("rbs", buffered);
-    line.field("rbp", buffered);
-    line.field("obl", buffered);
-    line.field("oll", listed.div_ceil(REPLY_BUFFER_BYTES));
-    line.field("omem", listed);
-    // A replica's part of the shared replication buffer does not belong to its connection, but Redis adds it
-    // here.
-    let shared = if session.role == ClientRole::Replica { traffic.output_bytes } else { 0 };
-    line.field("tot-mem", session.memory_bytes() + shared);
-    line.field("events", if waiting > 0 { "rw" } else { "r" });
-    line.field("cmd", session.last_command);
-    line.field("user", session.shown_user().name());
-    line.field("redir", session.redirect_id());
-    line.field("resp", if session.version == Version::Resp3 { 3 } else { 2 });
-    line.text("lib-name", &session.library_name);
-    line.text("lib-ver", &session.library_version);
-    line.end();
-}
-
-pub(super) fn flags(session: &Session) -> String {
-    let flags = [
-        ('O', session.monitor),
-        ('S', session.role == ClientRole::Replica),
-        ('M', session.role == ClientRole::Primary),
-        ('x', session.transaction.is_some()),
-        ('P', session.subscriptions.is_some()),
-        ('b', session.waiting || session.blocked.is_some()),
-        ('d', session.watch.changed),
-        ('c', session.closing == Some(Closing::AfterReply)),
-        ('A', session.closing == Some(Closing::Now)),
-        ('t', session.tracking.is_some()),
-        ('R', session.tracking.as_ref().is_some_and(|tracking| tracking.broken)),
-        ('B', session.tracking.as_ref().is_some_and(|tracking| tracking.broadcast)),
-        ('U', matches!(session.peer, Address::Unix(_))),
-        ('r', session.accepts_replica),
-        ('e', session.no_evict),
-        ('T', session.no_touch),
-    ];
-    let set: String = flags.into_iter().filter(|(_, set)| *set).map(|(flag, _)| flag).collect();
-    if set.is_empty() { "N".to_owned() } else { set }
-}
-
-/// Writes a line of `name=value` pairs.
-struct Line<'a> {
-    out: &'a mut Vec<u8>,
-}
-
-impl Line<'_> {
-    fn field(&mut self, name: &str, value: impl std::fmt::Display) {
-        // Writing to a vector cannot fail.
-        let _ = write!(self.out, "{name}={value} ");
-    }
-
-    fn text(&mut self, name: &str, value: &[u8]) {
-        for part in [name.as_bytes(), b"=", value, b" "] {
-            self.out.extend_from_slice(part);
-        }
-    }
-
-    fn end(self) {
-        self.out.pop();
-        self.out.push(b'\n');
     }
 }

@@ -36,7 +36,19 @@ impl<'a> Options<'a> {
         while at < call.len() {
             at += options.take(call, at, may_store)?;
         }
+        options.check_permission(call)?;
         Ok(options)
+    }
+
+    /// A pattern may name any key.
+    fn check_permission(&self, call: &Call<'_>) -> Result<(), Failure> {
+        let by = self.by.filter(|pattern| pattern.contains(&b'*')).map(|_| "BY");
+        match by.or(self.get.first().map(|_| "GET")).filter(|_| !call.may_read_any_key()) {
+            Some(name) => Err(Failure::new(format!(
+                "ERR {name} option of SORT denied due to insufficient ACL permissions."
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// Parses the option at argument `at`. Returns the number of arguments that it takes.

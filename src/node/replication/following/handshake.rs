@@ -61,7 +61,7 @@ fn introduction(Engine { config, cluster, .. }: &Engine) -> Greeting {
     let mut greeting = Greeting::default();
     greeting.authenticate(&config.masteruser, &config.masterauth.0);
     let port = match config.replica_announce_port {
-        0 => config.port,
+        0 => config.port_for(config.tls.replication),
         port => port,
     };
     greeting.add("listening-port", &[b"REPLCONF", b"listening-port", port.to_string().as_bytes()]);

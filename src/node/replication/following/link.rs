@@ -186,7 +186,8 @@ fn primary<R: Runtime>(shared: &Shared<R>) -> Option<Peer> {
     let engine = shared.engine.borrow();
     let upstream = engine.replication.upstream.as_ref()?;
     let source = engine.config.bind_source_addr.clone();
-    Some(Peer { host: upstream.host.clone(), port: upstream.port, source, known: None, timeout })
+    let dialler = shared.tls.dialler(engine.config.tls.replication);
+    Some(Peer { host: upstream.host.clone(), port: upstream.port, source, known: None, timeout, dialler })
 }
 
 /// The primary's session on this node. It is closed however the link ends.
@@ -199,7 +200,7 @@ impl<R: Runtime> Guest<R> {
     fn enter(shared: &Rc<Shared<R>>, peer: Address, local: Address) -> Guest<R> {
         let client = {
             let mut engine = shared.engine.borrow_mut();
-            let client = engine.sessions.open(peer, local, Some(User::Default), now::<R>());
+            let client = engine.sessions.open(peer, local, Some(User::Internal), now::<R>());
             engine.begin_stream(client);
             client
         };

@@ -26,6 +26,7 @@ use crate::node::clock::now;
 use crate::node::replication::following::link;
 use crate::node::scratch::Scratch;
 use crate::node::shared::Shared;
+use crate::node::wire::Wire;
 use crate::protocol::request::{Limits, Parser};
 use crate::replication::flow_control::Excess;
 use crate::replication::{Replica, Stage};
@@ -47,7 +48,7 @@ enum Event {
 
 struct Link<R: Runtime> {
     shared: Rc<Shared<R>>,
-    stream: R::Stream,
+    stream: Wire<R::Stream>,
     client: SessionHandle,
     parser: Parser,
     /// An incomplete request.
@@ -66,7 +67,7 @@ struct Link<R: Runtime> {
 /// request.
 pub(in crate::node) async fn serve<R: Runtime>(
     shared: &Rc<Shared<R>>,
-    stream: R::Stream,
+    stream: Wire<R::Stream>,
     client: SessionHandle,
     unsent: Vec<u8>,
     input: Vec<u8>,
@@ -76,7 +77,7 @@ pub(in crate::node) async fn serve<R: Runtime>(
     let traffic = shared.engine.borrow().sessions[client].traffic;
     if shared.engine.borrow().config.repl_disable_tcp_nodelay {
         // An error does not matter: the option only reduces the number of packets.
-        let _ = stream.set_nodelay(false);
+        let _ = stream.socket.set_nodelay(false);
     }
     let mut link = Link {
         shared: shared.clone(),

@@ -1,8 +1,11 @@
-//! The ACL commands that make sense with a single user that has all permissions.
+//! ACL: users and their permissions.
 
+mod changes;
+mod views;
+
+use super::config::ON_ALL_NODES;
 use crate::commands::help;
 use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::session::User;
 use crate::engine::{Call, Failure};
 
 pub(super) const ACL: Command = Command {
@@ -11,7 +14,9 @@ pub(super) const ACL: Command = Command {
     complexity: "Depends on subcommand.",
     arity: -2,
     flags: &[],
-    subcommands: &[CAT, GENPASS, GETUSER, HELP, LIST, LOAD, SAVE, USERS, WHOAMI],
+    subcommands: &[
+        CAT, DELUSER, DRYRUN, GENPASS, GETUSER, HELP, LIST, LOAD, LOG, SAVE, SETUSER, USERS, WHOAMI,
+    ],
     ..SUBCOMMAND
 };
 
@@ -87,7 +92,7 @@ fn genpass(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     let digits = (bits as usize).div_ceil(4);
     let words = digits.div_ceil(16);
-    let text: String = (0..words).map(|_| format!("{:016x}", call.engine.random())).collect();
+    let text: String = (0..words).map(|_| format!("{:016x}", call.engine.secret_random())).collect();
     call.reply.bulk(&text.as_bytes()[..digits]);
     Ok(())
 }
@@ -97,33 +102,9 @@ const GETUSER: Command = Command {
     arity: 3,
     summary: "Returns the rules of a user.",
     syntax: "username",
-    handler: getuser,
+    handler: views::getuser,
     ..ADMINISTRATIVE
 };
-
-fn getuser(call: &mut Call<'_>) -> Result<(), Failure> {
-    if User::named(call.arg(2)).is_none() {
-        call.reply.null();
-        return Ok(());
-    }
-    let hashes = call.engine.config.password_hashes_shown();
-    let flags: &[&[u8]] = if hashes.is_empty() { &[b"on", b"nopass"] } else { &[b"on"] };
-    let reply = &mut call.reply;
-    reply.map(6);
-    reply.bulk(b"flags");
-    reply.set(flags.len());
-    flags.iter().for_each(|flag| reply.bulk(flag));
-    reply.bulk(b"passwords");
-    reply.array(hashes.len());
-    hashes.iter().for_each(|hash| reply.bulk(hash.as_bytes()));
-    for (name, value) in [("commands", "+@all"), ("keys", "~*"), ("channels", "&*")] {
-        reply.bulk(name.as_bytes());
-        reply.bulk(value.as_bytes());
-    }
-    reply.bulk(b"selectors");
-    reply.array(0);
-    Ok(())
-}
 
 const HELP: Command = Command {
     name: "acl|help",
@@ -137,22 +118,15 @@ const LIST: Command = Command {
     name: "acl|list",
     summary: "Returns the rules of all users, in the format of the ACL file.",
     complexity: "O(N), where N is the number of users",
-    handler: list,
+    handler: views::list,
     ..ADMINISTRATIVE
 };
-
-fn list(call: &mut Call<'_>) -> Result<(), Failure> {
-    let user = call.engine.config.default_user();
-    call.reply.array(1);
-    call.reply.bulk(&user);
-    Ok(())
-}
 
 const LOAD: Command = Command {
     name: "acl|load",
     summary: "Reloads the users from the ACL file.",
     complexity: "O(N), where N is the number of users",
-    handler: at_start_only,
+    handler: changes::load,
     ..ADMINISTRATIVE
 };
 
@@ -160,48 +134,64 @@ const SAVE: Command = Command {
     name: "acl|save",
     summary: "Writes the users to the ACL file.",
     complexity: "O(N), where N is the number of users",
-    tips: &["request_policy:all_nodes", "response_policy:all_succeeded"],
-    handler: at_start_only,
+    tips: ON_ALL_NODES,
+    handler: changes::save,
     ..ADMINISTRATIVE
 };
-
-/// Replies to ACL LOAD and ACL SAVE, which are not supported: `aclfile` is read only at startup.
-fn at_start_only(call: &mut Call<'_>) -> Result<(), Failure> {
-    if !call.engine.config.aclfile.is_empty() {
-        return Err(Failure::fixed(
-            "ERR ACL LOAD and ACL SAVE are not supported yet. The ACL file is only read at startup",
-        ));
-    }
-    Err(Failure::fixed(
-        "ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER \
-         command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store \
-         users in the Redis configuration.",
-    ))
-}
 
 const USERS: Command = Command {
     name: "acl|users",
     summary: "Returns the names of all users.",
     complexity: "O(N), where N is the number of users",
-    handler: users,
+    handler: views::users,
     ..ADMINISTRATIVE
 };
-
-fn users(call: &mut Call<'_>) -> Result<(), Failure> {
-    call.reply.array(1);
-    call.reply.bulk(User::Default.name().as_bytes());
-    Ok(())
-}
 
 const WHOAMI: Command = Command {
     name: "acl|whoami",
     summary: "Returns the username of this connection.",
-    handler: whoami,
+    handler: views::whoami,
     ..SUBCOMMAND
 };
 
-fn whoami(call: &mut Call<'_>) -> Result<(), Failure> {
-    let user = call.session().shown_user();
-    call.reply.bulk(user.name().as_bytes());
-    Ok(())
-}
+const SETUSER: Command = Command {
+    name: "acl|setuser",
+    arity: -3,
+    summary: "Applies rules to a user, which is created if it does not exist.",
+    complexity: "O(N), where N is the number of rules",
+    syntax: "username [rule [rule ...]]",
+    tips: ON_ALL_NODES,
+    handler: changes::setuser,
+    ..ADMINISTRATIVE
+};
+
+const DELUSER: Command = Command {
+    name: "acl|deluser",
+    arity: -3,
+    summary: "Removes users, and closes their connections.",
+    complexity: "O(N), where N is the number of connections",
+    syntax: "username [username ...]",
+    tips: ON_ALL_NODES,
+    handler: changes::deluser,
+    ..ADMINISTRATIVE
+};
+
+const DRYRUN: Command = Command {
+    name: "acl|dryrun",
+    arity: -4,
+    since: "7.0.0",
+    summary: "Says whether a user may run a request, without running it.",
+    syntax: "username command [arg [arg ...]]",
+    handler: views::dryrun,
+    ..ADMINISTRATIVE
+};
+
+const LOG: Command = Command {
+    name: "acl|log",
+    arity: -2,
+    summary: "Returns or forgets the latest requests and logins that were denied.",
+    complexity: "O(N), where N is the number of entries",
+    syntax: "[count | RESET]",
+    handler: views::log,
+    ..ADMINISTRATIVE
+};

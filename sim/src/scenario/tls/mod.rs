@@ -1,0 +1,99 @@
+//! TLS between nodes. One node sends keys to another by MIGRATE, through a proxy that disturbs each connection at another
+//! byte. A replica follows the receiver over a link that loses segments and connections.
+//!
+//! Both ends of each connection are the server's own code. A key arrives whole or not at all, and it does arrive if
+//! its connection was only delayed.
+
+mod proxy;
+
+use std::rc::Rc;
+
+use seawall::protocol::client::Value;
+
+use super::few_nodes::{self, compare, connect, demand};
+use super::{Scenario, harness};
+use crate::NodeId;
+use crate::bugs::Bug;
+use crate::client::Client;
+use crate::cluster::pass;
+use crate::random::Random;
+use crate::simulation::Simulation;
+use proxy::{Cut, Harm, Proxy};
+
+/// The scenario `tls-streams`.
+pub(super) const SCENARIO: Scenario = Scenario {
+    name: "tls-streams",
+    about: "MIGRATE and replication over TLS. Handshakes are delayed, stalled or ended at every byte.",
+    run: |settings| harness::run("tls-streams", settings, simulate, few_nodes::judge),
+};
+
+const FILES: [(&str, &[u8]); 2] = [
+    ("node.pem", include_bytes!("../../../../tests/data/tls/node.pem")),
+    ("authority.pem", include_bytes!("../../../../tests/data/tls/authority.pem")),
+];
+const LINES: &str = "tls-port 6380\ntls-cluster yes\ntls-replication yes\ntls-cert-file node.pem\ntls-key-file node.pem\n\
+    tls-ca-cert-file authority.pem";
+/// More than either end sends in a handshake and a small MIGRATE.
+const BYTES: usize = 1000;
+/// A run tries one in this many positions, in one direction.
+const STRIDE: usize = 4;
+
+async fn simulate(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, [u64; 2]) {
+    let mut random = sim.random("tls", 0);
+    sim.trace_only_lengths();
+    sim.set_short_io(random.pick(&[0.0, 0.3]));
+    let lines = format!("{LINES}\ntls-protocols {}\n", random.pick(&["TLSv1.2", "TLSv1.3"]));
+    let nodes = [(1, ""), (2, "replicaof 10.0.0.1 6380"), (3, "")].map(|(number, own)| {
+        let node = few_nodes::add(&sim, number, &format!("{lines}{own}"), bug);
+        FILES
+            .iter()
+            .for_each(|(name, text)| sim.write_file(node, name.as_ref(), text).expect("the disk is sound"));
+        node
+    });
+    let outcome = run(&sim, nodes, random).await;
+    (outcome, ["arrived", "given up"].map(|name| sim.counted_by_name(name)))
+}
+
+async fn run(
+    sim: &Simulation,
+    [receiver, replica, _]: [NodeId; 3],
+    mut random: Random,
+) -> Result<(), String> {
+    let proxy = Proxy::start(sim);
+    sim.change_link(receiver, replica, |link| (link.loss, link.reset) = (0.01, 0.01));
+    pass(10).await;
+    let mut ends = Ends { proxy, sender: connect(3).await?, receiver: connect(1).await? };
+    let is_upstream = random.percent(50);
+    for at in (random.below(STRIDE as u64) as usize..BYTES).step_by(STRIDE) {
+        let cut = Cut { at, is_upstream, harm: random.pick(&[Harm::Delay, Harm::Close, Harm::Stall]) };
+        let words = if random.percent(2) { random.below(30_000) } else { 1 };
+        let value: String = (0..=words).map(|_| format!("{:016x}", random.bits())).collect();
+        sim.count(if ends.migrate(cut, &value).await? { "arrived" } else { "given up" });
+    }
+    sim.change_link(receiver, replica, |link| (link.loss, link.reset) = (0.0, 0.0));
+    compare(&mut ends.receiver, &mut connect(2).await?).await
+}
+
+struct Ends {
+    proxy: Rc<Proxy>,
+    sender: Client,
+    receiver: Client,
+}
+
+impl Ends {
+    /// Returns whether MIGRATE has succeeded. Each has its own timeout, so that it opens a new connection.
+    async fn migrate(&mut self, cut: Cut, value: &str) -> Result<bool, String> {
+        self.proxy.next.set(Some(cut));
+        demand(&mut self.sender, &format!("SET {} {value}", cut.at)).await?;
+        let sent =
+            demand(&mut self.sender, &format!("MIGRATE 10.0.0.9 6380 {} 0 {}", cut.at, 500 + cut.at)).await;
+        match (demand(&mut self.receiver, &format!("GET {}", cut.at)).await?, sent) {
+            (_, Err(why)) if cut.harm == Harm::Delay || !why.contains("IOERR") => {
+                Err(format!("with {cut:?}: {why}"))
+            }
+            (Value::Null, Err(_)) => Ok(false),
+            (found, sent) if found.as_bytes() == Some(value.as_bytes()) => Ok(sent.is_ok()),
+            _ => Err(format!("with {cut:?}, the key is missing or has another value")),
+        }
+    }
+}

@@ -1,0 +1,127 @@
+//! The subcommands that describe users, and what they were or would be denied.
+
+use crate::acl::Selector;
+use crate::acl::log::Entry;
+use crate::engine::{Call, Failure};
+use crate::protocol::reply::Reply;
+use crate::protocol::request::OwnedRequest;
+
+/// The number of entries that ACL LOG returns by default.
+const LOG_ENTRIES: usize = 10;
+
+pub(super) fn whoami(call: &mut Call<'_>) -> Result<(), Failure> {
+    let user = call.session().shown_user();
+    call.reply.bulk(&call.engine.accounts[user].name);
+    Ok(())
+}
+
+pub(super) fn users(call: &mut Call<'_>) -> Result<(), Failure> {
+    write_all(&mut call.reply, call.engine.config.user_names().collect());
+    Ok(())
+}
+
+pub(super) fn list(call: &mut Call<'_>) -> Result<(), Failure> {
+    write_all(&mut call.reply, call.engine.config.user_lines());
+    Ok(())
+}
+
+pub(super) fn getuser(call: &mut Call<'_>) -> Result<(), Failure> {
+    match call.engine.config.user(call.arg(2)) {
+        Some(user) => write_user(&mut call.reply, &user),
+        None => call.reply.null(),
+    }
+    Ok(())
+}
+
+fn write_user(reply: &mut Reply<'_>, user: &crate::acl::User) {
+    reply.map(3 + field_count(&user.root));
+    reply.bulk(b"flags");
+    reply.set(user.flags().len());
+    user.flags().iter().for_each(|flag| reply.bulk(flag.as_bytes()));
+    reply.bulk(b"passwords");
+    write_all(reply, user.passwords().map(|hash| hash.to_string()).collect());
+    write_selector(reply, &user.root);
+    reply.bulk(b"selectors");
+    reply.array(user.further.len());
+    for selector in &user.further {
+        reply.map(field_count(selector));
+        write_selector(reply, selector);
+    }
+}
+
+fn field_count(selector: &Selector) -> usize {
+    3 + usize::from(selector.databases.is_some())
+}
+
+fn write_selector(reply: &mut Reply<'_>, selector: &Selector) {
+    text(reply, "commands", selector.commands.rules().join(&b' '));
+    text(reply, "keys", selector.keys.rules(b'~').join(&b' '));
+    text(reply, "channels", selector.channels.rules(b'&').join(&b' '));
+    selector.database_rule().into_iter().for_each(|rule| text(reply, "databases", rule));
+}
+
+pub(super) fn dryrun(call: &mut Call<'_>) -> Result<(), Failure> {
+    let missing =
+        |what: &[u8], at| Failure::new([b"ERR ", what, b" '", call.arg(at), b"' not found"].concat());
+    let user = call.engine.accounts.find(call.arg(2)).ok_or_else(|| missing(b"User", 2))?;
+    let words: OwnedRequest = call.request.iter_from(3).collect();
+    let id = call.engine.command_of(words.request()).ok_or_else(|| missing(b"Command", 3))?;
+    let command = call.engine.table().row(id).command;
+    if !command.arity_fits(call.len() - 3) {
+        return Err(Failure::arity(command.name));
+    }
+    match call.engine.denial(user, call.client, id, words.request()) {
+        Some(denial) => call.reply.bulk(&denial.explained(call.arg(2))),
+        None => call.reply.ok(),
+    }
+    Ok(())
+}
+
+pub(super) fn log(call: &mut Call<'_>) -> Result<(), Failure> {
+    match call.len() {
+        2 => write_log(call, LOG_ENTRIES),
+        3 if call.arg_is(2, "reset") => {
+            call.engine.accounts.log.entries.clear();
+            call.reply.ok();
+        }
+        3 => write_log(call, call.integer(2)?.max(0) as usize),
+        _ => return Err(Failure::subcommand("acl", call.arg(1))),
+    }
+    Ok(())
+}
+
+fn write_log(call: &mut Call<'_>, count: usize) {
+    let entries = call.engine.accounts.log.entries.iter().take(count);
+    call.reply.array(entries.len());
+    entries.for_each(|entry| write_entry(&mut call.reply, entry, call.now.wall.millis()));
+}
+
+fn write_entry(reply: &mut Reply<'_>, entry: &Entry, now_ms: i64) {
+    reply.map(10);
+    number(reply, "count", entry.count as i64);
+    text(reply, "reason", entry.event.reason.name());
+    text(reply, "context", entry.event.context);
+    text(reply, "object", &entry.event.object);
+    text(reply, "username", &entry.event.username);
+    reply.bulk(b"age-seconds");
+    reply.double((now_ms - entry.updated_ms) as f64 / 1000.0);
+    text(reply, "client-info", &entry.client);
+    number(reply, "entry-id", entry.id as i64);
+    number(reply, "timestamp-created", entry.created_ms);
+    number(reply, "timestamp-last-updated", entry.updated_ms);
+}
+
+fn write_all(reply: &mut Reply<'_>, all: Vec<impl AsRef<[u8]>>) {
+    reply.array(all.len());
+    all.iter().for_each(|one| reply.bulk(one.as_ref()));
+}
+
+fn text(reply: &mut Reply<'_>, name: &str, value: impl AsRef<[u8]>) {
+    reply.bulk(name.as_bytes());
+    reply.bulk(value.as_ref());
+}
+
+fn number(reply: &mut Reply<'_>, name: &str, value: i64) {
+    reply.bulk(name.as_bytes());
+    reply.integer(value);
+}

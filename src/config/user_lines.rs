@@ -1,0 +1,173 @@
+//! Reads `user` lines: those of redis.conf, and the ACL file.
+//!
+//! They are applied after all other lines, since `acl-pubsub-default` and `requirepass` may follow them.
+use std::sync::Arc;
+
+use super::error::{ConfigError, Place, Warning};
+use super::store::Config;
+use crate::acl::{DEFAULT, Known, Patterns, User, is_word};
+use crate::text::lines::{decode, lines};
+use crate::text::quote::split_args;
+
+const KEEPS_PASSWORD: &str = "says 'nopass', but another line sets a password, so a password is required";
+const ALSO_OTHERS: &str = "lacks a password that 'requirepass' or another line gives the default user. Both are valid: \
+    remove the one that is outdated";
+const OVERRIDES: &str = "overrides what another file says of this user. Remove the line that is outdated";
+const GETS_CHANNELS: &str =
+    "grants no Pub/Sub channels, but all commands and keys, so it gets all channels too";
+
+/// A line `user NAME RULE...`.
+pub(super) struct UserLine {
+    pub place: Place,
+    pub name: Vec<u8>,
+    pub rules: Vec<Vec<u8>>,
+    pub home: Home,
+}
+
+/// The kind of file in which a line stands.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Home {
+    Main,
+    Included,
+    AclFile,
+}
+
+/// Splits an ACL file. Its messages show nothing of a line, which may have a password anywhere.
+pub(super) fn split_file(source: &str, text: &[u8]) -> Result<Vec<UserLine>, ConfigError> {
+    let place = |line| Place { source: source.to_owned(), line, text: "user (hidden)".to_owned() };
+    let text = decode(text).map_err(|reason| place(1).error(reason.0))?;
+    let all = lines(&text).map(<[u8]>::trim_ascii).zip(1..);
+    let split = |(line, number)| match words(line).as_slice() {
+        [keyword, name, rules @ ..] if keyword.eq_ignore_ascii_case(b"user") => Ok(UserLine {
+            place: place(number),
+            name: name.clone(),
+            rules: rules.to_vec(),
+            home: Home::AclFile,
+        }),
+        _ => Err(place(number).error("Lines of an ACL file must start with the user keyword and a username")),
+    };
+    all.filter(|(line, _)| !matches!(line, [] | [b'#', ..])).map(split).collect()
+}
+
+/// As in Redis, a quote in an ACL file is part of its password or pattern. But no rule begins with one, so such a line
+/// is read like one of redis.conf. `>"password"` gives the default user both meanings.
+fn words(line: &[u8]) -> Vec<Vec<u8>> {
+    let plain: Vec<_> =
+        line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).map(Vec::from).collect();
+    let is_default = plain.get(1).is_some_and(|name| name == DEFAULT);
+    let is_quoted = |rule: &Vec<u8>| {
+        matches!((&rule[..], is_default), ([b'"' | b'\'', ..], _) | ([b'>', b'"' | b'\'', ..], true))
+    };
+    let Some(mut words) = split_args(line).ok().filter(|_| plain.iter().skip(2).any(is_quoted)) else {
+        return plain;
+    };
+    words.extend(
+        plain
+            .into_iter()
+            .filter(|rule| matches!(rule[..], [b'>', b'"', .., b'"'] | [b'>', b'\'', .., b'\''])),
+    );
+    words
+}
+
+impl Config {
+    /// ACL LOAD: replaces all users by those of a file, or changes nothing. If the file does not name the default user,
+    /// that stays as it is.
+    pub fn load_users(&mut self, text: &[u8], known: Known<'_>) -> Result<Vec<Warning>, ConfigError> {
+        let mut next = self.clone();
+        next.users.retain(|name, _| name == DEFAULT);
+        next.user_places.clear();
+        let lines = split_file(&self.aclfile, text)?;
+        if let Some((user, place)) = &self.configured_default
+            && lines.iter().any(|line| line.name == DEFAULT)
+        {
+            next.declare(DEFAULT, user.clone(), place, Home::Main);
+        }
+        let warnings = next.declare_all(&lines, known)?;
+        *self = next;
+        Ok(warnings)
+    }
+
+    pub(super) fn declare_all(
+        &mut self,
+        lines: &[UserLine],
+        known: Known<'_>,
+    ) -> Result<Vec<Warning>, ConfigError> {
+        let mut warnings = Vec::new();
+        for line in lines {
+            let mut user = self.declared(line, known).map_err(|reason| line.place.error(reason))?;
+            let mut reasons = Vec::new();
+            if line.name == DEFAULT {
+                reasons.extend(
+                    grant_channels(&mut user, line).into_iter().chain(self.keep_passwords(&mut user, line)),
+                );
+            }
+            let is_repeated =
+                self.user_places.get(&line.name).is_some_and(|first| first.source != line.place.source);
+            reasons.extend((is_repeated && *self.users[&line.name] != user).then_some(OVERRIDES));
+            warnings.extend(reasons.into_iter().map(|reason| Warning { place: line.place.clone(), reason }));
+            self.declare(&line.name, Arc::new(user), &line.place, line.home);
+        }
+        Ok(warnings)
+    }
+
+    fn declare(&mut self, name: &[u8], user: Arc<User>, place: &Place, home: Home) {
+        if home == Home::Included {
+            self.included_users.insert(name.to_vec(), user.clone());
+        }
+        if home != Home::AclFile && name == DEFAULT {
+            self.configured_default = Some((user.clone(), place.clone()));
+        }
+        self.users.insert(name.to_vec(), user);
+        self.user_places.insert(name.to_vec(), place.clone());
+    }
+
+    /// A line may replace one of another file: CONFIG REWRITE writes one for a user of an included file that has changed.
+    fn declared(
+        &self,
+        UserLine { place, name, rules, .. }: &UserLine,
+        known: Known<'_>,
+    ) -> Result<User, String> {
+        if name.is_empty() || !is_word(name) {
+            return Err("Usernames can't be empty, or contain spaces or null characters".to_owned());
+        }
+        let (grammar, rules) = (self.grammar(known), rules.iter().map(Vec::as_slice).collect::<Vec<_>>());
+        let user = User::new(grammar).with(&rules, grammar).map_err(|e| e.message())?;
+        let adds_passwords =
+            name == DEFAULT && is_administrator(&user) && is_administrator(&self.users[DEFAULT]);
+        match self.user_places.get(name).filter(|first| first.source == place.source && !adds_passwords) {
+            Some(first) => {
+                Err(format!("Duplicate user '{}' found, also in line {}", name.escape_ascii(), first.line))
+            }
+            None => Ok(user),
+        }
+    }
+
+    /// The passwords of the default user add up. Redis would let the `nopass` that a rewrite has left override a
+    /// `requirepass` that was added later. But a line as a server saves it has all passwords, so it replaces those of other
+    /// files: they may have been taken away.
+    fn keep_passwords(&self, user: &mut User, line: &UserLine) -> Option<&'static str> {
+        let (says_nopass, own) = (user.takes_any_password, user.passwords().count());
+        let is_saved = !says_nopass && !line.rules.iter().any(|rule| rule.starts_with(b">"));
+        if self.user_places.get(DEFAULT).is_some_and(|first| !is_saved || first.source == line.place.source) {
+            self.users[DEFAULT].passwords().for_each(|hash| user.add_password(hash));
+        }
+        let has_others = user.passwords().count() > own
+            || self.required_password().is_some_and(|hash| !user.has_password(hash));
+        (has_others && user.is_on).then_some(if says_nopass { KEEPS_PASSWORD } else { ALSO_OTHERS })
+    }
+}
+
+fn is_administrator(user: &User) -> bool {
+    user.is_on && user.root.commands.is_all() && user.root.keys.is_all()
+}
+
+/// Redis 6.0 had no rules for channels, and wrote its default user without any. Such a user could grant them itself.
+fn grant_channels(user: &mut User, line: &UserLine) -> Option<&'static str> {
+    let is_for_channels =
+        |rule: &Vec<u8>| rule.starts_with(b"&") || rule.eq_ignore_ascii_case(b"resetchannels");
+    if !is_administrator(user) || user.root.channels.is_all() || line.rules.iter().any(is_for_channels) {
+        return None;
+    }
+    user.root.channels = Patterns::new(true);
+    Some(GETS_CHANNELS)
+}

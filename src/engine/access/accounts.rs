@@ -1,0 +1,101 @@
+//! All accounts, and how sessions refer to them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::account::Account;
+use crate::acl::log::Log;
+use crate::acl::{self, DEFAULT};
+use crate::config::Config;
+use crate::engine::client::User;
+use crate::engine::table::CommandTable;
+use crate::runtime::Monotonic;
+
+/// The accounts of all users.
+#[derive(Debug, Default)]
+pub struct Accounts {
+    default: Account,
+    internal: Account,
+    removed: Account,
+    named: Vec<Account>,
+    places: BTreeMap<Vec<u8>, u32>,
+    free: Vec<u32>,
+    /// When clients last needed no password.
+    pub(super) open_at: Monotonic,
+    /// What was denied.
+    pub log: Log,
+    /// Always empty in production; tests set it to verify the checkers.
+    pub faults: AccessFaults,
+}
+
+/// Injected bugs of access control.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct AccessFaults {
+    /// EXEC does not check queued requests again.
+    pub trusts_queued: bool,
+    /// The request of a blocked client is not checked again when it can be served.
+    pub trusts_blocked: bool,
+    /// Subscribers stay when their user loses the channel.
+    pub keeps_subscribers: bool,
+}
+
+impl Accounts {
+    pub(in crate::engine) fn new(config: &Config, table: &CommandTable) -> Accounts {
+        let internal = Account::new(b"(superuser)", Arc::new(acl::User::unrestricted()), table);
+        let mut accounts = Accounts { internal, ..Accounts::default() };
+        config.user_names().for_each(|name| _ = accounts.update(name, config, table));
+        accounts
+    }
+
+    /// The user with this name.
+    pub fn find(&self, name: &[u8]) -> Option<User> {
+        if name == DEFAULT { Some(User::Default) } else { self.places.get(name).copied().map(User::Named) }
+    }
+
+    /// Whether clients need no password.
+    #[inline]
+    pub fn is_open(&self) -> bool {
+        self.default.rules.is_open()
+    }
+
+    /// Makes an account what the configuration says. Returns the user if it is gone: its number will be used again, so no
+    /// session may keep it.
+    pub(super) fn update(&mut self, name: &[u8], config: &Config, table: &CommandTable) -> Option<User> {
+        let Some(rules) = config.user(name) else { return self.remove(name) };
+        if self.find(name).is_none_or(|user| self[user].name != name || self[user].rules != rules) {
+            *self.place_of(name) = Account::new(name, rules, table);
+        }
+        None
+    }
+
+    fn place_of(&mut self, name: &[u8]) -> &mut Account {
+        if name == DEFAULT {
+            return &mut self.default;
+        }
+        let unused = || self.free.pop().unwrap_or(self.named.len() as u32);
+        let place = *self.places.entry(name.to_vec()).or_insert_with(unused) as usize;
+        self.named.resize_with(self.named.len().max(place + 1), Account::default);
+        &mut self.named[place]
+    }
+
+    fn remove(&mut self, name: &[u8]) -> Option<User> {
+        let place = self.places.remove(name)?;
+        self.named[place as usize] = Account::default();
+        self.free.push(place);
+        Some(User::Named(place))
+    }
+}
+
+impl std::ops::Index<User> for Accounts {
+    type Output = Account;
+
+    #[inline]
+    fn index(&self, user: User) -> &Account {
+        match user {
+            User::Default => &self.default,
+            User::Named(place) => &self.named[place as usize],
+            User::Internal => &self.internal,
+            User::Removed => &self.removed,
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! The commands and categories that rules may name.
+
+use crate::acl::SYNTAX;
+use crate::engine::command::Category;
+use crate::engine::table::{CommandTable, Row};
+use crate::text::pattern::{Case, matches};
+
+const UNKNOWN: &str = "Unknown command or category name in ACL";
+
+/// Patterns of what Redis, its bundled modules or Valkey have, and Seawall does not.
+const ABSENT: &str = "client|capa client|import-source cluster|cancelslotmigrations cluster|flushslot \
+    cluster|getslotmigrations cluster|migrateslots cluster|migration cluster|slot-stats cluster|syncslots clusterscan \
+    hotkeys hotkeys|* module|load module|loadex module|unload trimslots \
+    vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim \
+    bf.* cf.* cms.* ft.* json.* tdigest.* topk.* ts.* \
+    @bloom @cms @cuckoo @json @search @tdigest @timeseries @topk";
+
+/// Whether this is a command or category that only other servers have. Files may name it, without effect.
+pub fn is_absent(name: &[u8]) -> bool {
+    ABSENT.split(' ').any(|pattern| matches(pattern.as_bytes(), name, Case::Ignored))
+}
+
+pub(super) fn category(name: &[u8]) -> Option<Category> {
+    Category::ALL.iter().find(|(_, known)| known.as_bytes() == name).map(|(category, _)| *category)
+}
+
+impl CommandTable {
+    /// Checks a rule that begins with `+` or `-`, in lower case. As in Redis, rules use the names from before
+    /// `rename-command`.
+    pub fn check_rule(&self, rule: &[u8]) -> Result<(), &'static str> {
+        let name = &rule[1..];
+        if name.strip_prefix(b"@").and_then(category).is_some()
+            || self.declared(name).is_some()
+            || is_absent(name)
+        {
+            return Ok(());
+        }
+        let bar = name.iter().rposition(|byte| *byte == b'|').filter(|_| rule[0] == b'+').ok_or(UNKNOWN)?;
+        match self.declared(&name[..bar]).ok_or(UNKNOWN)?.command {
+            command if command.name.contains('|') => {
+                Err("Allowing first-arg of a subcommand is not supported")
+            }
+            _ if bar + 1 == name.len() => Err(SYNTAX),
+            command if command.subcommands.is_empty() => Ok(()),
+            _ => Err(UNKNOWN),
+        }
+    }
+
+    fn declared(&self, name: &[u8]) -> Option<&Row> {
+        self.rows().iter().find(|row| row.command.name.as_bytes() == name)
+    }
+}

@@ -1,0 +1,131 @@
+//! A node's certificates, and the connections that use them.
+
+use std::cell::{Cell, RefCell};
+use std::io::{self, ErrorKind};
+use std::net::Ipv4Addr;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rustls::pki_types::ServerName;
+use rustls::{ClientConfig, ClientConnection};
+use tracing::{debug, info, warn};
+
+use super::lobby::Lobby;
+use super::{Wire, handshake};
+use crate::config::Config;
+use crate::runtime::{Address, Monotonic, Runtime, Stream};
+use crate::tls::{Clock, Context, Files, Material};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// What a listener with TLS is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::node) enum Service {
+    Clients,
+    Bus,
+}
+
+/// What a node needs for TLS.
+pub(in crate::node) struct Secured {
+    loaded: RefCell<Option<(Material, Context)>>,
+    read_at: Cell<Monotonic>,
+    tended_at: Cell<Monotonic>,
+    /// Whether the log has told of a failed handshake in this second. Others must not be able to fill it.
+    has_warned: Cell<bool>,
+    pub lobby: Lobby,
+}
+
+impl Secured {
+    pub fn new<R: Runtime>(config: &Config) -> io::Result<Secured> {
+        let (loaded, read_at, tended_at, has_warned) = Default::default();
+        let secured = Secured { loaded, read_at, tended_at, has_warned, lobby: Lobby::new() };
+        secured
+            .load::<R>(config)
+            .map_err(|why| io::Error::other(format!("Failed to configure TLS. {why}")))?;
+        Ok(secured)
+    }
+
+    /// Reads the files for new connections. After an error, those from before stay in use.
+    pub fn load<R: Runtime>(&self, config: &Config) -> Result<(), String> {
+        self.read_at.set(R::now());
+        let Some(material) = Material::read(config, Files { read: R::read_file, list: R::list })? else {
+            return Ok(());
+        };
+        if self.loaded.borrow().as_ref().is_none_or(|(old, _)| *old != material) {
+            let context = Context::new(&material, Clock(R::wall_clock))?;
+            self.loaded.replace(Some((material, context)));
+            info!("TLS configuration loaded");
+        }
+        Ok(())
+    }
+
+    /// The periodic work.
+    pub fn tend<R: Runtime>(&self, config: &Config, now: Monotonic) {
+        if now - self.tended_at.get() < SECOND {
+            return;
+        }
+        self.tended_at.set(now);
+        self.has_warned.set(false);
+        self.lobby.forgive();
+        let interval = SECOND * config.tls.auto_reload_interval_seconds;
+        if !interval.is_zero()
+            && now - self.read_at.get() >= interval
+            && let Err(why) = self.load::<R>(config)
+        {
+            warn!("The previous TLS configuration stays in use. {why}");
+        }
+    }
+
+    fn context(&self) -> Option<Context> {
+        self.loaded.borrow().as_ref().map(|(_, context)| context.clone())
+    }
+
+    /// Does the handshake of an accepted connection. `None` if it fails.
+    pub async fn accept<R: Runtime>(&self, socket: R::Stream, service: Service) -> Option<Wire<R::Stream>> {
+        let Ok(Address::Ip(from)) = socket.peer_address() else { return None };
+        let _ = socket.set_nodelay(true);
+        let config = self.context().map(|all| if service == Service::Bus { all.bus } else { all.server })?;
+        let handshake = Box::pin(handshake::accept::<R>(socket, from.ip(), config, &self.lobby));
+        self.lobby.host::<R, _>(handshake).await.inspect_err(|e| self.tell_failure(&from.to_string(), e)).ok()
+    }
+
+    /// Health checks connect and close, which is no reason for a warning.
+    fn tell_failure(&self, other: &str, error: &io::Error) {
+        match matches!(error.kind(), ErrorKind::Other | ErrorKind::TimedOut) && !self.has_warned.replace(true)
+        {
+            true => warn!("The TLS handshake with {other} has failed: {error}"),
+            false => debug!("The TLS handshake with {other} has failed: {error}"),
+        }
+    }
+
+    /// How another server is reached.
+    pub fn dialler(self: &Rc<Self>, uses_tls: bool) -> Dialler {
+        Dialler(uses_tls.then(|| self.clone()))
+    }
+
+    async fn connect<R: Runtime>(&self, mut socket: R::Stream, host: &str) -> io::Result<Wire<R::Stream>> {
+        let config: Arc<ClientConfig> = self.context().ok_or(ErrorKind::Unsupported)?.client;
+        // The name is only sent, for proxies that choose a server by it.
+        let name = ServerName::try_from(host.to_owned()).unwrap_or(Ipv4Addr::UNSPECIFIED.into());
+        let session = Box::new(ClientConnection::new(config, name).map_err(io::Error::other)?.into());
+        let session = handshake::complete::<R>(&mut socket, session, &self.lobby).await?;
+        Ok(Wire::encrypted(socket, *session))
+    }
+}
+
+/// Makes a [`Wire`] of a socket that this node has opened.
+pub(in crate::node) struct Dialler(Option<Rc<Secured>>);
+
+impl Dialler {
+    pub async fn wire<R: Runtime>(
+        &self,
+        socket: R::Stream,
+        host: &str,
+        limit: Duration,
+    ) -> io::Result<Wire<R::Stream>> {
+        let Some(secured) = &self.0 else { return Ok(Wire::plain(socket)) };
+        let wire = R::timeout(limit, Box::pin(secured.connect::<R>(socket, host))).await.flatten();
+        wire.inspect_err(|e| secured.tell_failure(&host.escape_debug().to_string(), e))
+    }
+}
