@@ -122,6 +122,7 @@ fn a_client_without_a_password_does_not_learn_that_a_script_runs() {
     interrupt(&mut node);
     assert!(node.reply(&["GET", "a"]).starts_with("-BUSY"));
     node.engine.config.requirepass.0 = b"secret".to_vec();
+    node.engine.refresh_default_user();
     node.engine.sessions[node.client].user = None;
     assert!(node.reply(&["GET", "a"]).starts_with("-NOAUTH"));
 }

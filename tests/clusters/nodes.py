@@ -254,5 +254,7 @@ class Cluster:
         self.step(f"restart of {', '.join(node.name for node in nodes)}")
         for node in nodes:
             node.start()
-            expect(f"the ID of {node.name}", node.call("CLUSTER", "MYID").decode(), node.id)
+        # Until then a replica may answer LOADING.
         self.settle()
+        for node in nodes:
+            expect(f"the ID of {node.name}", node.call("CLUSTER", "MYID").decode(), node.id)

@@ -1,7 +1,7 @@
 //! Properties that hold for every configuration file, made of valid lines, strange lines and random bytes.
 use proptest::prelude::*;
 use seawall::config::row::Mutability;
-use seawall::config::{Changes, Config, rows};
+use seawall::config::{Apply, Config, rows};
 
 use crate::support::{everything, load, loaded};
 
@@ -80,7 +80,11 @@ proptest! {
         let names: Vec<&[u8]> = mutable.map(|row| row.name.as_bytes()).collect();
         let shown = config.get(&names);
         let pairs: Vec<(&[u8], &[u8])> = shown.iter().map(|(n, v)| (n.as_slice(), v.as_slice())).collect();
-        prop_assert_eq!(config.set(&pairs, true), Ok(Changes::default()));
+        let before = config.clone();
+        let changes = config.set(&pairs, true).expect("its own values");
+        // The files of TLS are read again even if no value has changed.
+        prop_assert!(changes.list.iter().all(|changed| changed.apply == Apply::Tls));
+        prop_assert_eq!(config, before);
     }
 
     #[test]

@@ -80,6 +80,8 @@ fn start(name: &str, test_dir: &Path) -> Result<(), String> {
     let port = ports::free_port();
     let mut command = Command::new(OURS);
     command.args([name, "--port", &port.to_string(), "--bind", "127.0.0.1", "--unixsocket", ""]);
+    // The certificates that a file names are not on this machine. `ci/secured` starts servers with TLS.
+    command.args(["--tls-port", "0"]);
     command.args(["--daemonize", "no", "--supervised", "no", "--logfile", "", "--pidfile", ""]);
     command.args(["--replicaof", "no", "one", "--dir"]).arg(test_dir).current_dir(folder());
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());

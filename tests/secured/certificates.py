@@ -99,6 +99,7 @@ ACCEPTED = {
     "v1": lambda pki: pki.issue(kind="rsa2048", extensions=[]),
     "v1 from a v1 root": lambda pki: pki.issue(extensions=[], issuer=pki.self_signed("old", extensions=[])),
     "v1 from an intermediate": lambda pki: pki.chained(intermediate(pki), extensions=[]),
+    "critical policies": lambda pki: pki.issue(extensions=["certificatePolicies=critical,2.999.1"]),
     "name of another host": lambda pki: pki.issue("db.example", extensions=["subjectAltName=DNS:db.example"]),
     "self-signed CA as leaf": lambda pki: pki.self_signed("localhost", extensions=AUTHORITY[:1]),
     "self-signed leaf as CA": lambda pki: pki.self_signed("localhost", extensions=["basicConstraints=CA:FALSE", NAMES]),

@@ -1,13 +1,9 @@
-//! A user's rules applied to the command table, and the decision about a request.
+//! A user's permissions for each command, in the form in which the gate reads them.
 
 use std::sync::Arc;
 
-use super::{names, needs};
-use crate::acl::log::Reason;
-use crate::acl::{Access, Allowed, Selector, User};
-use crate::engine::command::{Command, Flag};
-use crate::engine::key_flags::VARIABLE_FLAGS;
-use crate::engine::table::{CommandId, CommandTable, Row};
+use crate::acl::{Access, User};
+use crate::engine::prepared::CommandId;
 use crate::protocol::request::Request;
 
 /// A user as the engine asks it. By default it allows nothing.
@@ -17,80 +13,31 @@ pub struct Account {
     pub name: Vec<u8>,
     /// The user's rules.
     pub rules: Arc<User>,
-    is_unrestricted: bool,
+    pub(super) is_unrestricted: bool,
     /// For each selector.
-    allowed: Vec<Commands>,
+    pub(super) allowed: Vec<Commands>,
     /// For each command.
-    shortcuts: Vec<Shortcut>,
+    pub(super) shortcuts: Vec<Shortcut>,
 }
 
 /// The commands that a selector allows.
 #[derive(Debug, Default)]
-struct Commands {
+pub(super) struct Commands {
     /// For each command, whether it may run with any arguments.
-    always: Vec<bool>,
-    first_arguments: Vec<(CommandId, Vec<u8>)>,
-}
-
-impl Commands {
-    fn new(selector: &Selector, rows: &[Row], table: &CommandTable) -> Commands {
-        let mut commands = Commands::default();
-        for (id, allowed) in (0..).zip(rows.iter().map(|row| decide(selector, row.command, table))) {
-            commands.always.push(allowed == Allowed::Always);
-            if let Allowed::With(words) = allowed {
-                commands.first_arguments.extend(words.into_iter().map(|word| (id, word)));
-            }
-        }
-        commands
-    }
-
-    fn allows(&self, id: CommandId, request: Request<'_>) -> bool {
-        let is_first = |word| request.get(1).is_some_and(|first| first.eq_ignore_ascii_case(word));
-        self.always[id as usize] || self.first_arguments.iter().any(|(of, word)| *of == id && is_first(word))
-    }
+    pub(super) always: Vec<bool>,
+    pub(super) first_arguments: Vec<(CommandId, Vec<u8>)>,
 }
 
 /// What is enough for the root selector to allow a request.
 #[derive(Clone, Copy, Debug)]
-enum Shortcut {
+pub(super) enum Shortcut {
     Always,
     /// This access to the first argument, which is the only key.
     Key(Access),
     None,
 }
 
-/// A request, and where it would run.
-#[derive(Clone, Copy)]
-pub(super) struct Question<'a> {
-    pub id: CommandId,
-    pub command: &'static Command,
-    pub request: Request<'a>,
-    pub db: usize,
-    pub database_count: usize,
-}
-
-/// Why a request is not allowed.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Denial<'a> {
-    /// The kind of permission that is missing.
-    pub reason: Reason,
-    /// The number of keys or channels that were allowed before.
-    passed: usize,
-    /// The command, key, channel or database.
-    pub object: &'a [u8],
-}
-
 impl Account {
-    pub(super) fn new(name: &[u8], rules: Arc<User>, table: &CommandTable) -> Account {
-        let is_unrestricted = rules.root.is_unrestricted();
-        let rows = if is_unrestricted { &[] } else { table.rows() };
-        let allowed: Vec<_> =
-            rules.selectors().map(|selector| Commands::new(selector, rows, table)).collect();
-        let shortcuts =
-            rows.iter().zip(&allowed[0].always).map(|(row, may)| shortcut(&rules.root, row, *may)).collect();
-        Account { name: name.to_vec(), rules, is_unrestricted, allowed, shortcuts }
-    }
-
     /// True for most requests that are allowed, and never for another. The request must fit the command's arity.
     #[inline]
     pub(super) fn allows_at_once(&self, id: CommandId, request: Request<'_>) -> bool {
@@ -100,105 +47,5 @@ impl Account {
             Some(Shortcut::Key(access)) => self.rules.root.keys.allows(request.arg(1), *access),
             Some(Shortcut::None) => false,
         }
-    }
-
-    /// Why no selector allows a request. Of their reasons, it is the one that came furthest.
-    pub(super) fn denial<'a>(&self, question: Question<'a>) -> Option<Denial<'a>> {
-        let mut furthest = None;
-        for (_, denial) in self.answers(question) {
-            furthest = furthest.max(Some(denial?));
-        }
-        furthest.or(Some(question.denied(Reason::Command)))
-    }
-
-    /// Whether a selector allows the request, and also reading any key.
-    pub(super) fn allows_with_any_key(&self, question: Question<'_>) -> bool {
-        self.answers(question)
-            .any(|(selector, denial)| denial.is_none() && selector.keys.allows_pattern(b"*"))
-    }
-
-    fn answers<'a>(&self, question: Question<'a>) -> impl Iterator<Item = (&Selector, Option<Denial<'a>>)> {
-        self.rules.selectors().zip(&self.allowed).map(move |(selector, allowed)| match self.is_unrestricted {
-            true => (selector, None),
-            false => (selector, question.put_to(selector, allowed)),
-        })
-    }
-
-    /// Whether a subscription may stay.
-    pub(super) fn may_hear(&self, name: &[u8], is_pattern: bool) -> bool {
-        self.rules.selectors().any(|selector| has_channel(selector, name, is_pattern))
-    }
-}
-
-impl<'a> Question<'a> {
-    fn put_to(self, selector: &Selector, allowed: &Commands) -> Option<Denial<'a>> {
-        self.denied_database(selector)
-            .or_else(|| (!allowed.allows(self.id, self.request)).then(|| self.denied(Reason::Command)))
-            .or_else(|| self.denied_key(selector))
-            .or_else(|| self.denied_channel(selector))
-    }
-
-    fn denied(self, reason: Reason) -> Denial<'a> {
-        Denial { reason, passed: 0, object: self.command.name.as_bytes() }
-    }
-
-    fn denied_database(self, selector: &Selector) -> Option<Denial<'a>> {
-        let databases = selector.databases.as_ref()?;
-        let lacks = |db| db < self.database_count && !databases.contains(&db);
-        if let Some((object, _)) = needs::databases(self.command, self.request).find(|(_, db)| lacks(*db)) {
-            return Some(Denial { object, ..self.denied(Reason::Database) });
-        }
-        let is_denied =
-            self.command.name == "flushall" || lacks(self.db) && needs::uses_selected(self.command);
-        is_denied.then(|| self.denied(Reason::Database))
-    }
-
-    fn denied_key(self, selector: &Selector) -> Option<Denial<'a>> {
-        let mut keys = needs::keys(self.command, self.request).enumerate();
-        let (passed, (object, _)) = keys.find(|(_, (key, access))| !selector.keys.allows(key, *access))?;
-        Some(Denial { reason: Reason::Key, passed, object })
-    }
-
-    fn denied_channel(self, selector: &Selector) -> Option<Denial<'a>> {
-        let mut channels = self.request.iter().skip(1).take(needs::channel_count(self.command)).enumerate();
-        let (passed, object) =
-            channels.find(|(_, name)| !has_channel(selector, name, self.command.name == "psubscribe"))?;
-        Some(Denial { reason: Reason::Channel, passed, object })
-    }
-}
-
-fn has_channel(selector: &Selector, name: &[u8], is_pattern: bool) -> bool {
-    if is_pattern {
-        selector.channels.allows_pattern(name)
-    } else {
-        selector.channels.allows(name, Access::FULL)
-    }
-}
-
-/// Every user may log in again or leave. A sub-command is also in the categories of its command.
-fn decide(selector: &Selector, command: &Command, table: &CommandTable) -> Allowed {
-    if command.has(Flag::NoAuth) {
-        return Allowed::Always;
-    }
-    let parent =
-        table.find_original(command.parent_name().as_bytes()).map_or(command, |id| table.row(id).command);
-    let is_in = |name: &[u8]| names::category(name).is_some_and(|c| command.is_in(c) || parent.is_in(c));
-    selector.commands.decide(command.name.as_bytes(), is_in)
-}
-
-fn shortcut(root: &Selector, row: &Row, is_allowed: bool) -> Shortcut {
-    if !is_allowed || root.databases.is_some() || needs::channel_count(row.command) > 0 {
-        return Shortcut::None;
-    }
-    match row.command.keys {
-        keys if keys.is_empty() || root.keys.is_all() => Shortcut::Always,
-        [key] if row.has_one_key && row.first_key == 1 && !row.command.arity_fits(1) => {
-            Shortcut::Key(if key.flags.contains(VARIABLE_FLAGS) {
-                Access::FULL
-            } else {
-                needs::access(key.flags)
-            })
-        }
-        _ => Shortcut::None,
     }
 }

@@ -1,14 +1,11 @@
 //! All accounts, and how sessions refer to them.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use super::account::Account;
+use crate::acl::DEFAULT;
 use crate::acl::log::Log;
-use crate::acl::{self, DEFAULT};
-use crate::config::Config;
 use crate::engine::client::User;
-use crate::engine::table::CommandTable;
 use crate::runtime::Monotonic;
 
 /// The accounts of all users.
@@ -40,11 +37,8 @@ pub struct AccessFaults {
 }
 
 impl Accounts {
-    pub(in crate::engine) fn new(config: &Config, table: &CommandTable) -> Accounts {
-        let internal = Account::new(b"(superuser)", Arc::new(acl::User::unrestricted()), table);
-        let mut accounts = Accounts { internal, ..Accounts::default() };
-        config.user_names().for_each(|name| _ = accounts.update(name, config, table));
-        accounts
+    pub(super) fn with_internal(internal: Account) -> Accounts {
+        Accounts { internal, ..Accounts::default() }
     }
 
     /// The user with this name.
@@ -58,17 +52,7 @@ impl Accounts {
         self.default.rules.is_open()
     }
 
-    /// Makes an account what the configuration says. Returns the user if it is gone: its number will be used again, so no
-    /// session may keep it.
-    pub(super) fn update(&mut self, name: &[u8], config: &Config, table: &CommandTable) -> Option<User> {
-        let Some(rules) = config.user(name) else { return self.remove(name) };
-        if self.find(name).is_none_or(|user| self[user].name != name || self[user].rules != rules) {
-            *self.place_of(name) = Account::new(name, rules, table);
-        }
-        None
-    }
-
-    fn place_of(&mut self, name: &[u8]) -> &mut Account {
+    pub(super) fn place_of(&mut self, name: &[u8]) -> &mut Account {
         if name == DEFAULT {
             return &mut self.default;
         }
@@ -78,7 +62,7 @@ impl Accounts {
         &mut self.named[place]
     }
 
-    fn remove(&mut self, name: &[u8]) -> Option<User> {
+    pub(super) fn remove(&mut self, name: &[u8]) -> Option<User> {
         let place = self.places.remove(name)?;
         self.named[place as usize] = Account::default();
         self.free.push(place);

@@ -1,11 +1,36 @@
-//! What a change of the rules does to connected clients.
+//! What a change of the rules does to accounts and connected clients.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
+use super::account::Account;
+use super::accounts::Accounts;
+use crate::acl;
+use crate::config::Config;
 use crate::engine::client::{Closing, SessionHandle, User};
 use crate::engine::pubsub::Space;
 use crate::engine::session::Session;
+use crate::engine::table::CommandTable;
 use crate::engine::{Engine, Failure};
+
+impl Accounts {
+    pub(in crate::engine) fn new(config: &Config, table: &CommandTable) -> Accounts {
+        let internal = Account::new(b"(superuser)", Arc::new(acl::User::unrestricted()), table);
+        let mut accounts = Accounts::with_internal(internal);
+        config.user_names().for_each(|name| _ = accounts.update(name, config, table));
+        accounts
+    }
+
+    /// Makes an account what the configuration says. Returns the user if it is gone: its number will be used again, so no
+    /// session may keep it.
+    fn update(&mut self, name: &[u8], config: &Config, table: &CommandTable) -> Option<User> {
+        let Some(rules) = config.user(name) else { return self.remove(name) };
+        if self.find(name).is_none_or(|user| self[user].name != name || self[user].rules != rules) {
+            *self.place_of(name) = Account::new(name, rules, table);
+        }
+        None
+    }
+}
 
 impl Engine {
     /// Puts the configured rules of these users into force. Clients of a user that is gone are closed, and so are those

@@ -1,6 +1,6 @@
 //! The gate of access control: the errors and log entries for requests that are denied.
 
-use super::account::{Denial, Question};
+use super::decision::{Denial, Question};
 use crate::acl::log::{Event, Reason};
 use crate::engine::client::{SessionHandle, User};
 use crate::engine::gates::Admission;

@@ -7,7 +7,8 @@
 //! |---|---|
 //! | `names` | the commands and categories that rules may name |
 //! | `needs` | the keys, channels and databases of a request |
-//! | `account` | a user's rules applied to the command table; the decision about a request |
+//! | `account` | a user's permissions for each command |
+//! | `decision` | a user's rules applied to the command table; the decision about a request |
 //! | `accounts` | all accounts, and how sessions refer to them |
 //! | `gate` | the errors and log entries for requests that are denied |
 //! | `login` | passwords, certificates, and the limits on clients that have not logged in |
@@ -16,11 +17,13 @@
 mod account;
 mod accounts;
 mod changing;
+mod decision;
 pub(super) mod gate;
 mod login;
 mod names;
 mod needs;
 
-pub use account::{Account, Denial};
+pub use account::Account;
 pub use accounts::{AccessFaults, Accounts};
+pub use decision::Denial;
 pub use names::is_absent;
