@@ -90,9 +90,13 @@ impl Database {
         self.slot_table(slot).map_or(0, Table::len)
     }
 
+    fn next_slot_with_keys(&self, from: usize) -> Option<usize> {
+        self.slots()?.of_rank(from, 0, |slot| self.tables[slot].len())
+    }
+
     /// The hash slots that have keys, in rising order. Outside a cluster there are none.
     pub fn slots_with_keys(&self) -> impl Iterator<Item = u16> {
-        let next = |from| self.slots()?.next_with_keys(from);
+        let next = |from| self.next_slot_with_keys(from);
         std::iter::successors(next(0), move |slot| next(slot + 1)).map(|slot| slot as u16)
     }
 
@@ -264,7 +268,9 @@ impl Database {
     /// An entry that is present throughout a walk is shown at least once, whatever changes between the steps.
     /// Any cursor is valid.
     pub fn scan(&self, cursor: u64, each: impl FnMut(EntryRef<'_>)) -> u64 {
-        let Some(slots) = self.slots() else { return self.tables[0].scan(cursor, each) };
+        if self.slots().is_none() {
+            return self.tables[0].scan(cursor, each);
+        }
         let slot = cursor as usize & (self.tables.len() - 1);
         let next = self.tables[slot].scan(cursor >> SLOT_BITS, each);
         if next != 0 {
@@ -272,7 +278,7 @@ impl Database {
             // 2^50.
             return next << SLOT_BITS | slot as u64;
         }
-        slots.next_with_keys(slot + 1).map_or(0, |slot| slot as u64)
+        self.next_slot_with_keys(slot + 1).map_or(0, |slot| slot as u64)
     }
 
     /// A random key. All keys are equally likely. `random` must return uniformly distributed numbers.
@@ -310,7 +316,7 @@ impl Database {
         }
         match self.slots() {
             None => Some(0),
-            Some(slots) => slots.of_rank(below(random(), slots.len)),
+            Some(slots) => slots.of_rank(0, below(random(), slots.len), |slot| self.tables[slot].len()),
         }
     }
 
@@ -329,17 +335,16 @@ impl Database {
         limits: ExpireLimits,
         each: impl FnMut(EntryRef<'_>),
     ) -> ExpireStep {
-        let Some(slots) = self.slots() else {
+        if self.slots().is_none() {
             return self.tables[0].expire_step(cursor, now_ms, limits, each);
-        };
-        self.expire_slots(slots, cursor, now_ms, limits, each)
+        }
+        self.expire_slots(cursor, now_ms, limits, each)
     }
 
     /// Does the work of [`expire_step`](Self::expire_step) in a cluster, over the tables of the hash slots.
     /// Each table counts as at least one bucket.
     fn expire_slots(
         &self,
-        slots: &Slots,
         cursor: u64,
         now_ms: i64,
         limits: ExpireLimits,
@@ -358,7 +363,7 @@ impl Database {
             all.expired += step.expired;
             all.left_ms = all.left_ms.saturating_add(step.left_ms);
             all.cursor = match step.cursor {
-                0 => slots.next_with_keys(slot + 1).map_or(0, |slot| slot as u64),
+                0 => self.next_slot_with_keys(slot + 1).map_or(0, |slot| slot as u64),
                 cursor => cursor << SLOT_BITS | slot as u64,
             };
             if all.cursor == 0 {

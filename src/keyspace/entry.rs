@@ -98,9 +98,9 @@ impl<'a> Occupied<'a> {
         if ledger.before_change(self.slot, self.hash, self.inner.entry()) {
             self.inner.set_mark(true);
         }
-        let before = Figures::of(self.inner.table());
+        let before = Figures::of_entries(self.inner.table());
         let result = change(&mut self.inner);
-        ledger.after_change(self.slot, before, self.inner.table());
+        ledger.after_change(self.slot, before, Figures::of_entries(self.inner.table()));
         result
     }
 }
@@ -110,7 +110,7 @@ fn remove_noted(inner: table::Occupied<'_, Object>, ledger: &mut Ledger, slot: u
     ledger.before_change(slot, hash, inner.entry());
     let before = Figures::of(inner.table());
     let (removed, table) = inner.remove_from();
-    ledger.after_change(slot, before, table);
+    ledger.after_change(slot, before, Figures::of(table));
     removed
 }
 
@@ -134,6 +134,6 @@ impl Vacant<'_> {
         let mark = ledger.marks_new(self.slot, self.hash);
         let before = Figures::of(self.inner.table());
         let table = self.inner.insert(value, expiry, clock, mark);
-        ledger.after_change(self.slot, before, table);
+        ledger.after_change(self.slot, before, Figures::of(table));
     }
 }

@@ -20,14 +20,22 @@ pub(super) struct Figures {
 }
 
 impl Figures {
+    #[inline]
     pub(super) fn of(table: &Table) -> Self {
         Self { len: table.len(), volatile: table.volatile_len(), bytes: table.memory_bytes() }
+    }
+
+    /// Only the counts that can change while no entry comes or goes.
+    #[inline]
+    pub(super) fn of_entries(table: &Table) -> Self {
+        Self { len: 0, volatile: table.volatile_len(), bytes: table.memory_bytes() - table.overhead_bytes() }
     }
 }
 
 impl Ledger {
     /// Must be called before an entry changes. Returns true if the snapshot has saved the entry. If the entry
     /// stays in the table, it must then be marked.
+    #[inline]
     pub(super) fn before_change(&mut self, slot: u16, hash: u64, entry: EntryRef<'_>) -> bool {
         self.snapshot.as_mut().is_some_and(|snapshot| snapshot.before_change(slot, hash, entry))
     }
@@ -38,9 +46,9 @@ impl Ledger {
     }
 
     /// Must be called after a change to the table of a hash slot.
-    pub(super) fn after_change(&mut self, slot: u16, before: Figures, table: &Table) {
+    #[inline(always)]
+    pub(super) fn after_change(&mut self, slot: u16, before: Figures, after: Figures) {
         let Some(slots) = &mut self.slots else { return };
-        let after = Figures::of(table);
         if after.len != before.len {
             slots.count(slot, after.len.wrapping_sub(before.len) as isize);
         }

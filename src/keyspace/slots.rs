@@ -1,68 +1,61 @@
-//! Counts the keys of each hash slot in a cluster. The counts are in a binary indexed tree (Fenwick 1994).
-//! Counting a key, finding the hash slot of the n-th key and finding the next hash slot with keys each take
-//! 14 steps.
+//! Counts the keys of a cluster's database, in ranges of hash slots of two sizes. Counting a key takes two additions in
+//! memory that stays in the cache. Finding the hash slot of the n-th key, or the next one with keys, takes at most a
+//! few dozen steps. The count of a single hash slot is the length of its table.
 
 use super::key::SLOT_COUNT;
-use crate::types::size_class;
 
 const SLOTS: usize = SLOT_COUNT as usize;
+/// The numbers of hash slots in a range.
+const NARROW: usize = 8;
+const WIDE: usize = 512;
 
-/// The number of keys in each hash slot, and the totals over all hash slots.
+/// The number of keys in ranges of hash slots, and the totals over all hash slots.
 pub(super) struct Slots {
-    /// `tree[i]` is the sum of the counts of the hash slots from `i + 1 - lowest_bit(i + 1)` to `i`.
-    tree: Vec<u32>,
+    narrow: Box<[u32; SLOTS / NARROW]>,
+    wide: [usize; SLOTS / WIDE],
     pub len: usize,
     pub volatile: usize,
     pub bytes: usize,
 }
 
 impl Slots {
-    /// Bytes that the tree takes, by size class.
-    pub(super) const MEMORY_BYTES: usize = size_class(SLOTS * size_of::<u32>());
+    pub(super) const MEMORY_BYTES: usize = SLOTS / NARROW * size_of::<u32>();
 
     pub(super) fn new() -> Self {
-        Self { tree: vec![0; SLOTS], len: 0, volatile: 0, bytes: 0 }
+        Self { narrow: Box::new([0; _]), wide: [0; _], len: 0, volatile: 0, bytes: 0 }
     }
 
     /// Adds `change` to the number of keys in a hash slot. It is negative when keys leave.
+    #[inline]
     pub(super) fn count(&mut self, slot: u16, change: isize) {
+        let slot = usize::from(slot) % SLOTS;
         self.len = self.len.wrapping_add_signed(change);
-        let mut node = usize::from(slot) + 1;
-        while node <= SLOTS {
-            self.tree[node - 1] = self.tree[node - 1].wrapping_add(change as u32);
-            node += node & node.wrapping_neg();
-        }
+        self.wide[slot / WIDE] = self.wide[slot / WIDE].wrapping_add_signed(change);
+        self.narrow[slot / NARROW] = self.narrow[slot / NARROW].wrapping_add(change as u32);
     }
 
-    /// The number of keys in the hash slots below `slot`.
-    fn before(&self, slot: usize) -> usize {
-        let (mut node, mut sum) = (slot, 0);
-        while node > 0 {
-            sum += self.tree[node - 1] as usize;
-            node &= node - 1;
-        }
-        sum
-    }
-
-    /// The hash slot of the key with this rank. Ranks begin at 0 and follow the order of hash slots.
-    pub(super) fn of_rank(&self, rank: usize) -> Option<usize> {
-        let (mut node, mut left) = (0, rank);
-        let mut step = SLOTS;
-        while step > 0 {
-            if let Some(count) = self.tree.get(node + step - 1).map(|count| *count as usize)
-                && count <= left
-            {
-                node += step;
-                left -= count;
+    /// The hash slot of the key with this rank, among the keys of the hash slots from `slot` on. Ranks begin at 0 and
+    /// follow the order of hash slots.
+    pub(super) fn of_rank(
+        &self,
+        mut slot: usize,
+        mut rank: usize,
+        keys_in: impl Fn(usize) -> usize,
+    ) -> Option<usize> {
+        while slot < SLOTS {
+            let (width, keys) = self.range_to_skip(slot, rank).unwrap_or_else(|| (1, keys_in(slot)));
+            if rank < keys {
+                return Some(slot);
             }
-            step /= 2;
+            (slot, rank) = (slot + width, rank - keys);
         }
-        (rank < self.len && node < SLOTS).then_some(node)
+        None
     }
 
-    /// The first hash slot that holds keys, from `slot` on.
-    pub(super) fn next_with_keys(&self, slot: usize) -> Option<usize> {
-        self.of_rank(self.before(slot.min(SLOTS)))
+    /// The width and count of the widest range that begins at `slot` and has at most so many keys.
+    fn range_to_skip(&self, slot: usize, keys_max: usize) -> Option<(usize, usize)> {
+        let ranges = [(WIDE, self.wide[slot / WIDE]), (NARROW, self.narrow[slot / NARROW] as usize)];
+        ranges.into_iter().find(|(width, keys)| slot.is_multiple_of(*width) && *keys <= keys_max)
     }
 }
 
@@ -75,19 +68,17 @@ mod tests {
         #![proptest_config(ProptestConfig { cases: if cfg!(miri) { 2 } else { 64 }, ..<_>::default() })]
 
         #[test]
-        fn finds_what_a_plain_list_finds(keys in proptest::collection::vec(0..SLOTS as u16, 0..100), from in 0..SLOTS) {
+        fn finds_what_a_plain_list_finds(mut keys in proptest::collection::vec(0..SLOTS, 0..100), from in 0..SLOTS) {
             let mut slots = Slots::new();
-            let mut list = keys.clone();
-            list.sort_unstable();
-            keys.iter().for_each(|slot| slots.count(*slot, 1));
-            for (rank, slot) in list.iter().enumerate() {
-                prop_assert_eq!(slots.of_rank(rank), Some(usize::from(*slot)));
+            keys.sort_unstable();
+            keys.iter().for_each(|slot| slots.count(*slot as u16, 1));
+            let keys_in = |slot| keys.iter().filter(|key| **key == slot).count();
+            for (from, rank) in (0..=keys.len()).flat_map(|rank| [(0, rank), (from, rank)]) {
+                let expected = keys.iter().copied().filter(|slot| *slot >= from).nth(rank);
+                prop_assert_eq!(slots.of_rank(from, rank, keys_in), expected);
             }
-            prop_assert_eq!(slots.of_rank(list.len()), None);
-            let next = list.iter().map(|slot| usize::from(*slot)).find(|slot| *slot >= from);
-            prop_assert_eq!(slots.next_with_keys(from), next);
-            keys.iter().for_each(|slot| slots.count(*slot, -1));
-            prop_assert_eq!(slots.next_with_keys(0), None);
+            keys.iter().for_each(|slot| slots.count(*slot as u16, -1));
+            prop_assert_eq!(slots.of_rank(0, 0, |_| 1), None);
         }
     }
 }
