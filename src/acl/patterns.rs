@@ -44,8 +44,34 @@ impl Access {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Grant {
     access: Access,
-    /// The pattern is a plain text followed by `*`, as most are.
-    is_prefix: bool,
+    /// If the pattern is a plain text followed by `*`, as most are.
+    prefix: Option<Head>,
+}
+
+/// The first eight bytes of a prefix, to be compared in one step.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Head {
+    bytes: u64,
+    mask: u64,
+}
+
+impl Head {
+    fn of(prefix: &[u8]) -> Head {
+        let word = |byte: fn(u8) -> u8| {
+            u64::from_le_bytes(std::array::from_fn(|at| prefix.get(at).copied().map_or(0, byte)))
+        };
+        Head { bytes: word(|byte| byte), mask: word(|_| u8::MAX) }
+    }
+
+    /// Whether a name begins with the prefix whose head this is.
+    #[inline]
+    fn begins(self, name: &[u8], prefix: &[u8]) -> bool {
+        match name.first_chunk() {
+            Some(first) if u64::from_le_bytes(*first) & self.mask != self.bytes => false,
+            Some(first) if prefix.len() <= first.len() => true,
+            _ => name.starts_with(prefix),
+        }
+    }
 }
 
 /// Glob-style patterns, in the order in which they were added.
@@ -71,8 +97,8 @@ impl Patterns {
             return Err(SYNTAX);
         }
         let is_plain = |text: &[u8]| !text.iter().any(|byte| b"*?[\\".contains(byte));
-        let is_prefix = pattern.strip_suffix(b"*").is_some_and(is_plain);
-        let granted = &mut self.grants.entry(pattern.to_vec()).or_insert(Grant { access, is_prefix }).access;
+        let prefix = pattern.strip_suffix(b"*").filter(|text| is_plain(text)).map(Head::of);
+        let granted = &mut self.grants.entry(pattern.to_vec()).or_insert(Grant { access, prefix }).access;
         *granted = Access { reads: granted.reads | access.reads, writes: granted.writes | access.writes };
         Ok(())
     }
@@ -80,10 +106,10 @@ impl Patterns {
     /// Whether one pattern matches the name and allows all that is needed.
     #[inline]
     pub fn allows(&self, name: &[u8], needed: Access) -> bool {
-        let fits = |(pattern, grant): (&Vec<u8>, &Grant)| match grant.is_prefix {
+        let fits = |(pattern, grant): (&Vec<u8>, &Grant)| match grant.prefix {
             _ if !grant.access.covers(needed) => false,
-            true => name.starts_with(&pattern[..pattern.len() - 1]),
-            false => matches(pattern, name, Case::Matters),
+            Some(head) => head.begins(name, &pattern[..pattern.len() - 1]),
+            None => matches(pattern, name, Case::Matters),
         };
         self.is_all || self.grants.iter().any(fits)
     }
@@ -103,5 +129,19 @@ impl Patterns {
             .iter()
             .map(|(pattern, grant)| [grant.access.prefix(), &[sign], pattern].concat())
             .collect()
+    }
+}
+
+#[cfg(all(test, not(miri)))]
+mod tests {
+    use super::{Access, Patterns};
+
+    proptest::proptest! {
+        #[test]
+        fn a_prefix_of_any_length_allows_the_names_that_begin_with_it(both in "[ab]{0,10}", prefix in "[ab]{0,2}", name in "[ab\0]{0,9}") {
+            let mut patterns = Patterns::default();
+            patterns.add(format!("{both}{prefix}*").as_bytes(), Access::FULL).unwrap();
+            assert_eq!(patterns.allows(format!("{both}{name}").as_bytes(), Access::FULL), name.starts_with(&prefix));
+        }
     }
 }
