@@ -212,6 +212,18 @@ impl<'a> Reply<'a> {
         self.aggregate(Aggregate::Map, length);
     }
 
+    /// A name and a string, as an element of a map.
+    pub fn text_field(&mut self, name: &str, value: impl AsRef<[u8]>) {
+        self.bulk(name.as_bytes());
+        self.bulk(value.as_ref());
+    }
+
+    /// A name and an integer, as an element of a map.
+    pub fn integer_field(&mut self, name: &str, value: i64) {
+        self.bulk(name.as_bytes());
+        self.integer(value);
+    }
+
     /// Begins a set. `length` values must follow.
     #[inline]
     pub fn set(&mut self, length: usize) {

@@ -83,7 +83,7 @@ fn write_server(
     let name = (preferred != EndpointType::Hostname && !member.hostname.is_empty())
         .then_some(("hostname", &member.hostname));
     reply.map(ip.iter().chain(&name).count());
-    ip.into_iter().chain(name).for_each(|(name, value)| text(reply, name, value));
+    ip.into_iter().chain(name).for_each(|(name, value)| reply.text_field(name, value));
 }
 
 pub(super) fn shards(call: &mut Call<'_>) -> Result<(), Failure> {
@@ -104,16 +104,16 @@ fn write_shard_member(cluster: &Cluster, member: &Member, reply: &mut Reply<'_>)
     let ports =
         [("port", false), ("tls-port", true)].map(|(name, tls)| Some(name).zip(cluster.port_of(member, tls)));
     reply.map(6 + ports.iter().flatten().count() + usize::from(!member.hostname.is_empty()));
-    text(reply, "id", member.id.as_bytes());
-    ports.into_iter().flatten().for_each(|(name, port)| number(reply, name, port.into()));
-    text(reply, "ip", &member.address.host);
-    text(reply, "endpoint", cluster.endpoint(member));
+    reply.text_field("id", member.id.as_bytes());
+    ports.into_iter().flatten().for_each(|(name, port)| reply.integer_field(name, port.into()));
+    reply.text_field("ip", &member.address.host);
+    reply.text_field("endpoint", cluster.endpoint(member));
     if !member.hostname.is_empty() {
-        text(reply, "hostname", &member.hostname);
+        reply.text_field("hostname", &member.hostname);
     }
-    text(reply, "role", if member.is_primary() { "master" } else { "replica" });
-    number(reply, "replication-offset", member.offset as i64);
-    text(reply, "health", health(member));
+    reply.text_field("role", if member.is_primary() { "master" } else { "replica" });
+    reply.integer_field("replication-offset", member.offset as i64);
+    reply.text_field("health", health(member));
 }
 
 fn health(member: &Member) -> &'static str {
@@ -135,26 +135,16 @@ pub(super) fn links(call: &mut Call<'_>) -> Result<(), Failure> {
 
 fn write_link(member: NodeId, link: &Link, reply: &mut Reply<'_>) {
     reply.map(6);
-    text(reply, "direction", if link.dialled.is_some() { "to" } else { "from" });
-    text(reply, "node", member.as_bytes());
-    number(reply, "create-time", link.created_at.wall.millis());
-    text(reply, "events", if link.unsent_bytes() > 0 { "rw" } else { "r" });
-    number(reply, "send-buffer-allocated", link.unsent_bytes() as i64);
-    number(reply, "send-buffer-used", link.unsent_bytes() as i64);
+    reply.text_field("direction", if link.dialled.is_some() { "to" } else { "from" });
+    reply.text_field("node", member.as_bytes());
+    reply.integer_field("create-time", link.created_at.wall.millis());
+    reply.text_field("events", if link.unsent_bytes() > 0 { "rw" } else { "r" });
+    reply.integer_field("send-buffer-allocated", link.unsent_bytes() as i64);
+    reply.integer_field("send-buffer-used", link.unsent_bytes() as i64);
 }
 
 fn list<T>(reply: &mut Reply<'_>, items: impl IntoIterator<Item = T>, write: impl Fn(&mut Reply<'_>, T)) {
     let items: Vec<T> = items.into_iter().collect();
     reply.array(items.len());
     items.into_iter().for_each(|item| write(reply, item));
-}
-
-fn text(reply: &mut Reply<'_>, name: &str, value: impl AsRef<[u8]>) {
-    reply.bulk(name.as_bytes());
-    reply.bulk(value.as_ref());
-}
-
-fn number(reply: &mut Reply<'_>, name: &str, value: i64) {
-    reply.bulk(name.as_bytes());
-    reply.integer(value);
 }

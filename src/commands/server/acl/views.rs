@@ -54,10 +54,10 @@ fn field_count(selector: &Selector) -> usize {
 }
 
 fn write_selector(reply: &mut Reply<'_>, selector: &Selector) {
-    text(reply, "commands", selector.commands.rules().join(&b' '));
-    text(reply, "keys", selector.keys.rules(b'~').join(&b' '));
-    text(reply, "channels", selector.channels.rules(b'&').join(&b' '));
-    selector.database_rule().into_iter().for_each(|rule| text(reply, "databases", rule));
+    reply.text_field("commands", selector.commands.rules().join(&b' '));
+    reply.text_field("keys", selector.keys.rules(b'~').join(&b' '));
+    reply.text_field("channels", selector.channels.rules(b'&').join(&b' '));
+    selector.database_rule().into_iter().for_each(|rule| reply.text_field("databases", rule));
 }
 
 pub(super) fn dryrun(call: &mut Call<'_>) -> Result<(), Failure> {
@@ -98,30 +98,20 @@ fn write_log(call: &mut Call<'_>, count: usize) {
 
 fn write_entry(reply: &mut Reply<'_>, entry: &Entry, now_ms: i64) {
     reply.map(10);
-    number(reply, "count", entry.count as i64);
-    text(reply, "reason", entry.event.reason.name());
-    text(reply, "context", entry.event.context);
-    text(reply, "object", &entry.event.object);
-    text(reply, "username", &entry.event.username);
+    reply.integer_field("count", entry.count as i64);
+    reply.text_field("reason", entry.event.reason.name());
+    reply.text_field("context", entry.event.context);
+    reply.text_field("object", &entry.event.object);
+    reply.text_field("username", &entry.event.username);
     reply.bulk(b"age-seconds");
     reply.double((now_ms - entry.updated_ms) as f64 / 1000.0);
-    text(reply, "client-info", &entry.client);
-    number(reply, "entry-id", entry.id as i64);
-    number(reply, "timestamp-created", entry.created_ms);
-    number(reply, "timestamp-last-updated", entry.updated_ms);
+    reply.text_field("client-info", &entry.client);
+    reply.integer_field("entry-id", entry.id as i64);
+    reply.integer_field("timestamp-created", entry.created_ms);
+    reply.integer_field("timestamp-last-updated", entry.updated_ms);
 }
 
 fn write_all(reply: &mut Reply<'_>, all: Vec<impl AsRef<[u8]>>) {
     reply.array(all.len());
     all.iter().for_each(|one| reply.bulk(one.as_ref()));
-}
-
-fn text(reply: &mut Reply<'_>, name: &str, value: impl AsRef<[u8]>) {
-    reply.bulk(name.as_bytes());
-    reply.bulk(value.as_ref());
-}
-
-fn number(reply: &mut Reply<'_>, name: &str, value: i64) {
-    reply.bulk(name.as_bytes());
-    reply.integer(value);
 }
