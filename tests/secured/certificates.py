@@ -10,6 +10,8 @@ from nodes import expect
 from pki import AUTHORITY, KEYS, NAMES, der, openssl
 
 KEY_USAGE = "keyUsage=digitalSignature,keyEncipherment"
+# Under the enterprise number that is reserved for examples.
+UNKNOWN_OID = "1.3.6.1.4.1.32473.1"
 
 
 def of_kind(kind, *signing):
@@ -73,6 +75,14 @@ def ca_directory(pki):
     return pki.issue()._replace(ca=folder)
 
 
+def root_with(extensions):
+    return lambda pki: pki.self_signed("limited", extensions=extensions)
+
+
+def intermediate_with(extensions):
+    return lambda pki: pki.issue("limited", extensions=extensions)
+
+
 ACCEPTED = {
     **{kind: of_kind(kind) for kind in KEYS},
     "signed with RSA-PSS": of_kind("rsa2048", "-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:digest"),
@@ -100,6 +110,9 @@ ACCEPTED = {
     "v1 from a v1 root": lambda pki: pki.issue(extensions=[], issuer=pki.self_signed("old", extensions=[])),
     "v1 from an intermediate": lambda pki: pki.chained(intermediate(pki), extensions=[]),
     "critical policies": lambda pki: pki.issue(extensions=["certificatePolicies=critical,2.999.1"]),
+    "unknown extension": lambda pki: pki.issue(extensions=[f"{UNKNOWN_OID}=ASN1:NULL"]),
+    "serial number of 24 bytes": lambda pki: pki.issue(signing=["-set_serial", "0x" + "71" * 24]),
+    "root without basicConstraints": lambda pki: pki.issue(issuer=pki.self_signed("old", extensions=["keyUsage=keyCertSign"])),
     "name of another host": lambda pki: pki.issue("db.example", extensions=["subjectAltName=DNS:db.example"]),
     "self-signed CA as leaf": lambda pki: pki.self_signed("localhost", extensions=AUTHORITY[:1]),
     "self-signed leaf as CA": lambda pki: pki.self_signed("localhost", extensions=["basicConstraints=CA:FALSE", NAMES]),
@@ -122,8 +135,23 @@ REFUSED = {
     "issuer without keyCertSign": lambda pki: pki.chained(intermediate(pki, [AUTHORITY[0], KEY_USAGE])),
     "path too long": lambda pki: long_chain(pki, ["basicConstraints=critical,CA:TRUE,pathlen:0"]),
     "outside the name constraints": lambda pki: pki.chained(intermediate(pki, [*AUTHORITY, "nameConstraints=permitted;DNS:db.example"])),
-    "unknown critical extension": lambda pki: pki.issue(extensions=["2.999.1=critical,ASN1:NULL"]),
+    "unknown critical extension": lambda pki: pki.issue(extensions=[f"{UNKNOWN_OID}=critical,ASN1:NULL"]),
     "for code signing": lambda pki: pki.issue(extensions=["extendedKeyUsage=codeSigning"]),
+}
+
+# The extensions of a CA that allow an intermediate and a leaf below it, and similar ones that do not.
+LIMITS = {
+    "path length": [[f"basicConstraints=critical,CA:TRUE,pathlen:{length}"] for length in (1, 0)],
+    "extendedKeyUsage": [[*AUTHORITY, f"extendedKeyUsage={usage}"] for usage in ("serverAuth,clientAuth", "codeSigning")],
+    "name constraints": [[*AUTHORITY, f"nameConstraints=critical,permitted;DNS:{name}"] for name in ("localhost", "db.example")],
+}
+
+# A CA that allows the chain, and one that forbids it.
+IN_CA_FILE = {
+    **{f"root, {name}": [root_with(it) for it in pair] for name, pair in LIMITS.items()},
+    **{f"intermediate, {name}": [intermediate_with(it) for it in pair] for name, pair in LIMITS.items()},
+    "root, expired": [root_with(AUTHORITY), lambda pki: pki.valid_in(2020, "limited", AUTHORITY, self_signed=True)],
+    "intermediate, expired": [intermediate_with(AUTHORITY), lambda pki: pki.valid_in(2020, "limited", AUTHORITY)],
 }
 
 # The extensions of a certificate for servers only, and of one for clients only.
@@ -153,6 +181,20 @@ def refused(deployment, programs, make):
         server = deployment.start(program)
         expect_trust(server, identity, identity, False)
         expect_trust(server, deployment.identity, deployment.identity, True)
+
+
+def in_ca_file(deployment, programs, makers):
+    """A CA's limits hold whether the intermediate below it comes from the peer or from the CA file."""
+    pki = deployment.pki
+    for make, trusted in zip(makers, (True, False)):
+        authority = make(pki)
+        issuer = pki.issue("issuer", issuer=authority, extensions=AUTHORITY)
+        for source, leaf, more in [("peer", pki.chained(issuer), []), ("CA file", pki.issue(issuer=issuer), [issuer.cert])]:
+            deployment.step(f"the intermediate comes from the {source}")
+            own = deployment.identity._replace(ca=pki.joined(pki.root.cert, authority.cert, *more))
+            peer = leaf._replace(ca=pki.root.ca)
+            for program in programs:
+                expect_trust(deployment.start(program, identity=own), peer, peer, trusted)
 
 
 def one_purpose(deployment, programs, extensions):

@@ -57,7 +57,7 @@ class Pki:
     def sign(self, name, request, extensions, *signer):
         """Without extensions, OpenSSL 3.0 makes an X.509 v1 certificate."""
         more = ["-extfile", self.lines("extensions", extensions)] if extensions else []
-        serial = ["-set_serial", 1 + secrets.randbits(62)]
+        serial = [] if "-set_serial" in signer else ["-set_serial", 1 + secrets.randbits(62)]
         return self.file(f"{name}.crt", openssl("x509", "-req", "-in", request, "-days", 30, *serial, *signer, *more))
 
     def self_signed(self, name, kind="p256", extensions=AUTHORITY):
@@ -75,16 +75,18 @@ class Pki:
         identity = self.issue(name, extensions=extensions, issuer=issuer)
         return identity._replace(cert=self.joined(identity.cert, issuer.cert))
 
-    def valid_in(self, year, name="localhost", extensions=LEAF):
+    def valid_in(self, year, name="localhost", extensions=LEAF, self_signed=False):
         """Issues a certificate for one calendar year. Only `openssl ca` takes dates in every version."""
         key, request = self.request(name, "p256")
         config = self.lines("ca.cnf", ["[dated]", f"database={self.file('index', b'')}", f"serial={self.path('serial')}",
             "policy=names", "[names]", "commonName=supplied"])
         more = ["-extfile", self.lines("extensions", extensions)] if extensions else []
+        signer = ["-selfsign", "-keyfile", key] if self_signed else ["-cert", self.root.cert, "-keyfile", self.root.key]
         cert = openssl("ca", "-batch", "-notext", "-config", config, "-name", "dated", "-create_serial", "-md", "sha256",
-            "-outdir", self.home, "-cert", self.root.cert, "-keyfile", self.root.key, "-in", request,
+            "-outdir", self.home, *signer, "-in", request,
             "-startdate", f"{year}0101000000Z", "-enddate", f"{year}1231000000Z", *more)
-        return Identity(self.file(f"{name}.crt", cert), key, self.root.ca)
+        path = self.file(f"{name}.crt", cert)
+        return Identity(path, key, path if self_signed else self.root.ca)
 
     def converted(self, identity, *command, passphrase=None):
         """Rewrites the key with an openssl command."""

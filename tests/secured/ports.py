@@ -1,4 +1,7 @@
-"""Two cluster nodes with both a plain and a TLS port. A client must be told the ports of its own kind."""
+"""Two cluster nodes with both a plain and a TLS port. A client must be told the ports of its own kind.
+
+A replica must use the ports that tls-replication selects.
+"""
 import contextlib
 
 import data, nodes, users, wire
@@ -47,3 +50,20 @@ def run(cluster, ours, other, tls_cluster):
     first.shut_down()
     cluster.restart(first)
     check(cluster, plain, secure)
+
+
+def replicate(cluster, program, tls_cluster, tls_replication):
+    """The replica connects to, and announces, the kind of port that tls-replication selects, whatever the bus uses."""
+    plain = [nodes.free_port(), nodes.free_port()]
+    primary, replica = (cluster.start_node(program, f"port {port}", f"tls-cluster {tls_cluster}", f"tls-replication {tls_replication}")
+        for port in plain)
+    ports = {"no": plain, "yes": [primary.port, replica.port]}
+    primary.call("CLUSTER", "ADDSLOTSRANGE", 0, nodes.SLOTS - 1)
+    replica.call("CLUSTER", "MEET", HOST, ports[tls_cluster][0])
+    cluster.settle()
+    primary.call("SET", "key", "value")
+    replica.call("CLUSTER", "REPLICATE", primary.id)
+    cluster.settle()
+    expect("keys at the replica", replica.call("DBSIZE"), 1)
+    (_, announced, _), = wait_for(f"{primary.name} lists its replica", lambda: primary.call("ROLE")[2])
+    expect("the ports of primary and replica", [replica.number("master_port"), int(announced)], ports[tls_replication])
