@@ -253,10 +253,15 @@ impl<'a> Reply<'a> {
 
     /// Writes a double.
     pub fn double(&mut self, value: f64) {
-        let text = text::DoubleText::of(value);
+        self.decimal(&text::DoubleText::of(value));
+    }
+
+    /// Writes a double that is text already.
+    #[inline]
+    pub fn decimal(&mut self, text: &[u8]) {
         match self.version {
-            Version::Resp2 => self.bulk(&text),
-            Version::Resp3 => self.line(b',', &text),
+            Version::Resp2 => self.bulk(text),
+            Version::Resp3 => self.line(b',', text),
         }
     }
 

@@ -53,9 +53,10 @@ fn answer_distance(reply: &mut Reply<'_>, length: f64) {
     reply.bulk(format!("{}.{:04}", scaled / 10_000, scaled % 10_000).as_bytes());
 }
 
-/// Writes a place as longitude and latitude.
+/// Writes a place as longitude and latitude, with up to 17 decimals. Only Redis 8 writes fewer.
 fn answer_place(reply: &mut Reply<'_>, place: Place) {
     reply.array(2);
-    reply.double(place.longitude);
-    reply.double(place.latitude);
+    for degrees in [place.longitude, place.latitude] {
+        reply.decimal(format!("{degrees:.17}").trim_end_matches('0').trim_end_matches('.').as_bytes());
+    }
 }
