@@ -20,6 +20,20 @@ use crate::config::CertificateUser;
 /// The extension `nsCertType`. Its first bit is for clients, its second for servers.
 const NETSCAPE_TYPE: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.113730.1.1");
 
+/// The extensions that may be critical. Like Redis, Seawall asks for no policy, so the limits on policies do not apply.
+const KNOWN: [ObjectIdentifier; 10] = [
+    BasicConstraints::OID,
+    KeyUsage::OID,
+    ExtendedKeyUsage::OID,
+    SubjectAltName::OID,
+    NETSCAPE_TYPE,
+    rfc5280::ID_CE_NAME_CONSTRAINTS,
+    CertificatePolicies::OID,
+    rfc5280::ID_CE_POLICY_CONSTRAINTS,
+    rfc5280::ID_CE_POLICY_MAPPINGS,
+    rfc5280::ID_CE_INHIBIT_ANY_POLICY,
+];
+
 pub(super) type Algorithms = &'static [&'static dyn SignatureVerificationAlgorithm];
 
 /// OpenSSL accepts serial numbers of more than 20 bytes.
@@ -90,19 +104,30 @@ impl Certificate {
 
     /// Checks that no extension forbids this use, or sets a limit that is not looked at here.
     pub(super) fn check_extensions(&self, purpose: ObjectIdentifier) -> Result<(), CertificateError> {
-        let understood = [
-            BasicConstraints::OID,
-            KeyUsage::OID,
-            ExtendedKeyUsage::OID,
-            SubjectAltName::OID,
-            CertificatePolicies::OID,
-        ];
-        let mut others =
-            self.fields.extensions.iter().flatten().filter(|one| !understood.contains(&one.extn_id));
-        if others.any(|one| one.critical || one.extn_id == rfc5280::ID_CE_NAME_CONSTRAINTS) {
+        if self.has_unknown_limit() || self.has_extension(rfc5280::ID_CE_NAME_CONSTRAINTS) {
             return Err(CertificateError::UnhandledCriticalExtension);
         }
         if self.serves(purpose) { Ok(()) } else { Err(CertificateError::InvalidPurpose) }
+    }
+
+    fn has_extension(&self, id: ObjectIdentifier) -> bool {
+        self.fields.extensions.iter().flatten().any(|one| one.extn_id == id)
+    }
+
+    pub(super) fn has_unknown_limit(&self) -> bool {
+        self.fields.extensions.iter().flatten().any(|one| one.critical && !KNOWN.contains(&one.extn_id))
+    }
+
+    /// Whether another certificate of the CA file counts only through this one. If its signature is of a kind that cannot be
+    /// checked, it counts by itself, unless that would lose a limit on names or uses.
+    pub(super) fn stands_above(&self, other: &Certificate, algorithms: Algorithms) -> bool {
+        if other.fields.issuer != self.fields.subject || other.public_key == self.public_key {
+            return false;
+        }
+        let has_limits = [rfc5280::ID_CE_NAME_CONSTRAINTS, ExtendedKeyUsage::OID]
+            .into_iter()
+            .any(|id| self.has_extension(id));
+        self.has_issued(other, algorithms) || !other.is_self_issued() && (has_limits || !self.is_root(1))
     }
 
     /// Checks the limits on a client's or server's own key that webpki ignores. The script that comes with Redis uses
@@ -137,7 +162,7 @@ impl Certificate {
         self.is_authority(below) || is_old && self.is_self_issued()
     }
 
-    pub(super) fn is_self_issued(&self) -> bool {
+    fn is_self_issued(&self) -> bool {
         self.fields.subject == self.fields.issuer
     }
 

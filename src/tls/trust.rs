@@ -48,8 +48,7 @@ impl Trust {
         let mut trust =
             Trust { trusted: vec![], anchors: vec![], intermediates: vec![], algorithms, of_clients };
         for (bytes, one) in &all {
-            match !one.is_self_issued() && all.iter().any(|(_, other)| other.has_issued(one, algorithms.all))
-            {
+            match all.iter().any(|(_, other)| other.stands_above(one, algorithms.all)) {
                 true => trust.intermediates.extend(one.is_authority(0).then(|| (*bytes).clone())),
                 false => trust.add(bytes, one.clone()),
             }
@@ -58,7 +57,7 @@ impl Trust {
     }
 
     fn add(&mut self, bytes: &Der<'_>, certificate: Certificate) {
-        if certificate.is_root(0) {
+        if certificate.is_root(0) && !certificate.has_unknown_limit() {
             let anchor = webpki::anchor_from_trusted_cert(bytes);
             self.anchors.extend(anchor.map(|anchor| (self.trusted.len(), anchor.to_owned())));
         }

@@ -110,6 +110,7 @@ ACCEPTED = {
     "v1 from a v1 root": lambda pki: pki.issue(extensions=[], issuer=pki.self_signed("old", extensions=[])),
     "v1 from an intermediate": lambda pki: pki.chained(intermediate(pki), extensions=[]),
     "critical policies": lambda pki: pki.issue(extensions=["certificatePolicies=critical,2.999.1"]),
+    "limits on policies": lambda pki: pki.chained(intermediate(pki, [*AUTHORITY, "inhibitAnyPolicy=critical,0"])),
     "unknown extension": lambda pki: pki.issue(extensions=[f"{UNKNOWN_OID}=ASN1:NULL"]),
     "serial number of 24 bytes": lambda pki: pki.issue(signing=["-set_serial", "0x" + "71" * 24]),
     "root without basicConstraints": lambda pki: pki.issue(issuer=pki.self_signed("old", extensions=["keyUsage=keyCertSign"])),
@@ -143,6 +144,7 @@ REFUSED = {
 LIMITS = {
     "path length": [[f"basicConstraints=critical,CA:TRUE,pathlen:{length}"] for length in (1, 0)],
     "extendedKeyUsage": [[*AUTHORITY, f"extendedKeyUsage={usage}"] for usage in ("serverAuth,clientAuth", "codeSigning")],
+    "unknown extension": [[*AUTHORITY, f"{UNKNOWN_OID}={mark}ASN1:NULL"] for mark in ("", "critical,")],
     "name constraints": [[*AUTHORITY, f"nameConstraints=critical,permitted;DNS:{name}"] for name in ("localhost", "db.example")],
 }
 
@@ -189,7 +191,11 @@ def in_ca_file(deployment, programs, makers):
     for make, trusted in zip(makers, (True, False)):
         authority = make(pki)
         issuer = pki.issue("issuer", issuer=authority, extensions=AUTHORITY)
-        for source, leaf, more in [("peer", pki.chained(issuer), []), ("CA file", pki.issue(issuer=issuer), [issuer.cert])]:
+        ways = [("peer", pki.chained(issuer), []), ("CA file", pki.issue(issuer=issuer), [issuer.cert])]
+        if not trusted and make is IN_CA_FILE["root, name constraints"][1]:
+            odd = pki.issue("issuer", issuer=authority, extensions=AUTHORITY, signing=["-sha512"])
+            ways.append(("CA file, with an unsupported signature", pki.issue(issuer=odd), [odd.cert]))
+        for source, leaf, more in ways:
             deployment.step(f"the intermediate comes from the {source}")
             own = deployment.identity._replace(ca=pki.joined(pki.root.cert, authority.cert, *more))
             peer = leaf._replace(ca=pki.root.ca)

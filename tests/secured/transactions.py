@@ -32,6 +32,14 @@ def wrong_passwords(deployment, program):
             raise Failed(f"EXEC took {elapsed:.0f} ms, expected at least {least}")
 
 
+def many_guesses(deployment, program):
+    """Where the delays end, the guessing ends too."""
+    with deployment.start_with_users(program, "auth-failure-delay 1").connect() as link:
+        *_, last = execute(link, *[["AUTH", users.ADMIN[0], "wrong"]] * 100, ["AUTH", *users.ADMIN])
+        expect("the reply to the right password", str(last).split()[0], "WRONGPASS")
+        expect("the reply to it outside a transaction", link.call("AUTH", *users.ADMIN), "OK")
+
+
 def acl_load(deployment, program):
     """ACL LOAD is refused, so that it cannot undo the transaction's later changes of users."""
     file = pathlib.Path(deployment.home, "users.acl")
@@ -46,4 +54,4 @@ def acl_load(deployment, program):
         expect("the users after ACL LOAD alone", set(link.call("ACL", "USERS")), {b"admin", b"default", b"loaded"})
 
 
-CASES = [wrong_passwords, acl_load]
+CASES = [wrong_passwords, many_guesses, acl_load]

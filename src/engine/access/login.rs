@@ -29,6 +29,9 @@ impl Engine {
 
     /// Makes the client this user if the password fits. False if the client stays what it was.
     pub fn authenticate(&mut self, client: SessionHandle, name: &[u8], password: &[u8]) -> bool {
+        if self.has_guessed_enough(client) {
+            return false;
+        }
         // Also for an unknown name, so that the time does not tell which names exist.
         let given = std::hint::black_box(PasswordHash::of(password));
         let user = self.enabled(name).filter(|user| {
@@ -36,6 +39,14 @@ impl Engine {
             rules.takes_any_password || rules.has_password(given)
         });
         user.inspect(|user| self.sessions[client].user = Some(*user)).is_some()
+    }
+
+    /// The delays of a transaction add up, and its client cannot be closed meanwhile. So there they end at some point, and
+    /// from then on no password fits.
+    fn has_guessed_enough(&self, client: SessionHandle) -> bool {
+        self.nesting > 0
+            && self.sessions[client].wrong_passwords == DOUBLINGS_MAX
+            && self.config.auth_failure_delay_ms > 0
     }
 
     fn enabled(&self, name: &[u8]) -> Option<User> {
@@ -52,10 +63,9 @@ impl Engine {
     ) -> Duration {
         let context = if self.nesting > 0 { "multi" } else { "toplevel" };
         self.log_denial(client, Event::new(Reason::Auth, context, command, name), now);
+        let is_enough = self.has_guessed_enough(client);
         let count = &mut self.sessions[client].wrong_passwords;
         let doublings = std::mem::replace(count, DOUBLINGS_MAX.min(*count + 1));
-        // The delays of a transaction add up, and its client cannot be closed meanwhile.
-        let is_enough = self.nesting > 0 && doublings == DOUBLINGS_MAX;
         Duration::from_millis(if is_enough { 0 } else { self.config.auth_failure_delay_ms << doublings })
     }
 
