@@ -12,9 +12,9 @@ use tracing::{error, info, warn};
 use seawall::commands;
 use seawall::config::arguments::{self, Startup};
 use seawall::node::{Faults, Node, NodeOptions};
-use seawall::runtime::File;
 use seawall::runtime::tokio::allocator::Allocator;
 use seawall::runtime::tokio::{Tokio, host};
+use seawall::runtime::{File, Runtime};
 
 /// Redis's allocator: its size classes are those that the accounting of memory assumes.
 #[global_allocator]
@@ -85,7 +85,7 @@ fn serve(mut loaded: startup::Loaded) -> ExitCode {
     }
     startup::announce(&loaded);
     let mut config = loaded.config;
-    let served = host::allow_clients(config.maxclients);
+    let served = host::allow_clients(config.maxclients, config.lanes_max(Tokio::cores()));
     if served < config.maxclients {
         warn!(
             "You requested maxclients of {} but the limit of open files allows only {served}.",

@@ -366,6 +366,18 @@ fn only_the_node_waits() {
     require_none(breaches);
 }
 
+/// Threads that share only queues can differ only in the order of hand-overs, which the simulator draws.
+#[test]
+fn lanes_share_no_state_with_the_engine() {
+    let is_shared = |name: &str| ["Engine", "Shared", "Mutex", "RwLock", "atomic"].contains(&name);
+    let mut breaches = Vec::new();
+    for source in sources("src/node/lane") {
+        let found = source.tokens.iter().filter(|token| is_shared(&token.text));
+        breaches.extend(found.map(|token| breach(&source, token.line, "a lane has only its queues")));
+    }
+    require_none(breaches);
+}
+
 #[test]
 fn every_select_says_its_order() {
     let mut breaches = Vec::new();

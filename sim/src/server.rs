@@ -10,6 +10,7 @@ use seawall::node::{Faults, Node, NodeOptions};
 
 use crate::bugs::{self, Bug};
 use crate::runtime::SimRuntime;
+use crate::world::World;
 
 /// Starts a node, with an injected bug or without. Protected mode is off, because clients come from other
 /// machines and there is no password.
@@ -27,14 +28,26 @@ pub fn start_with_file(
     if let Some(bug) = bug {
         bug.configure(&mut config);
     }
+    let mut faults = bug.map_or(Faults { simulated_scripts: true, ..Faults::default() }, Bug::faults);
+    draw_lanes(&mut config, &mut faults);
     let options = NodeOptions {
         table: if config.sentinel.is_some() { commands::sentinel::table() } else { bugs::table(bug) },
         config,
         host: Box::new(|_, _| Ok(())),
         identity: Identity { config_file: config_file.to_owned(), ..Identity::default() },
-        faults: bug.map_or(Faults { simulated_scripts: true, ..Faults::default() }, Bug::faults),
+        faults,
     };
     Node::start(options)
+}
+
+/// Unless `io-threads` is set, the seed gives all nodes of a run the same number of lanes, from none to three.
+fn draw_lanes(config: &mut Config, faults: &mut Faults) {
+    let mut random = World::current().on_env(|env| env.seeds.stream("threads", 0));
+    faults.lanes.small_bursts_max = random.pick(&[None, None, Some(1), Some(2)]);
+    (faults.lanes.moves_by_chance, config.io_threads_always_active) = (true, true);
+    if !config.has_line("io-threads") {
+        config.io_threads = 1 + random.below(4) as usize;
+    }
 }
 
 /// A node's current process, if there is one, seen from outside the simulated world. Cheap to clone.

@@ -176,7 +176,7 @@ impl Loader<'_> {
         let replaces = row.name == "save" && std::mem::take(&mut self.is_behind_include);
         let origin = if self.seen.insert(row.name) || replaces { Origin::First } else { Origin::Further };
         self.config.assign(row, &args, origin)?;
-        if let "dir" | "logfile" = row.name {
+        if let "dir" | "logfile" | "io-threads" = row.name {
             self.config.places.insert(row.name, place.clone());
         }
         if row.name == "aclfile" {

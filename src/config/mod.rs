@@ -23,6 +23,7 @@ pub mod rows;
 pub mod sentinel;
 pub mod settings;
 mod store;
+mod threads;
 mod tls;
 mod user;
 mod user_lines;

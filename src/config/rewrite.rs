@@ -59,7 +59,9 @@ impl Config {
             let value = self.show(row);
             // Several `save` lines add up. If the file has any, the whole set must be written.
             let adds_up = matches!(row.kind, Kind::Save) && page.names(row.name);
-            let is_default = value == row.default.as_bytes() && !adds_up;
+            let is_default = value == row.default.as_bytes()
+                && !adds_up
+                && !(row.name == "io-threads" && self.has_line(row.name));
             for line in lines(row, &value) {
                 let differs = !is_default && !line.is_default;
                 page.put((row.name, line.class), line.text, differs || writes_all);

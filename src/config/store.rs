@@ -219,6 +219,11 @@ impl Config {
         self.places.get(name).map_or(reason.clone(), |place| place.error(reason).to_string())
     }
 
+    /// Whether a line has set one of the parameters whose positions are kept.
+    pub fn has_line(&self, name: &str) -> bool {
+        self.places.contains_key(name)
+    }
+
     /// Sets several parameters as CONFIG SET does: all or none. `local` means that the client connects from
     /// this machine.
     /// The caller must then do what the returned [`Changes`] need. If that fails, it calls [`Config::undo`].

@@ -28,6 +28,7 @@ pub mod access;
 pub mod aof;
 mod apply;
 mod blocking;
+pub mod burst;
 mod call;
 mod client;
 pub mod client_line;
@@ -51,6 +52,8 @@ mod intent;
 pub mod key_flags;
 mod key_range;
 mod key_spec;
+mod lanes;
+mod lookup;
 mod memory;
 mod migration;
 mod monitor;
@@ -59,6 +62,7 @@ mod notify;
 mod pause;
 mod pending;
 pub mod persistence;
+mod prefetch;
 mod prepared;
 mod producers;
 pub mod pubsub;
@@ -88,6 +92,8 @@ pub use failure::Failure;
 pub use flow::{Flow, Job, Reload};
 pub use identity::{Identity, REDIS_VERSION, SEAWALL_VERSION, address_text, is_local, random_id};
 pub use key_range::KeyRange;
+pub use lanes::{LaneFaults, Lanes};
+pub use lookup::Lookup;
 pub use memory::ReplicationMemory;
 pub use migration::{Cargo, Migration, Migrations};
 pub use nested::Nested;
@@ -112,7 +118,7 @@ use rand_core::{Rng, SeedableRng};
 use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::keyspace::eviction::Pool;
-use crate::keyspace::{Access, Hasher, Key, Keyspace};
+use crate::keyspace::{Access, Hasher, Keyspace};
 use crate::protocol::reply::Reply;
 use crate::protocol::request::Request;
 use crate::replication::{ReplicationId, Upstream};
@@ -130,7 +136,7 @@ use replication::Replication;
 use tracking::Tracking;
 
 use session::{Closing, Session, SessionHandle, Sessions};
-use table::{CommandId, CommandTable};
+use table::CommandTable;
 use watch::Watchers;
 
 /// Runs requests. It owns the data, the sessions, the configuration and the counters.
@@ -188,6 +194,8 @@ pub struct Engine {
     pub process_memory: ProcessMemory,
     /// The process's CPU time, as the node last measured it.
     pub process_cpu: ProcessCpu,
+    /// The figures of the I/O threads.
+    pub lanes: Lanes,
     /// Changes of the data since the start (Redis's `dirty`).
     pub changes: u64,
     /// Reads the node's monotonic clock. It measures requests that run inside others or for clients that
@@ -284,6 +292,7 @@ impl Engine {
             debug: DebugSwitches::default(),
             process_memory: ProcessMemory::default(),
             process_cpu: ProcessCpu::default(),
+            lanes: Lanes::default(),
             changes: 0,
             stopwatch: Monotonic::default,
             entropy: None,
@@ -324,55 +333,6 @@ impl Engine {
         self.entropy.map_or_else(|| self.random(), |draw| draw())
     }
 
-    /// Looks up the command, hashes the first key and prefetches its bucket.
-    #[inline]
-    pub fn prepare(&self, db: usize, request: Request<'_>) -> Prepared {
-        self.prepare_found(self.table.find(request.arg(0)), db, request)
-    }
-
-    #[inline]
-    fn prepare_found(&self, found: Option<CommandId>, db: usize, request: Request<'_>) -> Prepared {
-        let Some(mut id) = found else { return Prepared::default() };
-        let mut row = self.table.row(id);
-        if !row.subcommands.is_empty()
-            && request.len() > 1
-            && let Some(sub) = self.table.find_subcommand(id, request.arg(1))
-        {
-            (id, row) = (sub, self.table.row(sub));
-        }
-        let mut key = None;
-        if row.first_key != 0 && row.first_key < request.len() {
-            let hashed = self.keyspace.hasher().key(request.arg(row.first_key));
-            match self.keyspace.hasher().is_cluster() {
-                true => self.keyspace.databases[db].prefetch_table(&hashed),
-                false => self.keyspace.databases[db].prefetch_bucket(&hashed),
-            }
-            key = Some((hashed.hash, hashed.slot));
-        }
-        Prepared { command: Some(id), key }
-    }
-
-    /// Prefetches the entries of a batch of prepared requests. In a cluster, only their tables have been fetched so
-    /// far, so the buckets come first.
-    #[inline]
-    pub fn prefetch_all(&self, db: usize, batch: &[Prepared]) {
-        if self.keyspace.hasher().is_cluster() {
-            for (hash, slot) in batch.iter().filter_map(|prepared| prepared.key) {
-                self.keyspace.databases[db].prefetch_bucket(&Key { bytes: &[], hash, slot });
-            }
-        }
-        batch.iter().for_each(|prepared| self.prefetch(db, prepared));
-    }
-
-    /// Prefetches the entry to which the bucket points. Call it some time after [`Engine::prepare`], when the
-    /// bucket has arrived.
-    #[inline]
-    pub fn prefetch(&self, db: usize, prepared: &Prepared) {
-        if let Some((hash, slot)) = prepared.key {
-            self.keyspace.databases[db].prefetch_entry(&Key { bytes: &[], hash, slot });
-        }
-    }
-
     /// Whether this client may use DEBUG (`enable-debug-command`).
     #[cold]
     fn debug_allowed(&self, session: &Session) -> bool {
@@ -388,6 +348,17 @@ impl Engine {
         }
         self.sessions[client].closing = Some(how);
         self.wake(client);
+    }
+
+    /// Closes a client if so much unread output exceeds its hard limit. Returns whether it does.
+    #[inline]
+    pub fn close_if_over_hard_limit(&mut self, client: SessionHandle, unsent: usize) -> bool {
+        let hard = self.config.client_output_buffer_limits.of(self.sessions[client].class()).hard_bytes;
+        let is_over = hard != 0 && unsent as u64 > hard;
+        if is_over {
+            self.close_over_limit(client, unsent);
+        }
+        is_over
     }
 
     /// Closes a client whose unread output exceeds its limit.

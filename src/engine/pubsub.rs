@@ -10,6 +10,7 @@
 //! - A session has `subscriptions` only if there is at least one.
 //! - A message follows the reply of the command that its receiver is running.
 
+mod bulletin;
 mod publish;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -94,6 +94,8 @@ pub struct Session {
     pub tracking: Option<Box<ClientTracking>>,
     /// Bytes that other clients have caused to be sent to it, and that the node has not taken yet.
     pub outbox: Vec<u8>,
+    /// While its connection is lent: its messages in the bulletin. They come before the outbox.
+    pub share: Option<std::ops::Range<usize>>,
     /// The figures of its connection.
     pub traffic: Traffic,
     /// Its part of [`Sessions::memory_bytes()`].
@@ -185,6 +187,8 @@ impl Session {
 /// The sessions of all connected clients.
 #[derive(Debug, Default)]
 pub struct Sessions {
+    /// The time of the last periodic work. It is exact enough for idle times, and saves reading a clock.
+    pub ticked_at: Monotonic,
     places: Vec<Option<Session>>,
     free: Vec<u32>,
     last_id: u64,
@@ -232,6 +236,7 @@ impl Sessions {
             log_position: 0,
             tracking: None,
             outbox: Vec::new(),
+            share: None,
             traffic: Traffic::default(),
             accounted_bytes: 0,
         };
@@ -259,6 +264,18 @@ impl Sessions {
         let bytes = session.memory_bytes();
         let before = std::mem::replace(&mut session.accounted_bytes, bytes);
         self.memory_bytes = self.memory_bytes + bytes - before;
+    }
+
+    /// Has the processor fetch a session.
+    #[inline]
+    pub(super) fn prefetch(&self, handle: SessionHandle) {
+        crate::types::table::prefetch_value(&self.places[handle.index()]);
+    }
+
+    /// A client that is sending a long request, or getting replies or messages, is not idle.
+    #[inline]
+    pub fn note_transfer(&mut self, handle: SessionHandle) {
+        self[handle].active.mono = self[handle].active.mono.max(self.ticked_at);
     }
 
     /// The memory of all connections in bytes.

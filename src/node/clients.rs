@@ -112,16 +112,16 @@ fn certified_names(wire: &Wire<impl Stream>, field: CertificateUser) -> Vec<Vec<
 }
 
 fn admit<R: Runtime>(shared: &Rc<Shared<R>>, mut stream: Wire<R::Stream>) {
-    let (Ok(peer), Ok(local)) = (stream.socket.peer_address(), stream.socket.local_address()) else { return };
+    let (Ok((peer, local)), Ok(socket)) = (stream.addresses(), stream.socket()) else { return };
     let mut engine = shared.engine.borrow_mut();
     if let Some(refusal) = refusal(&mut engine, &peer) {
         // The client may be gone, so an error does not matter.
         let _ = stream.try_write(refusal);
         return;
     }
-    let _ = stream.socket.set_nodelay(true);
+    let _ = socket.set_nodelay(true);
     let keepalive = engine.config.tcp_keepalive_seconds;
-    let _ = stream.socket.set_keepalive(Some(Duration::from_secs(keepalive.into())).filter(|d| !d.is_zero()));
+    let _ = socket.set_keepalive(Some(Duration::from_secs(keepalive.into())).filter(|d| !d.is_zero()));
     let user = engine.initial_user();
     let client = engine.sessions.open(peer, local, user, now::<R>());
     engine.sessions[client].is_encrypted = stream.is_encrypted();
@@ -150,8 +150,10 @@ fn refusal(engine: &mut Engine, peer: &Address) -> Option<&'static [u8]> {
 /// Serves a client until its connection ends.
 async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, client: SessionHandle) {
     let mut connection = Connection::new(shared.clone(), stream, client);
+    let mut left = None;
     loop {
-        match std::future::poll_fn(|cx| connection.poll(cx)).await {
+        match std::future::poll_fn(|cx| left.take().map_or_else(|| connection.poll(cx), Poll::Ready)).await {
+            Event::Lent(lane) => left = connection.stay_lent(lane).await,
             Event::Job(job) => {
                 let mut reply = Vec::new();
                 jobs::run(&shared, job, client, &mut reply).await;

@@ -12,3 +12,11 @@ pub(super) const TICK_MAX: Duration = Duration::from_millis(100);
 pub(super) fn now<R: Runtime>() -> Now {
     Now { mono: R::now(), wall: R::wall_clock() }
 }
+
+/// The time after a request that began at `before`. The wall clock is read only about every 130 µs, which saves most
+/// requests a second reading.
+#[inline]
+pub(super) fn later<R: Runtime>(before: Now) -> Now {
+    let mono = R::now();
+    Now { mono, wall: if mono.0 >> 17 == before.mono.0 >> 17 { before.wall } else { R::wall_clock() } }
+}

@@ -6,6 +6,7 @@ use std::time::Duration;
 use tracing::info;
 
 use super::clock::{TICK_MAX, now};
+use super::lending::keeper::Keeper;
 use super::persistence;
 use super::replication::following::link;
 use super::shared::Shared;
@@ -31,7 +32,7 @@ const SENTINEL_TICK: Duration = Duration::from_secs(1);
 
 /// Runs the periodic work until the node ends.
 pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
-    let mut ticks: u64 = 0;
+    let (mut ticks, mut keeper) = (0, Keeper::start(&shared));
     loop {
         let tick = tick_length(&shared.engine.borrow());
         R::sleep(tick).await;
@@ -50,6 +51,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         free_garbage(&shared);
         let at = now::<R>();
         housekeeping(&shared, ticks, at);
+        keeper.iter_mut().for_each(|keeper| keeper.tend(&shared, at.mono));
         shared.deliver();
         ticks += 1;
     }
@@ -120,6 +122,7 @@ fn housekeeping<R: Runtime>(shared: &Shared<R>, ticks: u64, at: Now) {
     engine.process_memory = R::process_memory();
     engine.process_cpu = R::process_cpu();
     engine.sample_rates(at.mono);
+    engine.sessions.ticked_at = at.mono;
     close_idle(&mut engine, ticks, at.mono);
     if ticks.is_multiple_of(u64::from(engine.config.hz.max(1))) {
         look_after_unsent(&mut engine);
@@ -138,8 +141,8 @@ fn housekeeping<R: Runtime>(shared: &Shared<R>, ticks: u64, at: Now) {
     engine.serve_waiting(at);
 }
 
-/// `timeout`: closes clients that have been idle for too long. Clients that run MONITOR, are held by a pause,
-/// or wait for a key are exempt.
+/// `timeout`: closes clients that have been idle for too long. Clients that run MONITOR, have subscribed, are
+/// held by a pause, or wait for a key are exempt.
 fn close_idle(engine: &mut Engine, ticks: u64, now: Monotonic) {
     let limit = Duration::from_secs(engine.config.timeout_seconds.into());
     if limit.is_zero() {
@@ -153,6 +156,7 @@ fn close_idle(engine: &mut Engine, ticks: u64, now: Monotonic) {
         let session = &engine.sessions[*client];
         if !session.monitor
             && session.role == ClientRole::Ordinary
+            && session.subscriptions.is_none()
             && !session.waiting
             && session.blocked.is_none()
             && now - session.active.mono > limit

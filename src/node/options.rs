@@ -2,10 +2,10 @@
 
 use crate::cluster::ClusterFaults;
 use crate::config::{Apply, Config};
-use crate::engine::Identity;
 use crate::engine::access::AccessFaults;
 use crate::engine::replication::ReplicationFaults;
 use crate::engine::table::CommandTable;
+use crate::engine::{Identity, LaneFaults};
 use crate::sentinel::faults::SentinelFaults;
 
 /// What a node needs to start.
@@ -41,6 +41,8 @@ pub struct Faults {
     pub simulated_scripts: bool,
     /// Injected bugs of access control.
     pub access: AccessFaults,
+    /// Injected bugs of I/O threads.
+    pub lanes: LaneFaults,
     /// Injected bugs of replication.
     pub replication: ReplicationFaults,
     /// Injected bugs of sentinels.

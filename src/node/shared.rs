@@ -5,9 +5,10 @@ use std::io;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
-use tokio::sync::{Mutex, oneshot};
+use tokio::sync::{Mutex, Notify, oneshot};
 
 use super::cluster::outside::Bus;
+use super::lending::loans::Loans;
 use super::migrate::pool::Pool;
 use super::options::{ApplyHook, Faults};
 use super::persistence::AofWriter;
@@ -55,6 +56,10 @@ pub(super) struct Shared<R: Runtime> {
     pub bus: Bus,
     /// Idle connections of MIGRATE.
     pub targets: RefCell<Pool<R>>,
+    /// The lanes, and the connections that are lent to them.
+    pub loans: RefCell<Loans>,
+    /// Wakes the task that passes on news for them.
+    pub news_for_lanes: Notify,
     /// Certificates, and handshakes that are not over.
     pub tls: Rc<Secured>,
     /// Held by CONFIG REWRITE and ACL SAVE, so that an older text never replaces a newer one.
@@ -96,6 +101,8 @@ impl<R: Runtime> Shared<R> {
             sentinel: Outside::default(),
             bus: Bus::default(),
             targets: RefCell::default(),
+            loans: RefCell::default(),
+            news_for_lanes: Notify::new(),
             tls,
             rewriting: Mutex::default(),
             runtime: std::marker::PhantomData,
@@ -167,9 +174,19 @@ impl<R: Runtime> Shared<R> {
         if woken.is_empty() {
             return false;
         }
-        let mut mailboxes = self.mailboxes.borrow_mut();
-        woken.iter().for_each(|client| wake(&mut mailboxes, *client));
+        woken.iter().for_each(|client| self.tell(&mut engine, *client));
         woken.iter().any(|client| engine.sessions[*client].closing == Some(Closing::Now))
+    }
+
+    fn tell(&self, engine: &mut Engine, client: SessionHandle) {
+        let session = &engine.sessions[client];
+        if session.share.is_none() || self.faults.lanes.ends_early && session.closing.is_some() {
+            return self.wake(client);
+        }
+        if engine.lanes.woken.is_empty() {
+            self.news_for_lanes.notify_one();
+        }
+        engine.lanes.woken.push(client);
     }
 
     /// Wakes the task of a client.

@@ -60,6 +60,7 @@ pub(super) fn abort<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
 
 /// Executes the steps of a shutdown, until the node ends or keeps running.
 async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>) {
+    super::lending::serving::drain(&shared).await;
     loop {
         flush_effects(&shared);
         let step = shared.engine.borrow_mut().step_shutdown(now::<R>());

@@ -36,6 +36,7 @@ impl<R: Runtime> Node<R> {
         let mut engine = Engine::new(config, table, identity, R::random());
         engine.stopwatch = R::now;
         engine.entropy = Some(R::random);
+        engine.lanes.faults = faults.lanes;
         engine.accounts.faults = faults.access;
         engine.replication.faults = faults.replication;
         engine.scripts.is_simulated = faults.simulated_scripts;

@@ -2,7 +2,7 @@
 //!
 //! [`Runtime`] has only static functions, so no handle is passed around, and a node with this type parameter
 //! costs no more than one that calls tokio directly. Production uses [`tokio::Tokio`]; the simulated world of
-//! `sim/` implements the same trait. Futures need not be `Send`, because one thread runs a node.
+//! `sim/` implements the same trait. Futures need not be `Send`, because each stays on its thread.
 //!
 //! Every implementation must guarantee:
 //!
@@ -57,6 +57,9 @@ pub trait Stream: AsyncRead + AsyncWrite + Unpin + 'static {
     fn set_keepalive(&self, interval: Option<Duration>) -> io::Result<()>;
 }
 
+/// A stream that belongs to no event loop, on its way to another thread. Dropping it closes the stream.
+pub type Detached = Box<dyn std::any::Any + Send>;
+
 /// A socket that accepts streams.
 pub trait Listener: 'static {
     /// The type of accepted connections.
@@ -78,6 +81,22 @@ pub enum OpenMode {
     CreateNew,
 }
 
+/// The result of appending. An error comes with the number of bytes that were appended before it.
+pub type Appended = Result<(), (usize, io::Error)>;
+
+/// Appends all bytes with a function that may append fewer.
+pub fn append_counted(bytes: &[u8], append: impl Fn(&[u8]) -> io::Result<usize>) -> Appended {
+    let mut done = 0;
+    while done < bytes.len() {
+        match append(&bytes[done..]) {
+            Ok(0) => return Err((done, io::ErrorKind::WriteZero.into())),
+            Ok(appended) => done += appended,
+            Err(e) => return Err((done, e)),
+        }
+    }
+    Ok(())
+}
+
 /// An open file. Reads and writes use the operating system's cache and do not wait for the disk. Only
 /// [`File::sync`] makes writes durable. The file's name is durable only after [`Runtime::sync_directory`].
 pub trait File: 'static {
@@ -97,6 +116,12 @@ pub trait File: 'static {
         }
     }
 
+    /// Appends all bytes on a thread of normal priority, for a write that clients wait for. Until it has ended, nothing else
+    /// may be appended.
+    fn append_on_pool(&self, bytes: Vec<u8>) -> impl Future<Output = Appended> + 'static {
+        std::future::ready(append_counted(&bytes, |rest| self.append(rest)))
+    }
+
     /// Reads at a position. May read fewer bytes than requested; returns 0 at the end of the file.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize>;
     /// Writes at a position, after zeros if that is beyond the end. May write fewer bytes than given.
@@ -112,14 +137,8 @@ pub trait File: 'static {
 }
 
 /// Appends all bytes.
-pub fn append_all(file: &(impl File + ?Sized), mut bytes: &[u8]) -> io::Result<()> {
-    while !bytes.is_empty() {
-        match file.append(bytes)? {
-            0 => return Err(io::ErrorKind::WriteZero.into()),
-            written => bytes = &bytes[written..],
-        }
-    }
-    Ok(())
+pub fn append_all(file: &(impl File + ?Sized), bytes: &[u8]) -> io::Result<()> {
+    append_counted(bytes, |rest| file.append(rest)).map_err(|(_, e)| e)
 }
 
 /// Memory of the process, as reported by its allocator and operating system. Unknown figures are zero.
@@ -197,6 +216,49 @@ pub trait Runtime: Sized + 'static {
     /// events.
     fn come_back(cx: &mut Context<'_>) {
         let _ = std::pin::pin!(Self::yield_now()).poll(cx);
+    }
+
+    /// The number of cores that the process may use.
+    fn cores() -> usize {
+        1
+    }
+
+    /// How long these cores have been idle, all together. `None` if that is not known.
+    fn idle_time() -> Option<Duration> {
+        None
+    }
+
+    /// Starts a thread with an event loop of its own, which runs the task that `main` makes. A runtime that can do so must
+    /// also implement [`Runtime::detach`] and [`Runtime::attach`].
+    fn start_lane<F: Future<Output = ()> + 'static>(
+        name: String,
+        main: impl FnOnce() -> F + Send + 'static,
+    ) -> io::Result<()> {
+        let _ = (name, main);
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    /// Takes a stream out of this thread's event loop.
+    fn detach(stream: Self::Stream) -> io::Result<Detached> {
+        drop(stream);
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    /// Puts a stream into this thread's event loop.
+    fn attach(stream: Detached) -> io::Result<Self::Stream> {
+        drop(stream);
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    /// Lets microseconds pass, in which nothing wakes this thread. It may hold up the thread's other tasks, so it is only
+    /// for lanes.
+    fn nap(duration: Duration) -> impl Future<Output = ()> + 'static {
+        Self::sleep(duration)
+    }
+
+    /// Awaited before a task handles what another thread has sent. A simulation lets time pass here, as a scheduler may.
+    fn be_preempted() -> impl Future<Output = ()> + 'static {
+        std::future::ready(())
     }
 
     /// Waits until this node's monotonic clock reads `deadline` or later.

@@ -44,6 +44,10 @@ pub struct Stats {
     pub sync_partial_err: u64,
     pub total_reads_processed: u64,
     pub total_writes_processed: u64,
+    pub io_threaded_reads_processed: u64,
+    pub io_threaded_writes_processed: u64,
+    pub bursts: u64,
+    pub requests_in_bursts: u64,
     pub rejected_connections: u64,
     pub expired_keys: u64,
     pub expired_fields: u64,
@@ -98,6 +102,15 @@ pub struct Stats {
 const ERROR_CODES_MAX: usize = 128;
 
 impl Stats {
+    /// Counts a read from a client and a write to it, as far as they have bytes.
+    #[inline]
+    pub fn count_traffic(&mut self, received: usize, sent: usize) {
+        self.total_net_input_bytes += received as u64;
+        self.total_reads_processed += u64::from(received > 0);
+        self.total_net_output_bytes += sent as u64;
+        self.total_writes_processed += u64::from(sent > 0);
+    }
+
     /// Creates counters for a table of `commands` commands.
     pub fn new(commands: usize) -> Stats {
         Stats {

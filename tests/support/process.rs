@@ -51,7 +51,8 @@ impl Server {
     }
 
     fn spawn_at(program: &str, test_dir: &Path, port: u16, options: &[&str]) -> Server {
-        let mut command = Command::new(program);
+        let other = std::env::var("SEAWALL_TEST_PROGRAM").ok().filter(|_| program == OURS);
+        let mut command = Command::new(other.as_deref().unwrap_or(program));
         // A configuration file must be the first argument.
         let has_file = options.first().is_some_and(|first| !first.starts_with('-'));
         let (file, options) = options.split_at(usize::from(has_file));

@@ -23,13 +23,13 @@ pub struct Target {
 }
 
 impl Target {
-    /// Our own server, or the command in `SEAWALL_TRANSCRIPT_SERVER`.
+    /// Our own server, or the command in `SEAWALL_TRANSCRIPT_SERVER`. `SEAWALL_TEST_PROGRAM` is another build of ours.
     pub fn from_environment(ours: &str, directory: &str) -> Result<Target, String> {
         let command = std::env::var("SEAWALL_TRANSCRIPT_SERVER").unwrap_or_default();
         let mut words = command.split_whitespace().map(String::from);
         let (program, identity) = match words.next() {
             Some(program) => (program.clone(), identify(&program)?),
-            None => (ours.into(), Identity::ours()),
+            None => (std::env::var("SEAWALL_TEST_PROGRAM").unwrap_or(ours.into()), Identity::ours()),
         };
         Ok(Target { program, arguments: words.collect(), directory: directory.into(), identity })
     }

@@ -14,6 +14,7 @@ use std::sync::OnceLock;
 use seawall::cluster::ClusterFaults;
 use seawall::commands;
 use seawall::config::Config;
+use seawall::engine::LaneFaults;
 use seawall::engine::access::AccessFaults;
 use seawall::engine::command::{Command, Flag, Handler};
 use seawall::engine::replication::ReplicationFaults;
@@ -122,11 +123,25 @@ pub enum Bug {
     TrustedWaiter,
     /// A subscriber stays although its user has lost the channel.
     KeptSubscriber,
+    /// Requests that a lane has read still run after their client was killed.
+    KillOvertaken,
+    /// A reply in a burst overtakes a message for the same client.
+    TwoQueues,
+    /// A lane returns a connection whose burst is under way.
+    EarlyMove,
+    /// What a socket has not taken is lost when its connection leaves a lane.
+    DroppedRest,
+    /// Replies in a burst do not wait for the AOF.
+    GateSkipped,
+    /// A burst is lost when its lane has as many under way as it may.
+    FullRing,
+    /// A new client gets the handle of a killed one whose connection is still in a lane.
+    EarlyReuse,
 }
 
 /// Parts of the failure messages that injected bugs cause. Any other failure, such as a panic, does not show
 /// that the bug can be found.
-const SYMPTOMS: [&str; 27] = [
+const SYMPTOMS: [&str; 29] = [
     "Not linearizable",
     "lost",
     "has ended",
@@ -153,6 +168,8 @@ const SYMPTOMS: [&str; 27] = [
     "both accept writes",
     "after its lease",
     "was allowed, and",
+    "has overtaken",
+    "after it was killed",
     "no convergence after the last fault",
 ];
 
@@ -163,7 +180,7 @@ impl Bug {
     }
 
     /// All injected bugs.
-    pub const ALL: [Bug; 48] = [
+    pub const ALL: [Bug; 55] = [
         Bug::ReplyBeforeWrite,
         Bug::LostIncrement,
         Bug::StaleRead,
@@ -212,6 +229,13 @@ impl Bug {
         Bug::TrustedQueue,
         Bug::TrustedWaiter,
         Bug::KeptSubscriber,
+        Bug::KillOvertaken,
+        Bug::TwoQueues,
+        Bug::EarlyMove,
+        Bug::DroppedRest,
+        Bug::GateSkipped,
+        Bug::FullRing,
+        Bug::EarlyReuse,
     ];
 
     /// The scenario that can find it.
@@ -251,6 +275,13 @@ impl Bug {
             Bug::UnlockedMigration | Bug::HiddenOpenSlots => "cluster-moves",
             Bug::UnreplicatedDrop => "cluster-membership",
             Bug::TrustedQueue | Bug::TrustedWaiter | Bug::KeptSubscriber => "access-rules",
+            Bug::KillOvertaken
+            | Bug::TwoQueues
+            | Bug::EarlyMove
+            | Bug::DroppedRest
+            | Bug::FullRing
+            | Bug::EarlyReuse => "lanes",
+            Bug::GateSkipped => "durability-always",
         }
     }
 
@@ -305,6 +336,13 @@ impl Bug {
             Bug::TrustedQueue => "trusted-queue",
             Bug::TrustedWaiter => "trusted-waiter",
             Bug::KeptSubscriber => "kept-subscriber",
+            Bug::KillOvertaken => "kill-overtaken",
+            Bug::TwoQueues => "two-queues",
+            Bug::EarlyMove => "early-move",
+            Bug::DroppedRest => "dropped-rest",
+            Bug::GateSkipped => "gate-skipped",
+            Bug::FullRing => "full-ring",
+            Bug::EarlyReuse => "early-reuse",
         }
     }
 
@@ -332,6 +370,16 @@ impl Bug {
             load_past_torn: self == Bug::LoadPastTorn,
             forget_expiry: self == Bug::ForgottenExpiry,
             simulated_scripts: true,
+            lanes: LaneFaults {
+                drops_when_full: self == Bug::FullRing,
+                ends_early: self == Bug::EarlyReuse,
+                serves_killed: self == Bug::KillOvertaken,
+                replies_overtake: self == Bug::TwoQueues,
+                returns_early: self == Bug::EarlyMove,
+                drops_unsent: self == Bug::DroppedRest,
+                skips_gate: self == Bug::GateSkipped,
+                ..LaneFaults::default()
+            },
             access: AccessFaults {
                 trusts_queued: self == Bug::TrustedQueue,
                 trusts_blocked: self == Bug::TrustedWaiter,

@@ -18,7 +18,10 @@ pub use sleep::Sleep;
 pub use stream::SimStream;
 
 use crate::world::World;
-use seawall::runtime::{Monotonic, OpenMode, ProcessCpu, ProcessMemory, Program, Runtime, UnixTime};
+use seawall::runtime::{
+    Detached, Monotonic, OpenMode, ProcessCpu, ProcessMemory, Program, Runtime, UnixTime,
+};
+use send_wrapper::SendWrapper;
 
 /// The runtime that connects nodes with the simulated world.
 #[derive(Clone, Copy, Debug)]
@@ -26,6 +29,9 @@ pub struct SimRuntime;
 
 /// How long a task outside the event loop takes, in nanoseconds.
 const BLOCKING: std::ops::Range<u64> = 10_000..2_000_000;
+
+/// The longest times for which a thread stands still, in nanoseconds. One is drawn each time.
+const PREEMPTED: [u64; 4] = [20_000, 200_000, 1_000_000, 5_000_000];
 
 impl Runtime for SimRuntime {
     type Stream = SimStream;
@@ -138,6 +144,40 @@ impl Runtime for SimRuntime {
 
     fn process_memory() -> ProcessMemory {
         ProcessMemory::default()
+    }
+
+    /// A lane is a task of the node. All that tells it from a thread is when it runs.
+    fn start_lane<F: Future<Output = ()> + 'static>(
+        _: String,
+        main: impl FnOnce() -> F + Send + 'static,
+    ) -> io::Result<()> {
+        Self::spawn(main());
+        Ok(())
+    }
+
+    fn detach(stream: SimStream) -> io::Result<Detached> {
+        World::current().on_env(|env| env.coverage.count_named("sockets moved"));
+        Ok(Box::new(SendWrapper::new(stream)))
+    }
+
+    fn attach(stream: Detached) -> io::Result<SimStream> {
+        Ok(stream.downcast::<SendWrapper<SimStream>>().map_err(|_| io::ErrorKind::InvalidInput)?.take())
+    }
+
+    /// Mostly not at all, sometimes for milliseconds.
+    fn be_preempted() -> impl Future<Output = ()> + 'static {
+        let world = World::current();
+        let delay = world.on_env(|env| {
+            let delays = &mut env.node_mut(world.life().node).delays;
+            let longest = delays.pick(&PREEMPTED);
+            delays.percent(15).then(|| delays.below(longest))
+        });
+        let sleep = delay.map(|nanos| Sleep::for_nanos(world, nanos));
+        async move {
+            if let Some(sleep) = sleep {
+                sleep.await
+            }
+        }
     }
 
     fn process_cpu() -> ProcessCpu {

@@ -11,6 +11,7 @@ mod durability;
 mod few_nodes;
 mod flush;
 mod harness;
+mod lanes;
 mod loading;
 mod replication;
 mod sentinel;
@@ -125,6 +126,7 @@ pub const ALL: &[Scenario] = &[
     cluster::MEMBERSHIP,
     access::SCENARIO,
     tls::SCENARIO,
+    lanes::SCENARIO,
 ];
 
 /// The scenario of this name.

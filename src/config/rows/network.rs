@@ -13,14 +13,22 @@ pub(super) const ROWS: &[Row] = &[
     .field(field!(client_output_buffer_limits)),
     Row::new("client-query-buffer-limit", Kind::memory(1_048_576, I64_MAX), "1073741824")
         .field(field!(client_query_buffer_limit_bytes)),
+    Row::new("events-per-io-thread", Kind::int(0, I32_MAX), "2").unlisted().moot(),
     Row::new("import-mode", Kind::Bool, "no").unlisted(),
-    Row::new("io-threads", Kind::int(1, 128), "1").immutable().moot(),
+    Row::new("io-threads", Kind::int(1, 128), "1").immutable().field(field!(io_threads)),
+    Row::new("io-threads-always-active", Kind::Bool, "no")
+        .immutable()
+        .unlisted()
+        .field(field!(io_threads_always_active)),
     Row::new("io-threads-do-reads", Kind::Bool, "no").immutable().moot(),
     Row::new("max-new-connections-per-cycle", Kind::int(1, 1000), "10").unlisted(),
     Row::new("max-new-tls-connections-per-cycle", Kind::int(1, 1000), "1").unlisted().moot(),
     Row::new("maxclients", Kind::int(1, U32_MAX), "10000").field(field!(maxclients)).apply(Apply::MaxClients),
     Row::new("mptcp", Kind::Bool, "no").immutable().unlisted(),
     Row::new("port", Kind::int(0, 65_535), "6379").field(field!(port)).apply(Apply::Listeners),
+    Row::new("min-io-threads-avoid-copy-reply", Kind::int(0, I32_MAX), "7").unlisted().moot(),
+    Row::new("min-string-size-avoid-copy-reply", Kind::int(0, I32_MAX), "16384").unlisted().moot(),
+    Row::new("min-string-size-avoid-copy-reply-threaded", Kind::int(0, I32_MAX), "65536").unlisted().moot(),
     Row::new("prefetch-batch-max-size", Kind::int(0, 128), "16").unlisted(),
     Row::new("protected-mode", Kind::Bool, "yes").field(field!(protected_mode)),
     Row::new("proto-max-bulk-len", Kind::memory(1_048_576, I64_MAX), "536870912")

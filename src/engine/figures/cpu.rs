@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::Unit::Seconds;
-use super::Value;
 use super::row::{Row, counter};
+use super::{Family, Field, Kind, Member, Value, View};
 
 pub(super) const ROWS: &[Row] = &[
     counter("used_cpu_sys", Seconds, |view| precise(view.engine.process_cpu.system)),
@@ -13,7 +13,24 @@ pub(super) const ROWS: &[Row] = &[
     counter("used_cpu_user_children", Seconds, |_| precise(Duration::ZERO)),
     counter("used_cpu_sys_main_thread", Seconds, |view| precise(view.engine.process_cpu.thread_system)),
     counter("used_cpu_user_main_thread", Seconds, |view| precise(view.engine.process_cpu.thread_user)),
+    // This thread never waits awake, so all its CPU time is work.
+    counter("used_active_time_main_thread", Seconds, |view| {
+        precise(view.engine.process_cpu.thread_system + view.engine.process_cpu.thread_user)
+    }),
+    Row::Each(Family {
+        prefix: "used_active_time_io_thread_",
+        label: "thread",
+        fields: &[Field { name: "", kind: Kind::Counter, unit: Seconds }],
+        read: lanes,
+    }),
 ];
+
+fn lanes<'a>(view: &View<'a>) -> Vec<Member<'a>> {
+    let numbered = (1..).zip(&view.engine.lanes.worked);
+    numbered
+        .map(|(number, worked)| Member { label: format!("{number}").into(), values: vec![precise(*worked)] })
+        .collect()
+}
 
 fn precise(time: Duration) -> Value<'static> {
     Value::Decimal(time.as_secs_f64(), 6)

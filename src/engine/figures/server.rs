@@ -34,7 +34,7 @@ pub(super) const ROWS: &[Row] = &[
     gauge("lru_clock", Seconds, |view| (view.now.wall.seconds() & LRU_CLOCK_MASK).into()),
     text("executable", |view| (&view.engine.identity.executable).into()),
     text("config_file", |view| (&view.engine.identity.config_file).into()),
-    flag("io_threads_active", never),
+    flag("io_threads_active", |view| (view.engine.lanes.active > 0).into()),
     gauge("shutdown_in_milliseconds", Milliseconds, |view| {
         view.engine.shutdown.time_left(view.now.mono).map(|left| left.as_millis()).into()
     }),

@@ -115,9 +115,13 @@ impl Engine {
         let Some(subscribers) = self.pubsub.spaces[space as usize].get(name) else { return 0 };
         let mut receivers = std::mem::take(&mut self.pubsub.receivers);
         receivers.extend(subscribers);
-        let mut message = Message::new(parts);
+        let (mut message, mut posted) = (Message::new(parts), [None; 2]);
         for client in &receivers {
-            self.send(*client, message.bytes(self.sessions[*client].version));
+            let version = self.sessions[*client].version;
+            let bytes = message.bytes(version);
+            if !self.post(*client, bytes, &mut posted[version as usize]) {
+                self.send(*client, bytes);
+            }
         }
         let sent = receivers.len();
         receivers.clear();
@@ -135,10 +139,7 @@ impl Engine {
         let first = session.outbox.is_empty();
         session.outbox.extend_from_slice(bytes);
         let unsent = session.outbox.len() + session.traffic.output_bytes;
-        let limit = self.config.client_output_buffer_limits.of(session.class());
-        if limit.hard_bytes != 0 && unsent as u64 > limit.hard_bytes {
-            self.close_over_limit(client, unsent);
-        } else if first {
+        if !self.close_if_over_hard_limit(client, unsent) && first {
             self.wake(client);
         }
     }

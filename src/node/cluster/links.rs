@@ -70,8 +70,8 @@ pub(super) async fn open<R: Runtime>(shared: Rc<Shared<R>>, link: LinkId, host: 
 
 /// The local and the remote address.
 fn ends(stream: &Wire<impl Stream>) -> Option<(IpAddr, IpAddr)> {
-    match (stream.socket.local_address(), stream.socket.peer_address()) {
-        (Ok(Address::Ip(local)), Ok(Address::Ip(remote))) => {
+    match stream.addresses() {
+        Ok((Address::Ip(remote), Address::Ip(local))) => {
             Some((local.ip().to_canonical(), remote.ip().to_canonical()))
         }
         _ => None,

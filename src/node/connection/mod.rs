@@ -18,9 +18,11 @@
 //! | `sending` | sends the replies |
 //! | `output`, `chunk` | replies that cannot be sent yet |
 //! | `blocked`, `script` | a client that waits for a key, or runs a long script |
+//! | `lent` | a connection whose socket a lane serves |
 
 mod blocked;
 mod chunk;
+mod lent;
 mod output;
 mod reading;
 mod running;
@@ -34,8 +36,8 @@ use std::task::{Context, Poll, ready};
 use tracing::debug;
 
 use super::shared::Shared;
-use crate::engine::Job;
 use crate::engine::session::{Closing, SessionHandle};
+use crate::engine::{Flow, Job};
 use crate::node::wire::Wire;
 use crate::protocol::request::{LargeArgument, Parser};
 use crate::replication::Blocks;
@@ -67,6 +69,12 @@ pub(super) struct Connection<R: Runtime> {
     /// Discarded data, in bytes, that this connection must free before it continues.
     owed_garbage: usize,
     received_bytes: u64,
+    /// Its turns since it last needed anything but replies, while lanes are in use.
+    plain_turns: u8,
+    /// Its last loan was not worth the moves.
+    was_loan_short: bool,
+    /// Its last requests have closed other connections.
+    has_killed: bool,
 }
 
 /// What a connection's task must do besides reading and writing.
@@ -80,7 +88,24 @@ pub(super) enum Event {
     Script,
     /// The client is a replica from now on.
     Replica,
+    /// The socket is to be lent to this lane.
+    Lent(usize),
     End,
+}
+
+impl Event {
+    fn of(flow: Flow) -> Option<Event> {
+        match flow {
+            Flow::Continue | Flow::Close => None,
+            Flow::Abort => Some(Event::End),
+            Flow::Replica => Some(Event::Replica),
+            Flow::Paused(until) => Some(Event::Paused(until)),
+            Flow::Blocked => Some(Event::Blocked),
+            Flow::Script => Some(Event::Script),
+            Flow::Job(job) => Some(Event::Job(job)),
+            Flow::SilentJob(job) => Some(Event::SilentJob(job)),
+        }
+    }
 }
 
 /// Which other tasks run before a connection that could continue.
@@ -120,6 +145,9 @@ impl<R: Runtime> Connection<R> {
             yielding: Yielding::No,
             owed_garbage: 0,
             received_bytes: 0,
+            plain_turns: 0,
+            was_loan_short: false,
+            has_killed: false,
         }
     }
 
@@ -136,6 +164,9 @@ impl<R: Runtime> Connection<R> {
                     R::come_back(cx);
                     return Poll::Pending;
                 }
+            }
+            if self.has_killed {
+                ready!(self.poll_killed(cx));
             }
             if self.shared.poll_mailbox(self.client, cx) {
                 self.take_outbox();
@@ -161,12 +192,17 @@ impl<R: Runtime> Connection<R> {
             }
             let progress = if std::mem::take(&mut self.unparsed) {
                 self.run_input(cx)
+            } else if let Some(lane) = self.next_lane() {
+                return Poll::Ready(Event::Lent(lane));
             } else {
                 ready!(self.poll_read(cx))
             };
             match progress {
                 Ok(Progress::Done) => {}
-                Ok(Progress::Stopped(event)) => return Poll::Ready(event),
+                Ok(Progress::Stopped(event)) => {
+                    self.plain_turns = 0;
+                    return Poll::Ready(event);
+                }
                 Err(e) => return Poll::Ready(self.lost("reading from", &e)),
             }
         }
@@ -188,6 +224,7 @@ impl<R: Runtime> Connection<R> {
         let outbox = std::mem::take(&mut self.shared.engine.borrow_mut().sessions[self.client].outbox);
         if !outbox.is_empty() {
             self.output.push(outbox);
+            self.count_turn(true);
             self.note_traffic(0, 0);
         }
     }

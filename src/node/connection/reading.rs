@@ -98,7 +98,7 @@ impl<R: Runtime> Connection<R> {
             return Poll::Ready(Ok(self.end_of_input()));
         }
         self.received_bytes += length as u64;
-        self.yielding = Yielding::ToAll;
+        (self.yielding, self.plain_turns) = (Yielding::ToAll, 0);
         self.copy_large();
         let Some(large) = &self.large else { return Poll::Ready(Ok(Progress::Done)) };
         let is_whole = large.missing() == 0;

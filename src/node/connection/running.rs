@@ -9,7 +9,7 @@ use super::reading::ROOM_BYTES;
 use super::{Connection, Event, Progress};
 use crate::engine::session::SessionHandle;
 use crate::engine::{Engine, Flow, Job};
-use crate::node::clock::now;
+use crate::node::clock::{later, now};
 use crate::node::scratch::Scratch;
 use crate::protocol::request::{Limits, Parser};
 use crate::runtime::{Now, Runtime};
@@ -120,9 +120,9 @@ impl<R: Runtime> Connection<R> {
         let is_alike = |i: usize| i + 1 < prepared.len() && prepared[i + 1].command == prepared[i].command;
         for (i, request) in batch.iter(input).enumerate() {
             let flow = engine.run(self.client, request, prepared[i], output, at);
-            let end = R::now();
-            engine.finish(self.client, request, prepared[i], end - at.mono + flow.sleeps(), at);
-            at.mono = end;
+            let end = later::<R>(at);
+            engine.finish(self.client, request, prepared[i], end.mono - at.mono + flow.sleeps(), at);
+            at = end;
             let mut stop = match flow {
                 Flow::Continue
                     if output.len() < OUTPUT_BURST_BYTES
@@ -147,17 +147,12 @@ impl<R: Runtime> Connection<R> {
                     }
                     None
                 }
-                Flow::Abort => Some(Event::End),
-                Flow::Replica => Some(Event::Replica),
                 Flow::Paused(until) => {
                     let event = Some(Event::Paused(until)).filter(|_| saves.is_empty());
                     let event = event.unwrap_or_else(|| Event::Job(Job::several(saves, output)));
                     return Some((batch.start(i), Progress::Stopped(event)));
                 }
-                Flow::Blocked => Some(Event::Blocked),
-                Flow::Script => Some(Event::Script),
-                Flow::Job(job) => Some(Event::Job(job)),
-                Flow::SilentJob(job) => Some(Event::SilentJob(job)),
+                flow => Event::of(flow),
             };
             if matches!(stop, Some(Event::End)) {
                 output.clear();
@@ -175,14 +170,8 @@ impl<R: Runtime> Connection<R> {
     /// other tasks run.
     fn pause_for_output(&mut self, engine: &mut Engine, output: &[u8], more: bool) -> Option<Event> {
         self.yield_if(more);
-        let class = engine.sessions[self.client].class();
-        let hard = engine.config.client_output_buffer_limits.of(class).hard_bytes;
         let unsent = self.output.unsent() + output.len() + engine.gap_bytes();
-        if hard == 0 || unsent as u64 <= hard {
-            return None;
-        }
-        engine.close_over_limit(self.client, unsent);
-        Some(Event::End)
+        engine.close_if_over_hard_limit(self.client, unsent).then_some(Event::End)
     }
 }
 

@@ -3,7 +3,6 @@
 //! Meanwhile no other client can access data. Their requests wait or get `-BUSY`, and they may kill the
 //! script. This client's further requests are not read until its script has ended.
 
-use std::task::Poll;
 use std::time::Duration;
 
 use super::Connection;
@@ -43,8 +42,7 @@ impl<R: Runtime> Connection<R> {
         self.unparsed = !self.input.is_empty();
         if self.unparsed {
             // The next request may be such a script too. So the reply is sent and other tasks run first.
-            self.shared.served.set(Some(self.client));
-            let _ = std::future::poll_fn(|cx| Poll::Ready(self.poll_flush(cx))).await;
+            self.send_at_once().await;
             R::yield_now().await;
         }
     }

@@ -32,7 +32,9 @@ impl<R: Runtime> Connection<R> {
         progress: &Progress,
         cx: &mut Context<'_>,
     ) -> io::Result<()> {
-        let has_closed = self.shared.deliver();
+        self.has_killed = self.shared.deliver();
+        let follows_other = scratch.takes_turns(self.client);
+        self.count_turn(follows_other);
         let gaps = self.shared.engine.borrow_mut().take_gaps();
         if !gaps.is_empty() {
             self.output.push_with_gaps(&scratch.output, gaps);
@@ -40,7 +42,7 @@ impl<R: Runtime> Connection<R> {
             self.note_traffic(received, 0);
             return Ok(());
         }
-        if self.may_hold(scratch, progress, has_closed) {
+        if self.may_hold(scratch, progress, follows_other) {
             self.output.hold(scratch.lend_output());
             self.yielding = self.yielding.max(Yielding::ToReady);
             self.note_traffic(received, 0);
@@ -71,8 +73,8 @@ impl<R: Runtime> Connection<R> {
     ///
     /// Replies are also held if a request has closed another connection. That connection ends first, so that
     /// it is closed when the client gets its reply.
-    fn may_hold(&self, scratch: &mut Scratch, progress: &Progress, has_closed: bool) -> bool {
-        (scratch.takes_turns(self.client) || has_closed)
+    fn may_hold(&self, scratch: &Scratch, progress: &Progress, follows_other: bool) -> bool {
+        (follows_other || self.has_killed)
             && matches!(progress, Progress::Done)
             && !self.ending
             && (1..=HELD_BYTES_MAX).contains(&scratch.output.len())
@@ -101,6 +103,12 @@ impl<R: Runtime> Connection<R> {
             self.shared.scratch.borrow_mut().take_back(buffer);
         }
         flushed.map_ok(drop)
+    }
+
+    /// Sends what can be sent without waiting. An error shows again at the next attempt.
+    pub(super) async fn send_at_once(&mut self) {
+        self.shared.served.set(Some(self.client));
+        let _ = std::future::poll_fn(|cx| Poll::Ready(self.poll_flush(cx))).await;
     }
 
     pub(super) fn is_over_limit(&mut self) -> bool {
@@ -135,11 +143,10 @@ impl<R: Runtime> Connection<R> {
         let mut engine = self.shared.engine.borrow_mut();
         self.owed_garbage += engine.take_owed_garbage();
         engine.sessions.set_traffic(self.client, traffic);
+        if received + sent > 0 {
+            engine.sessions.note_transfer(self.client);
+        }
         engine.evict_clients();
-        let stats = &mut engine.stats;
-        stats.total_net_input_bytes += received as u64;
-        stats.total_reads_processed += u64::from(received > 0);
-        stats.total_net_output_bytes += sent as u64;
-        stats.total_writes_processed += u64::from(sent > 0);
+        engine.stats.count_traffic(received, sent);
     }
 }

@@ -42,13 +42,17 @@ impl<R: Runtime> Connection<R> {
 
     /// The address of the other server, and that of this end.
     pub fn addresses(&self) -> io::Result<(Address, Address)> {
-        Ok((self.stream.socket.peer_address()?, self.stream.socket.local_address()?))
+        self.stream.addresses()
     }
 
     /// Whether a connection that was not used for a while is still open, and nothing has arrived on it.
     pub fn is_idle(&self) -> bool {
         self.bytes().is_empty()
-            && self.stream.socket.try_read(&mut [0]).is_err_and(|e| e.kind() == io::ErrorKind::WouldBlock)
+            && self
+                .stream
+                .socket()
+                .and_then(|socket| socket.try_read(&mut [0]))
+                .is_err_and(|e| e.kind() == io::ErrorKind::WouldBlock)
     }
 
     /// Received bytes that have not been used yet.

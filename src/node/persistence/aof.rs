@@ -136,18 +136,7 @@ pub(in crate::node) fn execute<R: Runtime>(
         let action = std::mem::replace(&mut actions[done], Action::Accept);
         done += 1;
         if let Action::Write { bytes } = action {
-            // Without execution in between, two inputs may request the same write (CONFIG SET twice in a
-            // pipeline).
-            if bytes > engine.aof.policy.held() {
-                continue;
-            }
-            let begun = engine.measure();
-            let is_delayed = log.delays_write(engine.debug.aof_write_delay, R::now());
-            let written = if is_delayed { Written::Portion { bytes: 0 } } else { log.write(bytes) };
-            if begun.is_some() {
-                engine.note_since("aof-write", begun, now::<R>());
-            }
-            engine.aof.policy.on_written(R::now(), bytes, written, &mut actions);
+            write(shared, engine, log, bytes, &mut actions);
         } else {
             act(shared, engine, log, action);
         }
@@ -155,6 +144,48 @@ pub(in crate::node) fn execute<R: Runtime>(
     actions.clear();
     engine.aof.actions = actions;
     engine.update_readers();
+}
+
+fn write<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    engine: &mut Engine,
+    log: &mut AofWriter<R>,
+    bytes: u64,
+    out: &mut Vec<Action>,
+) {
+    // Without execution in between, two inputs may request the same write (CONFIG SET twice in a pipeline).
+    if bytes > engine.aof.policy.held() || engine.aof.policy.delegated_write().is_some() {
+        return;
+    }
+    let is_delayed = log.delays_write(engine.debug.aof_write_delay, R::now());
+    if let Some(file) =
+        log.file.as_ref().filter(|_| !is_delayed && engine.lanes.delegated_bytes.contains(&bytes))
+        && let Some(ticket) = engine.aof.policy.delegate_write(R::now(), out)
+    {
+        return R::spawn(write_on_pool(shared.clone(), file.clone(), log.held.copy(bytes as usize), ticket));
+    }
+    let begun = engine.measure();
+    let written = if is_delayed { Written::Portion { bytes: 0 } } else { log.write(bytes) };
+    if begun.is_some() {
+        engine.note_since("aof-write", begun, now::<R>());
+    }
+    engine.aof.policy.on_written(R::now(), bytes, written, out);
+}
+
+/// The effects stay pending until they are written, so that a failed write can be tried again.
+async fn write_on_pool<R: Runtime>(shared: Rc<Shared<R>>, file: Rc<R::File>, effects: Vec<u8>, ticket: u64) {
+    let (wanted, begun) = (effects.len(), R::now());
+    R::be_preempted().await;
+    let appended = file.append_on_pool(effects).await;
+    R::be_preempted().await;
+    let (mut engine, mut log) = (shared.engine.borrow_mut(), shared.aof.borrow_mut());
+    execute(&shared, &mut engine, &mut log);
+    if engine.aof.policy.delegated_write() == Some(ticket) {
+        let written = log.note_appended(wanted, appended);
+        engine.note_latency("aof-write", R::now() - begun, now::<R>());
+        engine.aof.decide(|policy, out| policy.on_delegated_write(R::now(), wanted as u64, written, out));
+        execute(&shared, &mut engine, &mut log);
+    }
 }
 
 fn act<R: Runtime>(shared: &Rc<Shared<R>>, engine: &mut Engine, log: &mut AofWriter<R>, action: Action) {
@@ -182,6 +213,7 @@ fn act<R: Runtime>(shared: &Rc<Shared<R>>, engine: &mut Engine, log: &mut AofWri
         Action::NextFile => log.go_on_in_next(),
         Action::Discard { bytes } => log.held.forget(bytes as usize),
         Action::Acknowledge { through } => {
+            shared.loans.borrow_mut().release(through);
             while let Some(client) = log.reached(through) {
                 shared.wake(client);
             }

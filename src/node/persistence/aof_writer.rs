@@ -15,7 +15,7 @@ use super::owned::Owned;
 use super::portion::Arrivals;
 use crate::engine::session::SessionHandle;
 use crate::persistence::aof::{Annotator, Manifest, Rewrite, Sums, Written};
-use crate::runtime::{File, Monotonic, Runtime};
+use crate::runtime::{Appended, File, Monotonic, Runtime, append_counted};
 
 /// Maximum size of one write to the file.
 const PIECE_BYTES: usize = 1024 * 1024;
@@ -124,21 +124,28 @@ impl<R: Runtime> AofWriter<R> {
             let piece = self.held.first(PIECE_BYTES.min(bytes - done));
             let length = piece.len();
             let appended = match &self.file {
-                Some(file) => append_some(&**file, piece),
+                Some(file) => append_counted(piece, |rest| file.append(rest)),
                 None => Err((0, io::ErrorKind::NotFound.into())),
             };
-            let appended_bytes = appended.as_ref().map_or_else(|(bytes, _)| *bytes, |()| length);
-            self.held.forget(appended_bytes);
-            done += appended_bytes;
-            if let Err((_, e)) = appended {
-                return Written::Part { bytes: done as u64, error: error_text(&e) };
+            if let Written::Part { bytes, error } = self.note_appended(length, appended) {
+                return Written::Part { bytes: done as u64 + bytes, error };
             }
+            done += length;
             if done < bytes && portion.may_end(done, &self.held) {
                 self.arrivals = Some(arrivals);
                 return Written::Portion { bytes: done as u64 };
             }
         }
         Written::All
+    }
+
+    /// Drops as many of the pending effects as were appended.
+    pub(super) fn note_appended(&mut self, wanted: usize, appended: Appended) -> Written {
+        self.held.forget(appended.as_ref().map_or_else(|(bytes, _)| *bytes, |()| wanted));
+        appended.map_or_else(
+            |(bytes, e)| Written::Part { bytes: bytes as u64, error: error_text(&e) },
+            |()| Written::All,
+        )
     }
 
     /// Truncates the file by `bytes`.
@@ -156,17 +163,4 @@ impl<R: Runtime> AofWriter<R> {
             self.file = Some(next);
         }
     }
-}
-
-/// Appends all bytes. An error contains the number of bytes that were appended before it.
-fn append_some(file: &impl File, bytes: &[u8]) -> Result<(), (usize, io::Error)> {
-    let mut done = 0;
-    while done < bytes.len() {
-        match file.append(&bytes[done..]) {
-            Ok(0) => return Err((done, io::ErrorKind::WriteZero.into())),
-            Ok(appended) => done += appended,
-            Err(e) => return Err((done, e)),
-        }
-    }
-    Ok(())
 }

@@ -82,6 +82,16 @@ impl Held {
         &first[..limit.min(first.len())]
     }
 
+    /// A copy of the first pending bytes.
+    pub fn copy(&self, bytes: usize) -> Vec<u8> {
+        let mut copy = Vec::with_capacity(bytes);
+        copy.extend_from_slice(self.first(bytes));
+        for chunk in self.chunks.iter().skip(1) {
+            copy.extend_from_slice(&chunk.bytes[..chunk.bytes.len().min(bytes - copy.len())]);
+        }
+        copy
+    }
+
     /// Whether the written bytes may end within an atomic batch.
     pub fn is_within_batch(&self) -> bool {
         self.is_within_batch
@@ -154,6 +164,7 @@ mod tests {
                     prop_assert_eq!(push(&mut held, step, number, bytes), bytes);
                     expected.extend(std::iter::repeat_n(number, bytes));
                 } else {
+                    prop_assert!(held.copy(bytes).iter().eq(expected.iter().take(bytes)));
                     let first = held.first(bytes);
                     prop_assert!(!first.is_empty() || bytes == 0 || expected.is_empty());
                     let taken: Vec<u8> = expected.drain(..first.len()).collect();

@@ -12,7 +12,7 @@ mod lobby;
 mod records;
 mod secured;
 
-use std::io;
+use std::io::{self, ErrorKind};
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
@@ -20,7 +20,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 pub(super) use secured::{Dialler, Secured, Service};
 
-use crate::runtime::Stream;
+use crate::runtime::{Address, Detached, Runtime, Stream};
 use records::Records;
 
 /// A socket, and the state of TLS if that is used.
@@ -28,18 +28,56 @@ use records::Records;
 /// Nothing needs to be flushed: a write is complete only when the socket has all of it. After an incomplete write, the
 /// next one must begin with the bytes that were left.
 pub(super) struct Wire<S: Stream> {
-    /// For addresses and options.
-    pub socket: S,
+    /// `None` while it is with another thread, or if it could not be moved.
+    socket: Option<S>,
     tls: Option<Box<Records>>,
+}
+
+/// A [`Wire`] on its way to another thread.
+pub(super) struct DetachedWire {
+    socket: Option<Detached>,
+    tls: Option<Box<Records>>,
+}
+
+impl DetachedWire {
+    pub fn attach<R: Runtime>(self) -> Wire<R::Stream> {
+        Wire { socket: self.socket.and_then(|socket| R::attach(socket).ok()), tls: self.tls }
+    }
 }
 
 impl<S: Stream> Wire<S> {
     pub fn plain(socket: S) -> Wire<S> {
-        Wire { socket, tls: None }
+        Wire { socket: Some(socket), tls: None }
     }
 
     fn encrypted(socket: S, session: rustls::Connection) -> Wire<S> {
-        Wire { socket, tls: Some(Box::new(Records::new(session))) }
+        Wire { socket: Some(socket), tls: Some(Box::new(Records::new(session))) }
+    }
+
+    /// Without the closing alert, OpenSSL reports an error instead of the end of the stream.
+    fn say_goodbye(&mut self) {
+        if let Wire { socket: Some(socket), tls: Some(tls) } = self {
+            tls.session.send_close_notify();
+            let _ = tls.send(&mut |bytes| socket.try_write(bytes));
+        }
+    }
+
+    /// For options.
+    pub fn socket(&self) -> io::Result<&S> {
+        Ok(self.socket.as_ref().ok_or(ErrorKind::NotConnected)?)
+    }
+
+    /// The address of the other end, and that of this one.
+    pub fn addresses(&self) -> io::Result<(Address, Address)> {
+        Ok((self.socket()?.peer_address()?, self.socket()?.local_address()?))
+    }
+
+    /// Takes the connection out of this thread. What is left fails at every use.
+    pub fn detach<R: Runtime<Stream = S>>(&mut self) -> DetachedWire {
+        DetachedWire {
+            socket: self.socket.take().and_then(|socket| R::detach(socket).ok()),
+            tls: self.tls.take(),
+        }
     }
 
     pub fn is_encrypted(&self) -> bool {
@@ -53,9 +91,10 @@ impl<S: Stream> Wire<S> {
 
     /// Writes as many bytes as the socket takes without waiting.
     pub fn try_write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let socket = self.socket.as_ref().ok_or(ErrorKind::NotConnected)?;
         match &mut self.tls {
-            None => self.socket.try_write(bytes),
-            Some(tls) => tls.write(bytes, &mut |bytes| self.socket.try_write(bytes)),
+            None => socket.try_write(bytes),
+            Some(tls) => tls.write(bytes, &mut |bytes| socket.try_write(bytes)),
         }
     }
 }
@@ -68,8 +107,9 @@ impl<S: Stream> AsyncRead for Wire<S> {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         match self.get_mut() {
-            Wire { socket, tls: None } => Pin::new(socket).poll_read(cx, buffer),
-            Wire { socket, tls: Some(tls) } => tls.poll_read(socket, cx, buffer),
+            Wire { socket: None, .. } => Poll::Ready(Err(ErrorKind::NotConnected.into())),
+            Wire { socket: Some(socket), tls: None } => Pin::new(socket).poll_read(cx, buffer),
+            Wire { socket: Some(socket), tls: Some(tls) } => tls.poll_read(socket, cx, buffer),
         }
     }
 }
@@ -78,8 +118,9 @@ impl<S: Stream> AsyncWrite for Wire<S> {
     #[inline]
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         match self.get_mut() {
-            Wire { socket, tls: None } => Pin::new(socket).poll_write(cx, bytes),
-            Wire { socket, tls: Some(tls) } => tls.poll_write(socket, cx, bytes),
+            Wire { socket: None, .. } => Poll::Ready(Err(ErrorKind::NotConnected.into())),
+            Wire { socket: Some(socket), tls: None } => Pin::new(socket).poll_write(cx, bytes),
+            Wire { socket: Some(socket), tls: Some(tls) } => tls.poll_write(socket, cx, bytes),
         }
     }
 
@@ -88,16 +129,13 @@ impl<S: Stream> AsyncWrite for Wire<S> {
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.socket).poll_shutdown(cx)
+        self.say_goodbye();
+        Pin::new(self.socket.as_mut().ok_or(ErrorKind::NotConnected)?).poll_shutdown(cx)
     }
 }
 
-/// Without the closing alert, OpenSSL reports an error instead of the end of the stream.
 impl<S: Stream> Drop for Wire<S> {
     fn drop(&mut self) {
-        if let Some(tls) = &mut self.tls {
-            tls.session.send_close_notify();
-            let _ = tls.send(&mut |bytes| self.socket.try_write(bytes));
-        }
+        self.say_goodbye();
     }
 }

@@ -234,6 +234,21 @@ fn a_large_write_is_acknowledged_when_it_is_done() {
 }
 
 #[test]
+fn writes_on_another_thread_leave_room_for_the_sync() {
+    let (mut log, mut out) = (Script::on(Fsync::EverySecond).log, Vec::new());
+    log.on_effects(at(998), 10, &mut out);
+    for millis in [999, 1000] {
+        assert!(log.delegate_write(at(millis - 1), &mut out).is_some());
+        log.on_effects(at(millis), 10, &mut out);
+        log.on_delegated_write(at(millis), 10, Written::All, &mut out);
+    }
+    assert_eq!(log.delegate_write(at(1000), &mut out), None);
+    log.on_written(at(1000), 10, Written::All, &mut out);
+    let shown: Vec<String> = out.iter().map(show).collect();
+    assert_eq!(shown, ["write 10", "write 10", "ack 10", "write 10", "sync #3", "ack 30"]);
+}
+
+#[test]
 fn what_a_sync_held_up_stays_acknowledged_while_it_is_written() {
     let mut script = Script::on(Fsync::EverySecond);
     script.effects(500, 10);
@@ -368,6 +383,8 @@ struct World {
     exited: bool,
     write_fails: bool,
     resting: bool,
+    /// Writes that another thread has yet to do: ticket, file and length.
+    delegated: Vec<(u64, usize, u64)>,
     always: bool,
 }
 
@@ -392,6 +409,7 @@ impl World {
             exited: false,
             write_fails: false,
             resting: false,
+            delegated: Vec::new(),
             always: fsync == Fsync::Always,
         }
     }
@@ -411,8 +429,9 @@ impl World {
 
     fn execute(&mut self, action: Action) {
         match action {
-            Action::Write { bytes } => self.write(bytes),
+            Action::Write { bytes } => self.begin_write(bytes),
             Action::Sync { ticket } => {
+                assert!(!self.is_writing(), "a sync during a write");
                 let (file, asked) = (self.file, self.pieces.len());
                 self.syncs.push(Sync { ticket, file, asked, begun: asked });
             }
@@ -443,7 +462,33 @@ impl World {
         (self.held, self.held_from) = (self.held - bytes, self.held_from + bytes);
     }
 
-    fn write(&mut self, wanted: u64) {
+    fn is_writing(&self) -> bool {
+        self.delegated.iter().any(|(_, file, _)| *file == self.file)
+    }
+
+    fn begin_write(&mut self, bytes: u64) {
+        assert!(!self.is_writing(), "two writes at once");
+        let mut more = Vec::new();
+        match (bytes < 12).then(|| self.log.delegate_write(at(self.now), &mut more)).flatten() {
+            Some(ticket) => self.delegated.push((ticket, self.file, bytes)),
+            None => {
+                let written = self.write(bytes);
+                self.log.on_written(at(self.now), bytes, written, &mut more);
+            }
+        }
+        self.execute_all(more);
+    }
+
+    fn delegated_write_ends(&mut self) {
+        let Some((ticket, file, bytes)) = self.delegated.pop() else { return };
+        assert_eq!(self.log.delegated_write() == Some(ticket), file == self.file);
+        if file == self.file {
+            let written = self.write(bytes);
+            self.tell(|log, now, out| log.on_delegated_write(now, bytes, written, out));
+        }
+    }
+
+    fn write(&mut self, wanted: u64) -> Written {
         assert!(!self.unsound.contains(&self.file), "written after a failed sync");
         let earlier = self.pieces.iter().filter(|piece| piece.file < self.file);
         let fresh = self.rewriting == Some(Rewrite::Fresh);
@@ -456,14 +501,11 @@ impl World {
             self.pieces.push(Piece { file: self.file, from, through, is_durable: false });
             self.take(bytes);
         }
-        let written = match bytes == wanted {
+        match bytes == wanted {
             true => Written::All,
             false if is_much => Written::Portion { bytes },
             false => Written::Part { bytes, error: "ENOSPC".into() },
-        };
-        let mut more = Vec::new();
-        self.log.on_written(at(self.now), wanted, written, &mut more);
-        self.execute_all(more);
+        }
     }
 
     fn cut_back(&mut self, bytes: u64) {
@@ -489,6 +531,7 @@ impl World {
     }
 
     fn check(&mut self, through: u64) {
+        assert!(!self.is_writing() || through <= self.held_from, "acknowledged while it is being written");
         let durable = self.durable();
         if self.always {
             assert!(through <= durable, "{through} acknowledged, {durable} durable");
@@ -556,6 +599,7 @@ impl World {
             7 => self.write_fails = number.is_multiple_of(4),
             8 => self.go_on(),
             9 => self.sync_begins(),
+            10 | 11 => self.delegated_write_ends(),
             _ => {
                 self.now += number % 1500;
                 self.tell(AofPolicy::on_tick);
@@ -575,6 +619,7 @@ impl World {
         for _ in 0..100 {
             self.now += 1000;
             self.tell(AofPolicy::on_tick);
+            self.delegated_write_ends();
             while self.resting {
                 self.go_on();
             }
@@ -594,7 +639,7 @@ proptest! {
     #[test]
     fn no_reply_leaves_before_its_time(
         always: bool,
-        events in prop::collection::vec((0..12u8, any::<u64>()), 1..80),
+        events in prop::collection::vec((0..14u8, any::<u64>()), 1..80),
     ) {
         let mut world = World::new(if always { Fsync::Always } else { Fsync::EverySecond });
         for (event, number) in events {

@@ -60,6 +60,15 @@ impl Batch {
         }
     }
 
+    /// Keeps only the first requests.
+    pub fn truncate(&mut self, requests: usize) {
+        self.requests.truncate(requests);
+        self.places.truncate(self.requests.last().map_or(0, |last| last.end));
+        if self.is_empty() {
+            self.unquoted.clear();
+        }
+    }
+
     /// The request number `index`. `input` must be the bytes that were parsed.
     ///
     /// # Panics

@@ -96,7 +96,24 @@ impl Parser {
     pub fn parse(&mut self, input: &[u8], limits: &Limits, batch_max: usize, batch: &mut Batch) -> Parsed {
         batch.clear();
         self.needs = 0;
-        let mut consumed = 0;
+        self.parse_from(input, 0, limits, batch_max, batch)
+    }
+
+    /// Adds all complete requests from `start` on to a batch that has those of other connections before it. An unfinished
+    /// one has to be parsed again from its beginning.
+    pub fn parse_behind(input: &[u8], start: usize, limits: &Limits, batch: &mut Batch) -> Parsed {
+        Parser::default().parse_from(input, start, limits, usize::MAX, batch)
+    }
+
+    #[inline(always)]
+    fn parse_from(
+        &mut self,
+        input: &[u8],
+        mut consumed: usize,
+        limits: &Limits,
+        batch_max: usize,
+        batch: &mut Batch,
+    ) -> Parsed {
         while consumed < input.len() && batch.len() < batch_max {
             let index = batch.len();
             match self.parse_one(input, consumed, limits, batch) {

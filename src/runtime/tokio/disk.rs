@@ -6,7 +6,7 @@
     reason = "src/runtime is where the operating system may be used"
 )]
 
-use super::super::{File, OpenMode};
+use super::super::{Appended, File, OpenMode, append_counted};
 use super::aside;
 
 use std::future::Future;
@@ -43,6 +43,14 @@ impl File for DiskFile {
             (&*file).write_all(&bytes)?;
             if sync { file.sync_data() } else { Ok(()) }
         })
+    }
+
+    fn append_on_pool(&self, bytes: Vec<u8>) -> impl Future<Output = Appended> + 'static {
+        let file = self.append.clone();
+        let job = ::tokio::task::spawn_blocking(move || {
+            append_counted(&bytes, |rest| uninterrupted(|| (&*file).write(rest)))
+        });
+        async move { job.await.map_err(|e| (0, io::Error::other(e)))? }
     }
 
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {

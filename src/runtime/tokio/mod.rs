@@ -10,6 +10,7 @@ pub mod allocator;
 mod aside;
 mod disk;
 pub mod host;
+mod lane;
 pub mod log;
 mod names;
 mod network;
@@ -21,7 +22,7 @@ pub mod supervisor;
 pub use disk::DiskFile;
 pub use network::{Socket, SocketListener};
 
-use super::{Monotonic, OpenMode, Phase, ProcessCpu, ProcessMemory, Program, Runtime, UnixTime};
+use super::{Detached, Monotonic, OpenMode, Phase, ProcessCpu, ProcessMemory, Program, Runtime, UnixTime};
 
 use std::future::Future;
 use std::hash::{BuildHasher, RandomState};
@@ -102,6 +103,36 @@ impl Runtime for Tokio {
     fn yield_now() -> impl Future<Output = ()> + 'static {
         // If the task woke itself instead, tokio would run it dozens of times before it polls the network.
         ::tokio::task::yield_now()
+    }
+
+    fn cores() -> usize {
+        lane::cores()
+    }
+
+    #[cfg(target_os = "linux")]
+    fn idle_time() -> Option<Duration> {
+        lane::idle_time()
+    }
+
+    fn start_lane<F: Future<Output = ()> + 'static>(
+        name: String,
+        main: impl FnOnce() -> F + Send + 'static,
+    ) -> io::Result<()> {
+        lane::start(name, main)
+    }
+
+    async fn nap(duration: Duration) {
+        // tokio's timers count milliseconds.
+        std::thread::sleep(duration);
+        Self::yield_now().await;
+    }
+
+    fn detach(stream: Socket) -> io::Result<Detached> {
+        lane::detach(stream)
+    }
+
+    fn attach(stream: Detached) -> io::Result<Socket> {
+        lane::attach(stream)
     }
 
     fn sleep_until(deadline: Monotonic) -> impl Future<Output = ()> + 'static {

@@ -43,6 +43,6 @@ mod walked;
 
 pub use handle::{EntryRef, OwnedEntry};
 pub use lookup::{Entry, Occupied, Vacant};
-pub use store::Table;
+pub use store::{Table, prefetch_value};
 pub use walk::{ExpireLimits, ExpireStep, below};
 pub use walked::Walked;

@@ -115,8 +115,7 @@ impl<V: Payload> Table<V> {
     /// Prefetches the table's own fields. Among thousands of tables, they are seldom in the cache.
     #[inline]
     pub fn prefetch_fields(&self) {
-        let start = std::ptr::from_ref(self).cast::<u8>();
-        (0..size_of::<Self>()).step_by(size_of::<Bucket>()).for_each(|at| prefetch(start.wrapping_add(at)));
+        prefetch_value(self);
     }
 
     /// Prefetches the cache line of bucket `index`.
@@ -154,6 +153,9 @@ impl<V: Payload> Table<V> {
                 prefetch(bucket.entry(index).wrapping_add(ENTRY_BYTES_PREFETCHED - 1));
                 return;
             }
+        }
+        if let Some(overflow) = bucket.link() {
+            prefetch(overflow.cast());
         }
     }
 
@@ -374,6 +376,13 @@ const ENTRY_BYTES_PREFETCHED: usize = 48;
 /// The offsets that a walk prefetches in each entry, because it reads entries completely. Beyond them the
 /// processor recognises the sequential reads and prefetches by itself.
 const WALKED_PREFETCHED: [usize; 3] = [0, 64, 127];
+
+/// Prefetches a value's own bytes, not what it points to.
+#[inline]
+pub fn prefetch_value<T: ?Sized>(value: &T) {
+    let start = std::ptr::from_ref(value).cast::<u8>();
+    (0..size_of_val(value)).step_by(size_of::<Bucket>()).for_each(|at| prefetch(start.wrapping_add(at)));
+}
 
 #[inline]
 fn prefetch(at: *const u8) {

@@ -61,10 +61,12 @@
 //! | `pump` | what can be done after each input |
 //! | `rewrite` | how rewrites begin, end, and are tried again |
 //! | `inputs` | all other inputs |
+//! | `delegated` | writes that another thread does |
 //!
 //! Each file uses only those above it.
 
 mod actions;
+mod delegated;
 mod gather;
 mod inputs;
 mod pump;

@@ -18,6 +18,9 @@ impl AofPolicy {
             return;
         }
         self.ask_for_fresh(now, out);
+        if self.delegated.is_some() {
+            return self.acknowledge(now, out);
+        }
         if let Some(bytes) = self.due_write(now) {
             return out.push(Action::Write { bytes });
         }
@@ -93,13 +96,17 @@ impl AofPolicy {
             State::On if self.is_hurried => self.written >= self.accepted,
             State::On | State::Fresh { .. } => match self.fsync() {
                 Fsync::Always => self.gather.is_over(now, self.accepted),
-                Fsync::EverySecond => now - self.synced_at >= SYNC_INTERVAL,
-                Fsync::No => false,
+                Fsync::EverySecond | Fsync::No => self.is_second_over(now),
             },
         };
         if is_due {
             self.begin_sync(now, out);
         }
+    }
+
+    /// Whether `everysec` wants its next sync.
+    pub(super) fn is_second_over(&self, now: Monotonic) -> bool {
+        self.fsync() == Fsync::EverySecond && now - self.synced_at >= SYNC_INTERVAL
     }
 
     fn begin_sync(&mut self, now: Monotonic, out: &mut Vec<Action>) {
@@ -125,6 +132,7 @@ impl AofPolicy {
                 // Syncs are suspended during a rewrite. But effects must be written, so that a crash of the
                 // process does not lose them.
                 Fsync::No if self.settings.fsync == Fsync::Always => self.written,
+                _ if self.delegated.is_some() => self.written,
                 _ if self.portions != Portions::None && self.is_prompt => {
                     // A crash of the process must not lose what was acknowledged.
                     self.spares_readers = true;

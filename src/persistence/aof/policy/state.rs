@@ -80,6 +80,8 @@ pub struct AofPolicy {
     pub(super) synced_at: Monotonic,
     pub(super) gather: Gather,
     pub(super) portions: Portions,
+    /// The ticket of the write that another thread is doing.
+    pub(super) delegated: Option<u64>,
     /// Whether the effects that are being written in portions were not acknowledged when the write began.
     pub(super) is_prompt: bool,
     /// Whether clients that only read need no acknowledgement, see [`AofPolicy::spares_readers`].
@@ -121,6 +123,7 @@ impl AofPolicy {
             synced_at: Monotonic::default(),
             gather: Gather::default(),
             portions: Portions::None,
+            delegated: None,
             is_prompt: false,
             spares_readers: false,
             postponed: None,
@@ -258,8 +261,13 @@ impl AofPolicy {
     /// Stops writing to the current file and syncing it.
     pub(super) fn leave_file(&mut self, out: &mut Vec<Action>) {
         self.running = None;
-        (self.write_retry, self.postponed, self.portions) = (None, None, Portions::None);
+        self.forget_write();
         self.discard(self.accepted - self.written, out);
+    }
+
+    fn forget_write(&mut self) {
+        (self.write_retry, self.postponed, self.delegated, self.portions) =
+            (None, None, None, Portions::None);
     }
 
     pub(super) fn discard(&mut self, bytes: u64, out: &mut Vec<Action>) {
@@ -271,7 +279,7 @@ impl AofPolicy {
 
     pub(super) fn next_file(&mut self, out: &mut Vec<Action>) {
         self.state = State::On;
-        (self.write_retry, self.postponed, self.portions) = (None, None, Portions::None);
+        self.forget_write();
         out.push(Action::NextFile);
         self.accept(out);
     }

@@ -11,18 +11,18 @@ mod liveness;
 mod sending;
 
 use std::io;
-use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use tokio::io::{AsyncRead, ReadBuf};
+use tokio::io::ReadBuf;
 use tracing::{info, warn};
 
 use super::snapshot;
 use crate::engine::session::{Closing, SessionHandle, Traffic};
 use crate::engine::{Engine, Flow, address_text};
 use crate::node::clock::now;
+use crate::node::lane::Outlet;
 use crate::node::replication::following::link;
 use crate::node::scratch::Scratch;
 use crate::node::shared::Shared;
@@ -48,7 +48,7 @@ enum Event {
 
 struct Link<R: Runtime> {
     shared: Rc<Shared<R>>,
-    stream: Wire<R::Stream>,
+    stream: Outlet<R>,
     client: SessionHandle,
     parser: Parser,
     /// An incomplete request.
@@ -77,11 +77,11 @@ pub(in crate::node) async fn serve<R: Runtime>(
     let traffic = shared.engine.borrow().sessions[client].traffic;
     if shared.engine.borrow().config.repl_disable_tcp_nodelay {
         // An error does not matter: the option only reduces the number of packets.
-        let _ = stream.socket.set_nodelay(false);
+        let _ = stream.socket().and_then(|socket| socket.set_nodelay(false));
     }
     let mut link = Link {
         shared: shared.clone(),
-        stream,
+        stream: Outlet::Direct(stream),
         client,
         parser: Parser::default(),
         input,
@@ -116,6 +116,10 @@ impl<R: Runtime> Link<R> {
             return;
         }
         loop {
+            // One that uses SYNC acknowledges nothing. So a shutdown must know what the socket has taken.
+            if self.replica(|replica| replica.is_online && !replica.is_old) == Some(true) {
+                self.shared.loans.borrow_mut().relay(self.client, &mut self.stream);
+            }
             let mut tick = std::pin::pin!(R::sleep(TICK));
             let event = std::future::poll_fn(|cx| match self.poll(cx) {
                 Poll::Ready(event) => Poll::Ready(event),
@@ -183,7 +187,7 @@ impl<R: Runtime> Link<R> {
             let length = {
                 let mut scratch = shared.scratch.borrow_mut();
                 let mut buffer = ReadBuf::new(&mut scratch.input);
-                std::task::ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer))?;
+                std::task::ready!(self.stream.poll_read(cx, &mut buffer))?;
                 let read = buffer.filled();
                 self.input.extend_from_slice(read);
                 read.len()

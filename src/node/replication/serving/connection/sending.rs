@@ -1,10 +1,8 @@
 //! Sends replies, the snapshot and the replication stream to a replica.
 
 use std::io;
-use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
-use tokio::io::AsyncWrite;
 use tracing::info;
 
 use super::{Link, name};
@@ -27,7 +25,7 @@ impl<R: Runtime> Link<R> {
     fn poll_unsent(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         while self.unsent_from < self.unsent.len() {
             let rest = &self.unsent[self.unsent_from..];
-            let written = ready!(Pin::new(&mut self.stream).poll_write(cx, rest))?;
+            let written = ready!(self.stream.poll_write(cx, rest))?;
             self.unsent_from += written;
             self.sent_bytes += written as u64;
         }
@@ -75,7 +73,7 @@ impl<R: Runtime> Link<R> {
         if next.is_empty() {
             return Poll::Ready(Ok(None));
         }
-        let bytes = ready!(Pin::new(&mut self.stream).poll_write(cx, next))?;
+        let bytes = ready!(self.stream.poll_write(cx, next))?;
         transfer.took(self.client, bytes as u64);
         self.sent_bytes += bytes as u64;
         Poll::Ready(Ok(Some(bytes)))
@@ -129,7 +127,7 @@ impl<R: Runtime> Link<R> {
             if next.is_empty() {
                 break Poll::Ready(Ok(()));
             }
-            match Pin::new(&mut self.stream).poll_write(cx, next) {
+            match self.stream.poll_write(cx, next) {
                 Poll::Ready(Ok(bytes)) => {
                     replica.on_sent(bytes as u64);
                     self.sent_bytes += bytes as u64;

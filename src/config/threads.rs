@@ -1,0 +1,38 @@
+//! What `io-threads` means on a machine.
+
+use super::Config;
+
+/// Without `io-threads`, lanes are used from this number of cores on. One core is left to the kernel and to saves.
+const CORES_MIN: usize = 4;
+/// Without `io-threads`, there are at most this many threads.
+const THREADS_MAX: usize = 16;
+
+impl Config {
+    /// The number of lanes that a node may start.
+    pub fn lanes_max(&self, cores: usize) -> usize {
+        let threads = match self.io_threads {
+            _ if self.sentinel.is_some() => 1,
+            given if self.io_threads_always_active => given,
+            given if given > 1 || self.has_line("io-threads") => given.min(cores),
+            _ if cores >= CORES_MIN => THREADS_MAX.min(cores - 1),
+            _ => 1,
+        };
+        threads.saturating_sub(1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Config;
+
+    #[test]
+    fn the_limit_follows_the_cores_unless_a_line_sets_it() {
+        for (line, cores, lanes) in
+            [("", 2, 0), ("", 8, 6), ("", 64, 15), ("io-threads 1", 8, 0), ("io-threads 8", 2, 1)]
+        {
+            let mut config = Config::default();
+            config.load("redis.conf", line.as_bytes(), &mut |_| Ok(Vec::new())).unwrap();
+            assert_eq!(config.lanes_max(cores), lanes, "{line} on {cores}");
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! What the engine knows of the node's I/O threads.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use super::client::SessionHandle;
+
+/// The figures of the lanes, as the node last measured them, and news for their connections.
+#[derive(Debug, Default)]
+pub struct Lanes {
+    /// The number of lanes that get connections.
+    pub active: usize,
+    /// For each lane that has been started, how long it has worked.
+    pub worked: Vec<Duration>,
+    /// The sizes of those writes to the AOF that another thread does.
+    pub delegated_bytes: Range<u64>,
+    /// Messages for lent connections, each once.
+    pub bulletin: Vec<u8>,
+    /// The clients with lent connections that have messages or have to be closed.
+    pub woken: Vec<SessionHandle>,
+    /// Always empty in production; tests set it to verify the checkers.
+    pub faults: LaneFaults,
+}
+
+/// Injected bugs of lanes, and settings for simulations.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct LaneFaults {
+    /// Connections are recalled by chance. In a simulation code takes no time, so load would move none.
+    pub moves_by_chance: bool,
+    /// A lane stops reading with so many bursts under way, each of one client. The real limits need thousands of clients.
+    pub small_bursts_max: Option<usize>,
+    /// The burst with which a lane reaches its limit is lost.
+    pub drops_when_full: bool,
+    /// The session of a killed client ends before its connection is back, so that another client may get its handle.
+    pub ends_early: bool,
+    /// Requests of a client that has been killed still run.
+    pub serves_killed: bool,
+    /// A reply overtakes the messages that wait for its client.
+    pub replies_overtake: bool,
+    /// Replies do not wait for the AOF.
+    pub skips_gate: bool,
+    /// A lane returns a connection whose burst is under way.
+    pub returns_early: bool,
+    /// What a socket has not taken is lost when its connection returns.
+    pub drops_unsent: bool,
+}

@@ -1,0 +1,58 @@
+//! The part of a request's preparation that needs no engine, so that another thread can do it.
+
+use super::command::{Flag, Group};
+use super::prepared::{CommandId, Prepared};
+use super::table::{CommandTable, Row};
+use crate::keyspace::Hasher;
+use crate::protocol::request::Request;
+
+/// The command table and the secret of the key hash. Neither changes after the start.
+pub struct Lookup {
+    table: CommandTable,
+    hasher: Hasher,
+    /// For each command.
+    is_plain: Vec<bool>,
+}
+
+impl Lookup {
+    pub(super) fn new(table: &CommandTable, hasher: Hasher) -> Lookup {
+        Lookup { table: table.clone(), hasher, is_plain: table.rows().iter().map(is_plain).collect() }
+    }
+
+    /// Prepares a request. `None` unless it may run while its connection is on another thread.
+    #[inline]
+    pub(super) fn prepare(&self, request: Request<'_>) -> Option<Prepared> {
+        let prepared = prepare(&self.table, &self.hasher, self.table.find(request.arg(0))?, request);
+        prepared.command.is_some_and(|id| self.is_plain[id as usize]).then_some(prepared)
+    }
+}
+
+/// Commands that concern the server or the connection may leave a job, which must begin before any other request runs.
+fn is_plain(row: &Row) -> bool {
+    let has_data = match row.command.group {
+        Group::Server | Group::Cluster | Group::Sentinel => false,
+        Group::Connection | Group::PubSub => row.has(Flag::Fast),
+        _ => true,
+    };
+    has_data && ![Flag::Admin, Flag::NoAuth, Flag::Migrates].into_iter().any(|flag| row.has(flag))
+}
+
+/// Finds the sub-command, and hashes the first key.
+#[inline(always)]
+pub(super) fn prepare(
+    table: &CommandTable,
+    hasher: &Hasher,
+    mut id: CommandId,
+    request: Request<'_>,
+) -> Prepared {
+    let mut row = table.row(id);
+    if !row.subcommands.is_empty()
+        && request.len() > 1
+        && let Some(sub) = table.find_subcommand(id, request.arg(1))
+    {
+        (id, row) = (sub, table.row(sub));
+    }
+    let has_key = row.first_key != 0 && row.first_key < request.len();
+    let key = has_key.then(|| hasher.key(request.arg(row.first_key)));
+    Prepared { command: Some(id), key: key.map(|key| (key.hash, key.slot)) }
+}

@@ -1,0 +1,168 @@
+//! The periodic work: measures the load, starts lanes, and moves connections as the plan says.
+
+use std::ops::Range;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+use tracing::{debug, info, warn};
+
+use super::balance::{Load, Plan};
+use super::link::Link;
+use super::loans::Loans;
+use super::{posting, serving};
+use crate::engine::{Engine, Lookup};
+use crate::node::lane::{self, Report, Setup};
+use crate::node::shared::Shared;
+use crate::runtime::{Monotonic, Runtime};
+
+const PERIOD: Duration = Duration::from_millis(100);
+/// The writes to the AOF that are delegated if there are spare cores. A smaller one costs less than waking a thread, and a
+/// larger one is done in portions.
+const DELEGATED_BYTES: Range<u64> = 8 << 10..1 << 20;
+
+/// Totals from which a [`Load`] is computed.
+#[derive(Clone, Copy, Default)]
+struct Totals {
+    at: Monotonic,
+    engine: Duration,
+    lanes: Duration,
+    calls: u64,
+    /// Asked only while another lane is wanted, since that takes long on a large machine.
+    idle: Option<Duration>,
+}
+
+impl Totals {
+    fn of(engine: &Engine, at: Monotonic) -> Totals {
+        let (cpu, stats) = (engine.process_cpu, &engine.stats);
+        let calls = stats.total_reads_processed + stats.total_writes_processed;
+        Totals {
+            at,
+            engine: cpu.thread_user + cpu.thread_system,
+            lanes: engine.lanes.worked.iter().sum(),
+            idle: None,
+            calls,
+        }
+    }
+
+    fn since(self, before: Totals) -> Load {
+        let seconds = (self.at - before.at).as_secs_f64();
+        let percent = |now: Duration, then| (now.saturating_sub(then).as_secs_f64() * 100.0 / seconds) as u32;
+        Load {
+            engine_percent: percent(self.engine, before.engine),
+            lanes_percent: percent(self.lanes, before.lanes),
+            idle_percent: self.idle.zip(before.idle).map_or(0, |(now, then)| percent(now, then)),
+            calls_per_second: (self.calls.saturating_sub(before.calls) as f64 / seconds) as u64,
+        }
+    }
+}
+
+/// It exists only if the node may have lanes.
+pub(in crate::node) struct Keeper {
+    lanes_max: usize,
+    has_spare_cores: bool,
+    reports: UnboundedSender<(usize, Report)>,
+    lookup: Arc<Lookup>,
+    totals: Totals,
+}
+
+impl Keeper {
+    pub fn start<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Keeper> {
+        let (engine, cores) = (&mut *shared.engine.borrow_mut(), R::cores());
+        let lanes_max = engine.config.lanes_max(cores);
+        if lanes_max > 0 || engine.config.io_threads > 1 {
+            info!("Threads that may serve clients: {}. Usable cores: {cores}.", lanes_max + 1);
+        }
+        (lanes_max > 0).then(|| Keeper::new(shared, engine, lanes_max, cores))
+    }
+
+    fn new<R: Runtime>(
+        shared: &Rc<Shared<R>>,
+        engine: &mut Engine,
+        lanes_max: usize,
+        cores: usize,
+    ) -> Keeper {
+        let has_spare_cores = cores > lanes_max.max(2);
+        let (reports, received) = unbounded_channel();
+        R::spawn(serving::run(shared.clone(), received));
+        R::spawn(posting::run(shared.clone()));
+        let mut keeper = Keeper {
+            lanes_max,
+            has_spare_cores,
+            reports,
+            lookup: Arc::new(engine.lookup()),
+            totals: Totals::default(),
+        };
+        keeper.adopt::<R>(Plan::default(), engine, &mut shared.loans.borrow_mut());
+        keeper
+    }
+
+    /// Call it at least once in a period, after the engine has been told its CPU time.
+    pub fn tend<R: Runtime>(&mut self, shared: &Shared<R>, now: Monotonic) {
+        if now - self.totals.at < PERIOD {
+            return;
+        }
+        let (engine, loans) = (&mut *shared.engine.borrow_mut(), &mut *shared.loans.borrow_mut());
+        engine.lanes.worked = loans.links.iter().map(|link| link.worked).collect();
+        let load = self.measure::<R>(engine, loans.plan, now);
+        self.adopt::<R>(loans.plan.next(load, self.lanes_max), engine, loans);
+        loans.rebalance();
+        look_after::<R>(engine, loans);
+    }
+
+    fn measure<R: Runtime>(&mut self, engine: &Engine, plan: Plan, now: Monotonic) -> Load {
+        let before = std::mem::replace(&mut self.totals, Totals::of(engine, now));
+        if plan.is_strained(self.totals.since(before), self.lanes_max) {
+            // Where the system does not tell, one core counts as always idle.
+            self.totals.idle = R::idle_time().or(Some(now - Monotonic::default()));
+        }
+        self.totals.since(before)
+    }
+
+    fn adopt<R: Runtime>(&mut self, plan: Plan, engine: &mut Engine, loans: &mut Loans) {
+        let plan = if engine.config.io_threads_always_active { Plan::with(self.lanes_max) } else { plan };
+        while loans.links.len() < plan.lanes.min(self.lanes_max) {
+            self.add_lane::<R>(engine, loans);
+        }
+        loans.plan = if plan.lanes > self.lanes_max { Plan::with(self.lanes_max) } else { plan };
+        engine.lanes.delegated_bytes = match loans.plan.lanes {
+            1.. if engine.config.io_threads_always_active => 0..DELEGATED_BYTES.end,
+            1.. if self.has_spare_cores => DELEGATED_BYTES,
+            _ => 0..0,
+        };
+        if std::mem::replace(&mut engine.lanes.active, loans.plan.lanes) != loans.plan.lanes {
+            debug!("I/O threads in use besides the main thread: {}", loans.plan.lanes);
+        }
+    }
+
+    fn add_lane<R: Runtime>(&mut self, engine: &Engine, loans: &mut Loans) {
+        let (number, reports, lookup) = (loans.links.len(), self.reports.clone(), self.lookup.clone());
+        match lane::start::<R>(Setup {
+            number,
+            reports,
+            lookup,
+            has_spare_cores: self.has_spare_cores,
+            faults: engine.lanes.faults,
+        }) {
+            Ok(orders) => loans.links.push(Link::new(orders)),
+            Err(e) => {
+                warn!("Can't start a further I/O thread: {e}");
+                self.lanes_max = number;
+            }
+        }
+    }
+}
+
+/// Does what is too costly for each burst: the memory of clients, and replies that the AOF holds up for long.
+fn look_after<R: Runtime>(engine: &mut Engine, loans: &mut Loans) {
+    loans.clients().for_each(|client| engine.sessions.set_traffic(client, engine.sessions[client].traffic));
+    for lane in 0..loans.links.len() {
+        if loans.links[lane].is_stalled() {
+            loans.divert(lane);
+        }
+    }
+    if engine.lanes.faults.moves_by_chance {
+        loans.recall_if(|_| R::random().is_multiple_of(8));
+    }
+}

@@ -1,0 +1,99 @@
+//! The queue to one lane, with the orders that wait for the AOF.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use crate::engine::session::SessionHandle;
+use crate::node::lane::{Order, Parcel};
+
+/// Output limits do not see the messages that are on their way to a lane. So they are at most this much for all its clients.
+const POSTED_BYTES_MAX: u64 = 16 << 20;
+
+pub(super) struct Link {
+    orders: UnboundedSender<Order>,
+    /// Each with the position of the AOF that must be acknowledged first.
+    held: VecDeque<(u64, Order)>,
+    /// The position for which the first of them waited at the last check.
+    awaited: Option<u64>,
+    /// A recall must not wait for the AOF: nobody would see a blocked client leave, and a suspended script stops all others.
+    pub is_urgent: bool,
+    /// The number of its connections that have not been recalled.
+    pub connections: usize,
+    /// How long the lane has worked.
+    pub worked: Duration,
+    /// Who gets which part of the next bulletin.
+    shares: Vec<(SessionHandle, Range<usize>)>,
+    /// The weight of all parcels, and of those that the lane has reported as taken.
+    posted_bytes: u64,
+    pub taken_bytes: u64,
+}
+
+impl Link {
+    pub fn new(orders: UnboundedSender<Order>) -> Link {
+        let (held, awaited, is_urgent, connections, worked, shares, posted_bytes, taken_bytes) =
+            Default::default();
+        Link { orders, held, awaited, is_urgent, connections, worked, shares, posted_bytes, taken_bytes }
+    }
+
+    /// Sends an order behind all earlier ones, and not before the AOF has acknowledged the position, if there is one.
+    pub fn send(&mut self, order: Order, position: Option<u64>) {
+        if position.is_none() && self.held.is_empty() {
+            return self.send_at_once(order);
+        }
+        if let Order::Answer(_) = order {
+            self.send_at_once(Order::GoOn);
+        }
+        self.held.push_back((position.unwrap_or(0), order));
+    }
+
+    /// For an order that concerns none of the lane's present connections, or whose turn has come.
+    pub fn send_at_once(&self, order: Order) {
+        // A lane ends only with the node.
+        let _ = self.orders.send(order);
+    }
+
+    pub fn address(&mut self, client: SessionHandle, range: Range<usize>) {
+        self.shares.extend((!range.is_empty()).then_some((client, range)));
+    }
+
+    /// Sends the bulletin, if a part of it has been addressed.
+    pub fn post(&mut self, bulletin: &Arc<Vec<u8>>, position: Option<u64>) {
+        if !self.shares.is_empty() {
+            let parcel = Parcel::new(bulletin.clone(), std::mem::take(&mut self.shares));
+            self.posted_bytes += parcel.weight_bytes;
+            self.send(Order::Post(parcel), position);
+        }
+    }
+
+    pub fn is_behind(&self) -> bool {
+        self.posted_bytes - self.taken_bytes > POSTED_BYTES_MAX
+    }
+
+    /// Takes all output out of the orders that are held.
+    pub fn take_held_output(&mut self) -> Vec<(SessionHandle, Vec<u8>)> {
+        let take = |(_, order): &mut (u64, Order)| match order {
+            Order::Answer(burst) => {
+                burst.parts().map(|part| (burst.client(part), burst.take_replies(part).to_vec())).collect()
+            }
+            Order::Post(parcel) => parcel.take().map(|(client, bytes)| (client, bytes.to_vec())).collect(),
+            _ => Vec::new(),
+        };
+        self.held.iter_mut().flat_map(take).collect()
+    }
+
+    pub fn release(&mut self, acknowledged: u64) {
+        while let Some((_, order)) = self.held.pop_front_if(|(position, _)| *position <= acknowledged) {
+            self.send_at_once(order);
+        }
+    }
+
+    /// Whether an order has been held since the last call.
+    pub fn is_stalled(&mut self) -> bool {
+        let first = self.held.front().map(|(position, _)| *position);
+        std::mem::replace(&mut self.awaited, first) == first && first.is_some()
+    }
+}

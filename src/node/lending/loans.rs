@@ -1,0 +1,155 @@
+//! Which connection is lent to which lane, and what waits for its return.
+
+use std::task::Waker;
+
+use super::balance::Plan;
+use super::link::Link;
+use crate::engine::Flow;
+use crate::engine::burst::Interruption;
+use crate::engine::session::SessionHandle;
+use crate::node::lane::{Leftovers, Order, Outlet};
+use crate::node::wire::DetachedWire;
+use crate::runtime::Runtime;
+
+/// A connection that has been idle for this many periods is recalled. So the number of a lane's connections says how busy
+/// it is.
+const IDLE_PERIODS: u8 = 100;
+
+struct Loan {
+    client: SessionHandle,
+    lane: u8,
+    idle_periods: u8,
+    /// Set from the recall on.
+    homecoming: Option<Box<Homecoming>>,
+}
+
+/// What a recalled connection finds. The output in these fields is sent in their order.
+#[derive(Default)]
+pub(in crate::node) struct Homecoming {
+    pub leftovers: Option<Box<Leftovers>>,
+    /// Output that was taken out of the queue to the lane.
+    pub diverted: Vec<u8>,
+    pub interruption: Option<Interruption>,
+}
+
+/// The lanes and their connections, as the engine's thread sees them.
+#[derive(Default)]
+pub(in crate::node) struct Loans {
+    pub(super) links: Vec<Link>,
+    pub(super) plan: Plan,
+    /// By the index of their sessions.
+    all: Vec<Option<Loan>>,
+    /// Tasks to be woken when a connection is back.
+    pub watchers: Vec<Waker>,
+}
+
+impl Loans {
+    /// The lane for a busy connection. `None` if it is to stay.
+    pub fn lane_for(&self, client: SessionHandle) -> Option<usize> {
+        self.emptiest().filter(|_| !self.plan.keeps(client.index()))
+    }
+
+    fn emptiest(&self) -> Option<usize> {
+        (0..self.plan.lanes).min_by_key(|lane| self.links[*lane].connections)
+    }
+
+    pub fn lend(&mut self, client: SessionHandle, wire: DetachedWire, lane: usize) {
+        self.all.resize_with(self.all.len().max(client.index() + 1), || None);
+        self.all[client.index()] = Some(Loan { client, lane: lane as u8, idle_periods: 0, homecoming: None });
+        self.links[lane].connections += 1;
+        self.links[lane].send_at_once(Order::Serve(client, wire));
+    }
+
+    /// Lets a lane carry the bytes of a replica from now on, if lanes are in use.
+    pub fn relay<R: Runtime>(&mut self, replica: SessionHandle, outlet: &mut Outlet<R>) {
+        if let Some(lane) = replica.index().checked_rem(self.plan.lanes)
+            && let Some(relay) = outlet.relay()
+        {
+            self.links[lane].send_at_once(Order::Relay(relay));
+        }
+    }
+
+    /// Notes that a connection is in use. Returns its lane, unless it has been recalled.
+    #[inline]
+    pub(super) fn touch(&mut self, client: SessionHandle) -> Option<usize> {
+        let loan = self.all[client.index()].as_mut().filter(|loan| loan.homecoming.is_none())?;
+        loan.idle_periods = 0;
+        Some(loan.lane.into())
+    }
+
+    /// Recalls a connection, unless that has been done. `None` if it is not lent.
+    pub fn recall(&mut self, client: SessionHandle) -> Option<&mut Homecoming> {
+        let loan = self.all[client.index()].as_mut()?;
+        let link = &mut self.links[usize::from(loan.lane)];
+        Some(loan.homecoming.get_or_insert_with(|| {
+            link.connections -= 1;
+            link.send(Order::Recall(client), None);
+            Box::default()
+        }))
+    }
+
+    /// Recalls a connection whose request has left something to do.
+    pub(super) fn interrupt(&mut self, client: SessionHandle, interruption: Interruption) {
+        if let Some(lane) = self.touch(client) {
+            self.links[lane].is_urgent |= matches!(interruption.flow, Flow::Blocked | Flow::Script);
+        }
+        if let Some(homecoming) = self.recall(client) {
+            homecoming.interruption = Some(interruption);
+        }
+    }
+
+    /// Takes a connection if it is back. [`Loans::end`] must follow.
+    pub fn take_back(&mut self, client: SessionHandle) -> Option<Homecoming> {
+        let homecoming = self.all[client.index()].as_mut()?.homecoming.as_deref_mut()?;
+        homecoming.leftovers.is_some().then(|| std::mem::take(homecoming))
+    }
+
+    pub fn end(&mut self, client: SessionHandle) {
+        self.all[client.index()] = None;
+        self.watchers.drain(..).for_each(Waker::wake);
+    }
+
+    /// The clients whose connections are away.
+    pub fn clients(&self) -> impl Iterator<Item = SessionHandle> {
+        self.all.iter().flatten().map(|loan| loan.client)
+    }
+
+    /// Recalls the connections for which the function says so.
+    pub fn recall_if(&mut self, mut is_wanted: impl FnMut(SessionHandle) -> bool) {
+        let wanted: Vec<_> = self.clients().filter(|client| is_wanted(*client)).collect();
+        wanted.into_iter().for_each(|client| _ = self.recall(client));
+    }
+
+    /// Sends what has waited for this position of the AOF.
+    pub fn release(&mut self, acknowledged: u64) {
+        self.links.iter_mut().for_each(|link| link.release(acknowledged));
+    }
+
+    /// Takes all output out of the orders that are held, and recalls its connections. Each then waits for the AOF by
+    /// itself, so that a slow disk holds up no more clients than without lanes.
+    pub(super) fn divert(&mut self, lane: usize) {
+        for (client, bytes) in self.links[lane].take_held_output() {
+            self.recall(client).into_iter().for_each(|homecoming| homecoming.diverted.extend(&bytes));
+        }
+        self.links[lane].release(u64::MAX);
+    }
+
+    /// Recalls connections that are idle, or that the plan wants elsewhere. Call it once in a period.
+    pub(super) fn rebalance(&mut self) {
+        let fair =
+            self.links.iter().map(|link| link.connections).sum::<usize>().div_ceil(self.plan.lanes.max(1));
+        for index in 0..self.all.len() {
+            let Some(loan) = &mut self.all[index] else { continue };
+            loan.idle_periods = loan.idle_periods.saturating_add(1);
+            let (client, lane, is_idle) =
+                (loan.client, usize::from(loan.lane), loan.idle_periods > IDLE_PERIODS);
+            if is_idle
+                || self.plan.keeps(index)
+                || lane >= self.plan.lanes
+                || self.links[lane].connections > fair
+            {
+                self.recall(client);
+            }
+        }
+    }
+}

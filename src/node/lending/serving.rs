@@ -1,0 +1,122 @@
+//! The task that takes the lanes' reports and runs their bursts.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use tokio::sync::mpsc::UnboundedReceiver;
+
+use super::loans::Loans;
+use crate::engine::Engine;
+use crate::engine::burst::Burst;
+use crate::node::clock::{later, now};
+use crate::node::effects::flush_effects;
+use crate::node::lane::{Order, Report};
+use crate::node::shared::Shared;
+use crate::runtime::{Now, Runtime};
+
+/// After this time, replies leave. Bursts within it share one write to the AOF.
+const TURN: Duration = Duration::from_micros(100);
+/// How long a shutdown waits for lanes to send what they hold.
+const DRAIN_MAX: Duration = Duration::from_secs(1);
+
+/// Bursts that have run, each with its lane.
+type Answered = Vec<(usize, Box<Burst>)>;
+
+pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>, mut reports: UnboundedReceiver<(usize, Report)>) {
+    let mut answered = Answered::new();
+    while let Some(first) = reports.recv().await {
+        R::be_preempted().await;
+        while shared.frozen_until.get() > R::now() {
+            R::sleep_until(shared.frozen_until.get()).await;
+        }
+        // All that waits now, since each connection of this thread has had a turn too.
+        let waiting = (0..reports.len()).flat_map(|_| reports.try_recv());
+        let mut round = [first].into_iter().chain(waiting).peekable();
+        while round.peek().is_some() {
+            take_all(&shared, &mut round, &mut answered);
+            send_back(&shared, &mut answered);
+        }
+        if !reports.is_empty() {
+            R::yield_now().await;
+        }
+    }
+}
+
+fn take_all<R: Runtime>(
+    shared: &Shared<R>,
+    mut reports: impl Iterator<Item = (usize, Report)>,
+    answered: &mut Answered,
+) {
+    let (engine, loans, mut now) =
+        (&mut *shared.engine.borrow_mut(), &mut *shared.loans.borrow_mut(), now::<R>());
+    let end = now.mono + TURN;
+    while now.mono < end
+        && let Some((lane, report)) = reports.next()
+    {
+        match report {
+            Report::Requests(burst) => answered.push((lane, run_burst::<R>(engine, loans, burst, &mut now))),
+            Report::Stuck(client) => _ = loans.recall(client),
+            Report::Returned(client, leftovers) => {
+                _ = loans.recall(client).map(|homecoming| homecoming.leftovers = Some(leftovers));
+                shared.wake(client);
+            }
+            Report::Totals(worked, bytes) => {
+                (loans.links[lane].worked, loans.links[lane].taken_bytes) = (worked, bytes)
+            }
+        }
+    }
+}
+
+fn run_burst<R: Runtime>(
+    engine: &mut Engine,
+    loans: &mut Loans,
+    mut burst: Box<Burst>,
+    now: &mut Now,
+) -> Box<Burst> {
+    engine.prefetch_burst(&burst);
+    *now = later::<R>(*now);
+    for part in burst.parts() {
+        let client = burst.client(part);
+        let is_killed = engine.sessions.get(client).is_some_and(|session| session.closing.is_some());
+        let may_run =
+            if is_killed { engine.lanes.faults.serves_killed } else { loans.touch(client).is_some() };
+        if !may_run {
+            loans.recall(client);
+        } else if let Some(interruption) = engine.run_part(&mut burst, part, now, later::<R>) {
+            loans.interrupt(client, interruption);
+        }
+    }
+    burst
+}
+
+fn send_back<R: Runtime>(shared: &Rc<Shared<R>>, answered: &mut Answered) {
+    let Some((_, last)) = answered.last() else { return };
+    shared.scratch.borrow_mut().takes_turns(last.client(0));
+    shared.deliver();
+    let position = awaited_position(shared);
+    let (spares_readers, mut loans) =
+        (shared.engine.borrow().aof.policy.spares_readers(), shared.loans.borrow_mut());
+    answered.drain(..).for_each(|(lane, burst)| loans.links[lane].send(Order::Answer(burst), position));
+    for lane in 0..loans.links.len() {
+        if std::mem::take(&mut loans.links[lane].is_urgent) || spares_readers {
+            loans.divert(lane);
+        }
+    }
+}
+
+/// Passes on the effects. Returns the position of the AOF for which output must wait, if it must.
+pub(super) fn awaited_position<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<u64> {
+    flush_effects(shared);
+    let engine = shared.engine.borrow();
+    let policy = &engine.aof.policy;
+    (policy.accepted() > policy.acknowledged() && !engine.lanes.faults.skips_gate).then(|| policy.accepted())
+}
+
+/// Recalls all connections for a shutdown, and waits until their lanes have sent what they held.
+pub(in crate::node) async fn drain<R: Runtime>(shared: &Shared<R>) {
+    shared.loans.borrow_mut().recall_if(|_| true);
+    let deadline = R::now() + DRAIN_MAX;
+    while shared.loans.borrow().clients().next().is_some() && R::now() < deadline {
+        R::sleep(Duration::from_millis(1)).await;
+    }
+}
