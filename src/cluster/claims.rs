@@ -140,6 +140,7 @@ impl Cluster {
             return;
         }
         if !self.my_head().is_voter() && (is_successor || self.settings.allow_replica_migration) {
+            let to = self.heir().filter(|_| !is_successor).unwrap_or(to);
             warn!("Configuration change detected. Reconfiguring myself as a replica of {to}");
             if is_successor {
                 self.report.last_failover = format!(
@@ -154,6 +155,12 @@ impl Cluster {
         if self.myself().is_primary() {
             self.lost = self.lost.or(lost);
         }
+    }
+
+    /// The node of this shard that has slots. A replaced primary may learn only afterwards that one slot had been moved
+    /// to another shard. It must not follow that slot.
+    fn heir(&self) -> Option<NodeId> {
+        self.voters().find(|owner| owner.shard == self.my_head().shard).map(|owner| owner.id)
     }
 
     /// Makes this node a replica of a primary.

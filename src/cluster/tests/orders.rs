@@ -44,6 +44,16 @@ fn messages_from_before_a_failover_do_not_undo_it() {
 }
 
 #[test]
+fn a_replaced_primary_stays_in_its_shard_if_its_last_slot_goes_elsewhere() {
+    let (mut trial, mut successor, mut importer) = (Trial::new(1), claim(4, 5), claim(2, 4));
+    let moved = [0].into_iter().collect();
+    successor.header.claim.slots = successor.header.claim.slots.without(&moved);
+    importer.header.claim.slots = importer.header.claim.slots.or(&moved);
+    [successor, importer].iter().for_each(|message| trial.receive(message));
+    assert_eq!(trial.cluster.myself().primary(), Some(id(4)));
+}
+
+#[test]
 fn votes_count_once_and_only_in_their_epoch() {
     let mut trial = after_failure(4);
     trial.tick(55);
