@@ -6,7 +6,7 @@ use super::contact::Contact;
 use super::events::Level;
 use super::group::{Group, Member, Subject};
 use super::hello::Hello;
-use super::info::{Info, Role};
+use super::info::{Info, Role, Upstream};
 use super::link::ServerId;
 use super::server::Server;
 use super::settings::Settings;
@@ -43,6 +43,8 @@ impl Group {
         if has_turned || has_restarted || is_first || is_back {
             server.role_since = now;
         }
+        // Another sentinel may have turned a former primary before this one has seen it return.
+        let has_old_data = server.is_replaced && server.info.upstream == Upstream::Never;
         server.is_replaced &= server.info.role == Role::Primary && !has_followed;
         if before.follows != server.info.follows || is_first {
             server.follows_since = now;
@@ -72,6 +74,7 @@ impl Group {
                 self.remember_past(&stream);
                 self.note_promotion(common, id, now);
             }
+            Role::Replica if has_old_data => self.remember_past(&self.servers[&id].info.streams[0].clone()),
             Role::Replica => {}
         }
         self.explain_return(common, id, now);

@@ -354,7 +354,7 @@ impl Group {
         self.streams.truncate(STREAMS_MAX);
     }
 
-    /// Remembers the replication ID of a server that says that it is a primary, and is not the group's.
+    /// Remembers the replication ID that a server has had as a primary while the group had another one.
     pub fn remember_past(&mut self, stream: &String) {
         if !stream.is_empty() && !self.past_streams.contains(stream) {
             self.past_streams.insert(0, stream.clone());

@@ -60,6 +60,15 @@ fn a_replica_with_the_data_of_a_former_primary_is_not_taken_for_the_one_with_the
 
 #[test]
 fn a_replica_that_followed_a_former_primary_until_the_end_is_not_promoted() {
+    fail_after_a_former_primary_was_followed(false);
+}
+
+#[test]
+fn nor_is_it_if_another_sentinel_has_turned_that_primary_first() {
+    fail_after_a_former_primary_was_followed(true);
+}
+
+fn fail_after_a_former_primary_was_followed(is_turned: bool) {
     let mut trial = Trial::new(3, "");
     trial.kill(7000);
     trial.pass(5);
@@ -68,7 +77,10 @@ fn a_replica_that_followed_a_former_primary_until_the_end_is_not_promoted() {
     // The former primary returns with a new replication ID, and is followed by one replica.
     let data = ("b".repeat(40), 500);
     let server = Server { stream: data.0.clone(), offset: data.1, keys: 9, ..Default::default() };
-    trial.servers.insert(7000, server);
+    trial.servers.insert(
+        7000,
+        Server { follows: is_turned.then_some(primary), link_down: is_turned.then_some(-1), ..server },
+    );
     trial.pass_tenths(12);
     trial.kill(primary);
     let server = trial.servers.get_mut(&late).unwrap();
