@@ -26,13 +26,15 @@ const EVICT_PERCENT: u32 = 10;
 const EVICT_STEPS_MAX: usize = 200;
 /// Minimum number of clients checked for idleness in a tick. All clients are checked within a second.
 const CLIENTS_MIN: usize = 5;
+/// Without commands, the memory of the process is read only once in so many ticks.
+const IDLE_MEMORY_TICKS: u64 = 10;
 
 /// A sentinel has no data, and few clients.
 const SENTINEL_TICK: Duration = Duration::from_secs(1);
 
 /// Runs the periodic work until the node ends.
 pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
-    let (mut ticks, mut keeper) = (0, Keeper::start(&shared));
+    let (mut ticks, mut commands, mut keeper) = (0, 0, Keeper::start(&shared));
     loop {
         let tick = tick_length(&shared.engine.borrow());
         R::sleep(tick).await;
@@ -50,6 +52,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         link::step_failover(&shared);
         free_garbage(&shared);
         let at = now::<R>();
+        read_memory::<R>(&mut shared.engine.borrow_mut(), ticks, &mut commands);
         housekeeping(&shared, ticks, at);
         keeper.iter_mut().for_each(|keeper| keeper.tend(&shared, at.mono));
         shared.deliver();
@@ -117,9 +120,16 @@ fn free_garbage<R: Runtime>(shared: &Rc<Shared<R>>) {
     });
 }
 
+/// The allocator's figures cost more with each thread. An idle server would spend most of its time on them.
+fn read_memory<R: Runtime>(engine: &mut Engine, ticks: u64, commands: &mut u64) {
+    let is_idle = std::mem::replace(commands, engine.stats.total_commands_processed) == *commands;
+    if !is_idle || ticks.is_multiple_of(IDLE_MEMORY_TICKS) {
+        engine.process_memory = R::process_memory();
+    }
+}
+
 fn housekeeping<R: Runtime>(shared: &Shared<R>, ticks: u64, at: Now) {
     let mut engine = shared.engine.borrow_mut();
-    engine.process_memory = R::process_memory();
     engine.process_cpu = R::process_cpu();
     engine.sample_rates(at.mono);
     engine.sessions.ticked_at = at.mono;
