@@ -1,6 +1,7 @@
-//! The server under test. Each transcript gets its own process.
+//! The server under test. Each transcript gets its own process, in an empty directory.
 
-use std::path::PathBuf;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -36,56 +37,51 @@ impl Target {
 
     /// Starts a process with additional options. It ends when the returned value is dropped.
     pub fn start(&self, options: &[String]) -> Result<Server, String> {
-        self.start_with(|port| {
-            let port = port.to_string();
-            let own = ["--port", &port, "--bind", "127.0.0.1", "--save", ""];
-            let mut arguments = [&own.map(String::from), options].concat();
-            if options.iter().any(|option| option == "--cluster-enabled") {
-                arguments.extend(["--dir".into(), self.empty_directory(&port)?]);
-            }
-            Ok(arguments)
+        self.start_with(|port, _| {
+            let own = ["--port", &port.to_string(), "--bind", "127.0.0.1", "--save", ""].map(String::from);
+            Ok([&own, options].concat())
         })
-    }
-
-    /// A node of a cluster must not find the nodes.conf of another.
-    fn empty_directory(&self, port: &str) -> Result<String, String> {
-        let path = self.directory.join(format!("node-{port}"));
-        let _ = std::fs::remove_dir_all(&path);
-        std::fs::create_dir(&path).map_err(|error| error.to_string())?;
-        Ok(path.display().to_string())
     }
 
     /// Starts a sentinel with these lines in its configuration file.
     pub fn start_sentinel(&self, lines: &[String]) -> Result<Server, String> {
-        self.start_with(|port| {
-            let file = self.directory.join(format!("sentinel-{port}.conf"));
-            let text = format!("port {port}\nbind 127.0.0.1\n{}\n", lines.join("\n"));
-            std::fs::write(&file, text).map_err(|error| error.to_string())?;
+        self.start_with(|port, directory| {
+            let file = directory.join("sentinel.conf");
+            std::fs::write(&file, format!("port {port}\nbind 127.0.0.1\n{}\n", lines.join("\n")))?;
             Ok(vec![file.display().to_string(), "--sentinel".into()])
         })
     }
 
-    /// Starts a process with the arguments that belong to its port.
-    fn start_with(&self, arguments: impl Fn(u16) -> Result<Vec<String>, String>) -> Result<Server, String> {
+    /// Starts a process with the arguments that belong to its port and directory.
+    fn start_with(
+        &self,
+        arguments: impl Fn(u16, &Path) -> io::Result<Vec<String>>,
+    ) -> Result<Server, String> {
         let mut reason = String::new();
         for _ in 0..PORTS_TRIED_MAX {
-            let port = free_port();
-            match self.start_on(port, &arguments(port)?) {
-                Ok(server) => return Ok(server),
+            let mut server = self.spawn(&arguments).map_err(|error| format!("{}: {error}", self.program))?;
+            match server.wait_until_ready() {
+                Ok(()) => return Ok(server),
                 Err(error) => reason = error,
             }
         }
         Err(format!("{} does not start: {reason}", self.program))
     }
 
-    fn start_on(&self, port: u16, arguments: &[String]) -> Result<Server, String> {
+    fn spawn(&self, arguments: impl Fn(u16, &Path) -> io::Result<Vec<String>>) -> io::Result<Server> {
+        let port = free_port();
+        let directory = self.empty_directory(port)?;
         let mut command = Command::new(&self.program);
-        command.args(&self.arguments).args(arguments);
-        command.current_dir(&self.directory).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        let process = command.spawn().map_err(|error| error.to_string())?;
-        let mut server = Server { process, port };
-        server.wait_until_ready()?;
-        Ok(server)
+        command.args(&self.arguments).args(arguments(port, &directory)?);
+        command.current_dir(&directory).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        Ok(Server { process: command.spawn()?, port, directory })
+    }
+
+    /// A server must not load the RDB file, AOF or nodes.conf that another has left, in this run or an earlier one.
+    fn empty_directory(&self, port: u16) -> io::Result<PathBuf> {
+        let path = self.directory.join(format!("server-{}-{port}", std::process::id()));
+        let _ = std::fs::remove_dir_all(&path);
+        std::fs::create_dir_all(&path).map(|()| path)
     }
 }
 
@@ -94,6 +90,7 @@ pub struct Server {
     process: Child,
     /// The port on which it listens.
     pub port: u16,
+    directory: PathBuf,
 }
 
 impl Server {
@@ -128,6 +125,7 @@ impl Drop for Server {
     fn drop(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();
+        let _ = std::fs::remove_dir_all(&self.directory);
     }
 }
 
