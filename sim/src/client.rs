@@ -31,7 +31,12 @@ impl Client {
         for command in commands {
             encode(&mut bytes, command);
         }
-        SimRuntime::timeout(self.patience, self.stream.write_all(&bytes)).await?
+        self.send_bytes(&bytes).await
+    }
+
+    /// Sends any bytes, such as a part of a command.
+    pub async fn send_bytes(&mut self, bytes: &[u8]) -> io::Result<()> {
+        SimRuntime::timeout(self.patience, self.stream.write_all(bytes)).await?
     }
 
     /// Receives the next reply.

@@ -10,6 +10,8 @@ use super::client::SessionHandle;
 pub struct Lanes {
     /// The number of lanes that get connections.
     pub active: usize,
+    /// The number of lanes that the configuration, the cores and the system allow.
+    pub max: usize,
     /// For each lane that has been started, how long it has worked.
     pub worked: Vec<Duration>,
     /// The sizes of those writes to the AOF that another thread does.
@@ -43,4 +45,6 @@ pub struct LaneFaults {
     pub returns_early: bool,
     /// What a socket has not taken is lost when its connection returns.
     pub drops_unsent: bool,
+    /// A shutdown does not wait for what lanes have to send to replicas.
+    pub forgets_relays: bool,
 }

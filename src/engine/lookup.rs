@@ -32,6 +32,8 @@ fn is_plain(row: &Row) -> bool {
     let has_data = match row.command.group {
         Group::Server | Group::Cluster | Group::Sentinel => false,
         Group::Connection | Group::PubSub => row.has(Flag::Fast),
+        // SCRIPT KILL takes the longer way, so that it seldom overtakes a script that was sent just before it.
+        Group::Scripting => !row.has(Flag::AllowBusy),
         _ => true,
     };
     has_data && ![Flag::Admin, Flag::NoAuth, Flag::Migrates].into_iter().any(|flag| row.has(flag))

@@ -137,6 +137,8 @@ pub enum Bug {
     FullRing,
     /// A new client gets the handle of a killed one whose connection is still in a lane.
     EarlyReuse,
+    /// A shutdown does not wait for what lanes have to send to replicas.
+    ForgottenRelay,
 }
 
 /// Parts of the failure messages that injected bugs cause. Any other failure, such as a panic, does not show
@@ -180,7 +182,7 @@ impl Bug {
     }
 
     /// All injected bugs.
-    pub const ALL: [Bug; 55] = [
+    pub const ALL: [Bug; 56] = [
         Bug::ReplyBeforeWrite,
         Bug::LostIncrement,
         Bug::StaleRead,
@@ -236,6 +238,7 @@ impl Bug {
         Bug::GateSkipped,
         Bug::FullRing,
         Bug::EarlyReuse,
+        Bug::ForgottenRelay,
     ];
 
     /// The scenario that can find it.
@@ -280,7 +283,8 @@ impl Bug {
             | Bug::EarlyMove
             | Bug::DroppedRest
             | Bug::FullRing
-            | Bug::EarlyReuse => "lanes",
+            | Bug::EarlyReuse
+            | Bug::ForgottenRelay => "lanes",
             Bug::GateSkipped => "durability-always",
         }
     }
@@ -343,6 +347,7 @@ impl Bug {
             Bug::GateSkipped => "gate-skipped",
             Bug::FullRing => "full-ring",
             Bug::EarlyReuse => "early-reuse",
+            Bug::ForgottenRelay => "forgotten-relay",
         }
     }
 
@@ -377,6 +382,7 @@ impl Bug {
                 replies_overtake: self == Bug::TwoQueues,
                 returns_early: self == Bug::EarlyMove,
                 drops_unsent: self == Bug::DroppedRest,
+                forgets_relays: self == Bug::ForgottenRelay,
                 skips_gate: self == Bug::GateSkipped,
                 ..LaneFaults::default()
             },

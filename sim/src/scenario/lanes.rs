@@ -41,7 +41,9 @@ fn judge(moves: u64) -> Judged {
 
 async fn simulate(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, u64) {
     let mut random = sim.random("lanes", 0);
-    few_nodes::add(&sim, 1, &format!("io-threads {}\n{}", 2 + random.below(3), random.pick(&AOF)), bug);
+    let lines = format!("notify-keyspace-events Kl\nio-threads {}", 2 + random.below(3));
+    few_nodes::add(&sim, 1, &format!("{lines}\n{}", random.pick(&AOF)), bug);
+    few_nodes::add(&sim, 2, "replicaof 10.0.0.1 6379", bug);
     sim.set_short_io(random.pick(&[0.0, 0.2]));
     (
         run(&sim, sim.add_node("clients", [10, 0, 1, 1], std::future::pending)).await,
@@ -57,6 +59,7 @@ async fn run(sim: &Simulation, node: NodeId) -> Result<(), String> {
     }
     let mut all: Vec<Work> = vec![
         Box::pin(subscribe()),
+        Box::pin(pop_and_listen()),
         Box::pin(kill(sim.random("killer", 0))),
         Box::pin(delay(sim.random("delays", 0))),
     ];
@@ -70,7 +73,19 @@ async fn run(sim: &Simulation, node: NodeId) -> Result<(), String> {
     // A lane reads no further request while a reply waits. So both requests of that client must come in one read.
     sim.set_short_io(0.0);
     leave_while_the_disk_is_slow(&mut client).await?;
-    outlast_the_timeout(&mut client).await
+    outlast_the_timeout(&mut client).await?;
+    shut_down_at_once(&mut client).await
+}
+
+/// A shutdown that does not wait for replicas still sends them all acknowledged writes.
+async fn shut_down_at_once(client: &mut Client) -> Result<(), String> {
+    let mut replica = connect(2).await?;
+    few_nodes::compare(client, &mut replica).await?;
+    send(client, &["SET last 1", "SHUTDOWN NOSAVE NOW"]).await?;
+    let is_acknowledged = receive(client).await.is_ok();
+    pass(2000).await;
+    let is_kept = !is_acknowledged || demand(&mut replica, "EXISTS last").await? == Value::Integer(1);
+    is_kept.then_some(()).ok_or("the replica has lost the last write before a shutdown".into())
 }
 
 /// The end of a blocked client is noticed, although replies of its lane wait for the AOF.
@@ -86,18 +101,25 @@ async fn leave_while_the_disk_is_slow(client: &mut Client) -> Result<(), String>
     is_kept.then_some(()).ok_or("an element is lost to a client that had gone".into())
 }
 
-/// A client that only gets messages is not idle.
+/// A client that only gets messages is not idle, nor is one whose request comes in pieces.
 async fn outlast_the_timeout(client: &mut Client) -> Result<(), String> {
     let mut cache = connect(1).await?;
     demand(&mut cache, "HELLO 3").await?;
     demand(&mut cache, "CLIENT TRACKING ON BCAST").await?;
+    let mut slow = connect(1).await?;
+    demand(&mut slow, "PING").await?;
     demand(client, "CONFIG SET timeout 2").await?;
-    for _ in 0..12 {
+    for round in 0..12 {
+        if round % 3 == 0 {
+            slow.send_bytes(&b"PING"[round / 3..][..1]).await.map_err(|e| format!("a piece is lost: {e}"))?;
+        }
         demand(client, "INCR cached").await?;
         receive(&mut cache).await?;
         pass(300).await;
     }
-    Ok(())
+    slow.send_bytes(b"\r\n").await.map_err(|e| format!("a piece is lost: {e}"))?;
+    receive(&mut slow).await?;
+    demand(client, "CONFIG SET timeout 0").await.map(drop)
 }
 
 async fn send(client: &mut Client, lines: &[impl AsRef<str>]) -> Result<(), String> {
@@ -193,6 +215,23 @@ async fn reply_after_messages(client: &mut Client, messages: &mut i64) -> Result
             other => return Ok(other),
         }
     }
+}
+
+/// A blocked client gets the event of a push, then its element, and then the event of its own pop.
+async fn pop_and_listen() -> Result<(), String> {
+    let (mut client, mut pusher) = (connect(1).await?, connect(1).await?);
+    demand(&mut client, "HELLO 3").await?;
+    demand(&mut client, "SUBSCRIBE __keyspace@0__:heard").await?;
+    for _ in 0..ROUNDS {
+        demand(&mut client, "PING").await?;
+        send(&mut client, &["BLPOP heard 0"]).await?;
+        demand(&mut pusher, "RPUSH heard one").await?;
+        let got = [receive(&mut client).await?, receive(&mut client).await?, receive(&mut client).await?];
+        if !matches!(got, [Value::Push(_), Value::Array(_), Value::Push(_)]) {
+            return Err(format!("a blocked client gets {got:?}: one has overtaken another"));
+        }
+    }
+    Ok(())
 }
 
 /// Kills clients whose requests are on their way.

@@ -55,8 +55,11 @@ impl Engine {
         self.fill_gaps(true);
         let flow = self.run_requests(burst, part, start, now, clock);
         self.fill_gaps(false);
-        self.open_share(client);
         let interruption = self.interruption(client, flow, &mut burst.output, start);
+        // The reply of a blocked client goes to its outbox, which a message in the bulletin would overtake.
+        if interruption.is_none() {
+            self.open_share(client);
+        }
         burst.parts[part].replies = start..burst.output.len();
         self.count_lent_traffic(client, burst.parts[part].rest.start - received, burst.output.len() - start);
         interruption

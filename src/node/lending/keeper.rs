@@ -18,6 +18,8 @@ use crate::node::shared::Shared;
 use crate::runtime::{Monotonic, Runtime};
 
 const PERIOD: Duration = Duration::from_millis(100);
+/// A connection that has been idle for this long is recalled. So the number of a lane's connections says how busy it is.
+const IDLE_MAX: Duration = Duration::from_secs(10);
 /// The writes to the AOF that are delegated if there are spare cores. A smaller one costs less than waking a thread, and a
 /// larger one is done in portions.
 const DELEGATED_BYTES: Range<u64> = 8 << 10..1 << 20;
@@ -60,7 +62,6 @@ impl Totals {
 
 /// It exists only if the node may have lanes.
 pub(in crate::node) struct Keeper {
-    lanes_max: usize,
     has_spare_cores: bool,
     reports: UnboundedSender<(usize, Report)>,
     lookup: Arc<Lookup>,
@@ -70,30 +71,20 @@ pub(in crate::node) struct Keeper {
 impl Keeper {
     pub fn start<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Keeper> {
         let (engine, cores) = (&mut *shared.engine.borrow_mut(), R::cores());
-        let lanes_max = engine.config.lanes_max(cores);
-        if lanes_max > 0 || engine.config.io_threads > 1 {
-            info!("Threads that may serve clients: {}. Usable cores: {cores}.", lanes_max + 1);
+        engine.lanes.max = engine.config.lanes_max(cores);
+        if engine.sentinel.is_none() || engine.config.io_threads > 1 {
+            info!("Threads that may serve clients: {}. Usable cores: {cores}.", engine.lanes.max + 1);
         }
-        (lanes_max > 0).then(|| Keeper::new(shared, engine, lanes_max, cores))
+        (engine.lanes.max > 0).then(|| Keeper::new(shared, engine, cores))
     }
 
-    fn new<R: Runtime>(
-        shared: &Rc<Shared<R>>,
-        engine: &mut Engine,
-        lanes_max: usize,
-        cores: usize,
-    ) -> Keeper {
-        let has_spare_cores = cores > lanes_max.max(2);
+    fn new<R: Runtime>(shared: &Rc<Shared<R>>, engine: &mut Engine, cores: usize) -> Keeper {
+        let has_spare_cores = cores > engine.lanes.max.max(2);
         let (reports, received) = unbounded_channel();
         R::spawn(serving::run(shared.clone(), received));
         R::spawn(posting::run(shared.clone()));
-        let mut keeper = Keeper {
-            lanes_max,
-            has_spare_cores,
-            reports,
-            lookup: Arc::new(engine.lookup()),
-            totals: Totals::default(),
-        };
+        let keeper =
+            Keeper { has_spare_cores, reports, lookup: Arc::new(engine.lookup()), totals: Totals::default() };
         keeper.adopt::<R>(Plan::default(), engine, &mut shared.loans.borrow_mut());
         keeper
     }
@@ -106,26 +97,27 @@ impl Keeper {
         let (engine, loans) = (&mut *shared.engine.borrow_mut(), &mut *shared.loans.borrow_mut());
         engine.lanes.worked = loans.links.iter().map(|link| link.worked).collect();
         let load = self.measure::<R>(engine, loans.plan, now);
-        self.adopt::<R>(loans.plan.next(load, self.lanes_max), engine, loans);
+        self.adopt::<R>(loans.plan.next(load, engine.lanes.max), engine, loans);
+        recall_idle(engine, loans, now);
         loans.rebalance();
         look_after::<R>(engine, loans);
     }
 
     fn measure<R: Runtime>(&mut self, engine: &Engine, plan: Plan, now: Monotonic) -> Load {
         let before = std::mem::replace(&mut self.totals, Totals::of(engine, now));
-        if plan.is_strained(self.totals.since(before), self.lanes_max) {
+        if plan.is_strained(self.totals.since(before), engine.lanes.max) {
             // Where the system does not tell, one core counts as always idle.
             self.totals.idle = R::idle_time().or(Some(now - Monotonic::default()));
         }
         self.totals.since(before)
     }
 
-    fn adopt<R: Runtime>(&mut self, plan: Plan, engine: &mut Engine, loans: &mut Loans) {
-        let plan = if engine.config.io_threads_always_active { Plan::with(self.lanes_max) } else { plan };
-        while loans.links.len() < plan.lanes.min(self.lanes_max) {
+    fn adopt<R: Runtime>(&self, plan: Plan, engine: &mut Engine, loans: &mut Loans) {
+        let plan = if engine.config.io_threads_always_active { Plan::with(engine.lanes.max) } else { plan };
+        while loans.links.len() < plan.lanes.min(engine.lanes.max) {
             self.add_lane::<R>(engine, loans);
         }
-        loans.plan = if plan.lanes > self.lanes_max { Plan::with(self.lanes_max) } else { plan };
+        loans.plan = if plan.lanes > engine.lanes.max { Plan::with(engine.lanes.max) } else { plan };
         engine.lanes.delegated_bytes = match loans.plan.lanes {
             1.. if engine.config.io_threads_always_active => 0..DELEGATED_BYTES.end,
             1.. if self.has_spare_cores => DELEGATED_BYTES,
@@ -136,7 +128,7 @@ impl Keeper {
         }
     }
 
-    fn add_lane<R: Runtime>(&mut self, engine: &Engine, loans: &mut Loans) {
+    fn add_lane<R: Runtime>(&self, engine: &mut Engine, loans: &mut Loans) {
         let (number, reports, lookup) = (loans.links.len(), self.reports.clone(), self.lookup.clone());
         match lane::start::<R>(Setup {
             number,
@@ -148,10 +140,17 @@ impl Keeper {
             Ok(orders) => loans.links.push(Link::new(orders)),
             Err(e) => {
                 warn!("Can't start a further I/O thread: {e}");
-                self.lanes_max = number;
+                engine.lanes.max = number;
             }
         }
     }
+}
+
+/// A lane does not report the beginning of a request. So a connection must be back before `timeout` judges it.
+fn recall_idle(engine: &Engine, loans: &mut Loans, now: Monotonic) {
+    let timeout = Duration::from_secs(engine.config.timeout_seconds.into());
+    let limit = if timeout.is_zero() { IDLE_MAX } else { IDLE_MAX.min(timeout / 2) };
+    loans.recall_if(|client| engine.sessions.get(client).is_some_and(|s| now - s.active.mono > limit));
 }
 
 /// Does what is too costly for each burst: the memory of clients, and replies that the AOF holds up for long.

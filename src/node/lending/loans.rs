@@ -7,18 +7,13 @@ use super::link::Link;
 use crate::engine::Flow;
 use crate::engine::burst::Interruption;
 use crate::engine::session::SessionHandle;
-use crate::node::lane::{Leftovers, Order, Outlet};
+use crate::node::lane::{Leftovers, Order, Outlet, RelayGauge};
 use crate::node::wire::DetachedWire;
 use crate::runtime::Runtime;
-
-/// A connection that has been idle for this many periods is recalled. So the number of a lane's connections says how busy
-/// it is.
-const IDLE_PERIODS: u8 = 100;
 
 struct Loan {
     client: SessionHandle,
     lane: u8,
-    idle_periods: u8,
     /// Set from the recall on.
     homecoming: Option<Box<Homecoming>>,
 }
@@ -39,6 +34,7 @@ pub(in crate::node) struct Loans {
     pub(super) plan: Plan,
     /// By the index of their sessions.
     all: Vec<Option<Loan>>,
+    relays: Vec<RelayGauge>,
     /// Tasks to be woken when a connection is back.
     pub watchers: Vec<Waker>,
 }
@@ -55,7 +51,7 @@ impl Loans {
 
     pub fn lend(&mut self, client: SessionHandle, wire: DetachedWire, lane: usize) {
         self.all.resize_with(self.all.len().max(client.index() + 1), || None);
-        self.all[client.index()] = Some(Loan { client, lane: lane as u8, idle_periods: 0, homecoming: None });
+        self.all[client.index()] = Some(Loan { client, lane: lane as u8, homecoming: None });
         self.links[lane].connections += 1;
         self.links[lane].send_at_once(Order::Serve(client, wire));
     }
@@ -63,17 +59,23 @@ impl Loans {
     /// Lets a lane carry the bytes of a replica from now on, if lanes are in use.
     pub fn relay<R: Runtime>(&mut self, replica: SessionHandle, outlet: &mut Outlet<R>) {
         if let Some(lane) = replica.index().checked_rem(self.plan.lanes)
-            && let Some(relay) = outlet.relay()
+            && let Some((relay, gauge)) = outlet.relay()
         {
+            self.relays.retain(|gauge| !gauge.has_ended());
+            self.relays.push(gauge);
             self.links[lane].send_at_once(Order::Relay(relay));
         }
     }
 
-    /// Notes that a connection is in use. Returns its lane, unless it has been recalled.
+    /// Whether the sockets of replicas have taken all that was given to lanes for them.
+    pub(super) fn are_relays_empty(&self) -> bool {
+        self.relays.iter().all(RelayGauge::is_empty)
+    }
+
+    /// The lane of a connection, unless it has been recalled.
     #[inline]
-    pub(super) fn touch(&mut self, client: SessionHandle) -> Option<usize> {
-        let loan = self.all[client.index()].as_mut().filter(|loan| loan.homecoming.is_none())?;
-        loan.idle_periods = 0;
+    pub(super) fn lane_of(&self, client: SessionHandle) -> Option<usize> {
+        let loan = self.all[client.index()].as_ref().filter(|loan| loan.homecoming.is_none())?;
         Some(loan.lane.into())
     }
 
@@ -90,7 +92,7 @@ impl Loans {
 
     /// Recalls a connection whose request has left something to do.
     pub(super) fn interrupt(&mut self, client: SessionHandle, interruption: Interruption) {
-        if let Some(lane) = self.touch(client) {
+        if let Some(lane) = self.lane_of(client) {
             self.links[lane].is_urgent |= matches!(interruption.flow, Flow::Blocked | Flow::Script);
         }
         if let Some(homecoming) = self.recall(client) {
@@ -134,20 +136,14 @@ impl Loans {
         self.links[lane].release(u64::MAX);
     }
 
-    /// Recalls connections that are idle, or that the plan wants elsewhere. Call it once in a period.
+    /// Recalls connections that the plan wants elsewhere. Call it once in a period.
     pub(super) fn rebalance(&mut self) {
         let fair =
             self.links.iter().map(|link| link.connections).sum::<usize>().div_ceil(self.plan.lanes.max(1));
         for index in 0..self.all.len() {
-            let Some(loan) = &mut self.all[index] else { continue };
-            loan.idle_periods = loan.idle_periods.saturating_add(1);
-            let (client, lane, is_idle) =
-                (loan.client, usize::from(loan.lane), loan.idle_periods > IDLE_PERIODS);
-            if is_idle
-                || self.plan.keeps(index)
-                || lane >= self.plan.lanes
-                || self.links[lane].connections > fair
-            {
+            let Some(loan) = &self.all[index] else { continue };
+            let (client, lane) = (loan.client, usize::from(loan.lane));
+            if self.plan.keeps(index) || lane >= self.plan.lanes || self.links[lane].connections > fair {
                 self.recall(client);
             }
         }

@@ -37,7 +37,10 @@ fn post(engine: &mut Engine, loans: &mut Loans, position: Option<u64>) {
 fn address(engine: &mut Engine, loans: &mut Loans, client: SessionHandle) {
     let session = &engine.sessions[client];
     let is_plain = session.closing.is_none() && session.outbox.len() <= OUTBOX_BYTES_MAX;
-    match loans.touch(client).map(|lane| &mut loans.links[lane]).filter(|link| is_plain && !link.is_behind())
+    match loans
+        .lane_of(client)
+        .map(|lane| &mut loans.links[lane])
+        .filter(|link| is_plain && !link.is_behind())
     {
         Some(link) => engine.take_share(client).into_iter().for_each(|range| link.address(client, range)),
         None => {

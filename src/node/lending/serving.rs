@@ -79,7 +79,7 @@ fn run_burst<R: Runtime>(
         let client = burst.client(part);
         let is_killed = engine.sessions.get(client).is_some_and(|session| session.closing.is_some());
         let may_run =
-            if is_killed { engine.lanes.faults.serves_killed } else { loans.touch(client).is_some() };
+            if is_killed { engine.lanes.faults.serves_killed } else { loans.lane_of(client).is_some() };
         if !may_run {
             loans.recall(client);
         } else if let Some(interruption) = engine.run_part(&mut burst, part, now, later::<R>) {
@@ -116,7 +116,14 @@ pub(super) fn awaited_position<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<u64
 pub(in crate::node) async fn drain<R: Runtime>(shared: &Shared<R>) {
     shared.loans.borrow_mut().recall_if(|_| true);
     let deadline = R::now() + DRAIN_MAX;
-    while shared.loans.borrow().clients().next().is_some() && R::now() < deadline {
+    // The tasks of replicas first give their lanes the last writes.
+    R::yield_now().await;
+    while !is_drained(shared) && R::now() < deadline {
         R::sleep(Duration::from_millis(1)).await;
     }
+}
+
+fn is_drained<R: Runtime>(shared: &Shared<R>) -> bool {
+    let loans = shared.loans.borrow();
+    loans.clients().next().is_none() && (loans.are_relays_empty() || shared.faults.lanes.forgets_relays)
 }
