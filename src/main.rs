@@ -10,6 +10,7 @@ use std::process::ExitCode;
 use tracing::{error, info, warn};
 
 use seawall::commands;
+use seawall::config::Config;
 use seawall::config::arguments::{self, Startup};
 use seawall::node::{Faults, Node, NodeOptions};
 use seawall::runtime::tokio::allocator::Allocator;
@@ -85,14 +86,7 @@ fn serve(mut loaded: startup::Loaded) -> ExitCode {
     }
     startup::announce(&loaded);
     let mut config = loaded.config;
-    let served = host::allow_clients(config.maxclients, config.lanes_max(Tokio::cores()));
-    if served < config.maxclients {
-        warn!(
-            "You requested maxclients of {} but the limit of open files allows only {served}.",
-            config.maxclients
-        );
-        config.maxclients = served;
-    }
+    fit_maxclients(&mut config);
     let pid_file = startup::pid_file(&config);
     let log_is_file = !config.logfile.is_empty();
     let config_file = loaded.config_file.clone();
@@ -117,6 +111,20 @@ fn serve(mut loaded: startup::Loaded) -> ExitCode {
             }
             ExitCode::FAILURE
         }
+    }
+}
+
+/// Raises the limit of open files, and lowers `maxclients` if that is not enough.
+fn fit_maxclients(config: &mut Config) {
+    let (wanted, lanes) = (config.maxclients, config.lanes_max(Tokio::cores()));
+    config.maxclients = host::allow_clients(wanted, lanes);
+    if config.maxclients < wanted {
+        let cause =
+            if lanes > 0 { " I/O threads need some too; io-threads 1 leaves those to clients." } else { "" };
+        warn!(
+            "You requested maxclients of {wanted} but the limit of open files allows only {}.{cause}",
+            config.maxclients
+        );
     }
 }
 

@@ -58,6 +58,20 @@ fn requests_run_once_and_in_order_while_connections_move() {
 }
 
 #[test]
+fn info_shows_the_limit_and_the_threads_in_use() {
+    let directory = TestDir::new("info");
+    for threads in ["1", "3"] {
+        let server = start(&directory, &["--io-threads", threads]);
+        // The program that `ci/threaded` makes adds a later line.
+        let given = server.client().ask(&["CONFIG", "GET", "io-threads"]);
+        let shown = ["io_threads_max", "io_threads_in_use"].map(|field| server.client().info(field));
+        let as_reply =
+            |count: String| Value::Array(vec![Value::Bulk("io-threads".into()), Value::Bulk(count.into())]);
+        assert_eq!(shown.map(as_reply), [given.clone(), given]);
+    }
+}
+
+#[test]
 fn all_subscribers_get_all_messages_in_one_order() {
     let directory = TestDir::new("messages");
     let server = start(&directory, &[]);

@@ -79,7 +79,13 @@ def table(title, rows):
             cells = [heading, *(format(row[name], form) if name in row else "-" for row in rows)]
             align = str.ljust if name == "server" else str.rjust
             columns.append([align(cell, max(map(len, cells))) for cell in cells])
-    return "\n".join([title, *("  ".join(line) for line in zip(*columns))])
+    return "\n".join([title, *("  ".join(line) for line in zip(*columns)), *remarks(rows)])
+
+
+def remarks(rows):
+    for row in rows:
+        if row["threads"] > 1 and row.get("busy_threads", 2) <= 1:
+            yield f"{row['server']} used only one of its {row['threads']} threads, so that row says nothing about I/O threads."
 
 
 def medians(rounds):

@@ -15,7 +15,7 @@ pub(super) const ROWS: &[Row] = &[
         .field(field!(client_query_buffer_limit_bytes)),
     Row::new("events-per-io-thread", Kind::int(0, I32_MAX), "2").unlisted().moot(),
     Row::new("import-mode", Kind::Bool, "no").unlisted(),
-    Row::new("io-threads", Kind::int(1, 128), "1").immutable().field(field!(io_threads)),
+    Row::new("io-threads", Kind::int(1, 256), "1").immutable().field(field!(io_threads)),
     Row::new("io-threads-always-active", Kind::Bool, "no")
         .immutable()
         .unlisted()
@@ -29,7 +29,7 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("min-io-threads-avoid-copy-reply", Kind::int(0, I32_MAX), "7").unlisted().moot(),
     Row::new("min-string-size-avoid-copy-reply", Kind::int(0, I32_MAX), "16384").unlisted().moot(),
     Row::new("min-string-size-avoid-copy-reply-threaded", Kind::int(0, I32_MAX), "65536").unlisted().moot(),
-    Row::new("prefetch-batch-max-size", Kind::int(0, 128), "16").unlisted(),
+    Row::new("prefetch-batch-max-size", Kind::int(0, 128), "16").unlisted().moot(),
     Row::new("protected-mode", Kind::Bool, "yes").field(field!(protected_mode)),
     Row::new("proto-max-bulk-len", Kind::memory(1_048_576, I64_MAX), "536870912")
         .field(field!(proto_max_bulk_len_bytes)),

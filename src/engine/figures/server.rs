@@ -1,6 +1,6 @@
 //! Figures about the process and its configuration.
 
-use super::Unit::{Days, Microseconds, Milliseconds, PerSecond, Seconds};
+use super::Unit::{Count, Days, Microseconds, Milliseconds, PerSecond, Seconds};
 use super::row::{Row, flag, gauge, never, state, text};
 use super::{Family, Field, Kind, Member, Unit, View};
 use crate::engine::{REDIS_VERSION, SEAWALL_VERSION};
@@ -35,6 +35,8 @@ pub(super) const ROWS: &[Row] = &[
     text("executable", |view| (&view.engine.identity.executable).into()),
     text("config_file", |view| (&view.engine.identity.config_file).into()),
     flag("io_threads_active", |view| (view.engine.lanes.active > 0).into()),
+    gauge("io_threads_in_use", Count, |view| (view.engine.lanes.active + 1).into()),
+    gauge("io_threads_max", Count, |view| (view.engine.lanes.max + 1).into()),
     gauge("shutdown_in_milliseconds", Milliseconds, |view| {
         view.engine.shutdown.time_left(view.now.mono).map(|left| left.as_millis()).into()
     }),
