@@ -67,6 +67,10 @@ impl Loans {
         }
     }
 
+    pub(super) fn has_relays(&self) -> bool {
+        !self.relays.iter().all(RelayGauge::has_ended)
+    }
+
     /// Whether the sockets of replicas have taken all that was given to lanes for them.
     pub(super) fn are_relays_empty(&self) -> bool {
         self.relays.iter().all(RelayGauge::is_empty)

@@ -18,6 +18,7 @@ use crate::runtime::{Now, Runtime};
 const TURN: Duration = Duration::from_micros(100);
 /// How long a shutdown waits for lanes to send what they hold.
 const DRAIN_MAX: Duration = Duration::from_secs(1);
+const DRAIN_POLL: Duration = Duration::from_millis(1);
 
 /// Bursts that have run, each with its lane.
 type Answered = Vec<(usize, Box<Burst>)>;
@@ -116,14 +117,14 @@ pub(super) fn awaited_position<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<u64
 pub(in crate::node) async fn drain<R: Runtime>(shared: &Shared<R>) {
     shared.loans.borrow_mut().recall_if(|_| true);
     let deadline = R::now() + DRAIN_MAX;
-    // The tasks of replicas first give their lanes the last writes.
-    R::yield_now().await;
-    while !is_drained(shared) && R::now() < deadline {
-        R::sleep(Duration::from_millis(1)).await;
+    let awaits_relays = shared.loans.borrow().has_relays() && !shared.faults.lanes.forgets_relays;
+    if awaits_relays {
+        // The tasks of replicas first give their lanes the last writes.
+        R::sleep(DRAIN_POLL).await;
     }
-}
-
-fn is_drained<R: Runtime>(shared: &Shared<R>) -> bool {
-    let loans = shared.loans.borrow();
-    loans.clients().next().is_none() && (loans.are_relays_empty() || shared.faults.lanes.forgets_relays)
+    let is_left =
+        |loans: &Loans| loans.clients().next().is_some() || awaits_relays && !loans.are_relays_empty();
+    while is_left(&shared.loans.borrow()) && R::now() < deadline {
+        R::sleep(DRAIN_POLL).await;
+    }
 }
