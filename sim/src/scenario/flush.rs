@@ -57,6 +57,8 @@ async fn simulate(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, u32
     let text = format!("save 3600 1\n{variant}\n");
     config.load("a node that is flushed", text.as_bytes(), &mut |_| Ok(Vec::new())).expect("it is valid");
     let node = sim.add_node("node", NODE_IP, move || harness::serve_while_it_can(bug, config.clone()));
+    // A node refuses an AOF with a hole, and this scenario has no operator to repair it.
+    sim.change_disk(node, |disk| disk.power_loss.tails_in_order = true);
     let mut flushes = 0;
     for round in 0..ROUNDS {
         match flush(&sim, node, &mut random, round).await {
