@@ -16,7 +16,7 @@ pub(super) const I64_MAX: u64 = i64::MAX as u64;
 pub(super) const UNBALANCED: &str = "Unbalanced quotes in configuration line";
 
 /// Options of `shutdown-on-sigint` and `shutdown-on-sigterm`.
-pub(super) const SHUTDOWN: &[&str] = &["default", "save", "nosave", "now", "force"];
+pub(super) const SHUTDOWN: &[&str] = &["default", "save", "nosave", "now", "force", "safe", "failover"];
 
 /// Which values a parameter accepts.
 #[derive(Clone, Copy)]

@@ -43,6 +43,7 @@ fn values_become_canonical() {
         ("notify-keyspace-events", "nK", "nK"),
         ("notify-keyspace-events", "KnAm", "AKm"),
         ("shutdown-on-sigterm", "force save now", "save now force"),
+        ("shutdown-on-sigint", "failover default safe", "safe failover"),
         ("latency-tracking-info-percentiles", "1 2.50 99.999999", "1 2.5 99.999999"),
         ("maxmemory-clients", "5%", "5%"),
         ("maxmemory", "5MB", "5242880"),
