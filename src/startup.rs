@@ -1,8 +1,8 @@
 //! What happens before a node serves: reading the configuration, leaving the terminal, the pid file, the first lines of the log.
 
+mod files;
 mod sentinel;
 
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use tracing::{info, warn};
@@ -15,12 +15,11 @@ use seawall::engine::access::is_absent;
 use seawall::engine::{Identity, REDIS_VERSION, Shutdown};
 use seawall::persistence::rdb::{Check, Report};
 use seawall::runtime::tokio::Tokio;
-use seawall::runtime::tokio::host;
 use seawall::runtime::tokio::log::{self, Verbosity};
 use seawall::runtime::tokio::oom::{OomScores, set_oom_scores};
 use seawall::runtime::tokio::supervisor::{Supervisor, supervised_by};
+use seawall::runtime::tokio::{host, input};
 use seawall::runtime::{File, OpenMode, Runtime};
-use seawall::text::pattern::{Case, matches};
 use seawall::types::HashKey;
 
 /// How much of a file is read at once where it is checked.
@@ -89,19 +88,18 @@ pub fn load(sources: &Sources) -> Result<Loaded, String> {
     let mut texts = Vec::new();
     if let Some(file) = &sources.file {
         let unreadable = |e| format!("Fatal error, can't open config file '{file}': {e}");
+        let text = input::read(Path::new(file)).map_err(unreadable)?;
         let path = host::absolute_path(Path::new(file)).map_err(unreadable)?;
-        let text = Tokio::read_file(&path).map_err(unreadable)?;
         loaded.config_file = path.display().to_string();
         texts.push((file.as_str(), text));
     }
     if sources.stdin {
-        let mut text = Vec::new();
-        std::io::stdin().read_to_end(&mut text).map_err(|e| format!("Can't read standard input: {e}"))?;
+        let text = input::read_standard_input().map_err(|e| format!("Can't read standard input: {e}"))?;
         texts.push((STANDARD_INPUT, text));
     }
     texts.push((COMMAND_LINE, sources.directives.clone()));
     let texts: Vec<(&str, &[u8])> = texts.iter().map(|(source, text)| (*source, text.as_slice())).collect();
-    loaded.warnings = loaded.config.load_all(&texts, &mut included).map_err(|e| e.to_string())?;
+    loaded.warnings = load_texts(&mut loaded.config, &texts)?;
     check_renames(&loaded.config)?;
     check_users(&loaded.config)?;
     if sources.is_sentinel {
@@ -110,21 +108,17 @@ pub fn load(sources: &Sources) -> Result<Loaded, String> {
     Ok(loaded)
 }
 
-/// The files that an `include` names: one path, or all that match a pattern in the last part of it.
-fn included(name: &str) -> Result<Vec<(String, Vec<u8>)>, String> {
-    let read = |path: &Path| {
-        let text = Tokio::read_file(path).map_err(|e| format!("can't read {}: {e}", path.display()))?;
-        Ok((path.display().to_string(), text))
+/// Applies the texts, and the files that they name.
+fn load_texts(config: &mut Config, texts: &[(&str, &[u8])]) -> Result<Vec<Warning>, String> {
+    let mut empty_files = Vec::new();
+    let mut read = |name: &str| {
+        let found = files::included(name)?;
+        empty_files.extend(found.iter().filter(|(_, text)| text.is_empty()).map(|(name, _)| name.clone()));
+        Ok(found)
     };
-    if !name.contains(['*', '?', '[']) {
-        return Ok(vec![read(Path::new(name))?]);
-    }
-    let (directory, pattern) = name.rsplit_once('/').unwrap_or((".", name));
-    let Ok(names) = Tokio::list(Path::new(directory)) else { return Ok(Vec::new()) };
-    let wanted = |name: &&String| matches(pattern.as_bytes(), name.as_bytes(), Case::Matters);
-    // The names come sorted.
-    let paths = names.iter().filter(wanted).map(|name| Path::new(directory).join(name));
-    paths.map(|path| read(&path)).collect()
+    let warnings = config.load_all(texts, &mut read).map_err(|e| e.to_string())?;
+    files::check_acl_pipe(config, &empty_files)?;
+    Ok(warnings)
 }
 
 /// Only the command table can tell whether the rules of users name what exists.
@@ -164,6 +158,7 @@ pub fn prepare_process(config: &mut Config) -> Result<(), String> {
         return Err(config.refusal("dir", reason + ". Create the directory, or set another one"));
     }
     let file = log_file(config)?;
+    files::keep_tls_pipes(config)?;
     // Only now, since a process in the background cannot show what is wrong.
     let supervisor = supervisor(config.supervised).found();
     if config.daemonize && supervisor == Supervisor::Nobody {

@@ -57,6 +57,10 @@ pub(super) fn remove_leftovers<R: Runtime>(path: &Path) {
 
 /// Replaces a file atomically and durably. `page` makes the new text from the old one.
 pub(super) async fn replace<R: Runtime>(path: &Path, page: impl FnOnce(&[u8]) -> Vec<u8>) -> io::Result<()> {
+    // /dev/null can be read, and /dev/stdin may lead to a regular file. But these names belong to the system.
+    if persistence::directory_of(path) == Path::new("/dev") {
+        return Err(io::Error::other("it is not a regular file"));
+    }
     let old = match R::read_file(path) {
         Err(e) if e.kind() == io::ErrorKind::NotFound => Vec::new(),
         read => read?,

@@ -375,7 +375,7 @@ pub trait Runtime: Sized + 'static {
         let _ = phase;
     }
 
-    /// Reads a whole file.
+    /// Reads a whole file, or fails. It never waits for another process, such as the writer of a pipe.
     fn read_file(path: &Path) -> io::Result<Vec<u8>> {
         let file = Self::open(path, OpenMode::Read)?;
         let mut bytes = vec![0; file.length()? as usize];

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use seawall::config::{Config, Warning};
 use seawall::runtime::tokio::Tokio;
-use seawall::runtime::tokio::host;
+use seawall::runtime::tokio::{host, input};
 use seawall::runtime::{Monotonic, OpenMode, Runtime};
 use seawall::sentinel::Sentinel;
 
@@ -33,7 +33,10 @@ fn require_writable(file: &Path) -> Result<(), String> {
                 .to_owned(),
         );
     }
-    let opened = Tokio::open(file, OpenMode::ReadWrite);
+    let opened = match input::is_stream(file) {
+        true => Err(std::io::Error::other("it is not a regular file")),
+        false => Tokio::open(file, OpenMode::ReadWrite),
+    };
     opened.map(drop).map_err(|e| {
         let reason = host::reason(&e);
         format!(
@@ -47,7 +50,7 @@ fn require_writable(file: &Path) -> Result<(), String> {
 fn load_state(config: &mut Config, file: &Path) -> Result<Vec<Warning>, String> {
     let name = file.display().to_string();
     let text = Tokio::read_file(file).map_err(|e| format!("can't read {name}: {}", host::reason(&e)))?;
-    config.load(&name, &text, &mut super::included).map_err(|e| e.to_string())
+    config.load(&name, &text, &mut super::files::included).map_err(|e| e.to_string())
 }
 
 fn check_scripts(config: &Config) -> Result<(), String> {

@@ -8,6 +8,7 @@ mod arguments;
 mod files;
 mod get_and_set;
 mod moving;
+mod pipes;
 #[path = "../support/ports.rs"]
 mod ports;
 #[path = "../support/process.rs"]

@@ -11,7 +11,7 @@ use super::aside;
 
 use std::future::Future;
 use std::io::{self, Write};
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
@@ -113,7 +113,7 @@ pub(super) fn change_directory(path: &Path) -> io::Result<()> {
 
 /// A path relative to the working directory, if the file is in it. So the file is found even if the directory
 /// was moved, or if this process may not enter one of its parents.
-fn reachable(path: &Path) -> PathBuf {
+pub(super) fn reachable(path: &Path) -> PathBuf {
     let here = HERE.read().unwrap_or_else(PoisonError::into_inner);
     match path.strip_prefix(&*here) {
         Ok(rest) if path.is_absolute() && here.is_absolute() => Path::new(".").join(rest),
@@ -121,18 +121,23 @@ fn reachable(path: &Path) -> PathBuf {
     }
 }
 
+/// Does not wait for a writer if the file is a named pipe.
+pub(super) fn open_for_reading(path: &Path) -> io::Result<std::fs::File> {
+    std::fs::OpenOptions::new().read(true).custom_flags(nix::libc::O_NONBLOCK).open(path)
+}
+
 pub(super) fn open(path: &Path, mode: OpenMode) -> io::Result<DiskFile> {
     let path = &reachable(path);
-    let mut options = std::fs::OpenOptions::new();
-    options.read(true);
     if mode == OpenMode::Read {
         return Ok(DiskFile {
-            append: Arc::new(options.open(path)?),
+            append: Arc::new(open_for_reading(path)?),
             positioned: None,
             appended: Arc::default(),
         });
     }
-    let append = options.append(true).create(true).create_new(mode == OpenMode::CreateNew).open(path)?;
+    let mut options = std::fs::OpenOptions::new();
+    let append =
+        options.read(true).append(true).create(true).create_new(mode == OpenMode::CreateNew).open(path)?;
     let positioned = std::fs::OpenOptions::new().write(true).open(path)?;
     Ok(DiskFile { append: Arc::new(append), positioned: Some(positioned), appended: Arc::default() })
 }
@@ -147,7 +152,7 @@ pub(super) fn open_locked(path: &Path) -> io::Result<DiskFile> {
 
 pub(super) fn rename(from: &Path, to: &Path) -> io::Result<()> {
     let (from, to) = (&reachable(from), &reachable(to));
-    let replaced = std::fs::File::open(to).ok();
+    let replaced = open_for_reading(to).ok();
     let renamed = std::fs::rename(from, to);
     close_elsewhere(replaced);
     renamed
@@ -164,7 +169,7 @@ pub(super) fn copy_permissions(from: &Path, to: &Path) {
 
 pub(super) fn remove(path: &Path) -> io::Result<()> {
     let path = &reachable(path);
-    let removed = std::fs::File::open(path).ok();
+    let removed = open_for_reading(path).ok();
     let result = std::fs::remove_file(path);
     close_elsewhere(removed);
     result

@@ -93,9 +93,17 @@ pub fn abort() -> ! {
     std::process::abort()
 }
 
-/// The absolute path of an existing file. It stays valid when the working directory changes.
+/// The absolute path of an existing file. It stays valid when the working directory changes. Links are followed,
+/// except to what has no name, such as a pipe.
 pub fn absolute_path(path: &Path) -> io::Result<PathBuf> {
-    std::fs::canonicalize(path)
+    std::fs::metadata(path)?;
+    std::fs::canonicalize(path).or_else(|_| std::path::absolute(path))
+}
+
+/// False only if it is certain that nothing has this name.
+pub fn exists(path: &Path) -> bool {
+    let error = std::fs::symlink_metadata(path).err().map(|e| e.kind());
+    !matches!(error, Some(io::ErrorKind::NotFound | io::ErrorKind::NotADirectory))
 }
 
 /// Changes what `ps` shows for this process, by overwriting the memory in which Linux keeps the command line.

@@ -10,6 +10,7 @@ pub mod allocator;
 mod aside;
 mod disk;
 pub mod host;
+pub mod input;
 mod lane;
 pub mod log;
 mod names;
@@ -178,6 +179,10 @@ impl Runtime for Tokio {
 
     fn open_locked(path: &Path) -> io::Result<DiskFile> {
         disk::open_locked(path)
+    }
+
+    fn read_file(path: &Path) -> io::Result<Vec<u8>> {
+        input::read_without_waiting(path)
     }
 
     fn rename(from: &Path, to: &Path) -> io::Result<()> {
