@@ -18,7 +18,7 @@ use seawall::runtime::tokio::Tokio;
 use seawall::runtime::tokio::log::{self, Verbosity};
 use seawall::runtime::tokio::oom::{OomScores, set_oom_scores};
 use seawall::runtime::tokio::supervisor::{Supervisor, supervised_by};
-use seawall::runtime::tokio::{host, input};
+use seawall::runtime::tokio::{allocator, host, input};
 use seawall::runtime::{File, OpenMode, Runtime};
 use seawall::types::HashKey;
 
@@ -169,6 +169,9 @@ pub fn prepare_process(config: &mut Config) -> Result<(), String> {
         log::tell_sentinel();
     }
     log::start(file, verbosity(config.loglevel));
+    if config.get(&[b"disable-thp"]).first().is_some_and(|(_, value)| value == b"yes") {
+        allocator::avoid_huge_pages();
+    }
     if let Err(e) = set_oom_scores(oom_scores(config)) {
         warn!("Unable to write oom_score_adj: {e}");
     }

@@ -50,6 +50,11 @@ pub trait Stream: AsyncRead + AsyncWrite + Unpin + 'static {
     fn peer_address(&self) -> io::Result<Address>;
     /// The address of this end.
     fn local_address(&self) -> io::Result<Address>;
+    /// The number of its file descriptor, which stays the same on another thread. 0 in a runtime that has none.
+    fn descriptor(&self) -> i32 {
+        0
+    }
+
     /// Sets TCP_NODELAY. No effect on Unix sockets.
     fn set_nodelay(&self, nodelay: bool) -> io::Result<()>;
     /// Sends TCP keep-alive probes after each idle `interval`; `None` disables them. No effect on Unix

@@ -16,6 +16,8 @@ mod ports;
 mod process;
 mod properties;
 mod reference_table;
+#[cfg(target_os = "linux")]
+mod restricted;
 mod rewriting;
 mod running;
 mod samples;

@@ -10,7 +10,7 @@ use crate::process::{Client, OURS, PATIENCE, TestDir, ok};
 
 const USERS: &str = "user default on >secret ~* +@all";
 
-/// A server that a line of bash has started. There `seawall` is the program, with a port of its own.
+/// A server that a line of bash has started. There `seawall` is the program, with a port of its own, `$port`.
 pub struct Started {
     pub process: Child,
     pub port: u16,
@@ -23,6 +23,7 @@ impl Started {
         let start = format!(r#"seawall() {{ exec "$0" "$@" --port {port} --bind 127.0.0.1 >log 2>&1; }}"#);
         let mut command = Command::new("bash");
         command.args(["-c", &format!("{start}; {line}"), &program]).current_dir(directory);
+        command.env("port", port.to_string());
         Started { process: command.stdin(Stdio::null()).spawn().unwrap(), port }
     }
 

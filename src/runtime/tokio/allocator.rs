@@ -9,7 +9,6 @@ use std::alloc::{GlobalAlloc, Layout};
 use std::ffi::c_void;
 use std::ptr;
 
-use rustix::mm::{Advice, madvise};
 use tikv_jemallocator::Jemalloc;
 
 const HUGE_PAGE_BYTES: usize = 2 * 1024 * 1024;
@@ -28,7 +27,7 @@ unsafe impl GlobalAlloc for Allocator {
         // SAFETY: the caller's layout is passed on unchanged.
         let at = unsafe { Jemalloc.alloc(layout) };
         if layout.size() >= HUGE_FROM_BYTES {
-            advise(at, layout.size(), Advice::LinuxHugepage);
+            advise(at, layout.size(), Pages::Huge);
         }
         at
     }
@@ -38,7 +37,7 @@ unsafe impl GlobalAlloc for Allocator {
         // SAFETY: the caller's layout is passed on unchanged.
         let at = unsafe { Jemalloc.alloc_zeroed(layout) };
         if layout.size() >= HUGE_FROM_BYTES {
-            advise(at, layout.size(), Advice::LinuxHugepage);
+            advise(at, layout.size(), Pages::Huge);
         }
         at
     }
@@ -47,7 +46,7 @@ unsafe impl GlobalAlloc for Allocator {
     unsafe fn dealloc(&self, at: *mut u8, layout: Layout) {
         if layout.size() >= HUGE_FROM_BYTES {
             // jemalloc may use this range for small allocations next.
-            advise(at, layout.size(), Advice::LinuxNoHugepage);
+            advise(at, layout.size(), Pages::Small);
         }
         // SAFETY: the caller's allocation and layout are passed on unchanged.
         unsafe { Jemalloc.dealloc(at, layout) };
@@ -61,7 +60,7 @@ unsafe impl GlobalAlloc for Allocator {
             return unsafe { self.grow(at, layout, bytes) };
         }
         if layout.size() >= HUGE_FROM_BYTES && bytes < HUGE_FROM_BYTES {
-            advise(at, layout.size(), Advice::LinuxNoHugepage);
+            advise(at, layout.size(), Pages::Small);
         }
         // SAFETY: the caller's allocation and layout are passed on unchanged.
         unsafe { Jemalloc.realloc(at, layout, bytes) }
@@ -76,7 +75,7 @@ impl Allocator {
     unsafe fn grow(&self, at: *mut u8, layout: Layout, bytes: usize) -> *mut u8 {
         // SAFETY: `at` is a live allocation of jemalloc, and `bytes` is not 0.
         if unsafe { tikv_jemalloc_sys::xallocx(at.cast::<c_void>(), bytes, 0, 0) } >= bytes {
-            advise(at, bytes, Advice::LinuxHugepage);
+            advise(at, bytes, Pages::Huge);
             return at;
         }
         // SAFETY: the caller guarantees that `bytes`, rounded up to the alignment, does not overflow. The new
@@ -93,15 +92,48 @@ impl Allocator {
     }
 }
 
+#[derive(Clone, Copy)]
+enum Pages {
+    Huge,
+    Small,
+}
+
+#[cfg(not(target_os = "linux"))]
+fn advise(_: *mut u8, _: usize, _: Pages) {}
+
 /// Gives the kernel advice about the huge pages that lie completely within an allocation. On kernels without
 /// huge pages it has no effect.
 #[cold]
-fn advise(at: *mut u8, bytes: usize, advice: Advice) {
+#[cfg(target_os = "linux")]
+fn advise(at: *mut u8, bytes: usize, pages: Pages) {
+    use rustix::mm::{Advice, madvise};
+    let advice = match pages {
+        Pages::Huge => Advice::LinuxHugepage,
+        Pages::Small => Advice::LinuxNoHugepage,
+    };
     let skipped = at.align_offset(HUGE_PAGE_BYTES);
     let whole = bytes.saturating_sub(skipped) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
     if !at.is_null() && whole > 0 {
         // SAFETY: the range lies within a live allocation, and this advice does not change its content.
         let _ = unsafe { madvise(at.wrapping_add(skipped).cast::<c_void>(), whole, advice) };
+    }
+}
+
+/// `disable-thp`: where the system gives huge pages to all memory, this process gets only those that it asks for. Linux
+/// before 6.18 cannot make that exception, so there it gets none.
+#[allow(clippy::disallowed_methods, reason = "src/runtime is where the operating system may be used")]
+pub fn avoid_huge_pages() {
+    #[cfg(target_os = "linux")]
+    if std::fs::read_to_string("/sys/kernel/mm/transparent_hugepage/enabled")
+        .is_ok_and(|s| s.contains("[always]"))
+    {
+        use nix::libc::{PR_SET_THP_DISABLE, c_ulong, prctl};
+        let [on, except_advised, unused]: [c_ulong; 3] = [1, 2, 0];
+        // SAFETY: this call takes only numbers, and changes no content of memory.
+        let disable = |flags: c_ulong| unsafe { prctl(PR_SET_THP_DISABLE, on, flags, unused, unused) } == 0;
+        if !disable(except_advised) && !disable(0) {
+            tracing::warn!("Can't turn off huge pages: {}", std::io::Error::last_os_error());
+        }
     }
 }
 

@@ -7,11 +7,11 @@
 )]
 
 use super::super::{Appended, File, OpenMode, append_counted};
-use super::aside;
+use super::{permissions, pool};
 
 use std::future::Future;
 use std::io::{self, Write};
-use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
@@ -39,18 +39,17 @@ impl File for DiskFile {
 
     fn append_aside(&self, bytes: Vec<u8>, sync: bool) -> impl Future<Output = io::Result<()>> + 'static {
         let file = self.append.clone();
-        aside::run(move || {
+        let job = pool::BACKGROUND.run(move || {
             (&*file).write_all(&bytes)?;
             if sync { file.sync_data() } else { Ok(()) }
-        })
+        });
+        async move { job.await? }
     }
 
     fn append_on_pool(&self, bytes: Vec<u8>) -> impl Future<Output = Appended> + 'static {
         let file = self.append.clone();
-        let job = ::tokio::task::spawn_blocking(move || {
-            append_counted(&bytes, |rest| uninterrupted(|| (&*file).write(rest)))
-        });
-        async move { job.await.map_err(|e| (0, io::Error::other(e)))? }
+        let job = pool::IO.run(move || append_counted(&bytes, |rest| uninterrupted(|| (&*file).write(rest))));
+        async move { job.await.map_err(|e| (0, e))? }
     }
 
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
@@ -73,12 +72,12 @@ impl File for DiskFile {
     fn sync(&self) -> impl Future<Output = io::Result<u64>> + 'static {
         let (file, appended) = (self.append.clone(), self.appended.clone());
         let before = appended.load(Ordering::Relaxed);
-        let job = ::tokio::task::spawn_blocking(move || {
+        let job = pool::IO.run(move || {
             // More may have been appended while this job waited for a thread.
             let since = appended.load(Ordering::Acquire) - before;
             file.sync_data().map(|()| since)
         });
-        async move { job.await.map_err(io::Error::other)? }
+        async move { job.await? }
     }
 }
 
@@ -159,12 +158,7 @@ pub(super) fn rename(from: &Path, to: &Path) -> io::Result<()> {
 }
 
 pub(super) fn copy_permissions(from: &Path, to: &Path) {
-    let (from, to) = (&reachable(from), &reachable(to));
-    if let Ok(found) = std::fs::metadata(from) {
-        // Only root may give a file away. The owner first, because changing it can remove permissions.
-        let _ = std::os::unix::fs::chown(to, Some(found.uid()), Some(found.gid()));
-        let _ = std::fs::set_permissions(to, found.permissions());
-    }
+    permissions::copy(&reachable(from), &reachable(to));
 }
 
 pub(super) fn remove(path: &Path) -> io::Result<()> {
@@ -180,10 +174,7 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
 /// they remove its name, so that this does not happen on the event loop.
 fn close_elsewhere(file: Option<std::fs::File>) {
     if let Some(file) = file {
-        drop(aside::run(move || {
-            drop(file);
-            Ok(())
-        }));
+        drop(pool::BACKGROUND.run(move || drop(file)));
     }
 }
 
@@ -203,8 +194,8 @@ pub(super) fn create_directory(path: &Path) -> io::Result<()> {
 pub(super) fn sync_directory(path: &Path) -> impl Future<Output = io::Result<()>> + 'static {
     // Opened now, because the working directory may change before the job runs.
     let opened = std::fs::File::open(reachable(path));
-    let job = ::tokio::task::spawn_blocking(move || passable(opened?.sync_all()));
-    async move { job.await.map_err(io::Error::other)? }
+    let job = pool::IO.run(move || passable(opened?.sync_all()));
+    async move { job.await? }
 }
 
 #[cfg(test)]

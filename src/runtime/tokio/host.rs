@@ -52,9 +52,19 @@ pub fn allow_clients(wanted: u32, lanes: usize) -> u32 {
 
 /// Moves the process to the background, with /dev/null for input and output.
 pub fn daemonize() -> io::Result<()> {
-    nix::unistd::daemon(true, false)?;
+    leave_terminal()?;
     process::restart_allocator_threads();
     Ok(())
+}
+
+#[cfg(not(target_vendor = "apple"))]
+fn leave_terminal() -> io::Result<()> {
+    Ok(nix::unistd::daemon(true, false)?)
+}
+
+#[cfg(target_vendor = "apple")]
+fn leave_terminal() -> io::Result<()> {
+    Err(io::Error::new(io::ErrorKind::Unsupported, "it is not supported on macOS. Set 'daemonize no'"))
 }
 
 /// Whether there is a program at this path.
@@ -135,7 +145,14 @@ pub fn os_name() -> String {
     )
 }
 
+/// Physical memory in bytes; 0 if it is not known.
+#[cfg(not(target_os = "linux"))]
+pub fn system_memory_bytes() -> u64 {
+    0
+}
+
 /// Physical memory in bytes.
+#[cfg(target_os = "linux")]
 pub fn system_memory_bytes() -> u64 {
     use nix::unistd::{SysconfVar, sysconf};
     let value = |name| sysconf(name).ok().flatten().unwrap_or(0) as u64;

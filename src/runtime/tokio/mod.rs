@@ -7,7 +7,6 @@
 )]
 
 pub mod allocator;
-mod aside;
 mod disk;
 pub mod host;
 pub mod input;
@@ -16,6 +15,8 @@ pub mod log;
 mod names;
 mod network;
 pub mod oom;
+mod permissions;
+mod pool;
 mod process;
 mod program;
 pub mod supervisor;
@@ -30,7 +31,6 @@ use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
-use std::sync::OnceLock;
 use std::time::{Duration, Instant, SystemTime};
 
 use nix::sys::time::TimeSpec;
@@ -40,11 +40,11 @@ use nix::time::{ClockId, clock_gettime};
 #[derive(Debug)]
 pub struct Tokio;
 
-/// The same moment on both monotonic clocks, ours and tokio's, to convert times for tokio's timers.
-fn origin() -> (Monotonic, Instant) {
-    static ORIGIN: OnceLock<(Monotonic, Instant)> = OnceLock::new();
-    *ORIGIN.get_or_init(|| (Tokio::now(), Instant::now()))
-}
+/// A clock that goes on while the machine is suspended, so that a lease ends in time.
+#[cfg(target_os = "linux")]
+const MONOTONIC_CLOCK: ClockId = ClockId::CLOCK_BOOTTIME;
+#[cfg(not(target_os = "linux"))]
+const MONOTONIC_CLOCK: ClockId = ClockId::CLOCK_MONOTONIC;
 
 impl Tokio {
     /// Runs a node's main task to its end on this thread.
@@ -52,12 +52,10 @@ impl Tokio {
     where
         T: 'static,
     {
-        origin();
         process::give_memory_back_soon();
+        pool::start_all()?;
         let runtime = ::tokio::runtime::Builder::new_current_thread()
             .enable_all()
-            .max_blocking_threads(4)
-            .thread_name("seawall-io")
             .build_local(::tokio::runtime::LocalOptions::default())?;
         let result = runtime.block_on(main);
         runtime.shutdown_background();
@@ -74,7 +72,7 @@ impl Runtime for Tokio {
     fn now() -> Monotonic {
         // Read for every command, and `Instant::now()` takes one and a half times as long. Every supported
         // system has this clock.
-        let now = clock_gettime(ClockId::CLOCK_MONOTONIC).unwrap_or(TimeSpec::new(0, 0));
+        let now = clock_gettime(MONOTONIC_CLOCK).unwrap_or(TimeSpec::new(0, 0));
         Monotonic(now.tv_sec() as u64 * 1_000_000_000 + now.tv_nsec() as u64)
     }
 
@@ -97,8 +95,7 @@ impl Runtime for Tokio {
     fn blocking<T: Send + 'static>(
         f: impl FnOnce() -> T + Send + 'static,
     ) -> impl Future<Output = io::Result<T>> + 'static {
-        let job = ::tokio::task::spawn_blocking(f);
-        async move { job.await.map_err(io::Error::other) }
+        pool::IO.run(f)
     }
 
     fn yield_now() -> impl Future<Output = ()> + 'static {
@@ -137,9 +134,10 @@ impl Runtime for Tokio {
     }
 
     fn sleep_until(deadline: Monotonic) -> impl Future<Output = ()> + 'static {
-        let (origin, instant) = origin();
-        // tokio cannot wait longer than about thirty years.
-        let wait = (deadline - origin).min(Duration::from_secs(30 * 365 * 86400));
+        // tokio's clock stands still while the machine is suspended, so only a duration can be passed to it. It
+        // cannot wait longer than about thirty years.
+        let (now, instant) = (Self::now(), Instant::now());
+        let wait = (deadline.max(now) - now).min(Duration::from_secs(30 * 365 * 86400));
         ::tokio::time::sleep_until((instant + wait).into())
     }
 

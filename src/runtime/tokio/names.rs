@@ -7,13 +7,16 @@ use std::net::{SocketAddr, ToSocketAddrs};
 
 use tokio::sync::oneshot;
 
-/// The addresses of a host, with this port.
+use super::pool;
+
+/// The addresses of a host, with this port. If no thread can be started, lookups share one.
 pub(super) async fn look_up(host: String, port: u16) -> io::Result<Vec<SocketAddr>> {
-    let (tell, told) = oneshot::channel();
-    let job = move || {
-        // An error means that the caller no longer waits for the result.
-        let _ = tell.send((host, port).to_socket_addrs().map(Iterator::collect));
-    };
-    std::thread::Builder::new().name("seawall-names".into()).spawn(job)?;
-    told.await.map_err(io::Error::other)?
+    let find = move || (host, port).to_socket_addrs().map(Iterator::collect);
+    let ((tell, told), own) = (oneshot::channel(), find.clone());
+    // An error means that the caller no longer waits for the result.
+    let job = move || drop(tell.send(own()));
+    match std::thread::Builder::new().name("seawall-names".into()).spawn(job) {
+        Ok(_) => told.await.map_err(io::Error::other)?,
+        Err(_) => pool::NAMES.run(find).await?,
+    }
 }

@@ -5,6 +5,7 @@ use super::super::{Address, Listener, Stream};
 
 use std::io;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
@@ -68,6 +69,10 @@ impl Stream for Socket {
             Socket::Tcp(s) => s.local_addr().map(Address::Ip),
             Socket::Unix(_, path) => Ok(Address::Unix(path.clone())),
         }
+    }
+
+    fn descriptor(&self) -> i32 {
+        either!(self, s => s.as_raw_fd())
     }
 
     fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {

@@ -14,11 +14,13 @@ pub(super) fn memory() -> ProcessMemory {
     // near zero.
     let _ = epoch::advance();
     let figure = |result: Result<usize, _>| result.map_or(0, |bytes: usize| bytes as u64);
+    let resident = figure(stats::resident::read().map_err(drop));
     ProcessMemory {
         allocated: figure(stats::allocated::read().map_err(drop)),
         active: figure(stats::active::read().map_err(drop)),
-        resident: figure(stats::resident::read().map_err(drop)),
-        rss: rss().unwrap_or(0),
+        resident,
+        // Without /proc, the allocator's figure is the closest one.
+        rss: rss().unwrap_or(resident),
     }
 }
 
@@ -58,6 +60,10 @@ pub(super) fn give_memory_back_soon() {
     // The first arena exists already. The others use the setting when they are created.
     if let Err(e) = write("arenas.dirty_decay_ms\0").and_then(|()| write("arena.0.dirty_decay_ms\0")) {
         tracing::debug!("Can't set the decay time of jemalloc: {e}");
+    }
+    // jemalloc would start further threads when they are needed, and try without a pause if it cannot.
+    if let Err(e) = tikv_jemalloc_ctl::max_background_threads::write(1) {
+        tracing::debug!("Can't limit the background threads of jemalloc: {e}");
     }
 }
 

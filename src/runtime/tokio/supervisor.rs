@@ -80,9 +80,24 @@ fn tell_systemd(phase: Phase) {
 }
 
 fn notify(state: &[NotifyState<'_>]) {
-    if let Err(e) = sd_notify::notify(state) {
+    if let Err(e) = send(state) {
         tracing::warn!("Can't notify systemd: {e}");
     }
+}
+
+fn send(state: &[NotifyState<'_>]) -> std::io::Result<()> {
+    // A leading @ means the abstract namespace. The library would take it for a path.
+    #[cfg(target_os = "linux")]
+    if let Some(socket) = std::env::var_os("NOTIFY_SOCKET")
+        && let Some(name) = socket.as_encoded_bytes().strip_prefix(b"@")
+    {
+        use std::os::linux::net::SocketAddrExt;
+        use std::os::unix::net::{SocketAddr, UnixDatagram};
+        let text: String = state.iter().map(|line| format!("{line}\n")).collect();
+        let address = SocketAddr::from_abstract_name(name)?;
+        return UnixDatagram::unbound()?.send_to_addr(text.as_bytes(), &address).map(drop);
+    }
+    sd_notify::notify(state)
 }
 
 /// Asks systemd for more time repeatedly, until the node serves or the process ends.
