@@ -1,5 +1,7 @@
 //! `--check-aof`: finds a log's files, feeds them to the checks, and cuts what may be cut.
 
+mod repair;
+
 use std::path::{Path, PathBuf};
 
 use seawall::config::Config;
@@ -10,7 +12,7 @@ use seawall::persistence::aof::{
     Corrupt, DumpCheck, FileCheck, FileReport, Manifest, Names, Repair, Verdict, Wish,
 };
 use seawall::persistence::rdb::{Loader, Part};
-use seawall::runtime::tokio::Tokio;
+use seawall::runtime::tokio::{DiskFile, Tokio};
 use seawall::runtime::{File, OpenMode, Runtime};
 
 /// A file is read in pieces of this size, in bytes.
@@ -21,9 +23,10 @@ pub struct Outcome {
     pub text: String,
     /// Whether a server can load it, as it is now.
     pub is_valid: bool,
-    /// A file that was cut, to be synced.
-    pub changed: Option<<Tokio as Runtime>::File>,
 }
+
+/// Makes the copy of a file's end and its directory durable, and then cuts the file durably to the length.
+pub type Cut = fn(file: DiskFile, length: u64, copy: DiskFile, directory: PathBuf) -> std::io::Result<()>;
 
 /// A base in dump form, which a log may follow.
 struct Dump(Loader);
@@ -48,14 +51,18 @@ fn dump_check(file_bytes: u64) -> Box<dyn DumpCheck> {
 }
 
 /// Checks a directory, a manifest or a file. The error is a text for the operator.
-pub fn aof(wanted: &CheckAof) -> Result<Outcome, String> {
+pub fn aof(wanted: &CheckAof, cut: Cut) -> Result<Outcome, String> {
     let path = Path::new(&wanted.path);
-    let (mut text, files) = match manifest_of(path)? {
+    let manifest = manifest_of(path)?;
+    // Before anything is read: a cut is right only for the bytes that were checked.
+    let may_change = wanted.fix || wanted.until.is_some();
+    let _locks = may_change.then(|| repair::lock(manifest.as_deref().unwrap_or(path))).transpose()?;
+    let (mut text, files) = match manifest {
         Some(manifest) => (format!("Checking the AOF of {}\n", manifest.display()), files_of(&manifest)?),
         None => (String::new(), vec![path.to_owned()]),
     };
     let wish = Wish { fix: wanted.fix, until: wanted.until };
-    let mut outcome = Outcome { text: String::new(), is_valid: true, changed: None };
+    let mut outcome = Outcome { text: String::new(), is_valid: true };
     let mut all_checked = true;
     for (index, path) in files.iter().enumerate() {
         let report = check_file(path, wish)?;
@@ -64,7 +71,7 @@ pub fn aof(wanted: &CheckAof) -> Result<Outcome, String> {
         all_checked &= report.verdict != Verdict::Unchecked;
         // As the start sees it: a crash may leave an increment that has been opened, and is not written to yet.
         let repair = report.repair(wish, files[index + 1..].iter().all(|file| is_empty(file)));
-        outcome.is_valid = act(path, &report, repair, &mut text, &mut outcome.changed)?;
+        outcome.is_valid = act(path, &report, repair, &mut text, cut)?;
         if !outcome.is_valid {
             break;
         }
@@ -90,7 +97,7 @@ fn act(
     report: &FileReport,
     repair: Repair,
     text: &mut String,
-    changed: &mut Option<<Tokio as Runtime>::File>,
+    cut: Cut,
 ) -> Result<bool, String> {
     match repair {
         Repair::None => Ok(true),
@@ -101,13 +108,14 @@ fn act(
         Repair::Cut(length) => {
             let unable = |e| format!("Can't truncate {}: {e}", path.display());
             let file = Tokio::open(path, OpenMode::ReadWrite).map_err(unable)?;
-            file.set_length(length).map_err(unable)?;
+            let (kept, copy) = repair::copy_end(path, &file, length).map_err(unable)?;
+            cut(file, length, copy, kept.parent().unwrap_or(path).join(".")).map_err(unable)?;
             let (from, lost) = (report.bytes, report.bytes.saturating_sub(length));
             text.push_str(&format!(
                 "Successfully truncated {} from {from} to {length} bytes: {lost} bytes were removed\n",
                 path.display()
             ));
-            *changed = Some(file);
+            text.push_str(&format!("They are kept in {}\n", kept.display()));
             Ok(true)
         }
     }

@@ -49,15 +49,16 @@ fn main() -> ExitCode {
     }
 }
 
-/// Checks an AOF, and makes durable what was cut off.
 fn check_aof(wanted: &arguments::CheckAof) -> ExitCode {
-    let checked = check::aof(wanted).and_then(|outcome| {
-        if let Some(file) = outcome.changed {
-            let synced = Tokio::run(async move { file.sync().await });
-            synced.and_then(|synced| synced).map_err(|e| format!("Can't sync the truncated file: {e}"))?;
-        }
-        Ok((outcome.text, outcome.is_valid))
-    });
+    let cut: check::Cut = |file, length, copy, directory| {
+        Tokio::run(async move {
+            copy.sync().await?;
+            Tokio::sync_directory(&directory).await?;
+            file.set_length(length)?;
+            file.sync().await.map(drop)
+        })?
+    };
+    let checked = check::aof(wanted, cut).map(|outcome| (outcome.text, outcome.is_valid));
     match checked {
         Ok((text, true)) => print(&text),
         Ok((text, false)) => {

@@ -93,3 +93,32 @@ fn a_log_is_cut_at_a_time() {
         assert_same(&content(&mut server.client()), &cut, "after the cut");
     }
 }
+
+#[test]
+fn only_the_aof_of_a_stopped_server_is_cut_and_its_end_is_kept() {
+    let test_dir = TestDir::new("log-cut-locked");
+    let server = Server::start(OURS, &test_dir.0, &[OPTIONS, &["--aof-timestamp-enabled", "yes"]].concat());
+    server.client().run(&["CONFIG SET appendfsync always", "SET a 1"]);
+    let file = files::last_file(&test_dir.0);
+    let whole = fs::read(&file).unwrap();
+    let check = |path: &Path, options: &[&str]| {
+        let program = std::env::var("SEAWALL_TEST_PROGRAM").unwrap_or(OURS.to_owned());
+        Command::new(program).arg("--check-aof").arg(path).args(options).output().unwrap()
+    };
+    let cut = ["--truncate-to-timestamp", "1"];
+    for path in [files::directory(&test_dir.0), files::manifest(&test_dir.0), file.clone()] {
+        for options in [&cut[..], &["--fix"]] {
+            let said = check(&path, options);
+            assert!(said.stderr.starts_with(b"A server is using this AOF"), "{said:?}");
+        }
+        assert!(check(&path, &[]).status.success());
+    }
+    server.kill();
+    let whole = [whole, b"#TS:4102444800\r\n*1\r\n$4\r\nPING\r\n".to_vec()].concat();
+    for number in 1..=2 {
+        fs::write(&file, &whole).unwrap();
+        assert!(check(&file, &["--truncate-to-timestamp", "4102444799"]).status.success());
+        let kept = fs::read(file.with_added_extension(format!("removed-{number}"))).unwrap();
+        assert!(!kept.is_empty() && [fs::read(&file).unwrap(), kept].concat() == whole);
+    }
+}
