@@ -174,3 +174,31 @@ fn a_replica_has_everything_after_a_shutdown() {
     assert!(primary.ended().success());
     assert!(has_whole_count(&mut replica.client()));
 }
+
+#[test]
+fn a_prompt_subscriber_stays_while_its_connection_moves() {
+    let (directory, message) = (TestDir::new("prompt"), "x".repeat(100_000));
+    let server = start(&directory, &["--client-output-buffer-limit", "pubsub 256kb 0 0"]);
+    let [mut subscriber, mut publisher] = [(); 2].map(|()| server.client());
+    subscriber.run(&["SUBSCRIBE news"]);
+    for _ in 0..200 {
+        subscriber.run(&["PING", "PING"]);
+        (0..3).for_each(|_| assert_eq!(publisher.ask(&["PUBLISH", "news", &message]), Value::Integer(1)));
+        (0..3).for_each(|_| assert!(matches!(subscriber.receive(), Value::Array(_))));
+    }
+}
+
+#[test]
+fn client_list_shows_the_sockets_of_lent_connections() {
+    let directory = TestDir::new("descriptors");
+    let server = start(&directory, &[]);
+    let mut clients = [(); 3].map(|()| server.client());
+    clients.iter_mut().for_each(|client| client.run(&["CLIENT SETNAME listed", "PING", "PING"]));
+    let list = server.client().ask(&["CLIENT", "LIST"]);
+    let lines =
+        str::from_utf8(list.as_bytes().unwrap()).unwrap().lines().filter(|line| line.contains("=listed"));
+    let numbers = lines.filter_map(|line| line.split(' ').find_map(|field| field.strip_prefix("fd=")));
+    let opened = |number| std::fs::read_link(format!("/proc/{}/fd/{number}", server.process_id())).unwrap();
+    let sockets: std::collections::BTreeSet<_> = numbers.map(opened).collect();
+    assert_eq!(sockets.iter().filter(|name| name.to_string_lossy().starts_with("socket:")).count(), 3);
+}

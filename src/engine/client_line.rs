@@ -18,8 +18,7 @@ impl Engine {
     }
 }
 
-/// Writes the fields of Redis 7.0 in its order, then those that 7.2 added. `fd` is always -1, because only
-/// the runtime knows file descriptors.
+/// Writes the fields of Redis 7.0 in its order, then those that 7.2 added.
 fn write_line(out: &mut Vec<u8>, session: &Session, user: &[u8], request_bytes: usize, now: Now) {
     let traffic = &session.traffic;
     let (age, idle) = (now.mono - session.connected.mono, now.mono - session.active.mono);
@@ -28,7 +27,7 @@ fn write_line(out: &mut Vec<u8>, session: &Session, user: &[u8], request_bytes: 
     line.field("id", session.id);
     line.field("addr", address_text(&session.peer));
     line.field("laddr", address_text(&session.local));
-    line.field("fd", -1);
+    line.field("fd", session.descriptor);
     line.text("name", &session.name);
     line.field("age", age.as_secs());
     line.field("idle", idle.as_secs());

@@ -46,6 +46,10 @@ pub struct Session {
     pub reset_at: Monotonic,
     /// The number of its wrong passwords, as far as they lengthen the delay.
     pub(super) wrong_passwords: u8,
+    /// The file descriptor of its socket. -1 for an internal client, as in Redis.
+    pub descriptor: i32,
+    /// Whether its socket is with an I/O thread, or on its way back.
+    pub is_lent: bool,
     /// Whether it uses TLS.
     pub is_encrypted: bool,
     /// When it connected.
@@ -212,6 +216,8 @@ impl Sessions {
             user,
             reset_at: now.mono,
             wrong_passwords: 0,
+            descriptor: -1,
+            is_lent: false,
             is_encrypted: false,
             connected: now,
             active: now,

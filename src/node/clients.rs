@@ -124,6 +124,7 @@ fn admit<R: Runtime>(shared: &Rc<Shared<R>>, mut stream: Wire<R::Stream>) {
     let _ = socket.set_keepalive(Some(Duration::from_secs(keepalive.into())).filter(|d| !d.is_zero()));
     let user = engine.initial_user();
     let client = engine.sessions.open(peer, local, user, now::<R>());
+    engine.sessions[client].descriptor = socket.descriptor();
     engine.sessions[client].is_encrypted = stream.is_encrypted();
     let names = certified_names(&stream, engine.config.tls.auth_clients_user);
     engine.authenticate_certified(client, &names, now::<R>());

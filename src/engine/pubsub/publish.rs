@@ -31,6 +31,10 @@ impl<'a> Message<'a> {
     }
 }
 
+/// The most that a socket takes on Linux by default. Nothing is written while a connection comes back from an I/O thread,
+/// so this much does not count towards its limit until it is back.
+const SOCKET_BYTES_MAX: usize = 4 << 20;
+
 impl Engine {
     /// Subscribes a client, unless it is subscribed already.
     pub fn subscribe(&mut self, client: SessionHandle, space: Space, name: &[u8]) {
@@ -138,7 +142,10 @@ impl Engine {
         }
         let first = session.outbox.is_empty();
         session.outbox.extend_from_slice(bytes);
-        let unsent = session.outbox.len() + session.traffic.output_bytes;
+        let mut unsent = session.outbox.len() + session.traffic.output_bytes;
+        if session.is_lent {
+            unsent = unsent.saturating_sub(SOCKET_BYTES_MAX).max(bytes.len());
+        }
         if !self.close_if_over_hard_limit(client, unsent) && first {
             self.wake(client);
         }
