@@ -2,6 +2,8 @@
 //! add real threads, event loops and sockets. `ci/races` runs them under ThreadSanitizer.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "the tests run real processes")]
 
+#[path = "threads/growing.rs"]
+mod growing;
 #[path = "support/ports.rs"]
 mod ports;
 #[allow(dead_code, reason = "other tests use the rest")]
