@@ -18,7 +18,7 @@ const SENTINEL_REFERENCE: &str = include_str!("data/sentinel-commands.json");
 const SENTINEL_OURS: &[&str] = &["sentinel|forget", "sentinel|report"];
 
 /// The servers whose commands we want to support, eventually all of them.
-const TARGETS: &[&str] = &["redis-7.0.15", "redis-8.6.3", "valkey-9.1.2"];
+const TARGETS: &[&str] = &["redis-7.0.15", "redis-8.6.3", "redis-8.8.0", "valkey-9.1.2"];
 
 /// Commands and subcommands that are not implemented yet.
 const NOT_YET: &[&str] = &[

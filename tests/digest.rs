@@ -61,8 +61,8 @@ XADD stream 5-2 f v g 7
 SET other y
 ";
 
-/// The reply of redis-server 7.0.15 to DEBUG DIGEST after these commands.
-const OF_REDIS: &str = "59e29f26c82446b6a749eca52630f00dc14d1625";
+/// The reply of Redis 8.8.0 to DEBUG DIGEST after these commands.
+const OF_REDIS: &str = "a00483bc04e7c202b7243a16b61df09af5e14aa4";
 
 #[test]
 fn the_digest_is_that_of_redis() {

@@ -75,7 +75,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("persistence", &["dump", "types", "protocol", "text", "runtime"]),
     ("script", &["protocol", "text"]),
     ("dump", &["config", "types", "text"]),
-    ("keyspace", &["types"]),
+    ("keyspace", &["types", "text"]),
     ("replication", &["config", "protocol", "text", "runtime"]),
     ("tls", &["config", "text", "runtime"]),
     ("config", &["acl", "text"]),

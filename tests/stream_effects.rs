@@ -19,7 +19,7 @@ const START_MS: i64 = 1_700_000_000_000;
 const KEYS: [&str; 2] = ["a", "b"];
 /// Words that Redis 7.0 does not know. They may be propagated only within a script that checks whether they
 /// are supported.
-const NEW_WORDS: [&str; 6] = ["XDELEX", "XACKDEL", "KEEPREF", "DELREF", "ACKED", "IDMP"];
+const NEW_WORDS: [&str; 7] = ["XNACK", "XDELEX", "XACKDEL", "KEEPREF", "DELREF", "ACKED", "IDMP"];
 
 /// The commands in a stream of effects, without SELECT, MULTI and EXEC.
 fn requests(stream: &[u8]) -> Vec<Vec<Vec<u8>>> {
@@ -140,6 +140,9 @@ fn command() -> impl Strategy<Value = Vec<String>> {
         "XREADGROUP GROUP G C STREAMS K 0",
         "XREADGROUP GROUP G C COUNT N STREAMS K K > I",
         "XACK K G I I I",
+        "XNACK K G SILENT IDS 3 I I I",
+        "XNACK K G FATAL IDS 3 I I I FORCE",
+        "XNACK K G FAIL IDS 2 I I FORCE RETRYCOUNT N",
         "XCLAIM K G C 0 I I",
         "XCLAIM K G C N I I JUSTID",
         "XCLAIM K G C 0 I I FORCE IDLE N RETRYCOUNT N",

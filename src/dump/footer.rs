@@ -3,7 +3,7 @@
 
 use crc_fast::CrcAlgorithm::Crc64Redis;
 
-use super::form::{Version, is_known};
+use super::form::{VERSION_MIN, Version, is_known};
 
 const VERSION_BYTES: usize = 2;
 const CHECKSUM_BYTES: usize = 8;
@@ -75,10 +75,24 @@ pub fn version(payload: &[u8]) -> Version {
     payload[..end].last_chunk::<VERSION_BYTES>().map_or(0, |bytes| Version::from_le_bytes(*bytes))
 }
 
+/// Whether a payload has a checksum. Zero means that there is none: Redis sends such payloads to its peers.
+pub(super) fn has_checksum(payload: &[u8]) -> bool {
+    !payload.ends_with(&[0; CHECKSUM_BYTES])
+}
+
+/// Whether every server since Redis 7.0 accepts this footer.
+pub fn is_for_all(payload: &[u8]) -> bool {
+    version(payload) <= VERSION_MIN && has_checksum(payload)
+}
+
 /// The payload without its footer. `None` if the checksum is wrong or the version is unknown.
 pub fn open(payload: &[u8]) -> Option<&[u8]> {
     let (signed, given) = payload.split_last_chunk::<CHECKSUM_BYTES>()?;
-    if checksum(signed) == u64::from_le_bytes(*given) { open_unverified(payload) } else { None }
+    if !has_checksum(payload) || checksum(signed) == u64::from_le_bytes(*given) {
+        open_unverified(payload)
+    } else {
+        None
+    }
 }
 
 /// The payload without its footer, without checking the checksum. `None` if the version is unknown.

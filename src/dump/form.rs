@@ -12,14 +12,20 @@ pub const VERSION_MIN: Version = 10;
 const VERSION_7_2: Version = 11;
 /// The version of Redis 7.4, and of Redis 8.0 to 8.4.
 pub const VERSION_7_4: Version = 12;
-/// The version of Redis 8.6. It is the newest version of Redis's own that Seawall reads.
+/// The version of Redis 8.6.
 pub const VERSION_8_6: Version = 13;
+/// The version of Redis 8.8. It is the newest version of Redis's own that Seawall writes.
+pub const VERSION_8_8: Version = 14;
+/// The version of Redis 8.10. It is the newest version of Redis's own that Seawall reads.
+pub const VERSION_8_10: Version = 15;
 /// The version of Valkey 9. Valkey leaves the numbers below it to Redis.
 pub const VERSION_VALKEY_9: Version = 80;
+/// The version of Valkey 9.2. Seawall reads it, and does not write it.
+pub const VERSION_VALKEY_9_2: Version = 81;
 
-/// Whether Seawall knows everything that a file of this version may contain.
+/// Whether Seawall reads this version. A file may still contain types that it lacks.
 pub fn is_known(version: Version) -> bool {
-    version <= VERSION_8_6 || version == VERSION_VALKEY_9
+    matches!(version, 0..=VERSION_8_10 | VERSION_VALKEY_9..=VERSION_VALKEY_9_2)
 }
 
 macro_rules! forms {
@@ -90,6 +96,16 @@ forms! {
     HashTimedListpack = 25,
     /// A stream since Redis 8.6. Data about idempotent producers follows the groups.
     StreamIdempotent = 26,
+    /// A stream since Redis 8.8. Each group ends with its pending entries that have no consumer.
+    StreamNacked = 27,
+    /// A hash since Redis 8.10: the names of its fields, then a listpack of values.
+    HashTemplateListpack = 29,
+    /// A hash since Redis 8.10: a listpack of the number of a template and the values.
+    HashTemplateListpackRef = 30,
+    /// A hash since Redis 8.10: the names of its fields, then the values as texts.
+    HashTemplate = 31,
+    /// A hash since Redis 8.10: the number of a template, then the values as texts.
+    HashTemplateRef = 32,
 }
 
 impl Form {
@@ -98,12 +114,24 @@ impl Form {
         self as u8
     }
 
+    /// Whether this is a hash with a template, which [`Templates`](super::Templates) reads.
+    pub fn has_template(self) -> bool {
+        (Form::HashTemplateListpack.code()..=Form::HashTemplateRef.code()).contains(&self.code())
+    }
+
+    /// Whether this is a stream with data about idempotent producers.
+    pub(super) fn has_producers(self) -> bool {
+        matches!(self, Form::StreamIdempotent | Form::StreamNacked)
+    }
+
     /// The oldest version that knows this form, but never below [`VERSION_MIN`].
     pub fn version(self) -> Version {
         match self {
             Form::SetListpack | Form::StreamActive => VERSION_7_2,
             Form::HashTimed | Form::HashTimedListpack => VERSION_7_4,
             Form::StreamIdempotent => VERSION_8_6,
+            Form::StreamNacked => VERSION_8_8,
+            _ if self.has_template() => VERSION_8_10,
             Form::HashValkey => VERSION_VALKEY_9,
             _ => VERSION_MIN,
         }
@@ -111,7 +139,8 @@ impl Form {
 
     /// The form in which to write a value for a server that reads this version and all before it. It is the
     /// form closest to how the value is stored. Hashes whose fields have TTLs, and streams with idempotent
-    /// producers, may get a newer form than that server knows, if it has none for them.
+    /// producers or with pending entries without a consumer, may get a newer form than that server knows, if
+    /// it has none for them.
     pub fn of(value: Value<'_>, version: Version) -> Form {
         let Value::Object(object) = value else { return Form::Text };
         match object {
@@ -127,7 +156,9 @@ impl Form {
                 (_, Some(_)) if version == VERSION_VALKEY_9 => Form::HashValkey,
                 (_, Some(_)) => Form::HashTimedListpack,
             },
-            ObjectRef::Stream(stream) => of_stream(stream.producers().is_used(), version),
+            ObjectRef::Stream(stream) => {
+                of_stream(stream.producers().is_used(), stream.groups().have_nacked(), version)
+            }
         }
     }
 }
@@ -140,7 +171,7 @@ pub(super) fn of_head(head: Head, version: Version) -> Form {
         Head::Set { .. } => Form::Set,
         Head::SortedSet { .. } => Form::SortedSet,
         Head::List { .. } => Form::ListNodes,
-        Head::Stream { has_producers, .. } => of_stream(has_producers, version),
+        Head::Stream { has_producers, has_nacked, .. } => of_stream(has_producers, has_nacked, version),
     }
 }
 
@@ -153,10 +184,11 @@ fn of_large_hash(soonest_ms: Option<i64>, version: Version) -> Form {
 }
 
 /// A newer form is not chosen only to record when consumers were last active, because older servers could not
-/// read the file. Valkey has no idempotent producers and no form for them.
-fn of_stream(has_producers: bool, version: Version) -> Form {
+/// read the file. Valkey has no form for idempotent producers, nor for pending entries without a consumer.
+fn of_stream(has_producers: bool, has_nacked: bool, version: Version) -> Form {
     match version {
         VERSION_VALKEY_9 => Form::StreamActive,
+        _ if has_nacked => Form::StreamNacked,
         VERSION_8_6.. => Form::StreamIdempotent,
         _ if has_producers => Form::StreamIdempotent,
         VERSION_7_2.. => Form::StreamActive,

@@ -22,9 +22,12 @@ mod save;
 mod slices;
 mod writer;
 
-pub use form::{Form, VERSION_7_4, VERSION_8_6, VERSION_MIN, VERSION_VALKEY_9, Version};
+pub use form::{
+    Form, VERSION_7_4, VERSION_8_6, VERSION_8_8, VERSION_8_10, VERSION_MIN, VERSION_VALKEY_9,
+    VERSION_VALKEY_9_2, Version,
+};
 pub use limits::Limits;
-pub use load::{Begun, Building, Loaded, begin, value as load};
+pub use load::{Begun, Building, Loaded, Templates, begin, value as load};
 pub use reader::{Fault, Reader};
 pub use save::{Parts, value as save};
 pub use slices::{Dumping, Restoring};
@@ -48,6 +51,7 @@ pub fn payloads(value: Value<'_>, compress: bool) -> (Vec<u8>, Vec<Vec<u8>>) {
     let (form, newer): (Form, &[Version]) = match Form::of(value, VERSION_MIN) {
         Form::HashTimed | Form::HashTimedListpack => (Form::Hash, &[VERSION_7_4, VERSION_VALKEY_9]),
         Form::StreamIdempotent => (Form::Stream, &[VERSION_8_6]),
+        Form::StreamNacked => (Form::Stream, &[VERSION_8_8]),
         form => (form, &[]),
     };
     let mut writer = Writer::new(vec![form.code()], compress);

@@ -88,6 +88,9 @@ impl Restoring {
     }
 
     fn sum(&mut self, payload: &[u8], body: &[u8], limits: &Limits) -> Option<Stage> {
+        if !footer::has_checksum(payload) {
+            return self.begin(body, limits);
+        }
         let (signed, given) = payload.split_last_chunk()?;
         if let Some(slice) = signed[self.checksum.bytes() as usize..].chunks(COPIED_BYTES).next() {
             self.checksum.add(slice);

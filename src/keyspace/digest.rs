@@ -4,7 +4,8 @@
 //! [`Keyspace::fingerprint`] covers everything that replication must carry, including the times of expiries
 //! and consumer groups. Only nodes of the same version can be compared by it. [`Keyspace::digest`] is what
 //! DEBUG DIGEST answers in Redis (`computeDatasetDigest` in debug.c). It covers whether a key expires but not
-//! when, and leaves out consumer groups.
+//! when, and leaves out consumer groups. Scores count as Redis 8 and Valkey write them; Redis 7.0 has other
+//! digits for some.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hash, Hasher};
@@ -13,6 +14,7 @@ use foldhash::fast::{FixedState, FoldHasher};
 use sha1_smol::Sha1;
 
 use super::{EntryRef, Keyspace, ObjectRef, Value};
+use crate::text::DoubleText;
 use crate::types::list::End;
 use crate::types::stream::StreamId;
 use crate::types::{Stream, View};
@@ -88,9 +90,7 @@ trait Sum {
 
     /// Adds a member of a sorted set.
     fn scored_member(&mut self, member: &[u8], score: f64) {
-        let mut text = Vec::new();
-        write_score(&mut text, score);
-        self.member(&[member, &text]);
+        self.member(&[member, &DoubleText::shortest(score)]);
     }
 
     /// Begins an entry of a stream.
@@ -265,32 +265,6 @@ fn visit_stream(stream: &Stream, sum: &mut impl Sum) {
         for (id, pending) in group.pending_from(StreamId::MIN) {
             sum.extra((id, pending.deliveries, pending.delivered_ms));
         }
+        group.nacked().for_each(|id| sum.extra(id));
     }
-}
-
-/// Writes a score as C's `%.17g` does.
-fn write_score(out: &mut Vec<u8>, score: f64) {
-    let text = format!("{score:.16e}");
-    let (digits, exponent) = text.split_once('e').unwrap_or((&text, "0"));
-    let exponent: i32 = exponent.parse().unwrap_or(0);
-    if !score.is_finite() {
-        out.extend_from_slice(if score.is_nan() {
-            b"nan"
-        } else if score > 0.0 {
-            b"inf"
-        } else {
-            b"-inf"
-        });
-    } else if (-4..17).contains(&exponent) {
-        let text = format!("{score:.*}", (16 - exponent) as usize);
-        out.extend_from_slice(trimmed(&text).as_bytes());
-    } else {
-        let sign = if exponent < 0 { '-' } else { '+' };
-        out.extend_from_slice(format!("{}e{sign}{:02}", trimmed(digits), exponent.abs()).as_bytes());
-    }
-}
-
-/// Removes trailing zeros after the decimal point.
-fn trimmed(text: &str) -> &str {
-    if text.contains('.') { text.trim_end_matches('0').trim_end_matches('.') } else { text }
 }

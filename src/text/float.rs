@@ -140,15 +140,21 @@ impl std::ops::Deref for DoubleText {
 impl DoubleText {
     /// The text of `value`.
     pub fn of(value: f64) -> DoubleText {
+        let Some(whole) = whole(value) else { return DoubleText::shortest(value) };
         let mut text = DoubleText { bytes: [0; DOUBLE_BYTES_MAX], len: 0 };
-        if let Some(whole) = whole(value) {
-            text.add_number(whole);
-        } else if value.is_nan() {
+        text.add_number(whole);
+        text
+    }
+
+    /// Like [`DoubleText::of`], but whole numbers with many zeros get an exponent too: `1e+12`.
+    pub fn shortest(value: f64) -> DoubleText {
+        let mut text = DoubleText { bytes: [0; DOUBLE_BYTES_MAX], len: 0 };
+        if value.is_nan() {
             text.add(b"nan");
         } else if value.is_infinite() {
             text.add(if value > 0.0 { b"inf" } else { b"-inf" });
         } else if value == 0.0 {
-            text.add(b"-0");
+            text.add(if value.is_sign_negative() { b"-0" } else { b"0" });
         } else {
             text.add_shortest(value);
         }

@@ -5,7 +5,7 @@
 //! stored values must be equal to those of Redis. So [`LongDouble`] has this precision on every machine, and
 //! its text is the exact value, rounded once.
 
-use std::ops::Add;
+use std::ops::{Add, Neg};
 
 use rustc_apfloat::ieee::X87DoubleExtended;
 use rustc_apfloat::{Float, Round};
@@ -19,10 +19,26 @@ pub const LONG_DOUBLE_BYTES_MAX: usize = 5 * 1024 - 1;
 const FRACTION_DIGITS: usize = 17;
 
 /// A number in x87 extended precision. It may be infinite. The sum of opposite infinities is NaN.
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, PartialOrd, Debug)]
 pub struct LongDouble(X87DoubleExtended);
 
+impl Neg for LongDouble {
+    type Output = LongDouble;
+
+    fn neg(self) -> LongDouble {
+        LongDouble(-self.0)
+    }
+}
+
 impl LongDouble {
+    /// Positive zero.
+    pub const ZERO: LongDouble = LongDouble(X87DoubleExtended::ZERO);
+
+    /// The largest finite number.
+    pub fn largest() -> LongDouble {
+        LongDouble(X87DoubleExtended::largest())
+    }
+
     /// Parses a number like `strtold`. It refuses what [`super::parse_f64`] refuses, and texts longer than
     /// [`LONG_DOUBLE_BYTES_MAX`].
     pub fn parse(text: &[u8]) -> Option<LongDouble> {

@@ -63,6 +63,8 @@ pub enum Head {
         counts: PartCounts,
         /// Whether the stream has data about idempotent producers.
         has_producers: bool,
+        /// Whether a group has pending entries without a consumer.
+        has_nacked: bool,
     },
 }
 
@@ -233,8 +235,9 @@ impl Watching for Text {
 
 fn freeze_stream(stream: &Stream) -> Option<Frozen> {
     let mut frozen = freeze(stream.shared())?;
-    if let Head::Stream { has_producers, .. } = &mut frozen.head {
+    if let Head::Stream { has_producers, has_nacked, .. } = &mut frozen.head {
         *has_producers = stream.producers().is_used();
+        *has_nacked = stream.groups().have_nacked();
     }
     Some(frozen)
 }
@@ -242,7 +245,7 @@ fn freeze_stream(stream: &Stream) -> Option<Frozen> {
 impl Walkable for stream::Parts {
     fn begin_walk(&self) -> Option<Head> {
         let counts = self.begin_walk()?;
-        Some(Head::Stream { counts, has_producers: false })
+        Some(Head::Stream { counts, has_producers: false, has_nacked: false })
     }
 
     fn walk(&self, elements: usize, each: &mut dyn FnMut(Part<'_>)) -> bool {

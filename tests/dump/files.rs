@@ -14,8 +14,12 @@ use crate::peers::{Ours, SERVERS, Server, Theirs, words};
 use crate::values::{limits, view};
 
 /// Programs that check RDB files, with the latest format version that each knows.
-const CHECKERS: &[(&str, u16)] =
-    &[("redis-check-rdb", 10), ("redis8-check-rdb", 12), ("redis86-check-rdb", 13)];
+const CHECKERS: &[(&str, u16)] = &[
+    ("redis-check-rdb", 10),
+    ("redis8-check-rdb", 12),
+    ("redis86-check-rdb", 13),
+    ("redis88-check-rdb", 14),
+];
 pub const LIBRARY: &str = "#!lua name=lib\nredis.register_function('f', function() return 1 end)";
 pub const FAR_MS: i64 = 4_000_000_000_123;
 

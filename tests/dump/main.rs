@@ -20,6 +20,7 @@ mod cases;
 mod files;
 mod folder;
 mod log_base;
+mod newer;
 mod payloads;
 mod peers;
 #[path = "../support/ports.rs"]

@@ -22,6 +22,7 @@ pub const SERVERS: &[(&str, &[u16])] = &[
     ("redis-server", &[10]),
     ("redis8-server", &[10, 11, 12]),
     ("redis86-server", &[10, 11, 12, 13]),
+    ("redis88-server", &[10, 11, 12, 13, 14]),
     ("valkey9-server", &[10, 11, 80]),
 ];
 

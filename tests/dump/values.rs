@@ -68,8 +68,9 @@ fn tell_stream(stream: &Stream, lines: &mut Vec<String>) {
 
 fn tell_group(group: &Group, lines: &mut Vec<String>) {
     lines.extend(group.consumers().map(|consumer| format!("{:?}", consumer.name())));
+    lines.extend(group.nacked().map(|id| format!("nacked {id:?}")));
     for (id, pending) in group.pending_from(StreamId::MIN) {
-        let consumer = group.consumer(pending.consumer).name();
+        let consumer = group.consumer_name(pending);
         lines.push(format!("{id:?} {consumer:?} {} {}", pending.delivered_ms, pending.deliveries));
     }
 }

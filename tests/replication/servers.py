@@ -26,7 +26,8 @@ def wait_for(what, condition, patience=None, pause=0.01):
     raise Failed(f"waited {patience or PATIENCE:.0f} s for this: {what}" + (f" ({last})" if isinstance(last, str) else ""))
 
 
-PROGRAMS = {"redis7": "redis-server", "redis8": "redis8-server", "redis86": "redis86-server", "valkey9": "valkey9-server"}
+PROGRAMS = {"redis7": "redis-server", "redis8": "redis8-server", "redis86": "redis86-server", "redis88": "redis88-server",
+            "valkey9": "valkey9-server"}
 
 
 def installed():

@@ -1,7 +1,7 @@
 //! DUMP and RESTORE: a value as a payload that a client can carry to another server.
 
 use crate::commands::newer::tell_replicas_if_known;
-use crate::dump::{self, Limits, Loaded, VERSION_MIN, footer};
+use crate::dump::{self, Limits, Loaded, footer};
 use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
 use crate::engine::key_flags::{ACCESS, OW, RO, UPDATE};
 use crate::engine::persistence::insert;
@@ -189,8 +189,7 @@ fn store(call: &mut Call<'_>, key: &Key<'_>, loaded: Loaded<'_>, expiry_ms: Opti
 fn tell(call: &mut Call<'_>, key: &Key<'_>, expiry_ms: Option<i64>, absolute: bool) {
     // The old key was removed before, so the key always counts as new.
     call.written(true, Class::Generic, "restore", key);
-    let is_for_all =
-        footer::version(call.arg(PAYLOAD)) <= VERSION_MIN || !call.engine.effects.readers().replicas;
+    let is_for_all = footer::is_for_all(call.arg(PAYLOAD)) || !call.engine.effects.readers().replicas;
     if is_for_all && (absolute || expiry_ms.is_none()) {
         return;
     }

@@ -2,7 +2,7 @@
 
 use super::payload;
 use crate::commands::help;
-use crate::dump::{VERSION_MIN, footer};
+use crate::dump::footer;
 use crate::engine::command::{Category, Command, Flag, Group};
 use crate::engine::{Call, Existing, Failure, Kind, Libraries, Library};
 use crate::protocol::reply::Reply;
@@ -288,7 +288,7 @@ fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
     let texts = payload::read(call.arg(2))?;
     restore_all(call, &texts, policy)?;
     call.engine.changes += 1;
-    if footer::version(call.arg(2)) > VERSION_MIN {
+    if !footer::is_for_all(call.arg(2)) {
         // A replica may be older than the server that made the payload, and would refuse it.
         let readable = payload::write(texts.iter().map(Vec::as_slice), call.engine.config.rdbcompression);
         let mut words: Vec<&[u8]> = (0..call.len()).map(|i| call.arg(i)).collect();

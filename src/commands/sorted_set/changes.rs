@@ -2,6 +2,7 @@
 
 use crate::engine::{Call, Class, Edited};
 use crate::keyspace::{Key, SortedSet, View};
+use crate::text::DoubleText;
 use crate::types::Payload;
 
 /// Reports that `edited.result` elements were removed, unless it is 0.
@@ -29,4 +30,21 @@ pub(in crate::commands) fn store(call: &mut Call<'_>, key: &Key<'_>, set: Sorted
         call.changed(Class::Generic, "del", key);
     }
     call.reply.integer(len as i64);
+}
+
+/// The maximum number of elements in one propagated ZADD.
+const ELEMENTS_MAX: usize = 1000;
+
+/// Propagates that a key gets these members and scores, instead of the request that has computed them.
+pub(super) fn propagate_elements(call: &mut Call<'_>, key: &Key<'_>, elements: &[(Vec<u8>, f64)]) {
+    if !call.engine.effects.wanted() {
+        return;
+    }
+    call.propagate(&[b"DEL", key.bytes]);
+    for elements in elements.chunks(ELEMENTS_MAX) {
+        let scores: Vec<DoubleText> = elements.iter().map(|(_, score)| DoubleText::of(*score)).collect();
+        let mut words: Vec<&[u8]> = vec![b"ZADD", key.bytes];
+        words.extend(scores.iter().zip(elements).flat_map(|(score, (member, _))| [&score[..], &member[..]]));
+        call.propagate(&words);
+    }
 }

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use super::changes::store;
+use super::changes::{propagate_elements, store};
 use super::limits::limits_of;
 use super::reply::answer_elements;
 use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
@@ -39,7 +39,7 @@ const STORE: Command = Command {
 pub(super) const ZUNION: Command = Command {
     name: "zunion",
     summary: "Returns the union of sorted sets.",
-    syntax: "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]",
+    syntax: "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
     handler: |call| answer(call, Operation::Union, "zunion"),
     ..BASE
 };
@@ -47,7 +47,7 @@ pub(super) const ZUNION: Command = Command {
 pub(super) const ZINTER: Command = Command {
     name: "zinter",
     summary: "Returns the intersection of sorted sets.",
-    syntax: "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]",
+    syntax: "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
     handler: |call| answer(call, Operation::Intersection, "zinter"),
     ..BASE
 };
@@ -64,7 +64,7 @@ pub(super) const ZUNIONSTORE: Command = Command {
     name: "zunionstore",
     since: "2.0.0",
     summary: "Stores the union of sorted sets and returns its size.",
-    syntax: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]",
+    syntax: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
     handler: |call| keep(call, Operation::Union, "zunionstore"),
     ..STORE
 };
@@ -73,7 +73,7 @@ pub(super) const ZINTERSTORE: Command = Command {
     name: "zinterstore",
     since: "2.0.0",
     summary: "Stores the intersection of sorted sets and returns its size.",
-    syntax: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]",
+    syntax: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
     handler: |call| keep(call, Operation::Intersection, "zinterstore"),
     ..STORE
 };
@@ -109,14 +109,16 @@ enum Aggregate {
     Sum,
     Min,
     Max,
+    /// The sum of the weights of the sources that have the member.
+    Count,
 }
 
 impl Aggregate {
     fn of(self, one: f64, other: f64) -> f64 {
         match self {
             // As in Redis, infinities with opposite signs add up to 0.
-            Aggregate::Sum if (one + other).is_nan() => 0.0,
-            Aggregate::Sum => one + other,
+            Aggregate::Sum | Aggregate::Count if (one + other).is_nan() => 0.0,
+            Aggregate::Sum | Aggregate::Count => one + other,
             Aggregate::Min => {
                 if other < one {
                     other
@@ -198,12 +200,14 @@ impl<'a> Source<'a> {
 struct Weighted<'a> {
     source: Source<'a>,
     weight: f64,
+    /// Whether every score counts as 1.
+    counts: bool,
 }
 
 impl Weighted<'_> {
     /// The weighted score. As in Redis, it is 0 if the product is not a number.
     fn weigh(self, score: f64) -> f64 {
-        let weighted = self.weight * score;
+        let weighted = if self.counts { self.weight } else { self.weight * score };
         if weighted.is_nan() { 0.0 } else { weighted }
     }
 }
@@ -266,6 +270,7 @@ impl Request {
                 () if call.arg_is(i + 1, "sum") => Aggregate::Sum,
                 () if call.arg_is(i + 1, "min") => Aggregate::Min,
                 () if call.arg_is(i + 1, "max") => Aggregate::Max,
+                () if call.arg_is(i + 1, "count") => Aggregate::Count,
                 () => return Err(Failure::SYNTAX),
             };
             return Ok(2);
@@ -305,8 +310,10 @@ type Combined = Vec<(Vec<u8>, f64)>;
 fn combine(call: &Call<'_>, request: &Request, operation: Operation) -> Combined {
     let sources = sources(call, request.keys.clone());
     let weight = |i: usize| request.weights.get(i).copied().unwrap_or(1.0);
+    let counts = matches!(request.aggregate, Aggregate::Count);
     let weighted = sources.into_iter().enumerate();
-    let mut sources: Vec<_> = weighted.map(|(i, source)| Weighted { source, weight: weight(i) }).collect();
+    let mut sources: Vec<_> =
+        weighted.map(|(i, source)| Weighted { source, weight: weight(i), counts }).collect();
     let mut combined = match operation {
         Operation::Difference => difference(&sources),
         Operation::Union => {
@@ -381,6 +388,11 @@ fn keep(call: &mut Call<'_>, operation: Operation, command: &'static str) -> Res
     let combined = combine(call, &request, operation);
     let stored = build(&combined, &limits_of(call));
     let key = call.key(1);
+    // Servers before Redis 8.8 do not know COUNT. If nothing changes, nothing is propagated.
+    if matches!(request.aggregate, Aggregate::Count) && (!combined.is_empty() || call.peek(&key).0.is_some())
+    {
+        propagate_elements(call, &key, &combined);
+    }
     store(call, &key, stored, command);
     Ok(())
 }

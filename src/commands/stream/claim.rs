@@ -195,7 +195,7 @@ impl Taker<'_> {
             return;
         };
         let again = i64::from(!self.options.just_id);
-        let deliveries = self.options.deliveries.unwrap_or(before.wrapping_add(again));
+        let deliveries = self.options.deliveries.unwrap_or(before.saturating_add(again));
         let delivered_ms = self.options.delivered_ms;
         self.group.assign(id, Pending { consumer: self.consumer, delivered_ms, deliveries });
         self.group.consumer_mut(self.consumer).active_ms = Some(self.now_ms);
@@ -212,8 +212,7 @@ impl Taker<'_> {
     /// The delivery count of a pending entry, or `None` if it has not been idle for long enough.
     fn deliveries(&self, pending: &Pending) -> Option<i64> {
         let least = self.options.idle_ms_min;
-        let idle = self.now_ms.saturating_sub(pending.delivered_ms);
-        (least <= 0 || idle >= least).then_some(pending.deliveries)
+        (least <= 0 || pending.is_idle_for(least, self.now_ms)).then_some(pending.deliveries)
     }
 }
 
@@ -336,8 +335,8 @@ impl Auto {
         let mut found = Vec::new();
         while looks > 0 && found.len() < self.count {
             let Some((id, entry)) = pending.next() else { break };
-            let idle = now_ms.saturating_sub(entry.delivered_ms);
-            if self.options.idle_ms_min <= 0 || idle >= self.options.idle_ms_min || log.get(id).is_none() {
+            let least = self.options.idle_ms_min;
+            if least <= 0 || entry.is_idle_for(least, now_ms) || log.get(id).is_none() {
                 found.push(id);
             }
             looks -= 1;

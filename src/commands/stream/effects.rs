@@ -83,6 +83,35 @@ pub(super) fn propagate_removed(call: &mut Call<'_>, key: &Key<'_>, removed: &Re
     }
 }
 
+/// The script with which replicas get XNACK. Its arguments are the group, the delivery count and the IDs. A
+/// server without XNACK gives the entries to a consumer with an empty name, as delivered in 1970. So they can
+/// be claimed at once there too. The script asks first, because an older Seawall stops at an unknown command.
+const NACK_OR_CLAIM: &[u8] = b"local key, group, count = KEYS[1], ARGV[1], ARGV[2] \
+    if redis.call('COMMAND', 'INFO', 'XNACK')[1] then \
+    redis.call('XNACK', key, group, 'FAIL', 'RETRYCOUNT', count, 'FORCE', 'IDS', #ARGV - 2, unpack(ARGV, 3)) else \
+    for i = 3, #ARGV do redis.call('XCLAIM', key, group, '', 0, ARGV[i], 'TIME', 0, 'RETRYCOUNT', count, 'FORCE', 'JUSTID') end end";
+
+/// The maximum number of IDs for [`NACK_OR_CLAIM`]. Lua unpacks fewer than 8000 values.
+const SCRIPT_IDS_MAX: usize = 1000;
+
+/// Propagates that entries were given back to a group, in this order and with these delivery counts.
+pub(super) fn propagate_nacked(call: &mut Call<'_>, key: &Key<'_>, group: &[u8], nacked: &[(StreamId, i64)]) {
+    if !call.engine.effects.wanted() {
+        return;
+    }
+    for alike in nacked.chunk_by(|a, b| a.1 == b.1).flat_map(|alike| alike.chunks(SCRIPT_IDS_MAX)) {
+        let texts: Vec<Vec<u8>> = alike.iter().map(|(id, _)| text(*id)).collect();
+        let ids: Vec<&[u8]> = texts.iter().map(Vec::as_slice).collect();
+        let (mut count, mut len) = (itoa::Buffer::new(), itoa::Buffer::new());
+        let (count, len) = (count.format(alike[0].1).as_bytes(), len.format(ids.len()).as_bytes());
+        let plain: [&[u8]; 9] =
+            [b"XNACK", key.bytes, group, b"FAIL", b"RETRYCOUNT", count, b"FORCE", b"IDS", len];
+        call.propagate_to_log(&[&plain[..], &ids].concat());
+        let script: [&[u8]; 6] = [b"EVAL", NACK_OR_CLAIM, b"1", key.bytes, group, count];
+        call.propagate_to_replicas(&[&script[..], &ids].concat());
+    }
+}
+
 /// Propagates commands that begin with the words `begin` and end with IDs.
 fn propagate_ids(call: &mut Call<'_>, begin: &[&[u8]], ids: &[StreamId]) {
     for ids in ids.chunks(IDS_MAX) {

@@ -200,15 +200,20 @@ fn long(reply: &mut Reply<'_>, stream: &Stream, count: usize) {
     reply.bulk(b"groups");
     reply.array(stream.groups().len());
     for (name, group) in stream.groups().iter() {
-        reply.map(7);
+        let nacked = group.nacked().len();
+        reply.map(7 + usize::from(nacked > 0));
         reply.bulk(b"name");
         reply.bulk(name);
         progress(reply, stream.log(), group);
         field(reply, "pel-count", group.pending_len());
+        // Redis 8.8 added this field. Clients of older servers do not expect it, so it is shown only if needed.
+        if nacked > 0 {
+            field(reply, "nacked-count", nacked);
+        }
         reply.bulk(b"pending");
         reply.array(count.min(group.pending_len()));
         for (id, pending) in group.pending_from(StreamId::MIN).take(count) {
-            write_pending(reply, id, Some(group.consumer(pending.consumer)), pending);
+            write_pending(reply, id, Some(group.consumer_name(pending)), pending);
         }
         reply.bulk(b"consumers");
         reply.array(group.consumers().len());
@@ -235,11 +240,11 @@ fn write_consumer(reply: &mut Reply<'_>, group: &Group, consumer: &Consumer, cou
     }
 }
 
-fn write_pending(reply: &mut Reply<'_>, id: StreamId, consumer: Option<&Consumer>, pending: &Pending) {
+fn write_pending(reply: &mut Reply<'_>, id: StreamId, consumer: Option<&[u8]>, pending: &Pending) {
     reply.array(3 + usize::from(consumer.is_some()));
     write::id(reply, id);
     if let Some(consumer) = consumer {
-        reply.bulk(consumer.name());
+        reply.bulk(consumer);
     }
     reply.integer(pending.delivered_ms);
     reply.integer(pending.deliveries);

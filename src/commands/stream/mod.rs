@@ -7,6 +7,7 @@ mod effects;
 mod group;
 mod ids;
 mod info;
+mod nack;
 mod pending;
 mod producer;
 mod range;
@@ -33,6 +34,7 @@ pub const COMMANDS: &[Command] = &[
     producer::XIDMPRECORD,
     info::XINFO,
     range::XLEN,
+    nack::XNACK,
     pending::XPENDING,
     range::XRANGE,
     read::XREAD,

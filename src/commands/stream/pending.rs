@@ -134,14 +134,15 @@ impl<'a> Wanted<'a> {
     ) {
         let ids = ids.take_while(|id| *id <= self.end);
         let pending = ids.flat_map(|id| group.pending(id).map(|pending| (id, pending)));
-        let idle = pending.map(|(id, pending)| (id, pending, now_ms.saturating_sub(pending.delivered_ms)));
-        let long = idle.filter(|(.., idle_ms)| self.idle_ms_min == 0 || *idle_ms >= self.idle_ms_min);
+        let least = self.idle_ms_min;
+        let long = pending.filter(|(_, pending)| least == 0 || pending.is_idle_for(least, now_ms));
         let (mark, mut count) = (reply.deferred_array(), 0);
-        for (id, pending, idle_ms) in long.take(self.count) {
+        for (id, pending) in long.take(self.count) {
+            let idle_ms = now_ms.saturating_sub(pending.delivered_ms).max(0);
             reply.array(4);
             write::id(reply, id);
-            reply.bulk(group.consumer(pending.consumer).name());
-            reply.integer(idle_ms.max(0));
+            reply.bulk(group.consumer_name(pending));
+            reply.integer(if pending.is_nacked() { -1 } else { idle_ms });
             reply.integer(pending.deliveries);
             count += 1;
         }

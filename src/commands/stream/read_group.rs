@@ -201,7 +201,7 @@ impl Reader<'_> {
             };
             let idle_ms = now_ms.saturating_sub(before.delivered_ms);
             write::delivered_entry(around.reply, &entry, idle_ms, before.deliveries);
-            self.deliver(*id, now_ms, before.deliveries.wrapping_add(1), served);
+            self.deliver(*id, now_ms, before.deliveries.saturating_add(1), served);
         }
         if !ids.is_empty() {
             self.group.consumer_mut(self.consumer).active_ms = Some(now_ms);
@@ -237,7 +237,7 @@ impl Reader<'_> {
             match (self.log.get(id), self.group.pending(id).copied()) {
                 (Some(entry), Some(before)) => {
                     write::entry(around.reply, &entry);
-                    let deliveries = before.deliveries.wrapping_add(1);
+                    let deliveries = before.deliveries.saturating_add(1);
                     self.deliver(id, around.now.wall.millis(), deliveries, served);
                 }
                 _ => {

@@ -8,7 +8,7 @@ use crate::keyspace::{Entry, Expiry, NewValue, Value};
 use crate::text::LongDouble;
 use crate::text::number::parse_i64;
 
-const BASE: Command = Command {
+pub(super) const BASE: Command = Command {
     group: Group::String,
     categories: &[Category::String],
     flags: &[Flag::Write, Flag::DenyOom, Flag::Fast],
@@ -78,7 +78,7 @@ fn add(call: &mut Call<'_>, by: i64) -> Result<(), Failure> {
     Ok(())
 }
 
-fn integer(value: Value<'_>) -> Result<i64, Failure> {
+pub(super) fn integer(value: Value<'_>) -> Result<i64, Failure> {
     match value {
         Value::Int(number) => Ok(number),
         Value::Bytes(bytes) => parse_i64(bytes).ok_or(Failure::NOT_INTEGER),

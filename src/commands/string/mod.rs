@@ -6,6 +6,7 @@
 mod counter;
 mod digest;
 mod get_set;
+mod increx;
 mod lcs;
 mod multi;
 mod options;
@@ -30,6 +31,7 @@ pub const COMMANDS: &[Command] = &[
     counter::INCR,
     counter::INCRBY,
     counter::INCRBYFLOAT,
+    increx::INCREX,
     lcs::LCS,
     multi::MGET,
     multi::MSET,

@@ -100,7 +100,7 @@ impl Lifetime {
     /// Parses EX, PX, EXAT or PXAT at argument `i`, with its amount. Returns the number of arguments that it
     /// takes. This is 0 if there is no such option, or if it contradicts an earlier one. The same option may
     /// be repeated; the last one counts.
-    fn take_term(&mut self, call: &Call<'_>, i: usize) -> usize {
+    pub(super) fn take_term(&mut self, call: &Call<'_>, i: usize) -> usize {
         let Some((_, term)) = TERMS.iter().find(|(word, _)| call.arg_is(i, word)) else { return 0 };
         let agrees = match self {
             Lifetime::Unsaid => true,

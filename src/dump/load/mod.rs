@@ -8,9 +8,11 @@ mod pack;
 mod set;
 mod sorted_set;
 mod stream;
+mod template;
 
 use std::borrow::Cow;
 
+pub use self::template::Templates;
 use super::form::Form;
 use super::limits::Limits;
 use super::reader::Reader;
@@ -72,6 +74,7 @@ pub fn begin<'a>(form: Form, from: &mut Reader<'a>, limits: &Limits) -> Option<B
         Form::HashZiplist => Object::Hash(hash::ziplist(from, limits)?),
         Form::HashListpack => Object::Hash(hash::listpack(from, limits)?),
         Form::HashTimedListpack => Object::Hash(hash::timed_listpack(from, limits)?),
+        _ if form.has_template() => Object::Hash(Templates::default().hash(form, from, limits)?),
         _ => return kind(form, from, limits).map(Building).map(Begun::Partly),
     };
     Some(Begun::Whole(Loaded::Object(whole)))
@@ -86,7 +89,7 @@ fn kind(form: Form, from: &mut Reader<'_>, limits: &Limits) -> Option<Kind> {
         Form::Hash | Form::HashValkey | Form::HashTimed => {
             Kind::Hash(hash::Building::begin(form, from, limits)?)
         }
-        Form::StreamOld | Form::Stream | Form::StreamActive | Form::StreamIdempotent => {
+        Form::StreamOld | Form::Stream | Form::StreamActive | Form::StreamIdempotent | Form::StreamNacked => {
             Kind::Stream(Box::new(stream::Building::begin(form, from)?))
         }
         _ => Kind::List(list::Building::begin(form, from)?),

@@ -63,7 +63,7 @@ impl Building {
                 }
                 *left -= 1;
             }
-            Stage::Groups(0) if form == Form::StreamIdempotent => {
+            Stage::Groups(0) if form.has_producers() => {
                 let limits = ProducerLimits::new(from.length()?, from.length()?)?;
                 stream.producers_mut().set_limits(limits);
                 self.stage = Stage::Producers(from.count()?);
@@ -153,7 +153,7 @@ fn id_of(bytes: [u8; 16]) -> StreamId {
 const CONSUMER: &str = "the consumer of pending entries";
 
 /// A consumer group that is being read: pending entries, then consumers, each with the IDs of its own pending
-/// entries.
+/// entries, then the IDs of those without a consumer.
 #[derive(Debug)]
 struct GroupBuilding {
     name: Vec<u8>,
@@ -165,6 +165,8 @@ struct GroupBuilding {
     consumers_left: Option<usize>,
     /// The consumer whose pending entries are being read, and how many are left.
     consumer: Option<(ConsumerId, usize)>,
+    /// The number of pending entries without a consumer that are left. `None` before it has been read.
+    nacked_left: Option<usize>,
 }
 
 impl GroupBuilding {
@@ -184,6 +186,7 @@ impl GroupBuilding {
             pending_left: from.count()?,
             consumers_left: None,
             consumer: None,
+            nacked_left: (form != Form::StreamNacked).then_some(0),
         })
     }
 
@@ -213,6 +216,7 @@ impl GroupBuilding {
                 self.consumer(from, form)?;
                 self.consumers_left = Some(left - 1);
             }
+            _ if self.nacked_left != Some(0) => self.nacked(from)?,
             _ => {
                 self.adopt(from);
                 return Some(Some(std::mem::take(&mut self.group)));
@@ -221,8 +225,21 @@ impl GroupBuilding {
         Some(None)
     }
 
-    /// Gives pending entries without a consumer to one with an empty name. Redis loads such entries too. So
-    /// XAUTOCLAIM can find them.
+    /// Reads the number of entries that were given back, or the ID of the next one.
+    fn nacked(&mut self, from: &mut Reader<'_>) -> Option<()> {
+        self.nacked_left = Some(match self.nacked_left {
+            None => from.count()?,
+            Some(left) => {
+                let id = id_of(from.array()?);
+                self.group.nack(id, self.pending.remove(&id)?.1);
+                left - 1
+            }
+        });
+        Some(())
+    }
+
+    /// Gives pending entries that are in no list to a consumer with an empty name. Redis loads such entries
+    /// too. So XAUTOCLAIM can find them.
     fn adopt(&mut self, from: &mut Reader<'_>) {
         let Some(seen_ms) = self.pending.values().map(|(delivered_ms, _)| *delivered_ms).max() else {
             return;
@@ -246,11 +263,8 @@ impl GroupBuilding {
 
     fn consumer(&mut self, from: &mut Reader<'_>, form: Form) -> Option<()> {
         let (name, seen_ms) = (from.text()?, from.millis()?);
-        let active_ms = if matches!(form, Form::StreamActive | Form::StreamIdempotent) {
-            from.millis()?
-        } else {
-            seen_ms
-        };
+        let active_ms =
+            if form == Form::StreamActive || form.has_producers() { from.millis()? } else { seen_ms };
         let entries = from.count()?;
         let (consumer, created) = self.group.consumer_or_new(&name, seen_ms);
         if !created {

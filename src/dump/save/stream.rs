@@ -2,7 +2,7 @@
 
 use crate::dump::form::Form;
 use crate::dump::writer::Writer;
-use crate::types::stream::{Consumer, Figures, Group, Stream, StreamId, StreamPart};
+use crate::types::stream::{Figures, Group, Stream, StreamId, StreamPart};
 
 pub(super) fn write(out: &mut Writer, form: Form, stream: &Stream) {
     out.length(stream.log().node_count() as u64);
@@ -21,7 +21,7 @@ pub(super) fn part(out: &mut Writer, form: Form, part: StreamPart<'_>) {
             out.text(name);
             write_group(out, form, group);
         }
-        _ if form != Form::StreamIdempotent => {}
+        _ if !form.has_producers() => {}
         StreamPart::ProducerLimits(limits, producers) => {
             for number in [limits.duration_s(), limits.ids_max(), producers as u64] {
                 out.length(number);
@@ -72,20 +72,40 @@ fn write_group(out: &mut Writer, form: Form, group: &Group) {
         out.raw(&pending.delivered_ms.to_le_bytes());
         out.length(pending.deliveries as u64);
     }
-    out.length(group.consumers().len() as u64);
-    for consumer in group.consumers() {
-        write_consumer(out, form, consumer);
+    if form == Form::StreamNacked {
+        write_consumers(out, form, group, &[]);
+        write_ids(out, group.nacked().len(), group.nacked());
+    } else {
+        write_consumers(out, form, group, &group.nacked().collect::<Vec<_>>());
     }
 }
 
-fn write_consumer(out: &mut Writer, form: Form, consumer: &Consumer) {
-    out.text(consumer.name());
-    out.raw(&consumer.seen_ms.to_le_bytes());
+/// `adopted` are pending entries without a consumer, for a form that cannot express that. A consumer with an
+/// empty name gets them. Their time of delivery is 0, so they can be claimed at once.
+fn write_consumers(out: &mut Writer, form: Form, group: &Group, adopted: &[StreamId]) {
+    let adds_one = !adopted.is_empty() && group.find_consumer(b"").is_none();
+    out.length(group.consumers().len() as u64 + u64::from(adds_one));
+    if adds_one {
+        write_consumer(out, form, b"", 0, None);
+        write_ids(out, adopted.len(), adopted.iter().copied());
+    }
+    for consumer in group.consumers() {
+        let adopted = if consumer.name().is_empty() { adopted } else { &[] };
+        write_consumer(out, form, consumer.name(), consumer.seen_ms, consumer.active_ms);
+        let ids = consumer.pending_from(StreamId::MIN).chain(adopted.iter().copied());
+        write_ids(out, consumer.pending_len() + adopted.len(), ids);
+    }
+}
+
+fn write_consumer(out: &mut Writer, form: Form, name: &[u8], seen_ms: i64, active_ms: Option<i64>) {
+    out.text(name);
+    out.raw(&seen_ms.to_le_bytes());
     if form != Form::Stream {
-        out.raw(&consumer.active_ms.unwrap_or(-1).to_le_bytes());
+        out.raw(&active_ms.unwrap_or(-1).to_le_bytes());
     }
-    out.length(consumer.pending_len() as u64);
-    for id in consumer.pending_from(StreamId::MIN) {
-        out.raw(&id_bytes(id));
-    }
+}
+
+fn write_ids(out: &mut Writer, count: usize, ids: impl Iterator<Item = StreamId>) {
+    out.length(count as u64);
+    ids.for_each(|id| out.raw(&id_bytes(id)));
 }

@@ -12,8 +12,10 @@ const ABSENT: &str = "client|capa client|import-source cluster|cancelslotmigrati
     cluster|getslotmigrations cluster|migrateslots cluster|migration cluster|slot-stats cluster|syncslots clusterscan \
     hotkeys hotkeys|* module|load module|loadex module|unload trimslots \
     vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim \
+    arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop \
+    arring arscan arseek arset himport himport|* \
     bf.* cf.* cms.* ft.* json.* tdigest.* topk.* ts.* \
-    @bloom @cms @cuckoo @json @search @tdigest @timeseries @topk";
+    @array @bloom @cms @cuckoo @json @search @tdigest @timeseries @topk";
 
 /// Whether this is a command or category that only other servers have. Files may name it, without effect.
 pub fn is_absent(name: &[u8]) -> bool {

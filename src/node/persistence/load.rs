@@ -129,6 +129,11 @@ impl Intake {
                 String::from_utf8_lossy(&quoted)
             );
         }
+        for module in self.loader.take_skipped_modules() {
+            warn!(
+                "Skipped auxiliary data of the module type {module} in the RDB file: modules are not supported"
+            );
+        }
         taken
     }
 

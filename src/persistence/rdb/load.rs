@@ -2,6 +2,7 @@
 //!
 //! A loader is reading (the header first, then parts), has reached the end, or has failed.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use super::HEADER_BYTES;
@@ -130,6 +131,11 @@ impl Loader {
     /// Returns those since the last call.
     pub fn take_corrected(&mut self) -> Vec<(Vec<u8>, &'static str)> {
         std::mem::take(&mut self.parsing.parser.corrected)
+    }
+
+    /// Takes the names of the modules whose auxiliary data was skipped since the last call.
+    pub fn take_skipped_modules(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.parsing.parser.skipped_modules)
     }
 
     /// Number of keys that were skipped because their value has no elements. Old servers wrote such keys.

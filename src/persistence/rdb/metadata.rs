@@ -34,7 +34,8 @@ pub(super) fn read(from: &mut Reader<'_>, letters: &[u8; 64]) -> Option<Option<C
     Some(needed)
 }
 
-fn skip(from: &mut Reader<'_>) -> Option<()> {
+/// Skips what a module has written: tagged numbers and strings, up to the tag for the end.
+pub(super) fn skip(from: &mut Reader<'_>) -> Option<()> {
     loop {
         match from.length()? {
             END => return Some(()),

@@ -33,6 +33,8 @@ pub const HEADER_BYTES: usize = 9;
 
 /// The opcode before a part. Every other byte is the encoding of a value, and a key with this value follows.
 pub(crate) mod code {
+    /// In files of Redis 8.10: the names of fields that several hashes share.
+    pub const HASH_TEMPLATE: u8 = 242;
     /// In files of Redis: metadata of modules for the next key. In files of Valkey: hash slots that were
     /// being migrated to the node.
     pub const KEY_METADATA: u8 = 243;

@@ -1,16 +1,20 @@
 //! Parses the bytes of an RDB file into parts.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use super::metadata;
 use super::parts::{Part, Used};
 use super::{HEADER_BYTES, code};
-use crate::dump::{self, Begun, Building, Fault, Form, Limits, Loaded, Reader, VERSION_8_6, Version};
+use crate::dump::{
+    self, Begun, Building, Fault, Form, Limits, Loaded, Reader, Templates, VERSION_8_8, VERSION_8_10,
+    VERSION_VALKEY_9, VERSION_VALKEY_9_2, Version,
+};
 use crate::types::Object;
 
-/// The newest supported version with the magic `REDIS`, and the only one with `VALKEY`.
-const REDIS_MAX: Version = VERSION_8_6;
-const VALKEY: Version = 80;
+/// The newest supported version with the magic `REDIS`, and the oldest with `VALKEY`.
+const REDIS_MAX: Version = VERSION_8_10;
+const VALKEY: Version = VERSION_VALKEY_9;
 /// The first version with a checksum at the end.
 const CHECKSUM_SINCE: Version = 5;
 /// Values of modules, in the encoding of release candidates of Redis 4.0, and of Redis 4.0.
@@ -19,6 +23,10 @@ const FORM_MODULE: u8 = 7;
 /// Hashes with expiring fields, in encodings of release candidates of Redis 7.4. Valkey uses the first number
 /// for another encoding.
 const FORM_HASH_OLD: [u8; 2] = [22, 23];
+/// Arrays, since Redis 8.8.
+const FORM_ARRAY: u8 = 28;
+/// Types of values are numbered upwards from 0, and opcodes downwards from 255.
+const FORM_MAX: u8 = 127;
 
 /// Parses parts. Between calls it keeps what it has read of an incomplete value.
 pub(super) struct Parser {
@@ -26,6 +34,9 @@ pub(super) struct Parser {
     /// Version of the file; 0 until the header is read.
     version: Version,
     current: Option<Current>,
+    templates: Templates,
+    /// The names of the modules whose auxiliary data was skipped.
+    pub skipped_modules: BTreeSet<String>,
     pub empty_keys: u64,
     /// Keys with a wrong number that could be corrected from their data, and the name of that number.
     pub corrected: Vec<(Vec<u8>, &'static str)>,
@@ -106,7 +117,15 @@ fn need<'a, T>(
 
 impl Parser {
     pub(super) fn new(limits: Limits) -> Parser {
-        Parser { limits, version: 0, current: None, empty_keys: 0, corrected: Vec::new() }
+        Parser {
+            limits,
+            version: 0,
+            current: None,
+            templates: Templates::default(),
+            skipped_modules: BTreeSet::new(),
+            empty_keys: 0,
+            corrected: Vec::new(),
+        }
     }
 
     pub(super) fn version(&self) -> Option<Version> {
@@ -156,13 +175,27 @@ impl Parser {
                 return Ok(None);
             }
             code::KEY_METADATA if self.version >= VALKEY => {
-                let what = "a hash slot that was being imported, which is not supported";
-                return Err(Stop::at(from, what.into()));
+                need(from, "an import of hash slots", slot_import)?
             }
-            code::MODULE | code::LIBRARY_OLD => return Err(refused(code, from)),
+            code::HASH_TEMPLATE if self.version == VERSION_8_10 => {
+                return need(from, "a hash template", |from| self.templates.define(from)).map(|()| None);
+            }
+            code::MODULE => return self.skip_module(from).map(|()| None),
+            code::LIBRARY_OLD => {
+                let what = "a function library in the format of a Redis 7.0 release candidate";
+                return Err(Stop::at(from, format!("{what}, which is not supported")));
+            }
             _ => return Ok(self.entry(code, from)?.map(Got::Part)),
         };
         Ok(Some(Got::Part(part)))
+    }
+
+    /// Skips data of a module that belongs to no key. Modules write it even if they were never used.
+    fn skip_module(&mut self, from: &mut Reader<'_>) -> Result<(), Stop> {
+        let id = need(from, "the name of a module", Reader::length)?;
+        need(from, "auxiliary data of a module", metadata::skip)?;
+        self.skipped_modules.insert(module_name(id));
+        Ok(())
     }
 
     /// Checks that a file of this version can contain such a part. It also detects some damage in files
@@ -170,7 +203,7 @@ impl Parser {
     fn check_version(&self, code: u8, from: &Reader<'_>) -> Result<(), Stop> {
         let since = match code {
             code::AUX | code::SIZES => 7,
-            code::IDLE | code::FREQUENCY => 9,
+            code::IDLE | code::FREQUENCY | code::MODULE => 9,
             code::LIBRARY => 10,
             code::SLOT_INFO => 11,
             code::KEY_METADATA => 12,
@@ -201,7 +234,7 @@ impl Parser {
             let what = format!("metadata of the module class {class}, which is not supported");
             return Err(Stop::at(from, what).with_key(&key));
         }
-        let begun = dump::begin(form, from, &self.limits);
+        let begun = self.begin(form, from);
         self.note_corrected(&key, from);
         match begun {
             Some(Begun::Whole(value)) => Ok(Some(about.entry(key, value))),
@@ -216,6 +249,15 @@ impl Parser {
             },
             None => self.failed(form, &key, from),
         }
+    }
+
+    #[inline]
+    fn begin<'a>(&self, form: Form, from: &mut Reader<'a>) -> Option<Begun<'a>> {
+        if !form.has_template() {
+            return dump::begin(form, from, &self.limits);
+        }
+        let hash = self.templates.hash(form, from, &self.limits)?;
+        Some(Begun::Whole(Loaded::Object(Object::Hash(hash))))
     }
 
     /// Reads more elements of the incomplete value.
@@ -268,11 +310,17 @@ impl Parser {
         let is_valkey = self.version >= VALKEY;
         if !is_valkey && FORM_HASH_OLD.contains(&code) {
             let what = "a hash in the format of a Redis 7.4 release candidate, which is not supported";
-            return Err(Stop::at(from, what.to_owned()));
+            return Err(refused_value(from, what.to_owned()));
         }
-        Form::of_code(code)
-            .filter(|form| !is_valkey || !matches!(form, Form::HashTimed | Form::HashTimedListpack))
-            .ok_or_else(|| Stop::at(from, format!("unknown opcode or value type {code}")))
+        if !is_valkey && code == FORM_ARRAY && self.version >= VERSION_8_8 {
+            return Err(refused_value(from, "a value of the type array, which is not supported".to_owned()));
+        }
+        // Above its own form for hashes, Valkey's numbers do not mean what those of Redis do.
+        let form = Form::of_code(code).filter(|_| !is_valkey || code <= Form::HashValkey.code());
+        form.ok_or_else(|| {
+            let what = format!("unknown opcode or value type {code}");
+            if code <= FORM_MAX { refused_value(from, what) } else { Stop::at(from, what) }
+        })
     }
 }
 
@@ -307,13 +355,28 @@ fn about(mut code: u8, from: &mut Reader<'_>) -> Result<(About, u8), Stop> {
     Ok((about, code))
 }
 
+/// Reads Valkey's record of hash slots that a node is importing: the name of the job, and ranges of slots. It
+/// becomes the AUX field `slot-import` with a value such as `name:0-5 9-9`.
+fn slot_import<'a>(from: &mut Reader<'_>) -> Option<Part<'a>> {
+    const SLOTS: u64 = 16384;
+    let name = from.text()?;
+    let count = from.length().filter(|count| *count <= SLOTS)?;
+    let range = |_| {
+        let (first, last) = (from.length()?, from.length()?);
+        (first <= last && last < SLOTS).then(|| format!("{first}-{last}"))
+    };
+    let ranges: Vec<String> = (0..count).map(range).collect::<Option<_>>()?;
+    let value = [&name[..], b":", ranges.join(" ").as_bytes()].concat();
+    Some(Part::Aux { name: Cow::Borrowed(b"slot-import"), value: Cow::Owned(value) })
+}
+
 /// Reads the magic and the version.
 fn header(from: &mut Reader<'_>) -> Result<Version, Stop> {
     let start = *from;
     let header: [u8; HEADER_BYTES] = need(from, "the header", Reader::array)?;
     let (digits, known) = match &header {
         [b'R', b'E', b'D', b'I', b'S', digits @ ..] => (&digits[..], 1..=REDIS_MAX),
-        [b'V', b'A', b'L', b'K', b'E', b'Y', digits @ ..] => (&digits[..], VALKEY..=VALKEY),
+        [b'V', b'A', b'L', b'K', b'E', b'Y', digits @ ..] => (&digits[..], VALKEY..=VERSION_VALKEY_9_2),
         _ => {
             return Err(Stop::at(
                 &start,
@@ -332,16 +395,15 @@ fn header(from: &mut Reader<'_>) -> Result<Version, Stop> {
     })
 }
 
-/// The error for a known part that is not supported.
-fn refused(code: u8, from: &mut Reader<'_>) -> Stop {
-    let what = match code {
-        code::LIBRARY_OLD => "a function library in the format of a Redis 7.0 release candidate".into(),
-        _ => match need(from, "the name of a module", Reader::length) {
-            Ok(id) => format!("data of the module type {}", module_name(id)),
-            Err(stop) => return stop,
-        },
-    };
-    Stop::at(from, format!("{what}, which is not supported"))
+/// The error for a value of a type that Seawall lacks. It names the key, which follows the type, if there is
+/// one: the type may also be a damaged byte.
+fn refused_value(from: &Reader<'_>, what: String) -> Stop {
+    let mut ahead = *from;
+    match (ahead.text(), ahead.fault()) {
+        (Some(key), _) => Stop::at(from, what).with_key(&key),
+        (None, Fault::Missing(bytes)) => Stop::Missing(bytes),
+        (None, _) => Stop::at(from, what),
+    }
 }
 
 /// The error for a value that only a module can read.

@@ -398,10 +398,10 @@ fn what_cannot_be_read_is_named() {
     let id = [&b"\x81"[..], &id.to_be_bytes()].concat();
     for (version, body, said) in [
         (8, [&b"\x07\x01k"[..], &id, &[0]].concat(), "a value of the module type ReJSON-RL"),
-        (9, [&b"\xF7"[..], &id, &[2, 1, 0]].concat(), "data of the module type ReJSON-RL"),
+        (9, [&b"\xF7"[..], &id, &[2, 1, 6]].concat(), "auxiliary data of a module is invalid"),
         (8, [&b"\x06\x01k"[..], &id].concat(), "a module value in the format of"),
         (10, b"\xF6\x01l\x03LUA\x00\x01c".to_vec(), "a function library in the format of"),
-        (80, b"\xF3\x01j\x00".to_vec(), "a hash slot that was being imported"),
+        (80, b"\xF3\x01j\x01\x05\x04".to_vec(), "an import of hash slots is invalid"),
         (12, b"\x16\x01k\x01\x01f\x01v".to_vec(), "a hash in the format of a Redis 7.4 release candidate"),
         (80, b"\x18\x01k\0\0\0\0\0\0\0\0\x01\0\x01f\x01v".to_vec(), "unknown opcode or value type 24"),
         (12, b"\x63\x01k\x01".to_vec(), "unknown opcode or value type 99"),
@@ -417,7 +417,7 @@ fn what_cannot_be_read_is_named() {
     }
     for (header, said) in [
         (&b"GARBAGE!!"[..], "this is not an RDB file"),
-        (b"REDIS0014", "can't handle RDB format version 0014"),
+        (b"REDIS0016", "can't handle RDB format version 0016"),
         (b"REDIS0000", "can't handle RDB format version 0000"),
         (b"REDIS00x1", "can't handle RDB format version 00x1"),
         (b"REDIS0080", "can't handle RDB format version 0080"),

@@ -2,12 +2,14 @@
 //! acknowledged.
 //!
 //! Each pending entry is in two lists: that of the group, which names the consumer, and that of the consumer.
-//! Consumers are identified by numbers, so the lists need no references.
+//! Consumers are identified by numbers, so the lists need no references. An entry that XNACK has given back
+//! has no consumer. Its second list is the queue of such entries.
 
 use std::collections::btree_map::Entry as Place;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::id::StreamId;
+use super::nacked::Nacked;
 use super::releases::Releases;
 use super::weight::map_bytes;
 use crate::types::size_class;
@@ -16,15 +18,32 @@ use crate::types::size_class;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ConsumerId(u32);
 
+impl ConsumerId {
+    /// Stands for the consumer of an entry that was given back. No consumer has this number.
+    const NONE: ConsumerId = ConsumerId(u32::MAX);
+}
+
 /// An entry that was delivered and not acknowledged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Pending {
-    /// The consumer that has the entry.
+    /// The consumer that has the entry. It is not valid if the entry [was given back](Pending::is_nacked).
     pub consumer: ConsumerId,
     /// When it was last delivered (Unix time in milliseconds).
     pub delivered_ms: i64,
     /// How many times it was delivered.
     pub deliveries: i64,
+}
+
+impl Pending {
+    /// Whether the entry was given back with XNACK. Then it has no consumer, and its time of delivery is 0.
+    pub fn is_nacked(&self) -> bool {
+        self.consumer == ConsumerId::NONE
+    }
+
+    /// Whether it has been idle for at least `idle_ms`. One that was given back always has.
+    pub fn is_idle_for(&self, idle_ms: i64, now_ms: i64) -> bool {
+        self.is_nacked() || now_ms.saturating_sub(self.delivered_ms) >= idle_ms
+    }
 }
 
 /// A consumer of a group.
@@ -68,8 +87,9 @@ pub struct Group {
     /// The number of entries that were added to the stream up to `last_id`. `None` if it is not known.
     pub entries_read: Option<i64>,
     pending: BTreeMap<StreamId, Pending>,
-    /// The pending entries by the time of their last delivery. It exists only after [`Group::index_by_time`]
-    /// was called.
+    nacked: Nacked,
+    /// The pending entries of consumers by the time of their last delivery. It exists only after
+    /// [`Group::index_by_time`] was called.
     by_time: Option<BTreeSet<(i64, StreamId)>>,
     /// The consumers. The index is the consumer's number.
     consumers: Vec<Option<Consumer>>,
@@ -94,6 +114,7 @@ impl Group {
         map_bytes(self.pending.len(), size_of::<(StreamId, Pending)>())
             + map_bytes(self.by_time.as_ref().map_or(0, BTreeSet::len), size_of::<(i64, StreamId)>())
             + self.list_bytes
+            + self.nacked.memory_bytes()
             + map_bytes(self.names.len(), size_of::<(Box<[u8]>, ConsumerId)>())
             + size_class(self.consumers.capacity() * size_of::<Option<Consumer>>())
             + size_class(self.free.capacity() * size_of::<ConsumerId>())
@@ -115,6 +136,11 @@ impl Group {
     /// A consumer by its number, which must belong to this group, to be changed.
     pub fn consumer_mut(&mut self, id: ConsumerId) -> &mut Consumer {
         self.consumers[id.0 as usize].as_mut().expect("a consumer with pending entries is there")
+    }
+
+    /// The name of the consumer that has a pending entry. It is empty if the entry was given back.
+    pub fn consumer_name(&self, pending: &Pending) -> &[u8] {
+        if pending.is_nacked() { b"" } else { self.consumer(pending.consumer).name() }
     }
 
     /// The number of the consumer with this name.
@@ -181,7 +207,8 @@ impl Group {
     /// Builds the index of pending entries by the time of their last delivery, and keeps it up to date from
     /// now on.
     pub fn index_by_time(&mut self) {
-        let times = || self.pending.iter().map(|(id, pending)| (pending.delivered_ms, *id)).collect();
+        let owned = self.pending.iter().filter(|(_, pending)| !pending.is_nacked());
+        let times = || owned.map(|(id, pending)| (pending.delivered_ms, *id)).collect();
         self.by_time.get_or_insert_with(times);
     }
 
@@ -189,13 +216,37 @@ impl Group {
     /// first. There are none before [`Group::index_by_time`] was called.
     pub fn delivered_until(&self, last_ms: i64) -> impl Iterator<Item = StreamId> {
         let times = self.by_time.iter().flat_map(move |times| times.range(..=(last_ms, StreamId::MAX)));
-        times.map(|(_, id)| *id)
+        self.nacked().take_while(move |_| last_ms >= 0).chain(times.map(|(_, id)| *id))
     }
 
     /// The earliest time of a last delivery among all pending entries. `None` before [`Group::index_by_time`]
     /// was called.
     pub fn oldest_delivery(&self) -> Option<i64> {
-        self.by_time.as_ref()?.first().map(|(delivered_ms, _)| *delivered_ms)
+        let owned = self.by_time.as_ref()?.first().map(|(delivered_ms, _)| *delivered_ms);
+        self.nacked().next().map(|_| 0).or(owned)
+    }
+
+    /// The pending entries without a consumer, in the order in which they were given back.
+    pub fn nacked(&self) -> impl ExactSizeIterator<Item = StreamId> {
+        self.nacked.iter()
+    }
+
+    /// Records that an entry is pending without a consumer. It becomes the last of [`Group::nacked`].
+    pub fn nack(&mut self, id: StreamId, deliveries: i64) {
+        let pending = Pending { consumer: ConsumerId::NONE, delivered_ms: 0, deliveries };
+        if let Some(before) = self.pending.insert(id, pending) {
+            self.forget_time(id, &before);
+            self.unlist(id, before.consumer);
+        }
+        self.nacked.push(id);
+    }
+
+    /// Removes an entry from the list of its consumer, or from that of the entries without one.
+    fn unlist(&mut self, id: StreamId, consumer: ConsumerId) {
+        match consumer {
+            ConsumerId::NONE => self.nacked.remove(id),
+            _ => self.edit_list(consumer, |list| list.remove(&id)),
+        }
     }
 
     fn forget_time(&mut self, id: StreamId, pending: &Pending) {
@@ -223,7 +274,7 @@ impl Group {
             return;
         }
         if let Some(before) = before {
-            self.edit_list(before, |list| list.remove(&id));
+            self.unlist(id, before);
         }
         self.edit_list(pending.consumer, |list| list.insert(id));
     }
@@ -242,7 +293,7 @@ impl Group {
     pub fn acknowledge(&mut self, id: StreamId) -> bool {
         let Some(pending) = self.pending.remove(&id) else { return false };
         self.forget_time(id, &pending);
-        self.edit_list(pending.consumer, |list| list.remove(&id));
+        self.unlist(id, pending.consumer);
         self.releases.note(id);
         true
     }
@@ -253,7 +304,7 @@ impl Group {
         self.by_time = None;
         for _ in 0..entries {
             let Some((id, pending)) = self.pending.pop_first() else { return true };
-            self.edit_list(pending.consumer, |list| list.remove(&id));
+            self.unlist(id, pending.consumer);
         }
         self.pending.is_empty()
     }

@@ -25,6 +25,11 @@ impl Weight for Group {
 }
 
 impl Groups {
+    /// Whether a group has pending entries without a consumer.
+    pub fn have_nacked(&self) -> bool {
+        self.iter().any(|(_, group)| group.nacked().len() > 0)
+    }
+
     /// The number of entries that are not acknowledged, in all groups together.
     pub fn pending_len(&self) -> usize {
         self.elements()

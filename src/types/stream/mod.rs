@@ -14,6 +14,7 @@ mod group;
 mod groups;
 mod id;
 mod log;
+mod nacked;
 mod named_walk;
 mod node;
 mod node_walk;

@@ -1,7 +1,7 @@
 //! REPLCONF: a replica describes itself and acknowledges what it has received.
 
 use crate::config::RdbCompatibility;
-use crate::dump::{self, VERSION_8_6, VERSION_MIN, Version};
+use crate::dump::{self, VERSION_8_8, VERSION_MIN, Version};
 use crate::engine::command::{Command, Flag, Group};
 use crate::engine::session::ClientRole;
 use crate::engine::{Call, Failure};
@@ -90,7 +90,7 @@ fn capability(call: &mut Call<'_>, at: usize) {
     replica.capabilities.eof |= eof;
     replica.capabilities.psync2 |= psync2;
     if let Some(version) = reads {
-        replica.parts.reads = version.clamp(VERSION_MIN, VERSION_8_6);
+        replica.parts.reads = version.clamp(VERSION_MIN, VERSION_8_8);
     }
 }
 

@@ -17,8 +17,8 @@ pub(super) fn write(commands: &mut Commands, key: &[u8], stream: &Stream) {
     }
 }
 
-/// The payload for RESTORE, in the encoding that all servers can read. It lacks the time when a consumer last
-/// got an entry, but so do the commands.
+/// The payload for RESTORE, in the oldest encoding that holds the stream. That may lack the time when a
+/// consumer last got an entry, but so do the commands.
 pub(super) fn payload(stream: &Stream) -> Vec<u8> {
     dump::payload(Value::Object(ObjectRef::Stream(stream)), VERSION_MIN, false)
 }
@@ -26,12 +26,14 @@ pub(super) fn payload(stream: &Stream) -> Vec<u8> {
 /// Whether commands can make this stream. They cannot in these cases:
 ///
 /// - It has data about idempotent producers.
+/// - A pending entry has no consumer. Only newer servers have a command for that.
 /// - A pending entry has been deleted, since XCLAIM drops such an entry.
 /// - It has impossible numbers, which RDB files of other servers may contain.
 fn can_be_told(stream: &Stream) -> bool {
     let (log, figures) = (stream.log(), stream.log().figures());
     let added = figures.len as u64..=i64::MAX as u64;
     !stream.producers().is_used()
+        && !stream.groups().have_nacked()
         && figures.last_id >= figures.max_deleted_id
         && figures.last_id >= log.last_live_id()
         && added.contains(&figures.entries_added)
