@@ -65,7 +65,7 @@ pub struct Member {
     /// Another address, at which other nodes say they reach it.
     pub(super) rumoured: Option<Address>,
     /// Its `cluster-replica-no-failover`.
-    pub(super) never_fails_over: bool,
+    pub never_fails_over: bool,
     /// Whether its shard has had replicas. Only then may others move to it.
     pub(super) had_replicas: bool,
     /// Since when it has been without a working replica.

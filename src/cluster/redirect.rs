@@ -84,7 +84,8 @@ impl Cluster {
     fn check_state(&self, access: Access, now: Monotonic) -> Result<(), Redirect> {
         let is_allowed = match access.is_for_channels {
             true => self.settings.allow_pubsubshard_when_down,
-            false => self.settings.allow_reads_when_down,
+            // Before the first tick the data are being loaded.
+            false => self.settings.allow_reads_when_down && self.ticks > 0,
         };
         match self.service.down.is_some() || self.has_lost_lease(now) {
             true if !is_allowed => Err(Redirect::Down),

@@ -18,6 +18,8 @@ use super::state::Cluster;
 use crate::keyspace::SLOT_COUNT;
 use crate::runtime::Monotonic;
 
+/// Why the state is `fail` until the data are loaded.
+pub(super) const STARTING: &str = "this node is starting";
 const REJOIN_MIN: Duration = Duration::from_millis(500);
 const REJOIN_MAX: Duration = Duration::from_secs(5);
 /// PINGs are sent at ticks, so a shorter lease could not be renewed in time.
@@ -124,7 +126,7 @@ impl Cluster {
 
     fn isolation(&self) -> Option<&'static str> {
         if self.ticks == 0 {
-            Some("this node is starting")
+            Some(STARTING)
         } else if self.voters().next().is_none() {
             Some("no slots are assigned")
         } else if self.voters().filter(|voter| voter.health == Health::Up).count() < self.quorum() {

@@ -15,6 +15,7 @@ use super::link::{Link, LinkId};
 use super::local::Local;
 use super::member::Member;
 use super::message::{Claim, KIND_NAMES};
+use super::service::STARTING;
 use super::slots::{OpenSlot, SlotSet};
 use crate::config::ClusterSettings;
 use crate::persistence::saves::{Change, Saves};
@@ -158,7 +159,7 @@ impl Cluster {
             imported: BTreeMap::new(),
             saved_claim: Claim::default(),
             saving_claim: Claim::default(),
-            service: Service::default(),
+            service: Service { down: Some((STARTING, now.mono)), ..Service::default() },
             candidacy: None,
             vote: None,
             request: None,

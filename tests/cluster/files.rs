@@ -3,12 +3,13 @@
 use crate::ports::free_port;
 use crate::process::{OURS, Server, TestDir};
 
+pub fn spawn_with(test_dir: &TestDir, options: &[&str]) -> Server {
+    let common = ["--cluster-enabled", "yes", "--cluster-port", &free_port().to_string(), "--logfile", "log"];
+    Server::spawn(OURS, &test_dir.0, &[&common, options].concat())
+}
+
 fn spawn(test_dir: &TestDir) -> Server {
-    Server::spawn(
-        OURS,
-        &test_dir.0,
-        &["--cluster-enabled", "yes", "--cluster-port", &free_port().to_string(), "--logfile", "log"],
-    )
+    spawn_with(test_dir, &[])
 }
 
 pub fn start(test_dir: &TestDir) -> Server {

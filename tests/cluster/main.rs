@@ -6,6 +6,7 @@
 )]
 
 mod files;
+mod loading;
 mod migrate;
 mod open_slot;
 

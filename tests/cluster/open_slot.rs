@@ -6,23 +6,30 @@ use crate::files::start;
 use crate::migrate::has_waiting;
 use crate::process::{Client, OURS, Server, TestDir, ok};
 
-fn text(client: &mut Client, words: &[&str]) -> String {
+pub fn text(client: &mut Client, words: &[&str]) -> String {
     let reply = client.ask(words);
     let last = reply.as_values().and_then(<[Value]>::last).unwrap_or(&reply);
     String::from_utf8_lossy(last.as_bytes().or(last.as_error()).unwrap_or_default()).into_owned()
 }
 
+pub fn id(node: &Server) -> String {
+    text(&mut node.client(), &["CLUSTER", "MYID"])
+}
+
+pub fn bus_port(node: &Server) -> String {
+    text(&mut node.client(), &["CONFIG", "GET", "cluster-port"])
+}
+
+pub fn meet(node: &Server, other: &Server) {
+    node.client().run(&[&format!("CLUSTER MEET 127.0.0.1 {} {}", other.port, bus_port(other))]);
+}
+
 /// The source has the key `a`, whose slot is open at both nodes.
-fn open(test_dirs: &[TestDir; 2]) -> [Server; 2] {
+pub fn open(test_dirs: &[TestDir; 2]) -> [Server; 2] {
     let nodes = test_dirs.each_ref().map(start);
-    let [mut source, mut target] = nodes.each_ref().map(Server::client);
-    let [from, to] = [&mut source, &mut target].map(|client| text(client, &["CLUSTER", "MYID"]));
-    let meet = format!(
-        "CLUSTER MEET 127.0.0.1 {} {}",
-        nodes[1].port,
-        text(&mut target, &["CONFIG", "GET", "cluster-port"])
-    );
-    source.run(&["CLUSTER ADDSLOTSRANGE 0 16383", "SET a 1", &meet]);
+    let [from, to] = nodes.each_ref().map(id);
+    nodes[0].client().run(&["CLUSTER ADDSLOTSRANGE 0 16383", "SET a 1"]);
+    meet(&nodes[0], &nodes[1]);
     nodes[0].wait_until("it knows the target", |client| {
         client.ask(&["CLUSTER", "SETSLOT", "15495", "MIGRATING", &to]) == ok()
     });

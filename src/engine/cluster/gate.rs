@@ -57,7 +57,11 @@ impl Engine {
             is_asking: session.is_asking() || row.has(Flag::Asking),
             accepts_replica: session.accepts_replica,
         };
-        let presence = || self.presence(first, self.all_keys(session, row, request));
+        // A key that is missing from a part of the data may not have been moved. Later gates refuse the request.
+        let presence = || match self.has_whole_data() {
+            true => self.presence(first, self.all_keys(session, row, request)),
+            false => Presence::default(),
+        };
         cluster.route(access, presence, now.mono).map(|()| Some(slot))
     }
 

@@ -52,6 +52,19 @@ impl Engine {
         self.cluster.iter().flat_map(|cluster| cluster.links.values()).map(Link::unsent_bytes).sum()
     }
 
+    /// Whether requests for keys get `LOADING`. During DEBUG RELOAD they wait, and the data stay as they are.
+    fn is_loading_for_clients(&self) -> bool {
+        self.persistence.loading().is_some()
+            && !self.is_async_loading()
+            && !self.pause.is_for(PausePurpose::Reload)
+    }
+
+    /// Whether the lack of a key means anything. It does not during a load, nor after a full resync that has failed.
+    pub(super) fn has_whole_data(&self) -> bool {
+        !self.is_loading_for_clients()
+            && self.replication.upstream.as_ref().is_none_or(|upstream| upstream.has_position)
+    }
+
     fn local(&mut self, cluster: &Cluster, now: Monotonic) -> Local {
         let [best_replica_lag, worst_replica_lag] = self.replica_lags(cluster, now);
         let upstream = self.replication.upstream.as_ref();
