@@ -131,6 +131,8 @@ pub struct SaveHead {
     /// The primary from which the data comes, as in `replicaof`. Not set in snapshots for replicas, whose
     /// primary is this node.
     pub followed: Option<String>,
+    /// How this node has started. Set only if replicas may get the file.
+    pub start: Option<crate::replication::Start>,
 }
 
 /// A position in a replication stream.

@@ -66,13 +66,17 @@ pub struct Upstream {
     /// The database that the stream has selected at our offset.
     pub db: usize,
     /// This node has taken over data of this primary since REPLICAOF named it. Until then it accepts any
-    /// snapshot that is not empty, even if the primary has lost the data that is here (P15).
+    /// snapshot (P15).
     pub is_followed: bool,
     /// Why the last link ended. `None` while the link is up.
     pub failure: Option<String>,
     /// Why this node refused the last full resync: the primary had lost its data, and this node has not
     /// (P15).
     pub refused: Option<String>,
+    /// When the first of these refusals was.
+    pub refused_since: Option<Monotonic>,
+    /// When the last attempt to connect began.
+    pub connected_at: Monotonic,
 }
 
 impl Upstream {
@@ -91,6 +95,8 @@ impl Upstream {
             is_followed: false,
             failure: None,
             refused: None,
+            refused_since: None,
+            connected_at: now,
         }
     }
 

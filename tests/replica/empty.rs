@@ -3,7 +3,7 @@
 use seawall::protocol::client::Value;
 
 use crate::primary::{
-    ID, Link, OTHER, Primary, replica, snapshot, snapshot_from, text, wait_for, wait_for_role,
+    ID, Link, OTHER, Primary, replica, snapshot, snapshot_from, snapshot_with, text, wait_for, wait_for_role,
 };
 use crate::process::{Client, OURS, Server, TestDir};
 
@@ -119,7 +119,7 @@ fn after_a_restart_a_replica_knows_whose_data_it_has() {
     for log in ["no", "yes"] {
         let (test_dir, primary, other) =
             (TestDir::new(&format!("whose-{log}")), Primary::new(), Primary::new());
-        let options = ["--appendonly", log];
+        let options = ["--appendonly", log, "--save", if log == "no" { "3600 1" } else { "" }];
         let mut server = holding(&test_dir, &primary, &options);
         server.wait_until("the log is in force", |client| {
             client.info("aof_rewrite_in_progress") == "0" && client.info("aof_rewrite_scheduled") == "0"
@@ -166,4 +166,57 @@ fn a_node_that_comes_back_without_its_data_does_not_take_that_of_its_replicas() 
         primary.client().run(&[&format!("REPLICAOF 127.0.0.1 {}", replica.port)]);
         wait_for(&primary, "old", "data");
     }
+}
+
+#[test]
+fn only_a_primary_that_has_just_lost_this_replicas_data_is_refused() {
+    let (written, none) = (&[("new", "1")][..], &[][..]);
+    let (before, after) = (format!("5 empty {ID} 9"), format!("5 empty {ID} 11"));
+    let cases = [
+        ("young", OTHER, "5000 empty", written, true),
+        ("old", OTHER, "3600000 empty", written, false),
+        ("restored", OTHER, "5 loaded", written, false),
+        ("restarted-twice", OTHER, "5 loaded", none, true),
+        ("emptied-by-clients", ID, "5 loaded", none, false),
+        ("saved-before-our-keys", OTHER, &before, none, true),
+        ("saved-after-our-keys", OTHER, &after, none, false),
+    ];
+    for (name, origin, start, keys, is_refused) in cases {
+        let (test_dir, primary) = (TestDir::new(name), Primary::new());
+        let server = holding(&test_dir, &primary, &[]);
+        let (mut link, _) = primary.greet();
+        link.send_text(&format!("+FULLRESYNC {OTHER} 0\r\n"));
+        link.send_snapshot(&snapshot_with(&[("repl-origin", origin), ("repl-start", start)], keys), false);
+        assert_eq!(link.next().is_none(), is_refused, "{name}: it leaves, or acknowledges");
+        wait_for(&server, "old", if is_refused { "data" } else { "(nil)" });
+    }
+}
+
+#[test]
+fn keys_from_a_leftover_file_do_not_replace_a_cache() {
+    let (test_dir, primary) = (TestDir::new("leftover"), Primary::new());
+    let mut server = holding(&test_dir, &primary, &[]);
+    server.client().send(&["SHUTDOWN", "SAVE"]);
+    server.ended();
+    let server = replica(&test_dir.0, &primary, &[]);
+    offer(&primary, Some(OTHER)).wait_for_ack(0);
+    wait_for(&server, "old", "(nil)");
+}
+
+#[test]
+fn a_backup_of_another_deployment_reaches_the_replica() {
+    let test_dirs = ["primary", "replica", "other"].map(|name| TestDir::new(&format!("restore-{name}")));
+    let (port, options) = (crate::ports::free_port(), ["--save", "", "--repl-diskless-sync-delay", "0"]);
+    Server::start(OURS, &test_dirs[2].0, &options).client().run(&["SET key backup", "SAVE"]);
+    let primary = Server::start_at(OURS, &test_dirs[0].0, port, &options);
+    primary.client().run(&["SET key old"]);
+    let replica = Server::start(OURS, &test_dirs[1].0, &["--replicaof", &format!("127.0.0.1 {port}")]);
+    wait_for(&replica, "key", "old");
+    primary.kill();
+    std::fs::copy(test_dirs[2].dump(), test_dirs[0].dump()).unwrap();
+    let _primary = Server::start_at(OURS, &test_dirs[0].0, port, &options);
+    replica.wait_until("it has the backup, or refuses it", |client| {
+        assert!(!has_begun_anew(client));
+        text(client, &["GET", "key"]) == "backup"
+    });
 }

@@ -168,11 +168,16 @@ pub fn snapshot(keys: &[(&str, &str)]) -> Vec<u8> {
 
 /// A snapshot with these strings, of a data set that began empty with the replication ID `origin`.
 pub fn snapshot_from(origin: Option<&str>, keys: &[(&str, &str)]) -> Vec<u8> {
+    snapshot_with(origin.map(|origin| ("repl-origin", origin)).as_slice(), keys)
+}
+
+/// A snapshot with these AUX fields and strings.
+pub fn snapshot_with(fields: &[(&str, &str)], keys: &[(&str, &str)]) -> Vec<u8> {
     let mut saver = Saver::new(Options { compress: false, checksum: true, readers: 10, header: None });
     saver.aux("redis-ver", b"7.0.15");
     saver.aux("repl-stream-db", b"0");
-    if let Some(origin) = origin {
-        saver.aux("repl-origin", origin.as_bytes());
+    for (name, value) in fields {
+        saver.aux(name, value.as_bytes());
     }
     if !keys.is_empty() {
         saver.database(0, keys.len(), 0);

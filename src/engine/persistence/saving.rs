@@ -28,8 +28,17 @@ impl Engine {
         let (used_memory, position) = (self.used_memory(), self.position());
         let origin = self.replication.origin;
         let followed = self.followed_primary().filter(|_| purpose != Purpose::Sync);
-        let mut head =
-            SaveHead { purpose, at: now, used_memory, position, origin, followed, ..SaveHead::default() };
+        let start = (purpose == Purpose::Sync).then(|| self.own_start(now.mono));
+        let mut head = SaveHead {
+            purpose,
+            at: now,
+            used_memory,
+            position,
+            origin,
+            followed,
+            start,
+            ..SaveHead::default()
+        };
         for (number, database) in self.keyspace.databases.iter_mut().enumerate() {
             head.databases.push((database.len(), database.volatile_len()));
             // The last save was stepped to its end, so no database still has one.

@@ -58,6 +58,8 @@ pub struct Replication {
     /// same on replicas and after promotions. `None` if the data comes from a file or a server that does not
     /// name it.
     pub origin: Option<ReplicationId>,
+    /// Whether the data comes from an AOF, from an RDB file with keys, or from a primary.
+    pub has_loaded: bool,
     /// This node's primary. `None` if this node is a primary.
     pub upstream: Option<Upstream>,
     /// The clients that have introduced themselves as replicas.
@@ -78,6 +80,7 @@ impl Replication {
             stream: ReplicationStream::new(id),
             backlog: None,
             origin: Some(id),
+            has_loaded: false,
             upstream,
             replicas: BTreeMap::new(),
             serving: Serving::default(),

@@ -162,7 +162,7 @@ async fn load_log<R: Runtime>(shared: &Rc<Shared<R>>, directory: &Path) -> io::R
     let logs = Logs::<R>::open(directory, &manifest)?;
     {
         let mut engine = shared.engine.borrow_mut();
-        engine.replication.origin = None;
+        (engine.replication.origin, engine.replication.has_loaded) = (None, true);
         engine.begin_load(logs.bytes(), now::<R>());
     }
     let loaded = replay::load(shared, &logs).await;

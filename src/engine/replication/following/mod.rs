@@ -19,6 +19,7 @@
 //! | this one | the state that only a replica has |
 //! | `primary` | REPLICAOF, promotion, the state of the link, and what a replica must not do |
 //! | `sync` | a full resync: a snapshot replaces the data |
+//! | `refusal` | the rule for primaries that have lost their data |
 //! | `reload` | an RDB file replaces the data, for tests |
 //! | `stream` | applying the primary's stream |
 //! | `place` | the replication ID and offset after a restart |
@@ -27,6 +28,7 @@
 mod expiries;
 mod place;
 mod primary;
+mod refusal;
 mod reload;
 mod stream;
 mod sync;

@@ -43,6 +43,7 @@ impl Engine {
     /// Called when the node has loaded an RDB file at its start. A file without keys may be older than all
     /// writes, so this node then counts as the origin of its data.
     pub fn end_dump_load(&mut self) {
+        self.replication.has_loaded = !self.keyspace.is_empty();
         if self.keyspace.is_empty() {
             self.replication.origin = Some(self.replication.stream.id());
         }

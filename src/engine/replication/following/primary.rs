@@ -94,6 +94,9 @@ impl Engine {
         let Some(upstream) = &mut self.replication.upstream else { return };
         let was_connected = upstream.is_connected();
         upstream.link = link;
+        if link == Link::Connecting {
+            upstream.connected_at = now;
+        }
         match upstream.is_connected() {
             true => {
                 (upstream.down_since, upstream.left_at, upstream.heard_at) = (None, None, now);
@@ -151,7 +154,7 @@ impl Engine {
         let offset = replication.stream.offset();
         replication.backlog.get_or_insert_with(|| Backlog::new(offset));
         if let Some(upstream) = &mut replication.upstream {
-            (upstream.is_followed, upstream.refused) = (true, None);
+            (upstream.is_followed, upstream.refused, upstream.refused_since) = (true, None, None);
         }
     }
 

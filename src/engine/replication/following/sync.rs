@@ -3,11 +3,9 @@
 //! From the moment at which the old data is dropped until the snapshot is complete, the node has no valid
 //! replication ID and offset.
 
-use tracing::warn;
-
 use crate::engine::{Engine, Existing, Failure};
 use crate::keyspace::Keyspace;
-use crate::replication::{Backlog, ReplicationId};
+use crate::replication::{Backlog, ReplicationId, Start};
 use crate::runtime::Now;
 
 /// What happens to the old data while a snapshot is loaded.
@@ -28,46 +26,11 @@ pub struct Glimpse {
     pub is_empty: bool,
     /// The data's origin, if the snapshot names it ([`crate::engine::replication::Replication::origin`]).
     pub origin: Option<ReplicationId>,
+    /// How the primary has started, if the snapshot tells.
+    pub start: Option<Start>,
 }
 
 impl Engine {
-    /// Why a snapshot has to be refused: its primary has lost the data that this node still has (P15). `None`
-    /// if it is acceptable.
-    ///
-    /// It is refused if it is empty. It is also refused if its data has another origin than ours, although
-    /// this node has followed the same primary before. The primary then restarted empty, and was written to.
-    pub fn refusal(&self, id: Option<ReplicationId>, glimpse: Glimpse) -> Option<&'static str> {
-        let replication = &self.replication;
-        let is_known = id.is_some_and(|id| replication.stream.knows(id));
-        if is_known || self.keyspace.is_empty() || self.config.replica_accept_empty_primary {
-            return None;
-        }
-        let is_followed = replication.upstream.as_ref().is_some_and(|upstream| upstream.is_followed);
-        let began_anew = glimpse.origin.is_some() && glimpse.origin != replication.origin;
-        let is_same_data = glimpse.origin.is_some() && !began_anew;
-        match glimpse.is_empty {
-            // In a cluster a refusal causes a failover, and replicas move to empty shards by themselves.
-            true if self.cluster.is_some() && (!is_followed || is_same_data) => None,
-            true => Some("is empty"),
-            false => (is_followed && began_anew).then_some("has restarted without its data"),
-        }
-    }
-
-    /// Whether the last snapshot was refused because its primary had lost the data.
-    pub fn is_refusing(&self) -> bool {
-        self.replication.upstream.as_ref().is_some_and(|upstream| upstream.refused.is_some())
-    }
-
-    /// Notes that a snapshot was refused, and why.
-    pub fn note_refused(&mut self, why: &str) {
-        if let Some(upstream) = &mut self.replication.upstream {
-            if upstream.refused.is_none() {
-                warn!("{why}");
-            }
-            upstream.refused = Some(why.to_owned());
-        }
-    }
-
     /// Begins to load a snapshot of this size. The old data is dropped now, or kept until the snapshot is
     /// complete.
     pub fn begin_full_sync(&mut self, total_bytes: u64, instead: Instead, now: Now) {
@@ -105,7 +68,7 @@ impl Engine {
         let replication = &mut self.replication;
         replication.serving.forget_lost();
         replication.stream.forget(id);
-        replication.origin = Some(id);
+        (replication.origin, replication.has_loaded) = (Some(id), true);
         replication.backlog = None;
         if let Some(upstream) = &mut replication.upstream {
             upstream.has_position = false;
@@ -144,7 +107,7 @@ impl Engine {
             // After a snapshot a primary sends a SELECT. But a primary that is a replica itself only forwards
             // the stream that it gets.
             upstream.db = self.following.said.db.unwrap_or(0);
-            upstream.refused = None;
+            (upstream.refused, upstream.refused_since) = (None, None);
         }
         if let Some(cluster) = &mut self.cluster {
             // The primary names the slots that are still open after the snapshot.

@@ -7,7 +7,7 @@ use crate::dump::Limits;
 use crate::engine::replication::following::Glimpse;
 use crate::node::shared::Shared;
 use crate::persistence::rdb::{Loader, Part};
-use crate::replication::ReplicationId;
+use crate::replication::{ReplicationId, Start};
 use crate::runtime::Runtime;
 
 /// Reads a snapshot up to its first key, or to its end, to check that it can be loaded.
@@ -16,6 +16,7 @@ pub(super) struct Peek {
     /// The number of databases on this node.
     databases: u64,
     origin: Option<ReplicationId>,
+    start: Option<Start>,
     pub seen: Option<Glimpse>,
     /// Whether it reads to the end.
     reads_all: bool,
@@ -26,7 +27,14 @@ impl Peek {
         let engine = shared.engine.borrow();
         let limits = Limits::of(&engine.config, engine.keyspace.hasher().hash_key());
         let databases = engine.keyspace.databases.len() as u64;
-        Peek { loader: Loader::new(limits, u64::MAX, false), databases, origin: None, seen: None, reads_all }
+        Peek {
+            loader: Loader::new(limits, u64::MAX, false),
+            databases,
+            origin: None,
+            start: None,
+            seen: None,
+            reads_all,
+        }
     }
 
     pub fn is_done(&self) -> bool {
@@ -41,6 +49,9 @@ impl Peek {
                 Some(Part::Aux { name, value }) => {
                     if *name == *b"repl-origin" {
                         self.origin = ReplicationId::parse(&value);
+                    }
+                    if *name == *b"repl-start" {
+                        self.start = Start::parse(&value);
                     }
                     if *name == *b"repl-stream-db" {
                         let number = std::str::from_utf8(&value).ok().and_then(|text| text.parse().ok());
@@ -59,7 +70,7 @@ impl Peek {
                 Some(Part::Entry { .. } | Part::Sizes { keys: 1.., .. }) => false,
                 Some(_) => continue,
             };
-            self.seen.get_or_insert(Glimpse { is_empty, origin: self.origin });
+            self.seen.get_or_insert(Glimpse { is_empty, origin: self.origin, start: self.start });
         }
         Ok(())
     }

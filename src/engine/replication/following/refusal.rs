@@ -1,0 +1,87 @@
+//! The rule for empty primaries (P15): when a replica refuses a snapshot, because its primary has lost the data.
+//!
+//! A refusal leads to a failover, which loses what the primary has accepted since its start. So the rule protects
+//! only data that came from this primary, and only shortly after that start. In doubt the snapshot is accepted,
+//! as in Redis.
+
+use std::time::Duration;
+
+use tracing::warn;
+
+use super::Glimpse;
+use crate::engine::Engine;
+use crate::replication::{ReplicationId, Start};
+use crate::runtime::Monotonic;
+
+/// A replica that connects later than this after the primary's start accepts its snapshot.
+const BEGINS_WITHIN: Duration = Duration::from_secs(10);
+/// A replica that has refused accepts the snapshot this long after the primary's start.
+const ENDS_AFTER: Duration = Duration::from_secs(60);
+
+impl Engine {
+    /// How this process has started, for the snapshots of its replicas.
+    pub fn own_start(&self, now: Monotonic) -> Start {
+        let (age, has_loaded) = (now - self.identity.started.mono, self.replication.has_loaded);
+        Start { age, has_loaded, previous: self.replication.stream.second() }
+    }
+
+    /// Whether this node's keys are worth more than a primary that has started empty. After a restart that needs
+    /// files which this node keeps up to date: an RDB file that was left over may be of any age.
+    pub fn protects_keys(&self) -> bool {
+        let is_followed = self.replication.upstream.as_ref().is_some_and(|upstream| upstream.is_followed);
+        let is_persistent = self.config.appendonly || !self.config.save.0.is_empty();
+        !self.config.replica_accept_empty_primary
+            && (self.following.was_linked || is_followed && is_persistent)
+    }
+
+    /// Why a snapshot has to be refused: its primary has lost the data that this node still has. `None` if it is
+    /// acceptable.
+    pub fn refusal(&self, id: Option<ReplicationId>, glimpse: Glimpse) -> Option<&'static str> {
+        let upstream = self.replication.upstream.as_ref()?;
+        let is_known = id.is_some_and(|id| self.replication.stream.knows(id));
+        let is_protected = upstream.is_followed && !self.keyspace.is_empty() && self.protects_keys();
+        let is_refused = !is_known && is_protected && self.shows_loss(glimpse) && self.is_early(glimpse);
+        is_refused.then_some(if glimpse.is_empty { "is empty" } else { "has restarted without its data" })
+    }
+
+    fn shows_loss(&self, Glimpse { is_empty, origin, start }: Glimpse) -> bool {
+        let stream = &self.replication.stream;
+        let is_other = origin.is_some() && origin != self.replication.origin;
+        match start {
+            // Keys from a file are a restore.
+            Some(Start { has_loaded: true, .. }) => is_other && is_empty,
+            // Its file had no keys. If that was saved after all that is here, these keys were deleted.
+            Some(Start { previous: Some((id, end)), .. }) if id == stream.id() => end < stream.offset(),
+            _ if origin.is_some() => is_other,
+            // Redis and Valkey tell nothing. The keys may have been deleted while this node was not running.
+            _ => is_empty && self.following.was_linked,
+        }
+    }
+
+    /// A primary that does not tell its age is taken to have started when it was first refused.
+    fn is_early(&self, glimpse: Glimpse) -> bool {
+        let Some(upstream) = &self.replication.upstream else { return false };
+        let now = upstream.heard_at;
+        match (glimpse.start, upstream.refused_since) {
+            (Some(start), None) => start.age.saturating_sub(now - upstream.connected_at) < BEGINS_WITHIN,
+            (Some(start), Some(since)) => start.age.max(now - since) < ENDS_AFTER,
+            (None, since) => since.is_none_or(|since| now - since < ENDS_AFTER),
+        }
+    }
+
+    /// Whether the last snapshot was refused because its primary had lost the data.
+    pub fn is_refusing(&self) -> bool {
+        self.replication.upstream.as_ref().is_some_and(|upstream| upstream.refused.is_some())
+    }
+
+    /// Notes that a snapshot was refused, and why.
+    pub fn note_refused(&mut self, why: &str) {
+        if let Some(upstream) = &mut self.replication.upstream {
+            if upstream.refused.is_none() {
+                warn!("{why} The refusal ends {} s after the primary's start.", ENDS_AFTER.as_secs());
+                upstream.refused_since = Some(upstream.heard_at);
+            }
+            upstream.refused = Some(why.to_owned());
+        }
+    }
+}
