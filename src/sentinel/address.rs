@@ -11,6 +11,8 @@ pub struct Address {
     pub host: String,
     /// The IP address. `None` until a host name has been looked up.
     pub ip: Option<IpAddr>,
+    /// The IP address that the host name had before.
+    pub former_ip: Option<IpAddr>,
     /// The TCP port.
     pub port: u16,
 }
@@ -18,7 +20,7 @@ pub struct Address {
 impl Address {
     /// An address whose host is a name or a numeric IP address.
     pub fn new(host: &str, port: u16) -> Address {
-        Address { host: host.to_owned(), ip: host.parse().ok().map(canonical), port }
+        Address { host: host.to_owned(), ip: host.parse().ok().map(canonical), former_ip: None, port }
     }
 
     /// Whether the host is an IP address and not a name.
@@ -28,7 +30,13 @@ impl Address {
 
     /// Notes the IP address to which a connection was opened.
     pub fn resolved(&mut self, ip: IpAddr) {
-        self.ip = Some(canonical(ip));
+        let before = self.ip.replace(canonical(ip));
+        self.former_ip = before.filter(|_| before != self.ip).or(self.former_ip);
+    }
+
+    /// Whether the other address is where this host name was before.
+    pub fn has_moved_from(&self, other: &Address) -> bool {
+        self.port == other.port && self.former_ip.is_some() && self.former_ip == other.ip
     }
 
     /// Whether both name the same place: the ports are equal, and the hosts or the IP addresses are.

@@ -4,8 +4,9 @@ use std::cmp::Reverse;
 use std::time::Duration;
 
 use super::address::Address;
+use super::demoted::Source;
 use super::group::Group;
-use super::info::Upstream;
+use super::info::{Role, Upstream};
 use super::link::ServerId;
 use super::server::Server;
 use crate::runtime::Monotonic;
@@ -71,6 +72,19 @@ impl Group {
     pub fn candidates(&self, now: Monotonic) -> Vec<Candidate> {
         let mut all: Vec<Candidate> =
             self.replicas().map(|(id, server)| self.candidate(id, server, now)).collect();
+        // A doubt is about writes that it may lack. More of the same stream than a good replica has ends it.
+        let good = all.iter().filter(|candidate| candidate.standing == Standing::Good);
+        let good: Vec<_> = good.map(|good| (&self.servers[&good.id].info.streams[0], good.offset)).collect();
+        for candidate in
+            all.iter_mut().filter(|candidate| matches!(candidate.standing, Standing::Doubtful(_)))
+        {
+            let info = &self.servers[&candidate.id].info;
+            let has_more =
+                |(stream, offset): &(&String, u64)| **stream == info.streams[0] && *offset < info.offset;
+            if info.role == Role::Replica && !info.streams[0].is_empty() && good.iter().any(has_more) {
+                candidate.standing = Standing::Good;
+            }
+        }
         all.sort_by_key(|candidate| (matches!(candidate.standing, Standing::Excluded(_)), candidate.rank()));
         all
     }
@@ -114,7 +128,7 @@ impl Group {
         let stream = is_last.then_some(0).or(known).or(has_data.then_some(UNKNOWN_STREAM - 1));
         Candidate {
             id,
-            standing: self.standing(server, stream.is_some(), now),
+            standing: self.standing(id, stream.is_some(), now),
             priority: server.info.priority,
             stream: stream.unwrap_or(UNKNOWN_STREAM),
             offset: server.info.offset,
@@ -129,7 +143,8 @@ impl Group {
         server.follows(primary) || self.replicas().any(|(_, other)| is_between(other))
     }
 
-    fn standing(&self, server: &Server, has_our_data: bool, now: Monotonic) -> Standing {
+    fn standing(&self, id: ServerId, has_our_data: bool, now: Monotonic) -> Standing {
+        let server = &self.servers[&id];
         let is_known = !self.streams.is_empty() && !server.info.streams[0].is_empty();
         let had_data = self.keys != Some(0);
         if !server.is_reachable() {
@@ -144,13 +159,33 @@ impl Group {
             Standing::Excluded("no recent reply")
         } else if server.info.is_loading {
             Standing::Excluded("loading its data")
+        } else if self.follows_other_primary(id) {
+            Standing::Excluded("follows another primary")
         } else if is_known && !has_our_data && had_data {
             self.standing_with_unknown_data(server, now)
-        } else if !is_known && server.info.keys == 0 && had_data {
+        } else if !is_known && server.info.keys == 0 && had_data && !self.was_in_sync(server) {
             Standing::Excluded("is empty, and the primary may have had data")
         } else {
             self.doubts(server, now).map_or(Standing::Good, Standing::Doubtful)
         }
+    }
+
+    /// Whether a replica has been in sync with the primary since its own start. It is a copy then, also without keys.
+    fn was_in_sync(&self, server: &Server) -> bool {
+        server.follows(&self.primary().address) && server.info.upstream != Upstream::Never
+    }
+
+    /// Whether a replica's link to another primary is up, so that its promotion would make two. An unknown address
+    /// may be another name of the group's primary: then the replication ID is the group's.
+    fn follows_other_primary(&self, id: ServerId) -> bool {
+        let server = &self.servers[&id];
+        let is_other_stream = !self.streams.is_empty() && !self.streams.contains(&server.info.streams[0]);
+        server.is_linked()
+            && match self.source_of(id) {
+                Source::Listed(source) => source != self.primary,
+                Source::Outside => is_other_stream && self.follows_outside(server),
+                Source::Nowhere | Source::Unknown => false,
+            }
     }
 
     /// A server whose replication IDs are not the group's has nothing, or the data of another group. Or it has

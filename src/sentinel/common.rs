@@ -25,6 +25,9 @@ const TICK_MAX: Duration = Duration::from_millis(100);
 /// The longest time between two ticks at other times.
 const CALM_TICK_MAX: Duration = Duration::from_millis(250);
 
+/// No other sentinel can be this many epochs ahead. Without a limit, one message could use up all epochs.
+const EPOCH_STEP_MAX: u64 = 1 << 44;
+
 /// Another sentinel. All groups share the connection to it.
 #[derive(Debug)]
 pub struct Peer {
@@ -110,9 +113,14 @@ impl Common {
         if let Some((_, epoch)) = shared {
             return epoch;
         }
-        self.epoch = self.epoch.max(floor) + 1;
+        self.epoch = self.epoch.max(floor).saturating_add(1);
         self.begun = Some((now, self.epoch));
         self.epoch
+    }
+
+    /// Whether another sentinel can have reached this epoch.
+    pub fn is_plausible(&self, epoch: u64) -> bool {
+        epoch.saturating_sub(self.epoch) < EPOCH_STEP_MAX
     }
 
     /// The address that this sentinel tells others. `ip` is that of its end of a connection.

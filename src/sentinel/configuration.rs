@@ -11,8 +11,9 @@ use super::common::Common;
 use super::events::Level;
 use super::group::{Claim, Group, Subject};
 use super::hello::Hello;
-use super::info::Info;
+use super::info::{Info, Role};
 use super::link::ServerId;
+use super::server::Server;
 use crate::runtime::Monotonic;
 
 /// How long an unknown primary may take to show its data.
@@ -100,16 +101,41 @@ impl Group {
         if hello.config_epoch > self.config_epoch && is_same {
             self.config_epoch = hello.config_epoch;
             common.changed();
-        } else if hello.config_epoch > self.config_epoch || !is_same && self.gives_way(hello, now) {
+        } else if hello.config_epoch > self.config_epoch || !is_same && self.gives_way(common, hello, now) {
             self.adopt(common, hello, now);
         }
     }
 
     /// Whether the other configuration is valid although it is not newer. Files that name different primaries
-    /// cause this.
-    fn gives_way(&self, hello: &Hello, now: Monotonic) -> bool {
-        let follows = self.primary().has_reported(now) && self.primary().follows(&hello.primary);
-        hello.config_epoch == self.config_epoch && (follows || self.is_named_by_most(hello, now))
+    /// cause this, and so do failovers that operators have forced at the same time.
+    fn gives_way(&self, common: &Common, hello: &Hello, now: Monotonic) -> bool {
+        let primary = self.primary();
+        let named = self.find(&hello.primary).map(|id| &self.servers[&id]);
+        // The others may not have looked the host name up again yet.
+        let is_gone = primary.address.has_moved_from(&hello.primary)
+            || named.is_some_and(|named| named.down_since.is_some());
+        let follows = primary.has_reported(now) && primary.follows(&hello.primary);
+        let wins_tie = || named.is_some_and(|named| self.loses_tie(common, hello, named, now));
+        hello.config_epoch == self.config_epoch
+            && (follows || !is_gone && (self.is_named_by_most(hello, now) || wins_tie()))
+    }
+
+    /// If this sentinel's primary cannot have a majority, one that serves beats one that does not. Among those
+    /// that serve, the sentinel with the lower id decides.
+    fn loses_tie(&self, common: &Common, hello: &Hello, named: &Server, now: Monotonic) -> bool {
+        let serves = |server: &Server| {
+            server.is_reachable() && server.has_reported(now) && server.info.role == Role::Primary
+        };
+        let heard = || self.members.values().filter(|member| now - member.heard_at < NAMED_MAX);
+        let own = &self.primary().address;
+        let agreeing =
+            heard().filter(|member| member.primary.as_ref().is_none_or(|named| named.is_same(own)));
+        let unheard = self.members.len() - heard().count();
+        let is_tie = !self.is_majority(1 + agreeing.count() + unheard) && now - named.role_since > NAMED_MAX;
+        is_tie
+            && self.failover.is_none()
+            && serves(named)
+            && (hello.id < common.id || !serves(self.primary()))
     }
 
     /// Whether a majority of the known sentinels names this primary in a configuration that is not older than
@@ -120,7 +146,7 @@ impl Group {
                 && member.config_epoch >= self.config_epoch
                 && member.primary.as_ref().is_some_and(|primary| primary.is_same(&hello.primary))
         };
-        2 * self.members.values().filter(names).count() > self.members.len() + 1
+        self.is_majority(self.members.values().filter(names).count())
     }
 
     fn adopt(&mut self, common: &mut Common, hello: &Hello, now: Monotonic) {

@@ -19,7 +19,7 @@ use crate::runtime::Monotonic;
 const PERIOD: Duration = Duration::from_millis(500);
 
 impl Group {
-    /// Asks for the primary if a server has a role that it should not have.
+    /// Asks for the primary, and for its present role, if a server has a role that it should not have.
     pub fn ask_if_in_doubt(&mut self, common: &mut Common, now: Monotonic) {
         let primary = self.primary();
         let is_wrong = |server: &Server| {
@@ -27,7 +27,14 @@ impl Group {
         };
         let is_in_doubt =
             primary.info.role == Role::Replica || self.replicas().any(|(_, server)| is_wrong(server));
-        if is_in_doubt && self.questioned_at.is_none_or(|at| now - at >= PERIOD) {
+        if !is_in_doubt {
+            return;
+        }
+        let asked = if primary.info.role == Role::Replica { self.replica_ids() } else { Vec::new() };
+        for id in asked.into_iter().chain([self.primary]) {
+            self.ask_info(common, id, 2 * PERIOD, now);
+        }
+        if self.questioned_at.is_none_or(|at| now - at >= PERIOD) {
             self.ask_for_primary(common, now);
         }
     }
@@ -63,6 +70,12 @@ impl Group {
         self.most(|member| member.confirmed_at.is_some_and(|asked| asked >= since))
     }
 
+    /// Whether all sentinels that are up have named this primary when asked since then.
+    pub fn is_unopposed_since(&self, since: Monotonic) -> bool {
+        let mut up = self.members.values().filter(|member| member.down_since.is_none());
+        up.all(|member| member.confirmed_at.is_some_and(|asked| asked >= since))
+    }
+
     /// Whether a majority of sentinels has told of this configuration since then, perhaps late.
     pub fn is_told_since(&self, since: Monotonic) -> bool {
         self.most(|member| member.heard_at > since && member.config_epoch == self.config_epoch)
@@ -70,6 +83,6 @@ impl Group {
 
     fn most(&self, confirms: impl Fn(&Member) -> bool) -> bool {
         let confirming = self.members.values().filter(|member| confirms(member)).count() + 1;
-        !self.members.is_empty() && 2 * confirming > self.members.len() + 1
+        !self.members.is_empty() && self.is_majority(confirming)
     }
 }

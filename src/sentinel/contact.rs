@@ -27,18 +27,35 @@ pub struct Contact {
     pub pulse: Pulse,
     /// Whether the instance has refused this sentinel's name or password, and has accepted none since.
     is_locked_out: bool,
+    /// Whether its machine has closed or refused a connection since its last reply to PING.
+    has_stopped: bool,
 }
 
 impl Contact {
     /// An instance to which there is no connection yet.
     pub fn new(now: Monotonic) -> Contact {
-        Contact { link: Link::default(), pulse: Pulse::new(now), is_locked_out: false }
+        Contact { link: Link::default(), pulse: Pulse::new(now), is_locked_out: false, has_stopped: false }
     }
 
     /// The connection has ended by itself, or could not be opened.
     pub fn ended(&mut self, out: &mut Outbox, reason: &io::Error, now: Monotonic) {
+        use io::ErrorKind::{BrokenPipe, ConnectionRefused, ConnectionReset, UnexpectedEof};
+        self.has_stopped |=
+            matches!(reason.kind(), ConnectionRefused | ConnectionReset | UnexpectedEof | BrokenPipe);
         self.link.ended(out, reason);
         self.pulse.disconnected(now);
+    }
+
+    /// A reply has arrived to the PING that was sent at that time.
+    pub fn on_pong(&mut self, sent: Monotonic, reply: &Value, now: Monotonic) {
+        self.pulse.answered(sent, is_valid(reply), now);
+        self.has_stopped = false;
+    }
+
+    /// Whether the instance, if it is silent, may be running behind a partition: it has answered since this
+    /// sentinel started, and was not seen to stop.
+    pub fn may_run(&self) -> bool {
+        self.pulse.read_until.is_some() && !self.has_stopped
     }
 
     /// Replaces the connection, because the way to log in has changed.

@@ -12,6 +12,11 @@ use super::server::Server;
 use super::settings::Settings;
 use crate::runtime::Monotonic;
 
+/// Hello messages add no further sentinels to a group that has this many.
+pub const SENTINELS_MAX: usize = 256;
+/// Hello messages add no further servers to a group that has this many.
+const SERVERS_MAX: usize = 1024;
+
 impl Group {
     /// A server has answered INFO.
     pub fn take_info(&mut self, common: &mut Common, id: ServerId, text: Vec<u8>, now: Monotonic) {
@@ -31,6 +36,7 @@ impl Group {
         server.text = text;
         let has_restarted = !before.run_id.is_empty() && before.run_id != server.info.run_id;
         let has_turned = before.role != server.info.role;
+        let is_leaving = is_primary && server.info.wants_failover && !before.wants_failover;
         if has_restarted {
             server.rebooting_since = Some(now);
         }
@@ -56,6 +62,9 @@ impl Group {
         if self.servers.get_mut(&id).is_some_and(|server| std::mem::take(&mut server.is_dropped)) {
             common.changed();
             self.tell(common, Level::Notice, "+slave", Subject::Server(id), "");
+        }
+        if is_leaving {
+            self.wait_for_turn(common, now);
         }
         if has_restarted {
             self.tell(common, Level::Notice, "+reboot", Subject::Server(id), "");
@@ -107,7 +116,7 @@ impl Group {
             (member.heard_at, member.config_epoch) = (now, hello.config_epoch);
             member.primary = Some(hello.primary.clone());
         }
-        if !self.trusts(common, hello, now) {
+        if !self.has_room_for(hello) || !self.trusts(common, hello, now) {
             return;
         }
         self.meet(common, hello, now);
@@ -117,6 +126,11 @@ impl Group {
             self.tell_text(common, Level::Warning, "+new-epoch", hello.epoch.to_string());
         }
         self.compare(common, hello, now);
+    }
+
+    fn has_room_for(&self, hello: &Hello) -> bool {
+        (self.members.len() + 1 < SENTINELS_MAX || self.members.contains_key(&hello.id))
+            && (self.servers.len() < SERVERS_MAX || self.find(&hello.primary).is_some())
     }
 
     /// Whether this is the address of this sentinel.
@@ -156,6 +170,7 @@ impl Member {
     /// A sentinel that was just heard of.
     pub fn new(now: Monotonic) -> Member {
         Member {
+            met_at: now,
             heard_at: now,
             config_epoch: 0,
             primary: None,

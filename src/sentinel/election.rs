@@ -52,7 +52,7 @@ impl Group {
         }
         if self.reachable_sentinels() < self.votes_needed() {
             self.next_attempt = now + REUNION;
-        } else if self.has_replica_to_promote() {
+        } else if self.has_replica_to_promote() && !self.is_standby() || self.successor().is_some() {
             self.begin_failover(common, None, now);
         }
     }
@@ -178,6 +178,9 @@ impl Group {
         now: Monotonic,
     ) -> (Vote, Change) {
         self.listen(common, now);
+        if !common.is_plausible(epoch) {
+            return (self.vote.clone(), self.voted);
+        }
         let may_vote = !self.is_careful;
         if epoch > common.epoch {
             common.epoch = epoch;

@@ -22,7 +22,7 @@ use super::link::ServerId;
 use crate::runtime::Monotonic;
 
 /// How long the selection waits for replies to INFO.
-const INFO_WAIT: Duration = Duration::from_millis(500);
+pub const INFO_WAIT: Duration = Duration::from_millis(500);
 /// How long the selection waits for a primary to which there is a connection again.
 const ANSWER_WAIT: Duration = Duration::from_millis(200);
 /// How long the selection waits for further replicas after one has come back.
@@ -80,6 +80,9 @@ impl Group {
         if request.is_none() && age.is_some_and(|age| age < ANSWER_WAIT) {
             return;
         }
+        if request.is_some() && self.waits_for_primary(common, since, now) {
+            return;
+        }
         let is_late = |said: Option<Monotonic>| said.is_none_or(|said| said < since);
         let is_missing = self.servers.values().any(|server| server.is_reachable() && is_late(server.said_at));
         if !common.saves.has(change) || is_missing && now - since < INFO_WAIT {
@@ -91,6 +94,12 @@ impl Group {
                 Some(id) => self.select_for_operator(common, id, now),
                 None => self.abort(common, "-failover-abort-no-good-slave", now),
             };
+        }
+        if let Some(id) = self.successor() {
+            return self.select_replica(common, id, now);
+        }
+        if self.is_standby() {
+            return self.abort(common, "-failover-abort-no-good-slave", now);
         }
         let best = self.candidates(now).into_iter().next();
         // Another one may come back only if there is one that is not here.

@@ -4,7 +4,9 @@
 //! replica. The old primary would go on to accept writes, and these are lost when the partition ends. So the
 //! sentinel on its side delays them with CLIENT PAUSE, which ends by itself if the sentinel dies.
 //!
-//! - A refused connection shows that the other machine can be reached. So it is no sign of a partition.
+//! - Only sentinels and replicas count that have answered this sentinel, and have all fallen silent just now.
+//!   Entries that are left from replaced machines are no sign of a partition.
+//! - Neither is a connection that the other machine has closed or refused: its process has stopped.
 //! - The fence ends as soon as most sentinels name the primary again. If they have replaced it, the fence
 //!   lasts until it has been told to follow the new one: otherwise it would accept the delayed writes first.
 //! - A delayed PUBLISH would delay all that follows on the same connection, so none is sent
@@ -13,8 +15,9 @@
 use std::time::Duration;
 
 use super::common::Common;
+use super::contact::Contact;
 use super::events::Level;
-use super::group::{Group, Member, Subject};
+use super::group::{Group, Subject};
 use super::info::Role;
 use super::link::{Question, ServerId};
 use crate::protocol::client::Value;
@@ -26,14 +29,28 @@ const PAUSE: Duration = Duration::from_secs(3);
 const RENEWAL: Duration = Duration::from_secs(1);
 /// The fence begins after half of `down-after-milliseconds`, but not earlier than this.
 const SILENCE_MIN: Duration = Duration::from_secs(2);
+/// Members that fall silent within this time belong to one incident.
+const INCIDENT: Duration = Duration::from_secs(8);
 /// With fewer sentinels there is no majority without this one.
 const SENTINELS_MIN: usize = 3;
+
+/// The members that may be on the other side of a partition.
+#[derive(Debug)]
+struct Cut {
+    /// The sentinels that have fallen silent, by id.
+    sentinels: Vec<String>,
+    /// The replicas that were running when that happened.
+    replicas: Vec<ServerId>,
+    /// When the first of these sentinels was last heard.
+    since: Monotonic,
+}
 
 /// A fence around a server.
 #[derive(Debug)]
 pub struct Fence {
     /// The server that delays writes. It was the primary when the fence began.
     server: ServerId,
+    cut: Cut,
     since: Monotonic,
     renewed_at: Monotonic,
     /// The server does not accept CLIENT PAUSE, so it accepts writes.
@@ -62,8 +79,8 @@ impl Group {
     /// Begins, renews or ends the fence.
     pub fn guard(&mut self, common: &mut Common, now: Monotonic) {
         let Some(fence) = &self.fence else {
-            if self.is_cut_off(common, now) {
-                self.begin_fence(common, now);
+            if let Some(cut) = self.find_cut(common, now) {
+                self.begin_fence(common, cut, now);
             }
             return;
         };
@@ -83,44 +100,76 @@ impl Group {
         (self.options.down_after / 2).max(SILENCE_MIN)
     }
 
-    /// Whether the primary is cut off from a majority of the sentinels, and of the replicas.
-    fn is_cut_off(&mut self, common: &mut Common, now: Monotonic) -> bool {
-        let (primary, sentinels) = (self.primary(), self.members.len() + 1);
+    /// The partition, if the primary has just been cut off from a majority of the sentinels, and of the replicas.
+    fn find_cut(&mut self, common: &mut Common, now: Monotonic) -> Option<Cut> {
+        let primary = self.primary();
         let may_be = self.options.fence
-            && sentinels >= SENTINELS_MIN
+            && self.members.len() + 1 >= SENTINELS_MIN
             && primary.is_reachable()
             && primary.info.role == Role::Primary;
-        let silent = self.members.keys().filter(|id| self.is_out_of_reach(common, id, now)).count();
-        if !may_be || 2 * silent <= sentinels {
-            return false;
+        let cut = may_be.then(|| self.recent_silence(common, now))?;
+        if !self.can_elect(&cut, cut.sentinels.len()) {
+            return None;
         }
         self.ask_info(common, self.primary, RENEWAL, now);
-        let is_fresh = self.primary().said_at.is_some_and(|said| now - said < RENEWAL);
-        is_fresh && !self.has_most_replicas()
+        (self.primary().has_said_within(RENEWAL, now) && !self.has_most_replicas(&cut)).then_some(cut)
     }
 
-    fn is_out_of_reach(&self, common: &Common, id: &str, now: Monotonic) -> bool {
-        let Some(peer) = common.peers.get(id) else { return false };
-        let hello = self.members.get(id).map_or(now, |member| member.heard_at);
-        let heard_at = peer.contact.pulse.answered_at.max(hello);
-        !peer.contact.link.is_refused && now - heard_at > self.silence_max()
+    fn recent_silence(&self, common: &Common, now: Monotonic) -> Cut {
+        let is_recent = |heard_at: Monotonic| now - heard_at < self.silence_max() + INCIDENT;
+        let silent = self.members.keys().filter_map(|id| Some((id, self.silent_since(common, id, now)?)));
+        let silent: Vec<_> = silent.filter(|(_, heard_at)| is_recent(*heard_at)).collect();
+        let was_running = |contact: &Contact| contact.may_run() && is_recent(contact.pulse.answered_at);
+        let replicas = self.replicas().filter(|(_, server)| was_running(&server.contact));
+        Cut {
+            sentinels: silent.iter().map(|(id, _)| (*id).clone()).collect(),
+            replicas: replicas.map(|(id, _)| id).collect(),
+            since: silent.iter().map(|(_, heard_at)| *heard_at).min().unwrap_or(now),
+        }
     }
 
-    /// Whether the primary hears from most replicas. Those whose machines refuse connections do not count.
-    /// A group without replicas has nothing to promote.
-    fn has_most_replicas(&self) -> bool {
+    /// When a sentinel was last heard, if that is long ago and it may still be running.
+    fn silent_since(&self, common: &Common, id: &str, now: Monotonic) -> Option<Monotonic> {
+        let (contact, member) = (&common.peers.get(id)?.contact, self.members.get(id)?);
+        let heard_at = contact.pulse.answered_at.max(member.heard_at);
+        (contact.may_run() && now - heard_at > self.silence_max()).then_some(heard_at)
+    }
+
+    /// Whether this many silent sentinels are a majority. Each one that has joined since has replaced one of them.
+    fn can_elect(&self, cut: &Cut, silent: usize) -> bool {
+        let joined = self.members.values().filter(|member| member.met_at > cut.since).count();
+        self.is_majority(silent.saturating_sub(joined))
+    }
+
+    /// Whether the primary hears from most replicas that may be running. Without one, none can be promoted.
+    fn has_most_replicas(&self, cut: &Cut) -> bool {
         let lag_max = self.silence_max().as_secs();
         let near = self.primary().info.lags.iter().filter(|lag| **lag <= lag_max).count();
-        let refused = self.replicas().filter(|(_, server)| server.contact.link.is_refused).count();
-        let all = self.replicas().count();
-        all == 0 || 2 * (near + refused) > all
+        let replicas = cut.replicas.iter().filter_map(|id| self.servers.get(id));
+        let running = replicas.filter(|server| !server.contact.link.is_refused).count();
+        running == 0 || 2 * near > running
     }
 
-    fn begin_fence(&mut self, common: &mut Common, now: Monotonic) {
-        let server = self.primary;
-        self.fence = Some(Fence { server, since: now, renewed_at: now, is_refused: false });
-        let details = "#most sentinels and replicas are out of reach, so writes wait";
-        self.tell(common, Level::Warning, "+fence", Subject::Server(server), details);
+    /// For the log: which members cause the fence, and how to end it.
+    fn describe_cut(&self, common: &Common, cut: &Cut, now: Monotonic) -> String {
+        let by_name = common.settings.announce_hostnames;
+        let sentinels = cut.sentinels.iter().filter_map(|id| Some(&common.peers.get(id)?.address));
+        let replicas = cut.replicas.iter().map(|id| &self.servers[id]);
+        let replicas = replicas.filter(|server| now - server.contact.pulse.answered_at > SILENCE_MIN);
+        let silent = sentinels.chain(replicas.map(|server| &server.address));
+        let silent: Vec<String> = silent.map(|address| address.with_port(by_name)).collect();
+        format!(
+            "#most sentinels and replicas are out of reach, so writes wait. Silent: {}. If they are gone for good, \
+             SENTINEL RESET {name} ends the fence. So does SENTINEL SET {name} fence no",
+            silent.join(" "),
+            name = self.name
+        )
+    }
+
+    fn begin_fence(&mut self, common: &mut Common, cut: Cut, now: Monotonic) {
+        let (server, details) = (self.primary, self.describe_cut(common, &cut, now));
+        self.fence = Some(Fence { server, cut, since: now, renewed_at: now, is_refused: false });
+        self.tell(common, Level::Warning, "+fence", Subject::Server(server), &details);
         self.explain_fence(common, true, now);
         self.delay_writes(common, now);
     }
@@ -159,15 +208,18 @@ impl Group {
             return !is_told;
         }
         let has_answered = server.said_at.is_some_and(|said| said > fence.since);
-        if !self.options.fence || has_answered && self.has_most_replicas() {
+        if !self.options.fence || has_answered && self.has_most_replicas(&fence.cut) {
             return false;
         }
-        let is_missing = |(id, member): &(&String, &Member)| {
-            let is_refused = common.peers.get(*id).is_some_and(|peer| peer.contact.link.is_refused);
+        let is_missing = |id: &&String| {
+            let (Some(member), Some(peer)) = (self.members.get(*id), common.peers.get(*id)) else {
+                return false;
+            };
             let names_it = member.confirmed_at.is_some_and(|asked| asked >= fence.since);
-            !is_refused && (!names_it || self.is_out_of_reach(common, id, now))
+            // When a partition ends, the other side may reset connections that it has given up.
+            !peer.contact.link.is_refused && (!names_it || self.silent_since(common, id, now).is_some())
         };
-        2 * self.members.iter().filter(is_missing).count() > self.members.len() + 1
+        self.can_elect(&fence.cut, fence.cut.sentinels.iter().filter(is_missing).count())
     }
 
     fn end_fence(&mut self, common: &mut Common, now: Monotonic) {

@@ -88,6 +88,8 @@ pub struct Answer {
 /// What a group knows of another sentinel.
 #[derive(Debug)]
 pub struct Member {
+    /// When it became known.
+    pub met_at: Monotonic,
     /// When its last hello message for this group arrived.
     pub heard_at: Monotonic,
     /// The configuration epoch in that message.
@@ -372,6 +374,11 @@ impl Group {
     pub fn votes_needed(&self) -> usize {
         let sentinels = self.members.len() + 1;
         (sentinels / 2 + 1).max(self.options.quorum as usize)
+    }
+
+    /// Whether this many sentinels are a majority of all that are known.
+    pub fn is_majority(&self, sentinels: usize) -> bool {
+        2 * sentinels > self.members.len() + 1
     }
 
     /// Whether there may be a replica that a failover can promote.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::choice::{Candidate, Standing};
 use super::common::Common;
 use super::contact::PENDING_MAX;
 use super::events::Level;
@@ -64,17 +65,26 @@ impl Group {
         let is_rebooting = is_primary
             && !reboot_after.is_zero()
             && server.rebooting_since.is_some_and(|since| now - since > reboot_after);
-        is_silent || is_demoted || is_rebooting || is_primary && self.has_lost_its_data(common, now)
+        let is_outdated = is_primary && (self.has_lost_its_data(now) || self.needs_successor(common, now));
+        is_silent || is_demoted || is_rebooting || is_outdated
     }
 
-    /// Whether the primary has restarted without its data, and a replica that still has them refuses to follow it.
-    /// Or it has lost its role as well.
-    fn has_lost_its_data(&self, common: &Common, now: Monotonic) -> bool {
-        let primary = &self.primary().address;
-        let refuses =
-            |server: &Server| server.is_reachable() && server.info.is_refusing && server.follows(primary);
-        self.replicas().any(|(_, server)| refuses(server))
-            || self.has_turned(common, now) && self.is_only_empty_one()
+    /// Whether a replica refuses to follow the primary, because that has restarted without its data.
+    pub fn is_primary_refused(&self) -> bool {
+        self.replicas().any(|(_, server)| self.refuses_primary(server))
+    }
+
+    fn refuses_primary(&self, server: &Server) -> bool {
+        server.is_reachable() && server.info.is_refusing && server.follows(&self.primary().address)
+    }
+
+    /// Whether a failover would save data that the primary has lost. The primary answers, so a failover to any
+    /// other replica would only lose writes.
+    fn has_lost_its_data(&self, now: Monotonic) -> bool {
+        let saves_data = |best: &Candidate| {
+            !matches!(best.standing, Standing::Excluded(_)) && self.refuses_primary(&self.servers[&best.id])
+        };
+        self.is_primary_refused() && self.candidates(now).first().is_some_and(saves_data)
     }
 
     fn judge_sentinels(&mut self, common: &mut Common, now: Monotonic) {

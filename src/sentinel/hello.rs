@@ -5,6 +5,13 @@ use super::address::Address;
 /// The channel on which servers pass hello messages on.
 pub const CHANNEL: &[u8] = b"__sentinel__:hello";
 
+/// What a primary publishes there while it waits for a failover, before it shuts down.
+pub const SHUTDOWN: &[u8] = b"shutdown";
+/// The length of a sentinel's id.
+pub const ID_DIGITS: usize = 40;
+/// The longest name in the DNS.
+const HOST_BYTES_MAX: usize = 255;
+
 /// What a sentinel says of itself and of a group.
 #[derive(Clone, Debug)]
 pub struct Hello {
@@ -32,17 +39,18 @@ impl Hello {
         };
         let address = |host: &str, port: &str| {
             let port = port.parse().ok().filter(|port| *port != 0)?;
-            (!host.is_empty()).then(|| Address::new(host, port))
+            let is_host = (1..=HOST_BYTES_MAX).contains(&host.len()) && is_word(host);
+            is_host.then(|| Address::new(host, port))
         };
+        // Requests for votes have it as a signed number.
+        let number = |text: &str| u64::try_from(text.parse::<i64>().ok()?).ok();
         Some(Hello {
             address: address(host, port)?,
-            id: Some(id)
-                .filter(|id| !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_graphic()))?
-                .to_owned(),
-            epoch: epoch.parse().ok()?,
+            id: Some(id).filter(|id| id.len() == ID_DIGITS && is_word(id))?.to_owned(),
+            epoch: number(epoch)?,
             group: group.to_owned(),
             primary: address(primary_host, primary_port)?,
-            config_epoch: config_epoch.parse().ok()?,
+            config_epoch: number(config_epoch)?,
         })
     }
 
@@ -56,6 +64,10 @@ impl Hello {
             primary.port
         )
     }
+}
+
+fn is_word(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_graphic())
 }
 
 #[cfg(test)]

@@ -57,6 +57,10 @@ pub struct Info {
     pub stream_end: u64,
     /// Whether it refuses the data of its primary, because that has lost its own. Only Seawall's replicas do.
     pub is_refusing: bool,
+    /// Whether it receives a snapshot from its primary.
+    pub is_syncing: bool,
+    /// Whether it is about to shut down, and waits for a failover. Only Seawall's primaries do.
+    pub wants_failover: bool,
     /// The number of keys in all databases.
     pub keys: u64,
     /// Whether it is loading its data.
@@ -88,7 +92,7 @@ impl Info {
     fn field(&mut self, name: &str, value: &str) {
         match name {
             "run_id" => value.clone_into(&mut self.run_id),
-            "redis_mode" => self.is_sentinel = value == "sentinel",
+            "redis_mode" | "server_mode" => self.is_sentinel = value == "sentinel",
             "role" => self.role = if value == "slave" { Role::Replica } else { Role::Primary },
             "master_host" => self.follows = Some((value.to_owned(), 0)),
             "master_port" => {
@@ -107,6 +111,8 @@ impl Info {
                 self.upstream = seconds.map_or(Upstream::Never, Upstream::Down);
             }
             "master_sync_refused" => self.is_refusing = !value.is_empty(),
+            "master_sync_in_progress" => self.is_syncing = value == "1",
+            "shutdown_failover_requested" => self.wants_failover = value == "1",
             "slave_priority" => self.priority = value.parse().unwrap_or(100),
             "replica_announced" => self.is_announced = value != "0",
             "master_replid" => value.clone_into(&mut self.streams[0]),

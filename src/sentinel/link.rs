@@ -39,6 +39,8 @@ pub enum Question {
     Login,
     /// PING, and when it was sent.
     Ping(Monotonic),
+    /// PUBLISH of a hello message through a server. It waits while writes are paused there.
+    Hello,
     /// INFO
     Info,
     /// SENTINEL IS-MASTER-DOWN-BY-ADDR for a primary of this group.
@@ -109,6 +111,16 @@ impl Link {
         self.opened_at.is_some()
     }
 
+    /// Whether a connection is being opened, or will be at once.
+    pub fn is_opening(&self) -> bool {
+        !self.is_open() && (self.connection.is_some() || self.tried_at.is_none())
+    }
+
+    /// The request whose reply comes next.
+    pub fn next_question(&self) -> Option<&Question> {
+        self.questions.front()
+    }
+
     /// How long the connection has been open.
     pub fn age(&self, now: Monotonic) -> Option<Duration> {
         self.opened_at.map(|opened| now - opened)
@@ -135,7 +147,7 @@ impl Link {
         self.connection = Some(connection);
         self.tried_at = Some(now);
         out.owners.insert(connection, owner);
-        let Address { host, port, ip: known } = address.clone();
+        let Address { host, port, ip: known, .. } = address.clone();
         out.effects.push(Effect::Open { connection, host, port, known });
     }
 

@@ -13,6 +13,7 @@ use super::address::Address;
 use super::choice::Standing;
 use super::common::Common;
 use super::events::Level;
+use super::failover::INFO_WAIT;
 use super::group::{Failover, Group, Request, Stage, Subject};
 use super::info::Role;
 use super::link::{Question, ServerId};
@@ -25,6 +26,8 @@ const POLL: Duration = Duration::from_millis(10);
 const HANDOVER_MAX: Duration = Duration::from_secs(5);
 /// The primary ends an attempt by itself. It gets this much longer to say so.
 const GRACE: Duration = Duration::from_millis(500);
+/// A hello message without a reply for this long is taken to wait in a CLIENT PAUSE.
+const BLOCKED_AFTER: Duration = Duration::from_millis(200);
 /// Parts of the errors of a primary that already hands its role over, or has done so.
 const HANDED_OVER: [&str; 2] = ["already in progress", "is a replica"];
 
@@ -47,6 +50,34 @@ impl Group {
         }
         self.begin_failover(common, Some(request), now);
         Ok(())
+    }
+
+    /// Begins a failover without loss if the primary waits for one, because it is about to shut down.
+    pub fn consider_shutdown(&mut self, common: &mut Common, now: Monotonic) {
+        let primary = self.primary();
+        let is_asked =
+            primary.info.wants_failover && primary.info.role == Role::Primary && primary.is_reachable();
+        if !is_asked || common.saves.failure.is_some() || self.reachable_sentinels() < self.votes_needed() {
+            return;
+        }
+        if now < self.next_attempt {
+            return common.wake(self.next_attempt);
+        }
+        // If it is impossible, the primary shuts down after a while, and is replaced like any other.
+        let _ = self.request_failover(common, Request::Coordinated, now);
+    }
+
+    /// Whether the selection that began at `since` has to wait for a connection to the primary. Scripts pause
+    /// writes before they request a failover. A hello message then blocks the connection, so it is replaced.
+    pub fn waits_for_primary(&mut self, common: &mut Common, since: Monotonic, now: Monotonic) -> bool {
+        let Some(primary) = self.servers.get_mut(&self.primary) else { return false };
+        if primary.contact.link.next_question() == Some(&Question::Hello) && now - since >= BLOCKED_AFTER {
+            primary.contact.restart(&mut common.out, now);
+            self.set_stage(Stage::Selection, now);
+            common.wake(now);
+            return true;
+        }
+        primary.contact.link.is_opening() && primary.down_since.is_none() && now - since < INFO_WAIT
     }
 
     /// The replica that a request promotes. While the primary works, one that lacks writes is promoted only
@@ -138,8 +169,19 @@ impl Group {
             }
             return;
         }
+        if self.has_given_up_handover(since) {
+            return self.fail_handover(common, to, "the primary has ended its FAILOVER; see its log", now);
+        }
         self.ask_info(common, to, POLL, now);
+        self.ask_info(common, self.primary, POLL, now);
         common.wake(now + POLL);
+    }
+
+    /// Whether the primary has accepted FAILOVER since then, and is a plain primary again.
+    fn has_given_up_handover(&self, since: Monotonic) -> bool {
+        let primary = self.primary();
+        let has_reported = primary.told_at.is_some_and(|told| told >= since && primary.said_at > Some(told));
+        has_reported && primary.info.role == Role::Primary && primary.info.failover == "no-failover"
     }
 
     /// The primary has answered the transaction that asks for a handover.
@@ -149,7 +191,13 @@ impl Group {
             Value::Array(replies) => replies.iter().find_map(Value::as_error),
             reply => reply.as_error(),
         };
-        let Some(refusal) = refusal.map(String::from_utf8_lossy) else { return };
+        let Some(refusal) = refusal.map(String::from_utf8_lossy) else {
+            return self
+                .servers
+                .get_mut(&self.primary)
+                .into_iter()
+                .for_each(|server| server.told_at = Some(now));
+        };
         // Then another sentinel replaces this primary, or has just done so. To promote a second replica would
         // give two primaries the same epoch.
         if HANDED_OVER.iter().any(|text| refusal.contains(text)) {

@@ -18,6 +18,7 @@
 //! | `manual`, `fence` | failovers that an operator requests; delays writes that would be lost |
 //! | `risks`, `warnings` | reports what would prevent a failover |
 //! | `repair`, `confirmation` | corrects servers with the wrong role; asks the other sentinels first |
+//! | `demoted` | what to do about a primary that says that it is a replica |
 //! | `forget` | forgets what is gone for good |
 //! | `crash` | crashes on request, for tests |
 //! | `conf` | sentinel.conf |
@@ -42,6 +43,7 @@ mod configuration;
 mod confirmation;
 pub mod contact;
 pub mod crash;
+mod demoted;
 mod discovery;
 pub mod effects;
 mod election;

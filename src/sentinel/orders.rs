@@ -3,6 +3,8 @@
 //! The commands go in one transaction, so that clients are closed exactly when the role changes. If a server
 //! refuses the transaction, it gets SLAVEOF alone: two primaries are worse than clients that notice late.
 
+use std::time::Duration;
+
 use super::address::Address;
 use super::common::Common;
 use super::events::Level;
@@ -11,6 +13,9 @@ use super::link::{Question, ServerId, Step};
 use super::server::Server;
 use crate::protocol::client::Value;
 use crate::runtime::Monotonic;
+
+/// After an order, a server gets this long to show the effect.
+pub const ORDER_LASTS: Duration = Duration::from_secs(5);
 
 impl Group {
     /// Tells a server to follow this primary, or to be one. False if there is no connection to it.

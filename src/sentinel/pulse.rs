@@ -61,6 +61,12 @@ impl Pulse {
         self.unanswered_since
     }
 
+    /// Whether no PING has been waiting for a valid reply for two seconds or more.
+    pub fn is_answering(&self) -> bool {
+        let waited = self.unanswered_since.zip(self.pinged_at).map(|(first, last)| last - first);
+        waited.is_none_or(|waited| waited < Duration::from_secs(2))
+    }
+
     /// Whether the connection itself seems dead: a PING is unanswered, and no reply at all has come for this
     /// long.
     pub fn is_stuck(&self, limit: Duration, now: Monotonic) -> bool {

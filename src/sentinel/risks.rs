@@ -20,6 +20,12 @@ pub enum Risk {
     NoReplica,
     /// Another sentinel uses this one's id, so they count as one.
     SharedId,
+    /// The primary is a replica of a server outside the group.
+    Standby,
+    /// A replica keeps data that the primary has lost, and is not promoted.
+    RefusedResync,
+    /// The group has as many sentinels as it can have.
+    TooManySentinels,
 }
 
 impl Risk {
@@ -32,6 +38,9 @@ impl Risk {
             Risk::NoMajority => ["+no-majority", "-no-majority"],
             Risk::NoReplica => ["+no-good-slave", "-no-good-slave"],
             Risk::SharedId => ["+shared-id", "-shared-id"],
+            Risk::Standby => ["+master-is-slave", "-master-is-slave"],
+            Risk::RefusedResync => ["+resync-refused", "-resync-refused"],
+            Risk::TooManySentinels => ["+too-many-sentinels", "-too-many-sentinels"],
         }
     }
 }

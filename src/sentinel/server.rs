@@ -123,6 +123,11 @@ impl Server {
         self.said_at.is_some_and(|said| age.is_some_and(|age| now - said <= age))
     }
 
+    /// Whether its last reply to INFO is younger than this.
+    pub fn has_said_within(&self, age: Duration, now: Monotonic) -> bool {
+        self.said_at.is_some_and(|said| now - said < age)
+    }
+
     /// Whether it reports that it follows this primary.
     pub fn follows(&self, primary: &Address) -> bool {
         let named = self.info.follows.as_ref().map(|(host, port)| Address::new(host, *port));

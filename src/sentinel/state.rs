@@ -11,9 +11,8 @@ use super::contact::Contact;
 use super::effects::Effect;
 use super::events::Level;
 use super::group::{Answer, Group, Subject, Vote};
-use super::hello::Hello;
+use super::hello::{Hello, SHUTDOWN};
 use super::link::{ConnectionId, Owner, Question, ServerId};
-use super::pulse::is_valid;
 use super::scripts::Action;
 use super::settings::Settings;
 use super::tilt::{Clock, Turn};
@@ -199,6 +198,10 @@ impl Sentinel {
                     if is_foreign {
                         server.foreign_at = Some(now);
                     }
+                    if message == SHUTDOWN {
+                        // Any client could have sent it. INFO shows whether it is true.
+                        server.asked_at = None;
+                    }
                     self.hear(message, now);
                 }
             }
@@ -216,6 +219,9 @@ impl Sentinel {
     fn hear(&mut self, message: &[u8], now: Monotonic) {
         let Some(hello) = Hello::parse(message) else { return };
         let Some(group) = self.groups.get_mut(hello.group.as_str()) else { return };
+        if !self.common.is_plausible(hello.epoch.max(hello.config_epoch)) {
+            return;
+        }
         if hello.id == self.common.id {
             group.hear_own_id(&self.common, &hello.address, now);
         } else {
@@ -234,7 +240,7 @@ impl Sentinel {
         }
         let Some(peer) = self.common.peers.get_mut(id) else { return };
         match question {
-            Some(Question::Ping(sent)) => peer.contact.pulse.answered(sent, is_valid(&value), now),
+            Some(Question::Ping(sent)) => peer.contact.on_pong(sent, &value, now),
             Some(Question::IsDown(name)) => {
                 let answer = answer(&value, now);
                 if let (Some(group), Some(answer)) = (self.groups.get_mut(&name), answer) {
@@ -299,6 +305,7 @@ impl Group {
             self.ask_sentinels(common, None, now);
         }
         self.consider_failover(common, now);
+        self.consider_shutdown(common, now);
         self.continue_failover(common, now);
         self.repair(common, now);
     }
@@ -314,7 +321,7 @@ impl Group {
         let Some(server) = self.servers.get_mut(&id) else { return };
         match question {
             Some(Question::Ping(sent)) => {
-                server.contact.pulse.answered(sent, is_valid(&value), now);
+                server.contact.on_pong(sent, &value, now);
                 server.busy = server.busy.after(&value);
                 if value.as_bytes() == Some(b"PONG") {
                     server.rebooting_since = None;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::common::Common;
 use super::contact::PENDING_MAX;
-use super::group::Group;
+use super::group::{Failover, Group, Stage};
 use super::hello::{CHANNEL, Hello};
 use super::info::Role;
 use super::link::{Owner, Question, ServerId};
@@ -81,14 +81,16 @@ impl Group {
         if !is_due || !common.saves.is_settled(self.announced_after) {
             return;
         }
-        if self.servers[&id].is_paused(now) {
+        let is_requested =
+            |failover: &Failover| failover.request.is_some() && failover.stage == Stage::Selection;
+        if server.is_paused(now) || id == self.primary && self.failover.as_ref().is_some_and(is_requested) {
             return;
         }
         let Some(ip) = self.servers[&id].contact.link.local_ip else { return };
         let words = [self.command("PUBLISH"), CHANNEL.to_vec(), self.hello(common, &ip.to_string())];
         let Some(server) = self.servers.get_mut(&id) else { return };
         let link = &mut server.contact.link;
-        if link.pending() < PENDING_MAX && link.ask(&mut common.out, &words, Question::Anything) {
+        if link.pending() < PENDING_MAX && link.ask(&mut common.out, &words, Question::Hello) {
             server.published_at = Some(now);
         }
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::address::Address;
 use super::choice::Standing;
 use super::common::Common;
+use super::discovery::SENTINELS_MAX;
 use super::events::Level;
 use super::group::{Group, Subject};
 use super::risks::Risk;
@@ -34,6 +35,25 @@ impl Group {
         self.report(common, Risk::NotAServer, is_sentinel, "#a sentinel listens at this port", now);
         self.report(common, Risk::NoMajority, reachable < needed, &counts, now);
         self.report(common, Risk::SharedId, self.shares_id(now), "#another sentinel has the same myid", now);
+        let is_full = sentinels >= SENTINELS_MAX;
+        self.report(
+            common,
+            Risk::TooManySentinels,
+            is_full,
+            "#further ones are ignored. Use SENTINEL RESET",
+            now,
+        );
+        self.warn_of_primary(common, now);
+    }
+
+    fn warn_of_primary(&mut self, common: &mut Common, now: Monotonic) {
+        let (host, port) = self.primary().info.follows.clone().unwrap_or_default();
+        let source =
+            format!("#it follows {host} {port}, so no replica is promoted. Monitor that server instead");
+        self.report(common, Risk::Standby, self.is_standby(), &source, now);
+        let refusal =
+            "#a replica keeps data that the primary has lost. SENTINEL FAILOVER NAME TO promotes it";
+        self.report(common, Risk::RefusedResync, self.is_primary_refused(), refusal, now);
         if self.primary().is_reachable() && self.failover.is_none() {
             let candidates = self.candidates(now);
             let is_missing = candidates.iter().all(|candidate| candidate.standing != Standing::Good);

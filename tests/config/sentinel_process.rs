@@ -109,6 +109,8 @@ fn a_save_that_fails_is_reported_once_and_tried_again() {
         wait_for(&server, &log, &format!("+new-epoch {epoch}"));
     }
     wait_for(&server, &log, "-save cannot save the state");
+    let verdict = client.ask(&["SENTINEL", "CKQUORUM", "cache"]);
+    assert!(String::from_utf8_lossy(verdict.as_error().unwrap()).contains("This Sentinel cannot vote"));
     std::fs::remove_dir(&file).unwrap();
     wait_for(&server, &log, "+save the state can be saved again");
     assert_eq!(read(&log).matches("-save cannot").count(), 1);

@@ -18,4 +18,5 @@ mod primary;
 mod process;
 mod real;
 mod restart;
+mod sentinels;
 mod snapshot;

@@ -73,8 +73,10 @@ pub(super) const ROLE: Command = Command {
 
 fn check_quorum(call: &mut Call<'_>) -> Result<(), Failure> {
     let name = String::from_utf8_lossy(call.arg(2)).into_owned();
-    let group = sentinel(call)?.groups.get(name.as_str()).ok_or(NO_SUCH_GROUP)?;
-    let usable = group.members.values().filter(|member| member.down_since.is_none()).count() + 1;
+    let sentinel = sentinel(call)?;
+    let group = sentinel.groups.get(name.as_str()).ok_or(NO_SUCH_GROUP)?;
+    let unsaved = sentinel.common.saves.failure.clone();
+    let usable = group.reachable_sentinels() - usize::from(unsaved.is_some());
     let lacks_quorum = usable < group.options.quorum as usize;
     let lacks_majority = usable < group.members.len().div_ceil(2) + 1;
     if !lacks_quorum && !lacks_majority {
@@ -90,6 +92,9 @@ fn check_quorum(call: &mut Call<'_>) -> Result<(), Failure> {
     if lacks_majority {
         text.push_str(if lacks_quorum { ". " } else { "" });
         text.push_str("Not enough available Sentinels to reach the majority and authorize a failover");
+    }
+    if let Some(reason) = unsaved {
+        text.push_str(&format!(". This Sentinel cannot vote, because it cannot save its state: {reason}"));
     }
     Err(Failure::new(text))
 }

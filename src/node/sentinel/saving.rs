@@ -1,14 +1,14 @@
 //! Writes a sentinel's state to its configuration file.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use tokio::sync::oneshot;
 
 use crate::engine::Engine;
 use crate::node::config_file::replace;
 use crate::node::shared::Shared;
-use crate::runtime::Runtime;
+use crate::runtime::{File, OpenMode, Runtime, append_all};
 use crate::sentinel::saves::Change;
 
 /// The file that holds the state.
@@ -17,20 +17,27 @@ pub(super) fn file(engine: &Engine) -> PathBuf {
     own.filter(|own| !own.is_empty()).unwrap_or(&engine.identity.config_file).into()
 }
 
-/// Why the state could not be saved. In containers the cause is often a file that is mounted by itself.
-fn reason(error: &io::Error) -> String {
-    match error.kind() {
-        io::ErrorKind::ResourceBusy => format!(
-            "{error}. If only the file is mounted, it cannot be replaced: mount its directory, or set \
-             'sentinel state-config-file'"
-        ),
-        io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => {
-            format!(
-                "{error}. The new file is written beside the old one, so the directory must be writable, too"
-            )
-        }
-        _ => error.to_string(),
+/// Whether the file cannot be replaced, but perhaps written: it is mounted by itself, as `docker run -v` does, or
+/// its directory belongs to another user.
+fn is_fixed(error: &io::Error) -> bool {
+    use io::ErrorKind::{PermissionDenied, ReadOnlyFilesystem, ResourceBusy};
+    matches!(error.kind(), ResourceBusy | PermissionDenied | ReadOnlyFilesystem)
+}
+
+/// Writes over the old text in one call. Empty lines cover its rest, so the file is valid before it is cut, too.
+async fn overwrite<R: Runtime>(path: &Path, page: impl FnOnce(&[u8]) -> Vec<u8>) -> io::Result<()> {
+    let file = R::open(path, OpenMode::ReadWrite)?;
+    let old = R::read_file(path)?;
+    let mut new = page(&old);
+    let length = new.len();
+    new.resize(length.max(old.len()), b'\n');
+    // A full disk must show before the old text is touched.
+    append_all(&file, &vec![b'\n'; new.len() - old.len()])?;
+    if file.write_at(&new, 0)? < new.len() {
+        return Err(io::ErrorKind::WriteZero.into());
     }
+    file.sync().await?;
+    file.set_length(length as u64)
 }
 
 /// Writes the state that the sentinel has now. The error says why that is not possible.
@@ -40,7 +47,12 @@ pub(super) async fn save<R: Runtime>(shared: &Shared<R>) -> Result<(), String> {
         let engine = shared.engine.borrow();
         engine.sentinel.as_ref().map(|sentinel| sentinel.page(&engine.config, old)).unwrap_or_default()
     };
-    replace::<R>(&path, page).await.map_err(|e| reason(&e))
+    match replace::<R>(&path, page).await {
+        Err(e) if is_fixed(&e) => overwrite::<R>(&path, page).await.map_err(|e| {
+            format!("{e}. Make the file or its directory writable, or set 'sentinel state-config-file'")
+        }),
+        replaced => replaced.map_err(|e| e.to_string()),
+    }
 }
 
 /// Wakes the tasks that wait for a save. The sentinel must know the result already.

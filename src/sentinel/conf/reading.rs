@@ -1,6 +1,10 @@
 //! Applies the directives of sentinel.conf to the state.
 
+use std::fmt::Display;
+use std::net::Ipv4Addr;
 use std::time::Duration;
+
+use tracing::warn;
 
 use super::UNKNOWN;
 use crate::config::sentinel::{Scope, directive};
@@ -10,9 +14,7 @@ use crate::sentinel::address::Address;
 use crate::sentinel::common::{Common, Peer};
 use crate::sentinel::contact::Contact;
 use crate::sentinel::group::{Group, Member, Options, Vote};
-
-/// The number of digits of a sentinel's id.
-const ID_DIGITS: usize = 40;
+use crate::sentinel::hello::ID_DIGITS;
 
 impl Sentinel {
     pub(super) fn take(&mut self, words: &[Vec<u8>], now: Monotonic) -> Result<(), String> {
@@ -49,6 +51,9 @@ impl Common {
             "myid" => text(value)?.clone_into(&mut self.id),
             "current-epoch" => self.epoch = self.epoch.max(epoch(value)?),
             "announce-ip" => text(value)?.clone_into(&mut settings.announce_ip),
+            "announce-port" if value.is_empty() || value == b"-1" => {
+                settings.announce_port = read_as(value, 0)
+            }
             "announce-port" => settings.announce_port = port(value)?,
             "sentinel-user" => text(value)?.clone_into(&mut settings.sentinel_user),
             "sentinel-pass" => settings.sentinel_pass = value.to_vec(),
@@ -64,7 +69,8 @@ impl Common {
     /// The address that a file names. It may have a host name only with `resolve-hostnames`. Whether the name
     /// can be looked up shows later: a sentinel must start even while that fails.
     fn place(&self, host: &[u8], port_given: &[u8]) -> Result<Address, String> {
-        let address = Address::new(text(host)?, port(port_given)?);
+        let full = short_ipv4(text(host)?).map(|ip| read_as(host, ip).to_string());
+        let address = Address::new(full.as_deref().unwrap_or(text(host)?), port(port_given)?);
         if address.is_numeric() || self.settings.resolve_hostnames && !host.is_empty() {
             return Ok(address);
         }
@@ -124,12 +130,13 @@ impl Options {
         match name {
             "down-after-milliseconds" => self.down_after = millis(value)?,
             "failover-timeout" => self.failover_timeout = millis(value)?,
+            "parallel-syncs" if value == b"-1" => self.parallel_syncs = read_as(value, 0),
             "parallel-syncs" => {
                 let number = text(value)?.parse();
                 self.parallel_syncs = number.map_err(|_| "argument couldn't be parsed into an integer")?;
             }
             "master-reboot-down-after-period" => {
-                let number = text(value)?.parse().map_err(|_| "negative time parameter.")?;
+                let number = milliseconds(value).ok_or("negative time parameter.")?;
                 self.reboot_down_after = Duration::from_millis(number);
             }
             "auth-user" => text(value)?.clone_into(&mut self.auth_user),
@@ -168,9 +175,33 @@ fn epoch(value: &[u8]) -> Result<u64, &'static str> {
 }
 
 fn millis(value: &[u8]) -> Result<Duration, &'static str> {
-    match text(value)?.parse() {
-        Ok(0) => Err("negative or zero time parameter."),
-        Ok(number) => Ok(Duration::from_millis(number)),
-        Err(_) => Err("negative or zero time parameter. Write it in milliseconds, as a plain number"),
+    match milliseconds(value) {
+        Some(0) => Err("negative or zero time parameter."),
+        Some(number) => Ok(Duration::from_millis(number)),
+        None => Err("negative or zero time parameter. Write it in milliseconds, as a plain number"),
     }
+}
+
+/// Redis ignores what follows the digits. That is what was meant for `5000ms` and `5000.0`, but not for `5s`.
+fn milliseconds(value: &[u8]) -> Option<u64> {
+    let written = text(value).ok()?.to_ascii_lowercase();
+    let digits = ["ms", ".0", ";", ","].iter().find_map(|end| written.strip_suffix(end));
+    digits.map_or_else(|| written.parse().ok(), |digits| Some(read_as(value, digits.parse().ok()?)))
+}
+
+/// An IPv4 address whose last number fills two or three bytes, such as `127.1`.
+fn short_ipv4(host: &str) -> Option<Ipv4Addr> {
+    // A leading zero would mean an octal number.
+    let number = |part: &str| part.parse::<u32>().ok().filter(|number| number.to_string() == part);
+    match host.split('.').map(number).collect::<Option<Vec<u32>>>()?[..] {
+        [a @ ..256, rest @ ..0x100_0000] => Some((a << 24 | rest).into()),
+        [a @ ..256, b @ ..256, rest @ ..0x1_0000] => Some((a << 24 | b << 16 | rest).into()),
+        _ => None,
+    }
+}
+
+/// Logs how an unusual spelling was understood.
+fn read_as<T: Display>(written: &[u8], meant: T) -> T {
+    warn!("In the sentinel's configuration, {:?} is read as {meant}", String::from_utf8_lossy(written));
+    meant
 }

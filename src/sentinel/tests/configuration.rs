@@ -70,3 +70,31 @@ fn after_a_start_another_deployment_is_ignored_too() {
     trial.pass(3);
     assert_eq!(trial.primary(), 7000);
 }
+
+#[test]
+fn sentinels_do_not_go_back_to_the_address_that_a_host_name_had_before() {
+    let mut trial = Trial::new(1, "");
+    let group = trial.sentinel.groups.get_mut("main").unwrap();
+    let address = &mut group.servers.get_mut(&group.primary).unwrap().address;
+    address.host = "primary.example".to_owned();
+    address.resolved("127.0.0.2".parse().unwrap());
+    trial.say(26001, 7000, 0);
+    trial.say(26002, 7000, 0);
+    assert!(!trial.has_seen("+switch-master"), "{:#?}", trial.events);
+}
+
+#[test]
+fn three_sentinels_that_name_three_primaries_in_one_epoch_come_to_agree() {
+    let mut trial = Trial::new(2, "");
+    trial.sentinel.common.id = "f".repeat(40);
+    (trial.named_elsewhere, trial.is_quiet) = (Some((7001, 0)), true);
+    for port in [7001, 7002] {
+        trial.server(port).follows = None;
+    }
+    for _ in 0..25 {
+        trial.say(26001, 7001, 0);
+        trial.say(26002, 7002, 0);
+        trial.pass(1);
+    }
+    assert_eq!(trial.primary(), 7001, "{:#?}", trial.events);
+}

@@ -76,3 +76,59 @@ fn a_server_that_forbids_client_pause_is_reported_once() {
     let reports = trial.events.iter().filter(|event| event.starts_with("-fence-refused"));
     assert_eq!(reports.count(), 1);
 }
+
+#[test]
+fn the_log_names_the_silent_members_and_what_ends_the_fence() {
+    let mut trial = cut_off("");
+    trial.pass(4);
+    let event = trial.events.iter().find(|event| event.starts_with("+fence")).unwrap();
+    for part in [":26001", ":26002", ":7001", ":7002", "SENTINEL RESET main"] {
+        assert!(event.contains(part), "{event}");
+    }
+    trial.change(|sentinel, now| sentinel.reset(b"main", now));
+    trial.pass(1);
+    assert!(trial.has_seen("-fence"));
+}
+
+#[test]
+fn entries_of_a_file_alone_cause_no_fence() {
+    let entry = |port: u16| format!("sentinel known-sentinel main 127.0.0.1 {port} {port:040}\n");
+    let entries: String = (26003..26008).map(entry).collect();
+    let mut trial = Trial::starting(1, &format!("{entries}sentinel known-replica main 127.0.0.1 7009"));
+    trial.cut_off.extend((26003..26008).chain([7009]));
+    trial.pass(30);
+    assert!(!trial.has_seen("+fence"), "{:#?}", trial.events);
+}
+
+#[test]
+fn pods_that_are_replaced_one_by_one_cause_no_fence() {
+    for seconds in [1, 12] {
+        let mut trial = Trial::new(2, "");
+        for pod in 1..7 {
+            trial.cut_off.extend([26000 + pod, 7000 + pod]);
+            trial.others.push(26002 + pod);
+            trial.servers.insert(7002 + pod, trial.servers[&7001].clone());
+            trial.pass(seconds);
+        }
+        trial.pass(20);
+        assert!(!trial.has_seen("+fence"), "{:#?}", trial.events);
+    }
+}
+
+#[test]
+fn a_machine_that_is_switched_off_in_order_causes_no_fence() {
+    let mut trial = cut_off("");
+    [26001, 26002, 7001, 7002].into_iter().for_each(|port| trial.drop_connections(port));
+    trial.pass(30);
+    assert!(!trial.has_seen("+fence"), "{:#?}", trial.events);
+}
+
+#[test]
+fn sentinels_that_were_lost_long_ago_do_not_count_when_the_replica_falls_silent() {
+    let mut trial = Trial::new(1, "");
+    trial.cut_off.extend([26001, 26002]);
+    trial.pass(60);
+    trial.cut_off.insert(7001);
+    trial.pass(30);
+    assert!(!trial.has_seen("+fence"), "{:#?}", trial.events);
+}

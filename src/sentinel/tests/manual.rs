@@ -73,3 +73,31 @@ fn a_replica_that_the_last_leader_has_yet_to_turn_is_promoted_only_afterwards() 
     trial.pass(3);
     assert_eq!(trial.primary(), 7002, "{:#?}", trial.events);
 }
+
+#[test]
+fn a_pause_that_a_script_has_begun_does_not_delay_the_handover() {
+    let mut trial = Trial::new(2, "sentinel down-after-milliseconds main 20000");
+    trial.paused_by_client = Some(7000);
+    trial.pass(3);
+    trial.request(Request::Best).unwrap();
+    trial.pass(1);
+    assert!(trial.primary() != 7000 && !trial.has_seen("-coordinated-failover"), "{:#?}", trial.events);
+}
+
+#[test]
+fn a_handover_that_the_primary_has_given_up_is_not_waited_for() {
+    let mut trial = Trial::new(1, "sentinel down-after-milliseconds main 20000");
+    trial.server(7000).gives_up_handover = true;
+    trial.request(Request::Best).unwrap();
+    trial.pass(1);
+    assert_eq!(trial.primaries(), [7001], "{:#?}", trial.events);
+}
+
+#[test]
+fn a_primary_that_is_about_to_shut_down_hands_its_role_over() {
+    let mut trial = Trial::new(1, "");
+    trial.server(7000).is_shutting_down = true;
+    trial.pass(11);
+    assert_eq!((trial.primary(), trial.primaries()), (7001, vec![7001]), "{:#?}", trial.events);
+    assert!(trial.has_seen("+vote-for-leader") && !trial.has_seen("+failover-state-send-slaveof-noone"));
+}

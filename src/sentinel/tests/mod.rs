@@ -2,7 +2,9 @@
 
 mod choice;
 mod configuration;
+mod demoted;
 mod fence;
+mod limits;
 mod manage;
 mod manual;
 mod repair;

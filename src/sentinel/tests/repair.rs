@@ -1,6 +1,7 @@
 //! Servers that have the wrong role.
 
 use super::trial::{Server, Trial};
+use crate::sentinel::group::Request;
 
 #[test]
 fn a_primary_that_returns_becomes_a_replica() {
@@ -139,4 +140,17 @@ fn a_server_of_another_group_at_the_address_of_a_replica_gets_no_order() {
     trial.say(26009, 7600, 99);
     trial.pass(3);
     assert_eq!(trial.primary(), 7001);
+}
+
+#[test]
+fn after_a_forced_failover_without_a_majority_the_old_primary_is_demoted() {
+    let entry = |port: u16| format!("sentinel known-sentinel main 127.0.0.1 {port} {port:040}\n");
+    let mut trial = Trial::new(1, &(26003..26006).map(entry).collect::<String>());
+    let old = trial.kill(7000);
+    trial.pass(4);
+    trial.request(Request::Best).unwrap();
+    trial.pass(4);
+    trial.servers.insert(7000, old);
+    trial.pass(11);
+    assert_eq!(trial.primaries(), [7001], "{:#?}", trial.events);
 }

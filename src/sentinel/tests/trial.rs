@@ -55,6 +55,12 @@ pub struct Server {
     pub is_busy: bool,
     /// The password that it wants; empty for none.
     pub password: String,
+    /// `replica-priority 0`
+    pub is_never_promoted: bool,
+    /// It accepts FAILOVER, and gives it up at once.
+    pub gives_up_handover: bool,
+    /// It waits for a failover before it shuts down.
+    pub is_shutting_down: bool,
     /// It is a sentinel.
     pub is_sentinel: bool,
 }
@@ -75,10 +81,15 @@ pub struct Trial {
     pub named_elsewhere: Option<(u16, u64)>,
     /// Hello messages of the other sentinels are from before they had another primary.
     pub has_late_hellos: bool,
+    /// The other sentinels send hello messages only when the test makes them.
+    pub is_quiet: bool,
     /// What was sent to the other side. It arrives when the partition ends.
     delayed: Vec<Effect>,
     pub now: Monotonic,
     connections: BTreeMap<ConnectionId, u16>,
+    /// A client has paused writes at this server, so PUBLISH blocks its connection.
+    pub paused_by_client: Option<u16>,
+    blocked: BTreeSet<ConnectionId>,
 }
 
 impl Trial {
@@ -115,9 +126,12 @@ impl Trial {
             cut_off: BTreeSet::new(),
             named_elsewhere: None,
             has_late_hellos: false,
+            is_quiet: false,
             delayed: Vec::new(),
             now,
             connections,
+            paused_by_client: None,
+            blocked: BTreeSet::new(),
         }
     }
 
@@ -141,7 +155,7 @@ impl Trial {
             self.settle();
             if self.now.0 / 1_000_000_000 != (self.now.0 - 100_000_000) / 1_000_000_000 {
                 let mut near = self.others.clone();
-                near.retain(|port| !self.cut_off.contains(port));
+                near.retain(|port| !self.is_quiet && !self.cut_off.contains(port));
                 near.into_iter().for_each(|port| self.hello(port));
             }
         }
@@ -183,6 +197,16 @@ impl Trial {
         let message = format!("127.0.0.1,{port},{port:040},{epoch},main,127.0.0.1,{primary},{config_epoch}");
         self.sentinel.take_hello(message.as_bytes(), self.now);
         self.settle();
+    }
+
+    /// The server at this port.
+    pub fn server(&mut self, port: u16) -> &mut Server {
+        self.servers.get_mut(&port).expect("it runs")
+    }
+
+    /// The ports of the servers that accept writes.
+    pub fn primaries(&self) -> Vec<u16> {
+        self.servers.iter().filter(|(_, server)| server.follows.is_none()).map(|(port, _)| *port).collect()
     }
 
     /// A server ends, and its connections with it.
@@ -261,6 +285,12 @@ impl Trial {
             Effect::Send(connection, bytes) => {
                 for request in requests(&bytes) {
                     let Some(port) = self.connections.get(&connection).copied() else { return };
+                    if request[0] == "PUBLISH" && self.paused_by_client == Some(port) {
+                        self.blocked.insert(connection);
+                    }
+                    if self.blocked.contains(&connection) {
+                        return;
+                    }
                     let reply = self.answer(port, &request);
                     self.sentinel.received(connection, reply, self.now);
                 }
@@ -395,7 +425,7 @@ impl Server {
             }
             ["CLIENT", "PAUSE", _, "WRITE"] => self.is_paused = true,
             ["CLIENT", "UNPAUSE"] => self.is_paused = false,
-            ["FAILOVER", "TO", _, port, ..] => {
+            ["FAILOVER", "TO", _, port, ..] if !self.gives_up_handover => {
                 self.successor = port.parse().ok();
                 self.follows = self.successor;
             }
@@ -411,6 +441,8 @@ impl Server {
         let Server { offset, stream, keys, run, .. } = self;
         let mut text =
             format!("run_id:{run:020}{port:020}\r\nmaster_replid:{stream}\r\ndb0:keys={keys},expires=0\r\n");
+        text += if self.is_never_promoted { "slave_priority:0\r\n" } else { "" };
+        text += if self.is_shutting_down { "shutdown_failover_requested:1\r\n" } else { "" };
         if let Some((stream, offset)) = &self.followed {
             text += &format!("master_replid2:{stream}\r\nsecond_repl_offset:{}\r\n", offset + 1);
         }

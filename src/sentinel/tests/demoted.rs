@@ -1,0 +1,111 @@
+//! The group's primary says that it is a replica, or is refused by its replicas.
+
+use super::trial::{Server, Trial};
+
+/// The primary restarts at once from its files, as a replica of itself.
+fn restarted_as_replica(stream: &str, offset: u64) -> Trial {
+    let mut trial = Trial::new(2, "");
+    let old = trial.kill(7000);
+    let stream = stream.repeat(40);
+    trial
+        .servers
+        .insert(7000, Server { follows: Some(7000), link_down: Some(-1), run: 1, stream, offset, ..old });
+    for port in [7001, 7002] {
+        trial.server(port).link_down = Some(1);
+    }
+    trial
+}
+
+#[test]
+fn a_primary_that_restarts_as_a_replica_gets_its_role_back_only_with_all_data() {
+    for (stream, offset, keeps_role) in
+        [("a", 100, true), ("a", 60, false), ("b", 0, false), ("b", 500, false)]
+    {
+        let mut trial = restarted_as_replica(stream, offset);
+        trial.pass(14);
+        assert_eq!(trial.primaries(), [trial.primary()], "{stream} {offset}: {:#?}", trial.events);
+        assert_eq!(trial.primary() == 7000, keeps_role, "{stream} {offset}: {:#?}", trial.events);
+    }
+}
+
+#[test]
+fn a_restarted_primary_does_not_get_its_role_back_while_its_replicas_cannot_be_asked() {
+    let mut trial = restarted_as_replica("a", 60);
+    trial.cut_off.extend([7001, 7002]);
+    trial.pass(40);
+    trial.heal();
+    trial.pass(15);
+    assert!(trial.primary() != 7000 && !trial.has_seen("+restore-master"), "{:#?}", trial.events);
+}
+
+#[test]
+fn a_primary_that_follows_one_outside_the_group_stays_its_replica_and_so_do_its_replicas() {
+    for replicas in [0, 2] {
+        let mut trial = Trial::new(replicas, "");
+        trial.servers.insert(7600, Server::default());
+        trial.server(7000).follows = Some(7600);
+        trial.pass(90);
+        assert_eq!(trial.primaries(), [7600], "{:#?}", trial.events);
+        assert!(trial.has_seen("+master-is-slave master main 127.0.0.1 7000 #it follows 127.0.0.1 7600"));
+    }
+}
+
+#[test]
+fn roles_that_were_swapped_by_hand_are_adopted() {
+    // The primary is asked for INFO every ten seconds.
+    for phase in 0..10 {
+        let mut trial = Trial::new(2, "");
+        trial.pass(phase);
+        let promoted = trial.server(7002);
+        (promoted.follows, promoted.stream) = (None, "e".repeat(40));
+        promoted.followed = Some(("a".repeat(40), 100));
+        trial.server(7000).follows = Some(7002);
+        for _ in 0..25 {
+            trial.pass(1);
+            assert_eq!(trial.primaries(), [7002], "{:#?}", trial.events);
+        }
+        assert_eq!((trial.primary(), trial.servers[&7001].follows), (7002, Some(7002)));
+    }
+}
+
+/// The primary restarts at once without its data. Its first replica refuses it.
+fn refused(replicas: u16) -> Trial {
+    let mut trial = Trial::new(replicas, "");
+    let old = trial.kill(7000);
+    trial.servers.insert(7000, Server { run: 1, stream: "b".repeat(40), keys: 1, ..old });
+    let replica = trial.server(7001);
+    (replica.is_refusing, replica.link_down) = (true, Some(1));
+    trial
+}
+
+#[test]
+fn a_primary_that_answers_is_not_down_if_the_replica_that_refuses_it_would_not_be_promoted() {
+    let mut never = refused(1);
+    never.server(7001).is_never_promoted = true;
+    let mut second = refused(2);
+    second.server(7002).stream = "b".repeat(40);
+    for mut trial in [never, second] {
+        trial.pass(30);
+        assert!(!trial.has_seen("+sdown master") && trial.has_seen("+resync-refused"), "{:#?}", trial.events);
+    }
+}
+
+#[test]
+fn a_group_without_keys_fails_over_after_its_sentinels_have_restarted() {
+    let mut trial = Trial::starting(1, "sentinel known-replica main 127.0.0.1 7001");
+    trial.kill(7000);
+    let replica = trial.server(7001);
+    (replica.keys, replica.link_down) = (0, Some(1));
+    trial.pass(15);
+    assert_eq!(trial.primaries(), [7001], "{:#?}", trial.events);
+}
+
+#[test]
+fn a_replica_that_has_restarted_with_more_of_the_stream_is_promoted() {
+    let mut trial = Trial::new(2, "");
+    trial.kill(7000);
+    let replica = trial.server(7002);
+    (replica.offset, replica.link_down, replica.run) = (150, Some(-1), 1);
+    trial.pass(5);
+    assert_eq!(trial.primary(), 7002);
+}
