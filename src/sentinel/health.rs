@@ -84,7 +84,12 @@ impl Group {
         let saves_data = |best: &Candidate| {
             !matches!(best.standing, Standing::Excluded(_)) && self.refuses_primary(&self.servers[&best.id])
         };
-        self.is_primary_refused() && self.candidates(now).first().is_some_and(saves_data)
+        // Another replica may have copied the primary since its last reply.
+        let restarted_at = Some(self.primary().role_since);
+        let is_known = |server: &Server| !server.is_reachable() || server.said_at >= restarted_at;
+        self.is_primary_refused()
+            && self.replicas().all(|(_, server)| is_known(server))
+            && self.candidates(now).first().is_some_and(saves_data)
     }
 
     fn judge_sentinels(&mut self, common: &mut Common, now: Monotonic) {

@@ -54,9 +54,9 @@ fn a_replica_that_was_away_during_a_failover_soon_follows_the_new_primary() {
 fn a_primary_that_was_replaced_twice_within_a_second_keeps_its_role() {
     let mut trial = Trial::new(2, "");
     trial.servers.get_mut(&7001).expect("it runs").follows = None;
-    trial.say(26001, 7001, 1);
     let again = trial.servers.get_mut(&7000).expect("it runs");
     (again.stream, again.followed) = ("e".repeat(40), Some(("a".repeat(40), 100)));
+    trial.say(26001, 7001, 1);
     trial.pass_tenths(1);
     trial.say(26002, 7001, 1);
     trial.pass(3);
