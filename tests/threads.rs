@@ -183,9 +183,10 @@ fn a_prompt_subscriber_stays_while_its_connection_moves() {
     let server = start(&directory, &["--client-output-buffer-limit", "pubsub 256kb 0 0"]);
     let [mut subscriber, mut publisher] = [(); 2].map(|()| server.client());
     subscriber.run(&["SUBSCRIBE news"]);
-    for _ in 0..200 {
+    for _ in 0..400 {
         subscriber.run(&["PING", "PING"]);
-        (0..3).for_each(|_| assert_eq!(publisher.ask(&["PUBLISH", "news", &message]), Value::Integer(1)));
+        publisher.send_all(&vec![vec!["PUBLISH", "news", &message]; 3]);
+        (0..3).for_each(|_| assert_eq!(publisher.receive(), Value::Integer(1)));
         (0..3).for_each(|_| assert!(matches!(subscriber.receive(), Value::Array(_))));
     }
 }

@@ -45,6 +45,11 @@ impl<R: Runtime> Connection<R> {
         self.stream.addresses()
     }
 
+    /// The file descriptor of its socket, for CLIENT LIST.
+    pub fn descriptor(&self) -> i32 {
+        self.stream.socket().map_or(-1, crate::runtime::Stream::descriptor)
+    }
+
     /// Whether a connection that was not used for a while is still open, and nothing has arrived on it.
     pub fn is_idle(&self) -> bool {
         self.bytes().is_empty()

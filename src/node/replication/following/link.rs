@@ -172,6 +172,7 @@ async fn attempt<R: Runtime>(shared: &Rc<Shared<R>>) -> Result<std::convert::Inf
         }
     }
     let client = Guest::enter(shared, peer, local);
+    shared.engine.borrow_mut().sessions[client.handle()].descriptor = connection.descriptor();
     set_link(shared, Link::Connected);
     let since = R::now();
     let why = apply::follow(shared, &mut connection, client.handle()).await;
