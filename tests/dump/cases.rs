@@ -71,7 +71,7 @@ pub const CASES: &[Case] = &[
         "nacked",
         "XADD k 1-1 f v; XADD k 1-2 f w; XADD k 1-3 f x; XGROUP CREATE k g 0; XREADGROUP GROUP g one STREAMS k >; \
          XNACK k g FATAL IDS 2 1-3 1-1",
-        "XPENDING k g; XPENDING k g IDLE 999999999 - + 9",
+        "XPENDING k g; XPENDING k g IDLE 99999999999999 - + 9",
     ),
     case("empty-stream", "XADD k 5-5 f v; XDEL k 5-5", XRANGE),
     case("old-list-texts", "RPUSH k a 300 \"\"", LRANGE),
