@@ -73,12 +73,13 @@ impl Group {
         (is_demoted && primary.contact.link.is_open()).then(|| self.source_of(self.primary))
     }
 
-    /// The server of the group that has become the primary without the sentinels.
+    /// The server of the group that has become the primary without the sentinels. It continues the primary's
+    /// replication stream, or the primary has begun to copy it.
     pub fn successor(&self) -> Option<ServerId> {
-        match self.source_of_primary()? {
-            Source::Listed(id) => Some(id),
-            _ => None,
-        }
+        let Source::Listed(id) = self.source_of_primary()? else { return None };
+        let primary = self.primary();
+        let is_continued = self.servers[&id].info.streams.contains(&primary.info.streams[0]);
+        (is_continued || primary.is_linked() || primary.info.is_syncing).then_some(id)
     }
 
     /// Whether the primary gets its data from a primary outside the group.
@@ -102,7 +103,7 @@ impl Group {
             |server: &Server| server.is_reachable() && !has_all_of(&self.primary().info, &server.info);
         self.is_demoted(common, now)
             && match self.source_of(self.primary) {
-                Source::Listed(_) => true,
+                Source::Listed(_) => self.successor().is_some(),
                 Source::Nowhere => self.replicas().any(|(_, server)| has_more(server)),
                 Source::Outside | Source::Unknown => false,
             }
