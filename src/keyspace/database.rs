@@ -49,7 +49,7 @@ impl Database {
     /// The number of keys, including expired keys that have not been removed yet.
     #[inline]
     pub fn len(&self) -> usize {
-        self.slots().map_or_else(|| self.tables[0].len(), |slots| slots.len)
+        self.slots().map_or_else(|| self.tables[0].len(), |slots| slots.keys.len)
     }
 
     /// Whether the database has no keys.
@@ -60,7 +60,7 @@ impl Database {
 
     /// The number of keys that have an expiry.
     pub fn volatile_len(&self) -> usize {
-        self.slots().map_or_else(|| self.tables[0].volatile_len(), |slots| slots.volatile)
+        self.slots().map_or_else(|| self.tables[0].volatile_len(), |slots| slots.volatile.len)
     }
 
     /// Bytes allocated for keys, values and tables, by size class. Memory that only a snapshot holds is not
@@ -91,7 +91,7 @@ impl Database {
     }
 
     fn next_slot_with_keys(&self, from: usize) -> Option<usize> {
-        self.slots()?.of_rank(from, 0, |slot| self.tables[slot].len())
+        self.slots()?.keys.of_rank(from, 0, |slot| self.tables[slot].len())
     }
 
     /// The hash slots that have keys, in rising order. Outside a cluster there are none.
@@ -286,11 +286,15 @@ impl Database {
         self.tables[self.random_slot(&mut random)?].random(&mut random)
     }
 
-    /// A random key among those with an expiry. Outside a cluster, all are about equally likely. In a
-    /// cluster, a random hash slot is chosen by its number of keys, and then the next one that has such keys.
+    /// A random key among those with an expiry. All are about equally likely.
     pub fn random_volatile(&self, mut random: impl FnMut() -> u64) -> Option<EntryRef<'_>> {
-        let slot = self.random_slot(&mut random)?;
-        self.tables_from(slot).find_map(|table| table.random_volatile(&mut random))
+        let slot = match self.slots().map(|slots| &slots.volatile).filter(|counts| counts.len > 0) {
+            Some(counts) => {
+                counts.of_rank(0, below(random(), counts.len), |slot| self.tables[slot].volatile_len())?
+            }
+            None => 0,
+        };
+        self.tables[slot].random_volatile(&mut random)
     }
 
     /// Calls `each` for about `count` entries that are near each other, from a random place on. There are
@@ -316,7 +320,9 @@ impl Database {
         }
         match self.slots() {
             None => Some(0),
-            Some(slots) => slots.of_rank(0, below(random(), slots.len), |slot| self.tables[slot].len()),
+            Some(slots) => {
+                slots.keys.of_rank(0, below(random(), slots.keys.len), |slot| self.tables[slot].len())
+            }
         }
     }
 

@@ -50,9 +50,11 @@ impl Ledger {
     pub(super) fn after_change(&mut self, slot: u16, before: Figures, after: Figures) {
         let Some(slots) = &mut self.slots else { return };
         if after.len != before.len {
-            slots.count(slot, after.len.wrapping_sub(before.len) as isize);
+            slots.keys.count(slot, after.len.wrapping_sub(before.len) as isize);
         }
-        slots.volatile = slots.volatile.wrapping_add(after.volatile.wrapping_sub(before.volatile));
+        if after.volatile != before.volatile {
+            slots.volatile.count(slot, after.volatile.wrapping_sub(before.volatile) as isize);
+        }
         slots.bytes = slots.bytes.wrapping_add(after.bytes.wrapping_sub(before.bytes));
     }
 }

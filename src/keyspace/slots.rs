@@ -9,20 +9,32 @@ const SLOTS: usize = SLOT_COUNT as usize;
 const NARROW: usize = 8;
 const WIDE: usize = 512;
 
-/// The number of keys in ranges of hash slots, and the totals over all hash slots.
+/// The figures of all hash slots.
 pub(super) struct Slots {
-    narrow: Box<[u32; SLOTS / NARROW]>,
-    wide: [usize; SLOTS / WIDE],
-    pub len: usize,
-    pub volatile: usize,
+    pub keys: Counts,
+    /// The keys with an expiry.
+    pub volatile: Counts,
     pub bytes: usize,
 }
 
 impl Slots {
-    pub(super) const MEMORY_BYTES: usize = SLOTS / NARROW * size_of::<u32>();
+    pub(super) const MEMORY_BYTES: usize = 2 * SLOTS / NARROW * size_of::<u32>();
 
     pub(super) fn new() -> Self {
-        Self { narrow: Box::new([0; _]), wide: [0; _], len: 0, volatile: 0, bytes: 0 }
+        Self { keys: Counts::new(), volatile: Counts::new(), bytes: 0 }
+    }
+}
+
+/// The number of keys in ranges of hash slots, and their total.
+pub(super) struct Counts {
+    narrow: Box<[u32; SLOTS / NARROW]>,
+    wide: [usize; SLOTS / WIDE],
+    pub len: usize,
+}
+
+impl Counts {
+    fn new() -> Self {
+        Self { narrow: Box::new([0; _]), wide: [0; _], len: 0 }
     }
 
     /// Adds `change` to the number of keys in a hash slot. It is negative when keys leave.
@@ -61,7 +73,7 @@ impl Slots {
 
 #[cfg(test)]
 mod tests {
-    use super::{SLOTS, Slots};
+    use super::{Counts, SLOTS};
     use proptest::prelude::*;
 
     proptest! {
@@ -69,7 +81,7 @@ mod tests {
 
         #[test]
         fn finds_what_a_plain_list_finds(mut keys in proptest::collection::vec(0..SLOTS, 0..100), from in 0..SLOTS) {
-            let mut slots = Slots::new();
+            let mut slots = Counts::new();
             keys.sort_unstable();
             keys.iter().for_each(|slot| slots.count(*slot as u16, 1));
             let keys_in = |slot| keys.iter().filter(|key| **key == slot).count();

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::collection::vec;
 use proptest::prelude::*;
+use rand_chacha::ChaCha8Rng;
+use rand_core::SeedableRng;
 
 use super::{Database, Entry, Expiry, Hasher, Keyspace, NewValue, Shown, SnapshotStep, hash_slot};
 
@@ -211,6 +213,21 @@ proptest! {
     fn a_clusters_tables_keep_their_word(steps in vec(step(), 1..if cfg!(miri) { 5 } else { 100 })) {
         run(true, steps);
     }
+}
+
+#[test]
+fn keys_with_an_expiry_are_equally_likely_whatever_their_slots() {
+    let (mut world, mut keys) = (World::new(true), Vec::from_iter(0..200));
+    keys.sort_by_key(|key| hash_slot(&name(*key)));
+    for (rank, key) in keys.into_iter().enumerate() {
+        world.apply(Step::Set(key, 0, if rank < 4 { Expiry::At(1) } else { Expiry::Clear }));
+    }
+    let (mut random, mut draws) = (ChaCha8Rng::seed_from_u64(1), BTreeMap::new());
+    for _ in 0..400 {
+        let entry = world.database.random_volatile(|| random.next_u64()).unwrap();
+        *draws.entry(entry.key().to_vec()).or_insert(0) += 1;
+    }
+    assert!(draws.len() == 4 && draws.values().all(|count| (60..140).contains(count)), "{draws:?}");
 }
 
 #[test]
