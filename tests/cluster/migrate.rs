@@ -108,3 +108,15 @@ fn a_large_restore_is_completed_for_a_client_that_has_closed() {
     stream.shutdown(Shutdown::Write).unwrap();
     assert_eq!(std::io::read_to_string(stream).unwrap(), "+OK\r\n");
 }
+
+#[test]
+fn a_password_that_has_changed_is_refused_on_a_kept_connection() {
+    let pair = Pair::new("migrate-password");
+    let (mut source, mut target) = (pair.source.client(), pair.target.client());
+    let migrate = format!("MIGRATE 127.0.0.1 {} a 0 600000 COPY AUTH old", pair.target.port);
+    target.run(&["CONFIG SET requirepass old", "AUTH old"]);
+    source.run(&["SET a 1", &migrate]);
+    target.run(&["CONFIG SET requirepass new"]);
+    let reply = source.ask(&migrate.split(' ').collect::<Vec<_>>());
+    assert!(String::from_utf8_lossy(reply.as_error().unwrap()).contains("WRONGPASS"), "{reply:?}");
+}

@@ -49,7 +49,8 @@ async fn connect_and_move<R: Runtime>(
 ) -> Result<(), Failure> {
     let kept = shared.targets.borrow_mut().take(migration).filter(Connection::is_idle);
     let connection = match kept {
-        Some(connection) => connection,
+        // The password may have changed since.
+        Some(mut connection) => authenticate(&mut connection, migration).await.map(|()| connection)?,
         None => connect(shared, migration).await?,
     };
     let mut transfer = Transfer { shared, migration, client, connection, unsent: Vec::new(), refusal: None };
@@ -65,11 +66,19 @@ async fn connect<R: Runtime>(shared: &Shared<R>, migration: &Migration) -> Resul
     let peer = Peer { host, port, source, known: None, timeout, dialler };
     let opened = R::timeout(timeout, peer.connect::<R>()).await;
     let mut connection = opened.flatten().map_err(|_| CONNECTING)?;
-    if !migration.credentials.is_empty() {
-        accepted(connection.ask(&[&[b"AUTH".to_vec()], &migration.credentials[..]].concat()).await)??;
-    }
+    authenticate(&mut connection, migration).await?;
     accepted(connection.ask(&["SELECT", &migration.target_db.to_string()]).await)??;
     Ok(connection)
+}
+
+async fn authenticate<R: Runtime>(
+    connection: &mut Connection<R>,
+    migration: &Migration,
+) -> Result<(), Failure> {
+    if migration.credentials.is_empty() {
+        return Ok(());
+    }
+    accepted(connection.ask(&[&[b"AUTH".to_vec()], &migration.credentials[..]].concat()).await)?
 }
 
 /// The outer error is that of the connection, the inner one that of the target.
