@@ -54,4 +54,16 @@ pub(super) struct Handover {
     pub ends_at: Monotonic,
     /// Whether the replica has been sent the final offset.
     pub is_told: bool,
+    /// The replica's epoch when it asked. Its elections have higher ones.
+    pub epoch: u64,
+}
+
+/// A handover has timed out at the primary. The replica may have been elected all the same, so writes still wait.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ExpiredHandover {
+    pub handover: Handover,
+    /// Since when a majority has confirmed this primary.
+    pub confirmed_at: Option<Monotonic>,
+    /// The change that saves the epoch with which this primary overrules the election.
+    pub change: Option<Change>,
 }

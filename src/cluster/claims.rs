@@ -140,6 +140,7 @@ impl Cluster {
             return;
         }
         if !self.my_head().is_voter() && (is_successor || self.settings.allow_replica_migration) {
+            let was_primary = self.myself().is_primary();
             let to = self.heir().filter(|_| !is_successor).unwrap_or(to);
             warn!("Configuration change detected. Reconfiguring myself as a replica of {to}");
             if is_successor {
@@ -149,7 +150,9 @@ impl Cluster {
                     self.members[&to].config_epoch
                 );
             }
-            return self.follow(to, is_successor);
+            self.follow(to, is_successor);
+            self.is_drained = was_primary && !is_successor;
+            return;
         }
         self.open.retain(|slot, _| !lost.contains(*slot));
         if self.myself().is_primary() {
@@ -168,7 +171,7 @@ impl Cluster {
         self.set_role(self.id, Role::Replica(Some(primary)));
         (self.candidacy, self.request, self.handover) = (None, None, None);
         (self.lost, self.local.linked_at, self.local.is_refusing) = (SlotSet::default(), None, false);
-        (self.service.empty_since, self.due.announcement) = (None, true);
+        (self.service.empty_since, self.due.announcement, self.is_drained) = (None, true, false);
         if !is_same_shard {
             (self.in_step_at, self.has_foreign_data) = (None, true);
             self.open.clear();

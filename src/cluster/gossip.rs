@@ -14,6 +14,8 @@ use super::state::Cluster;
 /// The limits on rumours in one message: about random nodes, and about suspected ones.
 const RANDOM_RUMOURS_MAX: usize = 20;
 const SUSPECTS_MAX: usize = 64;
+/// Further entries of a message are ignored. Redis sends one for each tenth node, and one for each suspected node.
+const GOSSIP_ENTRIES_MAX: usize = 2048;
 const HANDSHAKE_MIN: Duration = Duration::from_secs(1);
 /// The most nodes that a cluster may have.
 pub(super) const MEMBERS_MAX: usize = 16_384;
@@ -60,11 +62,10 @@ impl Cluster {
         }
     }
 
-    /// An unknown node has sent MEET.
-    pub(super) fn take_invitation(&mut self, link: LinkId, header: &Header, gossip: &Gossip) {
+    /// An unknown node has sent MEET. Its gossip counts only after the handshake.
+    pub(super) fn take_invitation(&mut self, link: LinkId, header: &Header) {
         if let Some(address) = self.address_of_sender(link, header).filter(|_| header.sender != self.id) {
             self.begin_handshake(address, false);
-            gossip.rumours.iter().for_each(|rumour| self.add_rumoured(rumour));
         }
     }
 
@@ -153,10 +154,11 @@ impl Cluster {
                 self.ban(*id, Duration::from_secs(*seconds));
             }
         }
-        for rumour in &gossip.rumours {
-            self.add_rumoured(rumour);
-            self.take_rumour(sender, rumour);
-        }
+        let rumours = &gossip.rumours[..gossip.rumours.len().min(GOSSIP_ENTRIES_MAX)];
+        let new: Vec<&Rumour> = rumours.iter().filter(|rumour| self.is_new(rumour)).collect();
+        let room = if new.is_empty() { 0 } else { self.make_room_for_gossip() };
+        new.into_iter().take(room).for_each(|rumour| self.add_rumoured(rumour));
+        rumours.iter().for_each(|rumour| self.take_rumour(sender, rumour));
     }
 
     /// Forgets a node, and ignores gossip about it for some time.
@@ -167,13 +169,17 @@ impl Cluster {
 
     /// A node that the sender cannot reach is not added. Otherwise one node that
     /// has missed CLUSTER FORGET would bring it back to all.
-    fn add_rumoured(&mut self, Rumour { id, address, flags, .. }: &Rumour) {
+    fn is_new(&self, Rumour { id, flags, .. }: &Rumour) -> bool {
         let is_usable = flags
             & (node_flag::NO_ADDRESS | node_flag::HANDSHAKE | node_flag::FAILED | node_flag::SUSPECTED)
             == 0;
-        if is_usable && !self.members.contains_key(id) && !self.forgotten.contains_key(id) {
+        is_usable && !self.members.contains_key(id) && !self.forgotten.contains_key(id)
+    }
+
+    fn add_rumoured(&mut self, Rumour { id, address, flags, .. }: &Rumour) {
+        if !self.members.contains_key(id) {
             let role = if flags & node_flag::REPLICA == 0 { Role::Primary } else { Role::Replica(None) };
-            self.add(Member { role, ..Member::new(*id, address.clone(), self.now.mono) });
+            self.add(Member { role, is_unheard: true, ..Member::new(*id, address.clone(), self.now.mono) });
             self.due.announcement = true;
             self.changed();
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tracing::{info, warn};
 
-use super::attempt::{Handover, Request};
+use super::attempt::{ExpiredHandover, Handover, Request};
 use super::election::is_of_same_stream;
 use super::id::NodeId;
 use super::message::{Body, Header, flag};
@@ -66,6 +66,7 @@ impl Cluster {
         let mut awaited = self.members().filter_map(|member| member.contact.awaited_since);
         self.request.is_none()
             && self.candidacy.is_none()
+            && self.service.expired_handover.is_none()
             && awaited.all(|since| self.now.mono - since <= patience)
     }
 
@@ -90,7 +91,12 @@ impl Cluster {
             info!("Manual failover requested by replica {}.", header.sender);
             let ends_at = self.now.mono + self.handover_time() + PAUSE_MARGIN;
             let ends_at = self.handover.map_or(ends_at, |earlier| earlier.ends_at.max(ends_at));
-            self.handover = Some(Handover { to: header.sender, ends_at, is_told: false });
+            // This handover also decides about an earlier one whose result is unknown.
+            let earlier =
+                self.service.expired_handover.take().map(|expired| expired.handover).or(self.handover);
+            let epoch =
+                earlier.map_or(header.current_epoch, |earlier| earlier.epoch.min(header.current_epoch));
+            self.handover = Some(Handover { to: header.sender, ends_at, is_told: false, epoch });
         }
     }
 
@@ -126,6 +132,8 @@ impl Cluster {
             Some(handover) if self.now.mono >= handover.ends_at => {
                 warn!("Manual failover timed out: replica {} has not taken over", handover.to);
                 self.handover = None;
+                self.service.expired_handover =
+                    Some(ExpiredHandover { handover, confirmed_at: None, change: None });
             }
             Some(handover) if !handover.is_told && self.local.is_quiet => {
                 self.handover = Some(Handover { is_told: true, ..handover });

@@ -23,7 +23,10 @@ impl Cluster {
         if local.linked_at.is_some() {
             (self.in_step_at, self.has_foreign_data) = (local.linked_at, false);
         }
-        self.myself_mut().offset = local.offset.filter(|_| !self.has_foreign_data).unwrap_or(0);
+        // All servers hide a replica with the offset 0 from clients.
+        let offset = local.offset.filter(|_| !self.has_foreign_data && !local.is_loading).unwrap_or(0);
+        let before = std::mem::replace(&mut self.myself_mut().offset, offset);
+        self.due.announcement |= (before == 0) != (offset == 0) && !self.myself().is_primary();
     }
 
     fn configure(&mut self, config: &Config) {
@@ -75,6 +78,7 @@ impl Cluster {
         self.ticks += 1;
         self.expire_members();
         self.keep_links();
+        self.limit_unknown_links();
         self.ping_due();
         self.detect_failures();
         self.tick_handover();
@@ -101,6 +105,7 @@ impl Cluster {
     pub fn conclude(&mut self) {
         self.continue_restart();
         self.continue_handover();
+        self.continue_expired_handover();
         self.continue_candidacy();
         self.send_vote();
         self.judge_service();

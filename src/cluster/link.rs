@@ -28,6 +28,10 @@ pub struct Link {
     pub(super) pings: VecDeque<Monotonic>,
     /// When bytes last arrived, or left after they had waited.
     pub(super) active_at: Monotonic,
+    /// Whether a node of the cluster has spoken on it.
+    pub(super) is_known: bool,
+    /// The bytes of a message that has not arrived whole.
+    pub(super) input_bytes: usize,
     /// Messages to send. Links share those that go to many nodes.
     queue: VecDeque<Rc<[u8]>>,
     /// Messages of clients. They wait until `queue` is empty: behind a flood of them, a PING would come too late for
@@ -57,6 +61,11 @@ impl Link {
     /// The number of all bytes that wait to be sent.
     pub fn unsent_bytes(&self) -> usize {
         self.queued_bytes
+    }
+
+    /// The number of bytes that wait to be sent, or for the rest of their message.
+    pub fn held_bytes(&self) -> usize {
+        self.queued_bytes + self.input_bytes
     }
 
     /// Notes that the socket has taken a part of [`Link::unsent`].

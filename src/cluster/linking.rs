@@ -19,7 +19,9 @@ impl Cluster {
     pub fn accepted(&mut self, local: IpAddr, remote: IpAddr) -> LinkId {
         let mut link = Link::new(self.now);
         link.ends = Some((local, remote));
-        self.add_link(link)
+        let id = self.add_link(link);
+        self.limit_unknown_links();
+        id
     }
 
     /// The link of an [`Effect::Open`] is open.

@@ -19,6 +19,10 @@ pub struct Local {
     pub is_refusing: bool,
     /// Writes are paused for a handover, and none is still running. So the offset is final.
     pub is_quiet: bool,
+    /// It answers requests for keys with `LOADING`.
+    pub is_loading: bool,
+    /// How many more clients `maxclients` admits. Each has a file descriptor set aside.
+    pub free_clients: usize,
     /// For how long no replica has acknowledged a write.
     pub best_replica_lag: Duration,
     /// For how long some replica has not acknowledged a write.

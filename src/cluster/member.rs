@@ -60,6 +60,8 @@ pub struct Member {
     pub(super) handshake_since: Option<Monotonic>,
     /// CLUSTER MEET has named it, and it has not opened a link to this node yet.
     pub(super) is_invited: bool,
+    /// Gossip has told of it, and it has sent nothing so far.
+    pub(super) is_unheard: bool,
     /// Another node answers at its address.
     pub(super) is_displaced: bool,
     /// Another address, at which other nodes say they reach it.
@@ -127,6 +129,7 @@ impl Member {
             changed_at: now,
             handshake_since: None,
             is_invited: false,
+            is_unheard: false,
             is_displaced: false,
             rumoured: None,
             never_fails_over: false,

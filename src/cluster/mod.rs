@@ -14,11 +14,12 @@
 //! | `inputs` | ticks and saves, and what follows each input |
 //! | `linking`, `sending`, `receiving` | links, and the messages on them |
 //! | `gossip` | how nodes join, move and leave |
+//! | `strangers` | limits on what unknown senders can make this node hold |
 //! | `claims` | roles, epochs, and which node owns a slot |
 //! | `failure` | which nodes have failed |
 //! | `service` | whether requests are served: the cluster's state, the lease, the fence |
 //! | `election`, `voting` | both sides of a vote |
-//! | `handover` | CLUSTER FAILOVER |
+//! | `handover`, `resuming` | CLUSTER FAILOVER, and what follows if it times out |
 //! | `restart` | a primary that starts without its data |
 //! | `orphans` | replicas move to primaries that have none |
 //! | `admin`, `resharding` | what operators ask for |
@@ -47,10 +48,12 @@ mod receiving;
 mod redirect;
 mod resharding;
 mod restart;
+mod resuming;
 mod sending;
 mod service;
 mod slots;
 mod state;
+mod strangers;
 #[cfg(test)]
 mod tests;
 mod voting;

@@ -1,7 +1,6 @@
 //! Handles a message that has arrived.
 
 use super::link::LinkId;
-use super::member::Member;
 use super::message::{Body, Gossip, Header, Message, Published, Status, node_flag};
 use super::state::Cluster;
 use crate::runtime::Monotonic;
@@ -16,7 +15,8 @@ impl Cluster {
             return None;
         }
         let asked_at = if matches!(body, Body::Pong(_)) { self.match_answer(link, header) } else { None };
-        let is_known = header.sender != self.id && self.member(header.sender).is_some_and(Member::has_joined);
+        let is_known = self.knows(header.sender);
+        self.links.entry(link).and_modify(|link| link.is_known |= is_known);
         if let Body::Publish(published) = body {
             // Later messages may have overtaken it, so its header is outdated.
             self.members.get_mut(&header.sender)?.contact.heard_at = self.now.mono;
@@ -24,8 +24,9 @@ impl Cluster {
         } else if is_known {
             self.note_sender(link, header);
             self.take_body(link, header, body, asked_at);
-        } else if let Body::Meet(gossip) = body {
-            self.take_invitation(link, header, gossip);
+        } else if let Body::Meet(_) = body {
+            self.admit_meet(link).then_some(())?;
+            self.take_invitation(link, header);
         }
         // The answer comes last, so that a replaced primary gets its UPDATE before it.
         if let Body::Ping(_) | Body::Meet(_) = body {
@@ -55,6 +56,7 @@ impl Cluster {
         let Some(sender) = self.members.get_mut(&header.sender) else { return };
         (sender.offset, sender.status, sender.contact.heard_at) =
             (header.offset, header.status, self.now.mono);
+        sender.is_unheard = false;
         sender.never_fails_over = header.node_flags & node_flag::NO_FAILOVER != 0;
         sender.replicates_slots =
             header.status.is_some() || header.node_flags & node_flag::LIGHT_HEADERS != 0;

@@ -42,6 +42,22 @@ impl Cluster {
         Ok(())
     }
 
+    /// Whether this node was a primary until its last slot was moved. A tool that moves more slots still tells it of
+    /// their owners.
+    pub fn is_drained(&self) -> bool {
+        self.is_drained && !self.myself().is_primary()
+    }
+
+    /// Whether a change only tells this node what the new owner of a slot announces too. Then a crash before the save
+    /// loses nothing: a source comes back as migrating, and sends clients to the owner.
+    pub fn is_only_news(&self, slot: u16, change: SlotChange<'_>) -> bool {
+        let SlotChange::Node(id) = change else { return false };
+        NodeId::parse(id).is_some_and(|owner| match self.open.get(&slot) {
+            Some(open) => *open == OpenSlot::Migrating(owner) && self.myself().slots.len() > 1,
+            None => owner != self.id && !self.myself().slots.contains(slot),
+        })
+    }
+
     fn partner(&self, id: &[u8]) -> Result<NodeId, String> {
         let unknown = |_| format!("ERR I don't know about node {}", String::from_utf8_lossy(id));
         self.as_primary(self.named(id).map_err(unknown)?)

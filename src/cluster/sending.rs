@@ -12,6 +12,7 @@ use super::link::LinkId;
 use super::member::Member;
 use super::message::{Body, Claim, Header, Message, Published, Status, flag, node_flag};
 use super::state::Cluster;
+use super::strangers::UNKNOWN_ANSWER_BYTES_MAX;
 
 /// If no replica has acknowledged a write for this long, the other nodes are told.
 const UNREPLICATED_AFTER: Duration = Duration::from_millis(500);
@@ -71,10 +72,17 @@ impl Cluster {
     pub(super) fn send(&mut self, receivers: &[NodeId], message: &Message<'_>) {
         let bytes: Rc<[u8]> = message.to_bytes().into();
         for id in receivers {
-            if let Some(link) = self.member(*id).and_then(|member| member.contact.outbound) {
+            if let Some(link) = self.link_for(*id, &message.body) {
                 self.queue(link, &message.body, bytes.clone());
             }
         }
+    }
+
+    /// A client's message is not repeated, so it takes the other node's link while this node's own is down.
+    fn link_for(&self, id: NodeId, body: &Body<'_>) -> Option<LinkId> {
+        let contact = self.member(id)?.contact;
+        let is_diverted = matches!(body, Body::Publish(_)) && self.link_to(id).is_none();
+        contact.inbound.filter(|_| is_diverted).or(contact.outbound)
     }
 
     pub(super) fn send_on(&mut self, link: LinkId, message: &Message<'_>) {
@@ -87,8 +95,11 @@ impl Cluster {
 
     fn queue(&mut self, id: LinkId, body: &Body<'_>, bytes: Rc<[u8]>) {
         let Some(link) = self.links.get_mut(&id) else { return };
-        let limit =
-            if link.dialled.is_some() { self.settings.link_sendbuf_limit_bytes } else { ANSWER_BYTES_MAX };
+        let limit = match (link.dialled.is_some(), link.is_known) {
+            (true, _) => self.settings.link_sendbuf_limit_bytes,
+            (false, true) => ANSWER_BYTES_MAX,
+            (false, false) => UNKNOWN_ANSWER_BYTES_MAX,
+        };
         if limit != 0 && link.unsent_bytes() as u64 > limit {
             warn!(
                 "Freeing a cluster link with {} unsent bytes due to exceeding send buffer memory limit.",

@@ -92,11 +92,26 @@ impl Cluster {
         let is_needed = self.myself().is_voter() && self.quorum() > 1 && !self.faults.ignores_lease;
         // A node that needed no lease until now cannot have been replaced.
         let held = self.service.lease_until.unwrap_or(now + time);
-        self.service.lease_until =
-            is_needed.then(|| self.confirmed_at().map_or(held, |at| held.max(at + time)));
+        let until = is_needed.then(|| self.confirmed_at().map_or(held, |at| held.max(at + time)));
+        self.service.lease_until = until.filter(|until| now >= *until || !self.is_one_of_two());
         let is_granted =
             self.has_lease(now) && self.saved_claim.primary.is_none() || !self.myself().is_primary();
         self.service.awaits_lease_until.take_if(|until| is_granted || now >= *until);
+    }
+
+    /// With two voters, no replica is elected without the vote of its primary. So a lease, once granted, lasts until the
+    /// other voter is suspected.
+    fn is_one_of_two(&self) -> bool {
+        self.voters().count() == 2 && self.voters().all(|voter| voter.health == Health::Up)
+    }
+
+    /// The number of replicas that could replace this node after a partition. One that had gone before does not count:
+    /// it has not been heard since the start, or has been silent for longer than a lease lasts.
+    pub fn electable_replicas(&self) -> usize {
+        let is_electable = |replica: &&Member| {
+            replica.health == Health::Up && replica.contact.answered_at.is_some() && !replica.never_fails_over
+        };
+        self.replicas_of(self.id).filter(is_electable).count()
     }
 
     /// The last moment after which a majority has heard this node as a primary.
@@ -166,7 +181,8 @@ impl Cluster {
         if is_fenced && !self.service.is_fenced {
             warn!("Writes wait: a replica and a majority of the primaries are late with their answers");
         }
-        self.service.is_fenced = is_fenced;
+        let is_unsure = self.service.expired_handover.is_some() && self.service.down.is_none();
+        self.service.is_fenced = is_fenced || is_unsure;
     }
 
     fn late_after(&self) -> Duration {
@@ -176,6 +192,9 @@ impl Cluster {
     /// How often voters are pinged. A primary asks more often while it may be cut off.
     pub(super) fn voter_ping_period(&self) -> Duration {
         let usual = self.timeout() / 4;
+        if self.service.expired_handover.is_some() {
+            return usual.min(TICK);
+        }
         if self.has_lease(self.now.mono) && self.local.worst_replica_lag < TICK {
             return usual;
         }

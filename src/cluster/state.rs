@@ -7,7 +7,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
 
 use super::address::Address;
-use super::attempt::{Candidacy, Handover, Request, Vote};
+use super::attempt::{Candidacy, ExpiredHandover, Handover, Request, Vote};
 use super::effect::Effect;
 use super::faults::ClusterFaults;
 use super::id::NodeId;
@@ -67,6 +67,10 @@ pub struct Cluster {
     pub(super) in_step_at: Option<Monotonic>,
     /// It has moved to another shard, and still has the data of the former one.
     pub(super) has_foreign_data: bool,
+    /// It is a replica because its last slot was moved to another shard.
+    pub(super) is_drained: bool,
+    /// When the log last told of a refused stranger.
+    pub(super) refused_at: Option<Monotonic>,
     /// Whether a socket has shown its own address since the start.
     pub(super) has_seen_own_host: bool,
     /// The port of the bus.
@@ -120,6 +124,7 @@ pub(super) struct Service {
     pub rejoins_at: Monotonic,
     /// Writes wait, because they would probably be lost.
     pub is_fenced: bool,
+    pub expired_handover: Option<ExpiredHandover>,
     /// Since when it has waited for a replica to replace it, because it has started without data.
     pub empty_since: Option<Monotonic>,
 }
@@ -166,6 +171,8 @@ impl Cluster {
             handover: None,
             in_step_at: None,
             has_foreign_data: false,
+            is_drained: false,
+            refused_at: None,
             has_seen_own_host: false,
             listens_on: None,
             due: Due::default(),

@@ -65,7 +65,10 @@ impl Cluster {
         if self.age(primary.contact.heard_at) < self.timeout() {
             Some("its primary was heard within the node timeout")
         } else {
-            let is_patient = self.age(since) < PATIENCE && self.settings.replica_validity_factor != 0;
+            // A primary at whose address another node answers has been replaced, and is not waited for.
+            let is_patient = self.age(since) < PATIENCE
+                && self.settings.replica_validity_factor != 0
+                && !primary.is_displaced;
             (is_patient && self.lacks_writes(primary, header))
                 .then_some("it lacks writes that may still be recovered")
         }

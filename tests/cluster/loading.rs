@@ -63,3 +63,22 @@ fn a_replica_in_a_full_resync_sends_no_reader_to_the_target() {
     }
     assert_eq!(code(&mut reader, "SET a 2"), "MOVED");
 }
+
+#[test]
+fn a_replica_that_loads_is_hidden_from_clients() {
+    let test_dirs = ["loading-hidden-1", "loading-hidden-2"].map(TestDir::new);
+    let ([source, _target], test_dir) = (open(&test_dirs), TestDir::new("loading-hidden-3"));
+    let replica = start(&test_dir);
+    let is_listed = |client: &mut Client| {
+        let slots = client.ask(&["CLUSTER", "SLOTS"]);
+        // The first slot, the last slot and the primary come before the replicas.
+        slots.as_values().unwrap()[0].as_values().unwrap().len() > 3
+    };
+    // It keeps its old data and their offset meanwhile, but does not serve them.
+    replica.client().run(&["CONFIG SET repl-diskless-load swapdb"]);
+    let mut reader = resync(&source, &replica);
+    assert!(!is_listed(&mut reader));
+    source.wait_until("it hides the replica", |client| !is_listed(client));
+    reader.run(&["CONFIG SET key-load-delay 0"]);
+    source.wait_until("it shows the replica", is_listed);
+}

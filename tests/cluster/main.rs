@@ -1,4 +1,4 @@
-//! Nodes of a cluster as processes: their files, and MIGRATE.
+//! Nodes of a cluster as processes: their files, their bus, and MIGRATE.
 #![allow(
     clippy::disallowed_methods,
     clippy::disallowed_types,
@@ -9,6 +9,7 @@ mod files;
 mod loading;
 mod migrate;
 mod open_slot;
+mod strangers;
 
 #[path = "../support/ports.rs"]
 mod ports;

@@ -68,3 +68,24 @@ fn a_key_that_is_under_way_survives_the_loss_of_its_slot() {
     receiver.client().run(&["CLIENT UNPAUSE"]);
     assert_eq!((mover.receive(), text(&mut receiver.client(), &["GET", "a"])), (ok(), "1".into()));
 }
+
+#[test]
+fn a_key_that_has_expired_is_written_again_at_the_target() {
+    let test_dirs = ["open-expired-1", "open-expired-2"].map(TestDir::new);
+    let [source, _target] = open(&test_dirs);
+    let mut client = source.client();
+    client.run(&["DEBUG SET-ACTIVE-EXPIRE 0", "PEXPIRE a 1", "DEBUG SLEEP 0.01"]);
+    assert!(text(&mut client, &["SET", "a", "2"]).starts_with("ASK"));
+}
+
+#[test]
+fn a_primary_that_has_given_away_its_last_slot_lets_the_reshard_continue() {
+    let test_dirs = ["open-drained-1", "open-drained-2"].map(TestDir::new);
+    let [source, target] = open(&test_dirs);
+    let give = format!("CLUSTER SETSLOT 15495 NODE {}", id(&target));
+    source.client().run(&["DEL a", "CLUSTER DELSLOTSRANGE 0 15494 15496 16383"]);
+    target.client().run(&[&give]);
+    source.wait_until("it is a replica", |client| client.info("role") == "slave");
+    source.client().run(&[&give]);
+    assert!(text(&mut source.client(), &["CLUSTER", "SETSLOT", "1", "STABLE"]).contains("only with masters"));
+}

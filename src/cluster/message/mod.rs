@@ -7,4 +7,5 @@ mod reading;
 mod writing;
 
 pub use parts::*;
+pub(super) use reading::{CONTROL_BYTES_MAX, SENDER_END, sender};
 pub use reading::{NotBus, length};

@@ -6,7 +6,10 @@ use crate::cluster::id::NodeId;
 use crate::cluster::slots::SlotSet;
 
 /// The limit on messages that carry no data of clients or modules. The longest possible gossip fits.
-const CONTROL_BYTES_MAX: usize = 8 << 20;
+pub(in crate::cluster) const CONTROL_BYTES_MAX: usize = 8 << 20;
+/// The place of the sender's ID in the header.
+const SENDER_START: usize = 40;
+pub(in crate::cluster) const SENDER_END: usize = SENDER_START + NodeId::BYTES;
 
 /// The bytes are not those of the bus. The link must be closed, since the next message cannot be found.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -23,6 +26,11 @@ pub fn length(bytes: &[u8]) -> Result<Option<usize>, NotBus> {
     };
     let limit = if matches!(kind, 4 | 9 | 10) { usize::MAX } else { CONTROL_BYTES_MAX };
     (HEADER_BYTES..=limit).contains(&(length as usize)).then_some(Some(length as usize)).ok_or(NotBus)
+}
+
+/// The sender of the message with which the bytes begin, if they reach that far.
+pub(in crate::cluster) fn sender(bytes: &[u8]) -> Option<NodeId> {
+    NodeId::parse(bytes.get(SENDER_START..SENDER_END)?)
 }
 
 impl<'a> Message<'a> {

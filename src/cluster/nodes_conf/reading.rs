@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use tracing::warn;
+
 use super::FLAG_NAMES;
 use crate::cluster::address::{Address, BUS_PORT_OFFSET, is_host, is_name};
 use crate::cluster::gossip::MEMBERS_MAX;
@@ -45,7 +47,10 @@ impl Cluster {
         self.open.retain(|_, open| self.members.contains_key(&open.partner()));
         self.myself_mut().health = Health::Up;
         if !self.myself().is_primary() && self.my_primary().is_none() {
-            return Err("this node is a replica, and no line describes its primary".into());
+            warn!(
+                "This node is a replica, and the cluster config file does not describe its primary. Unless the other \
+                 nodes do, send it CLUSTER REPLICATE or CLUSTER RESET"
+            );
         }
         self.saved_claim = self.claim();
         Ok(())
@@ -55,16 +60,21 @@ impl Cluster {
 impl File {
     fn read(text: &[u8], now: Monotonic) -> Result<File, String> {
         let mut file = File::default();
+        if text.contains(&0) {
+            warn!("The cluster config file has zero bytes. Those at the ends of lines are ignored");
+        }
         for (index, line) in lines::lines(text).enumerate() {
-            let line = String::from_utf8_lossy(line);
+            let line = String::from_utf8_lossy(without_zeros(line));
             let read = match &line.split_ascii_whitespace().collect::<Vec<_>>()[..] {
                 [] => Ok(()),
+                [first, ..] if first.starts_with('#') => Ok(()),
                 ["vars", pairs @ ..] => file.read_variables(pairs),
                 words => file.read_node(words, now),
             };
             read.map_err(|why| format!("line {}: {why}", index + 1))?;
         }
-        let is_whole = file.has_variables || text.last().is_some_and(|last| b"\r\n".contains(last));
+        let is_whole =
+            file.has_variables || without_zeros(text).last().is_some_and(|last| b"\r\n".contains(last));
         is_whole.then_some(file).ok_or_else(|| "it ends in the middle of a line".into())
     }
 
@@ -90,6 +100,9 @@ impl File {
         let other_id = |word: &str| node_id(word).filter(|id| *id != member.id);
         let primary = (*primary != "-").then(|| field("ID of the primary", primary, other_id)).transpose()?;
         member.config_epoch = field("epoch", epoch, number)?;
+        if member.address.bus_port == 0 && member.address.port != 0 {
+            warn!("The bus port of node {} is not known until that node connects", member.id);
+        }
         read_names(&mut member, place);
         apply_flags(&mut member, flags, primary, now);
         slots.iter().try_for_each(|word| field("slot", word, |word| self.read_slots(&mut member, word)))?;
@@ -97,15 +110,23 @@ impl File {
     }
 
     fn add(&mut self, member: Member, flags: u16) -> Result<(), String> {
-        if flags & node_flag::MYSELF != 0 && self.myself.replace(member.id).is_some() {
+        if flags & node_flag::MYSELF != 0 && self.myself.replace(member.id).is_some_and(|id| id != member.id)
+        {
             return Err("a second node has the flag 'myself'".into());
+        }
+        // The output of CLUSTER NODES has such lines. Their IDs are made up.
+        if flags & (node_flag::HANDSHAKE | node_flag::MYSELF) == node_flag::HANDSHAKE && !member.is_voter() {
+            return Ok(());
         }
         if self.members.len() == MEMBERS_MAX {
             return Err(format!("there are more than {MEMBERS_MAX} nodes"));
         }
-        self.members
-            .insert(member.id, member)
-            .map_or(Ok(()), |twin| Err(format!("node {} is listed twice", twin.id)))
+        match self.members.get(&member.id) {
+            None => _ = self.members.insert(member.id, member),
+            Some(first) if is_repetition(first, &member) => warn!("Node {} is listed twice", member.id),
+            Some(_) => return Err(format!("node {} is listed twice, in different ways", member.id)),
+        }
+        Ok(())
     }
 
     /// As in Redis, a slot stays with the first node that has it.
@@ -122,6 +143,17 @@ impl File {
         }
         Some(())
     }
+}
+
+/// A file system may leave zeros at the end of a file after a crash.
+fn without_zeros(text: &[u8]) -> &[u8] {
+    &text[..text.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)]
+}
+
+/// The second line has got only the slots that no earlier one has.
+fn is_repetition(first: &Member, second: &Member) -> bool {
+    (&first.address, first.role, first.config_epoch) == (&second.address, second.role, second.config_epoch)
+        && !second.is_voter()
 }
 
 fn apply_flags(member: &mut Member, flags: u16, primary: Option<NodeId>, now: Monotonic) {
@@ -154,7 +186,7 @@ fn address(word: &str) -> Option<Address> {
     let (host, ports) = word.split(',').next()?.rsplit_once(':')?;
     let (port, bus_port) = match ports.split_once('@') {
         Some((port, bus_port)) => (number(port)?, number(bus_port)?),
-        None => (number(ports)?, BUS_PORT_OFFSET.checked_add(number(ports)?)?),
+        None => (number(ports)?, BUS_PORT_OFFSET.checked_add(number(ports)?).unwrap_or(0)),
     };
     let named = |name| word.split(',').find_map(|part| number::<u16>(part.strip_prefix(name)?));
     let (port, other_port) = match (named("tcp-port="), named("tls-port=")) {

@@ -32,7 +32,8 @@ impl Cluster {
 
     fn line(&self, member: &Member, port: u16, names: &str) -> String {
         let (Member { id, contact, .. }, address) = (member, Address { port, ..member.address.clone() });
-        let primary = member.primary().filter(|id| self.members.contains_key(id));
+        // Redis 8 does not start as a replica without the ID of a primary.
+        let primary = member.primary().filter(|primary| self.members.contains_key(primary) || *id == self.id);
         let primary = primary.map_or("-".into(), |id| id.to_string());
         let [ping, pong] =
             [contact.awaited_since, contact.answered_at].map(|at| at.map_or(0, |at| self.unix_ms(at)));

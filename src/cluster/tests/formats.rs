@@ -73,6 +73,10 @@ fn files_of_editors_and_of_redis_3_are_read() {
         format!("\u{feff}{}", NODES.replace('\n', "\r\n")),
         NODES.replace("@17301", ""),
         NODES.trim_end().into(),
+        format!("{NODES}\0\0\0"),
+        format!("{}\0\0\n\0", NODES.trim_end()),
+        format!("# restored\n{NODES}{NODES}"),
+        format!("{} 127.0.0.1:7309@17309 handshake - 0 0 0 disconnected\n{NODES}", id(9)),
     ] {
         assert_eq!(load(text.as_bytes()).unwrap().nodes_conf(), expected);
     }
@@ -81,6 +85,7 @@ fn files_of_editors_and_of_redis_3_are_read() {
 #[test]
 fn a_file_that_is_cut_off_within_its_slots_is_refused() {
     assert!(load(&NODES.as_bytes()[..NODES.find("383").unwrap()]).is_err());
+    assert!(load(format!("{}\0\0", &NODES[..NODES.find("383").unwrap()]).as_bytes()).is_err());
 }
 
 proptest! {

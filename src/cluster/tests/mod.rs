@@ -2,4 +2,5 @@
 
 mod formats;
 mod orders;
+mod service;
 mod trial;

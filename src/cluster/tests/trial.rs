@@ -14,7 +14,7 @@ pub fn id(node: u8) -> NodeId {
     NodeId::parse(&[b'0' + node; 40]).unwrap()
 }
 
-fn load(node: u8) -> Cluster {
+pub fn load(node: u8) -> Cluster {
     let place = format!("@1730{node} ");
     Cluster::load(
         NODES.replace("myself,", "").replace(&place, &format!("{place}myself,")).as_bytes(),

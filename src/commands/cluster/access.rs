@@ -3,6 +3,7 @@
 use crate::cluster::Cluster;
 use crate::engine::{Call, Failure, Flow, Job};
 use crate::keyspace::SLOT_COUNT;
+use crate::persistence::saves::{Change, NO_CHANGE};
 use crate::protocol::reply::Reply;
 
 /// Clients and tools find out by this error that a server is not in a cluster.
@@ -35,13 +36,26 @@ pub(super) fn change_and_reply(
     let before = enabled(call)?.saves.last();
     let status = call.engine.with_cluster(call.now, input).ok_or(DISABLED)?.map_err(Failure::new)?;
     let change = enabled(call)?.saves.last();
-    // Transactions, scripts and the replication stream cannot wait. Their changes are saved at the next tick.
-    if change != before && call.may_block() {
-        call.then(Flow::Job(Job::ClusterSaved(change, status)));
-    } else {
-        call.reply.simple(&status);
-    }
+    reply_after(call, Some(change).filter(|change| *change != before), status);
     Ok(())
+}
+
+/// Changes the cluster, and replies with OK as soon as the save has begun.
+pub(super) fn change_at_once(
+    call: &mut Call<'_>,
+    input: impl FnOnce(&mut Cluster) -> Result<(), String>,
+) -> Result<(), Failure> {
+    call.engine.with_cluster(call.now, input).ok_or(DISABLED)?.map_err(Failure::new)?;
+    reply_after(call, Some(NO_CHANGE), "OK".into());
+    Ok(())
+}
+
+/// Transactions, scripts and the replication stream cannot wait. Their changes are saved at the next tick.
+fn reply_after(call: &mut Call<'_>, change: Option<Change>, status: String) {
+    match change.filter(|_| call.may_block()) {
+        Some(change) => call.then(Flow::Job(Job::ClusterSaved(change, status))),
+        None => call.reply.simple(&status),
+    }
 }
 
 /// Refuses a request with more arguments than this.

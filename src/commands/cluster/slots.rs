@@ -2,8 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use super::access::{as_slot, change, enabled};
-use crate::cluster::SlotChange;
+use super::access::{as_slot, change, change_at_once, enabled};
+use crate::cluster::{Cluster, SlotChange};
 use crate::engine::{Call, Failure};
 use crate::keyspace::hash_slot;
 
@@ -76,13 +76,24 @@ pub(super) fn flushslots(call: &mut Call<'_>) -> Result<(), Failure> {
 
 pub(super) fn setslot(call: &mut Call<'_>) -> Result<(), Failure> {
     let cluster = enabled(call)?;
+    if cluster.is_drained()
+        && !call.engine.is_applying()
+        && let Ok((SlotChange::Node(owner), _)) = slot_change(call)
+    {
+        // The bus tells it the same.
+        slot(call, 2)?;
+        cluster.named(owner).map_err(Failure::new)?;
+        call.reply.simple("OK");
+        return Ok(());
+    }
     if cluster.myself().is_primary() == call.engine.is_applying() {
         return Err(Failure::fixed("ERR Please use SETSLOT only with masters."));
     }
     let (is_replicated, slot, (wanted, length)) =
         (cluster.replicates_slots(), slot(call, 2)?, slot_change(call)?);
-    let has_keys = call.db().slot_len(slot) > 0;
-    change(call, |cluster| cluster.set_slot(slot, wanted, has_keys))?;
+    let (is_only_news, has_keys) = (cluster.is_only_news(slot, wanted), call.db().slot_len(slot) > 0);
+    let set = |cluster: &mut Cluster| cluster.set_slot(slot, wanted, has_keys);
+    if is_only_news { change_at_once(call, set) } else { change(call, set) }?;
     if is_replicated {
         let words: Vec<&[u8]> =
             [call.original_name()].into_iter().chain(call.request.iter_from(1)).take(length).collect();

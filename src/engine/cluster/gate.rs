@@ -59,7 +59,7 @@ impl Engine {
         };
         // A key that is missing from a part of the data may not have been moved. Later gates refuse the request.
         let presence = || match self.has_whole_data() {
-            true => self.presence(first, self.all_keys(session, row, request)),
+            true => self.presence(first, self.all_keys(session, row, request), now),
             false => Presence::default(),
         };
         cluster.route(access, presence, now.mono).map(|()| Some(slot))
@@ -83,12 +83,18 @@ impl Engine {
         row.command.keys_of(request).chain(queued)
     }
 
-    /// Looks keys up without touching or expiring them. One that MIGRATE is sending counts as being here until
-    /// the target has its last state.
-    fn presence<'a>(&self, first: &[u8], keys: impl Iterator<Item = (&'a [u8], KeyFlags)>) -> Presence {
+    /// Looks keys up without touching or removing them. An expired key is missing. One that MIGRATE is sending counts
+    /// as being here until the target has its last state.
+    fn presence<'a>(
+        &self,
+        first: &[u8],
+        keys: impl Iterator<Item = (&'a [u8], KeyFlags)>,
+        now: Now,
+    ) -> Presence {
         let mut presence = Presence::default();
         for (key, _) in keys.filter(|(_, flags)| !flags.contains(NOT_KEY)) {
-            let is_here = self.holds(0, key) || self.migrations.is_sending(0, key);
+            let is_here =
+                self.holds(0, key) && !self.is_expired(0, key, now) || self.migrations.is_sending(0, key);
             presence.has_some |= is_here;
             presence.lacks_some |= !is_here;
             presence.is_several |= key != first;

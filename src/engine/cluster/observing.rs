@@ -47,9 +47,9 @@ impl Engine {
         }
     }
 
-    /// The bytes that wait to be sent on the bus.
+    /// The bytes that wait to be sent on the bus, and those of messages that have not arrived whole.
     pub fn bus_bytes(&self) -> usize {
-        self.cluster.iter().flat_map(|cluster| cluster.links.values()).map(Link::unsent_bytes).sum()
+        self.cluster.iter().flat_map(|cluster| cluster.links.values()).map(Link::held_bytes).sum()
     }
 
     /// Whether requests for keys get `LOADING`. During DEBUG RELOAD they wait, and the data stay as they are.
@@ -70,7 +70,7 @@ impl Engine {
         let upstream = self.replication.upstream.as_ref();
         let current = upstream.filter(|upstream| is_primary_of(cluster, &self.config, upstream));
         let is_whole = self.persistence.loading().is_none() || self.following.incoming.is_some();
-        let keeps_keys = is_whole && !self.config.replica_accept_empty_primary;
+        let keeps_keys = is_whole && self.protects_keys();
         Local {
             offset: upstream.is_none_or(|upstream| upstream.has_position).then(|| self.replication_offset()),
             stream: self.replication.stream.id().digest(),
@@ -78,6 +78,8 @@ impl Engine {
             keeps_keys_in: self.keyspace.databases[0].slots_with_keys().next().filter(|_| keeps_keys),
             is_refusing: current.is_some() && self.is_refusing(),
             is_quiet: self.is_quiet() || cluster.faults.writes_in_handover,
+            is_loading: self.is_loading_for_clients(),
+            free_clients: (self.config.maxclients as usize).saturating_sub(self.sessions.len()),
             best_replica_lag,
             worst_replica_lag,
         }
@@ -89,13 +91,14 @@ impl Engine {
 
     /// The lag of the best replica, and of the worst. A replica that is not connected has acknowledged nothing.
     fn replica_lags(&mut self, cluster: &Cluster, now: Monotonic) -> [Duration; 2] {
-        let known = cluster.replicas_of(cluster.myself().id).count();
+        let electable = cluster.electable_replicas();
         let streaming =
             self.replication.replicas.values().filter(|replica| replica.stage == Stage::Streaming);
         let acked = streaming.map(|replica| replica.acked);
         let (best, worst) = match self.replication.is_replica() || !cluster.expects_replicas() {
             true => (Some(u64::MAX), Some(u64::MAX)),
-            false => (acked.clone().max(), acked.clone().min().filter(|_| acked.count() >= known)),
+            false if electable == 0 => (acked.max(), Some(u64::MAX)),
+            false => (acked.clone().max(), acked.clone().min().filter(|_| acked.count() >= electable)),
         };
         [self.shard.best.lag(best, now), self.shard.worst.lag(worst, now)]
     }

@@ -53,7 +53,7 @@ impl Engine {
         watch.changed || watch.keys.iter().any(|place| has_expired(&place))
     }
 
-    fn is_expired(&self, db: usize, key: &[u8], now: Now) -> bool {
+    pub(in crate::engine) fn is_expired(&self, db: usize, key: &[u8], now: Now) -> bool {
         let key = self.keyspace.hasher().key(key);
         let expiry = self.keyspace.databases[db].get(&key).and_then(|entry| entry.expiry());
         expiry.is_some_and(|expiry_ms| expiry_ms < now.wall.millis())

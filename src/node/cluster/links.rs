@@ -21,7 +21,7 @@ use crate::runtime::{Address, Listener, Runtime, Stream};
 
 /// The limit on opening a connection.
 const CONNECT_MAX: Duration = Duration::from_secs(1);
-/// A larger input buffer is freed when it is empty.
+/// A larger input buffer is freed when most of it is empty.
 const KEPT_BYTES: usize = 8 << 10;
 
 pub(super) fn wake<R: Runtime>(shared: &Shared<R>, link: LinkId) {
@@ -33,7 +33,11 @@ pub(super) fn wake<R: Runtime>(shared: &Shared<R>, link: LinkId) {
 pub(super) async fn accept_all<R: Runtime>(shared: Rc<Shared<R>>, listener: R::Listener) {
     loop {
         match listener.accept().await {
-            Ok(stream) => R::spawn(admit(shared.clone(), stream)),
+            Ok(stream) => {
+                R::spawn(admit(shared.clone(), stream));
+                // The limit on links applies before the next one takes a descriptor.
+                R::yield_now().await;
+            }
             Err(e) => {
                 warn!("Error accepting cluster node: {e}");
                 R::sleep(TICK).await;
@@ -131,6 +135,7 @@ impl<R: Runtime> Line<'_, R> {
         let mut scratch = self.shared.scratch.borrow_mut();
         let mut buffer = ReadBuf::new(&mut scratch.input);
         ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer))?;
+        self.input.try_reserve(buffer.filled().len()).map_err(|_| io::ErrorKind::OutOfMemory)?;
         self.input.extend_from_slice(buffer.filled());
         Poll::Ready(
             Some(buffer.filled().len())
@@ -148,10 +153,21 @@ impl<R: Runtime> Line<'_, R> {
             settle(self.shared);
         }
         self.input.drain(..self.input.len() - rest.len());
-        if self.input.is_empty() {
+        if self.input.len() < self.input.capacity() / 4 {
             self.input.shrink_to(KEPT_BYTES);
         }
+        self.note_input();
         Ok(())
+    }
+
+    fn note_input(&self) {
+        let mut engine = self.shared.engine.borrow_mut();
+        let Some(cluster) = &mut engine.cluster else { return };
+        cluster.note_input(self.link, &self.input);
+        if cluster.has_effects() {
+            drop(engine);
+            settle(self.shared);
+        }
     }
 }
 

@@ -3,21 +3,31 @@
 use std::time::Duration;
 
 use seawall::runtime::Runtime;
+use seawall_scenario::Harm;
 
 use super::run::Run;
 use crate::cluster::pass;
 use crate::deployment::Number;
+use crate::faults::apply::{self, SlowDisk};
 use crate::runtime::SimRuntime;
 
 /// One handover in a sound cluster takes no longer.
 const HANDOVER_MAX: Duration = Duration::from_secs(1);
+/// A primary has resumed after this time, if its replica has not taken over.
+const PAUSE_MAX: Duration = Duration::from_secs(8);
+/// The winner's claim is announced when it is on disk, which leaves time to cut it off.
+const SLOW_DISK: SlowDisk = SlowDisk {
+    sync: Duration::from_millis(30)..Duration::from_millis(60),
+    block: Duration::ZERO..Duration::ZERO,
+};
 
 pub(super) async fn request(run: &Run) -> Result<(), String> {
     run.hurry(true);
     pass(150).await;
     one(run).await?;
     match run.below(4) {
-        0 => forced(run).await,
+        0 if run.below(2) == 0 => forced(run).await,
+        0 => lose_winner(run).await,
         _ => many(run).await,
     }
 }
@@ -52,6 +62,28 @@ async fn many(run: &Run) -> Result<(), String> {
     }
     pass(100).await;
     run.hurry(false);
+    Ok(())
+}
+
+/// The replica is cut off between its election and its first message, and returns after its primary has resumed.
+async fn lose_winner(run: &Run) -> Result<(), String> {
+    run.hurry(false);
+    run.restore().await?;
+    // A lone primary has no other to ask whether it was replaced.
+    if run.nodes.layout.shards == 1 {
+        return Ok(());
+    }
+    let replica = any_replica(run);
+    apply::break_disk(&run.sim, run.machine(replica), Harm::SlowDisk, &SLOW_DISK);
+    run.nodes.call(replica, "CLUSTER FAILOVER").await?;
+    let deadline = run.now() + PAUSE_MAX;
+    while !run.nodes.primaries().contains(&replica) && run.now() < deadline {
+        pass(5).await;
+    }
+    run.sim.count("incident LostWinner");
+    run.isolate(&[replica]);
+    apply::mend_disk(&run.sim, run.machine(replica), Harm::SlowDisk);
+    SimRuntime::sleep(PAUSE_MAX).await;
     Ok(())
 }
 
