@@ -1,5 +1,6 @@
 //! The commands that a selector allows. The last rule that applies to a command decides.
 
+use super::limits::SELECTOR_COMMAND_RULES_MAX;
 use super::rules::{SYNTAX, is_word};
 
 /// Whether a command may run.
@@ -35,6 +36,9 @@ impl CommandRules {
             return Err(SYNTAX);
         }
         self.changes.retain(|old| !is_within(&old[1..], &rule[1..]));
+        if self.changes.len() == SELECTOR_COMMAND_RULES_MAX {
+            return Err("A selector can't have more than 2048 rules for commands");
+        }
         self.changes.push(rule.to_vec());
         Ok(())
     }

@@ -4,6 +4,7 @@
 //! (`engine/access/`). A password is hashed when its rule is read, and not kept.
 
 mod commands;
+mod limits;
 pub mod log;
 mod password;
 mod patterns;
@@ -12,6 +13,7 @@ mod selector;
 mod user;
 
 pub use commands::{Allowed, CommandRules};
+pub use limits::Budget;
 pub use password::PasswordHash;
 pub use patterns::{Access, Patterns};
 pub use rules::{Grammar, Known, RuleError, SYNTAX, is_word};

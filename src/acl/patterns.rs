@@ -1,8 +1,12 @@
 //! The keys or channels that a selector allows.
 
 use super::Ordered;
+use super::limits::Budget;
 use super::rules::{SYNTAX, is_word};
-use crate::text::pattern::{Case, matches};
+use crate::text::pattern::{Case, matches_while};
+
+/// Comparing this much of a prefix costs about as much as one step of a glob.
+const PREFIX_STEP_BYTES: usize = 64;
 
 /// What a pattern allows, or what a command needs. Commands that only ask whether a key exists, or how large it is, need
 /// neither.
@@ -46,6 +50,16 @@ struct Grant {
     access: Access,
     /// If the pattern is a plain text followed by `*`, as most are.
     prefix: Option<Head>,
+}
+
+impl Grant {
+    #[inline]
+    fn fits(self, pattern: &[u8], name: &[u8], budget: &mut Budget) -> bool {
+        match self.prefix {
+            Some(head) => head.begins(name, &pattern[..pattern.len() - 1]),
+            None => matches_while(pattern, name, Case::Matters, |steps| budget.spend(steps)),
+        }
+    }
 }
 
 /// The first eight bytes of a prefix, to be compared in one step.
@@ -106,12 +120,24 @@ impl Patterns {
     /// Whether one pattern matches the name and allows all that is needed.
     #[inline]
     pub fn allows(&self, name: &[u8], needed: Access) -> bool {
-        let fits = |(pattern, grant): (&Vec<u8>, &Grant)| match grant.prefix {
-            _ if !grant.access.covers(needed) => false,
-            Some(head) => head.begins(name, &pattern[..pattern.len() - 1]),
-            None => matches(pattern, name, Case::Matters),
-        };
-        self.is_all || self.grants.iter().any(fits)
+        self.allows_within(name, needed, &mut Budget::default())
+    }
+
+    /// [`Patterns::allows`] for one of several names of a request. False if the budget does not suffice.
+    #[inline]
+    pub fn allows_within(&self, name: &[u8], needed: Access, budget: &mut Budget) -> bool {
+        if self.is_all {
+            return true;
+        }
+        for (pattern, grant) in &self.grants {
+            if !budget.spend(1 + pattern.len() / PREFIX_STEP_BYTES) {
+                return false;
+            }
+            if grant.access.covers(needed) && grant.fits(pattern, name, budget) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Whether all names that a pattern matches may be read. As in Redis, only the very same pattern counts.

@@ -91,6 +91,11 @@ impl Selector {
         Some(if numbers.is_empty() { b"resetdbs".into() } else { format!("db={}", numbers.join(",")).into() })
     }
 
+    /// The one rule, in parentheses, that adds this selector to a user.
+    pub fn text(&self) -> Vec<u8> {
+        [b"(", &self.rules().join(&b' ')[..], b")"].concat()
+    }
+
     /// The rules that give this selector, whatever `acl-pubsub-default` is.
     pub(super) fn rules(&self) -> Vec<Vec<u8>> {
         let mut rules = self.keys.rules(b'~');

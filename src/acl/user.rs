@@ -1,6 +1,7 @@
 //! A user: whether and how clients log in, and what they may do then.
 
 use super::Ordered;
+use super::limits::check_words;
 use super::password::PasswordHash;
 use super::rules::{self, Grammar, Known, RuleError};
 use super::selector::Selector;
@@ -37,13 +38,18 @@ impl User {
 
     /// The user after these rules.
     pub fn with(mut self, words: &[&[u8]], grammar: Grammar<'_>) -> Result<User, RuleError> {
+        let too_large =
+            |reason| RuleError { number: words.len(), rule: b"...".to_vec(), reason: Some(reason) };
+        check_words(words).map_err(too_large)?;
         let mut rest = words;
         while let Some(first) = rest.first() {
             let number = words.len() - rest.len() + 1;
             let refused = |rule: &[u8], reason| RuleError { number, rule: rule.to_vec(), reason };
             let rule = rules::take(&mut rest).ok_or_else(|| refused(first, None))?;
             self.apply(&rule, grammar).map_err(|reason| refused(&rule, Some(reason)))?;
+            self.check_counts(self.passwords.len()).map_err(too_large)?;
         }
+        self.check_size().map_err(too_large)?;
         Ok(self)
     }
 
@@ -56,6 +62,9 @@ impl User {
             b"resetpass" => self.reset_passwords(false),
             b"sanitize-payload" => self.payload_flag = Some("sanitize-payload"),
             b"skip-sanitize-payload" => self.payload_flag = Some("skip-sanitize-payload"),
+            [b'r', b'o', b'l', b'e', b':' | b'=', ..] => {
+                return Err("Roles can only be given in files, and only to users");
+            }
             b"clearselectors" => self.further.clear(),
             b"reset" => *self = User { payload_flag: Some("sanitize-payload"), ..User::new(grammar) },
             _ => self.apply_prefixed(rule, grammar)?,
@@ -134,8 +143,7 @@ impl User {
         words.extend(self.flags().into_iter().map(Vec::from));
         words.extend(self.passwords().map(|hash| format!("#{hash}").into_bytes()));
         words.extend(self.root.rules());
-        for selector in &self.further {
-            let text = [b"(", &selector.rules().join(&b' ')[..], b")"].concat();
+        for text in self.further.iter().map(Selector::text) {
             words.extend(text.split(|byte| *byte == b' ').map(<[u8]>::to_vec));
         }
         words

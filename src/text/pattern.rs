@@ -29,6 +29,18 @@ pub enum Case {
 
 /// Whether the pattern matches the whole text.
 pub fn matches(pattern: &[u8], text: &[u8], case: Case) -> bool {
+    matches_while(pattern, text, case, |_| true)
+}
+
+/// [`matches`] with a limit on its work. `may_spend` gets the number of bytes of the pattern that a step has read. If it
+/// returns false, the text does not match.
+#[inline]
+pub fn matches_while(
+    pattern: &[u8],
+    text: &[u8],
+    case: Case,
+    mut may_spend: impl FnMut(usize) -> bool,
+) -> bool {
     if text.is_empty() {
         return pattern.is_empty();
     }
@@ -42,35 +54,39 @@ pub fn matches(pattern: &[u8], text: &[u8], case: Case) -> bool {
             if at == pattern.len() {
                 return true;
             }
+            if !may_spend(1) {
+                return false;
+            }
             star = Some((at, read));
             continue;
         }
         match element(&pattern[at..], text[read], case) {
-            Some(length) => {
+            (length, _) if !may_spend(length) => return false,
+            (length, true) => {
                 at += length;
                 read += 1;
             }
-            None => {
+            (_, false) => {
                 let Some((after, tried)) = star else { return false };
                 (at, read) = (after, tried + 1);
                 star = Some((after, read));
             }
         }
     }
-    pattern[at..].iter().all(|byte| *byte == b'*')
+    pattern[at..].iter().all(|byte| *byte == b'*' && may_spend(1))
 }
 
-/// The length of the first element of the pattern, if it matches `byte`. The element must not be `*`.
-fn element(pattern: &[u8], byte: u8, case: Case) -> Option<usize> {
+/// The length of the first element of the pattern, and whether it matches `byte`. The element must not be `*`.
+fn element(pattern: &[u8], byte: u8, case: Case) -> (usize, bool) {
     match pattern {
-        [] => None,
-        [b'?', ..] => Some(1),
+        [] => (1, false),
+        [b'?', ..] => (1, true),
         [b'[', rest @ ..] => {
             let (length, matched) = class(rest, byte, case);
-            matched.then_some(length + 1)
+            (length + 1, matched)
         }
-        [b'\\', escaped, ..] => same(*escaped, byte, case).then_some(2),
-        [literal, ..] => same(*literal, byte, case).then_some(1),
+        [b'\\', escaped, ..] => (2, same(*escaped, byte, case)),
+        [literal, ..] => (1, same(*literal, byte, case)),
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::account::{Account, Commands, Shortcut};
 use super::{names, needs};
 use crate::acl::log::Reason;
-use crate::acl::{Access, Allowed, Selector, User};
+use crate::acl::{Access, Allowed, Budget, Selector, User};
 use crate::engine::command::{Command, Flag};
 use crate::engine::key_flags::VARIABLE_FLAGS;
 use crate::engine::table::{CommandId, CommandTable, Row};
@@ -77,24 +77,30 @@ impl Account {
     }
 
     fn answers<'a>(&self, question: Question<'a>) -> impl Iterator<Item = (&Selector, Option<Denial<'a>>)> {
+        let mut budget = Budget::default();
         self.rules.selectors().zip(&self.allowed).map(move |(selector, allowed)| match self.is_unrestricted {
             true => (selector, None),
-            false => (selector, question.put_to(selector, allowed)),
+            false => (selector, question.put_to(selector, allowed, &mut budget)),
         })
     }
 
     /// Whether a subscription may stay.
     pub(super) fn may_hear(&self, name: &[u8], is_pattern: bool) -> bool {
-        self.rules.selectors().any(|selector| has_channel(selector, name, is_pattern))
+        let mut budget = Budget::default();
+        self.rules.selectors().any(|selector| has_channel(selector, name, is_pattern, &mut budget))
     }
 }
 
 impl<'a> Question<'a> {
-    fn put_to(self, selector: &Selector, allowed: &Commands) -> Option<Denial<'a>> {
+    fn put_to(self, selector: &Selector, allowed: &Commands, budget: &mut Budget) -> Option<Denial<'a>> {
+        // Each selector searches the arguments for keys.
+        if !budget.spend(self.request.len()) {
+            return Some(self.denied(Reason::Command));
+        }
         self.denied_database(selector)
             .or_else(|| (!allowed.allows(self.id, self.request)).then(|| self.denied(Reason::Command)))
-            .or_else(|| self.denied_key(selector))
-            .or_else(|| self.denied_channel(selector))
+            .or_else(|| self.denied_key(selector, budget))
+            .or_else(|| self.denied_channel(selector, budget))
     }
 
     fn denied(self, reason: Reason) -> Denial<'a> {
@@ -112,25 +118,26 @@ impl<'a> Question<'a> {
         is_denied.then(|| self.denied(Reason::Database))
     }
 
-    fn denied_key(self, selector: &Selector) -> Option<Denial<'a>> {
+    fn denied_key(self, selector: &Selector, budget: &mut Budget) -> Option<Denial<'a>> {
         let mut keys = needs::keys(self.command, self.request).enumerate();
-        let (passed, (object, _)) = keys.find(|(_, (key, access))| !selector.keys.allows(key, *access))?;
+        let (passed, (object, _)) =
+            keys.find(|(_, (key, access))| !selector.keys.allows_within(key, *access, budget))?;
         Some(Denial { reason: Reason::Key, passed, object })
     }
 
-    fn denied_channel(self, selector: &Selector) -> Option<Denial<'a>> {
+    fn denied_channel(self, selector: &Selector, budget: &mut Budget) -> Option<Denial<'a>> {
         let mut channels = self.request.iter().skip(1).take(needs::channel_count(self.command)).enumerate();
-        let (passed, object) =
-            channels.find(|(_, name)| !has_channel(selector, name, self.command.name == "psubscribe"))?;
+        let (passed, object) = channels
+            .find(|(_, name)| !has_channel(selector, name, self.command.name == "psubscribe", budget))?;
         Some(Denial { reason: Reason::Channel, passed, object })
     }
 }
 
-fn has_channel(selector: &Selector, name: &[u8], is_pattern: bool) -> bool {
+fn has_channel(selector: &Selector, name: &[u8], is_pattern: bool, budget: &mut Budget) -> bool {
     if is_pattern {
-        selector.channels.allows_pattern(name)
+        budget.spend(name.len()) && selector.channels.allows_pattern(name)
     } else {
-        selector.channels.allows(name, Access::FULL)
+        selector.channels.allows_within(name, Access::FULL, budget)
     }
 }
 
