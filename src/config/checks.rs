@@ -24,6 +24,14 @@ pub(super) fn append_dir_name(name: &[u8]) -> Result<(), String> {
     filled_name(name, "appenddirname", "dirname")
 }
 
+/// For a parameter that is not supported, and without which the server would be less protected or have other data.
+pub(super) fn unset(value: &[u8]) -> Result<(), String> {
+    match value {
+        [] => Ok(()),
+        _ => Err("This parameter is not supported yet, and it is not safe to ignore".to_owned()),
+    }
+}
+
 pub(super) fn host_name(name: &[u8]) -> Result<(), String> {
     const LENGTH_MAX: usize = 255;
     if name.len() > LENGTH_MAX {

@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use super::cluster::BUS_PROTECTION;
 use super::error::{ConfigError, Place, Warning};
 use super::kinds::{Origin, UNBALANCED};
-use super::row::{Row, Support};
 use super::rows;
 use super::sentinel::{self, SentinelDirective};
 use super::store::{Config, Rename};
@@ -54,6 +54,9 @@ impl Config {
         };
         for (source, text) in sources {
             loader.text(source, text)?;
+        }
+        if let Some(place) = loader.config.places.get(BUS_PROTECTION) {
+            loader.config.check_bus().map_err(|reason| place.error(reason))?;
         }
         loader.acl_file()?;
         // `Config::check_users` looks at the names of commands later.
@@ -124,6 +127,11 @@ impl Loader<'_> {
                 });
                 Ok(())
             }
+            (b"role", [name, rules @ ..]) => {
+                let (place, name, rules) = (place.clone(), name.clone(), rules.to_vec());
+                self.users.push(UserLine { place, name, rules, home: Home::Role });
+                Ok(())
+            }
             (b"loadmodule", [_, ..]) => {
                 Err("Modules are not supported. Remove this line to start without the commands of this \
                      module"
@@ -180,25 +188,16 @@ impl Loader<'_> {
         let replaces = row.name == "save" && std::mem::take(&mut self.is_behind_include);
         let origin = if self.seen.insert(row.name) || replaces { Origin::First } else { Origin::Further };
         self.config.assign(row, &args, origin)?;
-        if let "dir" | "logfile" | "io-threads" = row.name {
+        if let "dir" | "logfile" | "io-threads" | BUS_PROTECTION = row.name {
             self.config.places.insert(row.name, place.clone());
         }
         if row.name == "aclfile" {
             self.acl_file_at = Some(place.clone());
         }
-        self.warn_without_effect(place, row);
+        if let Some(reason) = row.warning(&self.config.show(row)) {
+            self.warn(place, reason);
+        }
         Ok(())
-    }
-
-    fn warn_without_effect(&mut self, place: &Place, row: &Row) {
-        if self.config.show(row) == row.default.as_bytes() {
-            return;
-        }
-        match row.support() {
-            Support::Supported => {}
-            Support::NotYet => self.warn(place, NOT_YET),
-            Support::Moot => self.warn(place, MOOT),
-        }
     }
 
     fn warn(&mut self, place: &Place, reason: &'static str) {
@@ -273,12 +272,11 @@ pub(crate) fn is_variable(word: &[u8]) -> bool {
 }
 
 /// Directives that are not parameters.
-const KNOWN_OTHERS: [&[u8]; 5] = [b"include", b"rename-command", b"user", b"loadmodule", b"sentinel"];
+const KNOWN_OTHERS: [&[u8]; 6] =
+    [b"role", b"include", b"rename-command", b"user", b"loadmodule", b"sentinel"];
 
 const NOT_A_SENTINEL: &str =
     "sentinel directive while not in sentinel mode. Start a sentinel with the option '--sentinel'";
-const NOT_YET: &str = "is not supported yet and has no effect";
-const MOOT: &str = "does not apply to Seawall and has no effect";
 
 /// Why a directive failed: by itself, or because of an error in an included file.
 enum Fault {
@@ -310,7 +308,9 @@ impl From<&str> for Fault {
 /// Removes passwords from the text that messages show. `line` begins with the directive's name.
 fn hide_secret(place: &mut Place, line: &[u8]) {
     let name = line.split(|byte| byte.is_ascii_whitespace()).next().unwrap_or_default();
-    let is_secret = name.eq_ignore_ascii_case(b"user") || rows::find(name).is_some_and(|(row, _)| row.secret);
+    let is_secret = name.eq_ignore_ascii_case(b"user")
+        || name.eq_ignore_ascii_case(b"role")
+        || rows::find(name).is_some_and(|(row, _)| row.secret);
     if is_secret {
         place.text = format!("{} (hidden)", String::from_utf8_lossy(name));
     }

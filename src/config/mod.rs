@@ -18,6 +18,7 @@ pub mod kinds;
 mod lists;
 pub mod parameter_value;
 mod rewrite;
+mod roles;
 pub mod row;
 pub mod rows;
 pub mod sentinel;

@@ -142,11 +142,11 @@ impl ParameterValue for KeyspaceEvents {
         self.letters()
     }
 
-    /// Redis does not show `n` after `A`, although it publishes these events.
+    /// Redis does not show `n`, `o` and `c` after `A`, although it publishes these events.
     fn answer(&self) -> Vec<u8> {
         let letters = self.letters();
         let hides = letters.contains(&b'A');
-        letters.into_iter().filter(|letter| !hides || *letter != b'n').collect()
+        letters.into_iter().filter(|letter| !hides || !b"noc".contains(letter)).collect()
     }
     fn read(&mut self, text: &[u8]) -> bool {
         take(self, KeyspaceEvents::from_letters(text))

@@ -1,8 +1,8 @@
 //! A row declares one parameter: names, kind of value, default, when it may change, and the field that holds
 //! it.
 //!
-//! A parameter without a field is accepted, kept as text and shown, but usually has no effect
-//! (see `looked_up`).
+//! A parameter either works, or the log says that it has no effect ([`Row::warning`]). `tests/config/effects.rs` checks
+//! that the code reads every parameter that is said to work.
 use super::kinds::Kind;
 use super::parameter_value::ParameterValue;
 use super::settings::Settings;
@@ -10,6 +10,8 @@ use super::settings::Settings;
 /// Access to a typed field.
 #[derive(Clone, Copy)]
 pub struct Field {
+    /// Its path in the settings, such as `cluster.port`.
+    pub path: &'static str,
     /// Borrows the field.
     pub get: fn(&Settings) -> &dyn ParameterValue,
     /// Borrows the field to change it.
@@ -20,6 +22,7 @@ pub struct Field {
 macro_rules! field {
     ($($name:ident).+) => {
         $crate::config::row::Field {
+            path: stringify!($($name).+),
             get: |settings| &settings.$($name).+,
             get_mut: |settings| &mut settings.$($name).+,
         }
@@ -112,7 +115,25 @@ pub struct Row {
     pub looked_up: bool,
     /// What the node must do after a change.
     pub apply: Apply,
+    /// Values of newer servers that are kept and shown, each with the value that is in force instead.
+    pub substitutes: &'static [Substitute],
 }
+
+/// A value that is accepted, but acts as another.
+#[derive(Clone, Copy)]
+pub struct Substitute {
+    /// The value as it is given and shown.
+    pub given: &'static str,
+    /// The value that is in force.
+    pub used: &'static str,
+    /// What the log says about it, if the two differ in meaning.
+    pub warning: Option<&'static str>,
+}
+
+const NOT_YET: &str = "is not supported yet and has no effect";
+const MOOT: &str = "does not apply to Seawall and has no effect";
+const SUBKEYS: &str =
+    "asks for notifications about fields (S, T, I, V), which are not supported yet and have no effect";
 
 impl Row {
     /// A listed, mutable parameter without a field.
@@ -130,6 +151,30 @@ impl Row {
             moot: false,
             looked_up: false,
             apply: Apply::Nothing,
+            substitutes: &[],
+        }
+    }
+
+    pub(super) const fn substitutes(mut self, values: &'static [Substitute]) -> Self {
+        self.substitutes = values;
+        self
+    }
+
+    pub(super) fn substitute(&self, value: &[u8]) -> Option<&'static Substitute> {
+        self.substitutes.iter().find(|known| known.given.as_bytes().eq_ignore_ascii_case(value))
+    }
+
+    /// What the log says if the parameter has this canonical value, and that has no effect or only a part of it.
+    pub fn warning(&self, value: &[u8]) -> Option<&'static str> {
+        let names_subkeys = || value.iter().any(|letter| b"STIV".contains(letter));
+        match self.support() {
+            _ if value == self.default.as_bytes() => None,
+            Support::NotYet => Some(NOT_YET),
+            Support::Moot => Some(MOOT),
+            Support::Supported if matches!(self.kind, Kind::KeyspaceEvents) => {
+                names_subkeys().then_some(SUBKEYS)
+            }
+            Support::Supported => self.substitute(value)?.warning,
         }
     }
 
@@ -186,9 +231,9 @@ impl Row {
     /// Whether the server acts on this parameter.
     pub fn support(&self) -> Support {
         match self.field {
+            _ if self.moot => Support::Moot,
             Some(_) => Support::Supported,
             None if self.looked_up => Support::Supported,
-            None if self.moot => Support::Moot,
             None => Support::NotYet,
         }
     }

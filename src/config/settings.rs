@@ -173,6 +173,10 @@ pub struct Settings {
     pub busy_reply_threshold_ms: u64,
     /// Maximum number of entries in the slow log.
     pub slowlog_max_len: u64,
+    /// Maximum number of arguments in an entry of the slow log.
+    pub slowlog_entry_max_argc: usize,
+    /// Maximum length of an argument in an entry of the slow log.
+    pub slowlog_entry_max_string_bytes: usize,
     /// Requests larger than this enter the log of large requests; -1 logs none.
     pub commandlog_request_larger_than_bytes: i64,
     /// Maximum number of entries in the log of large requests.

@@ -74,7 +74,7 @@ impl Changes {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Config {
     settings: Settings,
-    /// Values of parameters without a field, if they differ from the default.
+    /// Values of parameters without a field, if they differ from the default, and values that have a substitute.
     stored: BTreeMap<&'static str, Stored>,
     /// Commands to rename, in this order.
     pub renames: Vec<Rename>,
@@ -84,6 +84,8 @@ pub struct Config {
     pub sentinel: Option<Vec<SentinelDirective>>,
     /// All users. The default user is always among them, without the password of `requirepass`.
     pub(super) users: Users,
+    /// The estimated memory of all users but the default one.
+    pub(super) users_bytes: usize,
     /// The users as included files have them.
     pub(super) included_users: Users,
     /// The default user before the ACL file was read, if a line had declared it.
@@ -128,6 +130,7 @@ impl Default for Config {
             places: BTreeMap::new(),
             sentinel: None,
             users: Users::from([(DEFAULT.to_vec(), Arc::new(User::unrestricted()))]),
+            users_bytes: 0,
             included_users: Users::new(),
             configured_default: None,
             user_places: BTreeMap::new(),
@@ -247,8 +250,18 @@ impl Config {
                 next.take_passwords(&User::unrestricted());
             }
         }
+        next.check_bus_change(self)?;
         *self = next;
         Ok(changes)
+    }
+
+    /// Log lines about the changed parameters that have no effect. They show no values, which may be passwords.
+    pub fn warnings(&self, changes: &Changes) -> Vec<String> {
+        let warning = |changed: &Changed| {
+            let (row, name) = rows::find(changed.name.as_bytes())?;
+            Some(format!("CONFIG SET: '{name}' {}", row.warning(&self.show(row))?))
+        };
+        changes.list.iter().filter_map(warning).collect()
     }
 
     /// Restores the values from before a [`Config::set`].
@@ -295,26 +308,36 @@ impl Config {
 
     /// The canonical text of a parameter's value.
     pub(super) fn show(&self, row: &Row) -> Vec<u8> {
-        match &row.field {
-            Some(field) => (field.get)(&self.settings).show(),
-            None => self.stored.get(row.name).map_or(row.default.as_bytes(), |stored| &stored.text).to_vec(),
+        match (self.stored.get(row.name), &row.field) {
+            (Some(stored), _) => stored.text.clone(),
+            (None, Some(field)) => (field.get)(&self.settings).show(),
+            (None, None) => row.default.into(),
         }
     }
 
     /// The value as CONFIG GET returns it.
     fn answer(&self, row: &Row) -> Vec<u8> {
-        row.field.as_ref().map_or_else(|| self.show(row), |field| (field.get)(&self.settings).answer())
+        let field = row.field.filter(|_| !self.stored.contains_key(row.name));
+        field.map_or_else(|| self.show(row), |field| (field.get)(&self.settings).answer())
     }
 
     /// Sets a parameter from the given arguments.
     pub(super) fn assign(&mut self, row: &Row, args: &[&[u8]], origin: Origin) -> Result<(), String> {
+        if let [arg] = args
+            && let Some(substitute) = row.substitute(arg)
+        {
+            return self.write(row, substitute.given.into());
+        }
         let text = row.kind.parse(args, &self.show(row), origin)?;
         self.write(row, text)
     }
 
     /// Sets a parameter from a canonical text.
     fn write(&mut self, row: &Row, text: Vec<u8>) -> Result<(), String> {
-        if let Some(field) = &row.field {
+        if let Some(substitute) = row.substitute(&text) {
+            self.write(row, substitute.used.into())?;
+        } else if let Some(field) = &row.field {
+            self.stored.remove(row.name);
             let fits = (field.get_mut)(&mut self.settings).read(&text);
             // The kind has checked ranges already. What can still fail is text that is not UTF-8.
             return if fits { Ok(()) } else { Err("argument must be valid UTF-8".to_owned()) };

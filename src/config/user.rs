@@ -12,7 +12,33 @@ use crate::acl::{DEFAULT, Grammar, Known, PasswordHash, User};
 /// Users by name. They are shared, because each CONFIG SET copies the configuration.
 pub(super) type Users = BTreeMap<Vec<u8>, Arc<User>>;
 
+/// A client that has not logged in cannot send a longer name.
+const NAME_BYTES_MAX: usize = 16 << 10;
+/// The limit on the estimated memory of all users: about 100,000 with a few rules each.
+const USERS_BYTES_MAX: usize = 256 << 20;
+
 impl Config {
+    /// Checks that a new or changed user fits the limits on names and on all users together.
+    pub fn check_room(&self, name: &[u8], user: &User) -> Result<(), &'static str> {
+        if name.len() > NAME_BYTES_MAX {
+            return Err("Usernames can't be longer than 16 KB");
+        }
+        let fits = self.bytes_with(name, Some(user)) <= USERS_BYTES_MAX;
+        if fits { Ok(()) } else { Err("All users together can't take more than 256 MB") }
+    }
+
+    /// What `users_bytes` would be if this user were replaced or removed.
+    fn bytes_with(&self, name: &[u8], user: Option<&User>) -> usize {
+        let bytes =
+            |user: Option<&User>| user.filter(|_| name != DEFAULT).map_or(0, |user| user.memory_bytes(name));
+        self.users_bytes - bytes(self.users.get(name).map(Arc::as_ref)) + bytes(user)
+    }
+
+    pub(super) fn insert_user(&mut self, name: &[u8], user: Arc<User>) {
+        self.users_bytes = self.bytes_with(name, Some(&user));
+        self.users.insert(name.to_vec(), user);
+    }
+
     /// The user with this name.
     pub fn user(&self, name: &[u8]) -> Option<Arc<User>> {
         let mut user = self.users.get(name)?.clone();
@@ -36,11 +62,12 @@ impl Config {
         if name == DEFAULT && self.required_password().is_some_and(|hash| !user.has_password(hash)) {
             self.requirepass.0.clear();
         }
-        self.users.insert(name.to_vec(), Arc::new(user));
+        self.insert_user(name, Arc::new(user));
     }
 
     /// Removes a user other than the default one. False if there was none.
     pub fn remove_user(&mut self, name: &[u8]) -> bool {
+        self.users_bytes = self.bytes_with(name, None);
         name != DEFAULT && self.users.remove(name).is_some()
     }
 

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use super::error::{ConfigError, Place, Warning};
+use super::roles::Roles;
 use super::store::Config;
 use crate::acl::{DEFAULT, Known, Patterns, User, is_word};
 use crate::text::lines::{decode, lines};
@@ -16,7 +17,7 @@ const OVERRIDES: &str = "overrides what another file says of this user. Remove t
 const GETS_CHANNELS: &str =
     "grants no Pub/Sub channels, but all commands and keys, so it gets all channels too";
 
-/// A line `user NAME RULE...`.
+/// A line `user NAME RULE...` or `role NAME RULE...`.
 pub(super) struct UserLine {
     pub place: Place,
     pub name: Vec<u8>,
@@ -30,6 +31,8 @@ pub(super) enum Home {
     Main,
     Included,
     AclFile,
+    /// Any file: the line declares a role.
+    Role,
 }
 
 /// Splits an ACL file. Its messages show nothing of a line, which may have a password anywhere.
@@ -44,6 +47,9 @@ pub(super) fn split_file(source: &str, text: &[u8]) -> Result<Vec<UserLine>, Con
             rules: rules.to_vec(),
             home: Home::AclFile,
         }),
+        [keyword, name, rules @ ..] if keyword.eq_ignore_ascii_case(b"role") => {
+            Ok(UserLine { place: place(number), name: name.clone(), rules: rules.to_vec(), home: Home::Role })
+        }
         _ => Err(place(number).error("Lines of an ACL file must start with the user keyword and a username")),
     };
     all.filter(|(line, _)| !matches!(line, [] | [b'#', ..])).map(split).collect()
@@ -75,10 +81,11 @@ impl Config {
     pub fn load_users(&mut self, text: &[u8], known: Known<'_>) -> Result<Vec<Warning>, ConfigError> {
         let mut next = self.clone();
         next.users.retain(|name, _| name == DEFAULT);
+        next.users_bytes = 0;
         next.user_places.clear();
         let lines = split_file(&self.aclfile, text)?;
         if let Some((user, place)) = &self.configured_default
-            && lines.iter().any(|line| line.name == DEFAULT)
+            && lines.iter().any(|line| line.name == DEFAULT && line.home != Home::Role)
         {
             next.declare(DEFAULT, user.clone(), place, Home::Main);
         }
@@ -93,8 +100,9 @@ impl Config {
         known: Known<'_>,
     ) -> Result<Vec<Warning>, ConfigError> {
         let mut warnings = Vec::new();
-        for line in lines {
-            let mut user = self.declared(line, known).map_err(|reason| line.place.error(reason))?;
+        let roles = Roles::read(lines, self.grammar(known))?;
+        for line in lines.iter().filter(|line| line.home != Home::Role) {
+            let mut user = self.declared(line, &roles, known).map_err(|reason| line.place.error(reason))?;
             let mut reasons = Vec::new();
             if line.name == DEFAULT {
                 reasons.extend(
@@ -117,7 +125,7 @@ impl Config {
         if home != Home::AclFile && name == DEFAULT {
             self.configured_default = Some((user.clone(), place.clone()));
         }
-        self.users.insert(name.to_vec(), user);
+        self.insert_user(name, user);
         self.user_places.insert(name.to_vec(), place.clone());
     }
 
@@ -125,13 +133,15 @@ impl Config {
     fn declared(
         &self,
         UserLine { place, name, rules, .. }: &UserLine,
+        roles: &Roles<'_>,
         known: Known<'_>,
     ) -> Result<User, String> {
         if name.is_empty() || !is_word(name) {
             return Err("Usernames can't be empty, or contain spaces or null characters".to_owned());
         }
-        let (grammar, rules) = (self.grammar(known), rules.iter().map(Vec::as_slice).collect::<Vec<_>>());
+        let (grammar, rules) = (self.grammar(known), roles.expand(rules)?);
         let user = User::new(grammar).with(&rules, grammar).map_err(|e| e.message())?;
+        self.check_room(name, &user)?;
         let adds_passwords =
             name == DEFAULT && is_administrator(&user) && is_administrator(&self.users[DEFAULT]);
         match self.user_places.get(name).filter(|first| first.source == place.source && !adds_passwords) {

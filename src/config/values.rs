@@ -40,15 +40,27 @@ choices! {
         VolatileRandom = "volatile-random",
         /// The key that would expire soonest.
         VolatileTtl = "volatile-ttl",
+        /// The least recently modified key among those with an expiry.
+        VolatileLrm = "volatile-lrm",
         /// The least recently used key.
         AllkeysLru = "allkeys-lru",
         /// The least frequently used key.
         AllkeysLfu = "allkeys-lfu",
         /// Any key.
         AllkeysRandom = "allkeys-random",
+        /// The least recently modified key.
+        AllkeysLrm = "allkeys-lrm",
         /// Nothing is evicted: writes that need memory are refused.
         #[default]
         Noeviction = "noeviction",
+    }
+}
+
+impl MaxmemoryPolicy {
+    /// Whether reading a key counts as a use of it.
+    #[inline]
+    pub fn counts_reads(self) -> bool {
+        !matches!(self, Self::VolatileLrm | Self::AllkeysLrm)
     }
 }
 
@@ -158,6 +170,10 @@ choices! {
         /// Directly from the socket, into separate databases. The old data is kept meanwhile, and served if
         /// it has the same replication ID.
         SwapDb = "swapdb",
+        /// Directly from the socket, after the old data was dropped.
+        FlushDb = "flushdb",
+        /// Valkey's name for `flushdb`.
+        FlushBeforeLoad = "flush-before-load",
     }
 }
 
@@ -296,17 +312,16 @@ impl OutputLimits {
 
 /// Which keyspace events are published, and how. Each letter of [`KeyspaceEvents::LETTERS`] is a bit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct KeyspaceEvents(u16);
+pub struct KeyspaceEvents(u32);
 
 impl KeyspaceEvents {
-    /// The letters, in the order of the bits. Those before `K` are classes of events. `K` publishes to the
-    /// channel of the
-    /// key, `E` to that of the event.
-    pub const LETTERS: &'static [u8] = b"g$lshzxetdnmKE";
-    /// The letter `A` means all classes except `n` and `m`.
-    const ALL: u16 = (1 << 10) - 1;
-    const BY_KEY: u16 = 1 << 12;
-    const BY_EVENT: u16 = 1 << 13;
+    /// The letters, in the order of the bits. `K` publishes to the channel of the key, `E` to that of the
+    /// event. `S`, `T`, `I` and `V` are Redis 8.8's channels for fields, and are only kept. The others are classes.
+    pub const LETTERS: &'static [u8] = b"g$lshzxetdnmKEocaSTIV";
+    /// The letter `A` means all classes except `n`, `m`, `o` and `c`.
+    const ALL: u32 = (1 << 10) - 1;
+    const BY_KEY: u32 = 1 << 12;
+    const BY_EVENT: u32 = 1 << 13;
 
     /// Reads letters; `None` if one is unknown.
     pub fn from_letters(letters: &[u8]) -> Option<Self> {
@@ -317,14 +332,13 @@ impl KeyspaceEvents {
         letters.iter().try_fold(0, |bits, letter| Some(bits | bit(letter)?)).map(KeyspaceEvents)
     }
 
-    /// The letters in canonical order. It is Redis's order, except that Redis omits `n` after `A`, and so
-    /// loses it on
-    /// CONFIG REWRITE.
+    /// The letters in canonical order. It is Redis's order, except that Redis omits `n`, `o` and `c` after `A`,
+    /// and so loses them on CONFIG REWRITE.
     pub fn letters(self) -> Vec<u8> {
         let all = self.0 & Self::ALL == Self::ALL;
         let set = |letter: &u8| Self::from_letters(&[*letter]).is_some_and(|one| self.0 & one.0 == one.0);
-        let classes: &[u8] = if all { b"A" } else { &Self::LETTERS[..10] };
-        classes.iter().chain(b"nKEm").copied().filter(set).collect()
+        let classes: &[u8] = if all { b"A" } else { b"g$lshzxetda" };
+        classes.iter().chain(b"nocKEmSTIV").copied().filter(set).collect()
     }
 
     /// Whether nothing is published.

@@ -13,12 +13,12 @@ pub(super) fn access(config: &Config) -> Access {
     }
 }
 
-/// Converts the configured policy to that of the keyspace.
+/// Converts the configured policy to that of the keyspace. LRM is LRU with clocks that reads do not set.
 pub(super) fn policy(configured: MaxmemoryPolicy) -> Policy {
     match configured {
         MaxmemoryPolicy::Noeviction => Policy::NoEviction,
-        MaxmemoryPolicy::AllkeysLru => Policy::AllKeysLru,
-        MaxmemoryPolicy::VolatileLru => Policy::VolatileLru,
+        MaxmemoryPolicy::AllkeysLru | MaxmemoryPolicy::AllkeysLrm => Policy::AllKeysLru,
+        MaxmemoryPolicy::VolatileLru | MaxmemoryPolicy::VolatileLrm => Policy::VolatileLru,
         MaxmemoryPolicy::AllkeysLfu => Policy::AllKeysLfu,
         MaxmemoryPolicy::VolatileLfu => Policy::VolatileLfu,
         MaxmemoryPolicy::AllkeysRandom => Policy::AllKeysRandom,

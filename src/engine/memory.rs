@@ -225,8 +225,11 @@ impl Engine {
 
     /// Whether the `maxmemory-policy` uses access clocks, so that they are worth saving.
     pub fn saves_use(&self) -> bool {
-        use MaxmemoryPolicy::{AllkeysLfu, AllkeysLru, VolatileLfu, VolatileLru};
-        matches!(self.config.maxmemory_policy, AllkeysLfu | AllkeysLru | VolatileLfu | VolatileLru)
+        use MaxmemoryPolicy::{AllkeysLfu, AllkeysLrm, AllkeysLru, VolatileLfu, VolatileLrm, VolatileLru};
+        matches!(
+            self.config.maxmemory_policy,
+            AllkeysLfu | AllkeysLrm | AllkeysLru | VolatileLfu | VolatileLrm | VolatileLru
+        )
     }
 
     /// Applies a change of the memory parameters.

@@ -41,6 +41,10 @@ pub enum Class {
     New = 10,
     /// `m`: lookups of keys that do not exist.
     KeyMiss = 11,
+    /// `o`: keys whose value was replaced as a whole.
+    Overwritten = 14,
+    /// `c`: keys whose value was replaced by one of another type.
+    TypeChanged = 15,
 }
 
 impl Engine {
@@ -146,6 +150,8 @@ mod tests {
             (Stream, b't'),
             (New, b'n'),
             (KeyMiss, b'm'),
+            (Overwritten, b'o'),
+            (TypeChanged, b'c'),
         ];
         for (class, letter) in classes {
             assert_eq!(KeyspaceEvents::LETTERS[class as usize], letter, "{class:?}");

@@ -30,14 +30,19 @@ impl Engine {
         out: &mut Vec<u8>,
         now: Now,
     ) -> Flow {
-        let start = out.len();
         let session = &mut self.sessions[client];
         session.active = now;
         let was_waiting = std::mem::take(&mut session.waiting);
         self.uncounted = false;
         session.commands += 1;
         let version = session.version;
-        let flow = match self.admit(client, request, prepared, now) {
+        let admitted = self.admit(client, request, prepared, now);
+        if self.tracking.is_on() && !matches!(admitted, Ok(Admitted::Wait(_))) {
+            // Keys that were evicted to make room are invalidated before the reply, which may depend on their absence.
+            out.append(&mut std::mem::take(&mut self.sessions[client].outbox));
+        }
+        let start = out.len();
+        let flow = match admitted {
             Ok(Admitted::Queue(command)) => {
                 self.sessions[client].last_command = command.name;
                 self.queue(client, request, prepared, out);
@@ -364,6 +369,7 @@ impl Engine {
             config.commandlog_reply_larger_than_bytes,
             config.commandlog_large_reply_max_len,
         );
+        self.slowlog.limit_entries(config.slowlog_entry_max_argc, config.slowlog_entry_max_string_bytes);
         let logs = [
             (&mut self.slowlog, (micros, config.slowlog_log_slower_than_us, config.slowlog_max_len)),
             (&mut self.large_requests, large_request),

@@ -5,9 +5,19 @@ use std::collections::VecDeque;
 
 use crate::runtime::UnixTime;
 
-/// The maximum number of arguments in an entry, and of bytes in an argument. Both are those of Redis.
-const ARGUMENTS_MAX: usize = 32;
-const ARGUMENT_BYTES_MAX: usize = 128;
+/// The maximum number of arguments in an entry, and of bytes in an argument.
+#[derive(Clone, Copy, Debug)]
+struct Limits {
+    arguments: usize,
+    argument_bytes: usize,
+}
+
+/// Those of Redis.
+impl Default for Limits {
+    fn default() -> Self {
+        Limits { arguments: 32, argument_bytes: 128 }
+    }
+}
 
 /// An entry of the log.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,9 +49,15 @@ pub struct CommandLog {
     entries: VecDeque<CommandLogEntry>,
     memory_bytes: usize,
     next_id: u64,
+    limits: Limits,
 }
 
 impl CommandLog {
+    /// Sets how many arguments new entries keep, and how many bytes of each.
+    pub fn limit_entries(&mut self, arguments: usize, argument_bytes: usize) {
+        self.limits = Limits { arguments, argument_bytes };
+    }
+
     /// Adds an entry. The oldest ones are removed if there are more than `length_max`.
     pub fn add<'a>(
         &mut self,
@@ -50,7 +66,7 @@ impl CommandLog {
         (time, figure): (UnixTime, u64),
         length_max: usize,
     ) {
-        let arguments = shortened(arguments);
+        let arguments = shortened(arguments, self.limits);
         let entry = CommandLogEntry { id: self.next_id, time, figure, arguments, peer, client_name };
         self.memory_bytes += entry.memory_bytes();
         self.entries.push_front(entry);
@@ -80,21 +96,22 @@ impl CommandLog {
 }
 
 /// Shortens a command that is too long. As in Redis, a text at the end says how much was left out.
-fn shortened<'a>(arguments: impl ExactSizeIterator<Item = &'a [u8]>) -> Vec<Vec<u8>> {
+fn shortened<'a>(arguments: impl ExactSizeIterator<Item = &'a [u8]>, limits: Limits) -> Vec<Vec<u8>> {
     let count = arguments.len();
-    let kept = if count > ARGUMENTS_MAX { ARGUMENTS_MAX - 1 } else { count };
-    let mut out: Vec<Vec<u8>> = arguments.take(kept).map(shortened_argument).collect();
+    let kept = if count > limits.arguments { limits.arguments.saturating_sub(1) } else { count };
+    let mut out: Vec<Vec<u8>> =
+        arguments.take(kept).map(|word| shortened_argument(word, limits.argument_bytes)).collect();
     if kept < count {
         out.push(format!("... ({} more arguments)", count - kept).into_bytes());
     }
     out
 }
 
-fn shortened_argument(argument: &[u8]) -> Vec<u8> {
-    let Some(more) = argument.len().checked_sub(ARGUMENT_BYTES_MAX).filter(|more| *more > 0) else {
+fn shortened_argument(argument: &[u8], bytes_max: usize) -> Vec<u8> {
+    let Some(more) = argument.len().checked_sub(bytes_max).filter(|more| *more > 0) else {
         return argument.to_vec();
     };
-    let mut out = argument[..ARGUMENT_BYTES_MAX].to_vec();
+    let mut out = argument[..bytes_max].to_vec();
     out.extend_from_slice(format!("... ({more} more bytes)").as_bytes());
     out
 }
@@ -106,7 +123,7 @@ mod tests {
     #[test]
     fn long_commands_are_shortened_as_redis_does() {
         let words: Vec<Vec<u8>> = (0..40).map(|i| vec![b'x'; if i == 0 { 130 } else { 1 }]).collect();
-        let kept = shortened(words.iter().map(Vec::as_slice));
+        let kept = shortened(words.iter().map(Vec::as_slice), Limits::default());
         assert_eq!(kept.len(), 32);
         assert!(kept[0].ends_with(b"x... (2 more bytes)"));
         assert_eq!(kept[31], b"... (9 more arguments)");

@@ -190,10 +190,7 @@ const REASONS: [(&str, &str); 49] = [
         "Invalid oom-score-adj-values, elements must be between -2000 and 2000.",
     ),
     ("shutdown-on-sigterm save nosave", "shutdown options SAVE and NOSAVE can't be used simultaneously"),
-    (
-        "shutdown-on-sigint x",
-        "argument(s) must be one of the following: default, save, nosave, now, force, safe, failover",
-    ),
+    ("shutdown-on-sigint x", "argument(s) must be one of the following: default, save, nosave, now, force"),
     (
         "latency-tracking-info-percentiles 101",
         "latency-tracking-info-percentiles parameters should sit between [0.0,100.0]",

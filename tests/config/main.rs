@@ -5,9 +5,11 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "some tests start real processes")]
 
 mod arguments;
+mod effects;
 mod files;
 mod get_and_set;
 mod moving;
+mod newer;
 mod pipes;
 #[path = "../support/ports.rs"]
 mod ports;
@@ -19,6 +21,7 @@ mod reference_table;
 #[cfg(target_os = "linux")]
 mod restricted;
 mod rewriting;
+mod rule_limits;
 mod running;
 mod samples;
 mod sentinel;

@@ -109,6 +109,8 @@ fn store(call: &mut Call<'_>, result: Vec<u8>) {
     }
     let entry = call.entry(&target);
     let created = matches!(entry, Entry::Vacant(_));
+    let was_object =
+        matches!(&entry, Entry::Occupied(old) if matches!(old.entry().value(), Value::Object(_)));
     let replaced = match entry {
         Entry::Occupied(mut occupied) => occupied.set(NewValue::Heap(result), Expiry::Clear),
         Entry::Vacant(vacant) => {
@@ -117,5 +119,8 @@ fn store(call: &mut Call<'_>, result: Vec<u8>) {
         }
     };
     call.engine.discard_value(replaced);
+    if !created {
+        call.overwritten(call.db_index(), &target, was_object);
+    }
     call.written(created, Class::String, "set", &target);
 }

@@ -1,5 +1,6 @@
 //! RENAME, COPY and MOVE: they give a value another key or another database.
 
+use super::keys::type_name;
 use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
 use crate::engine::key_flags::{ACCESS, DELETE, INSERT, OW, RO, RW, UPDATE};
 use crate::engine::{Call, Class, Failure};
@@ -58,6 +59,7 @@ fn give_name(call: &mut Call<'_>, overwrite: bool) -> Result<bool, Failure> {
         call.refresh(&to);
         return Ok(false);
     }
+    let changes_type = changes_type(call, &from, call.db_index(), &to);
     let Entry::Occupied(entry) = call.entry(&from) else { return Err(Failure::NO_SUCH_KEY) };
     let entry = entry.remove();
     let old = call.db().insert_removed(&to, entry);
@@ -66,7 +68,16 @@ fn give_name(call: &mut Call<'_>, overwrite: bool) -> Result<bool, Failure> {
     call.changed(Class::Generic, "rename_from", &from);
     call.engine.key_changed(call.db_index(), &to, Some(call.client));
     call.event(Class::Generic, "rename_to", &to);
+    if let Some(changes_type) = changes_type {
+        call.overwritten(call.db_index(), &to, changes_type);
+    }
     Ok(true)
+}
+
+/// Whether the target has another type than the source. `None` if one of them does not exist.
+fn changes_type(call: &mut Call<'_>, from: &Key<'_>, db: usize, to: &Key<'_>) -> Option<bool> {
+    let old = type_name(call.peek_in(db, to).0?.value());
+    Some(old != type_name(call.peek(from).0?.value()))
 }
 
 pub(super) const COPY: Command = Command {
@@ -89,10 +100,14 @@ fn copy(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(SAME_PLACE);
     }
     let found = call.read(&from).0.is_some();
+    let changes_type = found.then(|| changes_type(call, &from, db, &to)).flatten();
     let copied = found && (call.peek_in(db, &to).0.is_none() || replace) && copy_entry(call, &from, db, &to);
     if copied {
         call.event_in(db, Class::New, "new", &to);
         call.changed_in(db, Class::Generic, "copy_to", &to);
+        if let Some(changes_type) = changes_type {
+            call.overwritten(db, &to, changes_type);
+        }
     } else if found {
         call.refresh_in(db, &to);
     }

@@ -83,6 +83,7 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::LOADING);
     }
     let changes = call.engine.config.set(&pairs, local).map_err(|e| Failure::new(e.to_string()))?;
+    call.engine.config.warnings(&changes).iter().for_each(|warning| tracing::warn!("{warning}"));
     call.engine.refresh_default_user();
     call.engine.refresh_cluster(call.now);
     if changes.ask_for(Apply::Memory) {

@@ -1,8 +1,15 @@
 //! Parameters of Cluster.
 use crate::config::checks::host_name;
+use crate::config::cluster::BUS_PROTECTION;
 use crate::config::kinds::{I32_MAX, I64_MAX, Kind, U32_MAX};
-use crate::config::row::{Row, field};
+use crate::config::row::{Row, Substitute, field};
 use crate::config::values::EndpointType;
+
+const IF_EMPTY: &[Substitute] = &[Substitute {
+    given: "if-empty",
+    used: "no",
+    warning: Some("has a value that is not supported yet, and acts as 'no'"),
+}];
 
 pub(super) const ROWS: &[Row] = &[
     Row::new("cluster-allow-pubsubshard-when-down", Kind::Bool, "yes")
@@ -26,6 +33,7 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("cluster-blacklist-ttl", Kind::int(0, U32_MAX), "60")
         .unlisted()
         .field(field!(cluster.blacklist_ttl_seconds)),
+    Row::new(BUS_PROTECTION, Kind::Bool, "no").unlisted().field(field!(cluster.bus_port_protected_mode)),
     Row::new("cluster-compatibility-sample-ratio", Kind::int(0, 100), "0").unlisted(),
     Row::new("cluster-config-file", Kind::Text, "nodes.conf").immutable().field(field!(cluster.config_file)),
     Row::new("cluster-config-save-behavior", Kind::Enum(&["sync", "best-effort"]), "sync").unlisted(),
@@ -44,7 +52,9 @@ pub(super) const ROWS: &[Row] = &[
         .field(field!(cluster.preferred_endpoint_type)),
     Row::new("cluster-replica-no-failover", Kind::Bool, "no")
         .aliases(&["cluster-slave-no-failover"])
-        .field(field!(cluster.replica_no_failover)),
+        .field(field!(cluster.replica_no_failover))
+        .substitutes(IF_EMPTY),
+    Row::new("cluster-replica-priority", Kind::int(0, U32_MAX), "0").unlisted(),
     Row::new("cluster-replica-validity-factor", Kind::int(0, I32_MAX), "10")
         .aliases(&["cluster-slave-validity-factor"])
         .field(field!(cluster.replica_validity_factor)),
@@ -52,5 +62,9 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("cluster-slot-migration-log-max-len", Kind::int(0, I64_MAX), "1000").unlisted(),
     Row::new("cluster-slot-migration-handoff-max-lag-bytes", Kind::memory(0, I64_MAX), "1048576").unlisted(),
     Row::new("cluster-slot-migration-write-pause-timeout", Kind::int(0, I64_MAX), "10000").unlisted(),
-    Row::new("cluster-slot-stats-enabled", Kind::Bool, "no").unlisted(),
+    Row::new("cluster-slot-stats-enabled", Kind::Flags(&["no", "yes", "cpu", "net", "mem"]), "no").unlisted(),
+    Row::new("cluster-message-gossip-perc", Kind::int(1, 100), "10").unlisted(),
+    Row::new("cluster-ping-interval", Kind::int(0, I64_MAX), "0").unlisted(),
+    Row::new("cluster-slot-migration-max-archived-tasks", Kind::int(1, I32_MAX), "32").unlisted(),
+    Row::new("cluster-slot-migration-sync-buffer-drain-timeout", Kind::int(0, I64_MAX), "60000").unlisted(),
 ];

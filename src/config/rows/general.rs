@@ -17,10 +17,10 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("commandlog-large-request-max-len", Kind::int(0, I64_MAX), "128")
         .unlisted()
         .field(field!(commandlog_large_request_max_len)),
-    Row::new("commandlog-reply-larger-than", Kind::int(-1, I64_MAX), "1048576")
+    Row::new("commandlog-reply-larger-than", Kind::memory(-1, I64_MAX), "1048576")
         .unlisted()
         .field(field!(commandlog_reply_larger_than_bytes)),
-    Row::new("commandlog-request-larger-than", Kind::int(-1, I64_MAX), "1048576")
+    Row::new("commandlog-request-larger-than", Kind::memory(-1, I64_MAX), "1048576")
         .unlisted()
         .field(field!(commandlog_request_larger_than_bytes)),
     Row::new("crash-log-enabled", Kind::Bool, "yes"),
@@ -28,7 +28,7 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("daemonize", Kind::Bool, "no").immutable().field(field!(daemonize)),
     Row::new("databases", Kind::int(1, I32_MAX), "16").immutable().field(field!(databases)),
     Row::new("dir", Kind::Text, "").protected().field(field!(dir)).apply(Apply::Directory),
-    Row::new("dynamic-hz", Kind::Bool, "yes").field(field!(dynamic_hz)),
+    Row::new("dynamic-hz", Kind::Bool, "yes").field(field!(dynamic_hz)).moot(),
     Row::new("extended-redis-compatibility", Kind::Bool, "no").unlisted().moot(),
     Row::new("hash-seed", Kind::Text, "").immutable().unlisted().moot(),
     Row::new("hide-user-data-from-log", Kind::Bool, "no").unlisted(),
@@ -57,6 +57,12 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("shutdown-on-sigint", Kind::Flags(SHUTDOWN), "default").looked_up(),
     Row::new("shutdown-on-sigterm", Kind::Flags(SHUTDOWN), "default").looked_up(),
     Row::new("shutdown-timeout", Kind::int(0, I32_MAX), "10").field(field!(shutdown_timeout_seconds)),
+    Row::new("slowlog-entry-max-argc", Kind::int(2, I32_MAX), "32")
+        .unlisted()
+        .field(field!(slowlog_entry_max_argc)),
+    Row::new("slowlog-entry-max-string-len", Kind::memory(1, I64_MAX), "128")
+        .unlisted()
+        .field(field!(slowlog_entry_max_string_bytes)),
     Row::new("slowlog-log-slower-than", Kind::int(-1, I64_MAX), "10000")
         .later_names(&["commandlog-execution-slower-than"])
         .field(field!(slowlog_log_slower_than_us)),
@@ -79,4 +85,10 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("lua-enable-deprecated-api", Kind::Bool, "no").immutable().unlisted().moot(),
     Row::new("use-exit-on-panic", Kind::Bool, "no").immutable().unlisted().moot(),
     Row::new("watchdog-period", Kind::int(0, I32_MAX), "0").unlisted(),
+    Row::new("hotkeys-sampling-percentage", Kind::int(1, 100), "1").unlisted(),
+    Row::new("hotkeys-top-k", Kind::int(0, I32_MAX), "0").unlisted(),
+    Row::new("hotkeys-window-seconds", Kind::int(1, I32_MAX), "1").unlisted(),
+    Row::new("debug-context", Kind::Text, "").unlisted().moot(),
+    Row::new("enable-debug-assert", Kind::Bool, "no").immutable().unlisted().moot(),
+    Row::new("lua-enable-insecure-api", Kind::Bool, "no").protected().unlisted().moot(),
 ];

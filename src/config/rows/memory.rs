@@ -14,19 +14,28 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("active-expire-effort", Kind::int(1, 10), "1").field(field!(active_expire_effort)),
     Row::new("activedefrag", Kind::Bool, "no").moot(),
     Row::new("activerehashing", Kind::Bool, "yes").moot(),
-    Row::new("disable-thp", Kind::Bool, "yes").immutable(),
+    Row::new("array-slice-size", Kind::int(256, 65_536), "4096").unlisted().moot(),
+    Row::new("array-sparse-kmax", Kind::int(0, 256), "10").unlisted().moot(),
+    Row::new("array-sparse-kmin", Kind::int(0, 256), "5").unlisted().moot(),
+    Row::new("disable-thp", Kind::Bool, "yes").immutable().looked_up(),
     Row::new("hash-max-listpack-entries", Kind::int(0, I64_MAX), "512")
         .aliases(&["hash-max-ziplist-entries"])
         .field(field!(hash_max_listpack_entries)),
     Row::new("hash-max-listpack-value", Kind::memory(0, I64_MAX), "64")
         .aliases(&["hash-max-ziplist-value"])
         .field(field!(hash_max_listpack_value_bytes)),
+    Row::new("hash-max-template-entries", Kind::int(0, I64_MAX), "0").unlisted().moot(),
+    Row::new("hash-min-template-entries", Kind::int(0, I64_MAX), "0").unlisted().moot(),
+    Row::new("hash-rdb-load-max-template-entries", Kind::int(0, I64_MAX), "0").unlisted().moot(),
+    Row::new("hash-rdb-load-min-template-entries", Kind::int(0, I64_MAX), "0").unlisted().moot(),
+    Row::new("hash-rdb-load-template-disassembly-threshold", Kind::int(0, I64_MAX), "0").unlisted().moot(),
     Row::new("hll-sparse-max-bytes", Kind::memory(0, I64_MAX), "3000").field(field!(hll_sparse_max_bytes)),
     Row::new("jemalloc-bg-thread", Kind::Bool, "yes").moot(),
+    Row::new("lazyexpire-nested-arbitrary-keys", Kind::Bool, "yes").unlisted(),
     Row::new("lazyfree-lazy-eviction", Kind::Bool, "no").field(field!(lazyfree_lazy_eviction)),
     Row::new("lazyfree-lazy-expire", Kind::Bool, "no").field(field!(lazyfree_lazy_expire)),
     Row::new("lazyfree-lazy-server-del", Kind::Bool, "no").field(field!(lazyfree_lazy_server_del)),
-    Row::new("lazyfree-lazy-user-del", Kind::Bool, "no").field(field!(lazyfree_lazy_user_del)),
+    Row::new("lazyfree-lazy-user-del", Kind::Bool, "no").field(field!(lazyfree_lazy_user_del)).moot(),
     Row::new("lazyfree-lazy-user-flush", Kind::Bool, "no").field(field!(lazyfree_lazy_user_flush)),
     Row::new("lfu-decay-time", Kind::int(0, I32_MAX), "1")
         .field(field!(lfu_decay_minutes))
@@ -43,11 +52,13 @@ pub(super) const ROWS: &[Row] = &[
         .field(field!(maxmemory_clients))
         .apply(Apply::Memory),
     Row::new("maxmemory-eviction-tenacity", Kind::int(0, 100), "10")
-        .field(field!(maxmemory_eviction_tenacity)),
+        .field(field!(maxmemory_eviction_tenacity))
+        .moot(),
     Row::new("maxmemory-policy", Kind::Enum(MaxmemoryPolicy::NAMES), "noeviction")
         .field(field!(maxmemory_policy))
         .apply(Apply::Memory),
     Row::new("maxmemory-samples", Kind::int(1, I32_MAX), "5").field(field!(maxmemory_samples)),
+    Row::new("maxmemory-scripts", Kind::MemoryOrPercent, "0").unlisted(),
     Row::new("oom-score-adj", Kind::Enum(OomScoreAdj::NAMES), "no")
         .field(field!(oom_score_adj))
         .apply(Apply::OomScore),

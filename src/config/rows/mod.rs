@@ -1,7 +1,7 @@
 //! All parameters, in one file for each section of redis.conf.
 //!
 //! Ranges, defaults and mutability are those of Redis 7.0.15. Rows that are not listed come from Redis 8.0
-//! and Valkey 9.1, or are hidden in Redis too.
+//! to 8.10 and Valkey 9.1 and 9.2, or are hidden in Redis too.
 use super::row::Row;
 
 mod cluster;

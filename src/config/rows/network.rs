@@ -47,4 +47,7 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("unixsocket", Kind::Text, "").immutable().field(field!(unixsocket)),
     Row::new("unixsocketgroup", Kind::Text, "").immutable().unlisted(),
     Row::new("unixsocketperm", Kind::Octal { max: 0o777 }, "0").immutable().field(field!(unixsocket_mode)),
+    Row::new("maxclients-reserved", Kind::int(0, U32_MAX), "0").unlisted(),
+    Row::new("priority-preemptive-poll-interval-us", Kind::int(0, I32_MAX), "2000").unlisted().moot(),
+    Row::new("priority-subnets", Kind::Text, "").unlisted(),
 ];

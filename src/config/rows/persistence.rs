@@ -1,8 +1,17 @@
 //! Parameters of RDB files and the AOF.
-use crate::config::checks::{append_dir_name, append_file_name, dump_file_name};
+use crate::config::checks::{append_dir_name, append_file_name, dump_file_name, unset};
 use crate::config::kinds::{I32_MAX, I32_MIN, I64_MAX, Kind};
-use crate::config::row::{Apply, Row, field};
+use crate::config::row::{Apply, Row, Substitute, field};
 use crate::config::values::RdbCompatibility;
+
+const COMPRESSIONS: &[Substitute] = &[
+    Substitute { given: "lzf", used: "yes", warning: None },
+    Substitute {
+        given: "lz4",
+        used: "yes",
+        warning: Some("asks for LZ4, which is not supported yet: LZF is used"),
+    },
+];
 
 pub(super) const ROWS: &[Row] = &[
     Row::new("aof-checksum", Kind::Bool, "yes").field(field!(aof_checksum)),
@@ -32,6 +41,11 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("auto-aof-rewrite-percentage", Kind::int(0, I32_MAX), "100")
         .field(field!(auto_aof_rewrite_percentage))
         .apply(Apply::AofPolicy),
+    Row::new("backup-sealed-ttl", Kind::int(0, I64_MAX), "0").unlisted(),
+    Row::new("backupdirname", Kind::Text, "backupdir").immutable().unlisted(),
+    Row::new("bgsave-default-method", Kind::Enum(&["fork", "forkless"]), "fork").unlisted().moot(),
+    Row::new("forkless-infrastructure-enabled", Kind::Bool, "no").immutable().unlisted().moot(),
+    Row::new("preload-file", Kind::Checked(unset), "").immutable().unlisted(),
     Row::new("bgsave_cpulist", Kind::Text, "").later_names(&["bgsave-cpulist"]).immutable().moot(),
     Row::new("dbfilename", Kind::Checked(dump_file_name), "dump.rdb").protected().field(field!(dbfilename)),
     Row::new("no-appendfsync-on-rewrite", Kind::Bool, "no")
@@ -43,7 +57,7 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("rdb-save-incremental-fsync", Kind::Bool, "yes").field(field!(rdb_save_incremental_fsync)),
     Row::new("rdb-version-check", Kind::Enum(&["strict", "relaxed"]), "strict").unlisted(),
     Row::new("rdbchecksum", Kind::Bool, "yes").immutable().field(field!(rdbchecksum)),
-    Row::new("rdbcompression", Kind::Bool, "yes").field(field!(rdbcompression)),
+    Row::new("rdbcompression", Kind::Bool, "yes").field(field!(rdbcompression)).substitutes(COMPRESSIONS),
     Row::new("sanitize-dump-payload", Kind::Enum(&["no", "yes", "clients"]), "no").moot(),
     Row::new("save", Kind::Save, "3600 1 300 100 60 10000").field(field!(save)),
     Row::new("stop-writes-on-bgsave-error", Kind::Bool, "yes").field(field!(stop_writes_on_bgsave_error)),

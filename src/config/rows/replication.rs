@@ -1,6 +1,7 @@
 //! Parameters of replication.
 use crate::config::kinds::{I32_MAX, I64_MAX, Kind};
 use crate::config::row::{Row, field};
+use crate::config::values::DisklessLoad;
 
 pub(super) const ROWS: &[Row] = &[
     Row::new("dual-channel-replication-enabled", Kind::Bool, "no").unlisted(),
@@ -14,8 +15,9 @@ pub(super) const ROWS: &[Row] = &[
         .field(field!(min_replicas_to_write)),
     Row::new("repl-backlog-size", Kind::memory(1, I64_MAX), "1048576").field(field!(repl_backlog_size_bytes)),
     Row::new("repl-backlog-ttl", Kind::int(0, I64_MAX), "3600").field(field!(repl_backlog_ttl_seconds)),
+    Row::new("repl-compression", Kind::Enum(&["no", "yes", "lz4"]), "no").unlisted(),
     Row::new("repl-disable-tcp-nodelay", Kind::Bool, "no").field(field!(repl_disable_tcp_nodelay)),
-    Row::new("repl-diskless-load", Kind::Enum(&["disabled", "on-empty-db", "swapdb"]), "disabled")
+    Row::new("repl-diskless-load", Kind::Enum(DisklessLoad::NAMES), "disabled")
         .field(field!(repl_diskless_load)),
     Row::new("repl-diskless-sync", Kind::Bool, "yes").field(field!(repl_diskless_sync)),
     Row::new("repl-diskless-sync-delay", Kind::int(0, I32_MAX), "5")
@@ -25,6 +27,8 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("repl-ping-replica-period", Kind::int(1, I32_MAX), "10")
         .aliases(&["repl-ping-slave-period"])
         .field(field!(repl_ping_replica_period_seconds)),
+    Row::new("repl-rdb-channel", Kind::Bool, "yes").unlisted().moot(),
+    Row::new("repl-throttling-enabled", Kind::Bool, "no").unlisted().moot(),
     Row::new("repl-timeout", Kind::int(1, I32_MAX), "60").field(field!(repl_timeout_seconds)),
     Row::new("replica-accept-empty-primary", Kind::Bool, "no").field(field!(replica_accept_empty_primary)),
     Row::new("replica-announce-ip", Kind::Text, "")
@@ -41,7 +45,8 @@ pub(super) const ROWS: &[Row] = &[
         .field(field!(replica_ignore_maxmemory)),
     Row::new("replica-lazy-flush", Kind::Bool, "no")
         .aliases(&["slave-lazy-flush"])
-        .field(field!(replica_lazy_flush)),
+        .field(field!(replica_lazy_flush))
+        .moot(),
     Row::new("replica-priority", Kind::int(0, I32_MAX), "100")
         .aliases(&["slave-priority"])
         .field(field!(replica_priority)),

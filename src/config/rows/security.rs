@@ -1,4 +1,5 @@
 //! Parameters of passwords, permissions and TLS.
+use crate::config::checks::unset;
 use crate::config::kinds::{I32_MAX, I64_MAX, Kind};
 use crate::config::row::{Apply, Field, Row, field};
 use crate::config::values::{CertificateUser, ChannelsDefault, ClientCertificates, Permission};
@@ -18,6 +19,9 @@ pub(super) const ROWS: &[Row] = &[
         .immutable()
         .field(field!(enable_protected_configs)),
     Row::new("requirepass", Kind::Text, "").secret().field(field!(requirepass)),
+    Row::new("tls-alt-cert-file", Kind::Text, "").unlisted(),
+    Row::new("tls-alt-key-file", Kind::Text, "").unlisted(),
+    Row::new("tls-alt-key-file-pass", Kind::Text, "").unlisted().secret(),
     tls("tls-auth-clients", Kind::Enum(ClientCertificates::NAMES), "yes", field!(tls.auth_clients)),
     tls("tls-auth-clients-user", Kind::Enum(CertificateUser::NAMES), "off", field!(tls.auth_clients_user))
         .unlisted(),
@@ -33,6 +37,8 @@ pub(super) const ROWS: &[Row] = &[
     tls("tls-client-key-file-pass", Kind::Text, "", field!(tls.client.key_file_pass)).secret(),
     tls("tls-cluster", Kind::Bool, "no", field!(cluster.tls)),
     Row::new("tls-dh-params-file", Kind::Text, "").moot(),
+    Row::new("tls-expected-peer-name", Kind::Checked(unset), "").unlisted(),
+    Row::new("tls-groups", Kind::Checked(unset), "").unlisted(),
     tls("tls-key-file", Kind::Text, "", field!(tls.server.key_file)),
     tls("tls-key-file-pass", Kind::Text, "", field!(tls.server.key_file_pass)).secret(),
     Row::new("tls-port", Kind::int(0, 65_535), "0").field(field!(tls.port)).apply(Apply::Listeners),

@@ -7,7 +7,7 @@ use crate::config::Config;
 use crate::engine::Call;
 use crate::engine::failure::Failure;
 use crate::engine::notify::Class;
-use crate::keyspace::{Entry, HashKey, Key, Kind, NewValue, Removed};
+use crate::keyspace::{Entry, HashKey, Key, Kind, NewValue, Removed, Value};
 use crate::protocol::reply::Reply;
 use crate::runtime::Now;
 
@@ -150,12 +150,17 @@ impl<'a> Call<'a> {
         let (clock, gone) = (self.new_clock(), value.is_gone());
         let old = self.remove(key);
         let existed = old.is_some();
+        let has_type =
+            |old: &Removed| matches!(old.entry().value(), Value::Object(object) if K::of(object).is_some());
+        let keeps_type = old.as_ref().is_some_and(has_type);
         if let Some(old) = old {
             self.engine.discard(old);
         }
         if !gone && let Entry::Vacant(vacant) = self.entry(key) {
             vacant.insert(NewValue::Object(value.into_object()), None, clock);
-            if !existed {
+            if existed {
+                self.overwritten(self.db, key, !keeps_type);
+            } else {
                 self.event(Class::New, "new", key);
             }
         }

@@ -55,6 +55,7 @@ impl<'a> Call<'a> {
     /// [`Call::refresh`] in another database.
     pub fn refresh_in(&mut self, db: usize, key: &Key<'_>) {
         if self.touch
+            && self.engine.config.maxmemory_policy.counts_reads()
             && let Some(entry) = self.engine.keyspace.databases[db].get(key)
         {
             let now_ms = self.engine.persistence.replaying().unwrap_or(self.now.wall.millis());
@@ -100,7 +101,7 @@ fn look<'e>(
     let entry = if gone { None } else { engine.keyspace.databases[db].get(key) };
     engine.stats.count_lookup(entry.is_some());
     let entry = entry?;
-    if touch {
+    if touch && engine.config.maxmemory_policy.counts_reads() {
         let now_ms = engine.persistence.replaying().unwrap_or(now.wall.millis());
         set_clock(&entry, engine.access, now_ms, &mut engine.random);
     }

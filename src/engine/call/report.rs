@@ -23,6 +23,15 @@ impl<'a> Call<'a> {
         self.changed(class, event, key);
     }
 
+    /// Reports that the value of a key in this database was replaced as a whole.
+    #[inline]
+    pub fn overwritten(&mut self, db: usize, key: &Key<'_>, changes_type: bool) {
+        self.event_in(db, Class::Overwritten, "overwritten", key);
+        if changes_type {
+            self.event_in(db, Class::TypeChanged, "type_changed", key);
+        }
+    }
+
     /// Counts a lookup by a writing command that also reads.
     #[inline]
     pub fn looked_up(&mut self, key: &Key<'_>, found: bool) {

@@ -17,6 +17,7 @@ pub(super) fn setuser(call: &mut Call<'_>) -> Result<(), Failure> {
     let grammar = call.engine.config.grammar(&known);
     let user = call.engine.config.user(name).map_or_else(|| User::new(grammar), Arc::unwrap_or_clone);
     let user = user.with(&rules, grammar).map_err(|e| Failure::new(e.reply()))?;
+    call.engine.config.check_room(name, &user).map_err(|reason| Failure::new(format!("ERR {reason}")))?;
     call.engine.config.set_user(name, user);
     refresh(call, [name]);
     call.reply.ok();

@@ -65,6 +65,7 @@ pub(super) async fn receive<R: Runtime>(
         match engine.config.repl_diskless_load {
             DisklessLoad::Disabled => (false, Instead::OfAll),
             DisklessLoad::OnEmptyDb => (engine.keyspace.is_empty(), Instead::OfAll),
+            DisklessLoad::FlushDb | DisklessLoad::FlushBeforeLoad => (true, Instead::OfAll),
             DisklessLoad::SwapDb if is_known => (true, Instead::Shown),
             DisklessLoad::SwapDb => (true, Instead::Hidden),
         }
