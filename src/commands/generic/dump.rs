@@ -1,5 +1,6 @@
 //! DUMP and RESTORE: a value as a payload that a client can carry to another server.
 
+use super::keys::type_name;
 use crate::commands::newer::tell_replicas_if_known;
 use crate::dump::{self, Limits, Loaded, footer};
 use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
@@ -85,13 +86,17 @@ fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
     let expiry_ms = expiry_ms(call, options.absolute)?;
     let loaded = decoded.map_or_else(|| decode(call), Ok)?;
     let removed = call.remove(&key);
-    let existed = removed.is_some();
+    let old_type = removed.as_ref().map(|old| type_name(old.entry().value()));
     call.engine.discard(removed);
     if expiry_ms.is_some_and(|at_ms| at_ms <= call.now.wall.millis()) {
-        arrived_late(call, &key, existed);
+        arrived_late(call, &key, old_type.is_some());
     } else {
         store(call, &key, loaded, expiry_ms, &options);
         tell(call, &key, expiry_ms, options.absolute);
+        if old_type.is_some() {
+            let new_type = call.db().get(&key).map(|entry| type_name(entry.value()));
+            call.overwritten(call.db_index(), &key, new_type != old_type);
+        }
     }
     call.reply.ok();
     Ok(())

@@ -72,7 +72,7 @@ fn assign<'a>(
     let new_value = || if taken { NewValue::Heap(Vec::new()) } else { stored(text) };
     let (entry, reply) = call.write(&key);
     let found = matches!(entry, Entry::Occupied(_));
-    let mut replaced = None;
+    let (mut replaced, mut was_object) = (None, false);
     let admitted = match entry {
         Entry::Occupied(mut occupied) => {
             let old = occupied.entry().value();
@@ -81,6 +81,7 @@ fn assign<'a>(
             }
             let admitted = options.admit(Some(old))?;
             if admitted {
+                was_object = matches!(old, Value::Object(_));
                 replaced = occupied.set(new_value(), options.lifetime.expiry(expiry_ms));
             }
             admitted
@@ -103,6 +104,9 @@ fn assign<'a>(
     if admitted {
         if taken {
             call.take_argument(value, &key);
+        }
+        if found {
+            call.overwritten(call.db_index(), &key, was_object);
         }
         call.written(!found, Class::String, "set", &key);
         propagate_set(call, &key, text, options, expiry_ms);

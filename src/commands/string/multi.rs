@@ -5,7 +5,7 @@ use super::value::{answer, stored};
 use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
 use crate::engine::key_flags::{ACCESS, INSERT, OW, RO, UPDATE};
 use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Entry, Expiry, Key, NewValue};
+use crate::keyspace::{Entry, Expiry, Key, NewValue, Value};
 
 const BASE: Command = Command {
     group: Group::String,
@@ -71,6 +71,8 @@ fn put<'a>(call: &mut Call<'a>, i: usize, expiry: Expiry) -> Key<'a> {
     let value = if taken { NewValue::Heap(Vec::new()) } else { stored(text) };
     let entry = call.entry(&key);
     let created = matches!(entry, Entry::Vacant(_));
+    let was_object =
+        matches!(&entry, Entry::Occupied(old) if matches!(old.entry().value(), Value::Object(_)));
     let old = match entry {
         Entry::Occupied(mut occupied) => occupied.set(value, expiry),
         Entry::Vacant(vacant) => {
@@ -84,6 +86,8 @@ fn put<'a>(call: &mut Call<'a>, i: usize, expiry: Expiry) -> Key<'a> {
     call.engine.discard_value(old);
     if created {
         call.event(Class::New, "new", &key);
+    } else {
+        call.overwritten(call.db_index(), &key, was_object);
     }
     if let Expiry::At(_) = expiry {
         // As in Redis, MSETEX sends this event before "set". SET sends it after.
