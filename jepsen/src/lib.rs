@@ -5,6 +5,7 @@
 //!
 //! | module | what it does |
 //! |---|---|
+//! | [`comparison`] | repeated runs of two servers, side by side |
 //! | [`options`] | the command line |
 //! | [`report`] | results on the terminal and as JSON |
 //! | [`page`] | results as a page with charts |
@@ -25,6 +26,7 @@
 )]
 
 pub mod client;
+pub mod comparison;
 pub mod deployment;
 pub mod namespaces;
 pub mod nemesis;

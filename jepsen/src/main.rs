@@ -11,6 +11,7 @@ use sha2::{Digest, Sha256};
 
 use seawall::text::lines;
 use seawall_jepsen::client;
+use seawall_jepsen::comparison::Comparison;
 use seawall_jepsen::deployment::{PORT, SENTINEL_PORT};
 use seawall_jepsen::options::Options;
 use seawall_jepsen::page::{self, About, Section};
@@ -23,12 +24,16 @@ use seawall_scenario::recipes;
 const LACKING: u8 = 2;
 
 fn main() -> ExitCode {
+    if std::env::args().nth(1).is_some_and(|first| first == "--compare") {
+        let comparison = Comparison::parse_from(std::env::args().skip(1));
+        let lacking = comparison.lacking();
+        return if lacking.is_empty() { ExitCode::from(comparison.run()) } else { refuse(&lacking) };
+    }
     let options = options();
     let mut lacking = namespaces::lacking(&options.programs(), &options.devices());
     lacking.extend(options.check().err());
     if !lacking.is_empty() {
-        lacking.iter().for_each(|what| eprintln!("error: {what}"));
-        return ExitCode::from(LACKING);
+        return refuse(&lacking);
     }
     match namespaces::enter() {
         Ok(Some(status)) => status,
@@ -38,6 +43,11 @@ fn main() -> ExitCode {
             ExitCode::from(LACKING)
         }
     }
+}
+
+fn refuse(lacking: &[String]) -> ExitCode {
+    lacking.iter().for_each(|what| eprintln!("error: {what}"));
+    ExitCode::from(LACKING)
 }
 
 /// Parses the command line. Its first word may name a scenario or a file that holds one.

@@ -13,7 +13,7 @@ use seawall_scenario::{
 };
 
 use crate::client::Passwords;
-use crate::deployment::{Clock, Cluster, Plan, Replicated, Sentinel, Single, Topology};
+use crate::deployment::{Clock, Cluster, Plan, Pods, Replicated, Sentinel, Single, Topology};
 use crate::run::Load;
 use crate::verdict::{Bound, Promise, promises};
 use crate::workload::{Append, Expiry, Queue, Set, Stream, Strings, Use, Workload};
@@ -44,7 +44,8 @@ pub enum Disks {
 /// acknowledged.
 ///
 /// Needs root. The exit status is 0 if the servers kept their promise, 1 if not, 2 if a requirement is
-/// missing, 3 if a run was inconclusive.
+/// missing, 3 if a run was inconclusive. With --compare as the first argument it compares two servers: see
+/// --compare --help.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "jepsen", args_override_self = true, after_help = recipes::list())]
 pub struct Options {
@@ -152,12 +153,18 @@ impl Options {
         if self.in_flight == 0 {
             return Err("--in-flight must be more than 0".into());
         }
-        if self.scenario.node_count() > 200 {
+        if self.machine_count() > 200 {
             return Err("200 nodes at most".into());
         }
         self.passwords()?
             .check(self.scenario.replica_count() > 0, self.scenario.topology == Arrangement::Sentinel)?;
         self.scenario.check(self.seed)
+    }
+
+    /// Number of nodes, with the spare ones that the faults of any of the runs need.
+    fn machine_count(&self) -> usize {
+        let seeds = self.seed..self.seed + self.runs.max(1);
+        seeds.map(|seed| self.scenario.machine_count(seed)).max().unwrap_or_default()
     }
 
     /// The passwords in the user's configuration files.
@@ -183,7 +190,7 @@ impl Options {
             sentinels: self.sentinels(),
             conf: read(self.redis_conf.as_ref())?,
             lines: self.scenario.server_lines(),
-            nodes: self.scenario.node_count(),
+            nodes: self.machine_count(),
             outside: 1,
             home,
             disk: self.disk(&strikes),
@@ -222,13 +229,18 @@ impl Options {
             Arrangement::Sentinel => {
                 let conf = read(self.sentinel_conf.as_ref())?;
                 let failover_timeout_ms = self.failover_timeout_ms;
-                Box::new(Sentinel {
+                let sentinel = Sentinel {
                     nodes,
                     quorum: self.scenario.quorum,
                     down_after_ms,
                     failover_timeout_ms,
                     conf,
-                })
+                };
+                if self.scenario.has_pods() {
+                    Box::new(Pods::new(sentinel, self.scenario.second_sentinel, self.machine_count()))
+                } else {
+                    Box::new(sentinel)
+                }
             }
             Arrangement::Cluster => Box::new(Cluster {
                 primaries: self.scenario.primaries,
@@ -257,8 +269,9 @@ impl Options {
     pub fn load(&self) -> Load {
         let wait_ms = self.scenario.copies().map_or(0, |copies| u64::from(copies.timeout_ms));
         let seats = match self.scenario.clients_sit {
-            Seats::Nodes => (0..self.scenario.node_count()).collect(),
-            Seats::Outside => vec![self.scenario.node_count()],
+            // Pods come and go, and their clients stay.
+            Seats::Nodes if !self.scenario.has_pods() => (0..self.scenario.node_count()).collect(),
+            Seats::Nodes | Seats::Outside => vec![self.machine_count()],
         };
         Load {
             clients: self.scenario.clients,
@@ -312,7 +325,7 @@ impl Options {
 
 /// The program of the server with this name. Seawall is built together with this program. A name with a slash
 /// is a path.
-fn program(name: &str) -> String {
+pub(crate) fn program(name: &str) -> String {
     match name {
         "seawall" => {
             let beside = std::env::current_exe().map(|path| path.with_file_name("seawall"));

@@ -14,6 +14,9 @@ use crate::network::MachineId;
 /// Longest time between an order to become the primary and its effect, if the order arrives.
 const OBEYED_MAX: Duration = Duration::from_secs(3);
 
+/// A client that waits no longer than this for an acknowledgement is not without writes.
+const GAP_MIN: Duration = Duration::from_millis(500);
+
 /// What an operation does. `Display` gives the name for tables.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
@@ -115,6 +118,29 @@ impl Record {
         self.operations.iter().map(|operation| operation.until).max().unwrap_or_default()
     }
 
+    /// How long the client that fared worst tried to write without an acknowledgement. Times of up to half a
+    /// second do not count.
+    pub fn without_writes(&self) -> Duration {
+        let mut clients: BTreeMap<usize, Vec<&Operation>> = BTreeMap::new();
+        for write in self.operations.iter().filter(|operation| operation.kind != Kind::Read) {
+            clients.entry(write.client).or_default().push(write);
+        }
+        clients.into_values().map(unacknowledged).max().unwrap_or_default()
+    }
+
+    /// The record as the checkers have to see it. A restore drops the writes since its backup on purpose, so
+    /// these count as unknown.
+    pub fn excusing_restores(&self) -> Record {
+        let mut record = self.clone();
+        for restore in self.faults.iter().filter(|fault| fault.kind == "restore" && fault.effect.is_ok()) {
+            let is_dropped = |it: &&mut Operation| restore.from <= it.until && it.from <= restore.until;
+            for operation in record.operations.iter_mut().filter(is_dropped) {
+                operation.answer.outcome = Outcome::Unknown("dropped by a restore".into());
+            }
+        }
+        record
+    }
+
     /// The names of the faults in effect at a moment.
     pub fn faults_at(&self, at: Duration) -> Vec<String> {
         let there = self.faults.iter().filter(|fault| fault.from <= at && at <= fault.until);
@@ -161,6 +187,18 @@ impl Record {
     }
 }
 
+/// The sum of the long times in which one client had begun a write and got none acknowledged.
+fn unacknowledged(mut writes: Vec<&Operation>) -> Duration {
+    writes.sort_by_key(|write| write.until);
+    let (mut sum, mut last) = (Duration::ZERO, Duration::ZERO);
+    for attempts in writes.split_inclusive(|write| write.answer.outcome.is_done()) {
+        let from = attempts.iter().map(|write| write.from).min().unwrap_or_default().max(last);
+        last = attempts.last().map_or(last, |write| write.until);
+        sum += Some(last - from).filter(|gap| *gap > GAP_MIN).unwrap_or_default();
+    }
+    sum
+}
+
 /// Adds the operator's choice to the promotion that it caused: the next one of the same node, if it came soon
 /// enough. Otherwise the choice is an entry of its own.
 fn explain(rises: &mut Vec<Rise>, choice: &Rise) {
@@ -181,6 +219,21 @@ mod tests {
     use seawall::protocol::client::Value;
 
     use super::*;
+
+    #[test]
+    fn a_client_is_without_writes_only_while_it_tries() {
+        let write = |(from_ms, until_ms, is_done)| {
+            let outcome =
+                if is_done { Outcome::Done(Value::Null) } else { Outcome::Refused("READONLY".into()) };
+            let [from, until] = [from_ms, until_ms].map(Duration::from_millis);
+            let (answer, durability) = (Answer { outcome, server: None }, Durability::Async);
+            Operation { client: 0, number: 0, kind: Kind::Add, from, until, answer, durability }
+        };
+        let ms = |writes: [_; 3]| unacknowledged(writes.map(write).iter().collect()).as_millis();
+        assert_eq!(ms([(0, 400, true), (5000, 5001, true), (9000, 9001, true)]), 0);
+        assert_eq!(ms([(0, 1, true), (1000, 1001, false), (3000, 3001, true)]), 2001);
+        assert_eq!(ms([(0, 2000, true), (1000, 2001, true), (3000, 4000, false)]), 3000);
+    }
 
     #[test]
     fn on_a_connection_nothing_overlaps_and_nothing_follows_what_was_not_answered() {

@@ -36,6 +36,7 @@ pub fn text(promise: &Promise, outcomes: &Outcomes, verdict: &Verdict) -> String
         after.push(("consistency", consistency.found.clone()));
         after.extend(consistency.anomalies.first().into_iter().flat_map(|anomaly| proof(anomaly)));
     }
+    after.push(("no writes", format!("for {:.1} s", s(outcomes.record.without_writes()))));
     after.extend(faults(&outcomes.record.faults));
     let primaries: Vec<String> = outcomes.primaries.iter().map(|node| format!("n{}", node + 1)).collect();
     after.push(("healed", format!("after {:.0} s, primary {}", s(outcomes.healed), primaries.join(", "))));
@@ -185,6 +186,8 @@ pub fn json(seed: u64, promise: &Promise, outcomes: &Outcomes, verdict: &Verdict
         "faults": record.faults.iter().map(fault_json).collect::<Vec<_>>(),
         "roles": record.roles.iter().map(role_json).collect::<Vec<_>>(),
         "beliefs": outcomes.beliefs.iter().map(belief_json).collect::<Vec<_>>(),
+        "faults_without_effect": record.faults.iter().filter(|fault| fault.effect.is_err()).count(),
+        "without_writes_s": s(record.without_writes()),
         "worked_s": s(outcomes.worked),
         "healed_s": s(outcomes.healed),
     })

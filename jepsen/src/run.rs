@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use seawall_checker::loss::{Durability, Kept};
 use seawall_scenario::{Copies, Strike};
 
-use crate::client::Session;
-use crate::deployment::{Change, Choice, Deployment, Plan, Topology, Turn, watch, watch_beliefs};
+use crate::client::{Session, Way};
+use crate::deployment::{Change, Choice, Deployment, PORT, Plan, Pods, Topology, Turn, watch, watch_beliefs};
 use crate::nemesis::{Nemesis, Window};
-use crate::network::MachineId;
+use crate::network::{MachineId, at};
 use crate::record::{Kind, Operation, Record, Rise};
 use crate::tally::Counts;
 use crate::workload::Workload;
@@ -68,8 +68,26 @@ struct Played {
     stalled: Duration,
     worked: Duration,
     healed: Duration,
-    crashes: Vec<String>,
+    /// What breaks any promise: crashes, and pods that end in a wrong state.
+    violations: Vec<String>,
     primaries: Vec<MachineId>,
+}
+
+/// After an operator's work the pods have to serve, with one primary and with the data of a restore. Adds
+/// what is wrong to `violations`. Returns the server to which clients are sent, whose data count.
+fn judge_pods(
+    deployment: &Deployment,
+    pods: &Pods,
+    settled: Result<Vec<MachineId>, String>,
+    violations: &mut Vec<String>,
+) -> Result<Vec<MachineId>, String> {
+    let primaries = settled.or_else(|why| {
+        violations.push(why.clone());
+        let named = pods.named(&deployment.nodes).or(deployment.primaries().first().copied());
+        named.map(|primary| vec![primary]).ok_or(why)
+    })?;
+    violations.extend(pods.check_backup(&deployment.nodes, primaries[0]).err());
+    Ok(primaries)
 }
 
 /// The parameters of a run.
@@ -117,14 +135,19 @@ impl Run<'_> {
             is_whole.store(true, Ordering::Relaxed);
             (roles.join().expect("it only looks"), played)
         });
-        let Played { operations, faults, beliefs, stalled, worked, healed, crashes, primaries } = played?;
+        let Played { operations, faults, beliefs, stalled, worked, healed, violations, primaries } = played?;
         let record = self.record(deployment, began, operations, faults, roles);
+        // The sentinels of pods that have not healed may disagree.
+        let way = match deployment.topology.pods() {
+            Some(_) => Way::Fixed(at(primaries[0], PORT)),
+            None => deployment.topology.way(primaries[0]),
+        };
         let account = deployment.nodes.network.machines[primaries[0]].inside(|| {
-            let mut reader = Session::new(deployment.topology.way(primaries[0]), Duration::from_secs(20));
-            self.workload.conclude(&mut reader, &record)
+            let mut reader = Session::new(way, Duration::from_secs(20));
+            self.workload.conclude(&mut reader, &record.excusing_restores())
         });
         let mut account = account.map_err(|e| e.to_string())??;
-        account.broken.splice(..0, crashes);
+        account.broken.splice(..0, violations);
         Ok(Outcomes { record, beliefs, account, worked, stalled, healed, primaries })
     }
 
@@ -133,12 +156,16 @@ impl Run<'_> {
         played.worked = began.elapsed();
         (self.tell)("healing");
         deployment.nodes.network.switch.links().heal();
-        played.crashes = deployment.nodes.crashes();
+        played.violations = deployment.nodes.crashes();
         deployment.start_all()?;
         let healing = Instant::now();
-        played.primaries = deployment.settle(self.heal_max).map_err(|why| {
+        let settled = deployment.settle(self.heal_max).map_err(|why| {
             format!("not whole again {:?} after all faults were undone: {why}", self.heal_max)
-        })?;
+        });
+        played.primaries = match deployment.topology.pods() {
+            Some(pods) => judge_pods(deployment, pods, settled, &mut played.violations)?,
+            None => settled?,
+        };
         played.healed = healing.elapsed();
         Ok(played)
     }

@@ -8,7 +8,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use super::shape::Shape;
-use crate::Number;
+use crate::{Number, Procedure};
 
 /// Which node a fault affects. It is chosen when the fault begins.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,6 +59,8 @@ pub enum Harm {
     Failover,
     /// The node is removed from the deployment in the documented way, and comes back as a new node.
     Leave,
+    /// An operator does something to a deployment with Sentinel.
+    Operator(Procedure),
 }
 
 const NAMES: &[(&str, Harm)] = &[
@@ -77,6 +79,16 @@ const NAMES: &[(&str, Harm)] = &[
     ("rot", Harm::Rot),
     ("failover", Harm::Failover),
     ("leave", Harm::Leave),
+    ("reset-sentinel", Harm::Operator(Procedure::ResetSentinel)),
+    ("reset-server", Harm::Operator(Procedure::ResetServer)),
+    ("follow-self", Harm::Operator(Procedure::FollowSelf)),
+    ("replace", Harm::Operator(Procedure::Replace)),
+    ("scale-up", Harm::Operator(Procedure::ScaleUp)),
+    ("scale-down", Harm::Operator(Procedure::ScaleDown)),
+    ("swap-roles", Harm::Operator(Procedure::SwapRoles)),
+    ("restore", Harm::Operator(Procedure::Restore)),
+    ("rolling-restart", Harm::Operator(Procedure::RollingRestart)),
+    ("switch-off", Harm::Operator(Procedure::SwitchOff)),
 ];
 
 impl Harm {
@@ -117,6 +129,14 @@ impl Fault {
         match self {
             Fault::Partition(_) => "partition",
             Fault::To(_, harm) => harm.name(),
+        }
+    }
+
+    /// What an operator does; `None` for other faults.
+    pub fn procedure(&self) -> Option<Procedure> {
+        match self {
+            Fault::To(_, Harm::Operator(procedure)) => Some(*procedure),
+            _ => None,
         }
     }
 

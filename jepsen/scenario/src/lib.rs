@@ -10,6 +10,7 @@
 mod copies;
 mod fault;
 mod operator;
+mod procedure;
 pub mod recipes;
 mod refusal;
 mod scenario;
@@ -22,6 +23,7 @@ mod succession;
 pub use copies::Copies;
 pub use fault::{Fault, Harm, Strike, Victim};
 pub use operator::{Operator, Order, Rule, View, is_failing_over};
+pub use procedure::Procedure;
 pub use refusal::{Work, error_code, is_refusal};
 pub use scenario::{Arrangement, Kinds, Persistence, Preference, Scenario, Seats, Task};
 pub use severity::{BadLink, LINK_LOSS, SLOW_SYNC, clock_error};

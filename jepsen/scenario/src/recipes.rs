@@ -22,6 +22,22 @@ macro_rules! recipes {
 pub const RECIPES: &[Recipe] = recipes![
     "sentinel-2013" "sentinel-inside" "sentinel-wait" "sentinel-handover" "sentinel-empty" "min-replicas-1" "min-replicas-2" "wait-2013" "single" "replicated"
     "cluster-minority" "cluster"
+    "reset-sentinels" "reset-servers" "follow-self" "replace-pods" "scale-up-down" "scale-to-one"
+    "swap-roles" "restore" "rolling-restart" "two-machines"
+];
+
+/// The names of the built-in scenarios in which an operator acts.
+pub const OPERATORS: &[&str] = &[
+    "reset-sentinels",
+    "reset-servers",
+    "follow-self",
+    "replace-pods",
+    "scale-up-down",
+    "scale-to-one",
+    "swap-roles",
+    "restore",
+    "rolling-restart",
+    "two-machines",
 ];
 
 impl Recipe {

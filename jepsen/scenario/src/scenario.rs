@@ -8,8 +8,9 @@ use clap::{Args, ValueEnum};
 use seawall_checker::loss::{Durability, Kept};
 
 use crate::copies::Copies;
-use crate::fault::{Fault, Strike};
+use crate::fault::{Fault, Harm, Strike, Victim};
 use crate::operator::Rule;
+use crate::procedure::Procedure;
 use crate::schedule;
 
 /// How nodes are deployed.
@@ -91,6 +92,9 @@ pub struct Scenario {
     /// Number of nodes, if replicated or sentinel.
     #[arg(long, default_value_t = 5)]
     pub nodes: usize,
+    /// With Sentinel: the machine of the last node has a second sentinel.
+    #[arg(long)]
+    pub second_sentinel: bool,
     /// Number of primaries of a cluster.
     #[arg(long, default_value_t = 3)]
     pub primaries: usize,
@@ -170,7 +174,44 @@ impl Scenario {
                 "--wait or --waitaof needs {copies} replicas, but each primary has {replicas}"
             ));
         }
-        schedule::check(&self.strikes(seed), self.node_count())
+        if self.has_pods() {
+            self.strikes(seed).iter().try_for_each(|strike| self.check_for_pods(&strike.fault))?;
+        }
+        if self.second_sentinel && self.topology != Arrangement::Sentinel {
+            return Err("--second-sentinel needs --topology sentinel".into());
+        }
+        schedule::check(&self.strikes(seed), self.machine_count(seed))
+    }
+
+    fn check_for_pods(&self, fault: &Fault) -> Result<(), String> {
+        let has_aof = matches!(self.persistence, Persistence::Everysec | Persistence::Always);
+        let why = match (fault, fault.procedure()) {
+            (_, Some(_)) if self.topology != Arrangement::Sentinel => "needs --topology sentinel",
+            (_, Some(Procedure::Restore)) if has_aof || self.workload != Task::Set => {
+                "needs --workload set, and servers without an AOF"
+            }
+            (Fault::To(Victim::All, _), Some(procedure)) if procedure.needs_machine() => {
+                "takes one node, not all"
+            }
+            (Fault::To(_, Harm::Leave), _) => "does not go with the faults of operators: use replace",
+            _ => return Ok(()),
+        };
+        Err(format!("{} {why}", fault.kind()))
+    }
+
+    /// Whether the deployment consists of pods that an operator looks after.
+    pub fn has_pods(&self) -> bool {
+        let given = self.faults.iter().map(|strike| &strike.fault);
+        let mut faults = given.chain(self.nemesis.iter().flat_map(|kinds| kinds.iter()));
+        self.second_sentinel || faults.any(|fault| fault.procedure().is_some())
+    }
+
+    /// Number of addresses that servers and sentinels use in a run: those of the nodes, of a second sentinel,
+    /// and of the nodes that faults add.
+    pub fn machine_count(&self, seed: u64) -> usize {
+        let procedures = self.strikes(seed).into_iter().filter_map(|strike| strike.fault.procedure());
+        let added = procedures.filter(|procedure| procedure.needs_machine()).count();
+        self.node_count() + usize::from(self.second_sentinel) + added
     }
 
     /// Number of nodes, whatever the deployment.

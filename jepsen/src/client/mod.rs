@@ -2,12 +2,14 @@
 //! which finds the right server. [`Outcome`] is what a client may conclude from a reply.
 
 mod connection;
+mod endpoints;
 mod login;
 mod outcome;
 mod session;
 mod slots;
 
 pub use connection::{Connection, Fields, Words, refuse};
+pub use endpoints::Endpoints;
 pub use login::{Passwords, log_in_with};
 pub use outcome::Outcome;
 pub use seawall_scenario::State;

@@ -14,6 +14,7 @@ use seawall_checker::loss::Durability;
 use seawall_scenario::Copies;
 
 use super::connection::{Connection, Words};
+use super::endpoints::Endpoints;
 use super::outcome::Outcome;
 use super::slots::{Redirection, Slots};
 use crate::network::{MachineId, machine_of};
@@ -28,6 +29,17 @@ pub enum Way {
     Fixed(SocketAddr),
     /// Before each operation, it asks this sentinel for the primary with this name.
     Sentinel(SocketAddr, String),
+    /// It asks one of the sentinels behind a service for the primary.
+    Service {
+        /// The sentinels.
+        sentinels: Endpoints,
+        /// The client's number, which decides which of them it reaches.
+        seat: usize,
+        /// The primary's name.
+        name: String,
+        /// Whether it asks only after a failure or a closed connection, instead of before each operation.
+        keeps_primary: bool,
+    },
     /// Before each operation, it reads which server the operator has chosen: a position in this list.
     Told(Vec<SocketAddr>, Arc<AtomicUsize>),
     /// It follows redirections. For a hash slot whose owner it does not know it asks one of these servers,
@@ -62,12 +74,14 @@ pub struct Session {
     slots: Slots,
     /// For a cluster: position of the server that is asked if a hash slot's owner is unknown.
     entry: usize,
+    /// The server that executed the last operation; `None` after a failure.
+    last: Option<SocketAddr>,
 }
 
 impl Session {
     /// `patience` is the timeout for connecting, and for each reply.
     pub fn new(way: Way, patience: Duration) -> Session {
-        Session { way, patience, connections: BTreeMap::new(), slots: Slots::default(), entry: 0 }
+        Session { way, patience, connections: BTreeMap::new(), slots: Slots::default(), entry: 0, last: None }
     }
 
     /// Sends one command about a key to the server that is responsible for it.
@@ -85,10 +99,12 @@ impl Session {
             let entries = entries.clone();
             return self.ask_cluster(&entries, hash_slot(key), question);
         }
-        match self.primary() {
+        let answer = match self.primary() {
             Ok(server) => Answer { outcome: self.exchange(server, question), server: Some(server) },
             Err(outcome) => Answer { outcome, server: None },
-        }
+        };
+        self.last = answer.server.filter(|_| answer.outcome.is_done());
+        answer
     }
 
     /// Waits for acknowledgements of the last write, and returns the durability that they confirm. If there
@@ -129,17 +145,28 @@ impl Session {
             Way::Fixed(server) => Ok(server),
             Way::Told(servers, word) => Ok(servers[word.load(Ordering::Relaxed)]),
             Way::Cluster(entries) => Ok(entries[self.entry]),
-            Way::Sentinel(sentinel, name) => {
-                let question: [&[u8]; 3] = [b"SENTINEL", b"get-master-addr-by-name", name.as_bytes()];
-                let reply = self.exchange(sentinel, &|connection| connection.ask(&question));
-                match &reply {
-                    Outcome::Done(reply) => {
-                        primary_of(reply).ok_or_else(|| Outcome::Refused("no primary known".into()))
-                    }
-                    Outcome::Refused(why) | Outcome::Unknown(why) => {
-                        Err(Outcome::Refused(format!("sentinel: {why}")))
-                    }
+            Way::Sentinel(sentinel, name) => self.ask_sentinel(sentinel, &name),
+            Way::Service { sentinels, seat, name, keeps_primary } => {
+                let is_open =
+                    |last: &SocketAddr| self.connections.get(last).is_some_and(|it| !it.is_closed());
+                match (self.last.filter(|last| keeps_primary && is_open(last)), sentinels.pick(seat)) {
+                    (Some(last), _) => Ok(last),
+                    (None, Some(sentinel)) => self.ask_sentinel(sentinel, &name),
+                    (None, None) => Err(Outcome::Refused("no sentinel runs".into())),
                 }
+            }
+        }
+    }
+
+    fn ask_sentinel(&mut self, sentinel: SocketAddr, name: &str) -> Result<SocketAddr, Outcome> {
+        let question: [&[u8]; 3] = [b"SENTINEL", b"get-master-addr-by-name", name.as_bytes()];
+        let reply = self.exchange(sentinel, &|connection| connection.ask(&question));
+        match &reply {
+            Outcome::Done(reply) => {
+                primary_of(reply).ok_or_else(|| Outcome::Refused("no primary known".into()))
+            }
+            Outcome::Refused(why) | Outcome::Unknown(why) => {
+                Err(Outcome::Refused(format!("sentinel: {why}")))
             }
         }
     }

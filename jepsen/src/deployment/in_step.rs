@@ -6,14 +6,22 @@ use crate::network::{MachineId, address};
 /// The primary that all other nodes follow, if they have caught up: their links are up, and none has a lower
 /// offset than the primary had in `before`. Otherwise the error says what is missing.
 pub fn primary_of_all(before: &[Option<State>], after: &[Option<State>]) -> Result<MachineId, String> {
+    primary_among(&(0..after.len()).collect::<Vec<_>>(), before, after)
+}
+
+/// Like [`primary_of_all`], but only the nodes in `members` count.
+pub fn primary_among(
+    members: &[MachineId],
+    before: &[Option<State>],
+    after: &[Option<State>],
+) -> Result<MachineId, String> {
+    let members = || members.iter().copied();
     let name = |node: MachineId| format!("node {}", node + 1);
-    if let Some(silent) =
-        before.iter().zip(after).position(|(before, after)| before.is_none() || after.is_none())
-    {
+    if let Some(silent) = members().find(|node| before[*node].is_none() || after[*node].is_none()) {
         return Err(format!("{} does not answer", name(silent)));
     }
     let is_primary = |state: &Option<State>| state.as_ref().is_some_and(|state| state.is_primary);
-    let primaries: Vec<MachineId> = (0..after.len()).filter(|node| is_primary(&after[*node])).collect();
+    let primaries: Vec<MachineId> = members().filter(|node| is_primary(&after[*node])).collect();
     let [primary] = primaries[..] else {
         let names: Vec<String> = primaries.iter().map(|node| name(*node)).collect();
         return Err(if names.is_empty() {
@@ -23,8 +31,8 @@ pub fn primary_of_all(before: &[Option<State>], after: &[Option<State>]) -> Resu
         });
     };
     let goal = before[primary].as_ref().map_or(0, |state| state.offset);
-    for (node, state) in after.iter().enumerate().filter(|(node, _)| *node != primary) {
-        let Some(state) = state else { continue };
+    for node in members().filter(|node| *node != primary) {
+        let Some(state) = &after[node] else { continue };
         if state.follows != address(primary).to_string() {
             return Err(format!("{} follows {}, not {}", name(node), state.follows, name(primary)));
         }

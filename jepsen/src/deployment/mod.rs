@@ -8,6 +8,7 @@ mod cluster;
 mod conf;
 mod in_step;
 mod nodes;
+mod pods;
 mod process;
 mod replicated;
 mod sentinel;
@@ -21,6 +22,7 @@ use std::time::{Duration, Instant};
 pub use clock::Clock;
 pub use cluster::Cluster;
 pub use nodes::{Node, Nodes, PORT, SENTINEL_PORT, Service, data};
+pub use pods::{BACKUP_KEY, Pods};
 pub use process::Process;
 pub use replicated::Replicated;
 pub use sentinel::Sentinel;
@@ -36,6 +38,21 @@ const CALM_LOOKS: usize = 3;
 
 /// How the nodes of a deployment belong together.
 pub trait Topology: Send + Sync {
+    /// The pods, if the deployment consists of such.
+    fn pods(&self) -> Option<&Pods> {
+        None
+    }
+
+    /// Whether this node's server belongs to the deployment now.
+    fn runs_server(&self, _node: MachineId) -> bool {
+        true
+    }
+
+    /// Whether this node's sentinel, if it has one, belongs to the deployment now.
+    fn runs_sentinel(&self, _node: MachineId) -> bool {
+        true
+    }
+
     /// Lines for a node's redis.conf.
     fn server_lines(&self, _node: MachineId) -> Vec<String> {
         Vec::new()
@@ -171,12 +188,13 @@ impl Deployment {
         Ok(deployment)
     }
 
-    /// Starts all servers and sentinels that do not run.
+    /// Starts all servers and sentinels that belong to the deployment and do not run.
     pub fn start_all(&self) -> Result<(), String> {
-        for (number, node) in self.nodes.all.iter().enumerate() {
+        let all = || self.nodes.all.iter().enumerate();
+        for (number, node) in all().filter(|(number, _)| self.topology.runs_server(*number)) {
             self.nodes.start(number, &node.server)?;
         }
-        for (number, node) in self.nodes.all.iter().enumerate() {
+        for (number, node) in all().filter(|(number, _)| self.topology.runs_sentinel(*number)) {
             node.sentinel.as_ref().map_or(Ok(()), |sentinel| self.nodes.start(number, sentinel))?;
         }
         Ok(())
@@ -201,6 +219,7 @@ impl Deployment {
     pub fn primaries(&self) -> Vec<MachineId> {
         let states = self.nodes.states();
         (0..states.len())
+            .filter(|node| self.topology.runs_server(*node))
             .filter(|node| states[*node].as_ref().is_some_and(|state| state.is_primary))
             .collect()
     }

@@ -30,6 +30,7 @@ const START_MAX: Duration = Duration::from_secs(60);
 pub struct Service {
     program: Program,
     port: u16,
+    first_conf: String,
     process: Mutex<Option<Process>>,
 }
 
@@ -47,6 +48,11 @@ impl Service {
     /// Replaces its configuration, which counts from the next start on.
     pub fn configure(&self, conf: &str) -> io::Result<()> {
         std::fs::write(self.file(), conf)
+    }
+
+    /// Puts its configuration back to what it was before the first start.
+    pub fn reset(&self) -> io::Result<()> {
+        self.configure(&self.first_conf)
     }
 
     /// Appends a line to its configuration, which the server may have rewritten itself. The last line of a
@@ -108,7 +114,7 @@ fn service(
     let environment = clock.map(Clock::environment).unwrap_or_default();
     let log = home.join(format!("{name}.log"));
     let program = Program { path: path.to_owned(), arguments, environment, log };
-    Ok(Service { program, port, process: Mutex::new(None) })
+    Ok(Service { program, port, first_conf: conf.to_owned(), process: Mutex::new(None) })
 }
 
 /// The directory in which a node's server saves its data.

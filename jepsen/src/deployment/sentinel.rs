@@ -38,12 +38,12 @@ struct View {
 }
 
 impl Sentinel {
-    fn name(&self) -> String {
+    pub(super) fn name(&self) -> String {
         conf::monitored(&self.conf)
     }
 
     /// The configuration of a new sentinel.
-    fn conf_for(&self, primary: &str) -> Result<String, String> {
+    pub(crate) fn conf_for(&self, primary: &str) -> Result<String, String> {
         let ours =
             [("down-after-milliseconds", self.down_after_ms), ("failover-timeout", self.failover_timeout_ms)];
         conf::sentinel(&self.conf, primary, self.quorum, &ours)

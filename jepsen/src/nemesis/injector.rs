@@ -6,9 +6,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use seawall_random::{Random, Seeds};
-use seawall_scenario::{Fault, Harm, Strike, Victim};
+use seawall_scenario::{Fault, Harm, Procedure, Strike, Victim};
 
 use super::applied::AppliedFault;
+use super::procedures::Operator;
 use super::{clocks, disks, links, members, processes};
 use crate::deployment::{Deployment, Process};
 use crate::network::MachineId;
@@ -77,7 +78,7 @@ impl<'a> Nemesis<'a> {
 
     fn apply(&self, strike: &Strike, mut random: Random, is_over: &AtomicBool) {
         let from = self.began.elapsed();
-        let done = self.inflict(&strike.fault, &mut random);
+        let done = self.inflict(strike, &mut random);
         if done.is_ok() {
             self.rest(strike.at + strike.lasting, is_over);
         }
@@ -90,12 +91,16 @@ impl<'a> Nemesis<'a> {
         self.windows.lock().expect("no thread panics while it holds the windows").push(window);
     }
 
-    fn inflict(&self, fault: &Fault, random: &mut Random) -> Result<AppliedFault<'a>, String> {
+    fn inflict(&self, strike: &Strike, random: &mut Random) -> Result<AppliedFault<'a>, String> {
         let deployment = self.deployment;
-        let (victim, harm) = match fault {
+        let (victim, harm) = match &strike.fault {
             Fault::Partition(shape) => return Ok(links::part(deployment, shape, random)),
             Fault::To(victim, harm) => (victim, *harm),
         };
+        if let Harm::Operator(procedure) = harm {
+            let choose = || self.victims(victim, harm, random);
+            return Operator::of(deployment)?.carry_out(procedure, strike.lasting, choose);
+        }
         let victims = self.victims(victim, harm, random);
         let Some(first) = victims.first().copied() else { return Err("there is nobody to strike".into()) };
         match harm {
@@ -110,17 +115,21 @@ impl<'a> Nemesis<'a> {
             Harm::Clock => clocks::shift(deployment, first, random),
             Harm::Failover => members::fail_over(deployment, first),
             Harm::Leave => members::leave(deployment, first),
+            Harm::Operator(_) => unreachable!("the operator has carried it out"),
         }
     }
 
     /// Chooses the nodes that a fault affects. If there is a choice, only running nodes are considered.
     fn victims(&self, victim: &Victim, harm: Harm, random: &mut Random) -> Vec<MachineId> {
-        let mut all: Vec<MachineId> = (0..self.deployment.nodes.len()).collect();
+        let mut all: Vec<MachineId> = (0..self.deployment.nodes.len())
+            .filter(|node| self.deployment.topology.runs_server(*node))
+            .collect();
         // Only a replica can take over, or leave the deployment.
-        let is_for_replicas = matches!(harm, Harm::Failover | Harm::Leave);
+        let is_for_replicas =
+            matches!(harm, Harm::Failover | Harm::Leave | Harm::Operator(Procedure::SwapRoles));
         match victim {
             Victim::All => return all,
-            Victim::Node(node) => return vec![*node],
+            Victim::Node(node) => return all.into_iter().filter(|member| member == node).collect(),
             Victim::Any if !is_for_replicas => {}
             _ => {
                 let primaries = self.deployment.primaries();

@@ -4,11 +4,13 @@
 //! revert it, and a line in `injector.rs` that calls this function.
 
 mod applied;
+mod backups;
 mod clocks;
 mod disks;
 mod injector;
 mod links;
 mod members;
+mod procedures;
 mod processes;
 
 pub use injector::{Nemesis, Window};

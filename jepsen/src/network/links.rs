@@ -6,7 +6,7 @@
 //! that are on their way. Each direction of each link has its own random stream, so traffic on one link
 //! changes nothing for another.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -76,12 +76,13 @@ pub struct Links {
     seed: u64,
     common: LinkSettings,
     links: BTreeMap<(MachineId, MachineId), Link>,
+    unplugged: BTreeSet<MachineId>,
 }
 
 impl Links {
     /// All links have the settings `common`.
     pub fn new(seed: u64, common: LinkSettings) -> Links {
-        Links { seed, common, links: BTreeMap::new() }
+        Links { seed, common, links: BTreeMap::new(), unplugged: BTreeSet::new() }
     }
 
     /// The settings of one direction of a link.
@@ -94,6 +95,16 @@ impl Links {
         let mut settings = self.settings(from, to).clone();
         change(&mut settings);
         self.link(from, to).settings = Some(settings);
+    }
+
+    /// Connects a machine, or takes it off the network whatever the settings of its links are. Healing does
+    /// not connect it again.
+    pub fn plug(&mut self, machine: MachineId, is_connected: bool) {
+        if is_connected {
+            self.unplugged.remove(&machine);
+        } else {
+            self.unplugged.insert(machine);
+        }
     }
 
     /// Gives every link the common settings again.
@@ -133,7 +144,8 @@ impl Links {
 
     /// A packet is due. Returns whether it arrives.
     pub fn arrives(&mut self, from: MachineId, to: MachineId) -> bool {
-        let is_down = self.settings(from, to).down;
+        let is_unplugged = self.unplugged.contains(&from) || self.unplugged.contains(&to);
+        let is_down = is_unplugged || self.settings(from, to).down;
         let traffic = &mut self.link(from, to).traffic;
         *(if is_down { &mut traffic.stopped } else { &mut traffic.passed }) += 1;
         !is_down

@@ -13,8 +13,21 @@ use crate::network::MachineId;
 use crate::record::{Operation, Record};
 
 /// Kinds of faults after which the server runs as a new process.
-const ENDINGS: &[&str] =
-    &["kill", "restart", "wipe", "power-loss", "rot", "leave", "full-disk", "sync-errors"];
+const ENDINGS: &[&str] = &[
+    "kill",
+    "restart",
+    "wipe",
+    "power-loss",
+    "rot",
+    "leave",
+    "full-disk",
+    "sync-errors",
+    "reset-server",
+    "follow-self",
+    "restore",
+    "rolling-restart",
+    "switch-off",
+];
 
 /// What a group of lost writes has in common.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -116,7 +129,8 @@ fn tell_events(record: &Record, ledger: &mut Ledger) {
     let mut restarts = restarts.into_iter().peekable();
     let mut restart_until = |until: Duration, ledger: &mut Ledger| {
         while let Some((fault, node)) = restarts.next_if(|(fault, _)| fault.until <= until) {
-            let kept = if ["wipe", "leave"].contains(&fault.kind) { Kept::Nothing } else { record.kept };
+            let kept =
+                if ["wipe", "leave", "restore"].contains(&fault.kind) { Kept::Nothing } else { record.kept };
             ledger.restarted(node as u32, kept, fault.until);
         }
     };

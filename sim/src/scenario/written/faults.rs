@@ -26,6 +26,9 @@ const REAL_ONLY: &[Harm] = &[Harm::Rot, Harm::Leave];
 pub(super) fn check(fault: &Fault) -> Result<(), String> {
     match fault.harm() {
         Some(harm) if REAL_ONLY.contains(&harm) => Err(format!("{:?} cannot be simulated yet", harm.name())),
+        Some(harm @ Harm::Operator(_)) => {
+            Err(format!("{:?} cannot be simulated: ci/jepsen plays it", harm.name()))
+        }
         _ => Ok(()),
     }
 }

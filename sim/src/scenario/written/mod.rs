@@ -48,13 +48,13 @@ pub struct Played {
 
 /// Refuses scenarios that the simulator cannot run.
 pub fn check(scenario: &Scenario) -> Result<(), String> {
+    scenario.strikes(0).iter().try_for_each(|strike| faults::check(&strike.fault))?;
     if matches!(scenario.topology, Arrangement::Sentinel | Arrangement::Cluster) {
         return Err("Seawall has neither Sentinel nor Cluster yet: --topology single or replicated".into());
     }
     if scenario.workload != Task::Set {
         return Err("only --workload set can be simulated".into());
     }
-    scenario.strikes(0).iter().try_for_each(|strike| faults::check(&strike.fault))?;
     scenario.check(0)
 }
 
