@@ -86,7 +86,7 @@ fn store<N: Number>(call: &mut Call<'_>, key: &Key<'_>, number: N, expiry: Expir
     let entry = call.entry(key);
     let created = matches!(entry, Entry::Vacant(_));
     match entry {
-        Entry::Occupied(mut occupied) => _ = occupied.set(number.stored(&digits), expiry),
+        Entry::Occupied(mut occupied) => occupied.set(number.stored(&digits), expiry),
         Entry::Vacant(vacant) => _ = vacant.insert(number.stored(&digits), expiry_ms, clock),
     }
     call.written(created, Class::String, N::EVENT, key);
