@@ -193,3 +193,92 @@ fn a_save_that_is_given_up_leaves_no_file() {
     }
     assert!(test_dir.dump().exists());
 }
+
+/// A primary with a replica in sync, and a client that listens as a sentinel does.
+fn watched_pair(name: &str, options: &[&str]) -> (Pair, Client) {
+    let pair = pair(name, options);
+    signal(&pair.replica, "CONT");
+    let mut sentinel = pair.primary.client();
+    sentinel.run(&["SUBSCRIBE __sentinel__:hello"]);
+    (pair, sentinel)
+}
+
+#[test]
+fn a_primary_asks_its_sentinels_and_serves_until_a_replica_has_taken_over() {
+    let (mut pair, mut sentinel) =
+        watched_pair("ask", &[FOR_EVER, &["--shutdown-on-sigterm", "failover"]].concat());
+    signal(&pair.primary, "TERM");
+    assert_eq!(sentinel.receive().as_values().unwrap()[2].as_bytes(), Some(&b"shutdown"[..]));
+    let mut client = pair.primary.client();
+    assert_eq!(client.info("shutdown_failover_requested"), "1");
+    client.run(&["SET late 1", "FAILOVER"]);
+    assert!(pair.primary.ended().success());
+    let mut client = pair.replica.client();
+    assert_eq!((client.info("role"), client.ask(&["DBSIZE"])), ("master".into(), Value::Integer(KEYS + 1)));
+}
+
+#[test]
+fn a_request_to_sentinels_can_be_aborted_and_ends_by_itself() {
+    let (mut pair, mut sentinel) = watched_pair("unheard", FOR_EVER);
+    let (mut asker, mut client) = (pair.primary.client(), pair.primary.client());
+    asker.send(&["SHUTDOWN", "FAILOVER"]);
+    sentinel.receive();
+    client.run(&["SHUTDOWN ABORT", "SET a 1", "CONFIG SET shutdown-timeout 1"]);
+    assert_eq!(asker.receive().as_error(), Some(FAILED));
+    asker.send(&["SHUTDOWN", "FAILOVER", "NOSAVE"]);
+    assert!(pair.primary.ended().success());
+}
+
+/// A cluster of one shard. The first node is its primary.
+fn shard(test_dirs: &[TestDir]) -> Vec<Server> {
+    let bus_ports: Vec<String> = test_dirs.iter().map(|_| ports::free_port().to_string()).collect();
+    let start = |(test_dir, bus_port): (&TestDir, &String)| {
+        let options =
+            ["--cluster-enabled", "yes", "--cluster-port", bus_port, "--repl-diskless-sync-delay", "0"];
+        Server::start(
+            OURS,
+            &test_dir.0,
+            &[&options, FOR_EVER, &["--cluster-manual-failover-timeout", "60000"]].concat(),
+        )
+    };
+    let nodes: Vec<Server> = test_dirs.iter().zip(&bus_ports).map(start).collect();
+    let mut primary = nodes[0].client();
+    primary.run(&["CLUSTER ADDSLOTSRANGE 0 16383"]);
+    let id = String::from_utf8_lossy(primary.ask(&["CLUSTER", "MYID"]).as_bytes().unwrap()).into_owned();
+    for (node, bus_port) in nodes.iter().zip(&bus_ports).skip(1) {
+        primary.run(&[&format!("CLUSTER MEET 127.0.0.1 {} {bus_port}", node.port)]);
+        node.wait_until("it knows the primary", |client| client.ask(&["CLUSTER", "REPLICATE", &id]) == ok());
+    }
+    nodes[0].wait_until("its replicas are known and in sync", |client| {
+        let count = nodes.len() - 1;
+        client.ask(&["CLUSTER", "REPLICAS", &id]).as_values().map(<[Value]>::len) == Some(count)
+            && client.ask(&["SET", "a", "0"]) == ok()
+            && client.ask(&["WAIT", &count.to_string(), "100"]) == Value::Integer(count as i64)
+    });
+    nodes
+}
+
+#[test]
+fn in_a_cluster_the_replica_that_is_in_sync_takes_over_with_all_writes() {
+    let test_dirs = ["heir-1", "heir-2", "heir-3"].map(TestDir::new);
+    let mut nodes = shard(&test_dirs);
+    signal(&nodes[1], "STOP");
+    let mut client = nodes[0].client();
+    client.run(&["SET a 1"]);
+    client.send(&["SHUTDOWN", "FAILOVER", "SAFE"]);
+    assert!(nodes[0].ended().success());
+    assert_eq!(nodes[2].client().info("role"), "master");
+    nodes[2].wait_until("it serves the write", |client| client.ask(&["GET", "a"]).as_bytes() == Some(b"1"));
+}
+
+#[test]
+fn safe_keeps_a_primary_with_slots_running_unless_it_is_forced() {
+    let test_dirs = [TestDir::new("safe")];
+    let mut nodes = shard(&test_dirs);
+    let mut client = nodes[0].client();
+    assert_eq!(client.ask(&["SHUTDOWN", "SAFE"]).as_error(), Some(FAILED));
+    assert_eq!(client.ask(&["SHUTDOWN", "SAFE", "FAILOVER"]).as_error(), Some(FAILED));
+    client.run(&["SET a 1"]);
+    client.send(&["SHUTDOWN", "SAFE", "FAILOVER", "FORCE"]);
+    assert!(nodes[0].ended().success());
+}

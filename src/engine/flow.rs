@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::failure::Failure;
 use super::migration::Migration;
 use super::persistence::SaveHead;
-use super::shutdown::Shutdown;
+use super::shutdown::{Safeguards, Shutdown};
 use crate::config::Changes;
 use crate::persistence::saves::Change;
 use crate::runtime::Monotonic;
@@ -68,6 +68,8 @@ pub enum Job {
     Configure(Changes),
     /// SHUTDOWN: end the process without a reply. Reply with an error if data that has to be saved cannot be.
     Shutdown(Shutdown),
+    /// [`Job::Shutdown`] with FAILOVER or SAFE.
+    GuardedShutdown(Shutdown, Safeguards),
     /// SHUTDOWN ABORT: reply `+OK`, or an error if no shutdown is under way.
     AbortShutdown,
     /// DEBUG RELOAD: save and load the data, then reply `+OK` or an error.

@@ -12,11 +12,15 @@
 //! Redis, the first one decides whether the data is saved. A later one can only make the shutdown end sooner:
 //! NOW does not wait for replicas, FORCE ignores failures, and NOSAVE does not wait for a script that never
 //! ends.
+//!
+//! With FAILOVER a primary first lets a replica take over (`failover.rs`), and then begins to catch up.
 
+mod failover;
 mod stepping;
 
 use std::time::Duration;
 
+use crate::config::Config;
 use crate::runtime::Monotonic;
 
 /// If no save follows, the shutdown waits at most this long until an aborted save has cleaned up its file.
@@ -33,11 +37,37 @@ pub struct Shutdown {
     pub force: bool,
 }
 
+/// The options of SHUTDOWN that keep the deployment available.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Safeguards {
+    /// Let a replica take over first.
+    pub failover: bool,
+    /// Do not end as a primary with slots, unless forced.
+    pub safe: bool,
+}
+
+impl Safeguards {
+    /// What `shutdown-on-sigint` or `shutdown-on-sigterm` asks for.
+    pub fn on_signal(config: &Config, is_interrupt: bool) -> Safeguards {
+        let wanted =
+            config.get(&[if is_interrupt { &b"shutdown-on-sigint"[..] } else { b"shutdown-on-sigterm" }]);
+        let words = wanted.first().map_or(&b""[..], |(_, words)| words);
+        let has = |word: &[u8]| words.split(|byte| *byte == b' ').any(|given| given == word);
+        Safeguards { failover: has(b"failover"), safe: has(b"safe") }
+    }
+}
+
 /// The stages of a shutdown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 enum Phase {
     #[default]
     Serving,
+    /// The sentinels are asked for a failover, last at this time. Writes do not wait yet.
+    AskingSentinels(Option<Monotonic>),
+    /// No replica in the cluster is in sync yet.
+    ChoosingReplica,
+    /// A replica in the cluster was told at this time to take over.
+    Electing(Monotonic),
     CatchingUp,
     Saving,
     /// The data has been saved, or need not be.
@@ -47,11 +77,21 @@ enum Phase {
     Failed,
 }
 
+impl Phase {
+    fn is_failover(self) -> bool {
+        matches!(self, Phase::AskingSentinels(_) | Phase::ChoosingReplica | Phase::Electing(_))
+    }
+}
+
 /// The state of the shutdown under way, if there is one.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ShutdownState {
     phase: Phase,
     how: Shutdown,
+    /// SAFE was asked for.
+    is_safe: bool,
+    /// Until then a replica that was told to take over may win. Writes must wait that long, even after ABORT.
+    election_until: Option<Monotonic>,
     /// How long to wait for replicas (`shutdown-timeout`). `deadline` is when that ends.
     patience: Duration,
     deadline: Monotonic,
@@ -114,6 +154,15 @@ impl ShutdownState {
     /// Whether the node ends even if data cannot be saved (FORCE).
     pub fn is_forced(&self) -> bool {
         self.how.force
+    }
+
+    /// Whether the sentinels are being asked for a failover.
+    pub fn asks_sentinels(&self) -> bool {
+        matches!(self.phase, Phase::AskingSentinels(_))
+    }
+
+    fn may_wait(&self, now: Monotonic) -> bool {
+        !self.how.now && now < self.deadline
     }
 
     /// How much longer the shutdown waits for replicas. `None` if none is under way.
@@ -193,6 +242,7 @@ impl ShutdownState {
     pub fn step(&mut self, situation: &Situation) -> ShutdownStep {
         let step = match self.phase {
             Phase::Serving => ShutdownStep::Nothing,
+            Phase::AskingSentinels(_) | Phase::ChoosingReplica | Phase::Electing(_) => ShutdownStep::Wait,
             Phase::CatchingUp => self.catch_up(situation),
             // The node has not reported the outcome yet.
             Phase::Saving | Phase::Closing => ShutdownStep::Wait,
@@ -223,8 +273,7 @@ impl ShutdownState {
             self.deadline = situation.now + self.patience;
             return ShutdownStep::Wait;
         }
-        let waits = !self.how.now && situation.now < self.deadline;
-        if situation.is_replica_behind && waits {
+        if situation.is_replica_behind && self.may_wait(situation.now) {
             ShutdownStep::Wait
         } else if situation.is_loading {
             // The files being written belong to the load. The next start removes them.

@@ -8,6 +8,7 @@ use super::shared::Shared;
 use super::{acl_file, cluster, configure, migrate, persistence, replication, sentinel, shutdown};
 use crate::config::Config;
 use crate::engine::session::SessionHandle;
+use crate::engine::shutdown::{Safeguards, Shutdown};
 use crate::engine::{Failure, Job};
 use crate::protocol::reply::{Reply, Version};
 use crate::runtime::Runtime;
@@ -64,15 +65,8 @@ pub(super) async fn run<R: Runtime>(
         Job::Reload(how) => answer(persistence::reload(shared, how).await.map_err(Failure::new), output),
         Job::LoadAof => answer(persistence::load_aof(shared).await.map_err(Failure::new), output),
         Job::SaveFlushed => persistence::save_flushed(shared).await,
-        Job::Shutdown(how) => {
-            if !shutdown::run(shared, how).await {
-                output.extend_from_slice(b"-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
-                return;
-            }
-            // There is no reply. As with Redis, the client sees that the connection closes.
-            shared.engine.borrow_mut().sessions[client].closing =
-                Some(crate::engine::session::Closing::AfterReply);
-        }
+        Job::Shutdown(how) => shut_down(shared, client, how, Safeguards::default(), output).await,
+        Job::GuardedShutdown(how, safeguards) => shut_down(shared, client, how, safeguards, output).await,
         Job::SentinelSaved(change, [reply, refusal]) => {
             let is_saved = sentinel::wait_until_saved(shared, change).await;
             output.extend_from_slice(if is_saved { &reply } else { &refusal });
@@ -109,4 +103,18 @@ async fn sleep<R: Runtime>(shared: &Shared<R>, duration: Duration) {
     let until = R::now() + duration;
     shared.frozen_until.set(until);
     R::sleep_until(until).await;
+}
+
+async fn shut_down<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    client: SessionHandle,
+    how: Shutdown,
+    safeguards: Safeguards,
+    output: &mut Vec<u8>,
+) {
+    if !shutdown::run(shared, how, safeguards).await {
+        return output.extend_from_slice(b"-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
+    }
+    // There is no reply. As with Redis, the client sees that the connection closes.
+    shared.engine.borrow_mut().sessions[client].closing = Some(crate::engine::session::Closing::AfterReply);
 }

@@ -10,7 +10,7 @@ use super::clock::now;
 use super::persistence;
 use super::shared::Shared;
 use crate::engine::Engine;
-use crate::engine::shutdown::{Shutdown, ShutdownStep};
+use crate::engine::shutdown::{Safeguards, Shutdown, ShutdownStep};
 use crate::node::effects::flush_effects;
 use crate::replication::Stage;
 use crate::runtime::{Now, Phase, Runtime};
@@ -20,17 +20,17 @@ use crate::runtime::{Now, Phase, Runtime};
 const POLL: Duration = Duration::from_millis(2);
 
 /// Begins a shutdown, or joins the present one.
-pub(super) fn begin<R: Runtime>(shared: &Rc<Shared<R>>, how: Shutdown) {
+pub(super) fn begin<R: Runtime>(shared: &Rc<Shared<R>>, how: Shutdown, safeguards: Safeguards) {
     flush_effects(shared);
     let needs_task = {
         let mut engine = shared.engine.borrow_mut();
         let is_first = !engine.shutdown.is_under_way();
-        let needs_task = engine.begin_shutdown(how, now::<R>());
+        let needs_task = engine.begin_shutdown_with(how, safeguards, now::<R>());
         if is_first {
             info!("User requested shutdown...");
             R::tell_phase(Phase::Stopping);
         }
-        if is_first && !how.now && engine.replicas_behind().next().is_some() {
+        if is_first && !how.now && !safeguards.failover && engine.replicas_behind().next().is_some() {
             info!("Waiting for replicas before shutting down.");
         }
         needs_task
@@ -41,10 +41,10 @@ pub(super) fn begin<R: Runtime>(shared: &Rc<Shared<R>>, how: Shutdown) {
 }
 
 /// SHUTDOWN. Returns true when the node ends, and false if it keeps running.
-pub(super) async fn run<R: Runtime>(shared: &Rc<Shared<R>>, how: Shutdown) -> bool {
+pub(super) async fn run<R: Runtime>(shared: &Rc<Shared<R>>, how: Shutdown, safeguards: Safeguards) -> bool {
     let (asker, outcome) = oneshot::channel();
     shared.shutdown_askers.borrow_mut().push(asker);
-    begin(shared, how);
+    begin(shared, how, safeguards);
     outcome.await.unwrap_or(false)
 }
 
@@ -65,7 +65,12 @@ async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>) {
         flush_effects(&shared);
         let step = shared.engine.borrow_mut().step_shutdown(now::<R>());
         match step {
-            ShutdownStep::Wait => R::sleep(POLL).await,
+            ShutdownStep::Wait => {
+                // The step may have made a message for sentinels, or an order for a replica.
+                flush_effects(&shared);
+                shared.deliver();
+                R::sleep(POLL).await;
+            }
             ShutdownStep::AbortSave => {
                 persistence::abort_saves(&shared);
                 R::sleep(POLL).await;

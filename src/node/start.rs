@@ -13,6 +13,7 @@ use super::options::NodeOptions;
 use super::shared::Shared;
 use super::wire::Secured;
 use super::{cron, persistence, replication, sentinel, shutdown};
+use crate::engine::shutdown::Safeguards;
 use crate::engine::{Engine, Shutdown, random_id};
 use crate::runtime::{Phase, Runtime};
 
@@ -75,7 +76,7 @@ impl<R: Runtime> Node<R> {
     /// Does the same as SHUTDOWN, and waits for it. Returns false if the node keeps running because it cannot
     /// save.
     pub async fn prepare_to_stop(&self, how: Shutdown) -> bool {
-        shutdown::run(&self.shared, how).await
+        shutdown::run(&self.shared, how, Safeguards::default()).await
     }
 
     /// Stops the node without saving.
@@ -89,7 +90,8 @@ impl<R: Runtime> Node<R> {
     pub fn on_signal(&self, is_interrupt: bool, how: Shutdown) -> bool {
         let is_patient = self.shared.engine.borrow_mut().shutdown.on_signal(is_interrupt);
         if is_patient {
-            shutdown::begin(&self.shared, how);
+            let safeguards = Safeguards::on_signal(&self.shared.engine.borrow().config, is_interrupt);
+            shutdown::begin(&self.shared, how, safeguards);
         } else {
             persistence::remove_temporary::<R>(&self.shared.engine.borrow().config);
         }

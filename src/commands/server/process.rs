@@ -1,6 +1,7 @@
 //! TIME, MONITOR and SHUTDOWN.
 
 use crate::engine::command::{Command, Flag, Group};
+use crate::engine::shutdown::Safeguards;
 use crate::engine::{Call, Failure, Flow, Job, Shutdown};
 
 pub(super) const TIME: Command = Command {
@@ -49,25 +50,29 @@ pub(super) const SHUTDOWN: Command = Command {
     group: Group::Server,
     summary: "Stops the server, after saving the data if configured.",
     complexity: "O(N) when saving, where N is the number of keys, otherwise O(1)",
-    syntax: "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]",
+    syntax: "[NOSAVE | SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT]",
     handler: shutdown,
     ..Command::DEFAULT
 };
 
 fn shutdown(call: &mut Call<'_>) -> Result<(), Failure> {
     let (mut nosave, mut save, mut force, mut abort, mut now) = (false, false, false, false, false);
+    let mut safeguards = Safeguards::default();
     for word in call.request.iter_from(1) {
         let chosen = match word.to_ascii_lowercase().as_slice() {
             b"nosave" => &mut nosave,
             b"save" => &mut save,
             b"now" => &mut now,
             b"force" => &mut force,
+            b"safe" => &mut safeguards.safe,
+            b"failover" => &mut safeguards.failover,
             b"abort" => &mut abort,
             _ => return Err(Failure::SYNTAX),
         };
         *chosen = true;
     }
-    if nosave && save || abort && (nosave || save || force || now) {
+    let is_guarded = safeguards != Safeguards::default();
+    if nosave && save || abort && (nosave || save || force || now || is_guarded) {
         return Err(Failure::SYNTAX);
     }
     if abort {
@@ -79,7 +84,7 @@ fn shutdown(call: &mut Call<'_>) -> Result<(), Failure> {
         // says NOSAVE.
         call.engine.refuse_while_script_runs()?;
     }
-    let save = (save || nosave).then_some(save);
-    call.then(Flow::Job(Job::Shutdown(Shutdown { save, now, force })));
+    let how = Shutdown { save: (save || nosave).then_some(save), now, force };
+    call.then(Flow::Job(if is_guarded { Job::GuardedShutdown(how, safeguards) } else { Job::Shutdown(how) }));
     Ok(())
 }

@@ -40,6 +40,9 @@ pub(super) const ROWS: &[Row] = &[
     gauge("shutdown_in_milliseconds", Milliseconds, |view| {
         view.engine.shutdown.time_left(view.now.mono).map(|left| left.as_millis()).into()
     }),
+    gauge("shutdown_failover_requested", Count, |view| {
+        view.engine.shutdown.asks_sentinels().then_some(1u64).into()
+    }),
     Row::Each(Family {
         prefix: "listener",
         label: "listener",

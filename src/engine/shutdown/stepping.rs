@@ -2,29 +2,70 @@
 
 use std::time::Duration;
 
-use super::{Phase, Shutdown, ShutdownStep, Situation};
+use tracing::warn;
+
+use super::{Phase, Safeguards, Shutdown, ShutdownStep, Situation};
 use crate::engine::{Engine, PausePurpose, PauseScope};
 use crate::replication::{Replica, Stage};
-use crate::runtime::Now;
+use crate::runtime::{Monotonic, Now};
 
 impl Engine {
     /// A client or a signal asks for a shutdown. From now on writes wait. True if the node has to start a
     /// task for it. Call it only when all effects have been handed over.
     pub fn begin_shutdown(&mut self, how: Shutdown, now: Now) -> bool {
+        self.begin_shutdown_with(how, Safeguards::default(), now)
+    }
+
+    /// [`Engine::begin_shutdown`] with FAILOVER or SAFE. They count only for the first one that asks.
+    pub fn begin_shutdown_with(&mut self, how: Shutdown, safeguards: Safeguards, now: Now) -> bool {
         let patience = Duration::from_secs(self.config.shutdown_timeout_seconds.into());
         let is_script_running = self.is_script_suspended();
-        self.pause.start(PausePurpose::Shutdown, PauseScope::Writes, None, now.mono);
+        let is_first = !self.shutdown.is_under_way();
+        let needs_task = self.shutdown.ask(how, patience, is_script_running, now.mono);
+        if is_first {
+            self.shutdown.is_safe = safeguards.safe;
+        }
+        if is_first && safeguards.failover {
+            self.shutdown.phase = self.failover_phase();
+        }
+        self.hold_writes(now.mono);
+        needs_task
+    }
+
+    /// Makes writes wait, and asks the replicas how far they are, if the shutdown is at that stage.
+    fn hold_writes(&mut self, now: Monotonic) {
+        if !self.shutdown.is_under_way() || self.shutdown.asks_sentinels() {
+            return;
+        }
+        self.pause.start(PausePurpose::Shutdown, PauseScope::Writes, None, now);
         // Pings would add to the stream, so that replicas could never have all of it.
         self.replication.serving.holds_pings = true;
-        let needs_task = self.shutdown.ask(how, patience, is_script_running, now.mono);
         self.ask_replicas();
-        needs_task
+    }
+
+    /// With SAFE, fails the shutdown of a node that serves slots.
+    fn check_safety(&mut self) {
+        let has_slots = self.cluster.as_ref().is_some_and(|cluster| cluster.myself().is_voter());
+        if self.shutdown.phase != Phase::CatchingUp
+            || !std::mem::take(&mut self.shutdown.is_safe)
+            || !has_slots
+        {
+            return;
+        }
+        let outcome = if self.shutdown.how.force { "Exit anyway" } else { "Can't exit" };
+        warn!("This is a voting primary, and its shutdown may take the cluster down. {outcome}.");
+        if !self.shutdown.how.force {
+            self.shutdown.phase = Phase::Failed;
+        }
     }
 
     /// Ends a shutdown that was aborted or has failed. Writes continue.
     pub fn end_shutdown(&mut self) {
         self.replication.serving.holds_pings = self.replication.failover.is_under_way();
         self.end_pause(PausePurpose::Shutdown);
+        if let Some(until) = self.shutdown.election_until {
+            self.pause.start(PausePurpose::Shutdown, PauseScope::Writes, Some(until), until);
+        }
     }
 
     /// SHUTDOWN ABORT. False if there is nothing to abort.
@@ -59,7 +100,11 @@ impl Engine {
 
     /// Decides what the shutdown does next. Call it only when all effects have been handed over.
     pub fn step_shutdown(&mut self, now: Now) -> ShutdownStep {
-        self.ask_replicas();
+        self.hold_writes(now.mono);
+        self.advance_shutdown_failover(now.mono);
+        // The failover may have ended, or added to the replication stream.
+        self.hold_writes(now.mono);
+        self.check_safety();
         let situation = Situation {
             now: now.mono,
             is_replica_behind: self.replicas_behind().next().is_some(),
@@ -88,7 +133,7 @@ impl Engine {
 
 /// Whether a replica lacks something before this offset. A client that only wants a snapshot (`rdb-only`)
 /// lacks nothing.
-fn is_behind(replica: &Replica, end: u64) -> bool {
+pub(super) fn is_behind(replica: &Replica, end: u64) -> bool {
     let streams = replica.stage == Stage::Streaming;
     let has = if replica.is_old { replica.sent } else { replica.acked };
     !replica.only_snapshot && !(streams && has >= end && (replica.is_old || replica.has_said))
