@@ -30,14 +30,11 @@ const NOT_YET: &[&str] = &[
     "hotkeys",
     // Atomic migration of hash slots between nodes, and additions of newer versions to Cluster.
     "cluster|cancelslotmigrations",
-    "cluster|flushslot",
     "cluster|getslotmigrations",
     "cluster|migrateslots",
     "cluster|migration",
     "cluster|slot-stats",
-    "cluster|syncslots",
     "clusterscan",
-    "trimslots",
     // Valkey: redirection within a cluster, and import from another server.
     "client|capa",
     "client|import-source",

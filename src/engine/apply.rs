@@ -173,7 +173,7 @@ fn may_fail(row: &Row, has_changed: bool) -> bool {
 
 /// Whether a primary in a cluster sends this command to its replicas. It changes no data.
 fn is_for_cluster(row: &Row) -> bool {
-    matches!(row.command.name, "cluster|setslot" | "cluster|failover")
+    matches!(row.command.name, "cluster|setslot" | "cluster|failover" | "cluster|syncslots")
 }
 
 /// A command as one line, cut off if it is too long. Words with special characters are quoted.

@@ -48,6 +48,7 @@ mod garbage;
 mod gates;
 mod given;
 mod identity;
+pub mod imports;
 mod intent;
 pub mod key_flags;
 mod key_range;
@@ -167,6 +168,8 @@ pub struct Engine {
     pub pause: Pause,
     /// The shutdown under way, if there is one.
     pub shutdown: shutdown::ShutdownState,
+    /// The atomic slot migrations of this node's primary.
+    pub imports: imports::Imports,
     /// Which clients have subscribed to which channels and patterns.
     pub pubsub: PubSub,
     /// Which clients are told of which changes (CLIENT TRACKING).
@@ -278,6 +281,7 @@ impl Engine {
             identity,
             pause: Pause::default(),
             shutdown: shutdown::ShutdownState::default(),
+            imports: imports::Imports::default(),
             pubsub: PubSub::default(),
             tracking: Tracking::new(&mut random),
             persistence: Persistence::default(),

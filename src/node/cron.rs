@@ -45,6 +45,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         if shared.engine.borrow().persistence.loading().is_none() {
             expire(&shared, tick);
             evict(&shared, tick);
+            shared.engine.borrow_mut().tick_imports(now::<R>());
             persistence::save_if_due(&shared);
         }
         shared.engine.borrow_mut().tend_replicas(R::now());

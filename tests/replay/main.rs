@@ -14,3 +14,4 @@ mod ports;
 #[allow(dead_code, reason = "other tests use the rest")]
 mod process;
 mod refused;
+mod slots;

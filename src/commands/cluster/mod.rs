@@ -1,6 +1,7 @@
-//! CLUSTER, ASKING, READONLY and READWRITE.
+//! CLUSTER, ASKING, READONLY, READWRITE and TRIMSLOTS.
 
 mod access;
+mod imports;
 mod info;
 mod members;
 mod slots;
@@ -12,7 +13,7 @@ use crate::engine::session::Session;
 use crate::engine::{Call, Failure};
 
 /// The cluster commands.
-pub const COMMANDS: &[Command] = &[CLUSTER, ASKING, READONLY, READWRITE];
+pub const COMMANDS: &[Command] = &[CLUSTER, ASKING, READONLY, READWRITE, TRIMSLOTS];
 
 const CLUSTER: Command = Command {
     name: "cluster",
@@ -45,6 +46,20 @@ const ASKING: Command = Command {
     summary: "Allows the next command to use a hash slot that this node is importing.",
     handler: |call| set_mode(call, |session| session.asking_for = session.commands + 1),
     ..CONNECTION
+};
+
+const TRIMSLOTS: Command = Command {
+    name: "trimslots",
+    arity: -5,
+    flags: &[Flag::Write],
+    categories: &[Category::Keyspace, Category::Dangerous],
+    group: Group::Server,
+    since: "8.4.0",
+    summary: "Deletes the keys of hash slots that this node does not serve.",
+    complexity: "O(N) where N is the number of keys removed",
+    syntax: "RANGES numranges start-slot end-slot [start-slot end-slot ...]",
+    handler: imports::trimslots,
+    ..Command::DEFAULT
 };
 
 /// Common fields of the commands that set a mode of their connection.
@@ -134,6 +149,18 @@ const SUBCOMMANDS: &[Command] = &[
         summary: "Promotes this replica to the primary of its shard.",
         syntax: "[FORCE | TAKEOVER]",
         handler: members::failover,
+        ..CHANGE
+    },
+    Command {
+        name: "cluster|flushslot",
+        arity: -3,
+        flags: &[Flag::Write, Flag::Admin, Flag::NoAsyncLoading],
+        categories: &[Category::Keyspace],
+        since: "9.0.0",
+        summary: "Deletes the keys of a hash slot.",
+        complexity: "O(N) where N is the number of keys removed",
+        syntax: "slot [ASYNC | SYNC]",
+        handler: imports::flushslot,
         ..CHANGE
     },
     Command {
@@ -306,6 +333,15 @@ const SUBCOMMANDS: &[Command] = &[
         tips: &["nondeterministic_output"],
         handler: views::slots,
         ..VIEW
+    },
+    Command {
+        name: "cluster|syncslots",
+        arity: -3,
+        since: "9.0.0",
+        summary: "Tells a replica of an atomic slot migration of its primary. Not for clients.",
+        syntax: "subcommand [argument ...]",
+        handler: imports::syncslots,
+        ..CHANGE
     },
 ];
 

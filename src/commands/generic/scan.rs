@@ -1,9 +1,10 @@
 //! SCAN, KEYS and RANDOMKEY.
 
 use super::keys::type_name;
+use crate::cluster::SlotSet;
 use crate::engine::command::{Category, Command, Flag, Group};
 use crate::engine::{Call, Failure};
-use crate::keyspace::EntryRef;
+use crate::keyspace::{EntryRef, hash_slot};
 use crate::protocol::reply::Reply;
 use crate::text::pattern::{Case, matches};
 
@@ -34,11 +35,18 @@ struct Filter<'a> {
     pattern: Option<&'a [u8]>,
     type_name: Option<&'a [u8]>,
     count: u64,
+    /// Slots that are being imported.
+    hidden: Option<Box<SlotSet>>,
 }
 
 impl<'a> Filter<'a> {
     fn parse(call: &Call<'a>) -> Result<Filter<'a>, Failure> {
-        let mut filter = Filter { pattern: None, type_name: None, count: 10 };
+        let mut filter = Filter {
+            pattern: None,
+            type_name: None,
+            count: 10,
+            hidden: call.engine.hidden_slots().map(Box::new),
+        };
         for i in (2..call.len()).step_by(2) {
             if i + 1 == call.len() {
                 return Err(Failure::SYNTAX);
@@ -58,6 +66,7 @@ impl<'a> Filter<'a> {
 
     fn admits(&self, entry: EntryRef<'_>) -> bool {
         self.pattern.is_none_or(|pattern| pattern == b"*" || matches(pattern, entry.key(), Case::Matters))
+            && self.hidden.as_ref().is_none_or(|slots| !slots.contains(hash_slot(entry.key())))
             && self
                 .type_name
                 .is_none_or(|name| name.eq_ignore_ascii_case(type_name(entry.value()).as_bytes()))
@@ -159,7 +168,12 @@ pub(super) const KEYS: Command = Command {
 };
 
 fn keys(call: &mut Call<'_>) -> Result<(), Failure> {
-    let filter = Filter { pattern: Some(call.arg(1)), type_name: None, count: u64::MAX };
+    let filter = Filter {
+        pattern: Some(call.arg(1)),
+        type_name: None,
+        count: u64::MAX,
+        hidden: call.engine.hidden_slots().map(Box::new),
+    };
     let now_ms = call.now.wall.millis();
     let database = &call.engine.keyspace.databases[call.db_index()];
     let (mark, mut shown, mut cursor) = (call.reply.deferred_array(), 0, 0);
@@ -196,7 +210,7 @@ fn randomkey(call: &mut Call<'_>) -> Result<(), Failure> {
     let mut draws_left = if paused { HIDDEN_DRAWS_MAX } else { usize::MAX };
     // Each draw either succeeds or removes an expired key, so the loop ends. During a pause nothing is
     // removed, and the number of draws is limited instead.
-    while let Some(key) = call.random_key().filter(|_| draws_left > 0) {
+    while let Some(key) = random_visible_key(call).filter(|_| draws_left > 0) {
         let key = call.engine.keyspace.hasher().key(&key);
         if call.peek(&key).0.is_some() {
             call.reply.bulk(key.bytes);
@@ -206,6 +220,18 @@ fn randomkey(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     call.reply.null();
     Ok(())
+}
+
+/// A random key. If that is in a slot that is being imported, the first key of another slot takes its place.
+fn random_visible_key(call: &mut Call<'_>) -> Option<Vec<u8>> {
+    let key = call.random_key()?;
+    let Some(hidden) = call.engine.hidden_slots().filter(|slots| slots.contains(hash_slot(&key))) else {
+        return Some(key);
+    };
+    let (database, mut key) = (call.db(), None);
+    let slot = database.slots_with_keys().find(|slot| !hidden.contains(*slot))?;
+    database.slot_keys(slot, 1, |entry| key = Some(entry.key().to_vec()));
+    key
 }
 
 #[cfg(test)]

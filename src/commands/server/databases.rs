@@ -17,7 +17,10 @@ pub(super) const DBSIZE: Command = Command {
 };
 
 fn dbsize(call: &mut Call<'_>) -> Result<(), Failure> {
-    let keys = call.db().len();
+    let hidden = call.engine.hidden_slots();
+    let database = call.db();
+    let hidden_keys: usize = hidden.map_or(0, |slots| slots.iter().map(|slot| database.slot_len(slot)).sum());
+    let keys = database.len() - hidden_keys;
     call.reply.integer(keys as i64);
     Ok(())
 }

@@ -28,7 +28,7 @@ impl Engine {
         let has_replica = self.replication.served().any(|(_, replica)| is_online(replica));
         let has_sentinel = self.pubsub.subscribers(Space::Channels, HELLO_CHANNEL) > 0;
         let obstacle = match &self.cluster {
-            _ if self.has_handed_over() || self.sentinel.is_some() => return Phase::CatchingUp,
+            _ if self.is_plain_replica() || self.sentinel.is_some() => return Phase::CatchingUp,
             _ if !has_replica => "no replica is online",
             Some(cluster) if cluster.myself().is_voter() => return Phase::ChoosingReplica,
             Some(_) => "this node has no slots",
@@ -55,7 +55,13 @@ impl Engine {
         };
     }
 
+    /// In a cluster the new role must be on disk, so that the node starts again as a replica.
     fn has_handed_over(&self) -> bool {
+        self.is_plain_replica()
+            && self.cluster.as_ref().is_none_or(|cluster| cluster.saves.has(cluster.saves.last()))
+    }
+
+    fn is_plain_replica(&self) -> bool {
         self.replication.is_replica() && !self.replication.failover.is_under_way()
     }
 
