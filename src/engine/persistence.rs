@@ -131,6 +131,8 @@ pub struct SaveHead {
     /// The primary from which the data comes, as in `replicaof`. Not set in snapshots for replicas, whose
     /// primary is this node.
     pub followed: Option<String>,
+    /// The slot imports that are under way, as [values of AUX fields](crate::engine::imports::Imports::AUX).
+    pub imports: Vec<Vec<u8>>,
     /// How this node has started. Set only if replicas may get the file.
     pub start: Option<crate::replication::Start>,
 }

@@ -1,5 +1,6 @@
 """Replicas of Seawall follow the atomic slot migrations of their primaries, which are Valkey or Redis."""
-import data, writers
+import data
+import writers
 from nodes import expect, wait_for
 
 # With a delay for each, these keys keep a job open for minutes.

@@ -1,7 +1,12 @@
 """SIGTERM to a primary with `shutdown-on-sigterm failover`, while a client writes. No acknowledged write may be lost."""
-import concurrent.futures, contextlib, signal
+import concurrent.futures
+import contextlib
+import signal
 
-import data, group, nodes, wire
+import data
+import group
+import nodes
+import wire
 from nodes import PATIENCE, expect, wait_for
 
 KEY = data.tag_for(0) + "counter"

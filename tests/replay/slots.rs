@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::files::{ask, load, stream, test_dir};
 use crate::ports::free_port;
-use crate::process::{Server, TestDir};
+use crate::process::{OURS, Server, TestDir};
 
 const ME: &str = "1111111111111111111111111111111111111111";
 const OTHER: &str = "2222222222222222222222222222222222222222";
@@ -76,6 +76,15 @@ fn a_replica_hides_an_import_and_deletes_it_when_it_is_promoted() {
         let mut client = server.client();
         let seen = ["DBSIZE", "KEYS *", "SCAN 0 COUNT 100", "RANDOMKEY"].map(|line| ask(&mut client, line));
         assert_eq!(seen, ["1", "{c}own", "0 {c}own", "{c}own"]);
+        // The job is part of a snapshot, too.
+        client.run(&["SAVE"]);
+        server.kill();
+        let server = Server::start(
+            OURS,
+            &test_dir.0,
+            &["--cluster-enabled", "yes", "--cluster-port", &free_port().to_string()],
+        );
+        assert_eq!(ask(&mut server.client(), "CLUSTER COUNTKEYSINSLOT 3300"), "2");
         server.client().run(&["CLUSTER FAILOVER TAKEOVER"]);
         wait_until_trimmed(&server);
     }

@@ -37,6 +37,7 @@ impl Engine {
             origin,
             followed,
             start,
+            imports: self.imports.saved_jobs(),
             ..SaveHead::default()
         };
         for (number, database) in self.keyspace.databases.iter_mut().enumerate() {

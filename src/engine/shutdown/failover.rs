@@ -91,6 +91,9 @@ impl Engine {
         }
         // An aborted shutdown may have named one that can still win.
         let has_rival = self.shutdown.election_until.is_some_and(|until| now < until);
+        if cluster.replicas_of(cluster.myself().id).all(|replica| replica.never_fails_over) {
+            return give_up("no replica may fail over");
+        }
         let is_quiet = !self.is_script_suspended() && self.migrations.is_empty() && !has_rival;
         match self.successor(cluster).filter(|_| is_quiet) {
             Some(id) => self.order_failover(id, is_only, now),
@@ -137,7 +140,7 @@ impl Engine {
         };
         let replicas = cluster.replicas_of(cluster.myself().id);
         replicas
-            .filter(|member| member.health == Health::Up)
+            .filter(|member| member.health == Health::Up && !member.never_fails_over)
             .find(|member| has_all(member))
             .map(|member| member.id)
     }

@@ -1,6 +1,7 @@
 //! Builds a file in one of two formats: RDB, or commands as in the AOF.
 
 use crate::dump::Version;
+use crate::engine::imports::Imports;
 use crate::engine::persistence::{Position, Purpose, SaveHead};
 use crate::engine::{Engine, REDIS_VERSION};
 use crate::keyspace::{Access, Shown};
@@ -154,6 +155,10 @@ fn write_header(saver: &mut Saver, head: &SaveHead) {
     if let Some(followed) = &head.followed {
         saver.aux("repl-followed", followed.as_bytes());
     }
+    if let Some(start) = head.start {
+        saver.aux("repl-start", start.text().as_bytes());
+    }
+    head.imports.iter().for_each(|job| saver.aux(Imports::AUX, job));
     saver.aux("aof-base", if head.purpose == Purpose::Base { b"1" } else { b"0" });
 }
 

@@ -9,6 +9,7 @@ use tracing::{info, warn};
 
 use super::pace::Pace;
 use crate::dump::Limits;
+use crate::engine::imports::Imports;
 use crate::engine::{Engine, Existing};
 use crate::keyspace::{Access, Place};
 use crate::node::clock::now;
@@ -237,13 +238,19 @@ fn broken(broken: Broken) -> io::Error {
 /// Processes an AUX field.
 fn note(engine: &mut Engine, name: &[u8], value: &[u8]) {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    if matches!(name, b"redis-ver" | b"valkey-ver") {
+        // A snapshot begins with this field, and names all imports that are under way.
+        engine.imports = Imports::default();
+    }
     match name {
         b"redis-ver" => info!("Loading RDB produced by version {}", text(value)),
         b"valkey-ver" => info!("Loading RDB produced by Valkey version {}", text(value)),
-        b"ctime" | b"used-mem" | b"redis-bits" | b"slot-info" | b"cluster-asm-task" => {}
+        b"ctime" | b"used-mem" | b"redis-bits" | b"slot-info" => {}
+        b"cluster-asm-task" if value.is_empty() || engine.imports.note_task(value).is_some() => {}
+        _ if name == Imports::AUX.as_bytes() && engine.imports.load_job(value).is_some() => {}
         b"repl-stream-db" | b"repl-id" | b"repl-offset" => engine.note_loaded_position(name, value),
         b"repl-origin" | b"repl-followed" => engine.note_loaded_origin(name, value),
-        b"aof-base" | b"aof-preamble" => {}
+        b"aof-base" | b"aof-preamble" | b"repl-start" => {}
         // Redis 4 to 6 save scripts here, because the replication stream may run them by their SHA-1.
         b"lua" => {
             if let Err(failure) = engine.hold_script(value, true) {
