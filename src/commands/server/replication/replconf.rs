@@ -37,6 +37,8 @@ fn replconf(call: &mut Call<'_>) -> Result<(), Failure> {
             b"ip-address" => address(call, at + 1)?,
             b"capa" => capability(call, at + 1),
             b"version" => version(call, at + 1),
+            // Valkey needs it to name a successor. Here the address tells which node a replica is.
+            b"set-cluster-node-id" if call.engine.cluster.is_some() => {}
             b"rdb-only" => only_snapshot(call, at + 1)?,
             b"rdb-filter-only" => parts(call, at + 1)?,
             // These two get no reply. GETACK is meant for a replica: it comes from the primary and is handled

@@ -70,8 +70,9 @@ fn introduction(Engine { config, cluster, .. }: &Engine) -> Greeting {
     }
     greeting.add("capa", &[b"REPLCONF", b"capa", b"eof", b"capa", b"psync2"]);
     greeting.add("version", &[b"REPLCONF", b"version", READS_DUMPS_OF, b"capa", READS_RDB]);
-    if let Some(cluster) = cluster.as_ref().filter(|cluster| cluster.my_head().is_valkey()) {
-        // With this, the primary can name this node as its successor when it shuts down.
+    if let Some(cluster) = cluster {
+        // With this, Valkey can name this node as its successor when it shuts down. After a start the bus has not
+        // told yet what the primary runs, so all get it.
         greeting.add(
             "set-cluster-node-id",
             &[b"REPLCONF", b"set-cluster-node-id", cluster.myself().id.as_bytes()],
