@@ -65,7 +65,8 @@ def with_sentinels(cluster, ours):
     cluster.step("SIGTERM to the primary")
     old, *replicas = watched.servers
     acknowledged = terminate(old)
-    promoted = [server for server in replicas if server.info("role") == "master"]
+    # The sentinels close the connections of clients, so a request may have to be repeated.
+    promoted = [server for server in replicas if wait_for("it answers", lambda it=server: it.call("ROLE"))[0] == b"master"]
     expect("primaries when the old one has ended", len(promoted), 1)
     expect_counter(promoted[0], acknowledged)
     wait_for("all sentinels name it", lambda: all(sentinel.primary() == promoted[0].port for sentinel in watched.sentinels))
