@@ -1,17 +1,15 @@
 //! Limits on what rules can make a node hold or do. `docs/limits.md` lists them.
 
-use super::user::User;
-
 /// The rules of one user, as they are given at once and as they are saved.
 const RULES_MAX: usize = 100_000;
 const RULES_BYTES_MAX: usize = 4 << 20;
 /// Each selector and each rule for commands is applied to the whole command table.
-const SELECTORS_MAX: usize = 1024;
-const COMMAND_RULES_MAX: usize = 10_000;
+pub(super) const SELECTORS_MAX: usize = 1024;
+pub(super) const COMMAND_RULES_MAX: usize = 10_000;
 /// A new rule for commands is compared with all others of its selector.
 pub(super) const SELECTOR_COMMAND_RULES_MAX: usize = 2048;
 /// A login compares all of them.
-const PASSWORDS_MAX: usize = 4096;
+pub(super) const PASSWORDS_MAX: usize = 4096;
 /// The steps of matching for one request.
 const STEPS_MAX: usize = 50_000_000;
 
@@ -23,37 +21,6 @@ pub(super) fn check_words(words: &[impl AsRef<[u8]>]) -> Result<(), &'static str
     }
     let rules = words().map(|word| word.split(u8::is_ascii_whitespace).count());
     if rules.sum::<usize>() > RULES_MAX { Err("A user can't have more than 100000 rules") } else { Ok(()) }
-}
-
-impl User {
-    /// The checks that are cheap enough to follow each rule.
-    pub(super) fn check_counts(&self, passwords: usize) -> Result<(), &'static str> {
-        if self.further.len() > SELECTORS_MAX {
-            return Err("A user can't have more than 1024 selectors");
-        }
-        if passwords > PASSWORDS_MAX { Err("A user can't have more than 4096 passwords") } else { Ok(()) }
-    }
-
-    /// Checks the user as it would be saved, so that a saved user can always be loaded.
-    pub(super) fn check_size(&self) -> Result<(), &'static str> {
-        if self.selectors().map(|selector| selector.commands.changes().len()).sum::<usize>()
-            > COMMAND_RULES_MAX
-        {
-            return Err("A user can't have more than 10000 rules for commands");
-        }
-        check_words(&self.line(b"")[2..])
-    }
-
-    /// An estimate of the memory of a user with this name, with the tables that the engine makes for its selectors.
-    pub fn memory_bytes(&self, name: &[u8]) -> usize {
-        const RULE_BYTES: usize = 64;
-        const SELECTOR_BYTES: usize = 1536;
-        const DATABASE_BYTES: usize = 16;
-        let databases: usize =
-            self.selectors().filter_map(|selector| Some(selector.databases.as_ref()?.len())).sum();
-        let rules: usize = self.line(name).iter().map(|word| word.len() + RULE_BYTES).sum();
-        rules + self.selectors().count() * SELECTOR_BYTES + databases * DATABASE_BYTES
-    }
 }
 
 /// The work that is left for the decision about one request. When it is used up, nothing more is allowed.

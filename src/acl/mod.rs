@@ -10,6 +10,7 @@ mod password;
 mod patterns;
 mod rules;
 mod selector;
+mod size;
 mod user;
 
 pub use commands::{Allowed, CommandRules};

@@ -58,6 +58,7 @@ mod strangers;
 mod tests;
 mod voting;
 
+pub use crate::persistence::saves::{Change, NO_CHANGE};
 pub use address::{Address, BUS_PORT_OFFSET, is_host};
 pub use effect::Effect;
 pub use faults::ClusterFaults;

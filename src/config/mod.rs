@@ -10,6 +10,7 @@
 //! port is free,
 //! or a renamed command exists, is checked elsewhere.
 pub mod arguments;
+mod bus;
 mod checks;
 mod cluster;
 pub mod error;

@@ -1,9 +1,8 @@
 //! How handlers reach the state machine.
 
-use crate::cluster::Cluster;
+use crate::cluster::{Change, Cluster, NO_CHANGE};
 use crate::engine::{Call, Failure, Flow, Job};
 use crate::keyspace::SLOT_COUNT;
-use crate::persistence::saves::{Change, NO_CHANGE};
 use crate::protocol::reply::Reply;
 
 /// Clients and tools find out by this error that a server is not in a cluster.
