@@ -193,6 +193,8 @@ impl Session {
 pub struct Sessions {
     /// The time of the last periodic work. It is exact enough for idle times, and saves reading a clock.
     pub ticked_at: Monotonic,
+    /// The certificates for new connections. The node replaces them when it reads their files.
+    pub tls: std::rc::Rc<std::cell::RefCell<super::figures::TlsFigures>>,
     places: Vec<Option<Session>>,
     free: Vec<u32>,
     last_id: u64,

@@ -79,7 +79,7 @@ async fn undo<R: Runtime>(shared: &Rc<Shared<R>>, changes: Changes) {
     persistence::leave_if_off(shared);
     if changes.ask_for(Apply::Tls) {
         // If the files themselves are wrong, the certificates from before are still in use.
-        let _ = shared.tls.load::<R>(&shared.engine.borrow().config);
+        shared.tls.restore::<R>(&shared.engine.borrow().config);
     }
     // These values were in force before, so this is unlikely to fail.
     if let Err(e) = apply_to_host(shared, &changes) {
@@ -102,7 +102,7 @@ fn load_tls<R: Runtime>(shared: &Shared<R>, changes: &Changes) -> Result<(), Set
     let Some(changed) = changes.list.iter().find(|changed| changed.name.starts_with("tls-")) else {
         return Ok(());
     };
-    shared.tls.load::<R>(&shared.engine.borrow().config).map_err(|why| {
+    shared.tls.change::<R>(&shared.engine.borrow().config, changes).map_err(|why| {
         warn!("{why}");
         SetError::refused(changed.name, "Unable to update TLS configuration. Check server logs.")
     })

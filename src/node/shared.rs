@@ -82,7 +82,8 @@ struct Stop {
 }
 
 impl<R: Runtime> Shared<R> {
-    pub fn new(engine: Engine, host: ApplyHook, faults: Faults, tls: Rc<Secured>) -> Self {
+    pub fn new(mut engine: Engine, host: ApplyHook, faults: Faults, tls: Rc<Secured>) -> Self {
+        engine.sessions.tls = tls.figures.clone();
         Shared {
             engine: RefCell::new(engine),
             host,

@@ -7,6 +7,7 @@ use pem::Pem;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use x509_cert::der::{Reader, SliceReader};
 
+use super::uses::Uses;
 use crate::text::lines::{decode, lines};
 
 const NO_PASSWORD: &str =
@@ -20,21 +21,25 @@ fn sections(file: &[u8]) -> Result<Vec<Pem>, String> {
     pem::parse_many(text).map_err(|e| format!("its PEM format is damaged: {e}"))
 }
 
-/// All certificates in a file. There is at least one.
-pub(super) fn certificates(file: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
+/// All certificates in a file, each with its trust settings. There is at least one.
+pub(super) fn certificates(file: &[u8]) -> Result<Vec<(CertificateDer<'static>, Uses)>, String> {
     let found = sections(file)?.into_iter().filter(|section| section.tag().ends_with("CERTIFICATE"));
-    // OpenSSL's settings follow a TRUSTED CERTIFICATE.
-    let first = |section: Pem| Ok(SliceReader::new(section.contents())?.tlv_bytes()?.to_vec().into());
-    match found.map(first).collect::<x509_cert::der::Result<Vec<_>>>() {
-        Ok(all) if all.is_empty() => Err("it has no certificate in PEM format".to_owned()),
-        all => all.map_err(|e| format!("a certificate is damaged: {e}")),
+    match found.map(|section| with_settings(section.contents())).collect::<x509_cert::der::Result<Vec<_>>>() {
+        Ok(all) if all.is_empty() => Err("it has no certificate in PEM format. 'openssl x509 -inform DER' converts DER, 'openssl pkcs12' a keystore".to_owned()),
+        all => all.map_err(|e| format!("a certificate or its trust settings are damaged: {e}")),
     }
+}
+
+fn with_settings(section: &[u8]) -> x509_cert::der::Result<(CertificateDer<'static>, Uses)> {
+    let mut reader = SliceReader::new(section)?;
+    let certificate = reader.tlv_bytes()?.to_vec().into();
+    Ok((certificate, if reader.is_finished() { Uses::default() } else { Uses::parse(reader.tlv_bytes()?)? }))
 }
 
 /// The first private key in a file.
 pub(super) fn private_key(file: &[u8], password: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     let found = sections(file)?.into_iter().find(|section| section.tag().ends_with("PRIVATE KEY"));
-    let section = found.ok_or("it has no private key in PEM format")?;
+    let section = found.ok_or("it has no private key in PEM format. 'openssl pkey -inform DER' converts DER, 'openssl pkcs12' a keystore")?;
     let decrypted = match (section.tag().starts_with("ENCRYPTED"), section.headers().get("DEK-Info")) {
         (false, None) => return Ok(section.into_contents().try_into()?),
         _ if password.is_empty() => Err(NO_PASSWORD),

@@ -18,15 +18,19 @@ use x509_cert::der::oid::db::rfc5280::{ID_KP_CLIENT_AUTH, ID_KP_SERVER_AUTH};
 
 use super::certificate::Certificate;
 use super::chain::{Check, INTERMEDIATES_MAX};
+use super::server_name::as_sent;
 use crate::config::ClientCertificates;
 
 type Der<'a> = CertificateDer<'a>;
 type Signed = Result<HandshakeSignatureValid, Error>;
 
-/// The certificates of `tls-ca-cert-file` and `tls-ca-cert-dir`.
+/// The certificates of `tls-ca-cert-file` and `tls-ca-cert-dir`, for one purpose: to judge clients, or servers.
 #[derive(Debug)]
 pub(super) struct Trust {
-    /// Those whose issuer is not among the others.
+    purpose: ObjectIdentifier,
+    /// Those that their trust settings reject. No chain may have their keys, whatever copy a peer sends.
+    rejected: Vec<Certificate>,
+    /// Those whose issuer is not among the others, and those that their trust settings name for this purpose.
     trusted: Vec<Certificate>,
     /// Those of them that may issue others, each with its place in `trusted`.
     anchors: Vec<(usize, TrustAnchor<'static>)>,
@@ -37,78 +41,100 @@ pub(super) struct Trust {
 }
 
 impl Trust {
-    /// Leaves out certificates that cannot be read. Collections of a system have some.
-    pub fn new(
-        all: &[Der<'static>],
+    /// Judges the certificates of those that connect to this node.
+    pub fn of_clients(
+        all: &[Certificate],
         algorithms: WebPkiSupportedAlgorithms,
-        of_clients: ClientCertificates,
+        needed: ClientCertificates,
     ) -> Trust {
-        let all: Vec<_> =
-            all.iter().filter_map(|bytes| Some((bytes, Certificate::parse(bytes).ok()?))).collect();
-        let mut trust =
-            Trust { trusted: vec![], anchors: vec![], intermediates: vec![], algorithms, of_clients };
-        for (bytes, one) in &all {
-            match all.iter().any(|(_, other)| other.stands_above(one, algorithms.all)) {
-                true => trust.intermediates.extend(one.is_authority(0).then(|| (*bytes).clone())),
-                false => trust.add(bytes, one.clone()),
+        Trust { of_clients: needed, ..Trust::new(all, algorithms, ID_KP_CLIENT_AUTH) }
+    }
+
+    /// Judges the certificates of the servers to which this node connects.
+    pub fn of_servers(all: &[Certificate], algorithms: WebPkiSupportedAlgorithms) -> Trust {
+        Trust::new(all, algorithms, ID_KP_SERVER_AUTH)
+    }
+
+    fn new(all: &[Certificate], algorithms: WebPkiSupportedAlgorithms, purpose: ObjectIdentifier) -> Trust {
+        let rejected = all.iter().filter(|one| one.is_rejected(purpose)).cloned().collect();
+        let (trusted, anchors, intermediates) = Default::default();
+        let of_clients = ClientCertificates::Yes;
+        let mut trust = Trust { purpose, rejected, trusted, anchors, intermediates, algorithms, of_clients };
+        for one in all {
+            let has_issuer = || all.iter().any(|other| other.stands_above(one, algorithms.all, purpose));
+            match one.uses.verdict(purpose) {
+                _ if trust.rejects(one) => {}
+                None if has_issuer() => {
+                    trust.intermediates.extend(one.is_authority(0).then(|| one.bytes.clone()))
+                }
+                _ => trust.add(one),
             }
         }
         trust
     }
 
-    fn add(&mut self, bytes: &Der<'_>, certificate: Certificate) {
+    fn add(&mut self, certificate: &Certificate) {
         if certificate.is_root(0) && !certificate.has_unknown_limit() {
-            let anchor = webpki::anchor_from_trusted_cert(bytes);
+            let anchor = webpki::anchor_from_trusted_cert(&certificate.bytes);
             self.anchors.extend(anchor.map(|anchor| (self.trusted.len(), anchor.to_owned())));
         }
-        self.trusted.push(certificate);
+        self.trusted.push(certificate.clone());
     }
 
-    pub fn is_empty(&self) -> bool {
-        self.trusted.is_empty()
+    fn rejects(&self, one: &Certificate) -> bool {
+        self.rejected
+            .iter()
+            .any(|it| it.public_key == one.public_key && it.fields.subject == one.fields.subject)
     }
 
-    fn verify(
-        &self,
-        leaf: &Der<'_>,
-        chain: &[Der<'_>],
-        purpose: ObjectIdentifier,
-        now: UnixTime,
-    ) -> Result<(), CertificateError> {
-        use webpki::Error::{
-            CaUsedAsEndEntity, UnknownIssuer, UnsupportedCertVersion, UnsupportedCriticalExtension,
-        };
-        Certificate::parse(leaf)?.check_key_usage(purpose)?;
-        let chain = [authorities(chain), self.intermediates.clone()].concat();
+    fn verify(&self, leaf: &Der<'_>, chain: &[Der<'_>], now: UnixTime) -> Result<(), CertificateError> {
+        let (leaf, purpose) = (Certificate::parse(leaf)?, self.purpose);
         let (algorithms, now) = (self.algorithms.all, Duration::from_secs(now.as_secs()));
         let check = Check { trusted: &self.trusted, algorithms, purpose, now };
-        match self.ask_webpki(leaf, &chain, &check) {
-            Err(
-                UnsupportedCertVersion | CaUsedAsEndEntity | UnknownIssuer | UnsupportedCriticalExtension,
-            ) => check.verify(leaf, &chain),
+        leaf.check_key_usage(purpose)?;
+        check.check(&leaf)?;
+        let chain = [self.authorities(chain), self.intermediates.clone()].concat();
+        match self.ask_webpki(&leaf, &chain, &check) {
+            Err(error) if is_stricter_than_openssl(&error) => check.verify(&leaf, &chain),
             other => other.map_err(reason),
         }
     }
 
-    /// Of a root, webpki knows only name, key and name constraints. Its other limits are checked here.
-    fn ask_webpki(&self, leaf: &Der<'_>, chain: &[Der<'_>], check: &Check<'_>) -> Result<(), webpki::Error> {
+    /// The certificates that may issue others. webpki does not look at what their keys are for.
+    fn authorities<'a>(&self, chain: &[Der<'a>]) -> Vec<Der<'a>> {
+        let may_issue = |one: Certificate| one.is_authority(0) && !self.rejects(&one);
+        let all = chain.iter().filter(|bytes| Certificate::parse(bytes).is_ok_and(may_issue));
+        all.take(INTERMEDIATES_MAX).cloned().collect()
+    }
+
+    fn ask_webpki(
+        &self,
+        leaf: &Certificate,
+        chain: &[Der<'_>],
+        check: &Check<'_>,
+    ) -> Result<(), webpki::Error> {
         let &Check { algorithms, purpose, now, .. } = check;
         let usage =
             if purpose == ID_KP_CLIENT_AUTH { KeyUsage::client_auth() } else { KeyUsage::server_auth() };
         let anchors: Vec<_> = self.anchors.iter().map(|(_, anchor)| anchor.clone()).collect();
-        let check_root = |path: &VerifiedPath<'_>| {
-            let below = path.intermediate_certificates().count();
-            let fits = |root: &Certificate| {
-                root.is_root(below) && root.serves(purpose) && root.check_time(now).is_ok()
-            };
-            let is_good = self
-                .anchors
-                .iter()
-                .any(|(place, anchor)| anchor == path.anchor() && fits(&self.trusted[*place]));
-            is_good.then_some(()).ok_or(webpki::Error::UnknownIssuer)
-        };
-        let (leaf, now) = (EndEntityCert::try_from(leaf)?, UnixTime::since_unix_epoch(now));
-        leaf.verify_for_usage(algorithms, &anchors, chain, now, usage, None, Some(&check_root)).map(drop)
+        let check_path =
+            |path: &VerifiedPath<'_>| self.check_path(leaf, path, check).ok_or(webpki::Error::UnknownIssuer);
+        let (end, now) = (EndEntityCert::try_from(&leaf.bytes)?, UnixTime::since_unix_epoch(now));
+        end.verify_for_usage(algorithms, &anchors, chain, now, usage, None, Some(&check_path)).map(drop)
+    }
+
+    /// Checks what webpki does not: the limits of the root, and the constraints on names in subjects.
+    fn check_path(&self, leaf: &Certificate, path: &VerifiedPath<'_>, check: &Check<'_>) -> Option<()> {
+        let mut below = vec![leaf.clone()];
+        for intermediate in path.intermediate_certificates() {
+            let issuer = Certificate::parse(&intermediate.der()).ok()?;
+            check.check_issuer(&issuer, &below).ok()?;
+            below.push(issuer);
+        }
+        let fits =
+            |root: &Certificate| root.is_root(below.len() - 1) && check.check_issuer(root, &below).is_ok();
+        let mut roots = self.anchors.iter().filter(|(_, anchor)| anchor == path.anchor());
+        roots.any(|(place, _)| fits(&self.trusted[*place])).then_some(())
     }
 
     /// rustls's own check of a signature does not read certificates of version 1.
@@ -134,14 +160,22 @@ impl Trust {
     }
 }
 
-/// The certificates that may issue others. webpki does not look at what their keys are for.
-fn authorities<'a>(chain: &[Der<'a>]) -> Vec<Der<'a>> {
-    chain
-        .iter()
-        .filter(|bytes| Certificate::parse(bytes).is_ok_and(|one| one.is_authority(0)))
-        .take(INTERMEDIATES_MAX)
-        .cloned()
-        .collect()
+/// Whether OpenSSL may accept a chain that webpki refuses with this error.
+fn is_stricter_than_openssl(error: &webpki::Error) -> bool {
+    use webpki::Error::*;
+    matches!(
+        error,
+        UnsupportedCertVersion
+            | CaUsedAsEndEntity
+            | UnknownIssuer
+            | UnsupportedCriticalExtension
+            | BadDer
+            | BadDerTime
+            | MaximumPathDepthExceeded
+            | NameConstraintViolation
+            | UnsupportedNameType
+            | RequiredEkuNotFoundContext(_)
+    )
 }
 
 /// The reason decides which alert the other end gets.
@@ -149,7 +183,10 @@ fn reason(error: webpki::Error) -> CertificateError {
     match error {
         webpki::Error::CertExpired { .. } => CertificateError::Expired,
         webpki::Error::CertNotValidYet { .. } => CertificateError::NotValidYet,
-        webpki::Error::RequiredEkuNotFoundContext(_) => CertificateError::InvalidPurpose,
+        webpki::Error::UnsupportedSignatureAlgorithmContext(_)
+        | webpki::Error::UnsupportedSignatureAlgorithmForPublicKeyContext(_) => {
+            CertificateError::UnknownIssuer
+        }
         other => CertificateError::Other(OtherError(Arc::new(other))),
     }
 }
@@ -173,7 +210,7 @@ impl ClientCertVerifier for Trust {
         chain: &[Der<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        self.verify(leaf, chain, ID_KP_CLIENT_AUTH, now)?;
+        self.verify(leaf, chain, now)?;
         Ok(ClientCertVerified::assertion())
     }
 
@@ -183,7 +220,7 @@ impl ClientCertVerifier for Trust {
         leaf: &Der<'_>,
         signed: &DigitallySignedStruct,
     ) -> Signed {
-        self.verify_tls12(message, leaf, signed)
+        self.verify_tls12(&as_sent(message), leaf, signed)
     }
 
     fn verify_tls13_signature(
@@ -209,7 +246,7 @@ impl ServerCertVerifier for Trust {
         _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        self.verify(leaf, chain, ID_KP_SERVER_AUTH, now)?;
+        self.verify(leaf, chain, now)?;
         Ok(ServerCertVerified::assertion())
     }
 

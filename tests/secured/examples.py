@@ -19,14 +19,15 @@ CACHED_SCRIPT = "SCRIPT LOAD 'return 1'; EVALSHA e0e1f9fabfc9d4800c877a703b823ac
 APPLICATIONS = {
     "cache": (
         "SELECT 1; SET cache:a 1 EX 600; SETEX cache:b 600 1; GET cache:a; MGET cache:a cache:b; MULTI; INCR cache:a; "
-        "EXPIRE cache:a 600; EXEC; TTL cache:a; PERSIST cache:a; EXISTS cache:a; DEL cache:a; UNLINK cache:b",
+        "EXPIRE cache:a 600; EXEC; TTL cache:a; PERSIST cache:a; EXISTS cache:a; DEL cache:a; UNLINK cache:b; "
+        f"PEXPIRE cache:a 600000; PTTL cache:a; {DELETE} cache:a; {CACHED_SCRIPT}",
         "GET other; MSET cache:a 1 other 1; DEL other; LPUSH cache:a 1; SCAN 0; PUBLISH cache:a 1"),
     "sessions": (
         "SET session:a 1 EX 600; GETEX session:a EX 600; WATCH session:b; MULTI; HSET session:b user ann; EXPIRE session:b 600; EXEC; "
-        "HGETALL session:b; EXISTS session:b; DEL session:b",
+        f"HGETALL session:b; EXISTS session:b; DEL session:b; {DELETE} session:a; {CACHED_SCRIPT}",
         "HGETALL other; SET other 1; SCAN 0; RANDOMKEY"),
     "job queue": (
-        "INFO; MULTI; HSET jobs:1 state new; LPUSH jobs:waiting 1; EXEC; BLMOVE jobs:waiting jobs:active RIGHT LEFT 1; "
+        "INFO; TIME; ROLE; MULTI; HSET jobs:1 state new; LPUSH jobs:waiting 1; EXEC; BLMOVE jobs:waiting jobs:active RIGHT LEFT 1; "
         f"ZADD jobs:delayed 1 1; BZPOPMIN jobs:delayed 1; XADD jobs:events * done 1; {DELETE} jobs:1; {CACHED_SCRIPT}; SCRIPT EXISTS 0; "
         "PUBLISH jobs:done 1; SUBSCRIBE jobs:done",
         f"LPUSH other 1; RENAME jobs:active other; {DELETE} other; PUBLISH other 1; SCRIPT KILL; FUNCTION DELETE library"),

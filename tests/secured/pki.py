@@ -36,7 +36,7 @@ class Pki:
         self.root = self.self_signed("root")
 
     def path(self, name):
-        return self.home / f"{next(self.numbers)}-{name}"
+        return self.home / f"{next(self.numbers)}-{name.replace('/', '-')}"
 
     def file(self, name, content):
         path = self.path(name)
@@ -50,7 +50,7 @@ class Pki:
         return self.file("joined.pem", b"".join(path.read_bytes() for path in paths))
 
     def request(self, name, kind):
-        """Returns a new key in PKCS#8, and a signing request for it."""
+        """Returns a new key in PKCS#8, and a signing request for it. Other parts of the subject may follow the name."""
         key = self.file(f"{name}.key", openssl("genpkey", "-algorithm", *KEYS[kind]))
         return key, self.file(f"{name}.csr", openssl("req", "-new", "-key", key, "-subj", f"/O=Seawall tests/CN={name}"))
 
@@ -76,7 +76,11 @@ class Pki:
         return identity._replace(cert=self.joined(identity.cert, issuer.cert))
 
     def valid_in(self, year, name="localhost", extensions=LEAF, self_signed=False):
-        """Issues a certificate for one calendar year. Only `openssl ca` takes dates in every version."""
+        """Issues a certificate for one calendar year."""
+        return self.valid_between(f"{year}0101000000Z", f"{year}1231000000Z", name, extensions, self_signed)
+
+    def valid_between(self, start, end, name="localhost", extensions=LEAF, self_signed=False):
+        """Only `openssl ca` takes dates in every version."""
         key, request = self.request(name, "p256")
         config = self.lines("ca.cnf", ["[dated]", f"database={self.file('index', b'')}", f"serial={self.path('serial')}",
             "policy=names", "[names]", "commonName=supplied"])
@@ -84,7 +88,7 @@ class Pki:
         signer = ["-selfsign", "-keyfile", key] if self_signed else ["-cert", self.root.cert, "-keyfile", self.root.key]
         cert = openssl("ca", "-batch", "-notext", "-config", config, "-name", "dated", "-create_serial", "-md", "sha256",
             "-outdir", self.home, *signer, "-in", request,
-            "-startdate", f"{year}0101000000Z", "-enddate", f"{year}1231000000Z", *more)
+            "-startdate", start, "-enddate", end, *more)
         path = self.file(f"{name}.crt", cert)
         return Identity(path, key, path if self_signed else self.root.ca)
 

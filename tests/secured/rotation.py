@@ -65,6 +65,7 @@ def bad_changes(pki):
     for name in ("tls-cert-file", "tls-key-file", "tls-ca-cert-file"):
         yield from ([name, text], [name, missing])
     yield from (["tls-cert-file", new.cert], ["tls-key-file", new.key])
+    yield ["tls-key-file", pki.converted(new, "ec", "-no_public").key]
     yield from ([name, "nonsense"] for name in ("tls-protocols", "tls-ciphers", "tls-ciphersuites", "tls-auth-clients"))
     locked = pki.converted(new, "pkey", "-aes256", passphrase="right")
     yield ["tls-cert-file", new.cert, "tls-key-file", locked.key, "tls-key-file-pass", "wrong"]

@@ -1,5 +1,5 @@
 """What the tls-* parameters do to handshakes."""
-import subprocess
+import contextlib, socket, ssl, subprocess
 
 import tls, users, wire
 from nodes import HOST, PATIENCE, expect
@@ -39,7 +39,8 @@ def protocols(deployment, program):
 def ciphers(deployment, program):
     server, every = deployment.start(program), [AES128, AES256, CHACHA]
     for value, usable in [(AES256, [AES256]), (f"{AES128}:AES256-SHA:{CHACHA}", [AES128, CHACHA]), ("DEFAULT:!MEDIUM", every),
-            ("HIGH:!aNULL:!MD5", every), ("ECDHE+AESGCM", [AES128, AES256]), (f"DEFAULT:-{AES128}", [AES256, CHACHA])]:
+            ("HIGH:!aNULL:!MD5", every), ("ECDHE+AESGCM", [AES128, AES256]), (f"DEFAULT:-{AES128}", [AES256, CHACHA]),
+            ("TLSv1.2+FIPS:kRSA+FIPS:!eNULL:!aNULL", [AES128, AES256])]:
         server.set("tls-ciphers", value)
         expect(f"ciphers with {value}", [it for it in every if tls.admits(server, tls.context(deployment.identity, tls.V12, it))], usable)
         expect(f"TLS 1.3 with {value}", tls.admits(server, tls.context(deployment.identity, tls.V13)), True)
@@ -87,6 +88,41 @@ def no_resumption(deployment, program):
     expect_resumption(deployment, deployment.start(program, "tls-session-caching no"), False)
 
 
+def server_names(deployment, program):
+    server = deployment.start(program)
+    for version in tls.VERSIONS:
+        context, session = tls.context(deployment.identity, version), None
+        for name in ("localhost:6379", "localhost:6379", "[::1]", "*.redis.local", "localhost"):
+            with context.wrap_socket(socket.create_connection((HOST, server.port), PATIENCE), server_hostname=name, session=session) as link:
+                link.sendall(b"PING\r\n")
+                expect(f"reply and resumption for {name} with {version.name}", (link.recv(7), link.session_reused), (b"+PONG\r\n", bool(session)))
+                session = link.session
+
+
+def server_name_in_second_greeting(deployment, program):
+    """Seawall has no X448, so it asks for another key."""
+    server, own = deployment.start(program), deployment.identity
+    words = ["openssl", "s_client", "-quiet", "-connect", f"{HOST}:{server.port}", "-cert", own.cert, "-key", own.key,
+        "-servername", "localhost:6379", "-groups", "X448:P-256"]
+    expect("the replies", subprocess.run(words, input=b"PING\r\nQUIT\r\n", capture_output=True, timeout=PATIENCE).stdout, b"+PONG\r\n+OK\r\n")
+
+
+def server_name_in_small_records(deployment, program):
+    """Each byte of the greeting is a record, and each byte of those is sent alone."""
+    server, received, written = deployment.start(program), ssl.MemoryBIO(), ssl.MemoryBIO()
+    client = tls.context(deployment.identity).wrap_bio(received, written, server_hostname="localhost:6379")
+    with socket.create_connection((HOST, server.port), PATIENCE) as plain:
+        plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        with contextlib.suppress(ssl.SSLWantReadError):
+            client.do_handshake()
+        for byte in b"".join(bytes([22, 3, 1, 0, 1, it]) for it in written.read()[5:]):
+            plain.sendall(bytes([byte]))
+        while not client.version():
+            expect("whether the server answers", received.write(plain.recv(65536)) > 0, True)
+            with contextlib.suppress(ssl.SSLWantReadError):
+                client.do_handshake()
+
+
 def user_of(link):
     """Closes the connection. Returns the name of its user, or the code of the error."""
     with link:
@@ -117,7 +153,9 @@ def user_by_uri(deployment, program):
     expect_users(deployment, program, "URI", "urn:test:{}".format)
 
 
-CASES = [auth_clients, plain_client, protocols, ciphers, cipher_order, ciphersuites, resumption]
+CASES = [auth_clients, plain_client, protocols, ciphers, cipher_order, ciphersuites, resumption, server_names,
+    server_name_in_second_greeting]
 VALKEY_CASES = [user_by_cn, user_by_uri]
 # With caching off, Redis and Valkey still issue tickets, and then fail the mutual handshake that offers one.
-OWN_CASES = [no_resumption]
+# OpenSSL does not read a greeting whose first record is that short.
+OWN_CASES = [no_resumption, server_name_in_small_records]

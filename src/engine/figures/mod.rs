@@ -7,6 +7,7 @@
 //! Dashboards and exporters read fields by name, so every field of Redis 7.0 exists. Figures about things that
 //! this server never does (forks, defragmentation) are 0, as in a Redis that has not done them.
 
+mod certificates;
 mod clients;
 mod cluster;
 mod commandstats;
@@ -22,9 +23,11 @@ mod server;
 mod stats;
 #[cfg(test)]
 mod tests;
+mod tls;
 mod value;
 mod view;
 
+pub use certificates::{CertificateFigures, TlsFigures};
 pub use memory_use::{DatabaseOverhead, MemoryUse, ratio};
 pub use row::{Family, Field, Figure, Kind, Member, Read, Row, Unit};
 pub use value::Value;
@@ -52,6 +55,7 @@ const CPU: Section = Section { name: "cpu", title: "CPU", by_default: true, rows
 pub const SECTIONS: &[Section] = &[
     SERVER,
     CLIENTS,
+    Section { name: "tls", title: "TLS", by_default: false, rows: tls::ROWS },
     Section { name: "memory", title: "Memory", by_default: true, rows: memory::ROWS },
     Section { name: "persistence", title: "Persistence", by_default: true, rows: persistence::ROWS },
     STATS,

@@ -8,10 +8,10 @@ use rustls::server::{Accepted, Acceptor};
 use rustls::{Connection, HandshakeKind, ServerConfig};
 use tokio::io::AsyncWriteExt;
 
-use super::Wire;
 use super::lobby::Lobby;
+use super::{Wire, failure};
 use crate::runtime::{Runtime, Stream};
-use crate::tls::{Certificate, Clock};
+use crate::tls::{Certificate, Clock, NameHider};
 
 /// The handshake of a connection that another program has opened. It gets no thread before its greeting is complete.
 pub(super) async fn accept<R: Runtime>(
@@ -25,17 +25,24 @@ pub(super) async fn accept<R: Runtime>(
     let answered = lobby.sign_for::<R, _>(from, move || {
         greeting.into_connection(config).map(|new| Box::new(new.into())).map_err(Box::new)
     });
-    let session = answered.await?.map_err(|refusal| refuse(&socket, *refusal))?;
+    let session: Box<Connection> = answered.await?.map_err(|refusal| refuse(&socket, *refusal))?;
+    // A resumption needs no signature, so its address does not owe one while it is unfinished.
+    let is_resumed = session.handshake_kind() == Some(HandshakeKind::Resumed);
+    if is_resumed {
+        lobby.give_credit(from);
+    }
     let session = complete::<R>(&mut socket, session, lobby).await?;
-    lobby.note_completed(from);
-    check_resumed(&session, Clock(R::wall_clock)).map_err(|e| io::Error::other(rustls::Error::from(e)))?;
+    if !is_resumed {
+        lobby.give_credit(from);
+    }
+    check_resumed(&session, Clock(R::wall_clock)).map_err(|e| failure(e.into()))?;
     Ok(Wire::encrypted(socket, *session))
 }
 
 async fn greeting(socket: &impl Stream) -> io::Result<Box<Accepted>> {
-    let mut acceptor = Acceptor::default();
+    let (mut acceptor, mut hider) = (Acceptor::default(), NameHider::default());
     loop {
-        receive(socket, |bytes| acceptor.read_tls(bytes)).await?;
+        receive(socket, Some(&mut hider), |bytes| acceptor.read_tls(bytes)).await?;
         if let Some(greeting) = acceptor.accept().map_err(|refusal| refuse(socket, refusal))? {
             return Ok(Box::new(greeting));
         }
@@ -52,7 +59,7 @@ fn refuse(
     }
     let mut bytes = Vec::new();
     let _ = alert.write_all(&mut bytes).and_then(|()| socket.try_write(&bytes));
-    io::Error::other(error)
+    failure(error)
 }
 
 /// Each resumption gives a new ticket, so a client could outlast its certificate.
@@ -72,13 +79,16 @@ pub(super) async fn complete<R: Runtime>(
     lobby: &Lobby,
 ) -> io::Result<Box<Connection>> {
     send(socket, &mut session).await?;
+    // A client that was asked for another kind of key sends its greeting again.
+    let greets_again = session.handshake_kind() == Some(HandshakeKind::FullWithHelloRetryRequest);
+    let mut hider = greets_again.then(NameHider::default);
     while session.is_handshaking() {
-        receive(socket, |bytes| session.read_tls(bytes)).await?;
+        receive(socket, hider.as_mut(), |bytes| session.read_tls(bytes)).await?;
         let outcome;
         (session, outcome) = lobby.compute::<R, _>(move || process(session)).await?;
         // After an error this is the alert that tells the other end why.
         let sent = send(socket, &mut session).await;
-        outcome.map_err(io::Error::other).and(sent)?;
+        outcome.map_err(failure).and(sent)?;
     }
     Ok(session)
 }
@@ -99,11 +109,12 @@ async fn send(socket: &mut impl Stream, session: &mut Connection) -> io::Result<
 /// Waits until `read` has got some bytes.
 async fn receive(
     socket: &impl Stream,
+    mut hider: Option<&mut NameHider>,
     mut read: impl FnMut(&mut dyn Read) -> io::Result<usize>,
 ) -> io::Result<()> {
     loop {
         std::future::poll_fn(|cx| socket.poll_readable(cx)).await?;
-        match read(&mut Socket(socket)) {
+        match read(&mut Socket(socket, hider.as_deref_mut())) {
             Ok(0) => return Err(ErrorKind::UnexpectedEof.into()),
             Err(e) if e.kind() == ErrorKind::WouldBlock => {}
             other => return other.map(drop),
@@ -111,10 +122,14 @@ async fn receive(
     }
 }
 
-struct Socket<'a, S>(&'a S);
+struct Socket<'a, S>(&'a S, Option<&'a mut NameHider>);
 
 impl<S: Stream> Read for Socket<'_, S> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.0.try_read(buffer)
+        let count = self.0.try_read(buffer)?;
+        if let Some(hider) = &mut self.1 {
+            hider.hide(&mut buffer[..count]);
+        }
+        Ok(count)
     }
 }

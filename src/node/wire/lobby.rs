@@ -2,10 +2,11 @@
 //!
 //! A recorded greeting costs its sender nothing, and this node a signature. So addresses that leave many handshakes
 //! unfinished share a small ration. The latest of their connections goes first: it may be a real client behind the same
-//! proxy, and is the least likely to have given up.
+//! proxy, and is the least likely to have given up. Each handshake that completes lets another of its address begin, so a
+//! pool that reconnects all at once is served at its own pace.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 use std::net::IpAddr;
 use std::pin::{Pin, pin};
@@ -58,6 +59,8 @@ impl Drop for Place<'_> {
 pub(in crate::node) struct Lobby {
     all: Line,
     rationed: Rc<Line>,
+    /// The address and number of each place in `rationed`, and of some that have left it in the last second.
+    rationed_by_address: RefCell<BTreeSet<(IpAddr, u64)>>,
     /// For each address: signatures that have not led to a connection.
     debts: RefCell<BTreeMap<IpAddr, u32>>,
     threads: Semaphore,
@@ -68,7 +71,8 @@ pub(in crate::node) struct Lobby {
 impl Lobby {
     pub(super) fn new() -> Lobby {
         let (threads, entrance) = (Semaphore::new(THREADS), Semaphore::new(1));
-        Lobby { all: Line::default(), rationed: Rc::default(), debts: RefCell::default(), threads, entrance }
+        let (all, rationed, rationed_by_address, debts) = Default::default();
+        Lobby { all, rationed, rationed_by_address, debts, threads, entrance }
     }
 
     /// Runs a handshake until its time is over or its place is needed.
@@ -108,10 +112,10 @@ impl Lobby {
     }
 
     async fn enter<R: Runtime>(&self, from: IpAddr) -> Option<SemaphorePermit<'_>> {
-        let has_credit = || self.debts.borrow().get(&from).is_none_or(|debt| *debt < DEBT_MAX);
-        let entrance = self.entrance.acquire().await.ok().filter(|_| has_credit());
+        let entrance = self.entrance.acquire().await.ok().filter(|_| self.has_credit(from));
         if entrance.is_none() {
             let mut place = self.rationed.join();
+            self.rationed_by_address.borrow_mut().insert((from, place.number));
             if Rc::strong_count(&self.rationed) == 1 {
                 R::spawn(hand_out::<R>(self.rationed.clone()));
             }
@@ -129,8 +133,22 @@ impl Lobby {
         R::blocking(step).await
     }
 
-    pub(super) fn note_completed(&self, from: IpAddr) {
+    fn has_credit(&self, from: IpAddr) -> bool {
+        self.debts.borrow().get(&from).is_none_or(|debt| *debt < DEBT_MAX)
+    }
+
+    /// Takes one signature off an address's debt. If it has credit then, its latest waiting connection goes on.
+    pub(super) fn give_credit(&self, from: IpAddr) {
         self.debts.borrow_mut().entry(from).and_modify(|debt| *debt = debt.saturating_sub(1));
+        let mut places = self.rationed_by_address.borrow_mut();
+        while self.has_credit(from)
+            && let Some(&(_, number)) = places.range((from, 0)..=(from, u64::MAX)).next_back()
+        {
+            places.remove(&(from, number));
+            if self.rationed.waiting.borrow_mut().remove(&number).is_some() {
+                break;
+            }
+        }
     }
 
     /// Forgets an eighth of each debt. Call it every second.
@@ -138,6 +156,8 @@ impl Lobby {
         let mut debts = self.debts.borrow_mut();
         debts.values_mut().for_each(|debt| *debt -= debt.div_ceil(8));
         debts.retain(|_, debt| *debt > 0);
+        let waiting = self.rationed.waiting.borrow();
+        self.rationed_by_address.borrow_mut().retain(|(_, number)| waiting.contains_key(number));
     }
 }
 

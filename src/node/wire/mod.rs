@@ -33,6 +33,11 @@ pub(super) struct Wire<S: Stream> {
     tls: Option<Box<Records>>,
 }
 
+/// An error of TLS, with a text for the log.
+fn failure(error: rustls::Error) -> io::Error {
+    io::Error::other(crate::tls::explain(&error))
+}
+
 /// A [`Wire`] on its way to another thread.
 pub(super) struct DetachedWire {
     socket: Option<Detached>,

@@ -57,7 +57,7 @@ impl Records {
 
     fn decrypt(&mut self, mut received: &[u8], out: &mut ReadBuf<'_>) -> io::Result<()> {
         while !received.is_empty() && self.session.read_tls(&mut received)? > 0 {
-            self.session.process_new_packets().map_err(io::Error::other)?;
+            self.session.process_new_packets().map_err(super::failure)?;
             self.pass_decrypted(out);
         }
         Ok(())

@@ -12,8 +12,9 @@ use rustls::{ClientConfig, ClientConnection};
 use tracing::{debug, info, warn};
 
 use super::lobby::Lobby;
-use super::{Wire, handshake};
-use crate::config::Config;
+use super::{Wire, failure, handshake};
+use crate::config::{Changes, Config};
+use crate::engine::figures::{CertificateFigures, TlsFigures};
 use crate::runtime::{Address, Monotonic, Runtime, Stream};
 use crate::tls::{Clock, Context, Files, Material};
 
@@ -29,6 +30,8 @@ pub(in crate::node) enum Service {
 /// What a node needs for TLS.
 pub(in crate::node) struct Secured {
     loaded: RefCell<Option<(Material, Context)>>,
+    /// Shared with the engine, for INFO.
+    pub figures: Rc<RefCell<TlsFigures>>,
     read_at: Cell<Monotonic>,
     tended_at: Cell<Monotonic>,
     /// Whether the log has told of a failed handshake in this second. Others must not be able to fill it.
@@ -38,8 +41,8 @@ pub(in crate::node) struct Secured {
 
 impl Secured {
     pub fn new<R: Runtime>(config: &Config) -> io::Result<Secured> {
-        let (loaded, read_at, tended_at, has_warned) = Default::default();
-        let secured = Secured { loaded, read_at, tended_at, has_warned, lobby: Lobby::new() };
+        let (loaded, figures, read_at, tended_at, has_warned) = Default::default();
+        let secured = Secured { loaded, figures, read_at, tended_at, has_warned, lobby: Lobby::new() };
         secured
             .load::<R>(config)
             .map_err(|why| io::Error::other(format!("Failed to configure TLS. {why}")))?;
@@ -47,13 +50,39 @@ impl Secured {
     }
 
     /// Reads the files for new connections. After an error, those from before stay in use.
-    pub fn load<R: Runtime>(&self, config: &Config) -> Result<(), String> {
+    fn load<R: Runtime>(&self, config: &Config) -> Result<(), String> {
         self.read_at.set(R::now());
-        let Some(material) = Material::read(config, Files { read: R::read_file, list: R::list })? else {
-            return Ok(());
-        };
+        let material = Material::read(config, Files { read: R::read_file, list: R::list })?;
+        material.map_or(Ok(()), |material| self.install::<R>(material))
+    }
+
+    /// Applies CONFIG SET. If it names no file, it takes effect with the files from before while those on disk are wrong.
+    pub fn change<R: Runtime>(&self, config: &Config, changes: &Changes) -> Result<(), String> {
+        let Err(why) = self.load::<R>(config) else { return Ok(()) };
+        let names_file =
+            changes.list.iter().any(|it| it.name.contains("-cert-") || it.name.contains("-key-"));
+        if names_file || self.loaded.borrow().is_none() {
+            return Err(why);
+        }
+        self.keep_files::<R>(config)?;
+        warn!("The previous certificates and keys stay in use. {why}");
+        Ok(())
+    }
+
+    /// Goes back to the parameters from before a CONFIG SET that has failed.
+    pub fn restore<R: Runtime>(&self, config: &Config) {
+        let _ = self.load::<R>(config).or_else(|_| self.keep_files::<R>(config));
+    }
+
+    fn keep_files<R: Runtime>(&self, config: &Config) -> Result<(), String> {
+        let before = self.loaded.borrow().as_ref().map(|(material, _)| material.with_settings(config));
+        before.map_or(Ok(()), |material| self.install::<R>(material))
+    }
+
+    fn install<R: Runtime>(&self, material: Material) -> Result<(), String> {
         if self.loaded.borrow().as_ref().is_none_or(|(old, _)| *old != material) {
             let context = Context::new(&material, Clock(R::wall_clock))?;
+            self.figures.replace(figures_of(&material));
             self.loaded.replace(Some((material, context)));
             info!("TLS configuration loaded");
         }
@@ -108,10 +137,17 @@ impl Secured {
         let config: Arc<ClientConfig> = self.context().ok_or(ErrorKind::Unsupported)?.client;
         // The name is only sent, for proxies that choose a server by it.
         let name = ServerName::try_from(host.to_owned()).unwrap_or(Ipv4Addr::UNSPECIFIED.into());
-        let session = Box::new(ClientConnection::new(config, name).map_err(io::Error::other)?.into());
+        let session = Box::new(ClientConnection::new(config, name).map_err(failure)?.into());
         let session = handshake::complete::<R>(&mut socket, session, &self.lobby).await?;
         Ok(Wire::encrypted(socket, *session))
     }
+}
+
+fn figures_of(material: &Material) -> TlsFigures {
+    let [server, client, authority] = material.certificates().map(|found| {
+        found.map(|it| CertificateFigures { serial_number: it.serial_number(), expiry: it.expiry() })
+    });
+    TlsFigures { server, client, authority }
 }
 
 /// Makes a [`Wire`] of a socket that this node has opened.
