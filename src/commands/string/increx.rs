@@ -86,8 +86,8 @@ fn store<N: Number>(call: &mut Call<'_>, key: &Key<'_>, number: N, expiry: Expir
     let entry = call.entry(key);
     let created = matches!(entry, Entry::Vacant(_));
     match entry {
-        Entry::Occupied(mut occupied) => occupied.set(number.stored(&digits), expiry),
-        Entry::Vacant(vacant) => _ = vacant.insert(number.stored(&digits), expiry_ms, clock),
+        Entry::Occupied(mut occupied) => drop(occupied.set(number.stored(&digits), expiry)),
+        Entry::Vacant(vacant) => vacant.insert(number.stored(&digits), expiry_ms, clock),
     }
     call.written(created, Class::String, N::EVENT, key);
     propagate(call, key, &digits, expiry, had_expiry);
