@@ -14,6 +14,9 @@ const START_DELAY: Duration = Duration::from_secs(2);
 /// A replica of another kind gets three node timeouts to take over, but at least this time.
 const SUCCESSION_MIN: Duration = Duration::from_secs(5);
 
+/// No replica gets longer than this.
+const SUCCESSION_MAX: Duration = Duration::from_secs(60);
+
 impl Cluster {
     /// The data have been loaded, and have keys in these slots.
     pub fn start(&mut self, with_keys: &SlotSet) {
@@ -28,6 +31,11 @@ impl Cluster {
         let is_empty = with_keys.is_empty() && self.myself().offset == 0 && self.myself().is_voter();
         self.service.empty_since = is_empty.then_some(now);
         self.keep_strays(&with_keys.without(&self.myself().slots));
+    }
+
+    /// The data come from this node's AOF. If they are empty, their keys were deleted, and nothing is lost.
+    pub fn note_loaded(&mut self) {
+        self.service.empty_since = None;
     }
 
     /// No key is deleted at the start. `redis-cli --cluster fix` moves those of open slots to their owner.
@@ -68,6 +76,7 @@ impl Cluster {
         let Some(since) = self.service.empty_since else { return };
         let is_early = self.age(since) < SUCCESSION_MIN.max(3 * self.timeout());
         let may_succeed = |replica: &Member| match replica.status {
+            _ if replica.never_fails_over || self.age(since) > SUCCESSION_MAX => false,
             _ if replica.contact.answered_at.is_none() => self.age(since) < self.timeout(),
             Some(_) => replica.says(Status::HAS_KEYS) && replica.health == Health::Up,
             None => replica.offset > 0 && is_early,

@@ -36,6 +36,9 @@ pub enum Source {
 /// An older reply to INFO does not show how much a server has now.
 const INFO_AGE_MAX: Duration = Duration::from_secs(3);
 
+/// Primaries send PING to their replicas every 10 s.
+const SILENCE_MAX: Duration = Duration::from_secs(15);
+
 impl Group {
     /// Where this server's data comes from.
     pub fn source_of(&self, mut id: ServerId) -> Source {
@@ -49,6 +52,10 @@ impl Group {
                 .filter(|next| self.servers[next].is_reachable() && self.servers[next].said_at.is_some())
             {
                 Some(next) => id = next,
+                // A link to a machine that has vanished stays up until `repl-timeout`.
+                None if next.is_some() && server.is_linked() && server.info.silence > Some(SILENCE_MAX) => {
+                    return Source::Unknown;
+                }
                 None if server.is_linked() || server.info.is_syncing => return Source::Outside,
                 None if next.is_some() => return Source::Nowhere,
                 None => return Source::Unknown,
@@ -63,7 +70,17 @@ impl Group {
         let (host, port) = server.info.follows.as_ref()?;
         let named = Address::new(host, *port);
         let is_loopback = host == "localhost" || named.ip.is_some_and(|ip| ip.is_loopback());
-        self.find(&named).or((is_loopback && *port == server.address.port).then_some(id))
+        let own = (is_loopback && *port == server.address.port).then_some(id);
+        self.find(&named).or_else(|| self.primary_by_stream(server)).or(own)
+    }
+
+    /// The server of the group that writes the stream which a replica receives. The replica may know it by a host
+    /// name or another address.
+    fn primary_by_stream(&self, replica: &Server) -> Option<ServerId> {
+        let stream =
+            Some(&replica.info.streams[0]).filter(|stream| replica.is_linked() && !stream.is_empty())?;
+        let writes = |server: &Server| server.info.role == Role::Primary && server.info.streams[0] == *stream;
+        self.servers.iter().find(|(_, server)| writes(server)).map(|(id, _)| *id)
     }
 
     /// The source of the group's primary, if that answers and says that it is a replica.

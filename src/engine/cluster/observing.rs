@@ -30,8 +30,12 @@ impl Engine {
     /// Takes part in the cluster from now on. The data must have been loaded.
     pub fn start_cluster(&mut self, now: Now) {
         let with_keys: SlotSet = self.keyspace.databases[0].slots_with_keys().collect();
+        let has_loaded = self.replication.has_loaded;
         self.with_cluster(now, |cluster| {
             cluster.start(&with_keys);
+            if has_loaded {
+                cluster.note_loaded();
+            }
             cluster.tick();
         });
         if !with_keys.is_empty() {

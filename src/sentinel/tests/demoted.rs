@@ -109,3 +109,24 @@ fn a_replica_that_has_restarted_with_more_of_the_stream_is_promoted() {
     trial.pass(5);
     assert_eq!(trial.primary(), 7002);
 }
+
+#[test]
+fn a_swap_by_hand_is_adopted_if_the_operator_has_used_another_address() {
+    let mut trial = Trial::new(1, "");
+    let promoted = trial.server(7001);
+    (promoted.follows, promoted.stream) = (None, "e".repeat(40));
+    let former = trial.server(7000);
+    (former.follows, former.stream) = (Some(17001), "e".repeat(40));
+    trial.pass(25);
+    assert_eq!((trial.primary(), trial.primaries()), (7001, vec![7001]), "{:#?}", trial.events);
+}
+
+#[test]
+fn a_silent_link_to_a_server_that_is_down_does_not_prevent_a_failover() {
+    let mut trial = Trial::new(2, "");
+    trial.cut_off.insert(7002);
+    let former = trial.server(7000);
+    (former.follows, former.silence) = (Some(7002), 20);
+    trial.pass(40);
+    assert_eq!(trial.primaries(), [7001], "{:#?}", trial.events);
+}
