@@ -15,6 +15,9 @@ use crate::runtime::Monotonic;
 /// An answer of another sentinel counts for this many ask periods.
 const ANSWER_PERIODS: u32 = 5;
 
+/// While the primary is refused, replicas are asked every second.
+const REPLY_AGE_MAX: Duration = Duration::from_secs(2);
+
 impl Group {
     /// Decides which servers and sentinels this sentinel considers down.
     pub fn judge(&mut self, common: &mut Common, now: Monotonic) {
@@ -85,8 +88,8 @@ impl Group {
             !matches!(best.standing, Standing::Excluded(_)) && self.refuses_primary(&self.servers[&best.id])
         };
         // Another replica may have copied the primary since its last reply.
-        let restarted_at = Some(self.primary().role_since);
-        let is_known = |server: &Server| !server.is_reachable() || server.said_at >= restarted_at;
+        let age_max = REPLY_AGE_MAX.min(now - self.primary().role_since);
+        let is_known = |server: &Server| !server.is_reachable() || server.has_said_within(age_max, now);
         self.is_primary_refused()
             && self.replicas().all(|(_, server)| is_known(server))
             && self.candidates(now).first().is_some_and(saves_data)

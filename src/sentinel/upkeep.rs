@@ -46,7 +46,7 @@ impl Group {
         let server = &self.servers[&id];
         let is_unsettled = self.down_since.is_some()
             || self.failover.is_some()
-            || server.said_at < Some(self.primary().role_since) && self.is_primary_refused()
+            || self.is_primary_refused()
             || is_replica && (!server.is_linked() || server.info.role == Role::Primary);
         if is_replica && is_unsettled {
             INFO_PERIOD_MIN.min(common.periods.info)

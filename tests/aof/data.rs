@@ -137,6 +137,8 @@ impl Kinds {
         (self.timed_fields || !name.contains("timed"))
             && (self.pending_and_gone || name != "pending-and-gone")
             && (self.idle_consumers || name != "idle-consumer")
+            // Only Redis 8.8 could compare it. `tests/dump` and `tests/stream_effects.rs` cover it.
+            && name != "nacked"
     }
 
     /// Whether Redis 7.0 can read RDB files with this data.
