@@ -166,7 +166,7 @@ impl Loader<'_> {
         }
         let file = self.config.aclfile.clone();
         let texts = self.read(&file).map_err(|fault| fault.into_error(&place))?;
-        if texts.is_empty() {
+        if texts.is_empty() && file.contains(['*', '?', '[']) {
             // The name looks like a pattern. Without its users the server might have no password.
             return Err(place.error(format!("can't read {file}: No such file or directory")));
         }

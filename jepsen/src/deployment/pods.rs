@@ -44,7 +44,7 @@ impl Pods {
         }
     }
 
-    /// The operator does one thing at a time: whoever holds this.
+    /// Held during each action, since the operator does one thing at a time.
     pub fn operator(&self) -> MutexGuard<'_, ()> {
         self.operator.lock().expect("no thread panics in a procedure")
     }
