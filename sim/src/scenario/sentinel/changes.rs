@@ -159,15 +159,26 @@ impl Run {
     async fn late_hellos(&self, random: &mut Random) -> Result<(), String> {
         let victim = self.sentinels.ids()[self.any_sentinel(random)];
         let delay = Duration::from_millis(2000 + random.below(8000));
-        let others = self.sentinels.ids().into_iter().filter(|id| *id != victim);
-        for from in self.deployment.ids().into_iter().chain(others) {
+        let others: Vec<_> = self.sentinels.ids().into_iter().filter(|id| *id != victim).collect();
+        for from in self.deployment.ids().into_iter().chain(others.clone()) {
             self.sim.change_link(from, victim, |link| link.late = Some((HELLOS, delay)));
         }
         let old = self.kill_primary();
         self.replaced(old).await?;
+        let new = self.shared.primary.get();
         pause(random, 1000).await;
+        // The sentinel that knows of no failover meets the old primary before the others can demote it.
+        let returned = [self.deployment.id(old)];
+        self.sim.partition(&returned, &others);
         self.injector(0, &[], &Rc::default()).come_back(old, false);
-        SimRuntime::sleep(delay).await;
+        let until = self.shared.now() + delay;
+        while self.shared.now() < until {
+            if self.deployment.look(new).is_some_and(|look| look.upstream.is_some()) {
+                return Err(format!("node {new} was promoted, has not failed, and is a replica again"));
+            }
+            SimRuntime::sleep(Duration::from_millis(20)).await;
+        }
+        self.sim.join(&returned, &others);
         Ok(())
     }
 
