@@ -32,7 +32,7 @@ pub fn matches(pattern: &[u8], text: &[u8], case: Case) -> bool {
     matches_while(pattern, text, case, |_| true)
 }
 
-/// [`matches`] with a limit on its work. `may_spend` gets the number of bytes of the pattern that a step has read. If it
+/// [`matches()`] with a limit on its work. `may_spend` gets the number of bytes of the pattern that a step has read. If it
 /// returns false, the text does not match.
 #[inline]
 pub fn matches_while(
