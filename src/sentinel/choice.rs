@@ -89,6 +89,22 @@ impl Group {
         all
     }
 
+    /// A replica that has been promoted already, with all that the others have. The sentinel that did it may have
+    /// stopped before it could tell. Promoting another one would lose what this one has accepted since.
+    pub fn already_promoted(&self, now: Monotonic) -> Option<ServerId> {
+        let (stream, candidates) = (self.streams.first()?, self.candidates(now));
+        let fit =
+            || candidates.iter().filter(|candidate| !matches!(candidate.standing, Standing::Excluded(_)));
+        let continues =
+            |server: &Server| server.info.role == Role::Primary && server.info.streams[1] == *stream;
+        let promoted = fit().find(|candidate| continues(&self.servers[&candidate.id]))?.id;
+        let end = self.servers[&promoted].info.stream_end;
+        let is_covered = |other: &Candidate| {
+            other.id == promoted || self.servers[&other.id].info.streams[0] == *stream && other.offset <= end
+        };
+        fit().all(is_covered).then_some(promoted)
+    }
+
     /// The replication ID that the primary had when it failed. It may have restarted since it last answered a
     /// sentinel, and has a new one then, which only replicas know.
     fn last_stream(&self, now: Monotonic) -> Option<&String> {

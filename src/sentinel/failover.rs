@@ -95,7 +95,7 @@ impl Group {
                 None => self.abort(common, "-failover-abort-no-good-slave", now),
             };
         }
-        if let Some(id) = self.successor() {
+        if let Some(id) = self.successor().or_else(|| self.already_promoted(now)) {
             return self.select_replica(common, id, now);
         }
         if self.is_standby() {

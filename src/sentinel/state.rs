@@ -269,6 +269,10 @@ impl Sentinel {
             _ => {}
         }
         for group in self.groups.values_mut() {
+            if group.announced_at.is_none() {
+                // Scripts stop this sentinel as soon as it names the new primary, so this cannot wait for a tick.
+                group.publish_to_peers(common, now);
+            }
             group.act(common, now);
         }
     }

@@ -130,3 +130,14 @@ fn a_silent_link_to_a_server_that_is_down_does_not_prevent_a_failover() {
     trial.pass(40);
     assert_eq!(trial.primaries(), [7001], "{:#?}", trial.events);
 }
+
+#[test]
+fn a_promotion_whose_sentinel_has_stopped_before_it_could_tell_is_kept() {
+    let mut trial = Trial::new(2, "");
+    trial.kill(7000);
+    let promoted = trial.server(7002);
+    (promoted.follows, promoted.stream, promoted.offset) = (None, "e".repeat(40), 180);
+    promoted.followed = Some(("a".repeat(40), 100));
+    trial.pass(5);
+    assert_eq!((trial.primary(), trial.primaries()), (7002, vec![7002]), "{:#?}", trial.events);
+}
