@@ -143,7 +143,8 @@ pub enum Bug {
 
 /// Parts of the failure messages that injected bugs cause. Any other failure, such as a panic, does not show
 /// that the bug can be found.
-const SYMPTOMS: [&str; 29] = [
+const SYMPTOMS: [&str; 30] = [
+    "has not failed, and is a replica again",
     "Not linearizable",
     "lost",
     "has ended",
