@@ -7,7 +7,7 @@
 //! |---|---|
 //! | one names the replica as the owner | follows it (`claims`) |
 //! | a majority confirms the primary, and knows of no election | resumes |
-//! | so many confirm it that the replica cannot have got a lease | takes a higher epoch, and resumes when that is saved |
+//! | enough voters confirm it to rule out a lease of the replica | takes a higher epoch, and resumes when that is saved |
 //! | a majority confirms it, and the others have failed or stay silent for a node timeout | resumes, as Redis does |
 //!
 //! A replica accepts no writes before its first lease, so the higher epoch loses none.
