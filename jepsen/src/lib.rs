@@ -1,5 +1,5 @@
 //! Runs real servers on one machine, injects faults into network and processes, and reports what became of
-//! the writes that they acknowledged. docs/jepsen.md describes its use.
+//! the writes that they acknowledged. docs/testing/jepsen.md describes its use.
 //!
 //! The modules, from the top layer to the bottom:
 //!
