@@ -22,21 +22,16 @@
 //! | [`protocol`] | RESP2, RESP3, inline requests |
 //! | [`text`] | numbers, quoting, patterns, sizes: how Redis writes them |
 //! | [`runtime`] | the only access to time, randomness, network, disk and tasks |
-pub mod acl;
-pub mod cluster;
-pub mod commands;
-pub mod config;
-pub mod dump;
-pub mod engine;
-pub mod keyspace;
+
 pub mod node;
-pub mod persistence;
-pub mod protocol;
-pub mod replication;
 pub mod runtime;
-pub mod script;
-pub mod sentinel;
-pub mod stats;
-pub mod text;
 pub mod tls;
-pub mod types;
+
+pub use seawall_base::{protocol, text};
+pub use seawall_commands as commands;
+pub use seawall_config as config;
+pub use seawall_config::acl;
+pub use seawall_data::{dump, keyspace, persistence, types};
+pub use seawall_engine as engine;
+pub use seawall_engine::{lua as script, stats};
+pub use seawall_ha::{cluster, replication, sentinel};

@@ -9,7 +9,7 @@ use clap::Parser;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use seawall::text::lines;
+use seawall_base::text::lines;
 use seawall_jepsen::client;
 use seawall_jepsen::comparison::Comparison;
 use seawall_jepsen::deployment::{PORT, SENTINEL_PORT};

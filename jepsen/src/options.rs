@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
-use seawall::text::lines;
+use seawall_base::text::lines;
 use seawall_disk::Settings;
 use seawall_scenario::{
     Arrangement, Harm, Operator, Persistence, Rule, Scenario, Seats, Strike, Task, recipes,

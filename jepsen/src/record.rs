@@ -216,7 +216,7 @@ fn explain(rises: &mut Vec<Rise>, choice: &Rise) {
 
 #[cfg(test)]
 mod tests {
-    use seawall::protocol::client::Value;
+    use seawall_base::protocol::client::Value;
 
     use super::*;
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::loss::{Cause, Durability, Kept, Report, Tally};
 use seawall_jepsen::client::{Answer, Outcome};
 use seawall_jepsen::deployment::{Belief, Change, Role, Turn};

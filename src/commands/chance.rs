@@ -1,7 +1,7 @@
 //! The count argument of SRANDMEMBER, HRANDFIELD and ZRANDMEMBER. A negative count allows the same element to
 //! be returned more than once.
 
-use crate::engine::{Call, Failure};
+use seawall_engine::{Call, Failure};
 
 /// The largest number of elements that a negative count may ask for. The whole reply is written to memory
 /// before any of it is sent, and no client could read more than this.

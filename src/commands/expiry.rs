@@ -3,8 +3,8 @@
 //!
 //! Effects contain absolute times only, so a replica that applies them does not depend on its clock.
 
-use crate::engine::{Call, Class};
-use crate::keyspace::Key;
+use seawall_data::keyspace::Key;
+use seawall_engine::{Call, Class};
 
 /// How a client states an expiry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -4,7 +4,7 @@
 //! The layout is that of Redis: a headline, then each subcommand's usage with an indented description below
 //! it. HELP comes last.
 
-use crate::engine::{Call, Failure};
+use seawall_engine::{Call, Failure};
 
 /// The handler of every HELP subcommand.
 pub fn of_container(call: &mut Call<'_>) -> Result<(), Failure> {

@@ -1,8 +1,8 @@
 //! Replicating commands that older servers do not know. A replica refuses a whole transaction if it contains
 //! an unknown command. It then loses the other writes in it too, and its primary does not notice.
 
-use crate::engine::Call;
-use crate::keyspace::Key;
+use seawall_data::keyspace::Key;
+use seawall_engine::Call;
 
 /// A script that runs the command in its arguments. If the server does not know that command, `pcall`
 /// swallows the error.

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use crate::engine::{Call, Failure};
-use crate::text::LongDouble;
-use crate::text::number::parse_i64;
+use seawall_base::text::LongDouble;
+use seawall_base::text::number::parse_i64;
+use seawall_engine::{Call, Failure};
 
 const NEGATIVE: Failure = Failure::fixed("ERR timeout is negative");
 const OUT_OF_RANGE: Failure = Failure::fixed("ERR timeout is out of range");

@@ -3,8 +3,8 @@
 //! Options become directives, one on each line, which are read after the file and standard input. An argument
 //! with `--` starts a new directive, except directly after an option without a value. So a password may begin
 //! with `--`.
-use crate::text::number::parse_i64;
-use crate::text::quote::{split_args, write_quoted};
+use seawall_base::text::number::parse_i64;
+use seawall_base::text::quote::{split_args, write_quoted};
 
 /// What messages call the directives from the command line.
 pub const COMMAND_LINE: &str = "(command line)";

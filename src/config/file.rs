@@ -6,6 +6,9 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use seawall_base::text::lines::{Unreadable, decode, lines};
+use seawall_base::text::quote::split_args;
+
 use super::cluster::BUS_PROTECTION;
 use super::error::{ConfigError, Place, Warning};
 use super::kinds::{Origin, UNBALANCED};
@@ -14,8 +17,6 @@ use super::sentinel::{self, SentinelDirective};
 use super::store::{Config, Rename};
 use super::user_lines::{Home, UserLine, split_file};
 use crate::acl::DEFAULT;
-use crate::text::lines::{Unreadable, decode, lines};
-use crate::text::quote::split_args;
 
 /// Limit on nested includes, because files may include each other.
 const INCLUDE_DEPTH_MAX: usize = 16;
@@ -267,7 +268,7 @@ fn advice(name: &[u8], args: &[Vec<u8>]) -> &'static str {
 }
 
 /// Whether a word is a shell variable, which some program or container should have replaced.
-pub(crate) fn is_variable(word: &[u8]) -> bool {
+pub fn is_variable(word: &[u8]) -> bool {
     matches!(word, [b'$', b'{' | b'A'..=b'Z', ..])
 }
 

@@ -3,9 +3,9 @@
 //! Parsing a canonical text gives the same text again. Error texts are those of Redis.
 pub use super::lists::Origin;
 use super::lists::{buffer_limits, keyspace_events, oom_scores, percentiles, replica_of, save};
-use crate::text::number::parse_i64;
-use crate::text::quote::split_args;
-use crate::text::size::parse_size;
+use seawall_base::text::number::parse_i64;
+use seawall_base::text::quote::split_args;
+use seawall_base::text::size::parse_size;
 
 pub(super) const I32_MIN: i64 = i32::MIN as i64;
 pub(super) const I32_MAX: u64 = i32::MAX as u64;

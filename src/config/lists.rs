@@ -3,8 +3,8 @@
 //! Each function takes the words and returns the canonical text, or Redis's error text.
 use super::kinds::is_plain;
 use super::values::KeyspaceEvents;
-use crate::text::number::parse_i64;
-use crate::text::size::parse_size;
+use seawall_base::text::number::parse_i64;
+use seawall_base::text::size::parse_size;
 
 /// Where arguments come from. It matters for parameters that a file may set on several lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

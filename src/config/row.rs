@@ -21,7 +21,7 @@ pub struct Field {
 /// Makes the [`Field`] for a field of the settings.
 macro_rules! field {
     ($($name:ident).+) => {
-        $crate::config::row::Field {
+        $crate::row::Field {
             path: stringify!($($name).+),
             get: |settings| &settings.$($name).+,
             get_mut: |settings| &mut settings.$($name).+,

@@ -1,6 +1,6 @@
 //! Directives that begin with the word `sentinel`: their names, and which lines concern the same thing.
 //!
-//! What they mean is known in `crate::sentinel`.
+//! What they mean is known in `seawall_ha::sentinel`.
 
 use super::error::Place;
 
@@ -94,7 +94,7 @@ pub fn subject(words: &[Vec<u8>]) -> Vec<u8> {
 }
 
 /// Whether a directive has a password, which messages must not show.
-pub(crate) fn is_secret(name: &[u8]) -> bool {
+pub fn is_secret(name: &[u8]) -> bool {
     [&b"auth-pass"[..], b"sentinel-pass"].iter().any(|secret| secret.eq_ignore_ascii_case(name))
 }
 

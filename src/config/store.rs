@@ -6,6 +6,8 @@ use std::ops::{Deref, DerefMut};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use seawall_base::text::pattern::{Case, matches};
+
 use super::arguments::COMMAND_LINE;
 use super::error::{Place, SetError};
 use super::kinds::Origin;
@@ -15,7 +17,6 @@ use super::sentinel::SentinelDirective;
 use super::settings::Settings;
 use super::user::Users;
 use crate::acl::{DEFAULT, PasswordHash, User};
-use crate::text::pattern::{Case, matches};
 
 /// CONFIG SET raises a smaller backlog to this size.
 const BACKLOG_BYTES_MIN: u64 = 16 * 1024;

@@ -3,12 +3,13 @@
 //! They are applied after all other lines, since `acl-pubsub-default` and `requirepass` may follow them.
 use std::sync::Arc;
 
+use seawall_base::text::lines::{decode, lines};
+use seawall_base::text::quote::split_args;
+
 use super::error::{ConfigError, Place, Warning};
 use super::roles::Roles;
 use super::store::Config;
 use crate::acl::{DEFAULT, Known, Patterns, User, is_word};
-use crate::text::lines::{decode, lines};
-use crate::text::quote::split_args;
 
 const KEEPS_PASSWORD: &str = "says 'nopass', but another line sets a password, so a password is required";
 const ALSO_OTHERS: &str = "lacks a password that 'requirepass' or another line gives the default user. Both are valid: \

@@ -8,9 +8,9 @@ mod events;
 
 use std::time::Duration;
 
-use crate::config::{AppendFsync, Config};
-use crate::persistence::aof::{Action, AofPolicy, Fsync, Settings};
-use crate::runtime::Now;
+use seawall_base::time::Now;
+use seawall_config::{AppendFsync, Config};
+use seawall_data::persistence::aof::{Action, AofPolicy, Fsync, Settings};
 
 /// The state of the AOF.
 #[derive(Debug)]

@@ -16,16 +16,17 @@
 
 use std::fmt;
 
+use seawall_base::protocol::client::{DecodeLimits, Decoder, Value, encode};
+use seawall_base::protocol::reply::Version;
+use seawall_base::protocol::request::Request;
+use seawall_base::text::quote::write_quoted;
+use seawall_base::time::{Now, UnixTime};
+
 use super::command::{Flag, Group};
 use super::running::{Running, Source};
 use super::session::SessionHandle;
 use super::table::Row;
 use super::{Engine, Failure, Flow, Prepared, gates};
-use crate::protocol::client::{DecodeLimits, Decoder, Value, encode};
-use crate::protocol::reply::Version;
-use crate::protocol::request::Request;
-use crate::runtime::{Now, UnixTime};
-use crate::text::quote::write_quoted;
 
 /// How much of a command an error message repeats, in bytes.
 const SHOWN_BYTES_MAX: usize = 256;

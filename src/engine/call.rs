@@ -12,15 +12,16 @@ mod report;
 
 pub use edit::{Around, Edited};
 
+use seawall_base::protocol::reply::{Gaps, Reply};
+use seawall_base::protocol::request::Request;
+use seawall_base::text::number;
+use seawall_base::time::Now;
+use seawall_data::keyspace::{Database, Key};
+
 use super::failure::Failure;
 use super::session::{Session, SessionHandle};
 use super::table::CommandId;
 use super::{Call, Engine, Flow};
-use crate::keyspace::{Database, Key};
-use crate::protocol::reply::{Gaps, Reply};
-use crate::protocol::request::Request;
-use crate::runtime::Now;
-use crate::text::number;
 
 /// What a handler leaves beside its reply.
 pub(super) struct Finished {

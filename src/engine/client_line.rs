@@ -2,12 +2,14 @@
 
 use std::io::Write;
 
+use seawall_base::address::Address;
+use seawall_base::protocol::reply::Version;
+use seawall_base::time::Now;
+
 use super::Engine;
 use super::identity::address_text;
 use super::pubsub::Space;
 use super::session::{ClientRole, Closing, REPLY_BUFFER_BYTES, Session, SessionHandle};
-use crate::protocol::reply::Version;
-use crate::runtime::{Address, Now};
 
 impl Engine {
     /// Describes a client, without a line end. `request_bytes` is the size of the request that it runs.

@@ -4,10 +4,11 @@
 //! told apart. Among the largest, the one that has been connected longest is closed first. Clients with
 //! CLIENT NO-EVICT count, but are not closed.
 
+use seawall_config::MemoryShare;
+
 use super::Engine;
 use super::identity::address_text;
 use super::session::{ClientRole, Closing, Session, SessionHandle};
-use crate::config::MemoryShare;
 
 /// A lower limit is raised to this, since it would close every client.
 const LIMIT_BYTES_MIN: u64 = 128 * 1024;

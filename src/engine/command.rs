@@ -5,11 +5,12 @@
 //! (<https://redis.io/docs/latest/commands/command/>,
 //! <https://redis.io/docs/latest/develop/reference/key-specs/>).
 
+use seawall_base::protocol::request::Request;
+
 use super::Call;
 use super::failure::Failure;
 use super::key_flags::KeyFlags;
 use super::request_keys;
-use crate::protocol::request::Request;
 
 pub use super::command_flags::{Category, Flag, Group};
 pub use super::key_spec::{Begin, Find, KeySpec};

@@ -19,8 +19,8 @@
 
 mod stream;
 
-use crate::protocol::client::encode;
-use crate::replication::Blocks;
+use seawall_base::protocol::client::encode;
+use seawall_ha::replication::Blocks;
 
 use stream::Copied;
 pub use stream::{Piece, Stream};

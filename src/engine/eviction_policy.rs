@@ -1,7 +1,7 @@
 //! What `maxmemory-policy` means for the keyspace.
 
-use crate::config::{Config, MaxmemoryPolicy};
-use crate::keyspace::{Access, Policy};
+use seawall_config::{Config, MaxmemoryPolicy};
+use seawall_data::keyspace::{Access, Policy};
 
 /// How access clocks are to be read under the configured policy.
 pub(super) fn access(config: &Config) -> Access {

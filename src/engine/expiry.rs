@@ -6,7 +6,7 @@
 
 mod removing;
 
-use crate::keyspace::ExpireStep;
+use seawall_data::keyspace::ExpireStep;
 
 /// The position of the expiry cycle, and what it has seen.
 #[derive(Debug, Default)]

@@ -11,10 +11,11 @@
 //! [`Engine::expire_step`](super::Engine::expire_step) removes expired fields of hashes that no command looks
 //! up. The effects get an HDEL. A hash without fields is removed with its key.
 
+use seawall_base::time::Now;
+use seawall_data::keyspace::{DueFields, Entry, Hash, Key, Kind, ObjectRef, Value};
+
 use super::Engine;
 use super::notify::Class;
-use crate::keyspace::{DueFields, Entry, Hash, Key, Kind, ObjectRef, Value};
-use crate::runtime::Now;
 
 /// How many fields of a large hash a lookup of its key removes at most.
 pub(super) const FIELDS_AT_ACCESS_MAX: usize = 128;

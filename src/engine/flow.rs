@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use seawall_base::saves::Change;
+use seawall_base::time::Monotonic;
+use seawall_config::Changes;
+
 use super::failure::Failure;
 use super::migration::Migration;
 use super::persistence::SaveHead;
 use super::shutdown::{Safeguards, Shutdown};
-use crate::config::Changes;
-use crate::persistence::saves::Change;
-use crate::runtime::Monotonic;
 
 /// What the node has to do for the client after a request.
 #[derive(Clone, PartialEq, Eq, Debug)]

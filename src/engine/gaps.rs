@@ -3,7 +3,7 @@
 
 mod filling;
 
-use crate::protocol::reply;
+use seawall_base::protocol::reply;
 
 /// Whether replies may have gaps, and those of the last command.
 #[derive(Debug, Default)]

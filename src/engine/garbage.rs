@@ -11,8 +11,8 @@
 
 mod freeing;
 
-use crate::keyspace::{Cleared, Object, Payload, Removed};
-use crate::types::size_class;
+use seawall_data::keyspace::{Cleared, Object, Payload, Removed};
+use seawall_data::types::size_class;
 
 /// A command that removes data frees at least this much, if there is that much.
 const SHARE_BYTES: usize = 32 << 10;

@@ -10,6 +10,10 @@
 //!
 //! To add a gate, write its function here and call it at its place in these functions.
 
+use seawall_base::protocol::reply::Version;
+use seawall_base::protocol::request::Request;
+use seawall_base::time::{Monotonic, Now};
+
 use super::client::{ClientRole, SessionHandle};
 use super::command::Flag;
 use super::command_flags::Intent;
@@ -18,9 +22,6 @@ use super::running::{Running, Source};
 use super::session::Session;
 use super::table::{CommandTable, Row};
 use super::{Engine, PausePurpose, Prepared};
-use crate::protocol::reply::Version;
-use crate::protocol::request::Request;
-use crate::runtime::{Monotonic, Now};
 
 pub(super) const READ_ONLY: Failure = Failure::fixed("READONLY You can't write against a read only replica.");
 pub(super) const MASTER_DOWN: Failure =
@@ -199,7 +200,7 @@ fn writable(admission: &Admission<'_>) -> Result<(), Failure> {
 /// Why a script may not write in the current state of the node. These are the checks that a writing command
 /// has to pass.
 #[inline]
-pub(in crate::engine) fn writes_refused(engine: &Engine, now: Monotonic) -> Option<Failure> {
+pub(crate) fn writes_refused(engine: &Engine, now: Monotonic) -> Option<Failure> {
     let read_only = || engine.is_read_only().then_some(READ_ONLY);
     disk_failure(engine).or_else(|| too_few_replicas(engine, now)).or_else(read_only)
 }

@@ -10,9 +10,10 @@ mod taking;
 use std::cell::Cell;
 use std::rc::Rc;
 
+use seawall_base::protocol::request::OwnedRequest;
+
 use super::Prepared;
 use super::session::SessionHandle;
-use crate::protocol::request::OwnedRequest;
 
 /// Whether the running command may take over a large argument, and what for.
 #[derive(Debug, Default)]

@@ -1,6 +1,7 @@
 //! Facts about this process, and how addresses are written.
 
-use crate::runtime::{Address, Now};
+use seawall_base::address::Address;
+use seawall_base::time::Now;
 
 /// The version of Redis that HELLO and INFO's `redis_version` report. Clients derive from it what the server
 /// supports.

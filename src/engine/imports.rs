@@ -11,9 +11,9 @@ mod trimming;
 
 use std::collections::BTreeMap;
 
-use crate::cluster::SlotSet;
-use crate::keyspace::SLOT_COUNT;
-use crate::runtime::Monotonic;
+use seawall_base::time::Monotonic;
+use seawall_data::keyspace::SLOT_COUNT;
+use seawall_ha::cluster::SlotSet;
 
 /// The imports of this node's primary, and the keys that it may still have to delete.
 #[derive(Debug, Default)]

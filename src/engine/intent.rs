@@ -3,12 +3,13 @@
 //! For most commands it consists of the command's own flags. EXEC may do what the queued commands may do. A
 //! script may do what its shebang declares, or anything if it has none.
 
+use seawall_base::protocol::request::Request;
+
 use super::command_flags::{Flag, Intent};
 use super::gates::Admission;
 use super::session::Session;
 use super::table::Row;
 use super::{Engine, Queued};
-use crate::protocol::request::Request;
 
 /// A command with one of these flags runs other commands.
 const RUNS_OTHERS: u32 = Flag::RunsQueue.bit() | Flag::RunsScript.bit();

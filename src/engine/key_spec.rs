@@ -4,8 +4,9 @@
 use std::iter::StepBy;
 use std::ops::RangeInclusive;
 
+use seawall_base::protocol::request::Request;
+
 use super::key_flags::KeyFlags;
-use crate::protocol::request::Request;
 
 /// Positions of keys among the arguments of a request.
 pub type Positions = StepBy<RangeInclusive<usize>>;

@@ -1,10 +1,11 @@
 //! The part of a request's preparation that needs no engine, so that another thread can do it.
 
+use seawall_base::protocol::request::Request;
+use seawall_data::keyspace::Hasher;
+
 use super::command::{Flag, Group};
 use super::prepared::{CommandId, Prepared};
 use super::table::{CommandTable, Row};
-use crate::keyspace::Hasher;
-use crate::protocol::request::Request;
 
 /// The command table and the secret of the key hash. Neither changes after the start.
 pub struct Lookup {

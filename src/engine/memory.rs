@@ -5,15 +5,15 @@
 //! is the same in every run of a simulation.
 
 use rand_core::Rng;
+use seawall_base::time::Now;
+use seawall_config::MaxmemoryPolicy;
+use seawall_data::keyspace::eviction::Rules;
+use seawall_data::keyspace::{Access, Key, Victim};
+use seawall_ha::replication::Backlog;
 use tracing::warn;
 
 use super::eviction_policy::{access, policy};
 use super::{Class, Engine, Failure};
-use crate::config::MaxmemoryPolicy;
-use crate::keyspace::eviction::Rules;
-use crate::keyspace::{Access, Key, Victim};
-use crate::replication::Backlog;
-use crate::runtime::Now;
 use crate::stats::CommandLog;
 
 /// The number of keys that one command evicts at most, so that no client waits long because of memory that

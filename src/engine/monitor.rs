@@ -1,11 +1,13 @@
 //! MONITOR: sends a line for each command to the clients that asked for it.
 
+use seawall_base::address::Address;
+use seawall_base::text::quote;
+use seawall_base::time::{Now, UnixTime};
+
 use super::Engine;
 use super::identity::address_text;
 use super::running::Source;
 use super::session::SessionHandle;
-use crate::runtime::{Address, Now, UnixTime};
-use crate::text::quote;
 
 impl Engine {
     /// Makes a client a monitor, until RESET or its disconnection.

@@ -4,14 +4,15 @@
 //! checked for them. Those that depend on the client and the node were checked for the outer request. A
 //! script has its own rules for writes, memory and forbidden commands.
 
+use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::protocol::request::Request;
+use seawall_base::time::Now;
+
 use super::access::gate::{Moment, is_permitted};
 use super::gates::{self, Admission};
 use super::running::{Running, Source};
 use super::session::{Closing, SessionHandle};
 use super::{Engine, Failure, Flow, Job, Prepared};
-use crate::protocol::reply::{Reply, Version};
-use crate::protocol::request::Request;
-use crate::runtime::Now;
 
 /// How a request runs inside another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -8,14 +8,15 @@
 
 use std::io::Write;
 
+use seawall_base::time::Now;
+use seawall_data::keyspace::{Cleared, Key};
+
 use super::Engine;
 use super::pubsub::Space;
 use super::session::SessionHandle;
-use crate::keyspace::{Cleared, Key};
-use crate::runtime::Now;
 
 /// The class of an event in `notify-keyspace-events`. The numbers are the positions of the classes' letters
-/// in [`KeyspaceEvents::LETTERS`](crate::config::KeyspaceEvents::LETTERS).
+/// in [`KeyspaceEvents::LETTERS`](seawall_config::KeyspaceEvents::LETTERS).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum Class {
@@ -133,7 +134,7 @@ fn channel(start: &str, db: usize, end: &[u8]) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use super::Class;
-    use crate::config::KeyspaceEvents;
+    use seawall_config::KeyspaceEvents;
 
     #[test]
     fn classes_are_at_the_places_of_their_letters() {

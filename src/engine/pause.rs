@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use crate::runtime::Monotonic;
+use seawall_base::time::Monotonic;
 
 /// How long a client waits before it checks again, if the end of the pause is unknown. It is woken when the
 /// pause ends.

@@ -1,11 +1,12 @@
 //! What a session has prepared for its next EXEC: the queued requests and the watched keys. And what is left
 //! of a transaction while EXEC runs it.
 
+use seawall_base::protocol::request::OwnedRequest;
+use seawall_ha::replication::Blocks;
+
 use super::command_flags::Intent;
 use super::flow::Job;
 use super::prepared::{CommandId, Prepared};
-use crate::protocol::request::OwnedRequest;
-use crate::replication::Blocks;
 
 /// The requests that a client has queued since MULTI.
 #[derive(Debug, Default)]

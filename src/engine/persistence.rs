@@ -27,9 +27,10 @@ pub use loading::insert;
 
 use std::time::Duration;
 
+use seawall_base::time::{Monotonic, Now};
+use seawall_ha::replication::ReplicationId;
+
 use super::Failure;
-use crate::replication::ReplicationId;
-use crate::runtime::{Monotonic, Now};
 
 /// The saves and loads of this node: what is under way, and how the last ones ended.
 #[derive(Debug, Default)]
@@ -126,15 +127,15 @@ pub struct SaveHead {
     /// The data's position in the replication stream. `None` if there is none from which a partial resync
     /// could continue.
     pub position: Option<Position>,
-    /// The data's [`origin`](crate::engine::replication::Replication::origin).
+    /// The data's [`origin`](crate::replication::Replication::origin).
     pub origin: Option<ReplicationId>,
     /// The primary from which the data comes, as in `replicaof`. Not set in snapshots for replicas, whose
     /// primary is this node.
     pub followed: Option<String>,
-    /// The slot imports that are under way, as [values of AUX fields](crate::engine::imports::Imports::AUX).
+    /// The slot imports that are under way, as [values of AUX fields](crate::imports::Imports::AUX).
     pub imports: Vec<Vec<u8>>,
     /// How this node has started. Set only if replicas may get the file.
-    pub start: Option<crate::replication::Start>,
+    pub start: Option<seawall_ha::replication::Start>,
 }
 
 /// A position in a replication stream.

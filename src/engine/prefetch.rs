@@ -1,9 +1,10 @@
 //! Prepares requests, and has the processor fetch their keys before they run.
 
+use seawall_base::protocol::request::Request;
+use seawall_data::keyspace::Key;
+
 use super::prepared::{CommandId, Prepared};
 use super::{Engine, lookup};
-use crate::keyspace::Key;
-use crate::protocol::request::Request;
 
 impl Engine {
     /// Looks up the command, hashes the first key and prefetches its bucket.

@@ -3,9 +3,10 @@
 //! Each node does this by itself, replicas too. Only the primary checks these IDs, and its replication stream
 //! contains the result.
 
+use seawall_base::time::Now;
+use seawall_data::keyspace::{DueFields, Entry, Stream};
+
 use super::Engine;
-use crate::keyspace::{DueFields, Entry, Stream};
-use crate::runtime::Now;
 
 /// How many IDs of one stream a step removes at most.
 const STEP_IDS_MAX: usize = 1000;

@@ -1,8 +1,9 @@
 //! The keys of a request. Key specifications describe most of them. What they cannot express stands here.
 
+use seawall_base::protocol::request::Request;
+
 use super::key_flags::{ACCESS, KeyFlags, OW, RO, RW, UPDATE, VARIABLE_FLAGS};
 use super::key_spec::{Begin, KeySpec, Positions};
-use crate::protocol::request::Request;
 
 /// The keys of a request for this command, with their flags.
 pub(super) fn find<'a>(

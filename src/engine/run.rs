@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::protocol::request::Request;
+use seawall_base::time::{Monotonic, Now};
+
 use super::access::gate::{Moment, is_permitted};
 use super::call::Finished;
 use super::cluster::gate::served_here;
@@ -13,9 +17,6 @@ use super::running::{Running, Source};
 use super::session::{ClientRole, ReplyMode, SessionHandle};
 use super::table::CommandId;
 use super::{Call, Engine, Failure, Flow, PauseScope, Prepared, secrets};
-use crate::protocol::reply::Reply;
-use crate::protocol::request::Request;
-use crate::runtime::{Monotonic, Now};
 
 /// A request that waits for the cluster or for MIGRATE is woken when it may run, and tries again after this time.
 const RECHECK: Duration = Duration::from_secs(1);

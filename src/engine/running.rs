@@ -1,9 +1,10 @@
 //! A request that may run, and where it comes from.
 
+use seawall_base::protocol::reply::Version;
+
 use super::client::SessionHandle;
 use super::command::Command;
 use super::prepared::{CommandId, Prepared};
-use crate::protocol::reply::Version;
 
 /// A request that has passed the gates.
 pub(super) struct Running {

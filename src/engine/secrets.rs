@@ -1,9 +1,10 @@
 //! Keeps passwords out of MONITOR, the slow log and the log.
 
+use seawall_base::protocol::request::Request;
+use seawall_config::{rows, sentinel};
+
 use super::command::Command;
 use super::request_keys::migrate_options;
-use crate::config::{rows, sentinel};
-use crate::protocol::request::Request;
 
 /// A request's words, without those that may be passwords. That includes requests with a mistake.
 pub(super) fn shown_words<'a>(command: &Command, request: Request<'a>) -> Vec<&'a [u8]> {

@@ -1,10 +1,11 @@
 //! Events of a sentinel: published to subscribers, and logged.
 
+use seawall_ha::sentinel::effects::Effect;
+use seawall_ha::sentinel::events::{Event, Level};
+use seawall_ha::sentinel::report::CHANNEL;
+
 use super::Engine;
 use super::pubsub::Space;
-use crate::sentinel::effects::Effect;
-use crate::sentinel::events::{Event, Level};
-use crate::sentinel::report::CHANNEL;
 
 impl Engine {
     /// What kind of server this is, in INFO and HELLO.

@@ -7,14 +7,16 @@
 //! collects in its outbox. [`Engine::take_woken`](super::Engine::take_woken) then names the client, and the
 //! node sends the outbox.
 
+use seawall_base::address::Address;
+use seawall_base::protocol::reply::Version;
+use seawall_base::time::{Monotonic, Now};
+use seawall_config::ClientClass;
+use seawall_data::dump::Restoring;
+
 use super::pending::{Transaction, Watch};
 use super::pubsub::Subscriptions;
 use super::tracking::ClientTracking;
 use super::wait::Blocked;
-use crate::config::ClientClass;
-use crate::dump::Restoring;
-use crate::protocol::reply::Version;
-use crate::runtime::{Address, Monotonic, Now};
 
 pub use super::client::{ClientRole, Closing, ReplyMode, SessionHandle, Traffic, User};
 
@@ -277,7 +279,7 @@ impl Sessions {
     /// Has the processor fetch a session.
     #[inline]
     pub(super) fn prefetch(&self, handle: SessionHandle) {
-        crate::types::table::prefetch_value(&self.places[handle.index()]);
+        seawall_data::types::table::prefetch_value(&self.places[handle.index()]);
     }
 
     /// A client that is sending a long request, or getting replies or messages, is not idle.

@@ -20,8 +20,8 @@ mod stepping;
 
 use std::time::Duration;
 
-use crate::config::Config;
-use crate::runtime::Monotonic;
+use seawall_base::time::Monotonic;
+use seawall_config::Config;
 
 /// If no save follows, the shutdown waits at most this long until an aborted save has cleaned up its file.
 const CLEARING_MAX: Duration = Duration::from_secs(1);

@@ -9,6 +9,10 @@
 //! If a script within a transaction takes long, both are suspended together. The batch stays open, and the
 //! replies so far are kept. When the script has ended, the transaction continues.
 
+use seawall_base::protocol::request::Request;
+use seawall_base::text::number::parse_i64;
+use seawall_base::time::Now;
+
 use super::cluster::gate::is_redirection;
 use super::command::Flag;
 use super::nested::Nested;
@@ -16,9 +20,6 @@ use super::pending::{Left, Performance, Queued};
 use super::running::Source;
 use super::session::SessionHandle;
 use super::{Call, Engine, Failure, Flow, Prepared};
-use crate::protocol::request::Request;
-use crate::runtime::Now;
-use crate::text::number::parse_i64;
 
 /// What EXEC has to do.
 #[derive(Debug)]

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::protocol::request::OwnedRequest;
+use seawall_base::time::Monotonic;
+
 use super::blocking::Goal;
-use crate::protocol::reply::Reply;
-use crate::protocol::request::OwnedRequest;
-use crate::runtime::Monotonic;
 
 /// The condition for which a handler blocks its client.
 #[derive(Debug)]

@@ -10,30 +10,22 @@
 //!   arrive.
 //! - Errors of the outside world are returned and cause no panic.
 
-mod clock;
 mod program;
 pub mod tokio;
 
-pub use clock::{Monotonic, Now, UnixTime};
-pub use program::{Ended, Program};
+pub use program::Program;
+pub use seawall_base::address::Address;
+pub use seawall_base::process::{Ended, ProcessCpu, ProcessMemory};
+pub use seawall_base::time::{Monotonic, Now, UnixTime};
 
 use std::future::Future;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use ::tokio::io::{AsyncRead, AsyncWrite};
-
-/// The address of one end of a stream.
-#[derive(Clone, PartialEq, Eq, Debug, Hash)]
-pub enum Address {
-    /// An IP address and a TCP port.
-    Ip(SocketAddr),
-    /// A Unix domain socket, by the path to which the listener is bound.
-    Unix(PathBuf),
-}
 
 /// A connected byte stream, TCP or Unix.
 pub trait Stream: AsyncRead + AsyncWrite + Unpin + 'static {
@@ -144,32 +136,6 @@ pub trait File: 'static {
 /// Appends all bytes.
 pub fn append_all(file: &(impl File + ?Sized), bytes: &[u8]) -> io::Result<()> {
     append_counted(bytes, |rest| file.append(rest)).map_err(|(_, e)| e)
-}
-
-/// Memory of the process, as reported by its allocator and operating system. Unknown figures are zero.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct ProcessMemory {
-    /// Allocated bytes, rounded up to the allocator's size classes.
-    pub allocated: u64,
-    /// Bytes in pages that contain allocations.
-    pub active: u64,
-    /// Bytes that the allocator keeps in physical memory.
-    pub resident: u64,
-    /// Resident set size of the whole process.
-    pub rss: u64,
-}
-
-/// CPU time that a process has used.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct ProcessCpu {
-    /// In user mode.
-    pub user: Duration,
-    /// In the kernel.
-    pub system: Duration,
-    /// Time of the calling thread in user mode.
-    pub thread_user: Duration,
-    /// Time of the calling thread in the kernel.
-    pub thread_system: Duration,
 }
 
 /// What a node is doing. The supervisor of its process is notified of it.

@@ -2,14 +2,7 @@
 
 use std::task::{Context, Poll};
 
-/// How a program has ended.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Ended {
-    /// With this exit status.
-    Status(i32),
-    /// By this signal.
-    Signal(i32),
-}
+use super::Ended;
 
 /// A running program. It continues if this is dropped.
 pub trait Program: 'static {

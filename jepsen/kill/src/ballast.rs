@@ -2,7 +2,7 @@
 
 use std::io;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 
 use crate::batches::{DATABASES, HASH, Words, words};
 use crate::link::{self, Link};

@@ -6,7 +6,7 @@
 //! server. A *transfer* moves an amount between two accounts and adds an element to a list, the ledger. The
 //! ledger shows whether it took place, the accounts show whether it was atomic ([`crate::accounts`]).
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::durability::Effect;
 use seawall_random::Random;
 use seawall_scenario::{Work, error_code, is_refusal};

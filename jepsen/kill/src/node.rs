@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 
 use crate::link;
 use crate::run::{Failure, trouble};

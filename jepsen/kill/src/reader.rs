@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::durability::{Content, Found, Reading};
 
 use crate::accounts::Books;

@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-use seawall::protocol::client::{DecodeLimits, Decoder, Value, encode};
+use seawall_base::protocol::client::{DecodeLimits, Decoder, Value, encode};
 use seawall_scenario::ReadInfo;
 
 use super::login;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::{PoisonError, RwLock};
 
-use seawall::text::quote::split_args;
+use seawall_base::text::quote::split_args;
 
 static PASSWORDS: RwLock<BTreeMap<u16, Vec<u8>>> = RwLock::new(BTreeMap::new());
 

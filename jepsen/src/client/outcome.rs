@@ -3,7 +3,7 @@
 use std::fmt;
 use std::io;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_scenario::{Work, error_code, is_refusal};
 
 /// How an operation ended, as far as its client knows.

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use seawall::keyspace::key::hash_slot;
-use seawall::protocol::client::Value;
+use seawall_base::hash_slot::hash_slot;
+use seawall_base::protocol::client::Value;
 use seawall_checker::loss::Durability;
 use seawall_scenario::Copies;
 

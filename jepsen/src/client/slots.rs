@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 
 /// A redirection by a cluster node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

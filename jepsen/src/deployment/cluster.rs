@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use seawall::keyspace::key::SLOT_COUNT;
+use seawall_base::hash_slot::SLOT_COUNT;
 
 use super::nodes::{Nodes, PORT};
 use super::{Belief, Topology, Way};

@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 
 use super::processes::wipe;
 use crate::client::{Connection, refuse};

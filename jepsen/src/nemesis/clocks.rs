@@ -46,7 +46,7 @@ pub fn shift<'a>(
 fn ahead_ms(deployment: &Deployment, node: MachineId) -> Result<i64, String> {
     let time = deployment.nodes.look(node, PORT, |connection| refuse(connection.ask(&["TIME"])?));
     let time = time.map_err(|e| format!("TIME: {e}"))?;
-    let number = |value: &seawall::protocol::client::Value| {
+    let number = |value: &seawall_base::protocol::client::Value| {
         std::str::from_utf8(value.as_bytes()?).ok()?.parse::<i64>().ok()
     };
     let parts: Vec<i64> = time.as_values().unwrap_or_default().iter().filter_map(number).collect();

@@ -260,7 +260,7 @@ fn key(outcomes: &Outcomes) -> String {
 mod tests {
     use std::time::Duration;
 
-    use seawall::protocol::client::Value;
+    use seawall_base::protocol::client::Value;
     use seawall_checker::loss::{Durability, Kept};
 
     use super::*;

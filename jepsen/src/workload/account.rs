@@ -205,7 +205,7 @@ impl Account {
 mod tests {
     use std::collections::BTreeSet;
 
-    use seawall::protocol::client::Value;
+    use seawall_base::protocol::client::Value;
     use seawall_checker::durability::{Content, Found};
     use seawall_checker::loss::Durability;
 

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::durability::{Content, Effect, Fate, Found, Reading};
 use seawall_checker::edn;
 use seawall_checker::history::Moment;

@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_random::Seeds;
 use seawall_scenario::Harm;
 

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 
 use super::Workload;
 use super::account::{Account, Consistency, Place};

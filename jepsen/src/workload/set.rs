@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::durability::{Content, Effect, Found, Reading};
 
 use super::Workload;

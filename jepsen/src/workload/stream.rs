@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::durability::{Content, Effect, Found, Reading};
 use seawall_checker::streams::{Id, Log, check};
 

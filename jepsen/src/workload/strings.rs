@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::durability::{Content, Effect, Found, Reading};
 use seawall_checker::history::{self, History, Moment};
 use seawall_checker::{Call, Reply, StringKey, Verdict, edn, linearizability};

@@ -8,8 +8,8 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 
-use seawall::protocol::client::{DecodeLimits, Decoder, Value};
-use seawall::protocol::reply::{Reply, Version};
+use seawall_base::protocol::client::{DecodeLimits, Decoder, Value};
+use seawall_base::protocol::reply::{Reply, Version};
 use stream::Stream;
 
 /// The server's bug. It shows about every [`EVERY`]th time.

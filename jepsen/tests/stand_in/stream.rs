@@ -1,6 +1,6 @@
 //! Streams of the stand-in. Each has one group from the start.
 
-use seawall::protocol::reply::Reply;
+use seawall_base::protocol::reply::Reply;
 
 #[derive(Clone, Debug, Default)]
 pub struct Stream {

@@ -1,11 +1,12 @@
 //! Single bits: SETBIT and GETBIT.
 
+use seawall_data::keyspace::bitmap;
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::value::{edit, offset};
-use crate::commands::string::value::text;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO, RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::bitmap;
+use crate::string::value::text;
 
 const BASE: Command =
     Command { group: Group::Bitmap, categories: &[Category::Bitmap], since: "2.2.0", ..Command::DEFAULT };

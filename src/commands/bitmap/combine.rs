@@ -1,11 +1,12 @@
 //! BITOP: combines strings bit by bit.
 
-use crate::commands::string::value::text;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, OW, RO, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::bitmap::{Operation, combine};
-use crate::keyspace::{Entry, Expiry, Key, NewValue, Value};
+use seawall_data::keyspace::bitmap::{Operation, combine};
+use seawall_data::keyspace::{Entry, Expiry, Key, NewValue, Value};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, OW, RO, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
+use crate::string::value::text;
 
 pub(super) const BITOP: Command = Command {
     name: "bitop",

@@ -2,14 +2,15 @@
 //!
 //! All steps are parsed before the first one runs, so a request with an error changes nothing.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::text::number::parse_i64;
+use seawall_data::keyspace::bitmap::{Field, Overflow};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE, VARIABLE_FLAGS};
+use seawall_engine::{Call, Class, Failure};
+
 use super::value::{edit, offset};
-use crate::commands::string::value::text;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO, RW, UPDATE, VARIABLE_FLAGS};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::bitmap::{Field, Overflow};
-use crate::protocol::reply::Reply;
-use crate::text::number::parse_i64;
+use crate::string::value::text;
 
 const BASE: Command = Command {
     arity: -2,

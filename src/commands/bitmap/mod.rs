@@ -6,7 +6,7 @@ mod field;
 mod range;
 mod value;
 
-use crate::engine::command::Command;
+use seawall_engine::command::Command;
 
 /// The bitmap commands.
 pub const COMMANDS: &[Command] = &[

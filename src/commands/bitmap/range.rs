@@ -2,11 +2,12 @@
 
 use std::ops::RangeInclusive;
 
-use crate::commands::string::value::text;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO};
-use crate::engine::{Call, Failure};
-use crate::keyspace::bitmap;
+use seawall_data::keyspace::bitmap;
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO};
+use seawall_engine::{Call, Failure};
+
+use crate::string::value::text;
 
 const BASE: Command = Command {
     group: Group::Bitmap,

@@ -1,8 +1,8 @@
 //! Bit offsets, and changing a string in place. SETBIT and BITFIELD use both.
 
-use crate::engine::{Call, Failure};
-use crate::keyspace::{Entry, Key, NewValue, Value};
-use crate::text::number::parse_i64;
+use seawall_base::text::number::parse_i64;
+use seawall_data::keyspace::{Entry, Key, NewValue, Value};
+use seawall_engine::{Call, Failure};
 
 const BAD_OFFSET: Failure = Failure::fixed("ERR bit offset is not an integer or out of range");
 

@@ -1,9 +1,9 @@
 //! How handlers reach the state machine.
 
-use crate::cluster::{Change, Cluster, NO_CHANGE};
-use crate::engine::{Call, Failure, Flow, Job};
-use crate::keyspace::SLOT_COUNT;
-use crate::protocol::reply::Reply;
+use seawall_base::protocol::reply::Reply;
+use seawall_data::keyspace::SLOT_COUNT;
+use seawall_engine::{Call, Failure, Flow, Job};
+use seawall_ha::cluster::{Change, Cluster, NO_CHANGE};
 
 /// Clients and tools find out by this error that a server is not in a cluster.
 const DISABLED: Failure = Failure::fixed("ERR This instance has cluster support disabled");

@@ -1,10 +1,11 @@
 //! What the atomic slot migrations of Valkey and Redis put into a replication stream or an AOF: CLUSTER SYNCSLOTS,
 //! CLUSTER FLUSHSLOT and TRIMSLOTS.
 
+use seawall_engine::imports::slot_range;
+use seawall_engine::{Call, Failure};
+use seawall_ha::cluster::SlotSet;
+
 use super::access::{as_slot, enabled};
-use crate::cluster::SlotSet;
-use crate::engine::imports::slot_range;
-use crate::engine::{Call, Failure};
 
 const BAD_SLOT: Failure = Failure::fixed("ERR Invalid or out of range slot");
 const ONLY_APPLIED: Failure = Failure::fixed(

@@ -2,10 +2,11 @@
 
 use std::fmt::Display;
 
+use seawall_engine::{Call, Failure};
+use seawall_ha::cluster::message::KIND_NAMES;
+use seawall_ha::cluster::{Cluster, Health, Member};
+
 use super::access::show;
-use crate::cluster::message::KIND_NAMES;
-use crate::cluster::{Cluster, Health, Member};
-use crate::engine::{Call, Failure};
 
 pub(super) fn info(call: &mut Call<'_>) -> Result<(), Failure> {
     show(call, |cluster, reply| {

@@ -2,9 +2,10 @@
 
 use std::net::IpAddr;
 
+use seawall_engine::{Call, Failure};
+use seawall_ha::cluster::{Address, BUS_PORT_OFFSET, FailoverMode};
+
 use super::access::{at_most, change, change_and_reply, enabled};
-use crate::cluster::{Address, BUS_PORT_OFFSET, FailoverMode};
-use crate::engine::{Call, Failure};
 
 pub(super) fn meet(call: &mut Call<'_>) -> Result<(), Failure> {
     at_most(call, 5)?;

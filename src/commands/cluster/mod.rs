@@ -7,10 +7,11 @@ mod members;
 mod slots;
 mod views;
 
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::session::Session;
+use seawall_engine::{Call, Failure};
+
 use super::help;
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::session::Session;
-use crate::engine::{Call, Failure};
 
 /// The cluster commands.
 pub const COMMANDS: &[Command] = &[CLUSTER, ASKING, READONLY, READWRITE, TRIMSLOTS];

@@ -2,10 +2,11 @@
 
 use std::ops::RangeInclusive;
 
+use seawall_data::keyspace::hash_slot;
+use seawall_engine::{Call, Failure};
+use seawall_ha::cluster::{Cluster, SlotChange};
+
 use super::access::{as_slot, change, change_at_once, enabled};
-use crate::cluster::{Cluster, SlotChange};
-use crate::engine::{Call, Failure};
-use crate::keyspace::hash_slot;
 
 const BAD_SETSLOT: Failure =
     Failure::fixed("ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");

@@ -1,10 +1,11 @@
 //! The subcommands that describe nodes, shards and links.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_config::EndpointType;
+use seawall_engine::{Call, Failure};
+use seawall_ha::cluster::{Cluster, Link, Member, NodeId};
+
 use super::access::{enabled, show};
-use crate::cluster::{Cluster, Link, Member, NodeId};
-use crate::config::EndpointType;
-use crate::engine::{Call, Failure};
-use crate::protocol::reply::Reply;
 
 pub(super) fn myid(call: &mut Call<'_>) -> Result<(), Failure> {
     show(call, |cluster, reply| reply.bulk(cluster.myself().id.as_bytes()))

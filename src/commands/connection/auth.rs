@@ -1,11 +1,12 @@
 //! AUTH and HELLO: authentication and the choice of the protocol version.
 
+use seawall_base::protocol::reply::Version;
+use seawall_base::text::number;
+use seawall_config::acl::DEFAULT;
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::{Call, Failure, REDIS_VERSION};
+
 use super::client::settings::{NAME_REFUSED, is_plain};
-use crate::acl::DEFAULT;
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::{Call, Failure, REDIS_VERSION};
-use crate::protocol::reply::Version;
-use crate::text::number;
 
 const WRONG_PASSWORD: Failure =
     Failure::fixed("WRONGPASS invalid username-password pair or user is disabled.");

@@ -1,8 +1,8 @@
 //! PING, ECHO, SELECT, RESET and QUIT.
 
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::{Call, Failure, Flow};
-use crate::protocol::reply::Version;
+use seawall_base::protocol::reply::Version;
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::{Call, Failure, Flow};
 
 pub(super) const PING: Command = Command {
     name: "ping",

@@ -4,7 +4,7 @@ mod auth;
 mod basic;
 mod client;
 
-use crate::engine::command::Command;
+use seawall_engine::command::Command;
 
 /// The connection commands.
 pub const COMMANDS: &[Command] = &[

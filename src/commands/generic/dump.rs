@@ -1,14 +1,15 @@
 //! DUMP and RESTORE: a value as a payload that a client can carry to another server.
 
+use seawall_base::text::number::parse_i64;
+use seawall_data::dump::{self, Limits, Loaded, footer};
+use seawall_data::keyspace::{Access, Entry, Key};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, OW, RO, UPDATE};
+use seawall_engine::persistence::insert;
+use seawall_engine::{Call, Class, Failure};
+
 use super::keys::type_name;
-use crate::commands::newer::tell_replicas_if_known;
-use crate::dump::{self, Limits, Loaded, footer};
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, OW, RO, UPDATE};
-use crate::engine::persistence::insert;
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Access, Entry, Key};
-use crate::text::number::parse_i64;
+use crate::newer::tell_replicas_if_known;
 
 pub(super) const DUMP: Command = Command {
     name: "dump",

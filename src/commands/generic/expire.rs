@@ -1,10 +1,11 @@
 //! Commands that set, read and remove the expiry of keys.
 
-use crate::commands::expiry::{self, Term};
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO, RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::Entry;
+use seawall_data::keyspace::Entry;
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
+use crate::expiry::{self, Term};
 
 const GIVE: Command = Command {
     arity: -3,

@@ -1,9 +1,9 @@
 //! DEL, UNLINK, EXISTS, TOUCH and TYPE.
 
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{DELETE, RM, RO};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::Value;
+use seawall_data::keyspace::Value;
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{DELETE, RM, RO};
+use seawall_engine::{Call, Class, Failure};
 
 const BASE: Command = Command {
     group: Group::Generic,

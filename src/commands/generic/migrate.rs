@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use crate::engine::command::{Begin, Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, DELETE, INCOMPLETE, RW};
-use crate::engine::{Call, Failure, Flow, Job, Migration};
+use seawall_engine::command::{Begin, Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, DELETE, INCOMPLETE, RW};
+use seawall_engine::{Call, Failure, Flow, Job, Migration};
 
 pub(super) const MIGRATE: Command = Command {
     name: "migrate",

@@ -10,7 +10,7 @@ pub(super) mod scan;
 mod sort;
 mod wait;
 
-use crate::engine::command::Command;
+use seawall_engine::command::Command;
 
 pub(super) use scan::parse_cursor;
 

@@ -1,10 +1,11 @@
 //! OBJECT: how a value is encoded, and how recently or how often it was used.
 
-use crate::commands::help;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::RO;
-use crate::engine::{Call, Failure};
-use crate::keyspace::{Access, EntryRef};
+use seawall_data::keyspace::{Access, EntryRef};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::RO;
+use seawall_engine::{Call, Failure};
+
+use crate::help;
 
 pub(super) const OBJECT: Command = Command {
     name: "object",

@@ -1,10 +1,11 @@
 //! RENAME, COPY and MOVE: they give a value another key or another database.
 
+use seawall_data::keyspace::{Entry, Key};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, DELETE, INSERT, OW, RO, RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::keys::type_name;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, DELETE, INSERT, OW, RO, RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Entry, Key};
 
 const BASE: Command =
     Command { group: Group::Generic, categories: &[Category::Keyspace], ..Command::DEFAULT };

@@ -1,12 +1,13 @@
 //! SCAN, KEYS and RANDOMKEY.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::text::pattern::{Case, matches};
+use seawall_data::keyspace::{EntryRef, hash_slot};
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::{Call, Failure};
+use seawall_ha::cluster::SlotSet;
+
 use super::keys::type_name;
-use crate::cluster::SlotSet;
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::{Call, Failure};
-use crate::keyspace::{EntryRef, hash_slot};
-use crate::protocol::reply::Reply;
-use crate::text::pattern::{Case, matches};
 
 const BASE: Command = Command {
     group: Group::Generic,
@@ -139,7 +140,7 @@ fn remove_due(call: &mut Call<'_>, due: &[Vec<u8>]) {
 
 /// Parses a cursor like newer servers, which use C's `strtoull`: spaces and a sign may precede the number,
 /// and nothing may follow it.
-pub(in crate::commands) fn parse_cursor(text: &[u8]) -> Option<u64> {
+pub(crate) fn parse_cursor(text: &[u8]) -> Option<u64> {
     let text = text.trim_ascii_start();
     let (negative, digits) = match text {
         [b'-', digits @ ..] => (true, digits),

@@ -1,9 +1,10 @@
 //! WAIT and WAITAOF: wait until the client's last write has reached enough replicas or disks.
 
-use crate::commands::timeout;
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::{Call, Failure, Goal};
-use crate::replication::Copies;
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::{Call, Failure, Goal};
+use seawall_ha::replication::Copies;
+
+use crate::timeout;
 
 const BASE: Command = Command {
     flags: &[Flag::Blocking],

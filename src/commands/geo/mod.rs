@@ -7,11 +7,10 @@ mod search;
 mod shape;
 
 use cell::Place;
-
-use crate::engine::Failure;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO};
-use crate::protocol::reply::Reply;
+use seawall_base::protocol::reply::Reply;
+use seawall_engine::Failure;
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO};
 
 /// The geo commands.
 pub const COMMANDS: &[Command] = &[

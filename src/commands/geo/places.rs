@@ -1,14 +1,15 @@
 //! GEOADD, GEOPOS, GEOHASH and GEODIST: they store and read places.
 
+use seawall_base::text::parse_f64;
+use seawall_data::keyspace::{SortedSet, SortedSetRef};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::cell::{self, Cell, LATITUDE_MAX, LONGITUDE_MAX, Place, STEP_MAX};
 use super::shape::distance;
 use super::{BASE, answer_distance, answer_place, unit};
-use crate::commands::sorted_set::limits;
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{SortedSet, SortedSetRef};
-use crate::text::parse_f64;
+use crate::sorted_set::limits;
 
 pub(super) const GEOADD: Command = Command {
     name: "geoadd",

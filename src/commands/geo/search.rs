@@ -1,18 +1,19 @@
 //! GEOSEARCH, GEOSEARCHSTORE and the older GEORADIUS commands: they find the places within a shape.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::text::number::parse_i64;
+use seawall_base::text::parse_f64;
+use seawall_data::keyspace::{SortedSet, SortedSetRef};
+use seawall_data::types::sorted_set::Cut;
+use seawall_engine::command::{Begin, Command, Find, Flag, KeySpec};
+use seawall_engine::key_flags::{ACCESS, KeyFlags, OW, RO, UPDATE};
+use seawall_engine::{Call, Failure};
+
 use super::cell::{Cell, Place};
 use super::places::{place, place_of};
 use super::shape::Shape;
 use super::{BASE, answer_distance, answer_place, unit};
-use crate::commands::sorted_set::{limits_of, store};
-use crate::engine::command::{Begin, Command, Find, Flag, KeySpec};
-use crate::engine::key_flags::{ACCESS, KeyFlags, OW, RO, UPDATE};
-use crate::engine::{Call, Failure};
-use crate::keyspace::{SortedSet, SortedSetRef};
-use crate::protocol::reply::Reply;
-use crate::text::number::parse_i64;
-use crate::text::parse_f64;
-use crate::types::sorted_set::Cut;
+use crate::sorted_set::{limits_of, store};
 
 const SEARCH: Command =
     Command { complexity: "O(N + log M) with M members, of which N are near the area", ..BASE };
@@ -399,9 +400,9 @@ fn search(call: &mut Call<'_>, form: Form) -> Result<(), Failure> {
     Ok(())
 }
 
-fn sorted_set(value: crate::keyspace::Value<'_>) -> Option<SortedSetRef<'_>> {
+fn sorted_set(value: seawall_data::keyspace::Value<'_>) -> Option<SortedSetRef<'_>> {
     match value {
-        crate::keyspace::Value::Object(crate::keyspace::ObjectRef::SortedSet(set)) => Some(set),
+        seawall_data::keyspace::Value::Object(seawall_data::keyspace::ObjectRef::SortedSet(set)) => Some(set),
         _ => None,
     }
 }

@@ -1,14 +1,15 @@
 //! HINCRBY and HINCRBYFLOAT.
 
+use seawall_base::text::LongDouble;
+use seawall_base::text::number::parse_i64;
+use seawall_data::keyspace::{Expiry, Hash, Item, Payload};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::growth::growth;
 use super::lookup::settle;
 use super::set_until::propagate_set;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Expiry, Hash, Item, Payload};
-use crate::text::LongDouble;
-use crate::text::number::parse_i64;
 
 const BASE: Command = Command {
     arity: 4,

@@ -5,14 +5,15 @@
 
 use std::ops::Range;
 
+use seawall_data::keyspace::{Hash, Key, Payload};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::fields;
 use super::lookup::{check_type, settle};
-use crate::commands::expiry::Term;
-use crate::commands::newer::propagate_to_replicas_if_known;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO, RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Hash, Key, Payload};
+use crate::expiry::Term;
+use crate::newer::propagate_to_replicas_if_known;
 
 /// The latest expiry that clients may give a field, in Unix milliseconds. Redis stores 46 bits. Valkey stores
 /// 63, so an AOF or a primary may contain a later one.

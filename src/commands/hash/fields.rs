@@ -4,8 +4,8 @@
 
 use std::ops::Range;
 
-use crate::engine::{Call, Failure};
-use crate::text::number::parse_i64;
+use seawall_base::text::number::parse_i64;
+use seawall_engine::{Call, Failure};
 
 pub(super) const NO_POSITIVE: Failure = Failure::fixed("ERR Number of fields must be a positive integer");
 const MISSING: Failure =

@@ -1,11 +1,12 @@
 //! Commands that read fields: HGET, HMGET, HGETALL and others.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_data::keyspace::{Field, Hash, HashRef};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO};
+use seawall_engine::{Call, Failure};
+
 use super::reply::{write, write_or_null};
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO};
-use crate::engine::{Call, Failure};
-use crate::keyspace::{Field, Hash, HashRef};
-use crate::protocol::reply::Reply;
 
 const BASE: Command = Command {
     group: Group::Hash,

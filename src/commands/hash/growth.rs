@@ -1,7 +1,7 @@
 //! The configured limits of a hash's compact encoding.
 
-use crate::engine::Around;
-use crate::keyspace::Growth;
+use seawall_data::keyspace::Growth;
+use seawall_engine::Around;
 
 /// The limits above which a hash becomes a table instead of a listpack.
 #[inline]

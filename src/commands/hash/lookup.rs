@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use crate::engine::{Call, Failure};
-use crate::keyspace::{HashRef, Key, ObjectRef, Value};
+use seawall_data::keyspace::{HashRef, Key, ObjectRef, Value};
+use seawall_engine::{Call, Failure};
 
 /// Removes those of the named fields that have expired. The names are every `step`-th of the arguments.
 #[inline]

@@ -17,7 +17,7 @@ mod set;
 mod set_until;
 mod take;
 
-use crate::engine::command::Command;
+use seawall_engine::command::Command;
 
 /// The hash commands.
 pub const COMMANDS: &[Command] = &[

@@ -2,14 +2,14 @@
 
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
+use seawall_base::protocol::reply::{Reply, Version};
+use seawall_data::keyspace::{Field, Hash, HashRef};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO};
+use seawall_engine::{Call, Failure};
 
 use super::reply::write;
-use crate::commands::chance::{check_repeats, count_by_chance};
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO};
-use crate::engine::{Call, Failure};
-use crate::keyspace::{Field, Hash, HashRef};
-use crate::protocol::reply::{Reply, Version};
+use crate::chance::{check_repeats, count_by_chance};
 
 pub(super) const HRANDFIELD: Command = Command {
     name: "hrandfield",

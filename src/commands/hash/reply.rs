@@ -1,7 +1,7 @@
 //! Writes fields' names and values into replies.
 
-use crate::keyspace::Item;
-use crate::protocol::reply::Reply;
+use seawall_base::protocol::reply::Reply;
+use seawall_data::keyspace::Item;
 
 /// Writes a field's name or value.
 #[inline]

@@ -1,14 +1,15 @@
 //! HSCAN: iterates over the fields of a hash.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::text::pattern::{Case, matches};
+use seawall_data::keyspace::{Field, Hash};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO};
+use seawall_engine::{Call, Failure};
+
 use super::lookup::peek;
 use super::reply::write;
-use crate::commands::generic::scan::parse_cursor;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO};
-use crate::engine::{Call, Failure};
-use crate::keyspace::{Field, Hash};
-use crate::protocol::reply::Reply;
-use crate::text::pattern::{Case, matches};
+use crate::generic::scan::parse_cursor;
 
 pub(super) const HSCAN: Command = Command {
     name: "hscan",

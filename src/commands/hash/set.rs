@@ -1,11 +1,12 @@
 //! HSET, HMSET, HSETNX and HDEL.
 
+use seawall_data::keyspace::{Expiry, Hash, Key};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{DELETE, INSERT, RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::growth::growth;
 use super::lookup::{peek, settle};
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{DELETE, INSERT, RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Expiry, Hash, Key};
 
 const BASE: Command = Command {
     group: Group::Hash,

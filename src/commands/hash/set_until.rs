@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use seawall_base::text::number::parse_i64;
+use seawall_data::keyspace::{Expiry, Hash, Key};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::expire::{self, propagate_deleted, propagate_expiry};
 use super::growth::growth;
 use super::lookup::{peek, settle};
 use super::take::term;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Expiry, Hash, Key};
-use crate::text::number::parse_i64;
 
 pub(super) const HSETEX: Command = Command {
     name: "hsetex",

@@ -1,14 +1,15 @@
 //! HGETDEL and HGETEX: they read fields, and remove them or change their expiry.
 
+use seawall_data::keyspace::{Hash, Payload};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, DELETE, RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::expire::{self, propagate_deleted, were_cleared, were_deleted, were_given};
 use super::fields;
 use super::lookup::{check_type, settle};
 use super::reply::write_or_null;
-use crate::commands::expiry::Term;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, DELETE, RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Hash, Payload};
+use crate::expiry::Term;
 
 const BASE: Command = Command {
     arity: -5,

@@ -2,12 +2,13 @@
 
 use std::fmt::Write;
 
+use seawall_data::keyspace::hyperloglog::{self as sketches, REGISTERS, Registers};
+use seawall_data::keyspace::{Entry, Key};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RW};
+use seawall_engine::{Call, Failure};
+
 use super::sketch::{bytes_of, corrupted};
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RW};
-use crate::engine::{Call, Failure};
-use crate::keyspace::hyperloglog::{self as sketches, REGISTERS, Registers};
-use crate::keyspace::{Entry, Key};
 
 const BASE: Command = Command {
     group: Group::HyperLogLog,

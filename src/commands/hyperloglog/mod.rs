@@ -4,7 +4,7 @@
 mod debug;
 mod sketch;
 
-use crate::engine::command::Command;
+use seawall_engine::command::Command;
 
 /// The HyperLogLog commands.
 pub const COMMANDS: &[Command] =

@@ -1,10 +1,10 @@
 //! PFADD, PFCOUNT and PFMERGE.
 
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, INSERT, RO, RW};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::hyperloglog::{self as sketches, Corrupted, Registers};
-use crate::keyspace::{Entry, Key, NewValue, Value};
+use seawall_data::keyspace::hyperloglog::{self as sketches, Corrupted, Registers};
+use seawall_data::keyspace::{Entry, Key, NewValue, Value};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, INSERT, RO, RW};
+use seawall_engine::{Call, Class, Failure};
 
 const BASE: Command = Command {
     arity: -2,

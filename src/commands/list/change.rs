@@ -1,11 +1,12 @@
 //! LSET, LINSERT, LREM and LTRIM: they change elements within a list.
 
+use seawall_data::types::{List, Payload, View};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{DELETE, INSERT, RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::search::OUT_OF_RANGE;
 use super::words::{BASE, limits, report_loss};
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{DELETE, INSERT, RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::types::{List, Payload, View};
 
 pub(super) const LSET: Command = Command {
     name: "lset",

@@ -13,7 +13,7 @@ mod search;
 mod transfer;
 mod words;
 
-use crate::engine::command::Command;
+use seawall_engine::command::Command;
 
 /// The list commands.
 pub const COMMANDS: &[Command] = &[

@@ -1,11 +1,12 @@
 //! LPOP and RPOP.
 
+use seawall_data::types::list::End;
+use seawall_data::types::{List, Payload, View};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{ACCESS, DELETE, RW};
+use seawall_engine::{Around, Call, Failure};
+
 use super::words::{BASE, limits, popped, report_loss, write};
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{ACCESS, DELETE, RW};
-use crate::engine::{Around, Call, Failure};
-use crate::types::list::End;
-use crate::types::{List, Payload, View};
 
 const POP: Command = Command {
     arity: -2,

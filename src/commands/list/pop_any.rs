@@ -4,14 +4,15 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use seawall_data::types::List;
+use seawall_data::types::list::End;
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{ACCESS, DELETE, RW};
+use seawall_engine::{Call, Failure, Nothing, Wait};
+
 use super::pop::pop_array;
 use super::words::{BASE, end, limits, pop_command, popped, report_loss, write};
-use crate::commands::timeout;
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{ACCESS, DELETE, RW};
-use crate::engine::{Call, Failure, Nothing, Wait};
-use crate::types::List;
-use crate::types::list::End;
+use crate::timeout;
 
 pub(super) const LMPOP: Command = Command {
     name: "lmpop",

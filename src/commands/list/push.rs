@@ -1,11 +1,12 @@
 //! LPUSH, RPUSH, LPUSHX and RPUSHX.
 
+use seawall_data::types::list::End;
+use seawall_data::types::{List, Payload, View};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{INSERT, RW};
+use seawall_engine::{Call, Class, Failure};
+
 use super::words::{BASE, limits, pushed};
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{INSERT, RW};
-use crate::engine::{Call, Class, Failure};
-use crate::types::list::End;
-use crate::types::{List, Payload, View};
 
 const PUSH: Command = Command {
     arity: -3,

@@ -1,11 +1,12 @@
 //! LLEN, LINDEX and LRANGE.
 
+use seawall_data::types::list::End;
+use seawall_data::types::{List, View};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO};
+use seawall_engine::{Call, Failure};
+
 use super::words::{BASE, write};
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO};
-use crate::engine::{Call, Failure};
-use crate::types::list::End;
-use crate::types::{List, View};
 
 pub(super) const LLEN: Command = Command {
     name: "llen",

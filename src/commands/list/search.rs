@@ -2,13 +2,14 @@
 
 use std::ops::ControlFlow;
 
+use seawall_base::protocol::reply::Reply;
+use seawall_data::types::list::{End, ListRef};
+use seawall_data::types::{Item, List, View};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO};
+use seawall_engine::{Call, Failure};
+
 use super::words::BASE;
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO};
-use crate::engine::{Call, Failure};
-use crate::protocol::reply::Reply;
-use crate::types::list::{End, ListRef};
-use crate::types::{Item, List, View};
 
 pub(super) const LPOS: Command = Command {
     name: "lpos",

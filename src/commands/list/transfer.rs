@@ -3,14 +3,15 @@
 
 use std::time::Duration;
 
+use seawall_data::keyspace::{Key, Kind, Value};
+use seawall_data::types::List;
+use seawall_data::types::list::End;
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{ACCESS, DELETE, INSERT, RW};
+use seawall_engine::{Call, Class, Failure, Nothing, Wait};
+
 use super::words::{BASE, end, limits, popped, pushed, report_loss, write};
-use crate::commands::timeout;
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{ACCESS, DELETE, INSERT, RW};
-use crate::engine::{Call, Class, Failure, Nothing, Wait};
-use crate::keyspace::{Key, Kind, Value};
-use crate::types::List;
-use crate::types::list::End;
+use crate::timeout;
 
 const TRANSFER: Command = Command {
     flags: &[Flag::Write, Flag::DenyOom],

@@ -1,12 +1,12 @@
 //! Helpers that the list commands share: ends, event names, limits, and elements in replies.
 
-use crate::config::Config;
-use crate::engine::command::{Category, Command, Group};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::Key;
-use crate::protocol::reply::Reply;
-use crate::types::Item;
-use crate::types::list::{End, Limits};
+use seawall_base::protocol::reply::Reply;
+use seawall_config::Config;
+use seawall_data::keyspace::Key;
+use seawall_data::types::Item;
+use seawall_data::types::list::{End, Limits};
+use seawall_engine::command::{Category, Command, Group};
+use seawall_engine::{Call, Class, Failure};
 
 /// Common fields of the list commands.
 pub(super) const BASE: Command =

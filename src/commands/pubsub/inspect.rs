@@ -1,10 +1,11 @@
 //! PUBSUB: lists channels and counts subscribers.
 
-use crate::commands::help;
-use crate::engine::command::{Command, Flag, Group};
-use crate::engine::pubsub::Space;
-use crate::engine::{Call, Failure};
-use crate::text::pattern::{Case, matches};
+use seawall_base::text::pattern::{Case, matches};
+use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::pubsub::Space;
+use seawall_engine::{Call, Failure};
+
+use crate::help;
 
 pub(super) const PUBSUB: Command = Command {
     name: "pubsub",

@@ -4,7 +4,7 @@ mod inspect;
 mod publish;
 mod subscribe;
 
-use crate::engine::command::Command;
+use seawall_engine::command::Command;
 
 /// The Pub/Sub commands.
 pub const COMMANDS: &[Command] = &[

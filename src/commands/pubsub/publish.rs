@@ -1,10 +1,10 @@
 //! PUBLISH and SPUBLISH.
 
-use crate::cluster::message::Published;
-use crate::engine::command::{Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::NOT_KEY;
-use crate::engine::pubsub::Space;
-use crate::engine::{Call, Failure};
+use seawall_engine::command::{Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::NOT_KEY;
+use seawall_engine::pubsub::Space;
+use seawall_engine::{Call, Failure};
+use seawall_ha::cluster::message::Published;
 
 pub(super) const PUBLISH: Command = Command {
     name: "publish",

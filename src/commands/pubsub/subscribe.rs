@@ -1,12 +1,12 @@
 //! SUBSCRIBE, UNSUBSCRIBE and their variants for patterns and shard channels. Each name in a request gets a
 //! message of its own.
 
-use crate::engine::command::{Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::NOT_KEY;
-use crate::engine::pubsub::Space;
-use crate::engine::session::ReplyMode;
-use crate::engine::{Call, Failure};
-use crate::protocol::reply::Reply;
+use seawall_base::protocol::reply::Reply;
+use seawall_engine::command::{Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::NOT_KEY;
+use seawall_engine::pubsub::Space;
+use seawall_engine::session::ReplyMode;
+use seawall_engine::{Call, Failure};
 
 const SUBSCRIBES: Command = Command {
     arity: -2,

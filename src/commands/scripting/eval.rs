@@ -1,9 +1,10 @@
 //! EVAL, EVALSHA and their read-only variants. A script is named by its text or by the SHA-1 of its text.
 
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE};
+use seawall_engine::{Call, Failure, Sha};
+
 use super::key_count;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO, RW, UPDATE};
-use crate::engine::{Call, Failure, Sha};
 
 pub(super) const FLAGS: &[Flag] = &[
     Flag::NoScript,

@@ -1,9 +1,10 @@
 //! FCALL and FCALL_RO: they call a function of a library.
 
+use seawall_engine::command::{Category, Command, Group};
+use seawall_engine::{Call, Failure};
+
 use super::eval::{FLAGS, FLAGS_RO, KEYS, KEYS_RO};
 use super::key_count;
-use crate::engine::command::{Category, Command, Group};
-use crate::engine::{Call, Failure};
 
 pub(super) const FCALL: Command = Command {
     name: "fcall",

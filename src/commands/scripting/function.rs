@@ -1,12 +1,13 @@
 //! FUNCTION: manages libraries of functions.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::text::{Case, matches};
+use seawall_data::dump::footer;
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::{Call, Existing, Failure, Kind, Libraries, Library};
+
 use super::payload;
-use crate::commands::help;
-use crate::dump::footer;
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::{Call, Existing, Failure, Kind, Libraries, Library};
-use crate::protocol::reply::Reply;
-use crate::text::{Case, matches};
+use crate::help;
 
 const BASE: Command = Command {
     flags: &[Flag::NoScript],

@@ -6,8 +6,8 @@ mod function;
 mod payload;
 mod script;
 
-use crate::engine::Failure;
-use crate::engine::command::Command;
+use seawall_engine::Failure;
+use seawall_engine::command::Command;
 
 /// The scripting commands.
 pub const COMMANDS: &[Command] = &[
@@ -22,7 +22,7 @@ pub const COMMANDS: &[Command] = &[
 ];
 
 /// Parses argument 2 as the number of keys. Fails if fewer arguments follow.
-fn key_count(call: &crate::engine::Call<'_>) -> Result<usize, Failure> {
+fn key_count(call: &seawall_engine::Call<'_>) -> Result<usize, Failure> {
     let keys = call.integer(2)?;
     if keys > call.len() as i64 - 3 {
         return Err(Failure::fixed("ERR Number of keys can't be greater than number of args"));

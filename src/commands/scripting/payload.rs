@@ -1,7 +1,7 @@
 //! The payload of FUNCTION DUMP: libraries encoded as in an RDB file, then the [footer].
 
-use crate::dump::{Reader, VERSION_MIN, Writer, footer};
-use crate::engine::Failure;
+use seawall_data::dump::{Reader, VERSION_MIN, Writer, footer};
+use seawall_engine::Failure;
 
 /// The byte that precedes each library.
 const LIBRARY: u8 = 245;

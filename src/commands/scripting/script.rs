@@ -1,8 +1,9 @@
 //! SCRIPT: manages the cache of scripts.
 
-use crate::commands::help;
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::{Call, Failure, Sha};
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::{Call, Failure, Sha};
+
+use crate::help;
 
 const BASE: Command = Command {
     flags: &[Flag::NoScript],

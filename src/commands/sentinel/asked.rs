@@ -1,14 +1,14 @@
 //! What clients and other sentinels ask most: where the primary is, and whether it is down.
 
-use crate::engine::command::{Command, Flag, Group};
-use crate::engine::{Call, Failure, Flow, Job};
-use crate::protocol::reply::Reply;
-use crate::sentinel::Sentinel;
-use crate::sentinel::address::Address;
-use crate::sentinel::group::Vote;
-use crate::sentinel::hello::CHANNEL;
-use crate::sentinel::saves::NO_CHANGE;
-use crate::text::number::parse_i64;
+use seawall_base::protocol::reply::Reply;
+use seawall_base::text::number::parse_i64;
+use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::{Call, Failure, Flow, Job};
+use seawall_ha::sentinel::Sentinel;
+use seawall_ha::sentinel::address::Address;
+use seawall_ha::sentinel::group::Vote;
+use seawall_ha::sentinel::hello::CHANNEL;
+use seawall_ha::sentinel::saves::NO_CHANGE;
 
 pub(super) const GET_PRIMARY: Command = Command {
     name: "sentinel|get-master-addr-by-name",

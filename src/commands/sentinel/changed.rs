@@ -1,13 +1,14 @@
 //! Commands that change what is monitored, and how. They reply when the change is on disk.
 
+use seawall_base::text::number::parse_i64;
+use seawall_engine::command::Command;
+use seawall_engine::{Call, Failure, Flow, Job};
+use seawall_ha::sentinel::address::Address;
+use seawall_ha::sentinel::adjust::has_control_characters;
+use seawall_ha::sentinel::saves::Change;
+
 use super::asked::sentinel;
 use super::shared::{NO_SUCH_GROUP, SUBCOMMAND};
-use crate::engine::command::Command;
-use crate::engine::{Call, Failure, Flow, Job};
-use crate::sentinel::address::Address;
-use crate::sentinel::adjust::has_control_characters;
-use crate::sentinel::saves::Change;
-use crate::text::number::parse_i64;
 
 pub(super) const FLUSHCONFIG: Command = Command {
     name: "sentinel|flushconfig",

@@ -1,14 +1,15 @@
 //! SENTINEL FAILOVER: promotes a replica at an operator's request.
 
+use seawall_base::text::number::parse_i64;
+use seawall_engine::command::Command;
+use seawall_engine::{Call, Failure};
+use seawall_ha::sentinel::address::Address;
+use seawall_ha::sentinel::group::Request;
+use seawall_ha::sentinel::saves::NO_CHANGE;
+
 use super::asked::sentinel;
 use super::changed::confirm;
 use super::shared::{NO_SUCH_GROUP, SUBCOMMAND};
-use crate::engine::command::Command;
-use crate::engine::{Call, Failure};
-use crate::sentinel::address::Address;
-use crate::sentinel::group::Request;
-use crate::sentinel::saves::NO_CHANGE;
-use crate::text::number::parse_i64;
 
 pub(super) const FAILOVER: Command = Command {
     name: "sentinel|failover",

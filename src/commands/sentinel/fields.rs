@@ -3,15 +3,15 @@
 
 use std::time::Duration;
 
-use crate::protocol::reply::Reply;
-use crate::runtime::Monotonic;
-use crate::sentinel::Sentinel;
-use crate::sentinel::address::Address;
-use crate::sentinel::contact::Contact;
-use crate::sentinel::group::{Failover, Group, Member, Request, Stage};
-use crate::sentinel::info::{Role, Upstream};
-use crate::sentinel::link::ServerId;
-use crate::sentinel::server::{Server, Turning};
+use seawall_base::protocol::reply::Reply;
+use seawall_base::time::Monotonic;
+use seawall_ha::sentinel::Sentinel;
+use seawall_ha::sentinel::address::Address;
+use seawall_ha::sentinel::contact::Contact;
+use seawall_ha::sentinel::group::{Failover, Group, Member, Request, Stage};
+use seawall_ha::sentinel::info::{Role, Upstream};
+use seawall_ha::sentinel::link::ServerId;
+use seawall_ha::sentinel::server::{Server, Turning};
 
 /// The description of an instance: names and values.
 pub(super) struct Fields(Vec<(&'static str, String)>);
@@ -239,23 +239,4 @@ fn sentinel_flags(member: &Member, contact: &Contact) -> Vec<&'static str> {
 
 fn set_ones(flags: &[(bool, &'static str)]) -> Vec<&'static str> {
     flags.iter().filter(|(is_set, _)| *is_set).map(|(_, name)| *name).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::sentinel::tests::trial::Trial;
-
-    #[test]
-    fn clients_may_use_a_new_primary_while_replicas_turn_to_it() {
-        let mut trial = Trial::new(3, "");
-        trial.kill(7000);
-        while trial.primary() == 7000 {
-            trial.pass_tenths(1);
-        }
-        let group = &trial.sentinel.groups["main"];
-        assert!(group.failover.is_some());
-        let Fields(fields) = Fields::of_primary(&trial.sentinel, group, trial.now);
-        assert!(fields.contains(&("flags", "master".to_owned())), "{fields:?}");
-    }
 }

@@ -1,11 +1,12 @@
 //! SENTINEL FORGET.
 
+use seawall_base::text::number::parse_i64;
+use seawall_engine::command::Command;
+use seawall_engine::{Call, Failure, Flow, Job};
+use seawall_ha::sentinel::address::Address;
+
 use super::asked::sentinel;
 use super::shared::{NO_SUCH_GROUP, SUBCOMMAND};
-use crate::engine::command::Command;
-use crate::engine::{Call, Failure, Flow, Job};
-use crate::sentinel::address::Address;
-use crate::text::number::parse_i64;
 
 pub(super) const FORGET: Command = Command {
     name: "sentinel|forget",

@@ -1,14 +1,15 @@
 //! SENTINEL MASTERS, MASTER, REPLICAS and SENTINELS: the state of what is monitored.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::time::Monotonic;
+use seawall_engine::command::Command;
+use seawall_engine::{Call, Failure};
+use seawall_ha::sentinel::Sentinel;
+use seawall_ha::sentinel::group::Group;
+
 use super::asked::sentinel;
 use super::fields::Fields;
 use super::shared::{NO_SUCH_GROUP, SUBCOMMAND};
-use crate::engine::command::Command;
-use crate::engine::{Call, Failure};
-use crate::protocol::reply::Reply;
-use crate::runtime::Monotonic;
-use crate::sentinel::Sentinel;
-use crate::sentinel::group::Group;
 
 pub(super) const MASTERS: Command = Command {
     name: "sentinel|masters",

@@ -12,9 +12,10 @@ mod shared;
 mod simulate;
 mod state;
 
-use crate::commands::GROUPS;
-use crate::engine::command::{Command, Flag, Group};
-use crate::engine::table::CommandTable;
+use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::table::CommandTable;
+
+use crate::GROUPS;
 
 /// Commands that a sentinel has like any other server.
 const SHARED: [&str; 12] = [

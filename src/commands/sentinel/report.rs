@@ -1,11 +1,12 @@
 //! SENTINEL REPORT: what was decided about the last failures of a primary, and why.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_engine::command::Command;
+use seawall_engine::{Call, Failure};
+use seawall_ha::sentinel::report::{Detail, Details, Report};
+
 use super::asked::sentinel;
 use super::shared::{NO_SUCH_GROUP, SUBCOMMAND};
-use crate::engine::command::Command;
-use crate::engine::{Call, Failure};
-use crate::protocol::reply::Reply;
-use crate::sentinel::report::{Detail, Details, Report};
 
 pub(super) const REPORT: Command = Command {
     name: "sentinel|report",

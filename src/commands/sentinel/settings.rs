@@ -1,13 +1,14 @@
 //! SENTINEL CONFIG and DEBUG: settings of the whole sentinel, and its periods.
 
+use seawall_base::text::pattern::{Case, matches};
+use seawall_config::{Apply, Changes};
+use seawall_engine::command::Command;
+use seawall_engine::{Call, Failure, Flow, Job};
+use seawall_ha::sentinel::adjust::Refusal;
+
 use super::asked::sentinel;
 use super::changed::confirm;
 use super::shared::SUBCOMMAND;
-use crate::config::{Apply, Changes};
-use crate::engine::command::Command;
-use crate::engine::{Call, Failure, Flow, Job};
-use crate::sentinel::adjust::Refusal;
-use crate::text::pattern::{Case, matches};
 
 pub(super) const CONFIG: Command = Command {
     name: "sentinel|config",

@@ -1,7 +1,7 @@
 //! What the sub-commands of SENTINEL share.
 
-use crate::engine::Failure;
-use crate::engine::command::{Command, Flag, Group};
+use seawall_engine::Failure;
+use seawall_engine::command::{Command, Flag, Group};
 
 /// The error for a group that is not monitored.
 pub(super) const NO_SUCH_GROUP: Failure = Failure::fixed("ERR No such master with that name");

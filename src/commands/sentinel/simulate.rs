@@ -1,9 +1,10 @@
 //! SENTINEL SIMULATE-FAILURE.
 
+use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::{Call, Failure};
+use seawall_ha::sentinel::crash::Moment;
+
 use super::asked::sentinel;
-use crate::engine::command::{Command, Flag, Group};
-use crate::engine::{Call, Failure};
-use crate::sentinel::crash::Moment;
 
 pub(super) const SIMULATE_FAILURE: Command = Command {
     name: "sentinel|simulate-failure",

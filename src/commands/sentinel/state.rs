@@ -1,14 +1,15 @@
 //! Commands that show the sentinel's own state, and whether it could do a failover.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::time::Monotonic;
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::{Call, Failure};
+use seawall_ha::sentinel::scripts;
+use seawall_ha::sentinel::server::Server;
+
 use super::asked::sentinel;
 use super::shared::{NO_SUCH_GROUP, SUBCOMMAND};
-use crate::commands::help;
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::{Call, Failure};
-use crate::protocol::reply::Reply;
-use crate::runtime::Monotonic;
-use crate::sentinel::scripts;
-use crate::sentinel::server::Server;
+use crate::help;
 
 pub(super) const CKQUORUM: Command = Command {
     name: "sentinel|ckquorum",

@@ -1,9 +1,10 @@
 //! CONFIG: reads and changes parameters, and resets the counters of INFO.
 
-use crate::commands::help;
-use crate::config::Apply;
-use crate::engine::command::{Command, Flag, Group};
-use crate::engine::{Call, Failure, Flow, Job, is_local};
+use seawall_config::Apply;
+use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::{Call, Failure, Flow, Job, is_local};
+
+use crate::help;
 
 pub(super) const CONFIG: Command = Command {
     name: "config",

@@ -1,8 +1,8 @@
 //! DBSIZE, FLUSHDB, FLUSHALL and SWAPDB.
 
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::{Call, Failure};
-use crate::text::number;
+use seawall_base::text::number;
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::{Call, Failure};
 
 pub(super) const DBSIZE: Command = Command {
     name: "dbsize",

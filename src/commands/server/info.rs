@@ -1,11 +1,11 @@
-//! INFO: the server's state and statistics. It writes the table of [`crate::engine::figures`] as text.
+//! INFO: the server's state and statistics. It writes the table of [`seawall_engine::figures`] as text.
 
 use std::collections::BTreeSet;
 use std::fmt::{Result as Written, Write};
 
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::figures::{Family, Member, Row, SECTIONS, SENTINEL_SECTIONS, Section, Value, View};
-use crate::engine::{Call, Failure};
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::figures::{Family, Member, Row, SECTIONS, SENTINEL_SECTIONS, Section, Value, View};
+use seawall_engine::{Call, Failure};
 
 pub(super) const INFO: Command = Command {
     name: "info",

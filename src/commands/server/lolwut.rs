@@ -1,7 +1,7 @@
 //! LOLWUT: draws a seawall with waves in front of it, different in each call.
 
-use crate::engine::command::{Command, Flag, Group};
-use crate::engine::{Call, Failure, REDIS_VERSION, SEAWALL_VERSION};
+use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::{Call, Failure, REDIS_VERSION, SEAWALL_VERSION};
 
 pub(super) const LOLWUT: Command = Command {
     name: "lolwut",

@@ -1,11 +1,12 @@
 //! MEMORY: how much memory is used, and for what.
 
-use crate::commands::help;
-use crate::engine::command::{Command, Flag, Group, KeySpec};
-use crate::engine::figures::{DatabaseOverhead, MemoryUse, ratio};
-use crate::engine::key_flags::RO;
-use crate::engine::{Call, Failure, Flow, Job};
-use crate::text::size::human;
+use seawall_base::text::size::human;
+use seawall_engine::command::{Command, Flag, Group, KeySpec};
+use seawall_engine::figures::{DatabaseOverhead, MemoryUse, ratio};
+use seawall_engine::key_flags::RO;
+use seawall_engine::{Call, Failure, Flow, Job};
+
+use crate::help;
 
 pub(super) const MEMORY: Command = Command {
     name: "memory",

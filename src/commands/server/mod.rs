@@ -15,7 +15,7 @@ mod replication;
 mod save;
 mod slowlog;
 
-use crate::engine::command::Command;
+use seawall_engine::command::Command;
 
 /// The server commands.
 pub const COMMANDS: &[Command] = &[

@@ -1,9 +1,10 @@
 //! MODULE, as far as it applies to a server without modules: clients call MODULE LIST to find out which are
 //! loaded.
 
-use crate::commands::help;
-use crate::engine::command::{Command, Flag, Group};
-use crate::engine::{Call, Failure};
+use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::{Call, Failure};
+
+use crate::help;
 
 pub(super) const MODULE: Command = Command {
     name: "module",

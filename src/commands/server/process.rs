@@ -1,8 +1,8 @@
 //! TIME, MONITOR and SHUTDOWN.
 
-use crate::engine::command::{Command, Flag, Group};
-use crate::engine::shutdown::Safeguards;
-use crate::engine::{Call, Failure, Flow, Job, Shutdown};
+use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::shutdown::Safeguards;
+use seawall_engine::{Call, Failure, Flow, Job, Shutdown};
 
 pub(super) const TIME: Command = Command {
     name: "time",

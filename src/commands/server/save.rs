@@ -1,8 +1,8 @@
 //! SAVE, BGSAVE, BGREWRITEAOF and LASTSAVE.
 
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::persistence::{IN_PROGRESS, Purpose, REWRITING};
-use crate::engine::{Call, Failure, Flow, Job};
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::persistence::{IN_PROGRESS, Purpose, REWRITING};
+use seawall_engine::{Call, Failure, Flow, Job};
 
 const BASE: Command = Command {
     flags: &[Flag::Admin, Flag::NoScript, Flag::NoAsyncLoading],

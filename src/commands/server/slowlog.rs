@@ -1,12 +1,13 @@
 //! SLOWLOG and COMMANDLOG. SLOWLOG shows the latest slow commands; COMMANDLOG also shows those with a large
 //! request or reply.
 
-use crate::commands::help;
-use crate::engine::command::{Command, Flag, Group};
-use crate::engine::{Call, Engine, Failure};
-use crate::protocol::reply::Reply;
-use crate::stats::{CommandLog, CommandLogEntry};
-use crate::text::number;
+use seawall_base::protocol::reply::Reply;
+use seawall_base::text::number;
+use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::stats::{CommandLog, CommandLogEntry};
+use seawall_engine::{Call, Engine, Failure};
+
+use crate::help;
 
 pub(super) const SLOWLOG: Command = Command {
     name: "slowlog",

@@ -5,13 +5,13 @@
 
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
+use seawall_data::keyspace::{Key, Payload, Set, SetRef, View};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, DELETE, RO, RW};
+use seawall_engine::{Call, Class, Failure};
 
 use super::value::{answer, limits};
-use crate::commands::chance::{check_repeats, count_by_chance};
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, DELETE, RO, RW};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Key, Payload, Set, SetRef, View};
+use crate::chance::{check_repeats, count_by_chance};
 
 const BASE: Command = Command { group: Group::Set, categories: &[Category::Set], ..Command::DEFAULT };
 

@@ -2,12 +2,13 @@
 
 use std::ops::{ControlFlow, Range};
 
+use seawall_data::keyspace::set::combine::{difference, intersection};
+use seawall_data::keyspace::{Database, Item, Key, Kind, Payload, Set, SetRef, Value, View};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, OW, RO, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::value::{answer, limits};
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, OW, RO, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::set::combine::{difference, intersection};
-use crate::keyspace::{Database, Item, Key, Kind, Payload, Set, SetRef, Value, View};
 
 const BASE: Command = Command { group: Group::Set, categories: &[Category::Set], ..Command::DEFAULT };
 const ANSWERS: Command = Command {

@@ -1,10 +1,11 @@
 //! Commands about single members of a set, and SCARD and SMEMBERS.
 
+use seawall_data::keyspace::{EntryRef, Key, Kind, Set, SetRef, Value, View};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, DELETE, INSERT, RO, RW};
+use seawall_engine::{Call, Class, Failure};
+
 use super::value::{answer, limits};
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, DELETE, INSERT, RO, RW};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{EntryRef, Key, Kind, Set, SetRef, Value, View};
 
 const BASE: Command = Command { group: Group::Set, categories: &[Category::Set], ..Command::DEFAULT };
 

@@ -6,7 +6,7 @@ mod member;
 mod scan;
 mod value;
 
-use crate::engine::command::Command;
+use seawall_engine::command::Command;
 
 /// The set commands.
 pub const COMMANDS: &[Command] = &[

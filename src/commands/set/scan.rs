@@ -1,14 +1,15 @@
 //! SSCAN: iterates over the members of a set.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::text::number::parse_i64;
+use seawall_base::text::pattern::{Case, matches};
+use seawall_data::keyspace::{Item, Set, SetRef};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO};
+use seawall_engine::{Call, Failure};
+
 use super::value::answer;
-use crate::commands::generic::scan::parse_cursor;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO};
-use crate::engine::{Call, Failure};
-use crate::keyspace::{Item, Set, SetRef};
-use crate::protocol::reply::Reply;
-use crate::text::number::parse_i64;
-use crate::text::pattern::{Case, matches};
+use crate::generic::scan::parse_cursor;
 
 pub(super) const SSCAN: Command = Command {
     name: "sscan",
@@ -36,7 +37,7 @@ struct Wish<'a> {
 }
 
 impl<'a> Wish<'a> {
-    fn parse(request: crate::protocol::request::Request<'a>) -> Result<Wish<'a>, Failure> {
+    fn parse(request: seawall_base::protocol::request::Request<'a>) -> Result<Wish<'a>, Failure> {
         let mut wish = Wish { pattern: None, count: 10 };
         let mut i = 3;
         while i < request.len() {

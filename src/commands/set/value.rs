@@ -1,9 +1,9 @@
 //! Helpers that the set commands share.
 
-use crate::config::Config;
-use crate::keyspace::Item;
-use crate::keyspace::set::Limits;
-use crate::protocol::reply::Reply;
+use seawall_base::protocol::reply::Reply;
+use seawall_config::Config;
+use seawall_data::keyspace::Item;
+use seawall_data::keyspace::set::Limits;
 
 /// The limits above which a set leaves its compact encodings (intset and listpack).
 #[inline]

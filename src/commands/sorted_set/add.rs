@@ -1,13 +1,14 @@
 //! ZADD, ZINCRBY and ZREM.
 
+use seawall_base::text::parse_f64;
+use seawall_data::keyspace::SortedSet;
+use seawall_data::types::sorted_set::{Limits, Update};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, DELETE, RW, UPDATE};
+use seawall_engine::{Around, Call, Class, Failure};
+
 use super::changes::removed;
 use super::limits::limits;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, DELETE, RW, UPDATE};
-use crate::engine::{Around, Call, Class, Failure};
-use crate::keyspace::SortedSet;
-use crate::text::parse_f64;
-use crate::types::sorted_set::{Limits, Update};
 
 const BASE: Command = Command {
     group: Group::SortedSet,

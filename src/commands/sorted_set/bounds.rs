@@ -2,10 +2,10 @@
 
 use std::ops::Range;
 
-use crate::engine::{Call, Failure};
-use crate::keyspace::{SortedSetRef, View};
-use crate::text::float::parse_f64_saturating;
-use crate::types::sorted_set::Cut;
+use seawall_base::text::float::parse_f64_saturating;
+use seawall_data::keyspace::{SortedSetRef, View};
+use seawall_data::types::sorted_set::Cut;
+use seawall_engine::{Call, Failure};
 
 const NOT_A_SCORE: Failure = Failure::fixed("ERR min or max is not a float");
 const NOT_A_BOUND: Failure = Failure::fixed("ERR min or max not valid string range item");

@@ -1,9 +1,9 @@
 //! Stores sorted sets, and reports their changes.
 
-use crate::engine::{Call, Class, Edited};
-use crate::keyspace::{Key, SortedSet, View};
-use crate::text::DoubleText;
-use crate::types::Payload;
+use seawall_base::text::DoubleText;
+use seawall_data::keyspace::{Key, SortedSet, View};
+use seawall_data::types::Payload;
+use seawall_engine::{Call, Class, Edited};
 
 /// Reports that `edited.result` elements were removed, unless it is 0.
 pub(super) fn removed(
@@ -21,7 +21,7 @@ pub(super) fn removed(
 }
 
 /// Stores a set at a key and replies with its length. An empty set removes the key.
-pub(in crate::commands) fn store(call: &mut Call<'_>, key: &Key<'_>, set: SortedSet, event: &'static str) {
+pub(crate) fn store(call: &mut Call<'_>, key: &Key<'_>, set: SortedSet, event: &'static str) {
     let len = set.view().len();
     let existed = call.put(key, set);
     if len > 0 {

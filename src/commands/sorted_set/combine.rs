@@ -7,16 +7,17 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
+use seawall_base::text::number::parse_i64;
+use seawall_base::text::parse_f64;
+use seawall_data::keyspace::{Item, ObjectRef, SetRef, SortedSet, SortedSetRef, Value, View};
+use seawall_data::types::sorted_set::{Element, Limits};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, OW, RO, UPDATE};
+use seawall_engine::{Call, Failure};
+
 use super::changes::{propagate_elements, store};
 use super::limits::limits_of;
 use super::reply::answer_elements;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, OW, RO, UPDATE};
-use crate::engine::{Call, Failure};
-use crate::keyspace::{Item, ObjectRef, SetRef, SortedSet, SortedSetRef, Value, View};
-use crate::text::number::parse_i64;
-use crate::text::parse_f64;
-use crate::types::sorted_set::{Element, Limits};
 
 const BASE: Command = Command {
     group: Group::SortedSet,

@@ -1,11 +1,11 @@
 //! The configured limits of a sorted set's compact encoding.
 
-use crate::engine::{Around, Call};
-use crate::types::sorted_set::Limits;
+use seawall_data::types::sorted_set::Limits;
+use seawall_engine::{Around, Call};
 
 /// The limits above which a sorted set leaves its compact encoding. This form is for use within an edit.
 #[inline]
-pub(in crate::commands) fn limits(around: &Around<'_, '_>) -> Limits {
+pub(crate) fn limits(around: &Around<'_, '_>) -> Limits {
     Limits {
         entries: around.config.zset_max_listpack_entries,
         value_bytes: around.config.zset_max_listpack_value_bytes,
@@ -14,7 +14,7 @@ pub(in crate::commands) fn limits(around: &Around<'_, '_>) -> Limits {
 }
 
 /// The limits above which a sorted set leaves its compact encoding. This form is for use outside an edit.
-pub(in crate::commands) fn limits_of(call: &Call<'_>) -> Limits {
+pub(crate) fn limits_of(call: &Call<'_>) -> Limits {
     let (config, hash_key) = (&call.engine.config, call.engine.keyspace.hasher().hash_key());
     Limits {
         entries: config.zset_max_listpack_entries,

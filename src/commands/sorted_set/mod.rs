@@ -15,7 +15,7 @@ mod score;
 pub(super) use changes::store;
 pub(super) use limits::{limits, limits_of};
 
-use crate::engine::command::Command;
+use seawall_engine::command::Command;
 
 /// The sorted set commands.
 pub const COMMANDS: &[Command] = &[

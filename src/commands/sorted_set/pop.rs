@@ -2,15 +2,16 @@
 
 use std::ops::Range;
 
+use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::text::number::parse_i64;
+use seawall_data::keyspace::{Key, SortedSet, SortedSetRef, View};
+use seawall_data::types::Payload;
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, DELETE, RW};
+use seawall_engine::{Call, Failure, Nothing, Wait};
+
 use super::changes::removed;
-use crate::commands::timeout;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, DELETE, RW};
-use crate::engine::{Call, Failure, Nothing, Wait};
-use crate::keyspace::{Key, SortedSet, SortedSetRef, View};
-use crate::protocol::reply::{Reply, Version};
-use crate::text::number::parse_i64;
-use crate::types::Payload;
+use crate::timeout;
 
 const BASE: Command = Command {
     group: Group::SortedSet,

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use seawall_base::protocol::reply::{Reply, Version};
+use seawall_data::keyspace::{SortedSet, SortedSetRef, View};
+use seawall_data::types::sorted_set::Element;
+use seawall_data::types::table::below;
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO};
+use seawall_engine::{Call, Failure};
+
 use super::reply::answer_elements;
-use crate::commands::chance::{check_repeats, count_by_chance};
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO};
-use crate::engine::{Call, Failure};
-use crate::keyspace::{SortedSet, SortedSetRef, View};
-use crate::protocol::reply::{Reply, Version};
-use crate::types::sorted_set::Element;
-use crate::types::table::below;
+use crate::chance::{check_repeats, count_by_chance};
 
 pub(super) const ZRANDMEMBER: Command = Command {
     name: "zrandmember",

@@ -2,14 +2,15 @@
 
 use std::ops::Range;
 
+use seawall_data::keyspace::{SortedSet, SortedSetRef};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, DELETE, OW, RO, RW, UPDATE};
+use seawall_engine::{Call, Failure};
+
 use super::bounds::{Bounds, By};
 use super::changes::{removed, store};
 use super::limits::limits_of;
 use super::reply::answer_elements;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, DELETE, OW, RO, RW, UPDATE};
-use crate::engine::{Call, Failure};
-use crate::keyspace::{SortedSet, SortedSetRef};
 
 const BASE: Command = Command {
     group: Group::SortedSet,
@@ -290,7 +291,7 @@ pub(super) const ZREMRANGEBYLEX: Command = Command {
 fn remove(call: &mut Call<'_>, by: By, event: &'static str) -> Result<(), Failure> {
     let (bounds, key) = (Bounds::parse(call, by, 2, 3)?, call.key(1));
     let edited = call.edit::<SortedSet, _>(&key, |set, _| {
-        let ranks = bounds.ranks(crate::types::Payload::view(set));
+        let ranks = bounds.ranks(seawall_data::types::Payload::view(set));
         let count = ranks.len();
         set.remove_ranks(ranks);
         count

@@ -1,7 +1,7 @@
 //! Writes elements into replies.
 
-use crate::protocol::reply::{Reply, Version};
-use crate::types::sorted_set::Element;
+use seawall_base::protocol::reply::{Reply, Version};
+use seawall_data::types::sorted_set::Element;
 
 /// Writes elements as an array. With scores, RESP3 has an array of two for each element, and RESP2 a flat
 /// array.

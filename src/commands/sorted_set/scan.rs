@@ -1,14 +1,15 @@
 //! ZSCAN: iterates over the elements of a sorted set.
 
-use crate::commands::generic::parse_cursor;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO};
-use crate::engine::{Call, Failure};
-use crate::keyspace::{SortedSet, SortedSetRef};
-use crate::protocol::reply::Reply;
-use crate::text::DoubleText;
-use crate::text::pattern::{Case, matches};
-use crate::types::sorted_set::Element;
+use seawall_base::protocol::reply::Reply;
+use seawall_base::text::DoubleText;
+use seawall_base::text::pattern::{Case, matches};
+use seawall_data::keyspace::{SortedSet, SortedSetRef};
+use seawall_data::types::sorted_set::Element;
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO};
+use seawall_engine::{Call, Failure};
+
+use crate::generic::parse_cursor;
 
 pub(super) const ZSCAN: Command = Command {
     name: "zscan",

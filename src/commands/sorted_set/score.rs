@@ -1,10 +1,10 @@
 //! ZCARD, ZSCORE, ZMSCORE, ZRANK and ZREVRANK.
 
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO};
-use crate::engine::{Call, Failure};
-use crate::keyspace::{SortedSet, SortedSetRef, View};
-use crate::types::sorted_set::Cut;
+use seawall_data::keyspace::{SortedSet, SortedSetRef, View};
+use seawall_data::types::sorted_set::Cut;
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO};
+use seawall_engine::{Call, Failure};
 
 const BASE: Command = Command {
     group: Group::SortedSet,

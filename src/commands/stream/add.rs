@@ -1,18 +1,19 @@
 //! XADD: appends an entry to a stream.
 
+use seawall_base::protocol::request::Request;
+use seawall_data::keyspace::Key;
+use seawall_data::types::stream::{
+    ENTRY_BYTES_MAX, IdError, IdText, Keep, NodeLimits, ProducerLimits, Stream, StreamId, WantedId,
+};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{RW, UPDATE};
+use seawall_engine::{Around, Call, Class, Failure};
+
 use super::base::BASE;
 use super::effects::propagate_removed;
 use super::producer::{self, Identity};
 use super::trim::{self, Options, ThresholdText, Trimmed};
 use super::write;
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{RW, UPDATE};
-use crate::engine::{Around, Call, Class, Failure};
-use crate::keyspace::Key;
-use crate::protocol::request::Request;
-use crate::types::stream::{
-    ENTRY_BYTES_MAX, IdError, IdText, Keep, NodeLimits, ProducerLimits, Stream, StreamId, WantedId,
-};
 
 pub(super) const XADD: Command = Command {
     name: "xadd",

@@ -1,6 +1,6 @@
 //! What the declarations of stream commands have in common.
 
-use crate::engine::command::{Category, Command, Group};
+use seawall_engine::command::{Category, Command, Group};
 
 /// Common fields of most stream commands.
 pub(super) const BASE: Command =

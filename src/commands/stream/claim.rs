@@ -1,14 +1,15 @@
 //! XCLAIM and XAUTOCLAIM: a consumer takes over pending entries of others.
 
+use seawall_base::protocol::request::Request;
+use seawall_base::text::number::parse_i64;
+use seawall_data::types::stream::{ConsumerId, Group, Log, Pending, Stream, StreamId};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{DELETE, RW, UPDATE};
+use seawall_engine::{Around, Call, Class, Failure};
+
 use super::base::BASE;
 use super::effects::{Delivery, Party};
 use super::{ids, write};
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{DELETE, RW, UPDATE};
-use crate::engine::{Around, Call, Class, Failure};
-use crate::protocol::request::Request;
-use crate::text::number::parse_i64;
-use crate::types::stream::{ConsumerId, Group, Log, Pending, Stream, StreamId};
 
 /// XAUTOCLAIM looks at most at this many pending entries for each entry of its COUNT.
 const LOOKS_EACH: usize = 10;

@@ -9,9 +9,9 @@
 //! - XGROUP SETID for the group's new position
 //! - XGROUP CREATECONSUMER for a new consumer
 
-use crate::engine::Call;
-use crate::keyspace::Key;
-use crate::types::stream::{IdText, Removed, StreamId};
+use seawall_data::keyspace::Key;
+use seawall_data::types::stream::{IdText, Removed, StreamId};
+use seawall_engine::Call;
 
 /// A delivery: the entry, its time in Unix milliseconds, and the delivery count.
 pub(super) type Delivery = (StreamId, i64, i64);

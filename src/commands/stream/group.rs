@@ -3,14 +3,15 @@
 //! Groups are part of the stream's value. But as in Redis, their changes do not notify clients that watch or
 //! track the key.
 
+use seawall_data::keyspace::{Key, Kind, Value};
+use seawall_data::types::stream::{Group, GroupEdit, Stream, StreamId};
+use seawall_engine::command::{Category, Command, Flag, KeySpec};
+use seawall_engine::key_flags::{DELETE, INSERT, RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::base::BASE;
 use super::ids;
-use crate::commands::help;
-use crate::engine::command::{Category, Command, Flag, KeySpec};
-use crate::engine::key_flags::{DELETE, INSERT, RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Key, Kind, Value};
-use crate::types::stream::{Group, GroupEdit, Stream, StreamId};
+use crate::help;
 
 pub(super) const XGROUP: Command = Command {
     name: "xgroup",

@@ -1,7 +1,7 @@
 //! Parses IDs and intervals in requests.
 
-use crate::engine::{Call, Failure};
-use crate::types::stream::StreamId;
+use seawall_data::types::stream::StreamId;
+use seawall_engine::{Call, Failure};
 
 pub(super) const INVALID: Failure =
     Failure::fixed("ERR Invalid stream ID specified as stream command argument");

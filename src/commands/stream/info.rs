@@ -1,14 +1,17 @@
 //! XINFO: describes a stream, its consumer groups and their consumers.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_data::types::stream::{
+    Consumer, Group, Log, Pending, ProducerFigures, Producers, Stream, StreamId,
+};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO};
+use seawall_engine::{Call, Failure};
+
 use super::base::BASE;
 use super::group::no_group;
 use super::write;
-use crate::commands::help;
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO};
-use crate::engine::{Call, Failure};
-use crate::protocol::reply::Reply;
-use crate::types::stream::{Consumer, Group, Log, Pending, ProducerFigures, Producers, Stream, StreamId};
+use crate::help;
 
 pub(super) const XINFO: Command = Command {
     name: "xinfo",

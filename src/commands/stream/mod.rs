@@ -18,7 +18,7 @@ mod set_id;
 mod trim;
 mod write;
 
-use crate::engine::command::Command;
+use seawall_engine::command::Command;
 
 /// The stream commands.
 pub const COMMANDS: &[Command] = &[

@@ -1,14 +1,15 @@
 //! XNACK: a consumer gives pending entries back to its group, so that any consumer can claim them at once.
 
+use seawall_base::protocol::request::Request;
+use seawall_base::text::number::parse_i64;
+use seawall_data::types::stream::{Group, Log, Stream, StreamId};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{RW, UPDATE};
+use seawall_engine::{Call, Failure};
+
 use super::base::BASE;
 use super::effects::propagate_nacked;
 use super::ids;
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{RW, UPDATE};
-use crate::engine::{Call, Failure};
-use crate::protocol::request::Request;
-use crate::text::number::parse_i64;
-use crate::types::stream::{Group, Log, Stream, StreamId};
 
 pub(super) const XNACK: Command = Command {
     name: "xnack",

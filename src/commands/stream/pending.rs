@@ -1,12 +1,13 @@
 //! XACK and XPENDING: entries that were delivered but not yet acknowledged.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_data::types::stream::{Group, Stream, StreamId};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE};
+use seawall_engine::{Call, Failure};
+
 use super::base::BASE;
 use super::{ids, write};
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO, RW, UPDATE};
-use crate::engine::{Call, Failure};
-use crate::protocol::reply::Reply;
-use crate::types::stream::{Group, Stream, StreamId};
 
 pub(super) const XACK: Command = Command {
     name: "xack",

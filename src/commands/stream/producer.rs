@@ -1,22 +1,22 @@
 //! Idempotent producers: the options IDMP and IDMPAUTO of XADD, and the commands XCFGSET and XIDMPRECORD.
 //!
 //! An entry that was added with an idempotent ID is propagated as an ordinary XADD. Its idempotent ID follows
-//! in a command of its own, which only newer servers know. The module [`newer`](crate::commands::newer)
+//! in a command of its own, which only newer servers know. The module [`newer`](crate::newer)
 //! describes how older ones skip it.
 
+use seawall_base::protocol::request::Request;
+use seawall_config::Config;
+use seawall_data::keyspace::Key;
+use seawall_data::types::stream::{IdText, ProducerLimits, Producers, Stream, StreamId};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{RW, UPDATE};
+use seawall_engine::{Call, Failure};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::group::peek;
 use super::ids;
 use super::trim::ProducerOption;
-use crate::commands::newer::propagate_if_known;
-use crate::config::Config;
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{RW, UPDATE};
-use crate::engine::{Call, Failure};
-use crate::keyspace::Key;
-use crate::protocol::request::Request;
-use crate::types::stream::{IdText, ProducerLimits, Producers, Stream, StreamId};
+use crate::newer::propagate_if_known;
 
 const BASE: Command = Command { keys: &[KeySpec::one(1, &[RW, UPDATE])], ..super::base::BASE };
 

@@ -1,11 +1,12 @@
 //! XLEN, XRANGE, XREVRANGE and XDEL.
 
+use seawall_data::types::stream::Stream;
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{ACCESS, DELETE, RO, RW};
+use seawall_engine::{Call, Class, Failure};
+
 use super::base::BASE;
 use super::{ids, write};
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{ACCESS, DELETE, RO, RW};
-use crate::engine::{Call, Class, Failure};
-use crate::types::stream::Stream;
 
 pub(super) const XLEN: Command = Command {
     name: "xlen",

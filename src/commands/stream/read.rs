@@ -5,17 +5,18 @@
 
 use std::time::Duration;
 
+use seawall_base::protocol::reply::{Mark, Reply, Version};
+use seawall_base::protocol::request::OwnedRequest;
+use seawall_base::text::number::parse_i64;
+use seawall_data::types::stream::{IdText, Log, Stream, StreamId};
+use seawall_engine::command::{Begin, Category, Command, Find, Flag, KeySpec};
+use seawall_engine::key_flags::{ACCESS, KeyFlags, RO};
+use seawall_engine::{Call, Failure, Nothing, Wait};
+
 use super::base::BASE;
 use super::group::peek;
 use super::{ids, write};
-use crate::commands::timeout;
-use crate::engine::command::{Begin, Category, Command, Find, Flag, KeySpec};
-use crate::engine::key_flags::{ACCESS, KeyFlags, RO};
-use crate::engine::{Call, Failure, Nothing, Wait};
-use crate::protocol::reply::{Mark, Reply, Version};
-use crate::protocol::request::OwnedRequest;
-use crate::text::number::parse_i64;
-use crate::types::stream::{IdText, Log, Stream, StreamId};
+use crate::timeout;
 
 /// The key specification for the keys after STREAMS. They are followed by as many IDs, so they are the first
 /// half of the remaining arguments.

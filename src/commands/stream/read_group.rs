@@ -6,14 +6,15 @@
 
 use std::time::Duration;
 
+use seawall_data::types::stream::{ConsumerId, Group, Log, Pending, Stream, StreamId};
+use seawall_engine::command::{Command, Flag};
+use seawall_engine::{Around, Call, Class, Failure};
+
 use super::base::BASE;
 use super::effects::{Delivery, Party};
 use super::group::peek;
 use super::read::{Answer, Options, keys};
 use super::{ids, write};
-use crate::engine::command::{Command, Flag};
-use crate::engine::{Around, Call, Class, Failure};
-use crate::types::stream::{ConsumerId, Group, Log, Pending, Stream, StreamId};
 
 pub(super) const XREADGROUP: Command = Command {
     name: "xreadgroup",

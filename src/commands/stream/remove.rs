@@ -3,13 +3,14 @@
 //!
 //! Both are propagated as XACK and XDEL, which every server version knows.
 
+use seawall_data::types::stream::{References, Removal, Removed, Stream, StreamId};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{DELETE, RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::effects::propagate_removed;
 use super::trim::references;
 use super::{ids, write};
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{DELETE, RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::types::stream::{References, Removal, Removed, Stream, StreamId};
 
 const BASE: Command = Command {
     flags: &[Flag::Write, Flag::Fast],

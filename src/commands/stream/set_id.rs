@@ -1,11 +1,12 @@
 //! XSETID: sets the last ID and the counters of a stream.
 
+use seawall_data::types::stream::{Log, Stream, StreamId};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::base::BASE;
 use super::ids;
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::types::stream::{Log, Stream, StreamId};
 
 pub(super) const XSETID: Command = Command {
     name: "xsetid",

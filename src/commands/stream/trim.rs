@@ -4,14 +4,15 @@
 //! it depends on the groups, and servers before Redis 8.2 do not know these options. So the result is
 //! propagated: an exact trimming to the length or first ID that is left, then the other removed entries.
 
+use seawall_data::keyspace::Key;
+use seawall_data::types::stream::{IdText, Keep, Log, References, Removed, Stream, Trimming, WantedId};
+use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::key_flags::{DELETE, RW};
+use seawall_engine::{Call, Class, Failure};
+
 use super::base::BASE;
 use super::effects::propagate_removed;
 use super::ids;
-use crate::engine::command::{Command, Flag, KeySpec};
-use crate::engine::key_flags::{DELETE, RW};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::Key;
-use crate::types::stream::{IdText, Keep, Log, References, Removed, Stream, Trimming, WantedId};
 
 /// The default maximum number of entries that a trimming with `~` removes: those of a hundred full nodes,
 /// within bounds.

@@ -1,8 +1,8 @@
 //! Writes IDs and entries into replies, without copying the entries first.
 
-use crate::protocol::reply::Reply;
-use crate::types::listpack::Item;
-use crate::types::stream::{Entry, IdText, Log, StreamId};
+use seawall_base::protocol::reply::Reply;
+use seawall_data::types::listpack::Item;
+use seawall_data::types::stream::{Entry, IdText, Log, StreamId};
 
 /// Writes an ID as a bulk string.
 #[inline]

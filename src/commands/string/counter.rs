@@ -1,12 +1,13 @@
 //! INCR, DECR, their variants with an amount, and INCRBYFLOAT.
 
+use seawall_base::text::LongDouble;
+use seawall_base::text::number::parse_i64;
+use seawall_data::keyspace::{Entry, Expiry, NewValue, Value};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::value::text;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Entry, Expiry, NewValue, Value};
-use crate::text::LongDouble;
-use crate::text::number::parse_i64;
 
 pub(super) const BASE: Command = Command {
     group: Group::String,

@@ -1,15 +1,15 @@
 //! DIGEST and DELEX. With the digest of a string a client can check whether it has changed, without
 //! transferring it.
 
+use seawall_data::keyspace::Value;
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, DELETE, RO, RW, VARIABLE_FLAGS};
+use seawall_engine::{Call, Failure};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::get_set::propagate_deleted;
 use super::options::Condition;
 use super::value::text;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, DELETE, RO, RW, VARIABLE_FLAGS};
-use crate::engine::{Call, Failure};
-use crate::keyspace::Value;
 
 const BASE: Command =
     Command { group: Group::String, categories: &[Category::String], since: "8.4.0", ..Command::DEFAULT };

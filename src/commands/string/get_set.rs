@@ -1,12 +1,13 @@
 //! GET, SET, and the older commands that are now options of SET. Also GETDEL, GETEX and DELIFEQ.
 
+use seawall_data::keyspace::{Entry, Key, NewValue, Occupied, Value};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, DELETE, INSERT, OW, RM, RO, RW, UPDATE, VARIABLE_FLAGS};
+use seawall_engine::{Call, Class, Failure};
+
 use super::options::{Condition, Lifetime, Options};
 use super::value::{answer, equals, stored};
-use crate::commands::expiry::{self, Term};
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, DELETE, INSERT, OW, RM, RO, RW, UPDATE, VARIABLE_FLAGS};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Entry, Key, NewValue, Occupied, Value};
+use crate::expiry::{self, Term};
 
 const BASE: Command = Command { group: Group::String, categories: &[Category::String], ..Command::DEFAULT };
 const OVERWRITES: &[KeySpec] = &[KeySpec::one(1, &[OW, UPDATE])];

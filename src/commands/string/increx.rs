@@ -2,16 +2,17 @@
 //!
 //! It is propagated as SET or DEL, which every server knows.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::text::LongDouble;
+use seawall_base::text::number::{parse_i64, write_i64};
+use seawall_data::keyspace::{Entry, Expiry, Key, NewValue, Value};
+use seawall_engine::command::Command;
+use seawall_engine::{Call, Class, Failure};
+
 use super::counter::{BASE, integer};
 use super::options::Lifetime;
 use super::value::text;
-use crate::commands::expiry;
-use crate::engine::command::Command;
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Entry, Expiry, Key, NewValue, Value};
-use crate::protocol::reply::Reply;
-use crate::text::LongDouble;
-use crate::text::number::{parse_i64, write_i64};
+use crate::expiry;
 
 pub(super) const INCREX: Command = Command {
     name: "increx",

@@ -7,11 +7,12 @@
 //! If several subsequences are longest, the choice is that of Redis: the second string is shortened first,
 //! unless that makes the subsequence shorter.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, RO};
+use seawall_engine::{Call, Failure};
+
 use super::value::text;
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, RO};
-use crate::engine::{Call, Failure};
-use crate::protocol::reply::Reply;
 
 pub(super) const LCS: Command = Command {
     name: "lcs",

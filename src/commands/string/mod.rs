@@ -13,7 +13,7 @@ mod options;
 mod range;
 pub(super) mod value;
 
-use crate::engine::command::Command;
+use seawall_engine::command::Command;
 
 /// The string commands.
 pub const COMMANDS: &[Command] = &[

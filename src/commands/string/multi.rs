@@ -1,11 +1,12 @@
 //! MGET, MSET, MSETNX and MSETEX.
 
+use seawall_data::keyspace::{Entry, Expiry, Key, NewValue, Value};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, INSERT, OW, RO, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::options::{Condition, Lifetime, Options};
 use super::value::{answer, stored};
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, INSERT, OW, RO, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Entry, Expiry, Key, NewValue, Value};
 
 const BASE: Command = Command {
     group: Group::String,

@@ -2,11 +2,12 @@
 
 use std::mem::discriminant;
 
+use seawall_data::keyspace::{Expiry, Value};
+use seawall_engine::{Call, Failure};
+
 use super::digest::has_digest;
 use super::value::equals;
-use crate::commands::expiry::Term;
-use crate::engine::{Call, Failure};
-use crate::keyspace::{Expiry, Value};
+use crate::expiry::Term;
 
 /// The condition under which SET stores the value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -2,11 +2,12 @@
 
 use std::ops::Range;
 
+use seawall_data::keyspace::{Entry, NewValue};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, INSERT, RO, RW, UPDATE};
+use seawall_engine::{Call, Class, Failure};
+
 use super::value::{answer_part, length, make_room, stored, text};
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, INSERT, RO, RW, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::{Entry, NewValue};
 
 const BASE: Command = Command { group: Group::String, categories: &[Category::String], ..Command::DEFAULT };
 

@@ -2,10 +2,10 @@
 
 use std::ops::Range;
 
-use crate::engine::Failure;
-use crate::keyspace::{EntryRef, NewValue, Value};
-use crate::protocol::reply::Reply;
-use crate::text::number::{INTEGER_BYTES_MAX, parse_i64};
+use seawall_base::protocol::reply::Reply;
+use seawall_base::text::number::{INTEGER_BYTES_MAX, parse_i64};
+use seawall_data::keyspace::{EntryRef, NewValue, Value};
+use seawall_engine::Failure;
 
 /// Replies with a string of at least this length share its memory. Below it, copying costs less than the
 /// additional write to the socket.
@@ -44,10 +44,7 @@ pub(super) fn answer_part(reply: &mut Reply<'_>, entry: EntryRef<'_>, bytes: &[u
 }
 
 /// The bytes of a string. For an integer they are written into `digits`.
-pub(in crate::commands) fn text<'a>(
-    value: Value<'a>,
-    digits: &'a mut itoa::Buffer,
-) -> Result<&'a [u8], Failure> {
+pub(crate) fn text<'a>(value: Value<'a>, digits: &'a mut itoa::Buffer) -> Result<&'a [u8], Failure> {
     match value {
         Value::Int(number) => Ok(digits.format(number).as_bytes()),
         Value::Bytes(bytes) => Ok(bytes),

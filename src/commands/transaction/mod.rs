@@ -1,8 +1,8 @@
 //! Transaction commands: MULTI, EXEC, DISCARD, WATCH and UNWATCH.
 
-use crate::engine::command::{Category, Command, Flag, Group, KeySpec};
-use crate::engine::key_flags::RO;
-use crate::engine::{Call, Failure, Outcome};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::key_flags::RO;
+use seawall_engine::{Call, Failure, Outcome};
 
 /// The transaction commands.
 pub const COMMANDS: &[Command] = &[DISCARD, EXEC, MULTI, UNWATCH, WATCH];

@@ -1,9 +1,9 @@
 //! Parameters of Cluster.
-use crate::config::checks::host_name;
-use crate::config::cluster::BUS_PROTECTION;
-use crate::config::kinds::{I32_MAX, I64_MAX, Kind, U32_MAX};
-use crate::config::row::{Row, Substitute, field};
-use crate::config::values::EndpointType;
+use crate::checks::host_name;
+use crate::cluster::BUS_PROTECTION;
+use crate::kinds::{I32_MAX, I64_MAX, Kind, U32_MAX};
+use crate::row::{Row, Substitute, field};
+use crate::values::EndpointType;
 
 const IF_EMPTY: &[Substitute] = &[Substitute {
     given: "if-empty",

@@ -1,8 +1,8 @@
 //! Parameters of the process, its logs and its latency measurements.
-use crate::config::checks::title_template;
-use crate::config::kinds::{I32_MAX, I32_MIN, I64_MAX, Kind, SHUTDOWN};
-use crate::config::row::{Apply, Row, field};
-use crate::config::values::{LogLevel, Supervised};
+use crate::checks::title_template;
+use crate::kinds::{I32_MAX, I32_MIN, I64_MAX, Kind, SHUTDOWN};
+use crate::row::{Apply, Row, field};
+use crate::values::{LogLevel, Supervised};
 
 pub(super) const ROWS: &[Row] = &[
     Row::new("always-show-logo", Kind::Bool, "no").immutable().field(field!(always_show_logo)),

@@ -1,7 +1,7 @@
 //! Parameters of memory: limit, eviction, expiry, and encodings of values.
-use crate::config::kinds::{I32_MAX, I32_MIN, I64_MAX, Kind};
-use crate::config::row::{Apply, Row, field};
-use crate::config::values::{MaxmemoryPolicy, OomScoreAdj};
+use crate::kinds::{I32_MAX, I32_MIN, I64_MAX, Kind};
+use crate::row::{Apply, Row, field};
+use crate::values::{MaxmemoryPolicy, OomScoreAdj};
 
 pub(super) const ROWS: &[Row] = &[
     Row::new("active-defrag-cycle-max", Kind::int(1, 99), "25").moot(),

@@ -1,6 +1,6 @@
 //! Parameters of sockets, clients and their buffers.
-use crate::config::kinds::{I32_MAX, I64_MAX, Kind, U32_MAX};
-use crate::config::row::{Apply, Row, field};
+use crate::kinds::{I32_MAX, I64_MAX, Kind, U32_MAX};
+use crate::row::{Apply, Row, field};
 
 pub(super) const ROWS: &[Row] = &[
     Row::new("bind", Kind::Words, "* -::*").field(field!(bind)).apply(Apply::Listeners),

@@ -1,8 +1,8 @@
 //! Parameters of RDB files and the AOF.
-use crate::config::checks::{append_dir_name, append_file_name, dump_file_name, unset};
-use crate::config::kinds::{I32_MAX, I32_MIN, I64_MAX, Kind};
-use crate::config::row::{Apply, Row, Substitute, field};
-use crate::config::values::RdbCompatibility;
+use crate::checks::{append_dir_name, append_file_name, dump_file_name, unset};
+use crate::kinds::{I32_MAX, I32_MIN, I64_MAX, Kind};
+use crate::row::{Apply, Row, Substitute, field};
+use crate::values::RdbCompatibility;
 
 const COMPRESSIONS: &[Substitute] = &[
     Substitute { given: "lzf", used: "yes", warning: None },

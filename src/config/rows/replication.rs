@@ -1,7 +1,7 @@
 //! Parameters of replication.
-use crate::config::kinds::{I32_MAX, I64_MAX, Kind};
-use crate::config::row::{Row, field};
-use crate::config::values::DisklessLoad;
+use crate::kinds::{I32_MAX, I64_MAX, Kind};
+use crate::row::{Row, field};
+use crate::values::DisklessLoad;
 
 pub(super) const ROWS: &[Row] = &[
     Row::new("dual-channel-replication-enabled", Kind::Bool, "no").unlisted(),

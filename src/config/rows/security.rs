@@ -1,8 +1,8 @@
 //! Parameters of passwords, permissions and TLS.
-use crate::config::checks::unset;
-use crate::config::kinds::{I32_MAX, I64_MAX, Kind};
-use crate::config::row::{Apply, Field, Row, field};
-use crate::config::values::{CertificateUser, ChannelsDefault, ClientCertificates, Permission};
+use crate::checks::unset;
+use crate::kinds::{I32_MAX, I64_MAX, Kind};
+use crate::row::{Apply, Field, Row, field};
+use crate::values::{CertificateUser, ChannelsDefault, ClientCertificates, Permission};
 
 pub(super) const ROWS: &[Row] = &[
     Row::new("acl-pubsub-default", Kind::Enum(ChannelsDefault::NAMES), "resetchannels")

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::acl::{Access, User};
-use crate::engine::prepared::CommandId;
-use crate::protocol::request::Request;
+use seawall_base::protocol::request::Request;
+use seawall_config::acl::{Access, User};
+
+use crate::prepared::CommandId;
 
 /// A user as the engine asks it. By default it allows nothing.
 #[derive(Debug, Default)]

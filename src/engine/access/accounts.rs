@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use seawall_base::time::Monotonic;
+use seawall_config::acl::DEFAULT;
+use seawall_config::acl::log::Log;
+
 use super::account::Account;
-use crate::acl::DEFAULT;
-use crate::acl::log::Log;
-use crate::engine::client::User;
-use crate::runtime::Monotonic;
+use crate::client::User;
 
 /// The accounts of all users.
 #[derive(Debug, Default)]

@@ -3,18 +3,19 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use seawall_config::Config;
+use seawall_config::acl;
+
 use super::account::Account;
 use super::accounts::Accounts;
-use crate::acl;
-use crate::config::Config;
-use crate::engine::client::{Closing, SessionHandle, User};
-use crate::engine::pubsub::Space;
-use crate::engine::session::Session;
-use crate::engine::table::CommandTable;
-use crate::engine::{Engine, Failure};
+use crate::client::{Closing, SessionHandle, User};
+use crate::pubsub::Space;
+use crate::session::Session;
+use crate::table::CommandTable;
+use crate::{Engine, Failure};
 
 impl Accounts {
-    pub(in crate::engine) fn new(config: &Config, table: &CommandTable) -> Accounts {
+    pub(crate) fn new(config: &Config, table: &CommandTable) -> Accounts {
         let internal = Account::new(b"(superuser)", Arc::new(acl::User::unrestricted()), table);
         let mut accounts = Accounts::with_internal(internal);
         config.user_names().for_each(|name| _ = accounts.update(name, config, table));
@@ -52,7 +53,7 @@ impl Engine {
 
     /// Puts a change of `requirepass` into force.
     pub fn refresh_default_user(&mut self) {
-        self.accounts.update(crate::acl::DEFAULT, &self.config, &self.table);
+        self.accounts.update(seawall_config::acl::DEFAULT, &self.config, &self.table);
     }
 
     fn hears_too_much(&self, session: &Session) -> bool {

@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
+use seawall_base::protocol::request::Request;
+use seawall_config::acl::log::Reason;
+use seawall_config::acl::{Access, Allowed, Budget, Selector, User};
+
 use super::account::{Account, Commands, Shortcut};
 use super::{names, needs};
-use crate::acl::log::Reason;
-use crate::acl::{Access, Allowed, Budget, Selector, User};
-use crate::engine::command::{Command, Flag};
-use crate::engine::key_flags::VARIABLE_FLAGS;
-use crate::engine::table::{CommandId, CommandTable, Row};
-use crate::protocol::request::Request;
+use crate::command::{Command, Flag};
+use crate::key_flags::VARIABLE_FLAGS;
+use crate::table::{CommandId, CommandTable, Row};
 
 impl Commands {
     fn new(selector: &Selector, rows: &[Row], table: &CommandTable) -> Commands {

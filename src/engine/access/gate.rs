@@ -1,20 +1,21 @@
 //! The gate of access control: the errors and log entries for requests that are denied.
 
+use seawall_base::protocol::request::Request;
+use seawall_base::time::Now;
+use seawall_config::acl::log::{Event, Reason};
+
 use super::decision::{Denial, Question};
-use crate::acl::log::{Event, Reason};
-use crate::engine::client::{SessionHandle, User};
-use crate::engine::gates::Admission;
-use crate::engine::table::CommandId;
-use crate::engine::{Call, Engine, Failure, Prepared};
-use crate::protocol::request::Request;
-use crate::runtime::Now;
+use crate::client::{SessionHandle, User};
+use crate::gates::Admission;
+use crate::table::CommandId;
+use crate::{Call, Engine, Failure, Prepared};
 
 const RULES_CHANGED: &str = "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC \
     call. This command is no longer allowed for the following reason: no permission";
 
 /// When a request is checked.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::engine) enum Moment {
+pub(crate) enum Moment {
     /// It has arrived, or its blocked client can be served.
     Arrival,
     /// EXEC runs it.
@@ -25,7 +26,7 @@ pub(in crate::engine) enum Moment {
 
 /// Whether the client's user may run the request. If not, [`Engine::deny`] has the error.
 #[inline]
-pub(in crate::engine) fn is_permitted(admission: &Admission<'_>) -> bool {
+pub(crate) fn is_permitted(admission: &Admission<'_>) -> bool {
     let &Admission { engine, client, session, request, prepared, .. } = admission;
     let (user, id) = (session.shown_user(), prepared.command.unwrap_or_default());
     engine.accounts[user].allows_at_once(id, request) || engine.denial(user, client, id, request).is_none()
@@ -52,7 +53,7 @@ impl Engine {
 
     /// Logs a request that is not permitted, and returns its error.
     #[cold]
-    pub(in crate::engine) fn deny(
+    pub(crate) fn deny(
         &mut self,
         client: SessionHandle,
         (request, prepared): (Request<'_>, Prepared),
@@ -96,7 +97,7 @@ impl Engine {
     }
 
     /// `redis.acl_check_cmd`: whether a client may run a request. `None` if there is no such command.
-    pub(in crate::engine) fn may_run(&self, client: SessionHandle, request: Request<'_>) -> Option<bool> {
+    pub(crate) fn may_run(&self, client: SessionHandle, request: Request<'_>) -> Option<bool> {
         let id = self.command_of(request)?;
         Some(self.denial(self.sessions[client].shown_user(), client, id, request).is_none())
     }

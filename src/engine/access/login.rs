@@ -5,12 +5,13 @@
 
 use std::time::Duration;
 
-use crate::acl::PasswordHash;
-use crate::acl::log::{Event, Reason};
-use crate::engine::Engine;
-use crate::engine::client::{Closing, SessionHandle, User};
-use crate::engine::session::Session;
-use crate::runtime::{Monotonic, Now};
+use seawall_base::time::{Monotonic, Now};
+use seawall_config::acl::PasswordHash;
+use seawall_config::acl::log::{Event, Reason};
+
+use crate::Engine;
+use crate::client::{Closing, SessionHandle, User};
+use crate::session::Session;
 
 /// The delay after a wrong password doubles with each one on a connection, this often.
 const DOUBLINGS_MAX: u8 = 5;

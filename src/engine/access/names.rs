@@ -1,9 +1,10 @@
 //! The commands and categories that rules may name.
 
-use crate::acl::SYNTAX;
-use crate::engine::command::Category;
-use crate::engine::table::{CommandTable, Row};
-use crate::text::pattern::{Case, matches};
+use seawall_base::text::pattern::{Case, matches};
+use seawall_config::acl::SYNTAX;
+
+use crate::command::Category;
+use crate::table::{CommandTable, Row};
 
 const UNKNOWN: &str = "Unknown command or category name in ACL";
 

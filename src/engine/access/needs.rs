@@ -1,10 +1,11 @@
 //! The keys, channels and databases for which a request needs permission.
 
-use crate::acl::Access;
-use crate::engine::command::{Category, Command, Flag};
-use crate::engine::key_flags::{ACCESS, DELETE, INSERT, KeyFlags, NOT_KEY, UPDATE};
-use crate::protocol::request::Request;
-use crate::text::number::parse_i64;
+use seawall_base::protocol::request::Request;
+use seawall_base::text::number::parse_i64;
+use seawall_config::acl::Access;
+
+use crate::command::{Category, Command, Flag};
+use crate::key_flags::{ACCESS, DELETE, INSERT, KeyFlags, NOT_KEY, UPDATE};
 
 pub(super) fn access(flags: KeyFlags) -> Access {
     let writes = [INSERT, UPDATE, DELETE].into_iter().any(|flag| flags.contains(flag));

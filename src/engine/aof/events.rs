@@ -1,9 +1,10 @@
 //! What happens to the AOF, for the policy and for INFO.
 
+use seawall_base::time::{Monotonic, Now};
+use seawall_data::persistence::aof::{AofPolicy, Rewrite};
+
 use super::settings;
-use crate::engine::Engine;
-use crate::persistence::aof::{AofPolicy, Rewrite};
-use crate::runtime::{Monotonic, Now};
+use crate::Engine;
 
 impl Engine {
     /// Notes that the AOF is open. From now on all effects are written to it. `base_bytes` is the size of its

@@ -7,13 +7,14 @@
 
 use std::time::Duration;
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::time::Now;
+use seawall_ha::replication::{Copies, having};
+
 use super::goal::{Found, Goal};
 use super::{Call, Engine, Flow, Unblocked};
-use crate::engine::session::SessionHandle;
-use crate::engine::wait::Blocked;
-use crate::protocol::reply::Reply;
-use crate::replication::{Copies, having};
-use crate::runtime::Now;
+use crate::session::SessionHandle;
+use crate::wait::Blocked;
 
 impl Call<'_> {
     /// Replies when the goal is reached for the client's last write, or after the timeout. Within a

@@ -1,6 +1,6 @@
 //! What a WAIT or WAITAOF waits for.
 
-use crate::replication::Copies;
+use seawall_ha::replication::Copies;
 
 /// How many acknowledgements a WAIT or WAITAOF needs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -31,6 +31,12 @@ pub(super) use queues::Queues;
 
 use std::time::Duration;
 
+use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::protocol::request::{OwnedRequest, Request};
+use seawall_base::time::Now;
+use seawall_data::keyspace::Value;
+use seawall_data::types::ObjectRef;
+
 use super::access::gate::{Moment, is_permitted};
 use super::cluster::gate::served_here;
 use super::command::{Flag, Group};
@@ -39,11 +45,6 @@ use super::running::{Running, Source};
 use super::session::SessionHandle;
 use super::wait::{Blocked, Wait};
 use super::{Call, Engine, Failure, Flow, Prepared};
-use crate::keyspace::Value;
-use crate::protocol::reply::{Reply, Version};
-use crate::protocol::request::{OwnedRequest, Request};
-use crate::runtime::Now;
-use crate::types::ObjectRef;
 use queues::Place;
 
 /// How a blocked client is released without what it waited for.

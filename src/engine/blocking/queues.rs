@@ -5,9 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::engine::session::SessionHandle;
-use crate::engine::wait::Blocked;
-use crate::runtime::Monotonic;
+use seawall_base::time::Monotonic;
+
+use crate::session::SessionHandle;
+use crate::wait::Blocked;
 
 /// A key, with the index of its database.
 pub(super) type Place = (usize, Box<[u8]>);
@@ -210,11 +211,12 @@ impl Queues {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::blocking::Goal;
-    use crate::engine::session::{Sessions, User};
-    use crate::protocol::request::OwnedRequest;
-    use crate::replication::Copies;
-    use crate::runtime::{Address, Now, UnixTime};
+    use crate::blocking::Goal;
+    use crate::session::{Sessions, User};
+    use seawall_base::address::Address;
+    use seawall_base::protocol::request::OwnedRequest;
+    use seawall_base::time::{Now, UnixTime};
+    use seawall_ha::replication::Copies;
 
     #[test]
     fn a_client_is_tried_again_once_and_only_while_it_waits() {

@@ -7,10 +7,11 @@ mod running;
 
 use std::ops::Range;
 
+use seawall_base::protocol::request::{Batch, Limits, Parser};
+
 use super::client::SessionHandle;
 use super::lookup::Lookup;
 use super::prepared::Prepared;
-use crate::protocol::request::{Batch, Limits, Parser};
 
 /// A larger request does not travel in a burst. No parameter can set a lower limit.
 const REQUEST_BYTES_MAX: usize = 32 << 10;
@@ -131,7 +132,7 @@ pub struct Interruption {
     /// Its replies, which are no longer in the burst.
     pub replies: Vec<u8>,
     /// The large strings that belong into them.
-    pub gaps: Vec<crate::protocol::reply::Gap>,
+    pub gaps: Vec<seawall_base::protocol::reply::Gap>,
     /// Discarded data that it has to free, in bytes.
     pub owed_garbage: usize,
 }

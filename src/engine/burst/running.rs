@@ -1,12 +1,13 @@
 //! Runs the requests of a burst.
 
+use seawall_base::protocol::reply::Gap;
+use seawall_base::time::Now;
+use seawall_data::types::table::prefetch_value;
+
 use super::{Burst, Interruption};
-use crate::engine::lookup::Lookup;
-use crate::engine::session::{Closing, SessionHandle, Traffic};
-use crate::engine::{Engine, Flow};
-use crate::protocol::reply::Gap;
-use crate::runtime::Now;
-use crate::types::table::prefetch_value;
+use crate::lookup::Lookup;
+use crate::session::{Closing, SessionHandle, Traffic};
+use crate::{Engine, Flow};
 
 /// With more replies at once, or a larger transaction, a client could be near one of its limits. They are checked by
 /// the engine's own thread.

@@ -2,14 +2,14 @@
 
 use rand_chacha::ChaCha8Rng;
 use rand_core::Rng;
+use seawall_base::protocol::reply::Reply;
+use seawall_base::time::Now;
+use seawall_config::Config;
+use seawall_data::keyspace::{Entry, HashKey, Key, Kind, NewValue, Removed, Value};
 
-use crate::config::Config;
-use crate::engine::Call;
-use crate::engine::failure::Failure;
-use crate::engine::notify::Class;
-use crate::keyspace::{Entry, HashKey, Key, Kind, NewValue, Removed, Value};
-use crate::protocol::reply::Reply;
-use crate::runtime::Now;
+use crate::Call;
+use crate::failure::Failure;
+use crate::notify::Class;
 
 /// What an edit may need beside the value that it changes.
 pub struct Around<'e, 'a> {

@@ -2,13 +2,13 @@
 
 use rand_chacha::ChaCha8Rng;
 use rand_core::Rng;
+use seawall_base::protocol::reply::Reply;
+use seawall_base::time::Now;
+use seawall_data::keyspace::{Access, EntryRef, Key, Kind, Value};
 
-use crate::engine::failure::Failure;
-use crate::engine::notify::Class;
-use crate::engine::{Call, Engine};
-use crate::keyspace::{Access, EntryRef, Key, Kind, Value};
-use crate::protocol::reply::Reply;
-use crate::runtime::Now;
+use crate::failure::Failure;
+use crate::notify::Class;
+use crate::{Call, Engine};
 
 impl<'a> Call<'a> {
     /// Looks up a key for a reading command. An expired key does not exist, the hit or miss is counted, and

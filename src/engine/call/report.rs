@@ -1,9 +1,10 @@
 //! Reporting changes: to other clients, and to the AOF and the replicas.
 
-use crate::engine::Call;
-use crate::engine::effects::Audience;
-use crate::engine::notify::Class;
-use crate::keyspace::Key;
+use seawall_data::keyspace::Key;
+
+use crate::Call;
+use crate::effects::Audience;
+use crate::notify::Class;
 
 impl<'a> Call<'a> {
     /// Reports that the command has changed a key. The AOF, replicas, WATCH, client tracking and keyspace

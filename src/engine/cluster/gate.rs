@@ -1,19 +1,20 @@
 //! The gate of Cluster: requests for slots that are not served here are refused.
 
-use crate::cluster::{Access, Cluster, Presence, Redirect};
-use crate::engine::command::Flag;
-use crate::engine::gates::Admission;
-use crate::engine::key_flags::{KeyFlags, NOT_KEY};
-use crate::engine::session::{Session, SessionHandle};
-use crate::engine::table::Row;
-use crate::engine::{Engine, Failure};
-use crate::keyspace::hash_slot;
-use crate::protocol::request::Request;
-use crate::runtime::Now;
+use seawall_base::protocol::request::Request;
+use seawall_base::time::Now;
+use seawall_data::keyspace::hash_slot;
+use seawall_ha::cluster::{Access, Cluster, Presence, Redirect};
+
+use crate::command::Flag;
+use crate::gates::Admission;
+use crate::key_flags::{KeyFlags, NOT_KEY};
+use crate::session::{Session, SessionHandle};
+use crate::table::Row;
+use crate::{Engine, Failure};
 
 /// Refuses a request that is not served here. Otherwise returns whether it has to wait.
 #[inline]
-pub(in crate::engine) fn served_here(admission: &Admission<'_>) -> Result<bool, Failure> {
+pub(crate) fn served_here(admission: &Admission<'_>) -> Result<bool, Failure> {
     let &Admission { engine, session, row, request, prepared, intent, now, .. } = admission;
     let Some(cluster) = &engine.cluster else { return Ok(false) };
     if row.has_one_key && prepared.key.is_some_and(|(_, slot)| cluster.serves_plainly(slot, now.mono)) {
@@ -30,14 +31,14 @@ pub(in crate::engine) fn served_here(admission: &Admission<'_>) -> Result<bool, 
 }
 
 /// Whether an error is one of this gate.
-pub(in crate::engine) fn is_redirection(failure: &Failure) -> bool {
+pub(crate) fn is_redirection(failure: &Failure) -> bool {
     matches!(failure.code(), "MOVED" | "ASK" | "TRYAGAIN" | "CROSSSLOT" | "CLUSTERDOWN")
 }
 
 impl Engine {
     /// Decides where a request is served. Returns its slot, if it has keys.
     #[inline(never)]
-    pub(in crate::engine) fn route(
+    pub(crate) fn route(
         &self,
         cluster: &Cluster,
         session: &Session,
@@ -66,7 +67,7 @@ impl Engine {
     }
 
     /// The keys of a request. Those of EXEC are the keys of the queued requests.
-    pub(in crate::engine) fn all_keys<'a>(
+    pub(crate) fn all_keys<'a>(
         &'a self,
         session: &'a Session,
         row: &Row,
@@ -104,7 +105,7 @@ impl Engine {
 
     /// The error for a blocked client whose keys are no longer served here. While a slot is being moved, clients
     /// keep waiting at both ends.
-    pub(in crate::engine) fn redirection_of_blocked(
+    pub(crate) fn redirection_of_blocked(
         &self,
         client: SessionHandle,
         writes: bool,

@@ -1,5 +1,5 @@
 //! The engine's part of Cluster: it connects requests, data and replication with the decisions in
-//! [`crate::cluster`].
+//! [`seawall_ha::cluster`].
 //!
 //! | file | what it does |
 //! |---|---|
@@ -13,8 +13,8 @@ mod obeying;
 mod observing;
 mod shard;
 
-use crate::replication::Probe;
-use crate::runtime::Monotonic;
+use seawall_base::time::Monotonic;
+use seawall_ha::replication::Probe;
 
 /// What the engine keeps about the replication within its shard.
 #[derive(Debug, Default)]

@@ -1,13 +1,14 @@
 //! Makes role, pauses, clients and keys agree with what the state machine has decided.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::time::Now;
+use seawall_data::keyspace::hash_slot;
+
 use super::observing::{is_primary_of, primary_of};
-use crate::engine::command::Flag;
-use crate::engine::pubsub::Space;
-use crate::engine::session::SessionHandle;
-use crate::engine::{Engine, PausePurpose, PauseScope};
-use crate::keyspace::hash_slot;
-use crate::protocol::reply::Reply;
-use crate::runtime::Now;
+use crate::command::Flag;
+use crate::pubsub::Space;
+use crate::session::SessionHandle;
+use crate::{Engine, PausePurpose, PauseScope};
 
 /// The number of keys of lost slots that are deleted in one step.
 const DROPPED_KEYS_MAX: usize = 256;

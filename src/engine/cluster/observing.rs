@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use crate::cluster::message::Published;
-use crate::cluster::{Cluster, Link, LinkId, Local, SlotSet};
-use crate::config::Config;
-use crate::engine::pubsub::Space;
-use crate::engine::{Engine, PausePurpose};
-use crate::replication::{Stage, Upstream};
-use crate::runtime::{Monotonic, Now};
+use seawall_base::time::{Monotonic, Now};
+use seawall_config::Config;
+use seawall_ha::cluster::message::Published;
+use seawall_ha::cluster::{Cluster, Link, LinkId, Local, SlotSet};
+use seawall_ha::replication::{Stage, Upstream};
+
+use crate::pubsub::Space;
+use crate::{Engine, PausePurpose};
 
 impl Engine {
     /// Gives the state machine an input. `None` if this node is not part of a cluster.

@@ -2,19 +2,19 @@
 
 use std::time::Duration;
 
+use seawall_base::time::Now;
+use seawall_ha::cluster::{Cluster, Health, OpenSlot};
+use seawall_ha::replication::{Link, Upstream};
 use tracing::warn;
 
-use crate::cluster::{Cluster, Health, OpenSlot};
-use crate::engine::Engine;
-use crate::engine::session::{ClientRole, Closing};
-use crate::replication::{Link, Upstream};
-use crate::runtime::Now;
+use crate::Engine;
+use crate::session::{ClientRole, Closing};
 
 /// A link to the primary is replaced if the bus shows that it has owed bytes for this long.
 const STALL_MAX: Duration = Duration::from_secs(1);
 
 impl Engine {
-    /// Does what depends on time. Call it after each [`TICK`](crate::cluster::TICK).
+    /// Does what depends on time. Call it after each [`TICK`](seawall_ha::cluster::TICK).
     pub fn tick_cluster(&mut self, now: Now) {
         self.with_cluster(now, Cluster::tick);
         if self.replication.is_replica() {

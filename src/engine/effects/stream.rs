@@ -4,9 +4,10 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
+use seawall_base::protocol::client::{begin_argument, encode_argument, encode_count};
+use seawall_ha::replication::Blocks;
+
 use super::{Audience, Reader};
-use crate::protocol::client::{begin_argument, encode_argument, encode_count};
-use crate::replication::Blocks;
 
 /// A larger buffer is not copied if its reader can keep it.
 const COPIED_BYTES_MAX: usize = 1024 * 1024;

@@ -1,10 +1,11 @@
 //! Removes expired keys.
 
+use seawall_base::time::Now;
+use seawall_data::keyspace::{ExpireLimits, Key};
+
 use super::ExpiryProgress;
-use crate::engine::fields::FIELDS_AT_ACCESS_MAX;
-use crate::engine::{Class, Engine};
-use crate::keyspace::{ExpireLimits, Key};
-use crate::runtime::Now;
+use crate::fields::FIELDS_AT_ACCESS_MAX;
+use crate::{Class, Engine};
 
 /// The limits of one step. It costs about as much as one command.
 const STEP_KEYS_MAX: usize = 20;
@@ -47,7 +48,7 @@ impl Engine {
     }
 
     #[cold]
-    pub(in crate::engine) fn remove_expired(&mut self, db: usize, key: &Key<'_>) {
+    pub(crate) fn remove_expired(&mut self, db: usize, key: &Key<'_>) {
         if let Some(removed) = self.keyspace.databases[db].remove(key) {
             self.discard(removed);
             self.key_event(db, Class::Expired, "expired", key);

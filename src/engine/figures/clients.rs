@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::Unit::{Bytes, Count, Milliseconds};
 use super::View;
 use super::row::{Row, gauge, state};
-use crate::engine::session::{ClientRole, Traffic};
-use crate::engine::{PausePurpose, PauseScope};
+use crate::session::{ClientRole, Traffic};
+use crate::{PausePurpose, PauseScope};
 
 pub(super) const ROWS: &[Row] = &[
     gauge("connected_clients", Count, |view| connected(view).into()),

@@ -1,10 +1,11 @@
 //! Figures about memory.
 
+use seawall_base::text::size::human;
+
 use super::Unit::{Bytes, Count, Percent, Ratio};
 use super::row::{Row, counter, gauge, never, state, text};
 use super::{Value, View, ratio};
-use crate::engine::ScriptFigures;
-use crate::text::size::human;
+use crate::ScriptFigures;
 
 pub(super) const ROWS: &[Row] = &[
     gauge("used_memory", Bytes, |view| whole(view.memory().used)),

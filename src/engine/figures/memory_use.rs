@@ -1,7 +1,8 @@
 //! What the memory is used for, as INFO and MEMORY show it.
 
-use crate::engine::{Engine, ReplicationMemory};
-use crate::keyspace::Database;
+use seawall_data::keyspace::Database;
+
+use crate::{Engine, ReplicationMemory};
 
 /// The memory that a database with keys uses in addition to its keys and values, in bytes.
 pub struct DatabaseOverhead {

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use seawall_base::time::Now;
+use seawall_data::persistence::aof::AofPolicy;
+
 use super::Unit::{Bytes, Count, Percent, Seconds};
 use super::row::{Row, counter, flag, gauge, never, state};
 use super::{Value, View};
-use crate::engine::persistence::{Loading, Purpose};
-use crate::persistence::aof::AofPolicy;
-use crate::runtime::Now;
+use crate::persistence::{Loading, Purpose};
 
 pub(super) const ROWS: &[Row] = &[
     flag("loading", |view| (loading(view).is_some() && !view.engine.is_async_loading()).into()),

@@ -2,11 +2,12 @@
 
 use std::ops::Range;
 
+use seawall_base::time::Monotonic;
+use seawall_ha::replication::{Link, Replica, ReplicationId, Stage, Upstream};
+
 use super::Unit::{Bytes, Count, Milliseconds, Percent, Seconds};
 use super::row::{Row, flag, gauge, state, text};
 use super::{Family, Field, Kind, Member, Unit, Value, View};
-use crate::replication::{Link, Replica, ReplicationId, Stage, Upstream};
-use crate::runtime::Monotonic;
 
 pub(super) const ROWS: &[Row] = &[
     state("role", |view| if upstream(view).is_some() { "slave" } else { "master" }.into()),

@@ -1,10 +1,11 @@
 //! Figures about the groups that a sentinel monitors.
 
+use seawall_ha::sentinel::Sentinel;
+use seawall_ha::sentinel::group::Group;
+
 use super::Unit::{Count, Seconds};
 use super::row::{Row, flag, gauge, text};
 use super::{Family, Field, Kind, Member, Unit, Value, View};
-use crate::sentinel::Sentinel;
-use crate::sentinel::group::Group;
 
 pub(super) const ROWS: &[Row] = &[
     gauge("sentinel_masters", Count, |view| of(view, |sentinel| sentinel.groups.len().into())),

@@ -3,7 +3,7 @@
 use super::Unit::{Count, Days, Microseconds, Milliseconds, PerSecond, Seconds};
 use super::row::{Row, flag, gauge, never, state, text};
 use super::{Family, Field, Kind, Member, Unit, View};
-use crate::engine::{REDIS_VERSION, SEAWALL_VERSION};
+use crate::{REDIS_VERSION, SEAWALL_VERSION};
 
 const DAY_SECONDS: u64 = 24 * 60 * 60;
 /// The access clock of an entry has 24 bits. It counts seconds.

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use seawall_config::acl::log::Reason;
+
 use super::Unit::{Bytes, Count, KibibytesPerSecond, Microseconds, Milliseconds, PerSecond, Percent};
 use super::row::{Row, counter, gauge, never};
 use super::{Value, View};
-use crate::acl::log::Reason;
-use crate::engine::pubsub::Space;
+use crate::pubsub::Space;
 use crate::stats::Rate;
 
 pub(super) const ROWS: &[Row] = &[

@@ -2,12 +2,13 @@
 
 use std::cell::OnceCell;
 
+use seawall_base::time::Now;
+use seawall_config::Config;
+
 use super::MemoryUse;
-use crate::config::Config;
-use crate::engine::persistence::SaveFigures;
-use crate::engine::{Engine, WaitFigures};
-use crate::runtime::Now;
+use crate::persistence::SaveFigures;
 use crate::stats::Stats;
+use crate::{Engine, WaitFigures};
 
 /// The engine at one moment. What several figures need and takes time to compute is computed once, when the
 /// first of them is read.

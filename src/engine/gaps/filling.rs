@@ -1,7 +1,8 @@
 //! How the connection fills gaps.
 
-use crate::engine::Engine;
-use crate::protocol::reply::Gap;
+use seawall_base::protocol::reply::Gap;
+
+use crate::Engine;
 
 impl Engine {
     /// Lets the replies of the next commands have gaps. The caller must take them after each command, with

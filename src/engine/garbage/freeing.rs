@@ -1,8 +1,9 @@
 //! When garbage is freed: some by the commands that produce it, the rest by the node between commands.
 
+use seawall_data::keyspace::{Cleared, FREED_AT_ONCE_MAX, Object, Payload, Removed, View, is_large};
+
 use super::{STEP_BYTES, Waiting};
-use crate::engine::Engine;
-use crate::keyspace::{Cleared, FREED_AT_ONCE_MAX, Object, Payload, Removed, View, is_large};
+use crate::Engine;
 
 impl Engine {
     /// Keeps the contents of a cleared database, to be freed in steps.
@@ -58,7 +59,7 @@ impl Engine {
 
     /// Must be called when a command has ended or an entry was loaded.
     #[inline]
-    pub(in crate::engine) fn settle_garbage(&mut self, whole: bool) {
+    pub(crate) fn settle_garbage(&mut self, whole: bool) {
         if !self.garbage.is_empty() {
             self.settle_some_garbage(whole);
         }

@@ -1,11 +1,12 @@
 //! Handing over an argument: the connection offers it, a command wants it.
 
+use seawall_base::protocol::request::Request;
+use seawall_data::keyspace::{Entry, Expiry, Key, NewValue, Value};
+use seawall_ha::replication::Blocks;
+
 use super::Wanted;
-use crate::engine::session::SessionHandle;
-use crate::engine::{Call, Engine, Prepared};
-use crate::keyspace::{Entry, Expiry, Key, NewValue, Value};
-use crate::protocol::request::Request;
-use crate::replication::Blocks;
+use crate::session::SessionHandle;
+use crate::{Call, Engine, Prepared};
 
 impl Engine {
     /// Where to copy a large argument while it arrives, for the AOF and the replicas. To copy it all at once
@@ -65,7 +66,7 @@ impl Engine {
     }
 
     /// Whether a request that is being queued gets its large argument later.
-    pub(in crate::engine) fn queues_later(
+    pub(crate) fn queues_later(
         &mut self,
         client: SessionHandle,
         request: Request<'_>,

@@ -1,12 +1,12 @@
 //! Hides the keys of imports, and deletes the keys of slots.
 
+use seawall_base::time::Now;
+use seawall_data::keyspace::{EntryRef, hash_slot};
+use seawall_ha::cluster::{Cluster, SlotChange, SlotSet};
 use tracing::warn;
 
-use crate::cluster::{Cluster, SlotChange, SlotSet};
-use crate::engine::Engine;
-use crate::engine::effects::Audience;
-use crate::keyspace::{EntryRef, hash_slot};
-use crate::runtime::Now;
+use crate::Engine;
+use crate::effects::Audience;
 
 impl Engine {
     /// The slots whose keys clients must not see, because they are being imported. `None` without an import.

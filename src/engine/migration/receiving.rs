@@ -1,10 +1,11 @@
 //! The target's side of MIGRATE. A RESTORE with a large payload waits at the gates, and a slice of the payload is
 //! decoded each time that it tries to pass. So the command itself is short, and atomic as ever.
 
-use crate::dump::{Limits, Loaded};
-use crate::engine::session::SessionHandle;
-use crate::engine::{Call, Engine};
-use crate::protocol::request::Request;
+use seawall_base::protocol::request::Request;
+use seawall_data::dump::{Limits, Loaded};
+
+use crate::session::SessionHandle;
+use crate::{Call, Engine};
 
 /// Larger payloads are decoded in slices.
 const WHOLE_BYTES_MAX: usize = 256 << 10;
@@ -14,7 +15,7 @@ const PAYLOAD: usize = 3;
 impl Engine {
     /// Decodes a slice of the payload of RESTORE. True if the command may run.
     #[cold]
-    pub(in crate::engine) fn prepare_restore(&mut self, client: SessionHandle, request: Request<'_>) -> bool {
+    pub(crate) fn prepare_restore(&mut self, client: SessionHandle, request: Request<'_>) -> bool {
         let payload = request.arg(PAYLOAD);
         let limits = Limits::of(&self.config, self.keyspace.hasher().hash_key());
         payload.len() <= WHOLE_BYTES_MAX

@@ -1,14 +1,15 @@
 //! The source's side of MIGRATE.
 
+use seawall_base::protocol::request::Request;
+use seawall_base::time::Now;
+use seawall_data::dump::{self, Dumping};
+use seawall_data::keyspace::Value;
+
 use super::{Locked, Migration};
-use crate::dump::{self, Dumping};
-use crate::engine::command::Flag;
-use crate::engine::session::{Session, SessionHandle};
-use crate::engine::table::Row;
-use crate::engine::{Class, Engine, Failure, PausePurpose, gates};
-use crate::keyspace::Value;
-use crate::protocol::request::Request;
-use crate::runtime::Now;
+use crate::command::Flag;
+use crate::session::{Session, SessionHandle};
+use crate::table::Row;
+use crate::{Class, Engine, Failure, PausePurpose, gates};
 
 /// Larger values are dumped in slices.
 const WHOLE_BYTES_MAX: usize = 256 << 10;
@@ -28,12 +29,7 @@ pub enum Cargo {
 impl Engine {
     /// Whether a request that may write has to wait for MIGRATE. Writes without keys, such as FLUSHALL, concern all.
     #[cold]
-    pub(in crate::engine) fn touches_locked(
-        &self,
-        session: &Session,
-        row: &Row,
-        request: Request<'_>,
-    ) -> bool {
+    pub(crate) fn touches_locked(&self, session: &Session, row: &Row, request: Request<'_>) -> bool {
         row.has(Flag::Write) && row.command.keys.is_empty()
             || self.all_keys(session, row, request).any(|(key, _)| self.migrations.has(session.db, key))
     }
@@ -108,7 +104,7 @@ impl Engine {
     }
 
     /// Removes a key that belongs to another server now. False if it was not there.
-    pub(in crate::engine) fn remove_departed(&mut self, db: usize, key: &[u8]) -> bool {
+    pub(crate) fn remove_departed(&mut self, db: usize, key: &[u8]) -> bool {
         let key = self.keyspace.hasher().key(key);
         let Some(removed) = self.keyspace.databases[db].remove(&key) else { return false };
         self.discard(removed);
@@ -117,7 +113,7 @@ impl Engine {
         true
     }
 
-    pub(in crate::engine) fn propagate_deletion(&mut self, db: usize, key: &[u8]) {
+    pub(crate) fn propagate_deletion(&mut self, db: usize, key: &[u8]) {
         self.effects.begin();
         self.effects.push(db, &[b"UNLINK", key]);
         self.effects.end();

@@ -2,7 +2,7 @@
 //! the client gets its reply.
 
 use super::Purpose;
-use crate::engine::{Engine, Flow, Job};
+use crate::{Engine, Flow, Job};
 
 impl Engine {
     /// Notes that all data has been flushed. The save under way would still contain it, so it is aborted. The
@@ -25,12 +25,7 @@ impl Engine {
     /// Called when a client's request has ended. Its reply begins at `start`. If the request, its transaction
     /// or its script has flushed all data, the reply is held back until the RDB file has been replaced.
     #[inline]
-    pub(in crate::engine) fn hold_reply_of_flush(
-        &mut self,
-        flow: Flow,
-        out: &mut Vec<u8>,
-        start: usize,
-    ) -> Flow {
+    pub(crate) fn hold_reply_of_flush(&mut self, flow: Flow, out: &mut Vec<u8>, start: usize) -> Flow {
         if self.persistence.has_flushed && !self.is_script_suspended() {
             return self.after_flush(flow, out, start);
         }

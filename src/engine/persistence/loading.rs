@@ -2,14 +2,15 @@
 
 use std::borrow::Cow;
 
+use seawall_base::time::Now;
+use seawall_data::dump::Loaded;
+use seawall_data::keyspace::{Entry, Key, Keyspace, NewValue, Place, Vacant};
+use seawall_data::persistence::rdb::Activity;
+use seawall_data::types::Object;
+use seawall_data::types::stream::Stream;
+
 use super::{LoadFigures, Loading};
-use crate::dump::Loaded;
-use crate::engine::Engine;
-use crate::keyspace::{Entry, Key, Keyspace, NewValue, Place, Vacant};
-use crate::persistence::rdb::Activity;
-use crate::runtime::Now;
-use crate::types::Object;
-use crate::types::stream::Stream;
+use crate::Engine;
 
 /// A loaded string of this size keeps the buffer that it has.
 const UNCOPIED_BYTES_MIN: usize = 256 << 10;
@@ -43,7 +44,7 @@ impl Engine {
     }
 
     /// Notes that the load of a primary's snapshot has ended or was given up.
-    pub(in crate::engine) fn end_sync_load(&mut self) {
+    pub(crate) fn end_sync_load(&mut self) {
         self.persistence.loading = None;
         self.keyspace_bytes_seen = self.keyspace.memory_bytes();
     }
@@ -51,7 +52,7 @@ impl Engine {
     /// Sets the time of commands that have happened before, in Unix milliseconds. `None`: there are no more
     /// of them.
     #[inline]
-    pub(in crate::engine) fn note_replay(&mut self, at_ms: Option<i64>) {
+    pub(crate) fn note_replay(&mut self, at_ms: Option<i64>) {
         self.persistence.replaying = at_ms;
     }
 

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use seawall_base::time::Now;
+use seawall_config::SavePoint;
+use seawall_data::keyspace::{Database, Shown, SnapshotStep};
+
 use super::{IN_PROGRESS, Persistence, Purpose, REWRITING, SaveFigures, SaveHead, Saving};
-use crate::config::SavePoint;
-use crate::engine::{Engine, Failure};
-use crate::keyspace::{Database, Shown, SnapshotStep};
-use crate::runtime::Now;
+use crate::{Engine, Failure};
 
 /// How long after a failed automatic save the next one is tried.
 const RETRY: Duration = Duration::from_secs(5);

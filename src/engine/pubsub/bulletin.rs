@@ -3,8 +3,8 @@
 
 use std::ops::Range;
 
-use crate::engine::Engine;
-use crate::engine::session::SessionHandle;
+use crate::Engine;
+use crate::session::SessionHandle;
 
 /// Beyond this, a client's messages go to its outbox.
 const SHARE_BYTES_MAX: usize = 64 << 10;

@@ -2,11 +2,12 @@
 
 use std::rc::Rc;
 
+use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::text::pattern::{Case, matches};
+
 use super::{Name, Space};
-use crate::engine::Engine;
-use crate::engine::session::SessionHandle;
-use crate::protocol::reply::{Reply, Version};
-use crate::text::pattern::{Case, matches};
+use crate::Engine;
+use crate::session::SessionHandle;
 
 /// A message, encoded for a protocol version when a receiver first needs it.
 struct Message<'a> {

@@ -1,11 +1,11 @@
 //! FAILOVER in the engine: writes wait, a replica catches up, and the role is handed to it (see
 //! [`Failover`]).
 
+use seawall_base::time::Now;
+use seawall_ha::replication::{Failover, Step};
 use tracing::{info, warn};
 
-use crate::engine::{Engine, PausePurpose, PauseScope};
-use crate::replication::{Failover, Step};
-use crate::runtime::Now;
+use crate::{Engine, PausePurpose, PauseScope};
 
 impl Engine {
     /// Begins a failover. From now on writes wait.

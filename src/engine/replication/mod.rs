@@ -1,5 +1,5 @@
 //! The engine's part of replication: it connects requests and effects with the decisions in
-//! [`crate::replication`].
+//! [`seawall_ha::replication`].
 //!
 //! ```text
 //! primary: requests ──effects──► hand_over ──► stream + backlog ──► replicas (sent by the node)
@@ -19,10 +19,11 @@ mod stream;
 
 use std::collections::BTreeMap;
 
-use super::session::SessionHandle;
-use crate::replication::{
+use seawall_ha::replication::{
     Answer, Backlog, Blocks, Failover, Replica, ReplicationId, ReplicationStream, Upstream,
 };
+
+use super::session::SessionHandle;
 
 pub use serving::Serving;
 

@@ -1,15 +1,15 @@
-//! Whether replicas can read the snapshots that they are sent (see [`crate::replication::Unread`]).
+//! Whether replicas can read the snapshots that they are sent (see [`seawall_ha::replication::Unread`]).
 
 use std::time::Duration;
 
+use seawall_base::time::Monotonic;
+use seawall_data::dump::{Form, VERSION_7_4, VERSION_MIN};
+use seawall_data::keyspace::{EntryRef, StillSearching};
+use seawall_ha::replication::{Needs, Replica};
 use tracing::warn;
 
-use crate::dump::{Form, VERSION_7_4, VERSION_MIN};
-use crate::engine::Engine;
-use crate::engine::session::SessionHandle;
-use crate::keyspace::{EntryRef, StillSearching};
-use crate::replication::{Needs, Replica};
-use crate::runtime::Monotonic;
+use crate::Engine;
+use crate::session::SessionHandle;
 
 /// How many elements of an index are checked in one step.
 const STEP: usize = 500;

@@ -3,10 +3,11 @@
 
 mod replicas;
 
+use seawall_base::time::Monotonic;
+use seawall_ha::replication::{Replica, Stage, Unread};
+
 use super::Replication;
-use crate::engine::session::SessionHandle;
-use crate::replication::{Replica, Stage, Unread};
-use crate::runtime::Monotonic;
+use crate::session::SessionHandle;
 
 /// What a primary keeps beside the state of each replica.
 #[derive(Debug)]
@@ -69,7 +70,7 @@ impl Replication {
 
     /// Whether writers have to wait for replicas.
     #[inline]
-    pub(in crate::engine) fn holds_writers(&self) -> bool {
+    pub(crate) fn holds_writers(&self) -> bool {
         self.stream.offset() >= self.serving.write_until
     }
 }

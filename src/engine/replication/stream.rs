@@ -1,10 +1,11 @@
 //! What this node writes into the replication stream, and the position that it has reached.
 
-use crate::engine::Engine;
-use crate::engine::effects::{Audience, Piece, Reader};
-use crate::engine::persistence::Position;
-use crate::engine::session::SessionHandle;
-use crate::replication::{Backlog, ReplicationId};
+use seawall_ha::replication::{Backlog, ReplicationId};
+
+use crate::Engine;
+use crate::effects::{Audience, Piece, Reader};
+use crate::persistence::Position;
+use crate::session::SessionHandle;
 
 impl Engine {
     /// A new random replication ID.

@@ -2,8 +2,8 @@
 
 use super::running::{Kind, Runnable};
 use super::{Script, Sha, Shebang};
-use crate::engine::{Engine, Failure};
-use crate::script::Outcome;
+use crate::lua::Outcome;
+use crate::{Engine, Failure};
 
 impl Engine {
     /// Compiles and caches a script. With `loaded` (SCRIPT LOAD) it stays until SCRIPT FLUSH.

@@ -1,10 +1,11 @@
 //! The first line of a script or library, such as `#!lua name=mylib flags=no-writes,allow-oom`. It is split
 //! like a line of redis.conf, so its words may be quoted.
 
-use crate::engine::Failure;
-use crate::engine::command::Flag;
-use crate::script::LibraryFunction;
-use crate::text::quote::split_args;
+use seawall_base::text::quote::split_args;
+
+use crate::Failure;
+use crate::command::Flag;
+use crate::lua::LibraryFunction;
 
 /// The names of the flags, in the order of the fields of `Shebang`.
 pub const FLAG_NAMES: [&str; 5] =
@@ -50,7 +51,7 @@ impl Shebang {
     }
 
     /// Replaces the flags that every command running scripts has by those that this script declares.
-    pub(in crate::engine) fn refine(self, flags: u32) -> u32 {
+    pub(crate) fn refine(self, flags: u32) -> u32 {
         let assumed = [Flag::Write, Flag::MayReplicate, Flag::DenyOom, Flag::Stale];
         let flags = assumed.into_iter().fold(flags, |flags, flag| flags & !flag.bit());
         let said = [

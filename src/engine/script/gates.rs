@@ -1,15 +1,16 @@
 //! The checks for a command that a script calls, in Redis's order. The gates for the script's own request have
 //! been passed before it began.
 
+use seawall_base::protocol::request::Request;
+use seawall_data::keyspace::hash_slot;
+use seawall_ha::cluster::{Cluster, Redirect};
+
 use super::running::{NOT_ALLOWED, Running};
-use crate::cluster::{Cluster, Redirect};
-use crate::engine::access::gate::{Moment, is_permitted};
-use crate::engine::command::Flag;
-use crate::engine::gates::{Admission, writes_refused};
-use crate::engine::table::Row;
-use crate::engine::{Engine, Failure, Prepared};
-use crate::keyspace::hash_slot;
-use crate::protocol::request::Request;
+use crate::access::gate::{Moment, is_permitted};
+use crate::command::Flag;
+use crate::gates::{Admission, writes_refused};
+use crate::table::Row;
+use crate::{Engine, Failure, Prepared};
 
 const STALE: Failure = Failure::fixed("ERR Can not execute the command on a stale replica");
 const READ_ONLY_SCRIPT: Failure =

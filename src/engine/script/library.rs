@@ -6,7 +6,7 @@ mod managing;
 use std::collections::BTreeMap;
 
 use super::flags::Shebang;
-use crate::script::LibraryFunction;
+use crate::lua::LibraryFunction;
 
 /// A function library.
 #[derive(Clone, Debug)]

@@ -2,7 +2,7 @@
 //!
 //! Scripts are found by the SHA-1 of their text. Those from EVAL are evicted when there are too many, those
 //! from SCRIPT LOAD stay. Functions are found by name and belong to libraries. The Lua machine in
-//! [`script`](crate::script) runs both, and calls the engine for each command.
+//! [`script`](crate::lua) runs both, and calls the engine for each command.
 //!
 //! A script that takes long is suspended ([`Flow::Script`](super::Flow::Script)). Until it has ended, its
 //! atomic batch stays open, no other request touches the data, and nothing expires or is evicted.
@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 
 use super::Failure;
 use super::pending::Left;
-use crate::script::{CodeId, Limits, Machine};
+use crate::lua::{CodeId, Limits, Machine};
 use running::Suspended;
 
 /// The number of scripts from EVAL that are kept. Beyond it, the least recently used one is evicted.

@@ -3,16 +3,17 @@
 //! The Lua machine stops for each command that the script calls. The engine checks the rules for scripts,
 //! runs the command within the script's atomic batch, and passes the reply back to the machine.
 
+use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::protocol::request::Request;
+use seawall_base::time::{Monotonic, Now};
+
 use super::running::{Kind, LongRun, NOT_ALLOWED, Runnable, Running, Suspended};
-use crate::engine::command::Flag;
-use crate::engine::effects::Audience;
-use crate::engine::gates;
-use crate::engine::table::{CommandId, Row};
-use crate::engine::{Call, Engine, Failure, Flow, Nested, Prepared, Source};
-use crate::protocol::reply::{Reply, Version};
-use crate::protocol::request::Request;
-use crate::runtime::{Monotonic, Now};
-use crate::script::{Machine, Outcome, Run, Step, Thrown};
+use crate::command::Flag;
+use crate::effects::Audience;
+use crate::gates;
+use crate::lua::{Machine, Outcome, Run, Step, Thrown};
+use crate::table::{CommandId, Row};
+use crate::{Call, Engine, Failure, Flow, Nested, Prepared, Source};
 
 impl Call<'_> {
     /// Shows the request that runs a script to MONITOR, whether or not the script succeeds.
@@ -192,7 +193,7 @@ impl Engine {
 
     /// Called after a command that suspended: first for the command that runs the script, then for the EXEC
     /// around it, if there is one. Notes its id.
-    pub(in crate::engine) fn note_suspended(&mut self, id: CommandId) {
+    pub(crate) fn note_suspended(&mut self, id: CommandId) {
         let Some(suspended) = &mut self.scripts.suspended else { return };
         match &mut suspended.transaction {
             Some(transaction) => transaction.id = transaction.id.or(Some(id)),
@@ -217,11 +218,7 @@ impl Engine {
     /// `busy-reply-threshold` has passed the request waits until the returned time. After that it is refused,
     /// unless its command is allowed.
     #[cold]
-    pub(in crate::engine) fn while_script_runs(
-        &self,
-        row: &Row,
-        now: Now,
-    ) -> Result<Option<Monotonic>, Failure> {
+    pub(crate) fn while_script_runs(&self, row: &Row, now: Now) -> Result<Option<Monotonic>, Failure> {
         let Some(long) = self.long_run() else { return Ok(None) };
         let patience = std::time::Duration::from_millis(self.config.busy_reply_threshold_ms);
         let busy_from = long.since + patience;

@@ -1,14 +1,15 @@
 //! A script or function that is to run, is running, or was suspended.
 
+use seawall_base::protocol::reply::Version;
+use seawall_base::protocol::request::OwnedRequest;
+use seawall_base::time::{Monotonic, Now};
+
 use super::{Sha, Shebang};
-use crate::engine::Failure;
-use crate::engine::pending::Left;
-use crate::engine::session::SessionHandle;
-use crate::engine::table::CommandId;
-use crate::protocol::reply::Version;
-use crate::protocol::request::OwnedRequest;
-use crate::runtime::{Monotonic, Now};
-use crate::script::{CodeId, Machine};
+use crate::Failure;
+use crate::lua::{CodeId, Machine};
+use crate::pending::Left;
+use crate::session::SessionHandle;
+use crate::table::CommandId;
 
 /// What is running, as error messages name it.
 #[derive(Clone, PartialEq, Eq, Debug)]

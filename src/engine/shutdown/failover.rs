@@ -5,14 +5,14 @@
 
 use std::time::Duration;
 
+use seawall_base::time::Monotonic;
+use seawall_ha::cluster::{Cluster, Health, Member, NodeId};
+use seawall_ha::replication::{Replica, Stage};
 use tracing::{info, warn};
 
 use super::Phase;
-use crate::cluster::{Cluster, Health, Member, NodeId};
-use crate::engine::Engine;
-use crate::engine::pubsub::Space;
-use crate::replication::{Replica, Stage};
-use crate::runtime::Monotonic;
+use crate::Engine;
+use crate::pubsub::Space;
 
 const HELLO_CHANNEL: &[u8] = b"__sentinel__:hello";
 /// How often the request to the sentinels is repeated.

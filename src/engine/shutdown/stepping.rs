@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use seawall_base::time::{Monotonic, Now};
+use seawall_ha::replication::{Replica, Stage};
 use tracing::warn;
 
 use super::{Phase, Safeguards, Shutdown, ShutdownStep, Situation};
-use crate::engine::{Engine, PausePurpose, PauseScope};
-use crate::replication::{Replica, Stage};
-use crate::runtime::{Monotonic, Now};
+use crate::{Engine, PausePurpose, PauseScope};
 
 impl Engine {
     /// A client or a signal asks for a shutdown. From now on writes wait. True if the node has to start a

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::protocol::request::Request;
+
 use super::{ClientTracking, Lasting, Prefix};
-use crate::engine::Engine;
-use crate::engine::command::{Category, Command};
-use crate::engine::session::SessionHandle;
-use crate::protocol::reply::{Reply, Version};
-use crate::protocol::request::Request;
+use crate::Engine;
+use crate::command::{Category, Command};
+use crate::session::SessionHandle;
 
 impl Engine {
     /// A reference to a session that stays unambiguous when the session has ended.
@@ -62,12 +63,7 @@ impl Engine {
 
     /// Remembers the keys that a command has read. Reads of a script count for the client that runs it.
     #[cold]
-    pub(in crate::engine) fn remember_reads(
-        &mut self,
-        client: SessionHandle,
-        command: &Command,
-        request: Request<'_>,
-    ) {
+    pub(crate) fn remember_reads(&mut self, client: SessionHandle, command: &Command, request: Request<'_>) {
         let Some(tracking) = &self.sessions[client].tracking else { return };
         let opted_out =
             if tracking.opt_in { !tracking.caching } else { tracking.opt_out && tracking.caching };
@@ -84,7 +80,7 @@ impl Engine {
     /// Cleans up after a request: resets CLIENT CACHING, which applied only to this request, and keeps the
     /// number of remembered keys within `tracking-table-max-keys`.
     #[cold]
-    pub(in crate::engine) fn tracked_request_ended(&mut self, client: SessionHandle) {
+    pub(crate) fn tracked_request_ended(&mut self, client: SessionHandle) {
         let session = &mut self.sessions[client];
         if let Some(tracking) = &mut session.tracking
             && session.transaction.is_none()
@@ -107,7 +103,7 @@ impl Engine {
     /// Handles the change of a key. Clients that have read it are told now, clients that listen to its prefix
     /// later.
     #[cold]
-    pub(in crate::engine) fn tracked_key_changed(&mut self, key: &[u8], by: Option<SessionHandle>) {
+    pub(crate) fn tracked_key_changed(&mut self, key: &[u8], by: Option<SessionHandle>) {
         self.tracking.note_change(key, by);
         self.invalidate(key, by);
     }
@@ -141,7 +137,7 @@ impl Engine {
 
     /// Tells BCAST clients which keys have changed since the last call.
     #[inline]
-    pub(in crate::engine) fn broadcast_invalidations(&mut self) {
+    pub(crate) fn broadcast_invalidations(&mut self) {
         if self.tracking.changed {
             self.tracking.changed = false;
             self.broadcast_changes();

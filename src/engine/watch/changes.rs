@@ -1,10 +1,11 @@
 //! Clients that watch keys, and changes of those keys.
 
+use seawall_base::time::Now;
+use seawall_data::keyspace::{Database, Key};
+
 use super::{WatchFigures, Watcher};
-use crate::engine::Engine;
-use crate::engine::session::SessionHandle;
-use crate::keyspace::{Database, Key};
-use crate::runtime::Now;
+use crate::Engine;
+use crate::session::SessionHandle;
 
 impl Engine {
     /// The numbers for INFO.
@@ -45,7 +46,7 @@ impl Engine {
     }
 
     /// Whether a key that the client watches has changed or expired.
-    pub(in crate::engine) fn is_watch_broken(&self, client: SessionHandle, now: Now) -> bool {
+    pub(crate) fn is_watch_broken(&self, client: SessionHandle, now: Now) -> bool {
         let watch = &self.sessions[client].watch;
         let has_expired = |place: &&(usize, Box<[u8]>)| {
             !self.watchers.expired(place, client) && self.is_expired(place.0, &place.1, now)
@@ -53,7 +54,7 @@ impl Engine {
         watch.changed || watch.keys.iter().any(|place| has_expired(&place))
     }
 
-    pub(in crate::engine) fn is_expired(&self, db: usize, key: &[u8], now: Now) -> bool {
+    pub(crate) fn is_expired(&self, db: usize, key: &[u8], now: Now) -> bool {
         let key = self.keyspace.hasher().key(key);
         let expiry = self.keyspace.databases[db].get(&key).and_then(|entry| entry.expiry());
         expiry.is_some_and(|expiry_ms| expiry_ms < now.wall.millis())
@@ -61,7 +62,7 @@ impl Engine {
 
     /// Handles the change of a key.
     #[cold]
-    pub(in crate::engine) fn touch_watched(&mut self, db: usize, key: &Key<'_>) {
+    pub(crate) fn touch_watched(&mut self, db: usize, key: &Key<'_>) {
         let is_there = self.keyspace.databases[db].get(key).is_some();
         let mut found = Vec::new();
         self.watchers.touch((db, key.bytes), is_there, &mut self.sessions, &mut found);
@@ -70,7 +71,7 @@ impl Engine {
 
     /// Called before the content of a database is replaced by that of database `by`, or by nothing. All
     /// watched keys in either count as changed, unless they are missing or expired both before and after.
-    pub(in crate::engine) fn touch_watched_database(&mut self, db: usize, by: Option<usize>, now: Now) {
+    pub(crate) fn touch_watched_database(&mut self, db: usize, by: Option<usize>, now: Now) {
         let mut found = Vec::new();
         for key in self.watchers.keys_of(db) {
             let was_there = self.holds(db, &key);
@@ -93,7 +94,7 @@ impl Engine {
         found.into_iter().for_each(|client| self.release_watch(client));
     }
 
-    pub(in crate::engine) fn holds(&self, db: usize, key: &[u8]) -> bool {
+    pub(crate) fn holds(&self, db: usize, key: &[u8]) -> bool {
         let database: &Database = &self.keyspace.databases[db];
         database.get(&self.keyspace.hasher().key(key)).is_some()
     }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::thread::Scope;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_random::{Random, Seeds};
 
 use crate::batches::{AT_SUCCESSION, Answer, Chooser, DATABASES, LIBRARY, Planned};

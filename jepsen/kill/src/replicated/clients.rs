@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::loss::Durability;
 
 use super::records::Records;

@@ -1,12 +1,14 @@
 //! Filters of CLIENT LIST and CLIENT KILL. A connection is selected if it passes all tests of the filter.
 //! `NOT-` in front of an option negates its test, except for SKIPME, MAXAGE and IDLE.
 
+use seawall_base::address::Address;
+use seawall_base::text::number::parse_i64;
+use seawall_base::time::Monotonic;
+use seawall_engine::client_line::flags;
+use seawall_engine::session::{Session, SessionHandle, User};
+use seawall_engine::{Call, Failure, address_text};
+
 use super::list::Kind;
-use crate::engine::client_line::flags;
-use crate::engine::session::{Session, SessionHandle, User};
-use crate::engine::{Call, Failure, address_text};
-use crate::runtime::{Address, Monotonic};
-use crate::text::number::parse_i64;
 
 /// One condition on a connection.
 enum Test<'a> {

@@ -1,8 +1,9 @@
 //! CLIENT HELP.
 
+use seawall_engine::command::{Command, Flag};
+
 use super::subcommand::SUBCOMMAND;
-use crate::commands::help;
-use crate::engine::command::{Command, Flag};
+use crate::help;
 
 pub(super) const HELP: Command = Command {
     name: "client|help",

@@ -1,10 +1,11 @@
 //! CLIENT KILL: closes the connections that a filter selects.
 
+use seawall_engine::command::Command;
+use seawall_engine::session::Closing;
+use seawall_engine::{Call, Failure, Flow};
+
 use super::filter::Filter;
 use super::subcommand::ADMINISTRATIVE;
-use crate::engine::command::Command;
-use crate::engine::session::Closing;
-use crate::engine::{Call, Failure, Flow};
 
 pub(super) const KILL: Command = Command {
     name: "client|kill",

@@ -1,12 +1,13 @@
 //! CLIENT LIST and CLIENT INFO: one line of text for each connection.
 
+use seawall_base::text::number;
+use seawall_config::ClientClass;
+use seawall_engine::command::{Command, Flag};
+use seawall_engine::session::{ClientRole, Session, SessionHandle};
+use seawall_engine::{Call, Failure};
+
 use super::filter::Filter;
 use super::subcommand::{ADMINISTRATIVE, SUBCOMMAND};
-use crate::config::ClientClass;
-use crate::engine::command::{Command, Flag};
-use crate::engine::session::{ClientRole, Session, SessionHandle};
-use crate::engine::{Call, Failure};
-use crate::text::number;
 
 pub(super) const LIST: Command = Command {
     name: "client|list",

@@ -10,7 +10,7 @@ mod subcommand;
 mod tracking;
 mod unblock;
 
-use crate::engine::command::{Command, Group};
+use seawall_engine::command::{Command, Group};
 
 pub(super) const CLIENT: Command = Command {
     name: "client",

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use seawall_base::text::number;
+use seawall_engine::command::Command;
+use seawall_engine::{Call, Failure, PausePurpose, PauseScope};
+
 use super::subcommand::ADMINISTRATIVE;
-use crate::engine::command::Command;
-use crate::engine::{Call, Failure, PausePurpose, PauseScope};
-use crate::text::number;
 
 pub(super) const PAUSE: Command = Command {
     name: "client|pause",

@@ -1,16 +1,17 @@
 //! CLIENT subcommands with which a connection reads and changes its own settings.
 
+use seawall_engine::command::Command;
+use seawall_engine::session::ReplyMode;
+use seawall_engine::{Call, Failure};
+
 use super::subcommand::{ADMINISTRATIVE, SUBCOMMAND};
-use crate::engine::command::Command;
-use crate::engine::session::ReplyMode;
-use crate::engine::{Call, Failure};
 
 /// The error for a client name with characters that would break the output of CLIENT LIST.
-pub(in crate::commands::connection) const NAME_REFUSED: Failure =
+pub(in crate::connection) const NAME_REFUSED: Failure =
     Failure::fixed("ERR Client names cannot contain spaces, newlines or special characters.");
 
 /// Whether a text can be shown in CLIENT LIST: printable ASCII without spaces.
-pub(in crate::commands::connection) fn is_plain(text: &[u8]) -> bool {
+pub(in crate::connection) fn is_plain(text: &[u8]) -> bool {
     text.iter().all(|byte| (b'!'..=b'~').contains(byte))
 }
 

@@ -1,6 +1,6 @@
 //! Common fields of the subcommands of CLIENT.
 
-use crate::engine::command::{Category, Command, Flag, Group};
+use seawall_engine::command::{Category, Command, Flag, Group};
 
 /// Common fields of most subcommands.
 pub(super) const SUBCOMMAND: Command = Command {

@@ -1,10 +1,11 @@
 //! CLIENT TRACKING and related subcommands: invalidation messages for clients that cache keys.
 
+use seawall_base::text::number::parse_i64;
+use seawall_engine::command::{Command, Flag};
+use seawall_engine::tracking::ClientTracking;
+use seawall_engine::{Call, Failure};
+
 use super::subcommand::SUBCOMMAND;
-use crate::engine::command::{Command, Flag};
-use crate::engine::tracking::ClientTracking;
-use crate::engine::{Call, Failure};
-use crate::text::number::parse_i64;
 
 pub(super) const TRACKING: Command = Command {
     name: "client|tracking",

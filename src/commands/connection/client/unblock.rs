@@ -1,8 +1,9 @@
 //! CLIENT UNBLOCK: ends the wait of another client's blocking command.
 
+use seawall_engine::command::Command;
+use seawall_engine::{Call, Failure, Unblocked};
+
 use super::subcommand::ADMINISTRATIVE;
-use crate::engine::command::Command;
-use crate::engine::{Call, Failure, Unblocked};
 
 pub(super) const UNBLOCK: Command = Command {
     name: "client|unblock",

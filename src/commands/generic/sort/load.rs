@@ -1,9 +1,10 @@
 //! Reads the elements that SORT works on.
 
+use seawall_data::keyspace::{Item, ListRef, ObjectRef, SetRef, SortedSetRef, Value, View};
+use seawall_data::types::list::End;
+use seawall_engine::{Call, Failure};
+
 use super::options::Options;
-use crate::engine::{Call, Failure};
-use crate::keyspace::{Item, ListRef, ObjectRef, SetRef, SortedSetRef, Value, View};
-use crate::types::list::End;
 
 /// The elements, as bytes.
 pub(super) struct Loaded {

@@ -1,7 +1,7 @@
 //! Reads values of other keys. Their names come from a pattern whose `*` is replaced by an element.
 
-use crate::engine::Call;
-use crate::keyspace::{ObjectRef, Value};
+use seawall_data::keyspace::{ObjectRef, Value};
+use seawall_engine::Call;
 
 /// Resolves a BY or GET pattern for an element. `#` is the element itself, `prefix*` a string, and
 /// `prefix*->field` a field of a hash.

@@ -9,12 +9,12 @@ mod lookup;
 mod options;
 mod order;
 
-use crate::engine::command::{Begin, Category, Command, Find, Flag, Group, KeySpec};
-use crate::engine::key_flags::{ACCESS, KeyFlags, OW, RO, UPDATE};
-use crate::engine::{Call, Class, Failure};
-use crate::keyspace::List;
-use crate::types::list::{End, Limits};
 use options::Options;
+use seawall_data::keyspace::List;
+use seawall_data::types::list::{End, Limits};
+use seawall_engine::command::{Begin, Category, Command, Find, Flag, Group, KeySpec};
+use seawall_engine::key_flags::{ACCESS, KeyFlags, OW, RO, UPDATE};
+use seawall_engine::{Call, Class, Failure};
 
 /// The keys that BY, GET and STORE refer to. Their names are known only when the command runs.
 const HIDDEN: KeySpec =

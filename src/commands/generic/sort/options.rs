@@ -1,7 +1,7 @@
 //! The options of SORT.
 
-use crate::engine::{Call, Failure};
-use crate::keyspace::key::{hash_slot, hash_tag};
+use seawall_data::keyspace::key::{hash_slot, hash_tag};
+use seawall_engine::{Call, Failure};
 
 /// The options of a SORT request.
 pub(super) struct Options<'a> {

@@ -2,11 +2,12 @@
 
 use std::cmp::Ordering;
 
+use seawall_base::text::float::parse_f64;
+use seawall_engine::{Call, Failure};
+
 use super::load::Loaded;
 use super::lookup::by_pattern;
 use super::options::Options;
-use crate::engine::{Call, Failure};
-use crate::text::float::parse_f64;
 
 const NOT_NUMBERS: Failure = Failure::fixed("ERR One or more scores can't be converted into double");
 

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::acl::{DEFAULT, User, is_word};
-use crate::engine::{Call, Failure, Flow, Job};
+use seawall_config::acl::{DEFAULT, User, is_word};
+use seawall_engine::{Call, Failure, Flow, Job};
 
 const NO_FILE: Failure = Failure::fixed(
     "ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER \

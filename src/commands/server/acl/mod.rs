@@ -3,10 +3,11 @@
 mod changes;
 mod views;
 
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::{Call, Failure};
+
 use super::config::ON_ALL_NODES;
-use crate::commands::help;
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::{Call, Failure};
+use crate::help;
 
 pub(super) const ACL: Command = Command {
     name: "acl",

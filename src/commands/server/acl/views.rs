@@ -1,10 +1,10 @@
 //! The subcommands that describe users, and what they were or would be denied.
 
-use crate::acl::Selector;
-use crate::acl::log::Entry;
-use crate::engine::{Call, Failure};
-use crate::protocol::reply::Reply;
-use crate::protocol::request::OwnedRequest;
+use seawall_base::protocol::reply::Reply;
+use seawall_base::protocol::request::OwnedRequest;
+use seawall_config::acl::Selector;
+use seawall_config::acl::log::Entry;
+use seawall_engine::{Call, Failure};
 
 /// The number of entries that ACL LOG returns by default.
 const LOG_ENTRIES: usize = 10;
@@ -33,7 +33,7 @@ pub(super) fn getuser(call: &mut Call<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-fn write_user(reply: &mut Reply<'_>, user: &crate::acl::User) {
+fn write_user(reply: &mut Reply<'_>, user: &seawall_config::acl::User) {
     reply.map(3 + field_count(&user.root));
     reply.bulk(b"flags");
     reply.set(user.flags().len());

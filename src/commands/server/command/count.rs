@@ -1,8 +1,9 @@
 //! COMMAND COUNT.
 
+use seawall_engine::command::Command;
+use seawall_engine::{Call, Failure};
+
 use super::subcommand::SUBCOMMAND;
-use crate::engine::command::Command;
-use crate::engine::{Call, Failure};
 
 pub(super) const COUNT: Command = Command {
     name: "command|count",

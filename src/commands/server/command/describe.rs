@@ -1,10 +1,11 @@
 //! COMMAND and COMMAND INFO. Each command is described by an array of ten elements.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_engine::command::{Begin, Command, Find, Flag, KeySpec};
+use seawall_engine::{Call, Failure, KeyRange};
+
 use super::lookup::find;
 use super::subcommand::SUBCOMMAND;
-use crate::engine::command::{Begin, Command, Find, Flag, KeySpec};
-use crate::engine::{Call, Failure, KeyRange};
-use crate::protocol::reply::Reply;
 
 pub(super) const INFO: Command = Command {
     name: "command|info",

@@ -1,11 +1,12 @@
 //! COMMAND DOCS: the documentation of commands, with a tree of their arguments.
 
+use seawall_base::protocol::reply::Reply;
+use seawall_engine::command::Command;
+use seawall_engine::{Call, Failure};
+
 use super::lookup::find;
 use super::subcommand::SUBCOMMAND;
 use super::syntax::{Argument, Kind, parse};
-use crate::engine::command::Command;
-use crate::engine::{Call, Failure};
-use crate::protocol::reply::Reply;
 
 pub(super) const DOCS: Command = Command {
     name: "command|docs",

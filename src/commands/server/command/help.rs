@@ -1,8 +1,9 @@
 //! COMMAND HELP.
 
+use seawall_engine::command::Command;
+
 use super::subcommand::SUBCOMMAND;
-use crate::commands::help;
-use crate::engine::command::Command;
+use crate::help;
 
 pub(super) const HELP: Command = Command {
     name: "command|help",

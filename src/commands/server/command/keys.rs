@@ -1,12 +1,13 @@
 //! COMMAND GETKEYS and COMMAND GETKEYSANDFLAGS: which arguments of a given request are keys.
 
+use seawall_base::protocol::request::{OwnedRequest, Request};
+use seawall_engine::command::{Command, Flag};
+use seawall_engine::key_flags::{KeyFlags, NOT_KEY};
+use seawall_engine::table::CommandTable;
+use seawall_engine::{Call, Failure};
+
 use super::describe::write_set;
 use super::subcommand::SUBCOMMAND;
-use crate::engine::command::{Command, Flag};
-use crate::engine::key_flags::{KeyFlags, NOT_KEY};
-use crate::engine::table::CommandTable;
-use crate::engine::{Call, Failure};
-use crate::protocol::request::{OwnedRequest, Request};
 
 pub(super) const GETKEYS: Command = Command {
     name: "command|getkeys",

@@ -1,9 +1,10 @@
 //! COMMAND LIST: the names of commands, optionally filtered.
 
+use seawall_base::text::{Case, matches};
+use seawall_engine::command::{Category, Command};
+use seawall_engine::{Call, Failure};
+
 use super::subcommand::SUBCOMMAND;
-use crate::engine::command::{Category, Command};
-use crate::engine::{Call, Failure};
-use crate::text::{Case, matches};
 
 pub(super) const LIST: Command = Command {
     name: "command|list",

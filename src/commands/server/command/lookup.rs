@@ -1,6 +1,6 @@
 //! Looks up the commands that a request names.
 
-use crate::engine::table::{CommandId, CommandTable};
+use seawall_engine::table::{CommandId, CommandTable};
 
 /// Finds a command by its full name, such as `get` or `config|get`.
 pub(super) fn find(table: &CommandTable, name: &[u8]) -> Option<CommandId> {

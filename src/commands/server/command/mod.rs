@@ -10,9 +10,8 @@ mod lookup;
 mod subcommand;
 mod syntax;
 
+use seawall_engine::command::Command;
 use subcommand::SUBCOMMAND;
-
-use crate::engine::command::Command;
 
 pub(super) const COMMAND: Command = Command {
     name: "command",

@@ -1,6 +1,6 @@
 //! Common fields of COMMAND and its subcommands.
 
-use crate::engine::command::{Category, Command, Flag, Group};
+use seawall_engine::command::{Category, Command, Flag, Group};
 
 /// Common fields of most subcommands.
 pub(super) const SUBCOMMAND: Command = Command {

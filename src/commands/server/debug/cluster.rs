@@ -1,7 +1,7 @@
 //! DEBUG subcommands that disturb the cluster bus.
 
-use crate::cluster::{Cluster, Link};
-use crate::engine::{Call, Failure};
+use seawall_engine::{Call, Failure};
+use seawall_ha::cluster::{Cluster, Link};
 
 pub(super) fn drop_messages(call: &mut Call<'_>) -> Result<(), Failure> {
     cluster(call)?.dropped_kind = u16::try_from(call.integer(2)?).ok();

@@ -2,21 +2,21 @@
 
 use std::time::Duration;
 
+use seawall_base::text;
+use seawall_base::text::pattern::{Case, matches};
+use seawall_base::text::quote::write_quoted;
+use seawall_data::keyspace::{ObjectRef, Value};
+use seawall_engine::effects::Audience;
+use seawall_engine::{Call, Failure, Flow, Job, Reload};
 use tracing::{info, warn};
 
 use super::is_nonzero;
-use crate::commands::server::config;
-use crate::engine::effects::Audience;
-use crate::engine::{Call, Failure, Flow, Job, Reload};
-use crate::keyspace::{ObjectRef, Value};
-use crate::text;
-use crate::text::pattern::{Case, matches};
-use crate::text::quote::write_quoted;
+use crate::server::config;
 
 /// Handles a subcommand with an argument 0 or 1: passes it to `switch` and replies with OK.
 pub(super) fn switch(
     call: &mut Call<'_>,
-    switch: fn(&mut crate::engine::Engine, bool),
+    switch: fn(&mut seawall_engine::Engine, bool),
 ) -> Result<(), Failure> {
     let on = is_nonzero(call.arg(2));
     switch(call.engine, on);

@@ -8,10 +8,11 @@ mod hooks;
 mod samples;
 mod values;
 
-use crate::commands::help;
-use crate::engine::command::Handler;
-use crate::engine::command::{Command, Flag, Group};
-use crate::engine::{Call, Failure};
+use seawall_engine::command::Handler;
+use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::{Call, Failure};
+
+use crate::help;
 
 pub(super) const DEBUG: Command = Command {
     name: "debug",

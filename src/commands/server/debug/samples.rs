@@ -1,7 +1,7 @@
 //! DEBUG PROTOCOL: a sample reply of each RESP3 type.
 
-use crate::engine::{Call, Failure};
-use crate::protocol::reply::Version;
+use seawall_base::protocol::reply::Version;
+use seawall_engine::{Call, Failure};
 
 /// The sample that Redis returns. It is not meant to be π, which the lint would suggest.
 #[expect(clippy::approx_constant)]

@@ -1,9 +1,9 @@
 //! DEBUG subcommands about keys: how values are stored, digests of the data, and sample keys.
 
-use crate::engine::{Call, Failure};
-use crate::keyspace::digest::value_digest;
-use crate::keyspace::{Entry, NewValue, Value};
-use crate::text;
+use seawall_base::text;
+use seawall_data::keyspace::digest::value_digest;
+use seawall_data::keyspace::{Entry, NewValue, Value};
+use seawall_engine::{Call, Failure};
 
 fn hexadecimal(sum: &[u8]) -> String {
     sum.iter().map(|byte| format!("{byte:02x}")).collect()

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use crate::stats::Series;
+use seawall_engine::stats::Series;
 
 /// The height of the columns in lines.
 const ROWS: u64 = 4;

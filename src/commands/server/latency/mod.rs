@@ -3,10 +3,11 @@
 mod graph;
 mod report;
 
-use crate::commands::help;
-use crate::engine::command::{Command, Flag, Group};
-use crate::engine::{Call, Failure};
-use crate::stats::Durations;
+use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::stats::Durations;
+use seawall_engine::{Call, Failure};
+
+use crate::help;
 
 pub(super) const LATENCY: Command = Command {
     name: "latency",
@@ -173,7 +174,7 @@ fn histogram(call: &mut Call<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-fn write_histogram(reply: &mut crate::protocol::reply::Reply<'_>, durations: &Durations) {
+fn write_histogram(reply: &mut seawall_base::protocol::reply::Reply<'_>, durations: &Durations) {
     let limits = durations.cumulative();
     reply.map(2);
     reply.bulk(b"calls");

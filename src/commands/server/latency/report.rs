@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use crate::engine::Engine;
-use crate::stats::Series;
+use seawall_engine::Engine;
+use seawall_engine::stats::Series;
 
 /// Writes the report on all events.
 pub(super) fn write(engine: &Engine) -> String {

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::{Call, Failure};
-use crate::replication::{Failover, Stage};
-use crate::text::number::parse_i64;
+use seawall_base::text::number::parse_i64;
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::{Call, Failure};
+use seawall_ha::replication::{Failover, Stage};
 
-pub(in crate::commands::server) const FAILOVER: Command = Command {
+pub(in crate::server) const FAILOVER: Command = Command {
     name: "failover",
     arity: -1,
     flags: &[Flag::Admin, Flag::NoScript, Flag::Stale],

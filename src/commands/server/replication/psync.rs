@@ -1,11 +1,10 @@
 //! PSYNC and SYNC: a replica asks for the replication stream.
 
+use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::session::ClientRole;
+use seawall_engine::{Call, Failure, Flow, address_text};
+use seawall_ha::replication::{Answer, Refusal, ReplicationId};
 use tracing::{info, warn};
-
-use crate::engine::command::{Command, Flag, Group};
-use crate::engine::session::ClientRole;
-use crate::engine::{Call, Failure, Flow, address_text};
-use crate::replication::{Answer, Refusal, ReplicationId};
 
 const BASE: Command = Command {
     flags: &[Flag::Admin, Flag::NoScript, Flag::NoAsyncLoading, Flag::NoMulti],
@@ -13,7 +12,7 @@ const BASE: Command = Command {
     ..Command::DEFAULT
 };
 
-pub(in crate::commands::server) const PSYNC: Command = Command {
+pub(in crate::server) const PSYNC: Command = Command {
     name: "psync",
     arity: -3,
     since: "2.8.0",
@@ -23,7 +22,7 @@ pub(in crate::commands::server) const PSYNC: Command = Command {
     ..BASE
 };
 
-pub(in crate::commands::server) const SYNC: Command = Command {
+pub(in crate::server) const SYNC: Command = Command {
     name: "sync",
     arity: 1,
     summary: "Requests a full resync (internal command of old replicas).",
@@ -57,7 +56,7 @@ fn may_ask(call: &mut Call<'_>) -> Result<bool, Failure> {
 }
 
 /// Handles `PSYNC ... FAILOVER`: a primary asks this replica to take over its role, and then becomes its
-/// replica (see [`crate::replication::Failover`]).
+/// replica (see [`seawall_ha::replication::Failover`]).
 fn take_over(call: &mut Call<'_>) -> Result<(), Failure> {
     call.refuse_in_cluster("ERR FAILOVER not allowed in cluster mode.")?;
     if !call.engine.replication.is_replica() {

@@ -1,13 +1,13 @@
 //! REPLCONF: a replica describes itself and acknowledges what it has received.
 
-use crate::config::RdbCompatibility;
-use crate::dump::{self, VERSION_8_8, VERSION_MIN, Version};
-use crate::engine::command::{Command, Flag, Group};
-use crate::engine::session::ClientRole;
-use crate::engine::{Call, Failure};
-use crate::replication::Parts;
-use crate::text::number::parse_i64;
-use crate::text::quote::split_args;
+use seawall_base::text::number::parse_i64;
+use seawall_base::text::quote::split_args;
+use seawall_config::RdbCompatibility;
+use seawall_data::dump::{self, VERSION_8_8, VERSION_MIN, Version};
+use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::session::ClientRole;
+use seawall_engine::{Call, Failure};
+use seawall_ha::replication::Parts;
 
 /// Addresses of this length or more are refused.
 const ADDRESS_BYTES_MAX: usize = 256;
@@ -15,7 +15,7 @@ const ADDRESS_BYTES_MAX: usize = 256;
 /// server send it.
 const READS_RDB: &[u8] = b"rdb-";
 
-pub(in crate::commands::server) const REPLCONF: Command = Command {
+pub(in crate::server) const REPLCONF: Command = Command {
     name: "replconf",
     arity: -1,
     flags: &[Flag::Admin, Flag::NoScript, Flag::Loading, Flag::Stale, Flag::AllowBusy],
@@ -55,7 +55,7 @@ fn replconf(call: &mut Call<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-fn replica<'c>(call: &'c mut Call<'_>) -> &'c mut crate::replication::Replica {
+fn replica<'c>(call: &'c mut Call<'_>) -> &'c mut seawall_ha::replication::Replica {
     let (client, now) = (call.client, call.now);
     call.engine.replica_mut(client, now)
 }

@@ -1,10 +1,10 @@
 //! REPLICAOF and SLAVEOF: make this node a replica, or a primary.
 
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::{Call, Failure, Flow, Job};
-use crate::text::number::parse_i64;
+use seawall_base::text::number::parse_i64;
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::{Call, Failure, Flow, Job};
 
-pub(in crate::commands::server) const REPLICAOF: Command = Command {
+pub(in crate::server) const REPLICAOF: Command = Command {
     name: "replicaof",
     arity: 3,
     flags: &[Flag::Admin, Flag::NoScript, Flag::Stale, Flag::NoAsyncLoading],
@@ -17,7 +17,7 @@ pub(in crate::commands::server) const REPLICAOF: Command = Command {
     ..Command::DEFAULT
 };
 
-pub(in crate::commands::server) const SLAVEOF: Command = Command {
+pub(in crate::server) const SLAVEOF: Command = Command {
     name: "slaveof",
     since: "1.0.0",
     summary: "Makes this server a replica of another, or promotes it to primary (old name of REPLICAOF).",

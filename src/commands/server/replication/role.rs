@@ -1,10 +1,10 @@
 //! ROLE: the node's role in replication.
 
-use crate::engine::command::{Category, Command, Flag, Group};
-use crate::engine::{Call, Failure};
-use crate::replication::{Replica, Upstream};
+use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::{Call, Failure};
+use seawall_ha::replication::{Replica, Upstream};
 
-pub(in crate::commands::server) const ROLE: Command = Command {
+pub(in crate::server) const ROLE: Command = Command {
     name: "role",
     arity: 1,
     flags: &[Flag::NoScript, Flag::Loading, Flag::Stale, Flag::Fast],

@@ -1,12 +1,13 @@
 //! Keys to which clients of a writable replica gave a TTL. The primary does not know about them, so the
 //! replica removes them itself.
 
-use crate::engine::Engine;
-use crate::engine::command::Flag;
-use crate::engine::session::SessionHandle;
-use crate::engine::table::CommandId;
-use crate::protocol::request::Request;
-use crate::runtime::Now;
+use seawall_base::protocol::request::Request;
+use seawall_base::time::Now;
+
+use crate::Engine;
+use crate::command::Flag;
+use crate::session::SessionHandle;
+use crate::table::CommandId;
 
 /// How many keys one step checks.
 const STEP: usize = 64;
@@ -21,12 +22,7 @@ impl super::Following {
 impl Engine {
     /// Called after a client of a writable replica has written. Notes which of the keys have a TTL.
     #[cold]
-    pub(in crate::engine) fn note_own_expiries(
-        &mut self,
-        client: SessionHandle,
-        request: Request<'_>,
-        id: CommandId,
-    ) {
+    pub(crate) fn note_own_expiries(&mut self, client: SessionHandle, request: Request<'_>, id: CommandId) {
         let db = self.sessions[client].db;
         let row = self.table.row(id);
         if !row.has(Flag::Write) {
@@ -44,7 +40,7 @@ impl Engine {
     }
 
     /// Removes expired keys to which clients of this replica gave a TTL. Returns how many.
-    pub(in crate::engine) fn expire_own_step(&mut self, now: Now) -> usize {
+    pub(crate) fn expire_own_step(&mut self, now: Now) -> usize {
         let some: Vec<(usize, Vec<u8>)> = self.following.own_expiries.iter().take(STEP).cloned().collect();
         let mut removed = 0;
         self.effects.begin();

@@ -8,7 +8,7 @@
 //!
 //! A replica applies the stream of its primary exactly. Meanwhile no key counts as expired, nothing is
 //! evicted or refused, and no command blocks. Each atomic batch is applied as a whole, and the offset
-//! advances in the same step ([`Engine::apply`](crate::engine::Engine::apply)).
+//! advances in the same step ([`Engine::apply`](crate::Engine::apply)).
 //!
 //! Only the primary expires keys. A replica hides an expired key, and deletes it when the primary replicates
 //! the DEL. The exception are keys to which clients of a writable replica gave a TTL, since the primary does
@@ -37,10 +37,11 @@ pub use sync::{Glimpse, Instead};
 
 use std::collections::BTreeSet;
 
-use crate::engine::Failure;
-use crate::engine::persistence::Position;
-use crate::keyspace::Keyspace;
-use crate::replication::ReplicationId;
+use seawall_data::keyspace::Keyspace;
+use seawall_ha::replication::ReplicationId;
+
+use crate::Failure;
+use crate::persistence::Position;
 
 /// What a file contains about its replication ID, offset and origin, as far as it has been read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -55,9 +56,9 @@ struct Said {
 #[derive(Debug, Default)]
 pub struct ScriptTrace {
     /// The first command whose reply may differ from the original one, and its error.
-    pub(in crate::engine) obstacle: Option<(String, Failure)>,
+    pub(crate) obstacle: Option<(String, Failure)>,
     /// The script has published messages, which may be the only reason why it was replicated.
-    pub(in crate::engine) has_published: bool,
+    pub(crate) has_published: bool,
 }
 
 /// What a replica needs beside the data.
@@ -76,7 +77,7 @@ pub struct Following {
     /// Keys to which clients of this replica gave a TTL.
     own_expiries: BTreeSet<(usize, Vec<u8>)>,
     /// What a script that is being applied has met.
-    pub(in crate::engine) script: ScriptTrace,
+    pub(crate) script: ScriptTrace,
     /// Whether this node has had a link to a primary since it became a replica.
     pub was_linked: bool,
     /// Bytes received from primaries.

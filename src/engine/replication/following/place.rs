@@ -1,10 +1,11 @@
 //! The replication ID and offset after a restart. An RDB file has them in AUX fields, and an AOF in its last
 //! line if the node ended cleanly. RDB files and AOF bases in RDB format also name the data's origin.
 
+use seawall_ha::replication::{Backlog, ReplicationId, Upstream};
+
 use super::Said;
-use crate::engine::Engine;
-use crate::engine::persistence::Position;
-use crate::replication::{Backlog, ReplicationId, Upstream};
+use crate::Engine;
+use crate::persistence::Position;
 
 impl Engine {
     /// Notes a field about the replication stream from a file that is loaded.

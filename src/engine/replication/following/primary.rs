@@ -1,13 +1,13 @@
 //! REPLICAOF, promotion, the state of the link, and what a replica must not do.
 
+use seawall_base::time::{Monotonic, Now};
+use seawall_ha::replication::{Backlog, Link, ReplicationId, Upstream};
 use tracing::info;
 
-use crate::engine::Engine;
-use crate::engine::blocking::Unblocked;
-use crate::engine::replication::ReplicationFaults;
-use crate::engine::session::{Closing, SessionHandle};
-use crate::replication::{Backlog, Link, ReplicationId, Upstream};
-use crate::runtime::{Monotonic, Now};
+use crate::Engine;
+use crate::blocking::Unblocked;
+use crate::replication::ReplicationFaults;
+use crate::session::{Closing, SessionHandle};
 
 impl Engine {
     /// REPLICAOF: follows this primary from now on. All effects must have been handed over. False if this
@@ -160,19 +160,19 @@ impl Engine {
 
     /// Whether expired keys are only hidden, since the primary will replicate a DEL.
     #[inline]
-    pub(in crate::engine) fn hides_expired(&self) -> bool {
+    pub(crate) fn hides_expired(&self) -> bool {
         self.replication.is_replica() && !self.replication.faults.expires_as_replica
     }
 
     /// Whether writes of clients are refused (`replica-read-only`).
     #[inline]
-    pub(in crate::engine) fn is_read_only(&self) -> bool {
+    pub(crate) fn is_read_only(&self) -> bool {
         self.replication.is_replica() && self.config.replica_read_only
     }
 
     /// Whether this node never evicts keys, since its primary does (`replica-ignore-maxmemory`).
     #[inline]
-    pub(in crate::engine) fn leaves_memory_to_primary(&self) -> bool {
+    pub(crate) fn leaves_memory_to_primary(&self) -> bool {
         self.replication.is_replica()
             && self.config.replica_ignore_maxmemory
             && !self.replication.faults.evicts_as_replica
@@ -180,7 +180,7 @@ impl Engine {
 
     /// Whether the data may be stale and must not be shown (`replica-serve-stale-data no`).
     #[inline]
-    pub(in crate::engine) fn is_master_down(&self) -> bool {
+    pub(crate) fn is_master_down(&self) -> bool {
         !self.config.replica_serve_stale_data
             && self.replication.upstream.as_ref().is_some_and(|upstream| !upstream.is_connected())
     }

@@ -6,12 +6,12 @@
 
 use std::time::Duration;
 
+use seawall_base::time::Monotonic;
+use seawall_ha::replication::{ReplicationId, Start};
 use tracing::warn;
 
 use super::Glimpse;
-use crate::engine::Engine;
-use crate::replication::{ReplicationId, Start};
-use crate::runtime::Monotonic;
+use crate::Engine;
 
 /// A replica that connects later than this after the primary's start accepts its snapshot.
 const BEGINS_WITHIN: Duration = Duration::from_secs(10);

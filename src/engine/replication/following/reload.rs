@@ -4,10 +4,11 @@
 //! An RDB file is loaded beside the data, as a replica may load its primary's snapshot. An AOF consists of
 //! commands, so a second engine runs them. In both cases a file that cannot be read changes nothing.
 
-use crate::engine::flow::Reload;
-use crate::engine::{Engine, Existing, Failure, PausePurpose};
-use crate::keyspace::{Database, Keyspace};
-use crate::runtime::Now;
+use seawall_base::time::Now;
+use seawall_data::keyspace::{Database, Keyspace};
+
+use crate::flow::Reload;
+use crate::{Engine, Existing, Failure, PausePurpose};
 
 const TWICE: Failure = Failure::fixed("ERR Error trying to load the RDB dump: a key already exists");
 

@@ -1,8 +1,9 @@
 //! Applies the replication stream of the primary.
 
-use crate::engine::Engine;
-use crate::engine::session::{ClientRole, Session, SessionHandle};
-use crate::runtime::Now;
+use seawall_base::time::Now;
+
+use crate::Engine;
+use crate::session::{ClientRole, Session, SessionHandle};
 
 impl Engine {
     /// Begins to apply the stream, with this session.

@@ -3,10 +3,11 @@
 //! From the moment at which the old data is dropped until the snapshot is complete, the node has no valid
 //! replication ID and offset.
 
-use crate::engine::{Engine, Existing, Failure};
-use crate::keyspace::Keyspace;
-use crate::replication::{Backlog, ReplicationId, Start};
-use crate::runtime::Now;
+use seawall_base::time::Now;
+use seawall_data::keyspace::Keyspace;
+use seawall_ha::replication::{Backlog, ReplicationId, Start};
+
+use crate::{Engine, Existing, Failure};
 
 /// What happens to the old data while a snapshot is loaded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -24,7 +25,7 @@ pub enum Instead {
 pub struct Glimpse {
     /// The snapshot contains no keys.
     pub is_empty: bool,
-    /// The data's origin, if the snapshot names it ([`crate::engine::replication::Replication::origin`]).
+    /// The data's origin, if the snapshot names it ([`crate::replication::Replication::origin`]).
     pub origin: Option<ReplicationId>,
     /// How the primary has started, if the snapshot tells.
     pub start: Option<Start>,

@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
+use seawall_base::address::Address;
+use seawall_base::time::{Monotonic, Now};
+use seawall_config::OutputLimit;
+use seawall_ha::replication::{Answer, Parts, Replica, ReplicationId, Stage, flow_control, good};
+
 use super::Lost;
-use crate::config::OutputLimit;
-use crate::engine::Engine;
-use crate::engine::replication::Replication;
-use crate::engine::session::{ClientRole, Closing, SessionHandle};
-use crate::replication::{Answer, Parts, Replica, ReplicationId, Stage, flow_control, good};
-use crate::runtime::{Address, Monotonic, Now};
+use crate::Engine;
+use crate::replication::Replication;
+use crate::session::{ClientRole, Closing, SessionHandle};
 
 /// How long a writer waits before it is checked again whether it may continue.
 const WRITERS_WAIT: Duration = Duration::from_millis(20);
@@ -178,7 +180,7 @@ impl Engine {
 
     /// Until when a writer has to wait for replicas. `None` if it need not wait.
     #[inline]
-    pub(in crate::engine) fn writers_wait(&mut self, now: Now) -> Option<Monotonic> {
+    pub(crate) fn writers_wait(&mut self, now: Now) -> Option<Monotonic> {
         if !self.replication.holds_writers() {
             return None;
         }

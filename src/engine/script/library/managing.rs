@@ -1,10 +1,10 @@
 //! Loading, replacing and deleting libraries.
 
 use super::{Existing, Library};
-use crate::engine::script::flags::{Shebang, library_name};
-use crate::engine::script::running::{Kind, Runnable};
-use crate::engine::{Engine, Failure};
-use crate::script::{LibraryFunction, Outcome};
+use crate::lua::{LibraryFunction, Outcome};
+use crate::script::flags::{Shebang, library_name};
+use crate::script::running::{Kind, Runnable};
+use crate::{Engine, Failure};
 
 impl Engine {
     /// Loads a library and returns its name.

@@ -1,0 +1,10 @@
+//! What every other crate of Seawall stands on, and all that a tool needs to talk to a server.
+
+pub mod address;
+pub mod hash_slot;
+pub mod process;
+pub mod protocol;
+pub mod saves;
+pub mod text;
+pub mod thresholds;
+pub mod time;

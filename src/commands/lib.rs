@@ -1,0 +1,56 @@
+//! The commands, with one folder for each group of the Redis documentation. A command's declaration (a
+//! [`Command`] constant) stands beside its handler, and each group lists its commands in a constant
+//! `COMMANDS`.
+//!
+//! Handlers never wait and never see a socket.
+
+pub mod bitmap;
+mod chance;
+pub mod cluster;
+pub mod connection;
+mod expiry;
+pub mod generic;
+pub mod geo;
+pub mod hash;
+mod help;
+pub mod hyperloglog;
+pub mod list;
+mod newer;
+pub mod pubsub;
+pub mod scripting;
+pub mod sentinel;
+pub mod server;
+pub mod set;
+pub mod sorted_set;
+pub mod stream;
+pub mod string;
+mod timeout;
+pub mod transaction;
+
+use seawall_engine::command::Command;
+use seawall_engine::table::CommandTable;
+
+/// The commands of all groups.
+pub const GROUPS: &[&[Command]] = &[
+    string::COMMANDS,
+    generic::COMMANDS,
+    list::COMMANDS,
+    set::COMMANDS,
+    hash::COMMANDS,
+    sorted_set::COMMANDS,
+    stream::COMMANDS,
+    bitmap::COMMANDS,
+    hyperloglog::COMMANDS,
+    geo::COMMANDS,
+    pubsub::COMMANDS,
+    transaction::COMMANDS,
+    scripting::COMMANDS,
+    connection::COMMANDS,
+    cluster::COMMANDS,
+    server::COMMANDS,
+];
+
+/// The command table that a production node uses. Simulated nodes may get another one.
+pub fn table() -> CommandTable {
+    CommandTable::new(GROUPS)
+}

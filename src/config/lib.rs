@@ -1,0 +1,51 @@
+//! Configuration: parameters with names, types and defaults; redis.conf; CONFIG GET, SET and REWRITE.
+//!
+//! Every parameter is declared once, in a row of [`rows`]. Its [`kinds::Kind`] turns the given words into a
+//! canonical
+//! text, which CONFIG GET shows. A parameter that the server acts on also has a typed field in [`Settings`].
+//! All others
+//! are kept as text.
+//!
+//! Every parameter always has a valid value. Nothing here reads a file, a clock or the system. So whether a
+//! port is free,
+//! or a renamed command exists, is checked elsewhere.
+pub mod acl;
+pub mod arguments;
+mod bus;
+mod checks;
+mod cluster;
+pub mod error;
+mod file;
+pub mod kinds;
+mod lists;
+pub mod parameter_value;
+mod rewrite;
+mod roles;
+pub mod row;
+pub mod rows;
+pub mod sentinel;
+pub mod settings;
+mod store;
+mod threads;
+mod thresholds;
+mod tls;
+mod user;
+mod user_lines;
+pub mod values;
+
+pub use arguments::{Sources, Startup};
+pub use cluster::ClusterSettings;
+pub use error::{ConfigError, Place, SetError, Warning};
+pub use file::Include;
+pub use file::is_variable;
+pub use row::Apply;
+pub use sentinel::{SentinelDirective, SentinelLine};
+pub use settings::Settings;
+pub use store::{Changed, Changes, Config, Rename};
+pub use tls::{KeyFiles, TlsSettings};
+pub use values::{
+    AppendFsync, CertificateUser, ChannelsDefault, ClientCertificates, ClientClass, DisklessLoad,
+    EndpointType, FileMode, KeyspaceEvents, LogLevel, MaxmemoryPolicy, MemoryShare, OomScoreAdj,
+    OomScoreAdjValues, OutputLimit, OutputLimits, Percentiles, Permission, RdbCompatibility, SavePoint,
+    SavePoints, Secret, Supervised,
+};

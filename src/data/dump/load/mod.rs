@@ -1,0 +1,115 @@
+//! Reading values. The bytes may come from anywhere, so everything is checked. Malformed values are refused.
+
+mod counts;
+mod hash;
+mod list;
+mod old;
+mod pack;
+mod set;
+mod sorted_set;
+mod stream;
+mod template;
+
+use std::borrow::Cow;
+
+pub use self::template::Templates;
+use super::form::Form;
+use super::limits::Limits;
+use super::reader::Reader;
+use crate::types::Object;
+use seawall_base::text::number::parse_i64;
+
+/// A value that was read.
+#[derive(Debug)]
+pub enum Loaded<'a> {
+    /// A string that is an integer in canonical form.
+    Int(i64),
+    /// Any other string.
+    Text(Cow<'a, [u8]>),
+    /// A value that is not a string. It has at least one element, unless it is a stream.
+    Object(Object),
+}
+
+/// The result of reading the beginning of a value.
+#[derive(Debug)]
+pub enum Begun<'a> {
+    /// The value is complete.
+    Whole(Loaded<'a>),
+    /// The elements of the value follow.
+    Partly(Building),
+}
+
+/// A value whose elements are being read. They do not have to be in memory all at once.
+#[derive(Debug)]
+pub struct Building(Kind);
+
+#[derive(Debug)]
+enum Kind {
+    List(list::Building),
+    Set(set::Building),
+    SortedSet(sorted_set::Building),
+    Hash(hash::Building),
+    Stream(Box<stream::Building>),
+}
+
+/// Reads a value in this form. `None` if the bytes are malformed. The limits decide how the value is stored.
+pub fn value<'a>(form: Form, from: &mut Reader<'a>, limits: &Limits) -> Option<Loaded<'a>> {
+    match begin(form, from, limits)? {
+        Begun::Whole(loaded) => Some(loaded),
+        Begun::Partly(mut building) => building.go_on(from, limits).map(Loaded::Object),
+    }
+}
+
+/// Reads the beginning of a value in this form. If the value is written as a single text, this reads all of
+/// it.
+pub fn begin<'a>(form: Form, from: &mut Reader<'a>, limits: &Limits) -> Option<Begun<'a>> {
+    let whole = match form {
+        Form::Text => return from.text().map(string).map(Begun::Whole),
+        Form::ListZiplist => Object::List(list::ziplist(from, limits)?),
+        Form::SetIntset => Object::Set(set::intset(from, limits)?),
+        Form::SetListpack => Object::Set(set::listpack(from, limits)?),
+        Form::SortedSetZiplist => Object::SortedSet(sorted_set::ziplist(from, limits)?),
+        Form::SortedSetListpack => Object::SortedSet(sorted_set::listpack(from, limits)?),
+        Form::HashZipmap => Object::Hash(hash::zipmap(from, limits)?),
+        Form::HashZiplist => Object::Hash(hash::ziplist(from, limits)?),
+        Form::HashListpack => Object::Hash(hash::listpack(from, limits)?),
+        Form::HashTimedListpack => Object::Hash(hash::timed_listpack(from, limits)?),
+        _ if form.has_template() => Object::Hash(Templates::default().hash(form, from, limits)?),
+        _ => return kind(form, from, limits).map(Building).map(Begun::Partly),
+    };
+    Some(Begun::Whole(Loaded::Object(whole)))
+}
+
+fn kind(form: Form, from: &mut Reader<'_>, limits: &Limits) -> Option<Kind> {
+    Some(match form {
+        Form::Set => Kind::Set(set::Building::begin(from)?),
+        Form::SortedSetDecimal | Form::SortedSet => {
+            Kind::SortedSet(sorted_set::Building::begin(form, from, limits)?)
+        }
+        Form::Hash | Form::HashValkey | Form::HashTimed => {
+            Kind::Hash(hash::Building::begin(form, from, limits)?)
+        }
+        Form::StreamOld | Form::Stream | Form::StreamActive | Form::StreamIdempotent | Form::StreamNacked => {
+            Kind::Stream(Box::new(stream::Building::begin(form, from)?))
+        }
+        _ => Kind::List(list::Building::begin(form, from)?),
+    })
+}
+
+impl Building {
+    /// Reads as many elements as are available. Returns the value when it is complete. After that, this must
+    /// not be used any more.
+    pub fn go_on(&mut self, from: &mut Reader<'_>, limits: &Limits) -> Option<Object> {
+        match &mut self.0 {
+            Kind::List(list) => list.go_on(from, limits).map(Object::List),
+            Kind::Set(set) => set.go_on(from, limits).map(Object::Set),
+            Kind::SortedSet(set) => set.go_on(from, limits).map(Object::SortedSet),
+            Kind::Hash(hash) => hash.go_on(from, limits).map(Object::Hash),
+            Kind::Stream(stream) => stream.go_on(from).map(Object::Stream),
+        }
+    }
+}
+
+fn string(text: Cow<'_, [u8]>) -> Loaded<'_> {
+    parse_i64(&text).map_or(Loaded::Text(text), Loaded::Int)
+}

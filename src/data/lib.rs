@@ -1,0 +1,6 @@
+//! Values, the databases that hold them, and the files that store them. Nothing here knows a command or a parameter.
+
+pub mod dump;
+pub mod keyspace;
+pub mod persistence;
+pub mod types;

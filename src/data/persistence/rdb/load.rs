@@ -1,0 +1,191 @@
+//! Reading an RDB file that arrives in pieces.
+//!
+//! A loader is reading (the header first, then parts), has reached the end, or has failed.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use seawall_base::text::quote::write_quoted;
+
+use super::HEADER_BYTES;
+use super::input::Input;
+use super::parse::{Got, Parser, Stop};
+use super::parts::Part;
+use crate::dump::{Limits, Reader, Version};
+
+/// An error in a file. Nothing after it can be read.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Broken {
+    /// Position in the file.
+    pub at: u64,
+    /// The key whose value cannot be read, if the error is in a value.
+    pub key: Option<Vec<u8>>,
+    /// Description of the error.
+    pub what: String,
+}
+
+impl fmt::Display for Broken {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} (at offset {}", self.what, self.at)?;
+        if let Some(key) = &self.key {
+            let mut quoted = Vec::new();
+            write_quoted(&mut quoted, key);
+            write!(f, ", key {}", String::from_utf8_lossy(&quoted))?;
+        }
+        f.write_str(")")
+    }
+}
+
+/// Reads a file. It is fed with pieces of the file, returns its parts, and keeps only the bytes of an
+/// incomplete part.
+pub struct Loader {
+    input: Input,
+    parsing: Parsing,
+}
+
+struct Parsing {
+    parser: Parser,
+    /// Parsing is not tried again until this number of unparsed bytes is available.
+    wanted: u64,
+    state: State,
+}
+
+#[derive(Debug)]
+enum State {
+    Going,
+    Ended,
+    Broken(Broken),
+}
+
+impl Loader {
+    /// Starts reading a file. `file_bytes` is its length, including data after the end of the RDB data;
+    /// `u64::MAX` if it is not known. `limits` decide how values are encoded in memory.
+    pub fn new(limits: Limits, file_bytes: u64, verify_checksum: bool) -> Loader {
+        Loader {
+            input: Input::new(file_bytes, verify_checksum),
+            parsing: Parsing {
+                parser: Parser::new(limits),
+                wanted: HEADER_BYTES as u64,
+                state: State::Going,
+            },
+        }
+    }
+
+    /// Adds the next bytes of the file.
+    pub fn feed(&mut self, chunk: &[u8]) {
+        self.input.feed(chunk);
+    }
+
+    /// Ends the input, whatever length was announced. An incomplete part is an error from now on.
+    pub fn finish(&mut self) {
+        self.input.finish();
+        self.parsing.wanted = 0;
+    }
+
+    /// The next part. `None` if it needs more bytes, or if the end has been reached. An error is returned
+    /// again by each later call.
+    #[allow(clippy::should_implement_trait, reason = "a part borrows from the loader")]
+    pub fn next(&mut self) -> Result<Option<Part<'_>>, Broken> {
+        let Loader { input, parsing } = self;
+        parsing.next(input)
+    }
+
+    /// Up to `count` parts, as [`next`](Self::next) returns them. Empty if more bytes are needed, or if the
+    /// end has been reached. An error is returned only after the parts before it. `each` is called for each
+    /// part as soon as it is read, with its index.
+    pub fn batch(
+        &mut self,
+        count: usize,
+        mut each: impl FnMut(usize, &Part<'_>),
+    ) -> Result<Vec<Part<'_>>, Broken> {
+        let Loader { input, parsing } = self;
+        let mut parts = Vec::with_capacity(count);
+        while parts.len() < count {
+            match parsing.next(input) {
+                Ok(Some(part)) => {
+                    each(parts.len(), &part);
+                    parts.push(part);
+                }
+                Err(broken) if parts.is_empty() => return Err(broken),
+                Ok(None) | Err(_) => break,
+            }
+        }
+        Ok(parts)
+    }
+
+    /// Number of parsed bytes. After the end, this is where the data after the RDB data begins.
+    pub fn position(&self) -> u64 {
+        self.input.position()
+    }
+
+    /// Bytes that are not parsed yet. After the end, these are the data after the RDB data.
+    pub fn rest(&self) -> &[u8] {
+        &self.input.buffer[self.input.at.get()..]
+    }
+
+    /// The version in the header; `None` until it is read.
+    pub fn version(&self) -> Option<Version> {
+        self.parsing.parser.version()
+    }
+
+    /// Takes the keys with a wrong number that was corrected from their data, with the name of that number.
+    /// Returns those since the last call.
+    pub fn take_corrected(&mut self) -> Vec<(Vec<u8>, &'static str)> {
+        std::mem::take(&mut self.parsing.parser.corrected)
+    }
+
+    /// Takes the names of the modules whose auxiliary data was skipped since the last call.
+    pub fn take_skipped_modules(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.parsing.parser.skipped_modules)
+    }
+
+    /// Number of keys that were skipped because their value has no elements. Old servers wrote such keys.
+    pub fn empty_keys(&self) -> u64 {
+        self.parsing.parser.empty_keys
+    }
+}
+
+impl Parsing {
+    fn next<'a>(&mut self, input: &'a Input) -> Result<Option<Part<'a>>, Broken> {
+        let Parsing { parser, wanted, state } = self;
+        if let State::Broken(broken) = state {
+            return Err(broken.clone());
+        }
+        if matches!(state, State::Ended) || (input.unread() as u64) < *wanted {
+            return Ok(None);
+        }
+        let mut from = Reader::of_part(&input.buffer[input.at.get()..], input.later());
+        let got = parser.read(&mut from);
+        input.at.set(input.buffer.len() - from.rest().len());
+        *wanted = 0;
+        match got {
+            Ok(Got::Part(part)) => Ok(Some(part)),
+            Ok(Got::End(checksum)) if checksum.is_none_or(|given| input.is_right(given)) => {
+                *state = State::Ended;
+                Ok(Some(Part::End))
+            }
+            Ok(Got::End(_)) => {
+                let what = "wrong checksum: the file is damaged or was changed".to_owned();
+                Err(state.break_off(Broken {
+                    at: input.position() - size_of::<u64>() as u64,
+                    key: None,
+                    what,
+                }))
+            }
+            Err(Stop::Missing(bytes)) => {
+                *wanted = from.rest().len() as u64 + bytes;
+                Ok(None)
+            }
+            Err(Stop::Broken { left, key, what }) => {
+                Err(state.break_off(Broken { at: input.place(left), key, what }))
+            }
+        }
+    }
+}
+
+impl State {
+    fn break_off(&mut self, broken: Broken) -> Broken {
+        *self = State::Broken(broken.clone());
+        broken
+    }
+}

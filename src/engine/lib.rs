@@ -1,0 +1,469 @@
+//! Runs one request at a time, to completion.
+//!
+//! The engine owns the data and all else that commands may read or change: keyspace, sessions, configuration
+//! and counters. It is pure: it never waits, and never touches a clock, a socket or a file. The node gives it
+//! requests and the time at which they run. The engine returns replies, effects, and the clients that have
+//! something to read.
+//!
+//! A request takes these steps:
+//!
+//! - [`Engine::prepare`] looks up the command, hashes the first key and prefetches its bucket. A batch of
+//!   pipelined requests is prepared together.
+//! - [`Engine::run`] checks the gates, calls the handler and collects the effects.
+//! - [`Engine::finish`] notes how long the request took, and serves clients that waited for its changes.
+//!
+//! A handler cannot wait. For what takes time, [`Engine::run`] returns a [`Flow`].
+//!
+//! The parts of the engine's state know nothing of the engine, so each can be read alone. Where such a part has
+//! work for the whole engine, that stands in a file of its own below it: `watch.rs` knows who watches which
+//! key, and `watch/changes.rs` has the `impl Engine` that is called when a key changes.
+//!
+//! Guarantees:
+//!
+//! - Only the engine changes the keyspace.
+//! - A request runs to completion or is refused.
+//! - A request's effects are recorded before its reply is handed to the node.
+
+pub mod access;
+pub mod aof;
+mod apply;
+mod blocking;
+pub mod burst;
+mod call;
+mod client;
+pub mod client_line;
+mod client_memory;
+mod cluster;
+pub mod command;
+mod command_flags;
+mod debug;
+pub mod effects;
+mod eviction_policy;
+mod failure;
+mod fields;
+pub mod figures;
+mod flow;
+mod gaps;
+mod garbage;
+mod gates;
+mod given;
+mod identity;
+pub mod imports;
+mod intent;
+pub mod key_flags;
+mod key_range;
+mod key_spec;
+mod lanes;
+mod lookup;
+pub mod lua;
+mod memory;
+mod migration;
+mod monitor;
+mod nested;
+mod notify;
+mod pause;
+mod pending;
+pub mod persistence;
+mod prefetch;
+mod prepared;
+mod producers;
+pub mod pubsub;
+pub mod replication;
+mod request_keys;
+mod run;
+mod running;
+mod script;
+pub mod secrets;
+mod sentinel;
+pub mod session;
+pub mod shutdown;
+pub mod stats;
+pub mod table;
+pub mod tracking;
+mod transaction;
+mod wait;
+mod watch;
+
+mod expiry;
+
+pub use apply::Unapplied;
+pub use blocking::{Goal, Unblocked, WaitFigures};
+pub use call::{Around, Edited};
+pub use debug::DebugSwitches;
+pub use expiry::ExpiryProgress;
+pub use failure::Failure;
+pub use flow::{Flow, Job, Reload};
+pub use identity::{Identity, REDIS_VERSION, SEAWALL_VERSION, address_text, is_local, random_id};
+pub use key_range::KeyRange;
+pub use lanes::{LaneFaults, Lanes};
+pub use lookup::Lookup;
+pub use memory::ReplicationMemory;
+pub use migration::{Cargo, Migration, Migrations};
+pub use nested::Nested;
+pub use notify::Class;
+pub use pause::{Pause, PausePurpose, PauseScope};
+pub use pending::{Queued, Transaction, Watch};
+pub use prepared::Prepared;
+pub use running::Source;
+pub use script::{
+    Existing, FLAG_NAMES, Kind, Libraries, Library, LongRun, Runnable, ScriptFigures, Scripts, Sha,
+};
+pub use shutdown::Shutdown;
+pub use transaction::Outcome;
+pub use wait::{Blocked, Nothing, Wait};
+pub use watch::WatchFigures;
+
+use std::time::Duration;
+
+use rand_chacha::ChaCha8Rng;
+use rand_core::{Rng, SeedableRng};
+use seawall_base::process::{ProcessCpu, ProcessMemory};
+use seawall_base::protocol::reply::Reply;
+use seawall_base::protocol::request::Request;
+use seawall_base::time::{Monotonic, Now};
+use seawall_config::Config;
+use seawall_data::keyspace::eviction::Pool;
+use seawall_data::keyspace::{Access, Hasher, Keyspace};
+use seawall_ha::cluster::Cluster;
+use seawall_ha::replication::{ReplicationId, Upstream};
+use seawall_ha::sentinel::Sentinel;
+
+use crate::stats::{CommandLog, LatencyMonitor, Stats};
+
+use aof::AofState;
+use blocking::Queues;
+use effects::Effects;
+use garbage::Garbage;
+use persistence::Persistence;
+use pubsub::PubSub;
+use replication::Replication;
+use tracking::Tracking;
+
+use session::{Closing, Session, SessionHandle, Sessions};
+use table::CommandTable;
+use watch::Watchers;
+
+/// Runs requests. It owns the data, the sessions, the configuration and the counters.
+pub struct Engine {
+    /// The databases.
+    pub keyspace: Keyspace,
+    /// The clients' sessions.
+    pub sessions: Sessions,
+    /// The users' permissions in force.
+    pub accounts: access::Accounts,
+    /// The parameters in force.
+    pub config: Config,
+    /// The counters that INFO shows.
+    pub stats: Stats,
+    /// The log of slow commands.
+    pub slowlog: CommandLog,
+    /// The log of large requests.
+    pub large_requests: CommandLog,
+    /// The log of large replies.
+    pub large_replies: CommandLog,
+    /// The events that LATENCY reports.
+    pub latency: LatencyMonitor,
+    /// What requests changed, for the AOF and the replicas.
+    pub effects: Effects,
+    /// Facts about this process: run ID, start time, memory and the like.
+    pub identity: Identity,
+    /// What makes commands wait: CLIENT PAUSE, a shutdown or a failover.
+    pub pause: Pause,
+    /// The shutdown under way, if there is one.
+    pub shutdown: shutdown::ShutdownState,
+    /// The atomic slot migrations of this node's primary.
+    pub imports: imports::Imports,
+    /// Which clients have subscribed to which channels and patterns.
+    pub pubsub: PubSub,
+    /// Which clients are told of which changes (CLIENT TRACKING).
+    pub tracking: Tracking,
+    /// The state of saving and loading.
+    pub persistence: Persistence,
+    /// The state of the AOF.
+    pub aof: AofState,
+    /// The replication stream, its replicas, and this node's own primary.
+    pub replication: Replication,
+    /// State that is needed only while this node is a replica.
+    pub following: replication::following::Following,
+    /// The sentinel, if this node is one.
+    pub sentinel: Option<Box<Sentinel>>,
+    /// What this node knows about its cluster, if it is part of one.
+    pub cluster: Option<Box<Cluster>>,
+    shard: cluster::Shard,
+    /// The keys that MIGRATE is sending.
+    pub migrations: Migrations,
+    /// Whether the expiry cycle runs (DEBUG SET-ACTIVE-EXPIRE).
+    pub active_expire: bool,
+    /// The other switches of DEBUG.
+    pub debug: DebugSwitches,
+    /// The process's memory, as the node last measured it.
+    pub process_memory: ProcessMemory,
+    /// The process's CPU time, as the node last measured it.
+    pub process_cpu: ProcessCpu,
+    /// The figures of the I/O threads.
+    pub lanes: Lanes,
+    /// Changes of the data since the start (Redis's `dirty`).
+    pub changes: u64,
+    /// Reads the node's monotonic clock. It measures requests that run inside others or for clients that
+    /// waited. No decision may depend on it.
+    pub stopwatch: fn() -> Monotonic,
+    /// The node's source of secrets. The engine's own generator has a seed of only 64 bits.
+    pub entropy: Option<fn() -> u64>,
+    table: CommandTable,
+    random: ChaCha8Rng,
+    woken: Vec<SessionHandle>,
+    /// The number of requests that a pause or a script has made wait so far.
+    held_back: u64,
+    /// The size of the last reply in bytes.
+    reply_bytes: usize,
+    monitors: usize,
+    /// How deeply commands are nested (EXEC, scripts). Above 0 no command may block its client.
+    nesting: u32,
+    /// The last request must not be counted yet: its client waits, or it was queued.
+    uncounted: bool,
+    garbage: Garbage,
+    given: given::Given,
+    gaps: gaps::Gaps,
+    /// Clients that wait for keys.
+    waiting: Queues,
+    watchers: Watchers,
+    /// Scripts and functions.
+    pub scripts: Scripts,
+    expiry: expiry::ExpiryCycle,
+    eviction: Pool,
+    /// The keyspace's size in bytes when memory was last checked for a command.
+    keyspace_bytes_seen: usize,
+    /// `maxmemory` was exceeded at the last command, and nothing could be evicted.
+    is_out_of_memory: bool,
+    access: Access,
+}
+
+/// A running command: what its handler may read and change.
+pub struct Call<'a> {
+    /// The engine that runs the command.
+    pub engine: &'a mut Engine,
+    /// The client that sent the command.
+    pub client: SessionHandle,
+    /// The command's name and arguments.
+    pub request: Request<'a>,
+    /// The reply to the client.
+    pub reply: Reply<'a>,
+    /// The time at which the command runs. It does not change while the command runs.
+    pub now: Now,
+    db: usize,
+    touch: bool,
+    /// The argument whose hash is known already, with its hash and hash slot.
+    hashed: (usize, Option<(u64, u16)>),
+    flow: Flow,
+    is_propagated: bool,
+    has_failed: bool,
+}
+
+impl Engine {
+    /// An empty node with these commands. `seed` determines the hash key and every random choice.
+    pub fn new(config: Config, mut table: CommandTable, identity: Identity, seed: u64) -> Engine {
+        let mut random = ChaCha8Rng::seed_from_u64(seed);
+        for rename in &config.renames {
+            table.rename(&rename.from, &rename.to);
+        }
+        let id = ReplicationId::from_random([random.next_u64(), random.next_u64(), random.next_u64()]);
+        let hasher = Hasher::new(random.next_u64(), random.next_u64(), config.cluster.enabled);
+        let databases = if config.cluster.enabled { 1 } else { config.databases as usize };
+        let replication = Replication::new(id, configured_primary(&config, identity.started.mono));
+        Engine {
+            keyspace: Keyspace::new(databases, hasher),
+            sessions: Sessions::default(),
+            accounts: access::Accounts::new(&config, &table),
+            stats: Stats::new(table.rows().len()),
+            slowlog: CommandLog::default(),
+            large_requests: CommandLog::default(),
+            large_replies: CommandLog::default(),
+            reply_bytes: 0,
+            latency: LatencyMonitor::default(),
+            effects: Effects::default(),
+            identity,
+            pause: Pause::default(),
+            shutdown: shutdown::ShutdownState::default(),
+            imports: imports::Imports::default(),
+            pubsub: PubSub::default(),
+            tracking: Tracking::new(&mut random),
+            persistence: Persistence::default(),
+            aof: AofState::new(&config),
+            replication,
+            following: replication::following::Following::default(),
+            sentinel: None,
+            cluster: None,
+            shard: cluster::Shard::default(),
+            migrations: Migrations::default(),
+            active_expire: true,
+            debug: DebugSwitches::default(),
+            process_memory: ProcessMemory::default(),
+            process_cpu: ProcessCpu::default(),
+            lanes: Lanes::default(),
+            changes: 0,
+            stopwatch: Monotonic::default,
+            entropy: None,
+            table,
+            random,
+            woken: Vec::new(),
+            held_back: 0,
+            monitors: 0,
+            nesting: 0,
+            uncounted: false,
+            garbage: Garbage::default(),
+            given: given::Given::default(),
+            gaps: gaps::Gaps::default(),
+            waiting: Queues::default(),
+            watchers: Watchers::default(),
+            scripts: Scripts::default(),
+            expiry: expiry::ExpiryCycle::default(),
+            eviction: Pool::default(),
+            keyspace_bytes_seen: 0,
+            is_out_of_memory: false,
+            access: eviction_policy::access(&config),
+            config,
+        }
+    }
+
+    /// The command table.
+    pub fn table(&self) -> &CommandTable {
+        &self.table
+    }
+
+    /// A random number from the engine's own generator.
+    pub fn random(&mut self) -> u64 {
+        self.random.next_u64()
+    }
+
+    /// A random number for a password.
+    pub fn secret_random(&mut self) -> u64 {
+        self.entropy.map_or_else(|| self.random(), |draw| draw())
+    }
+
+    /// Whether this client may use DEBUG (`enable-debug-command`).
+    #[cold]
+    fn debug_allowed(&self, session: &Session) -> bool {
+        self.config.enable_debug_command.allows(is_local(&session.peer))
+    }
+
+    /// Closes a client's connection for a reason other than its own request (CLIENT KILL, a timeout). The
+    /// node is woken to do it.
+    pub fn close_session(&mut self, client: SessionHandle, how: Closing) {
+        if how == Closing::Now {
+            // From here on no command may run for this client, such as one that takes an element from a list.
+            self.stop_waiting(client);
+        }
+        self.sessions[client].closing = Some(how);
+        self.wake(client);
+    }
+
+    /// Closes a client if so much unread output exceeds its hard limit. Returns whether it does.
+    #[inline]
+    pub fn close_if_over_hard_limit(&mut self, client: SessionHandle, unsent: usize) -> bool {
+        let hard = self.config.client_output_buffer_limits.of(self.sessions[client].class()).hard_bytes;
+        let is_over = hard != 0 && unsent as u64 > hard;
+        if is_over {
+            self.close_over_limit(client, unsent);
+        }
+        is_over
+    }
+
+    /// Closes a client whose unread output exceeds its limit.
+    #[cold]
+    pub fn close_over_limit(&mut self, client: SessionHandle, unsent: usize) {
+        self.stats.client_output_buffer_limit_disconnections += 1;
+        let session = &mut self.sessions[client];
+        session.outbox = Vec::new();
+        tracing::warn!(
+            "Client {} closed for overcoming of output buffer limits ({unsent} bytes unsent).",
+            address_text(&session.peer)
+        );
+        self.close_session(client, Closing::Now);
+    }
+
+    /// Removes a client whose connection has ended.
+    pub fn disconnect(&mut self, client: SessionHandle) {
+        if self.sessions[client].monitor {
+            self.monitors -= 1;
+        }
+        self.unsubscribe_all(client);
+        self.stop_tracking(client);
+        self.stop_waiting(client);
+        self.unwatch(client);
+        self.replication.replicas.remove(&client);
+        self.woken.retain(|woken| *woken != client);
+        self.sessions.close(client);
+    }
+
+    /// Asks the node to look at a client: its outbox has data, it has to be closed, or it no longer has to
+    /// wait.
+    pub fn wake(&mut self, client: SessionHandle) {
+        self.woken.push(client);
+    }
+
+    /// Lets requests try again that had to wait for the end of a pause or a long script. The oldest goes
+    /// first. It may be a long script itself, so that the others have to wait again. In any other order some
+    /// might wait forever.
+    pub fn wake_held_back(&mut self) {
+        let waiting = self.sessions.iter().filter(|(_, session)| session.waiting);
+        let mut waiting: Vec<_> = waiting.map(|(client, session)| (session.place_in_line, client)).collect();
+        waiting.sort_unstable_by_key(|(place, _)| *place);
+        waiting.into_iter().for_each(|(_, client)| self.wake(client));
+    }
+
+    /// Ends the pause for a purpose, and lets requests try again that have waited for it.
+    pub fn end_pause(&mut self, purpose: PausePurpose) {
+        if self.pause.stop(purpose) {
+            self.wake_held_back();
+        }
+    }
+
+    /// The clients that have been woken since the last call.
+    #[inline]
+    pub fn take_woken(&mut self) -> Vec<SessionHandle> {
+        self.broadcast_invalidations();
+        std::mem::take(&mut self.woken)
+    }
+
+    /// Samples the counters from which INFO computes rates.
+    pub fn sample_rates(&mut self, now: Monotonic) {
+        let stats = &mut self.stats;
+        stats.operations.sample(now, stats.total_commands_processed);
+        stats.input.sample(now, stats.total_net_input_bytes);
+        stats.output.sample(now, stats.total_net_output_bytes);
+        stats.replica_input.sample(now, self.following.received_bytes);
+        stats.replica_output.sample(now, stats.total_net_repl_output_bytes);
+        stats.cycles.sample(now, stats.event_loop_cycles);
+        let busy = self.process_cpu.thread_system + self.process_cpu.thread_user;
+        stats.busy_micros.sample(now, busy.as_micros() as u64);
+        let used = self.used_memory();
+        self.stats.peak_memory_bytes = self.stats.peak_memory_bytes.max(used);
+    }
+
+    /// Reports an event to LATENCY, if it took at least `latency-monitor-threshold`.
+    #[inline]
+    pub fn note_latency(&mut self, event: &'static str, elapsed: Duration, now: Now) {
+        let threshold = self.config.latency_monitor_threshold_ms;
+        if threshold != 0 && elapsed.as_millis() as u64 >= threshold {
+            self.latency.add(event, now.wall.seconds(), elapsed);
+        }
+    }
+
+    /// Starts a measurement for [`Engine::note_since`]. `None` if the latency monitor is off.
+    pub fn measure(&self) -> Option<Monotonic> {
+        (self.config.latency_monitor_threshold_ms != 0).then(|| (self.stopwatch)())
+    }
+
+    /// Reports the time since [`Engine::measure`] to LATENCY.
+    pub fn note_since(&mut self, event: &'static str, begin: Option<Monotonic>, now: Now) {
+        if let Some(begin) = begin {
+            self.note_latency(event, (self.stopwatch)() - begin, now);
+        }
+    }
+}
+
+/// The primary that `replicaof` names.
+fn configured_primary(config: &Config, now: Monotonic) -> Option<Upstream> {
+    let (host, port) = config.replicaof.split_once(' ')?;
+    Some(Upstream::new(host, port.parse().ok()?, now))
+}

@@ -1,0 +1,173 @@
+//! The machine as its driver sees it.
+//!
+//! ```text
+//! idle --order--> running --calls a command--> calling --reply--> running
+//!                 running --end of a time slice--> sliced --go on | kill--> running
+//!                 running --> idle (an outcome)
+//! ```
+
+use std::rc::Rc;
+
+use corosensei::stack::DefaultStack;
+use corosensei::{Coroutine, CoroutineResult};
+use seawall_base::protocol::reply::Version;
+use seawall_base::protocol::request::OwnedRequest;
+
+use super::exchange::{Errors, Exchange, Order, Pause};
+use super::{CodeId, Limits, Outcome, Run, vm};
+
+/// Why the machine has stopped.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Step {
+    /// The script calls a command. Run it with [`Machine::with_call`], then resume with [`Machine::go_on`].
+    Call,
+    /// The script asks whether its user may run a command. Call [`Machine::answer`], then [`Machine::go_on`].
+    Ask,
+    /// The script has run for a time slice. Resume or kill it.
+    Slice,
+    /// The machine has finished and is idle.
+    Done(Outcome),
+}
+
+/// A Lua state on a separate stack.
+pub struct Machine {
+    coroutine: Coroutine<Order, Pause, ()>,
+    exchange: Rc<Exchange>,
+    pause: Pause,
+}
+
+impl std::fmt::Debug for Machine {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Machine").field("pause", &self.pause).finish_non_exhaustive()
+    }
+}
+
+impl Machine {
+    /// Makes a machine without scripts. Fails if there is no memory for its stack.
+    pub fn new(limits: Limits) -> std::io::Result<Machine> {
+        let exchange = Rc::new(Exchange::new(limits));
+        let inside = exchange.clone();
+        let coroutine =
+            Coroutine::with_stack(DefaultStack::new(limits.stack_bytes)?, move |yielder, _: Order| {
+                vm::live(yielder, &inside);
+            });
+        let mut machine = Machine { coroutine, exchange, pause: Pause::Idle };
+        machine.resume(Order::Go);
+        Ok(machine)
+    }
+
+    fn resume(&mut self, order: Order) {
+        self.pause = match self.coroutine.resume(order) {
+            CoroutineResult::Yield(pause) => pause,
+            CoroutineResult::Return(()) => Pause::Idle,
+        };
+        if self.pause == Pause::Idle {
+            self.exchange.loading.set(false);
+        }
+    }
+
+    /// Compiles a script.
+    pub fn compile(&mut self, source: &[u8]) -> Outcome {
+        self.order_with(source, Order::Compile)
+    }
+
+    /// Runs a library, which registers its functions. It may take at most [`Limits::load_slices`].
+    pub fn load(&mut self, source: &[u8]) -> Outcome {
+        self.order_with(source, Order::Load)
+    }
+
+    fn order_with(&mut self, source: &[u8], order: Order) -> Outcome {
+        let mut kept = self.exchange.source.borrow_mut();
+        kept.clear();
+        kept.extend_from_slice(source);
+        drop(kept);
+        self.resume(order);
+        match self.step_reached() {
+            Step::Done(outcome) => outcome,
+            // Compiling and loading call no commands and do not stop after a slice.
+            _ => Outcome::NotCompiled(b"the Lua thread has stopped".to_vec()),
+        }
+    }
+
+    /// Releases a script or function.
+    pub fn forget(&mut self, code: CodeId) {
+        self.resume(Order::Forget(code));
+    }
+
+    /// Runs a full garbage collection.
+    pub fn collect(&mut self) {
+        self.resume(Order::Collect);
+    }
+
+    /// Starts a script or function. `prepare` fills in what to run, and its keys and arguments.
+    pub fn start(&mut self, prepare: impl FnOnce(&mut Run)) -> Step {
+        prepare(&mut self.exchange.run.borrow_mut());
+        self.resume(Order::Run);
+        self.step_reached()
+    }
+
+    /// Resumes the script after a [`Step`] other than `Done`.
+    pub fn go_on(&mut self) -> Step {
+        self.resume(Order::Go);
+        self.step_reached()
+    }
+
+    /// Ends a script that has stopped after a slice, by raising an error in it.
+    pub fn kill(&mut self) -> Step {
+        self.resume(Order::Kill);
+        self.step_reached()
+    }
+
+    fn step_reached(&mut self) -> Step {
+        match self.pause {
+            Pause::Call => Step::Call,
+            Pause::Ask => Step::Ask,
+            Pause::Slice => Step::Slice,
+            Pause::Idle => {
+                let outcome = self.exchange.outcome.borrow_mut().take();
+                Step::Done(outcome.unwrap_or_else(|| Outcome::Returned(Errors::default())))
+            }
+        }
+    }
+
+    /// Calls `run` with the command that the script has called, the buffer for its reply, and the protocol
+    /// version of the reply.
+    pub fn with_call<T>(&mut self, run: impl FnOnce(&OwnedRequest, &mut Vec<u8>, Version) -> T) -> T {
+        let mut reply = self.exchange.reply.borrow_mut();
+        reply.clear();
+        run(&self.exchange.request.borrow(), &mut reply, self.exchange.version.get())
+    }
+
+    /// Answers [`Step::Ask`]. `None` means that there is no such command.
+    pub fn answer(&mut self, allowed: Option<bool>) {
+        self.exchange.answer.set(allowed);
+    }
+
+    /// Calls `take` with the result of the script that has returned, as a reply to the client.
+    pub fn with_result<T>(&mut self, take: impl FnOnce(&[u8]) -> T) -> T {
+        take(&self.exchange.result.borrow())
+    }
+
+    /// Whether the effects of the script's commands go to the AOF, and whether they go to replicas.
+    pub fn replicates(&self) -> (bool, bool) {
+        let chosen = self.exchange.replication.get();
+        (chosen & 1 != 0, chosen & 2 != 0)
+    }
+
+    /// Memory that Lua uses, in bytes.
+    pub fn memory_bytes(&self) -> usize {
+        self.exchange.memory_bytes.get()
+    }
+}
+
+impl Drop for Machine {
+    /// Ends a script that is still running first, because Lua's stack frames cannot be unwound.
+    fn drop(&mut self) {
+        while self.pause != Pause::Idle && !self.coroutine.done() {
+            self.resume(Order::Kill);
+        }
+        if !self.coroutine.done() {
+            self.coroutine.resume(Order::End);
+        }
+    }
+}

@@ -1,0 +1,247 @@
+//! Roles, epochs, and which node owns a slot. Of two claims on a slot, the one with the higher epoch wins.
+
+use std::cmp::Reverse;
+
+use seawall_base::time::Monotonic;
+use tracing::{info, warn};
+
+use super::id::NodeId;
+use super::link::LinkId;
+use super::member::{Member, Role};
+use super::message::{Body, Claim, Header, Status};
+use super::slots::{OpenSlot, SlotSet};
+use super::state::Cluster;
+
+impl Cluster {
+    pub(super) fn note_epoch(&mut self, epoch: u64) {
+        if epoch > self.current_epoch {
+            self.current_epoch = epoch;
+            self.saves.note();
+        }
+    }
+
+    /// Takes over what a node says about itself.
+    ///
+    /// Its messages come over two links, so an old one can arrive after a new one. A change counts only if its
+    /// epoch is higher, or if it answers a PING that was sent after the last change. Otherwise the node is asked.
+    pub(super) fn take_claim(&mut self, header: &Header, asked_at: Option<Monotonic>) {
+        let (id, claim) = (header.sender, &header.claim);
+        let Some(member) = self.member(id) else { return };
+        let is_answer = asked_at.is_some_and(|at| at >= member.changed_at);
+        let role = claim.primary.map_or(Role::Primary, |primary| Role::Replica(Some(primary)));
+        if role == member.role && claim.epoch == member.config_epoch && !has_other_slots(member, claim) {
+            return self.resolve_collision(id, claim);
+        }
+        if !is_answer && claim.epoch <= member.config_epoch {
+            return self.ask_again(id);
+        }
+        match claim.primary {
+            Some(primary) => self.note_replica(id, primary, claim),
+            None => {
+                self.note_primary(id, claim.epoch, &claim.slots);
+                self.members
+                    .entry(id)
+                    .and_modify(|member| *member.disclaimed = member.slots.without(&claim.slots));
+                self.resolve_collision(id, claim);
+            }
+        }
+    }
+
+    /// The PING waits for the next tick. Two nodes that disagree would otherwise ask each other without a break.
+    fn ask_again(&mut self, id: NodeId) {
+        self.members.entry(id).and_modify(|member| member.contact.is_in_doubt = true);
+    }
+
+    fn note_replica(&mut self, id: NodeId, primary: NodeId, claim: &Claim) {
+        if self.member(id).is_some_and(|member| member.slots.overlaps(&claim.slots)) {
+            // It has been replaced. Its slots must not be without an owner until the successor is heard.
+            self.take_update(primary, claim.epoch, &claim.slots);
+        }
+        self.set_role(id, Role::Replica(Some(primary)));
+        self.members.entry(id).and_modify(|member| member.config_epoch = claim.epoch);
+    }
+
+    pub(super) fn set_role(&mut self, id: NodeId, role: Role) {
+        let Some(shard) =
+            self.member(id).filter(|member| member.role != role).map(|member| self.head_of(member).shard)
+        else {
+            return;
+        };
+        self.members.entry(id).and_modify(|member| {
+            (member.had_replicas, member.shard) = (member.primary().is_some(), shard);
+            (member.role, member.changed_at, member.voted_out) = (role, self.now.mono, None);
+            (member.slots, member.disclaimed) = Default::default();
+        });
+        self.changed();
+    }
+
+    /// A third node has said which slots a node owns.
+    pub(super) fn take_update(&mut self, owner: NodeId, epoch: u64, slots: &SlotSet) {
+        let is_news = |member: &Member| member.has_joined() && member.config_epoch < epoch;
+        if owner != self.id && self.member(owner).is_some_and(is_news) {
+            self.note_epoch(epoch);
+            self.note_primary(owner, epoch, slots);
+        }
+    }
+
+    fn note_primary(&mut self, id: NodeId, epoch: u64, slots: &SlotSet) {
+        let Some(former) = self.member(id).map(Member::primary) else { return };
+        self.set_role(id, Role::Primary);
+        self.set_config_epoch(id, epoch);
+        former.into_iter().for_each(|former| self.pass_migrations(former, id));
+        self.defend_imports(id, epoch, slots);
+        let won = self.won_by(id, epoch, slots);
+        if !won.is_empty() {
+            let lost = self.my_head().slots.and(&won);
+            let is_successor =
+                !self.members[&id].is_voter() && !lost.iter().all(|slot| self.is_migrating_to(slot, id));
+            self.assign(&won, Some(id));
+            self.give_up(&lost, id, is_successor);
+        }
+    }
+
+    fn is_migrating_to(&self, slot: u16, id: NodeId) -> bool {
+        self.open.get(&slot) == Some(&OpenSlot::Migrating(id))
+    }
+
+    pub(super) fn set_config_epoch(&mut self, id: NodeId, epoch: u64) {
+        if let Some(member) = self.members.get_mut(&id).filter(|member| member.config_epoch != epoch) {
+            (member.config_epoch, member.changed_at) = (epoch, self.now.mono);
+            member.voted_out.take_if(|vote| vote.is_forced);
+            self.changed();
+        }
+    }
+
+    /// The claimed slots that go to the claimant.
+    fn won_by(&self, id: NodeId, epoch: u64, claimed: &SlotSet) -> SlotSet {
+        let rivals = self.voters().filter(|owner| owner.config_epoch >= epoch);
+        rivals.fold(claimed.without(&self.members[&id].slots), |won, owner| won.without(&claimed_by(owner)))
+    }
+
+    /// Gives slots to a primary, or to none.
+    pub(super) fn assign(&mut self, slots: &SlotSet, to: Option<NodeId>) {
+        let mut replaced = Vec::new();
+        for member in
+            self.members.values_mut().filter(|member| Some(member.id) == to || member.slots.overlaps(slots))
+        {
+            *member.slots =
+                if Some(member.id) == to { member.slots.or(slots) } else { member.slots.without(slots) };
+            *member.disclaimed = member.disclaimed.without(slots);
+            member.changed_at = self.now.mono;
+            replaced.extend(to.filter(|_| member.slots.is_empty()).map(|to| (member.id, to)));
+        }
+        replaced.into_iter().for_each(|(former, to)| self.pass_migrations(former, to));
+        self.changed();
+    }
+
+    /// This node's shard has lost slots to a node. A successor has got them by a failover.
+    pub(super) fn give_up(&mut self, lost: &SlotSet, to: NodeId, is_successor: bool) {
+        if lost.is_empty() {
+            return;
+        }
+        if !self.my_head().is_voter() && (is_successor || self.settings.allow_replica_migration) {
+            let was_primary = self.myself().is_primary();
+            let to = self.heir().filter(|_| !is_successor).unwrap_or(to);
+            warn!("Configuration change detected. Reconfiguring myself as a replica of {to}");
+            if is_successor {
+                self.report.last_failover = format!(
+                    "{to} replaced {} in epoch {}",
+                    self.my_head().id,
+                    self.members[&to].config_epoch
+                );
+            }
+            self.follow(to, is_successor);
+            self.is_drained = was_primary && !is_successor;
+            return;
+        }
+        self.open.retain(|slot, _| !lost.contains(*slot));
+        if self.myself().is_primary() {
+            self.lost = self.lost.or(lost);
+        }
+    }
+
+    /// The node of this shard that has slots. A replaced primary may learn only afterwards that one slot had been moved
+    /// to another shard. It must not follow that slot.
+    fn heir(&self) -> Option<NodeId> {
+        self.voters().find(|owner| owner.shard == self.my_head().shard).map(|owner| owner.id)
+    }
+
+    /// Makes this node a replica of a primary.
+    pub(super) fn follow(&mut self, primary: NodeId, is_same_shard: bool) {
+        self.set_role(self.id, Role::Replica(Some(primary)));
+        (self.candidacy, self.request, self.handover) = (None, None, None);
+        (self.lost, self.local.linked_at, self.local.is_refusing) = (SlotSet::default(), None, false);
+        (self.service.empty_since, self.due.announcement, self.is_drained) = (None, true, false);
+        if !is_same_shard {
+            (self.in_step_at, self.has_foreign_data) = (None, true);
+            self.open.clear();
+            self.imported.clear();
+        }
+    }
+
+    /// A replica of a replica could never be elected, so it follows the primary of both.
+    pub(super) fn leave_chain(&mut self) {
+        let head = self.my_primary().and_then(Member::primary).and_then(|id| self.member(id));
+        if let Some(id) = head.filter(|head| head.is_primary()).map(|head| head.id) {
+            warn!("I'm a sub-replica! Reconfiguring myself as a replica of {id}");
+            self.follow(id, false);
+        }
+    }
+
+    /// An owner whose epoch is higher than that of a claim on its slots.
+    pub(super) fn newer_owner(&self, claim: &Claim) -> Option<&Member> {
+        let mut newer = self.voters().filter(|owner| owner.config_epoch > claim.epoch);
+        newer.find(|owner| owner.slots.overlaps(&claim.slots) && claimed_by(owner).overlaps(&claim.slots))
+    }
+
+    /// Tells the sender of an outdated claim which node owns the slots.
+    pub(super) fn correct(&mut self, link: LinkId, header: &Header) {
+        // This node's own claim is in the header of each message, once it is on disk.
+        let is_third = |owner: &&Member| owner.id != self.id && owner.id != header.sender;
+        if let Some(owner) = self.newer_owner(&header.claim).filter(is_third) {
+            let slots = Box::new(claimed_by(owner));
+            self.send_on(
+                link,
+                &self.message(Body::Update { owner: owner.id, epoch: owner.config_epoch, slots }),
+            );
+        }
+    }
+
+    /// Two primaries must not have the same epoch, so the one with the smaller ID takes a new one. A primary
+    /// without a lease may have been replaced, and would take its slots back that way. So it yields.
+    fn resolve_collision(&mut self, id: NodeId, claim: &Claim) {
+        let (myself, Some(rival)) = (self.myself(), self.member(id)) else { return };
+        if claim.primary.is_some() || !myself.is_primary() || claim.epoch != myself.config_epoch {
+            return;
+        }
+        let has_lease = self.has_lease(self.now.mono);
+        let prevails = match myself.slots.overlaps(&claim.slots) {
+            true if rival.status.is_some() => {
+                (has_lease, Reverse(self.id)) > (!rival.says(Status::LACKS_LEASE), Reverse(id))
+            }
+            is_contested => (has_lease || is_contested) && self.id < id,
+        };
+        if prevails {
+            self.take_new_epoch();
+            info!("configEpoch collision with node {id}. configEpoch set to {}", self.current_epoch);
+        }
+    }
+
+    /// Raises this node's epoch above all known ones, without a vote.
+    pub(super) fn take_new_epoch(&mut self) {
+        self.note_epoch(self.current_epoch.saturating_add(1));
+        self.set_config_epoch(self.id, self.current_epoch);
+    }
+}
+
+/// The slots that a node owns and still claims.
+fn claimed_by(member: &Member) -> SlotSet {
+    member.slots.without(&member.disclaimed)
+}
+
+fn has_other_slots(member: &Member, claim: &Claim) -> bool {
+    match member.disclaimed.is_empty() {
+        true => claim.primary.is_none() && *member.slots != claim.slots,
+        false => claimed_by(member) != claim.slots,
+    }
+}

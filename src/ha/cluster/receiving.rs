@@ -1,0 +1,92 @@
+//! Handles a message that has arrived.
+
+use seawall_base::time::Monotonic;
+
+use super::link::LinkId;
+use super::message::{Body, Gossip, Header, Message, Published, Status, node_flag};
+use super::state::Cluster;
+
+impl Cluster {
+    /// Handles one whole message. Returns what has to be passed to subscribers.
+    pub fn received<'a>(&mut self, link: LinkId, bytes: &'a [u8]) -> Option<Published<'a>> {
+        self.links.get_mut(&link)?.note_progress(self.now.mono);
+        let Message { header, body } = &Message::parse(bytes)?;
+        self.report.received[usize::from(body.kind())] += 1;
+        if self.dropped_kind == Some(body.kind()) {
+            return None;
+        }
+        let asked_at = if matches!(body, Body::Pong(_)) { self.match_answer(link, header) } else { None };
+        let is_known = self.knows(header.sender);
+        self.links.entry(link).and_modify(|link| link.is_known |= is_known);
+        if let Body::Publish(published) = body {
+            // Later messages may have overtaken it, so its header is outdated.
+            self.members.get_mut(&header.sender)?.contact.heard_at = self.now.mono;
+            return is_known.then_some(*published);
+        } else if is_known {
+            self.note_sender(link, header);
+            self.take_body(link, header, body, asked_at);
+        } else if let Body::Meet(_) = body {
+            self.admit_meet(link).then_some(())?;
+            self.take_invitation(link, header);
+        }
+        // The answer comes last, so that a replaced primary gets its UPDATE before it.
+        if let Body::Ping(_) | Body::Meet(_) = body {
+            self.learn_own_host(link, is_known || matches!(body, Body::Meet(_)));
+            self.pong(link, header);
+        }
+        None
+    }
+
+    /// When the PING was sent that a PONG answers. `None` if it answers none, or comes from the wrong node.
+    fn match_answer(&mut self, id: LinkId, header: &Header) -> Option<Monotonic> {
+        let link = self.links.get_mut(&id)?;
+        let (asked_at, expected) = (link.pings.pop_front()?, link.member?);
+        let (next, dialled) = (link.pings.front().copied(), link.dialled.clone()?);
+        self.identify(id, expected, dialled, header).then_some(())?;
+        let contact = &mut self.members.get_mut(&header.sender)?.contact;
+        (contact.awaited_since, contact.answered_at) = (next, Some(self.now.mono));
+        if header.status.is_none_or(|status| status.flags & Status::WITHHOLDS_LEASE == 0) {
+            contact.granted_at = Some(asked_at);
+        }
+        Some(asked_at)
+    }
+
+    fn note_sender(&mut self, link: LinkId, header: &Header) {
+        self.bind_inbound(link, header.sender);
+        self.note_epoch(header.current_epoch.max(header.claim.epoch));
+        let Some(sender) = self.members.get_mut(&header.sender) else { return };
+        (sender.offset, sender.status, sender.contact.heard_at) =
+            (header.offset, header.status, self.now.mono);
+        sender.is_unheard = false;
+        sender.never_fails_over = header.node_flags & node_flag::NO_FAILOVER != 0;
+        sender.replicates_slots =
+            header.status.is_some() || header.node_flags & node_flag::LIGHT_HEADERS != 0;
+    }
+
+    fn take_body(&mut self, link: LinkId, header: &Header, body: &Body<'_>, asked_at: Option<Monotonic>) {
+        match body {
+            Body::Ping(gossip) | Body::Meet(gossip) => {
+                self.learn_address(link, header);
+                self.take_news(link, header, gossip, None);
+            }
+            Body::Pong(gossip) => self.take_news(link, header, gossip, asked_at),
+            Body::Fail(id) => self.take_failure(header.sender, *id),
+            Body::VoteRequest => self.take_vote_request(link, header),
+            Body::Vote => self.take_vote(header),
+            Body::Update { owner, epoch, slots } => self.take_update(*owner, *epoch, slots),
+            Body::HandoverRequest => self.begin_handover(header),
+            Body::Publish(_) => {}
+        }
+    }
+
+    fn take_news(&mut self, link: LinkId, header: &Header, gossip: &Gossip, asked_at: Option<Monotonic>) {
+        self.take_gossip(header.sender, gossip);
+        self.take_claim(header, asked_at);
+        self.take_names(header.sender, gossip);
+        self.correct(link, header);
+        self.take_final_offset(header, asked_at);
+        if asked_at.is_some() {
+            self.note_recovery(header.sender);
+        }
+    }
+}

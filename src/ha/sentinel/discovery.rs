@@ -1,0 +1,194 @@
+//! What a sentinel learns of others: servers from INFO, sentinels and configurations from hello messages.
+
+use seawall_base::time::Monotonic;
+
+use super::address::Address;
+use super::common::{Common, Peer};
+use super::contact::Contact;
+use super::events::Level;
+use super::group::{Group, Member, Subject};
+use super::hello::Hello;
+use super::info::{Info, Role, Upstream};
+use super::link::ServerId;
+use super::server::Server;
+use super::settings::Settings;
+
+/// Hello messages add no further sentinels to a group that has this many.
+pub const SENTINELS_MAX: usize = 256;
+/// Hello messages add no further servers to a group that has this many.
+const SERVERS_MAX: usize = 1024;
+
+impl Group {
+    /// A server has answered INFO.
+    pub fn take_info(&mut self, common: &mut Common, id: ServerId, text: Vec<u8>, now: Monotonic) {
+        let mut info = Info::parse(&text);
+        common.faults.misread(&mut info);
+        if self.claim.as_ref().is_some_and(|claim| claim.id == id) {
+            if let Some(hello) = self.settle_claim(common, &info, now) {
+                self.take_hello(common, &hello, now);
+            }
+            return;
+        }
+        let is_primary = id == self.primary;
+        let latest = self.streams.first().cloned();
+        let Some(server) = self.servers.get_mut(&id) else { return };
+        let before = std::mem::replace(&mut server.info, info);
+        let is_first = server.said_at.replace(now).is_none();
+        server.text = text;
+        let has_restarted = !before.run_id.is_empty() && before.run_id != server.info.run_id;
+        let has_turned = before.role != server.info.role;
+        let is_leaving = is_primary && server.info.wants_failover && !before.wants_failover;
+        if has_restarted {
+            server.rebooting_since = Some(now);
+        }
+        // It may have been a replica meanwhile, and was promoted again. Then it has a new replication ID, but also
+        // after a restart. Its second one is the present primary's.
+        let has_new_id = !before.streams[0].is_empty() && before.streams[0] != server.info.streams[0];
+        let had_latest = latest.as_ref().is_some_and(|id| *id == server.info.streams[1]);
+        let has_followed = has_new_id && (!has_restarted || had_latest);
+        let is_back = server.info.role == Role::Primary && has_followed;
+        if has_turned || has_restarted || is_first || is_back {
+            server.role_since = now;
+        }
+        // Another sentinel may have turned a former primary before this one has seen it return.
+        let has_old_data = server.is_replaced && server.info.upstream == Upstream::Never;
+        server.is_replaced &= server.info.role == Role::Primary && !has_followed;
+        if before.follows != server.info.follows || is_first {
+            server.follows_since = now;
+        }
+        let role = server.info.role;
+        if self.forget_moved(common, id) {
+            return;
+        }
+        if self.servers.get_mut(&id).is_some_and(|server| std::mem::take(&mut server.is_dropped)) {
+            common.changed();
+            self.tell(common, Level::Notice, "+slave", Subject::Server(id), "");
+        }
+        if is_leaving {
+            self.wait_for_turn(common, now);
+        }
+        if has_restarted {
+            self.tell(common, Level::Notice, "+reboot", Subject::Server(id), "");
+        }
+        if has_turned {
+            let is_expected = is_primary == (role == Role::Primary);
+            let details =
+                format!("new reported role is {}", if role == Role::Primary { "master" } else { "slave" });
+            let event = if is_expected { "+role-change" } else { "-role-change" };
+            self.tell(common, Level::Verbose, event, Subject::Server(id), &details);
+        }
+        match role {
+            Role::Primary if is_primary => self.learn_from_primary(common, now),
+            Role::Primary => {
+                let stream = self.servers[&id].info.streams[0].clone();
+                self.remember_past(&stream);
+                self.note_promotion(common, id, now);
+            }
+            Role::Replica if has_old_data => self.remember_past(&self.servers[&id].info.streams[0].clone()),
+            Role::Replica => {}
+        }
+        self.explain_return(common, id, now);
+    }
+
+    /// Adds replicas that the primary names, and remembers what data it has.
+    fn learn_from_primary(&mut self, common: &mut Common, now: Monotonic) {
+        let info = &self.primary().info;
+        let (replicas, streams) = (info.replicas.clone(), info.streams.clone());
+        let (run_id, keys) = (info.run_id.clone(), (!info.is_loading).then_some(info.keys));
+        (self.led_by, self.keys) = (run_id, keys.or(self.keys));
+        self.remember_streams(&streams);
+        for (host, port) in replicas {
+            let address = Address::new(&host, port);
+            if self.find(&address).is_none() {
+                let id = self.add(common, address, now);
+                common.changed();
+                self.tell(common, Level::Notice, "+slave", Subject::Server(id), "");
+            }
+        }
+    }
+
+    /// A sentinel has sent a hello message for this group.
+    pub fn take_hello(&mut self, common: &mut Common, hello: &Hello, now: Monotonic) {
+        if self.is_own(common, &hello.address) {
+            // A message from before this sentinel got a new id.
+            return;
+        }
+        if let Some(member) = self.members.get_mut(&hello.id) {
+            (member.heard_at, member.config_epoch) = (now, hello.config_epoch);
+            member.primary = Some(hello.primary.clone());
+        }
+        if !self.has_room_for(hello) || !self.trusts(common, hello, now) {
+            return;
+        }
+        self.meet(common, hello, now);
+        if hello.epoch > common.epoch {
+            common.epoch = hello.epoch;
+            common.changed();
+            self.tell_text(common, Level::Warning, "+new-epoch", hello.epoch.to_string());
+        }
+        self.compare(common, hello, now);
+    }
+
+    fn has_room_for(&self, hello: &Hello) -> bool {
+        (self.members.len() + 1 < SENTINELS_MAX || self.members.contains_key(&hello.id))
+            && (self.servers.len() < SERVERS_MAX || self.find(&hello.primary).is_some())
+    }
+
+    /// Whether this is the address of this sentinel.
+    fn is_own(&self, common: &Common, address: &Address) -> bool {
+        let Settings { announce_ip, announce_port, port, .. } = &common.settings;
+        let is_own_ip = |server: &Server| address.ip.is_some() && server.contact.link.local_ip == address.ip;
+        let is_own_host = *announce_ip == address.host || self.servers.values().any(is_own_ip);
+        is_own_host && address.port == if *announce_port == 0 { *port } else { *announce_port }
+    }
+
+    /// Notes the sentinel itself, and its address.
+    fn meet(&mut self, common: &mut Common, hello: &Hello, now: Monotonic) {
+        let known = common.peers.get(&hello.id).map(|peer| peer.address.is_same(&hello.address));
+        if known == Some(false)
+            && let Some(peer) = common.peers.get_mut(&hello.id)
+        {
+            peer.contact.link.close(&mut common.out);
+            peer.address = hello.address.clone();
+            common.changed();
+            self.tell(common, Level::Notice, "+sentinel-address-switch", Subject::Sentinel(&hello.id), "");
+        }
+        if known.is_none() {
+            common.add_peer(&hello.id, hello.address.clone(), now);
+        }
+        let is_new = !self.members.contains_key(&hello.id);
+        let member = self.members.entry(hello.id.clone()).or_insert_with(|| Member::new(now));
+        (member.heard_at, member.config_epoch) = (now, hello.config_epoch);
+        member.primary = Some(hello.primary.clone());
+        if is_new {
+            common.changed();
+            self.tell(common, Level::Notice, "+sentinel", Subject::Sentinel(&hello.id), "");
+        }
+    }
+}
+
+impl Member {
+    /// A sentinel that was just heard of.
+    pub fn new(now: Monotonic) -> Member {
+        Member {
+            met_at: now,
+            heard_at: now,
+            config_epoch: 0,
+            primary: None,
+            down_since: None,
+            answer: None,
+            asked_at: None,
+            confirmed_at: None,
+        }
+    }
+}
+
+impl Common {
+    /// Adds another sentinel. It replaces one that had the same address: that one has restarted with a new id.
+    pub fn add_peer(&mut self, id: &str, address: Address, now: Monotonic) {
+        self.replaced.extend(
+            self.peers.iter().filter(|(_, peer)| peer.address.is_same(&address)).map(|(id, _)| id.clone()),
+        );
+        self.peers.insert(id.to_owned(), Peer { address, contact: Contact::new(now) });
+    }
+}

@@ -1,0 +1,160 @@
+//! Which instances are down: in this sentinel's own view (*subjectively*), and by agreement (*objectively*).
+
+use std::time::Duration;
+
+use seawall_base::time::Monotonic;
+
+use super::choice::{Candidate, Standing};
+use super::common::Common;
+use super::contact::PENDING_MAX;
+use super::events::Level;
+use super::group::{Group, Subject};
+use super::info::Role;
+use super::link::{Question, ServerId};
+use super::server::Server;
+
+/// An answer of another sentinel counts for this many ask periods.
+const ANSWER_PERIODS: u32 = 5;
+
+/// While the primary is refused, replicas are asked every second.
+const REPLY_AGE_MAX: Duration = Duration::from_secs(2);
+
+impl Group {
+    /// Decides which servers and sentinels this sentinel considers down.
+    pub fn judge(&mut self, common: &mut Common, now: Monotonic) {
+        let ids: Vec<ServerId> = self.servers.keys().copied().collect();
+        for id in ids {
+            self.judge_server(common, id, now);
+        }
+        self.judge_sentinels(common, now);
+        self.judge_primary(common, now);
+    }
+
+    /// Decides whether this sentinel considers a server down.
+    pub fn judge_server(&mut self, common: &mut Common, id: ServerId, now: Monotonic) {
+        let is_down = self.is_down(common, id, now);
+        let Some(server) = self.servers.get_mut(&id) else { return };
+        let was_down = server.down_since.is_some();
+        server.down_since = is_down.then(|| server.down_since.unwrap_or(now));
+        if was_down && !is_down {
+            server.back_at = Some(now);
+        }
+        // A server that is only being examined does not belong to the group.
+        if self.claim.as_ref().is_none_or(|claim| claim.id != id) {
+            self.tell_down(common, Subject::Server(id), was_down, is_down);
+        }
+        if is_down {
+            self.end_script(common, id, now);
+        }
+        if id == self.primary && was_down && !is_down {
+            self.explain_recovery(common, now);
+        }
+    }
+
+    fn tell_down(&self, common: &mut Common, subject: Subject<'_>, was_down: bool, is_down: bool) {
+        if was_down != is_down {
+            self.tell(common, Level::Warning, if is_down { "+sdown" } else { "-sdown" }, subject, "");
+        }
+    }
+
+    fn is_down(&self, common: &mut Common, id: ServerId, now: Monotonic) -> bool {
+        let (server, down_after) = (&self.servers[&id], self.options.down_after);
+        let is_silent = is_silent(common, server.contact.pulse.silent_since(), down_after, now);
+        let is_primary = id == self.primary;
+        // A primary that has become a replica, by hand or by its file, will not accept writes.
+        let demoted_after = down_after + 2 * common.periods.info;
+        let is_demoted =
+            is_primary && server.info.role == Role::Replica && now - server.role_since > demoted_after;
+        let reboot_after = self.options.reboot_down_after;
+        let is_rebooting = is_primary
+            && !reboot_after.is_zero()
+            && server.rebooting_since.is_some_and(|since| now - since > reboot_after);
+        let is_outdated = is_primary && (self.has_lost_its_data(now) || self.needs_successor(common, now));
+        is_silent || is_demoted || is_rebooting || is_outdated
+    }
+
+    /// Whether a replica refuses to follow the primary, because that has restarted without its data.
+    pub fn is_primary_refused(&self) -> bool {
+        self.replicas().any(|(_, server)| self.refuses_primary(server))
+    }
+
+    fn refuses_primary(&self, server: &Server) -> bool {
+        server.is_reachable() && server.info.is_refusing && server.follows(&self.primary().address)
+    }
+
+    /// Whether a failover would save data that the primary has lost. The primary answers, so a failover to any
+    /// other replica would only lose writes.
+    fn has_lost_its_data(&self, now: Monotonic) -> bool {
+        let saves_data = |best: &Candidate| {
+            !matches!(best.standing, Standing::Excluded(_)) && self.refuses_primary(&self.servers[&best.id])
+        };
+        // Another replica may have copied the primary since its last reply.
+        let age_max = REPLY_AGE_MAX.min(now - self.primary().role_since);
+        let is_known = |server: &Server| !server.is_reachable() || server.has_said_within(age_max, now);
+        self.is_primary_refused()
+            && self.replicas().all(|(_, server)| is_known(server))
+            && self.candidates(now).first().is_some_and(saves_data)
+    }
+
+    fn judge_sentinels(&mut self, common: &mut Common, now: Monotonic) {
+        let ids: Vec<String> = self.members.keys().cloned().collect();
+        for id in ids {
+            let silent = common.peers.get(&id).and_then(|peer| peer.contact.pulse.silent_since());
+            let is_down = is_silent(common, silent, self.options.down_after, now);
+            let answer_max = ANSWER_PERIODS * common.periods.ask;
+            let Some(member) = self.members.get_mut(&id) else { continue };
+            let was_down = member.down_since.is_some();
+            member.down_since = is_down.then(|| member.down_since.unwrap_or(now));
+            if member.answer.as_ref().is_some_and(|answer| now - answer.at > answer_max) {
+                member.answer = None;
+            }
+            self.tell_down(common, Subject::Sentinel(&id), was_down, is_down);
+        }
+    }
+
+    /// Decides whether enough sentinels consider the primary down.
+    pub fn judge_primary(&mut self, common: &mut Common, now: Monotonic) {
+        let says_down = self.members.values().filter_map(|member| member.answer.as_ref());
+        let agreeing = 1 + says_down.filter(|answer| answer.down_since.is_some()).count();
+        let is_down = self.primary().down_since.is_some() && agreeing >= self.options.quorum as usize;
+        let was_down = self.down_since.is_some();
+        self.down_since = is_down.then(|| self.down_since.unwrap_or(now));
+        if is_down && !was_down {
+            self.wait_for_turn(common, now);
+            let details = format!("#quorum {agreeing}/{}", self.options.quorum);
+            self.tell(common, Level::Warning, "+odown", Subject::Primary, &details);
+            self.explain_down(common, agreeing, now);
+        } else if was_down && !is_down {
+            self.tell(common, Level::Warning, "-odown", Subject::Primary, "");
+        }
+    }
+
+    /// Asks the other sentinels whether they consider the primary down too. With the epoch of an election, the
+    /// question also asks for their votes.
+    pub fn ask_sentinels(&mut self, common: &mut Common, election: Option<u64>, now: Monotonic) {
+        let address = &self.primary().address;
+        let host = address.shown(common.settings.announce_hostnames);
+        let (port, epoch) = (address.port.to_string(), election.unwrap_or(common.epoch).to_string());
+        let id = election.map_or("*".to_owned(), |_| common.id.clone());
+        let request = ["SENTINEL", "is-master-down-by-addr", &host, &port, &epoch, &id];
+        for (member_id, member) in &mut self.members {
+            let is_due = member.asked_at.is_none_or(|asked| now - asked >= common.periods.ask);
+            let Some(peer) = common.peers.get_mut(member_id) else { continue };
+            let link = &mut peer.contact.link;
+            let question = Question::IsDown(self.name.clone());
+            if is_due && link.pending() < PENDING_MAX && link.ask(&mut common.out, &request, question) {
+                member.asked_at = Some(now);
+            }
+        }
+    }
+}
+
+/// Whether a silence has lasted too long. If it will soon, the sentinel looks again at that moment.
+fn is_silent(common: &mut Common, since: Option<Monotonic>, limit: Duration, now: Monotonic) -> bool {
+    let Some(since) = since else { return false };
+    let is_over = now - since > limit;
+    if !is_over {
+        common.wake(since + limit + Duration::from_millis(1));
+    }
+    is_over
+}

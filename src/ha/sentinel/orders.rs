@@ -1,0 +1,109 @@
+//! Tells a server which primary to follow, or to be one.
+//!
+//! The commands go in one transaction, so that clients are closed exactly when the role changes. If a server
+//! refuses the transaction, it gets SLAVEOF alone: two primaries are worse than clients that notice late.
+
+use std::time::Duration;
+
+use seawall_base::protocol::client::Value;
+use seawall_base::time::Monotonic;
+
+use super::address::Address;
+use super::common::Common;
+use super::events::Level;
+use super::group::{Failover, Group, Stage, Subject};
+use super::link::{Question, ServerId, Step};
+use super::server::Server;
+
+/// After an order, a server gets this long to show the effect.
+pub const ORDER_LASTS: Duration = Duration::from_secs(5);
+
+impl Group {
+    /// Tells a server to follow this primary, or to be one. False if there is no connection to it.
+    pub fn tell_to_follow(
+        &mut self,
+        common: &mut Common,
+        id: ServerId,
+        primary: Option<Address>,
+        now: Monotonic,
+    ) -> bool {
+        let is_own =
+            |server: &Server| primary.as_ref().is_some_and(|primary| primary.is_same(&server.address));
+        if self.servers.get(&id).is_none_or(|server| server.is_foreign(now) || is_own(server)) {
+            return false;
+        }
+        let slaveof = self.slaveof(common, primary.as_ref());
+        let client = self.command("CLIENT");
+        let kill =
+            |kind: &str| vec![client.clone(), b"KILL".to_vec(), b"TYPE".to_vec(), kind.as_bytes().to_vec()];
+        let mut queued = vec![vec![self.command("MULTI")], slaveof];
+        let Some(server) = self.servers.get_mut(&id).filter(|server| server.contact.link.is_open()) else {
+            return false;
+        };
+        let has_file = server.info.has_config_file;
+        if has_file {
+            queued.push(vec![
+                self.options.renames.get("config").cloned().unwrap_or(b"CONFIG".to_vec()),
+                b"REWRITE".to_vec(),
+            ]);
+        }
+        queued.extend([kill("normal"), kill("pubsub")]);
+        if server.paused_until.take().is_some() {
+            queued.push(vec![client.clone(), b"UNPAUSE".to_vec()]);
+        }
+        let exec = self.options.renames.get("exec").cloned().unwrap_or(b"EXEC".to_vec());
+        let link = &mut server.contact.link;
+        for words in &queued {
+            link.ask(&mut common.out, words, Question::Follow(Step::Queued));
+        }
+        link.ask(&mut common.out, &[exec], Question::Follow(Step::Exec));
+        (server.told, server.told_at, server.asked_at) = (Some(primary), Some(now), None);
+        self.ask_info(common, id, common.periods.info, now);
+        true
+    }
+
+    fn slaveof(&self, common: &Common, primary: Option<&Address>) -> Vec<Vec<u8>> {
+        let [host, port] = match primary {
+            None => ["NO".to_owned(), "ONE".to_owned()],
+            Some(address) => [address.shown(common.settings.announce_hostnames), address.port.to_string()],
+        };
+        vec![self.command("SLAVEOF"), host.into_bytes(), port.into_bytes()]
+    }
+
+    /// The reply to a step of [`Group::tell_to_follow`].
+    pub fn take_follow_reply(
+        &mut self,
+        common: &mut Common,
+        id: ServerId,
+        step: Step,
+        reply: &Value,
+        now: Monotonic,
+    ) {
+        let Some(server) = self.servers.get_mut(&id).filter(|_| !common.faults.ignores_replies) else {
+            return;
+        };
+        let refusal = match (step, reply) {
+            (Step::Queued, _) => return,
+            (Step::Exec, Value::Array(replies)) => replies.first().and_then(Value::as_error),
+            (_, reply) => reply.as_error(),
+        };
+        let Some(refusal) = refusal.map(|text| String::from_utf8_lossy(text).into_owned()) else {
+            let is_promotion = matches!(server.told.take(), Some(None));
+            if is_promotion && matches!(&self.failover, Some(Failover { stage: Stage::Promotion { .. }, .. }))
+            {
+                self.explain_answer(common, id, None, now);
+            }
+            return;
+        };
+        let told = server.told.take();
+        self.tell(common, Level::Warning, "-slaveof-refused", Subject::Server(id), &refusal);
+        self.explain_answer(common, id, Some(&refusal), now);
+        let (Step::Exec, Some(primary)) = (step, told) else { return };
+        let slaveof = self.slaveof(common, primary.as_ref());
+        if let Some(server) = self.servers.get_mut(&id) {
+            server.contact.link.ask(&mut common.out, &slaveof, Question::Follow(Step::Alone));
+            server.asked_at = None;
+        }
+        self.ask_info(common, id, common.periods.info, now);
+    }
+}

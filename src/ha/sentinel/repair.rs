@@ -1,0 +1,90 @@
+//! Corrects servers that do not have the role that the group's configuration gives them.
+
+use std::time::Duration;
+
+use seawall_base::time::Monotonic;
+
+use super::common::Common;
+use super::events::Level;
+use super::group::{Group, Subject};
+use super::info::Role;
+use super::link::ServerId;
+use super::orders::ORDER_LASTS;
+use super::server::Server;
+
+/// An older reply of the primary to INFO does not show that it is one. Operators swap roles by hand.
+const INFO_AGE_MAX: Duration = Duration::from_secs(3);
+
+impl Group {
+    /// Tells servers to follow the primary that do something else.
+    pub fn repair(&mut self, common: &mut Common, now: Monotonic) {
+        self.ask_if_in_doubt(common, now);
+        self.restore_primary(common, now);
+        let primary = self.primary();
+        let is_sound = primary.is_reachable()
+            && primary.info.role == Role::Primary
+            && primary.has_reported(now)
+            && primary.has_said_within(INFO_AGE_MAX, now);
+        if !is_sound || self.is_primary_fenced() {
+            return;
+        }
+        for id in self.replica_ids() {
+            if let Some(event) = self.fault(common, id, now) {
+                let address = self.primary().address.clone();
+                if self.tell_to_follow(common, id, Some(address), now) {
+                    self.tell(common, Level::Notice, event, Subject::Server(id), "");
+                }
+            }
+        }
+    }
+
+    /// The event for what is wrong with a replica, if it has been wrong for long enough.
+    fn fault(&self, common: &Common, id: ServerId, now: Monotonic) -> Option<&'static str> {
+        let server = &self.servers[&id];
+        let is_told = server.told_at.is_some_and(|told| now - told < ORDER_LASTS);
+        if !server.is_reachable() || is_told || !server.has_reported(now) {
+            return None;
+        }
+        match server.info.role {
+            Role::Primary => self.is_second_primary(common, server, now).then_some("+convert-to-slave"),
+            Role::Replica => self.is_stray(common, server, now).then_some("+fix-slave-config"),
+        }
+    }
+
+    /// Another server may have been promoted by a failover of which this sentinel has not heard yet. That cannot
+    /// be so for the primary that the last failover has replaced.
+    fn is_second_primary(&self, common: &Common, server: &Server, now: Monotonic) -> bool {
+        let since = server.role_since;
+        let is_old = now - since > 4 * common.periods.publish;
+        let is_wrong = match server.is_replaced {
+            true => {
+                self.members.is_empty()
+                    || self.is_confirmed_since(since)
+                    || is_old && self.is_unopposed_since(since)
+            }
+            false => is_old && self.is_certain_since(common, since),
+        };
+        is_wrong || common.faults.demotes_at_once
+    }
+
+    fn is_stray(&self, common: &Common, server: &Server, now: Monotonic) -> bool {
+        // One that was away during a failover still follows the old primary, and gets no data.
+        let patience = match server.is_linked() || server.info.is_syncing {
+            true => self.options.failover_timeout,
+            false => self.options.failover_timeout.min(4 * common.periods.publish),
+        };
+        !server.follows(&self.primary().address)
+            && now - server.follows_since > patience
+            && self.is_certain_since(common, server.follows_since)
+    }
+
+    /// Whether no other sentinel can know better. Those behind a partition can, if they are a majority.
+    fn is_certain_since(&self, common: &Common, since: Monotonic) -> bool {
+        let is_silent = |id: &&String| {
+            self.members[*id].down_since.is_some()
+                && common.peers.get(*id).is_some_and(|peer| peer.contact.may_run())
+        };
+        let silent = self.members.keys().filter(is_silent).count();
+        self.is_confirmed_since(since) || self.is_unopposed_since(since) && !self.is_majority(silent)
+    }
+}

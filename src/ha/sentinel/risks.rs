@@ -1,0 +1,79 @@
+//! Conditions under which a group would not survive a failure as it should.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use seawall_base::time::Monotonic;
+
+/// Something that an operator should change before a server fails.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Risk {
+    /// The quorum is smaller than a majority of the sentinels.
+    LowQuorum,
+    /// The quorum is larger than the number of sentinels.
+    HighQuorum,
+    /// A sentinel listens at the primary's address.
+    NotAServer,
+    /// Too few sentinels can be reached to elect one of them.
+    NoMajority,
+    /// No replica has the data that it would need to replace the primary.
+    NoReplica,
+    /// Another sentinel uses this one's id, so they count as one.
+    SharedId,
+    /// The primary is a replica of a server outside the group.
+    Standby,
+    /// A replica keeps data that the primary has lost, and is not promoted.
+    RefusedResync,
+    /// The group has as many sentinels as it can have.
+    TooManySentinels,
+}
+
+impl Risk {
+    /// The events that report its begin and its end.
+    fn events(self) -> [&'static str; 2] {
+        match self {
+            Risk::LowQuorum => ["+low-quorum", "-low-quorum"],
+            Risk::HighQuorum => ["+high-quorum", "-high-quorum"],
+            Risk::NotAServer => ["+not-a-server", "-not-a-server"],
+            Risk::NoMajority => ["+no-majority", "-no-majority"],
+            Risk::NoReplica => ["+no-good-slave", "-no-good-slave"],
+            Risk::SharedId => ["+shared-id", "-shared-id"],
+            Risk::Standby => ["+master-is-slave", "-master-is-slave"],
+            Risk::RefusedResync => ["+resync-refused", "-resync-refused"],
+            Risk::TooManySentinels => ["+too-many-sentinels", "-too-many-sentinels"],
+        }
+    }
+}
+
+/// The risks of a group, each with its begin, and whether it has been reported.
+#[derive(Debug, Default)]
+pub struct Risks {
+    found: BTreeMap<Risk, (Monotonic, bool)>,
+    /// When they were last looked for.
+    pub examined_at: Option<Monotonic>,
+    /// When another sentinel was last heard that uses this one's id.
+    pub shared_id_at: Option<Monotonic>,
+}
+
+impl Risks {
+    /// Notes whether a risk exists. Returns the event to publish: at its end, or when it has lasted for
+    /// `patience`.
+    pub fn note(
+        &mut self,
+        risk: Risk,
+        exists: bool,
+        patience: Duration,
+        now: Monotonic,
+    ) -> Option<&'static str> {
+        let [begin, end] = risk.events();
+        if !exists {
+            return self.found.remove(&risk).filter(|(_, is_reported)| *is_reported).map(|_| end);
+        }
+        let (since, is_reported) = self.found.entry(risk).or_insert((now, false));
+        if *is_reported || now - *since < patience {
+            return None;
+        }
+        *is_reported = true;
+        Some(begin)
+    }
+}

@@ -1,0 +1,198 @@
+//! What a sentinel does all the time: it keeps connections, and sends PING, INFO and hello messages.
+
+use std::time::Duration;
+
+use seawall_base::time::Monotonic;
+
+use super::common::Common;
+use super::contact::PENDING_MAX;
+use super::group::{Failover, Group, Stage};
+use super::hello::{CHANNEL, Hello};
+use super::info::Role;
+use super::link::{Owner, Question, ServerId};
+
+/// The time between two INFO requests while a server's state is about to change.
+const INFO_PERIOD_MIN: Duration = Duration::from_secs(1);
+
+impl Group {
+    /// Whether nothing has to be done soon.
+    pub fn is_calm(&self) -> bool {
+        self.failover.is_none() && self.primary().down_since.is_none()
+    }
+
+    /// Keeps the connections to all servers, and sends what is due.
+    pub fn tend(&mut self, common: &mut Common, now: Monotonic) {
+        let ping = self.command("PING");
+        let ids: Vec<ServerId> = self.servers.keys().copied().collect();
+        for id in ids {
+            let (owner, hellos) =
+                (Owner::Server(self.name.clone(), id), Owner::Hellos(self.name.clone(), id));
+            let Some(server) = self.servers.get_mut(&id) else { continue };
+            let timing = (&common.periods, self.options.down_after);
+            server.contact.tend(&mut common.out, (&server.address, owner), timing, &ping, now);
+            let is_old = server.hellos.age(now).is_some_and(|age| age > common.periods.min_link_reconnect);
+            if is_old && now - server.heard_at > 3 * common.periods.publish {
+                // Our own messages should arrive here, too.
+                server.hellos.close(&mut common.out);
+            }
+            server.hellos.keep(&mut common.out, &server.address, hellos, common.periods.ping, now);
+            self.ask_info(common, id, self.info_period(common, id), now);
+            self.publish(common, id, now);
+        }
+    }
+
+    /// How often a server is asked for INFO. More often while its state is about to change.
+    fn info_period(&self, common: &Common, id: ServerId) -> Duration {
+        let is_replica = id != self.primary;
+        let server = &self.servers[&id];
+        let is_unsettled = self.down_since.is_some()
+            || self.failover.is_some()
+            || self.is_primary_refused()
+            || is_replica && (!server.is_linked() || server.info.role == Role::Primary);
+        if is_replica && is_unsettled {
+            INFO_PERIOD_MIN.min(common.periods.info)
+        } else {
+            common.periods.info
+        }
+    }
+
+    /// Sends INFO if the last one was sent longer than `period` ago.
+    pub fn ask_info(&mut self, common: &mut Common, id: ServerId, period: Duration, now: Monotonic) {
+        if self.servers.get(&id).and_then(|server| server.asked_at).is_some_and(|asked| now - asked < period)
+        {
+            return;
+        }
+        let word = self.command("INFO");
+        let Some(server) = self.servers.get_mut(&id) else { return };
+        let link = &mut server.contact.link;
+        if link.pending() < PENDING_MAX && link.ask(&mut common.out, &[word], Question::Info) {
+            server.asked_at = Some(now);
+        }
+    }
+
+    /// Sends a hello message through a server if it is time. It waits while it would tell of a configuration
+    /// that is not on disk.
+    fn publish(&mut self, common: &mut Common, id: ServerId, now: Monotonic) {
+        let Some(server) = self.servers.get(&id) else { return };
+        // Together with a PING it costs both sides little. So it leaves earlier with one, or later.
+        let period = common.periods.publish;
+        let shift = period.min(common.periods.ping) / 2;
+        let is_pinged = server.contact.pulse.pinged_at == Some(now);
+        let least = if is_pinged { period.saturating_sub(shift) } else { period + shift };
+        let is_due = server.published_at.is_none_or(|at| now - at >= least);
+        if !is_due || !common.saves.is_settled(self.announced_after) {
+            return;
+        }
+        let is_requested =
+            |failover: &Failover| failover.request.is_some() && failover.stage == Stage::Selection;
+        if server.is_paused(now) || id == self.primary && self.failover.as_ref().is_some_and(is_requested) {
+            return;
+        }
+        let Some(ip) = self.servers[&id].contact.link.local_ip else { return };
+        let words = [self.command("PUBLISH"), CHANNEL.to_vec(), self.hello(common, &ip.to_string())];
+        let Some(server) = self.servers.get_mut(&id) else { return };
+        let link = &mut server.contact.link;
+        if link.pending() < PENDING_MAX && link.ask(&mut common.out, &words, Question::Hello) {
+            server.published_at = Some(now);
+        }
+    }
+
+    /// The hello message of this sentinel for this group. `ip` is its own address on the connection.
+    pub fn hello(&self, common: &Common, ip: &str) -> Vec<u8> {
+        let hello = Hello {
+            address: common.own_address(ip),
+            id: common.id.clone(),
+            epoch: common.epoch,
+            group: self.name.to_string(),
+            primary: self.primary().address.clone(),
+            config_epoch: self.config_epoch,
+        };
+        hello.text(common.settings.announce_hostnames).into_bytes()
+    }
+
+    /// Sends hello messages through all servers, and to all sentinels, as soon as possible.
+    pub fn publish_soon(&mut self, now: Monotonic, common: &mut Common) {
+        self.servers.values_mut().for_each(|server| server.published_at = None);
+        self.announced_at = None;
+        common.wake(now);
+    }
+
+    /// Sends hello messages to the other sentinels themselves if it is time.
+    pub fn publish_to_peers(&mut self, common: &mut Common, now: Monotonic) {
+        let is_due = self.announced_at.is_none_or(|at| now - at >= common.periods.publish);
+        if !is_due || !common.saves.is_settled(self.announced_after) {
+            return;
+        }
+        self.announced_at = Some(now);
+        for id in self.members.keys() {
+            let ip = common.peers.get(id).and_then(|peer| peer.contact.link.local_ip);
+            let Some(ip) = ip else { continue };
+            let words = [b"PUBLISH".to_vec(), CHANNEL.to_vec(), self.hello(common, &ip.to_string())];
+            let Some(peer) = common.peers.get_mut(id) else { continue };
+            if peer.contact.link.pending() < PENDING_MAX {
+                peer.contact.link.ask(&mut common.out, &words, Question::Anything);
+            }
+        }
+    }
+
+    /// The first requests on a new connection to a server.
+    pub fn greet(&mut self, common: &mut Common, id: ServerId, is_for_hellos: bool, now: Monotonic) {
+        let (login, options) = (self.command("AUTH"), &self.options);
+        let password = &options.auth_pass;
+        let login = match (options.auth_user.as_str(), password.is_empty()) {
+            (_, true) => None,
+            ("", _) => Some(vec![login, password.clone()]),
+            (user, _) => Some(vec![login, user.as_bytes().to_vec(), password.clone()]),
+        };
+        let purpose = if is_for_hellos { "pubsub" } else { "cmd" };
+        let name = format!("sentinel-{}-{purpose}", &common.id[..8.min(common.id.len())]).into_bytes();
+        let name = [self.command("CLIENT"), b"SETNAME".to_vec(), name];
+        let subscribe = [self.command("SUBSCRIBE"), CHANNEL.to_vec()];
+        let Some(server) = self.servers.get_mut(&id) else { return };
+        let link = if is_for_hellos { &mut server.hellos } else { &mut server.contact.link };
+        if let Some(login) = login {
+            link.ask(&mut common.out, &login, Question::Login);
+        }
+        link.ask(&mut common.out, &name, Question::Anything);
+        if is_for_hellos {
+            link.ask(&mut common.out, &subscribe, Question::Anything);
+            server.heard_at = now;
+        } else {
+            // Its state may have changed while there was no connection.
+            (server.asked_at, server.contact.pulse.pinged_at) = (None, None);
+        }
+    }
+}
+
+impl Common {
+    /// Keeps the connections to the other sentinels, and sends PINGs. `down_after` is the shortest one of all
+    /// groups.
+    pub fn tend_peers(&mut self, down_after: Duration, now: Monotonic) {
+        for (id, peer) in &mut self.peers {
+            let timing = (&self.periods, down_after);
+            let owner = Owner::Peer(id.clone());
+            peer.contact.tend(&mut self.out, (&peer.address, owner), timing, b"PING", now);
+        }
+    }
+
+    /// The first requests on a new connection to another sentinel.
+    pub fn greet_peer(&mut self, id: &str) {
+        let Some(peer) = self.peers.get_mut(id) else { return };
+        let settings = &self.settings;
+        let link = &mut peer.contact.link;
+        let login = match (settings.sentinel_user.as_str(), settings.sentinel_pass.is_empty()) {
+            (_, true) if settings.password.is_empty() => None,
+            (_, true) => Some(vec![b"AUTH".to_vec(), settings.password.clone()]),
+            ("", _) => Some(vec![b"AUTH".to_vec(), settings.sentinel_pass.clone()]),
+            (user, _) => {
+                Some(vec![b"AUTH".to_vec(), user.as_bytes().to_vec(), settings.sentinel_pass.clone()])
+            }
+        };
+        if let Some(login) = login {
+            link.ask(&mut self.out, &login, Question::Login);
+        }
+        let name = format!("sentinel-{}-cmd", &self.id[..8.min(self.id.len())]);
+        link.ask(&mut self.out, &["CLIENT", "SETNAME", &name], Question::Anything);
+        peer.contact.pulse.pinged_at = None;
+    }
+}

@@ -1,0 +1,118 @@
+//! Accepted differences, each with its reason.
+
+use seawall_base::protocol::client::Value;
+
+use crate::compare::lower;
+use crate::server::Words;
+
+/// Whether a difference between replies to this request is accepted. `did` tells whether the case uses a
+/// command with this name.
+pub fn is_explained(words: &Words, ours: &Value, theirs: &Value, did: &impl Fn(&str) -> bool) -> bool {
+    let name = lower(words.first());
+    let has = |wanted: &str| words.iter().any(|word| word.eq_ignore_ascii_case(wanted.as_bytes()));
+    let text = |value: &Value| value.as_error().map(|text| String::from_utf8_lossy(text).into_owned());
+    match (name.as_str(), text(ours), text(theirs)) {
+        // Both servers refuse. Errors that a script repeats name a line of the script, which may differ.
+        (_, Some(ours), Some(theirs)) => {
+            before_script(&ours) == before_script(&theirs) || is_about_fields(&name, &ours)
+        }
+        // Redis 8.6 shows figures of idempotent producers for every stream. Seawall shows them only for
+        // streams that have such producers.
+        ("xinfo", None, None) => *ours == without_producers(theirs),
+        // Redis shares small integers between keys, and shows that with a large reference count.
+        ("object", None, None) if has("refcount") => true,
+        // In Redis, SORT changes a sorted set to its large encoding.
+        ("object", None, None) if did("sort") && is_sorted_set_form(ours) && is_sorted_set_form(theirs) => {
+            true
+        }
+        // HSETEX with an expiry in the past writes no field. Redis has then already changed to the encoding
+        // for long values.
+        ("object", None, None) if did("hsetex") && is_small_or_large(ours) && is_small_or_large(theirs) => {
+            true
+        }
+        // Redis changes a hash to the encoding with expiry when one is requested, even if no field gets one.
+        ("object", None, None) if is_hash_form(ours) && is_hash_form(theirs) => true,
+        // The sign of a zero in a sorted set depends on the encodings that the set has had.
+        (command, None, None) if command.starts_with('z') => unsigned(ours) == unsigned(theirs),
+        // Redis uses only the low 32 bits of an index.
+        ("lset", Some(_), None) => words.get(2).is_some_and(|index| is_beyond_32_bits(index)),
+        _ => false,
+    }
+}
+
+/// Whether a request is refused because the number of fields is wrong. Redis 8.6 instead reports the first
+/// superfluous word as unknown.
+fn is_about_fields(command: &str, ours: &str) -> bool {
+    let is_count = ours.contains("`numfields` parameter must match");
+    command.starts_with('h') && (is_count || ours.contains("wrong number of arguments for 'hsetex'"))
+}
+
+/// The reply of XINFO without the fields about idempotent producers.
+fn without_producers(reply: &Value) -> Value {
+    const FIGURES: [&[u8]; 3] = [b"idmp-", b"pids-", b"iids-"];
+    let is_other = |name: &Value| {
+        let name = name.as_bytes().unwrap_or_default();
+        !FIGURES.iter().any(|start| name.starts_with(start))
+    };
+    match reply {
+        Value::Map(pairs) => Value::Map(pairs.iter().filter(|pair| is_other(&pair.0)).cloned().collect()),
+        Value::Array(words) => {
+            Value::Array(words.chunks(2).filter(|pair| is_other(&pair[0])).flatten().cloned().collect())
+        }
+        other => other.clone(),
+    }
+}
+
+/// Whether a request reads a range of a sorted set by the members' text.
+pub fn is_by_text(words: &Words) -> bool {
+    let name = lower(words.first());
+    name.starts_with('z')
+        && (name.contains("lex") || words.iter().any(|word| word.eq_ignore_ascii_case(b"bylex")))
+}
+
+fn is_sorted_set_form(name: &Value) -> bool {
+    matches!(name.as_bytes(), Some(b"listpack" | b"skiplist"))
+}
+
+fn is_hash_form(name: &Value) -> bool {
+    matches!(name.as_bytes(), Some(b"listpack" | b"listpackex"))
+}
+
+/// The reply with the sign of all zeros removed.
+fn unsigned(value: &Value) -> Value {
+    match value {
+        Value::Bulk(text) if text == b"-0" => Value::Bulk(b"0".to_vec()),
+        Value::Array(values) => Value::Array(values.iter().map(unsigned).collect()),
+        other => other.clone(),
+    }
+}
+
+fn is_beyond_32_bits(index: &[u8]) -> bool {
+    let number = std::str::from_utf8(index).ok().and_then(|text| text.parse::<i64>().ok());
+    number.is_some_and(|number| i32::try_from(number).is_err())
+}
+
+fn is_small_or_large(name: &Value) -> bool {
+    matches!(name.as_bytes(), Some(b"listpack" | b"listpackex" | b"hashtable"))
+}
+
+/// The part of an error before the position in a script.
+fn before_script(error: &str) -> &str {
+    error.split(" script: ").next().unwrap_or(error)
+}
+
+/// Whether the data may differ from here on although the replies agree, because the result depends on chance
+/// or time.
+pub fn diverges(words: &Words, _ours: &Value, _theirs: &Value) -> bool {
+    let star = words.iter().any(|word| word == b"*");
+    match lower(words.first()).as_str() {
+        "xadd" => star,
+        // The order of elements with equal or missing sort keys is not defined, and is now stored.
+        "sort" => ["by", "alpha", "store"]
+            .iter()
+            .all(|option| words.iter().any(|word| word.eq_ignore_ascii_case(option.as_bytes()))),
+        // The reference server has set another element.
+        "lset" => words.get(2).is_some_and(|index| is_beyond_32_bits(index)),
+        _ => false,
+    }
+}
