@@ -1,6 +1,8 @@
 //! The tasks of all nodes. The executor sees only *shells*, and each shell polls one slot of this table for
 //! ever. So a node is killed by taking its futures out of the table, all at the same moment and in the order
 //! of their creation.
+//!
+//! madsim cannot end a process in this way, which is why it does not get the tasks themselves.
 
 use std::future::Future;
 use std::pin::Pin;

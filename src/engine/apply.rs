@@ -5,6 +5,8 @@
 //! a node from its clients applies to them: not those on memory, replicas and read-only data, not the limits
 //! for expiry times and string lengths, and not a script's flags and time slices.
 //!
+//! Nothing expires while they are applied: the stream says when a key is deleted.
+//!
 //! Each of these commands has succeeded where it came from. If one fails here, the data differs or the
 //! command is unknown. Nothing after it may be applied then, and [`Unapplied`] contains the reason. Only
 //! commands that provably changed nothing may fail:

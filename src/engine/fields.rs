@@ -10,6 +10,9 @@
 //!
 //! [`Engine::expire_step`](super::Engine::expire_step) removes expired fields of hashes that no command looks
 //! up. The effects get an HDEL. A hash without fields is removed with its key.
+//!
+//! Nothing is scanned to find them. Each hash knows its earliest expiry, and each database keeps an index of
+//! those (`keyspace/field_expiries.rs`). While no field is due, a lookup costs one comparison.
 
 use seawall_base::time::Now;
 use seawall_data::keyspace::{DueFields, Entry, Hash, Key, Kind, ObjectRef, Value};

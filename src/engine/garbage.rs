@@ -1,6 +1,8 @@
 //! Memory of removed data that has not been freed yet.
 //!
 //! Freeing a large collection takes long, so it is done in steps, by commands and by the node between them.
+//! This holds whatever removes it: DEL, a SET that overwrites it, expiry, eviction or a flush.
+//!
 //! Three rules keep memory within bounds whatever clients do:
 //!
 //! - A command that removes data frees up to [`SHARE_BYTES`] at once, so small values never wait.

@@ -5,6 +5,9 @@
 //! requests and the time at which they run. The engine returns replies, effects, and the clients that have
 //! something to read.
 //!
+//! One thread runs all commands, as in Redis. So writes have one order, and in a simulated run the seed
+//! decides it. Long work is done in slices, between which clients are served.
+//!
 //! A request takes these steps:
 //!
 //! - [`Engine::prepare`] looks up the command, hashes the first key and prefetches its bucket. A batch of

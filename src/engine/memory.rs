@@ -2,7 +2,7 @@
 //!
 //! The figure compared with `maxmemory` does not come from the allocator. It is the sum of the memory that
 //! keyspace, clients and other parts know to have allocated, and of what the process used at its start. So it
-//! is the same in every run of a simulation.
+//! is the same in every run of a simulation. INFO shows the allocator's own figures beside it.
 
 use rand_core::Rng;
 use seawall_base::time::Now;

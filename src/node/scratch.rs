@@ -1,4 +1,8 @@
 //! The buffers for the connection that is being served.
+//!
+//! Only one connection is served at a time, so all share one set. It stays in the processor's cache, and idle
+//! connections hold no buffers. The price is that a connection is a `poll` function instead of an `async`
+//! one, because no borrow of the buffers may live across an await.
 
 use crate::engine::Prepared;
 use crate::engine::session::SessionHandle;

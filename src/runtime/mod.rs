@@ -4,6 +4,9 @@
 //! costs no more than one that calls tokio directly. Production uses [`tokio::Tokio`]; the simulated world of
 //! `sim/` implements the same trait. Futures need not be `Send`, because each stays on its thread.
 //!
+//! Reading and writing a file are plain calls. Only syncs and `append_aside` are awaited. A file's name is
+//! durable only when its directory has been synced.
+//!
 //! Every implementation must guarantee:
 //!
 //! - A future that is dropped has no further effect, except that bytes already given to the network may

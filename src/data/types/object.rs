@@ -3,6 +3,9 @@
 //! Every type is a pair, like `String` and `str`. The owned value ([`Object`], [`Hash`], ...) can be changed.
 //! The view ([`ObjectRef`], [`HashRef`], ...) can be copied, and is used for reading. Small values are plain
 //! bytes, so a view can be made of the bytes where they are stored, without building the owned value.
+//!
+//! These bytes are a listpack in Redis's format, or an intset. Up to 255 of them stand within their key's
+//! entry, and an edit takes them out and puts them back. So a hash of five short fields is one allocation.
 
 use super::hash::{Hash, HashRef};
 use super::list::{List, ListRef};

@@ -1,4 +1,8 @@
 //! A user's rules applied to the command table, and the decision about a request.
+//!
+//! The rules are applied when they change. For most requests the gate then reads one entry and compares one
+//! prefix. Permissions use the same `Command::keys_of` as Cluster, so it must find the keys that the handler
+//! really uses.
 
 use std::sync::Arc;
 

@@ -8,6 +8,8 @@
 //! again, the client keeps its place. Otherwise the reply goes to the client's outbox. The effects form an
 //! atomic batch of their own, and may make further keys ready.
 //!
+//! The node continues to read while a client waits, so that it notices when the client has gone.
+//!
 //! ```text
 //! running --block--> waiting --served | timeout | CLIENT UNBLOCK--> answered
 //!                    waiting --disconnected | CLIENT KILL--> removed

@@ -1,8 +1,8 @@
 //! `redis.call` and `redis.pcall`: from Lua to the driver and back.
 //!
 //! These are C functions instead of closures made by mlua. mlua keeps each string that it passes in a table
-//! and counts references to it, which took a quarter of the time of a script with two calls. Here arguments
-//! go straight from Lua's stack into the request. A reply that is one number, string or status goes straight
+//! and counts references to it, which costs a short script much of its time. Here arguments go
+//! straight from Lua's stack into the request. A reply that is one number, string or status goes straight
 //! back. All others, and errors, are left to a function `end` that mlua made
 //! ([`call::end`](super::call::end)).
 //!

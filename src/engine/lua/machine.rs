@@ -5,6 +5,14 @@
 //!                 running --end of a time slice--> sliced --go on | kill--> running
 //!                 running --> idle (an outcome)
 //! ```
+//!
+//! The machine is created for the first script and stays. Its stack has 8 MB of virtual memory, of which only
+//! the used pages cost memory. If it is dropped while a script runs, the script is killed first, because
+//! Lua's stack frames cannot be unwound.
+//!
+//! Lua reports every 100,000 instructions. The count continues from script to script, so a script is
+//! suspended at the second report. In the simulator, where clocks stand still while code runs, a slice has
+//! 1000 instructions and takes 10 ms.
 
 use std::rc::Rc;
 

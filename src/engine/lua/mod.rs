@@ -7,6 +7,11 @@
 //! A script that has run for a while stops too ([`Step::Slice`]), so that other clients can be served. Then
 //! it is resumed or killed.
 //!
+//! Scripts see empty tables, whose metatables allow reads and refuse writes. `next`, `pairs`, `rawget`,
+//! `rawset`, `setmetatable` and `table.insert` support these tables. Errors of built-in functions reach Lua
+//! as opaque values; `pcall`, `xpcall` and `coroutine.resume` replace them by what Redis raises there. The
+//! libraries `cjson`, `cmsgpack`, `struct` and `bit` are written in Rust, and behave like those of Redis.
+//!
 //! What must hold:
 //!
 //! - A script is isolated. It has no files, processes, clocks or bytecode, and no state that outlives it:

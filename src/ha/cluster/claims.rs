@@ -1,4 +1,7 @@
 //! Roles, epochs, and which node owns a slot. Of two claims on a slot, the one with the higher epoch wins.
+//!
+//! A change is believed only if it is provably new: its epoch is higher, or it answers a PING that was sent
+//! after the last change. Each pair of nodes has two links, so an old message can arrive after a new one.
 
 use std::cmp::Reverse;
 

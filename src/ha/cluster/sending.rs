@@ -1,4 +1,7 @@
 //! Builds messages, and queues them on links.
+//!
+//! A message claims only what is on disk. So only votes and requests for votes wait for a save, and a slow
+//! disk does not make a node look dead.
 
 use std::rc::Rc;
 use std::time::Duration;

@@ -1,4 +1,8 @@
 //! Sets of hash slots.
+//!
+//! Each node's slots are a bitmap, and there is no table from slot to owner. So a message is compared with
+//! what is known in one step, and a request with one key tests one bit. Only redirections search for the
+//! owner.
 
 use std::fmt;
 use std::ops::RangeInclusive;

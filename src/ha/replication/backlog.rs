@@ -4,6 +4,9 @@
 //! All replicas share one backlog, and each is a position in it. It keeps `repl-backlog-size` bytes, and more
 //! while a replica still needs them ([`Backlog::trim`]).
 //!
+//! Effects are copied into it once, however many replicas there are. A large argument is copied while it
+//! arrives (`blocks.rs`).
+//!
 //! Invariants: there are no gaps between the blocks, and none is empty. The first block begins at `start`,
 //! the last ends at `end`.
 

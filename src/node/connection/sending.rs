@@ -1,5 +1,8 @@
 //! Sends replies, or holds them until other connections have been read, and counts what the client has sent
 //! and received.
+//!
+//! A client program with many connections is then woken once for all its replies. For pipelines of cheap
+//! commands, waking it would otherwise be a large part of the server's work.
 
 use std::io;
 use std::task::{Context, Poll};

@@ -1,5 +1,9 @@
 //! A connection's bytes, with or without TLS.
 //!
+//! TLS stands above `Runtime`, so it runs in the simulator too. A write counts as complete only when the
+//! socket has its whole record. So no caller flushes, and output limits see what is unsent. rustls allocates
+//! once for each record.
+//!
 //! | file | what it does |
 //! |---|---|
 //! | `records` | encrypts and decrypts once the handshake is over |

@@ -3,6 +3,9 @@
 //! The first touch of a page of 4 KB costs more than copying into it. Copying a value of 64 MB takes 60 ms
 //! with small pages and 10 ms with huge ones, and all clients wait meanwhile. Smaller allocations get no huge
 //! pages, because partly used ones waste memory.
+//!
+//! Huge pages for everything (`_RJEM_MALLOC_CONF=thp:always`) make lookups in a large keyspace faster. They
+//! are not the default, because an insertion can then wait for milliseconds while the kernel makes one.
 #![allow(unsafe_code)]
 
 use std::alloc::{GlobalAlloc, Layout};

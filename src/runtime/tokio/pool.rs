@@ -1,5 +1,8 @@
 //! Threads that run blocking jobs. They start with the first node and stay, because a limit on processes is often shared
 //! with other programs: a thread that has ended may never start again.
+//!
+//! Saves and lookups of host names have threads of their own, so that neither delays a sync that clients wait
+//! for.
 #![allow(clippy::disallowed_methods, reason = "src/runtime is where the operating system may be used")]
 
 use std::collections::VecDeque;

@@ -1,4 +1,8 @@
 //! Reading values. The bytes may come from anywhere, so everything is checked. Malformed values are refused.
+//!
+//! A value is read element by element, so a large one is never held twice. RDB files and RESTORE use the same
+//! code. The reader knows how many bytes there are in all, so it can tell bytes that have not arrived yet
+//! from a length that cannot be true.
 
 mod counts;
 mod hash;

@@ -1,4 +1,7 @@
 //! Writing an RDB file.
+//!
+//! A file begins with version 10, which Redis 7.0 reads. Its header is rewritten at the end if a value needs
+//! a later one. A string above 1 MB is written in parts, so it is not compressed.
 
 use std::collections::BTreeSet;
 

@@ -3,6 +3,9 @@
 //! An entry owns its string or shares it. Other holders are replies that a client has not read yet, and
 //! copies of the entry. A shared string never changes. An entry that wants to change it copies it first,
 //! unless the other holders are gone.
+//!
+//! COPY and snapshots share a string of 16 KB and more, and a reply shares one of 256 KB and more. APPEND and
+//! SETRANGE are among the commands that change a string in place.
 #![allow(unsafe_code)]
 
 use std::mem::ManuallyDrop;

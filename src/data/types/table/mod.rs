@@ -1,17 +1,19 @@
 //! The hash table of the keyspace, also used within large hashes and sets. It never pauses to rehash, and is
-//! designed for few bytes and few cache misses.
+//! designed for few bytes and few cache misses. It is our own because no library has all of this together with
+//! a cursor for SCAN.
 //!
-//! **Linear hashing.** The table grows by splitting one bucket when an insertion makes it too full. It
-//! shrinks by merging one bucket when a removal leaves it too empty. So there is never a second table, and
-//! the work of each operation is bounded. In every state, the buckets form a prefix tree over the low bits of
-//! the hash. Splits and merges therefore do not disturb walks in the order of the *reversed* hash
-//! ([`Table::scan`], [`Table::sweep`]).
+//! **Linear hashing** (Litwin 1980). The table grows by splitting one bucket when an insertion makes it too
+//! full; below 256 buckets it doubles at once. It shrinks by merging one bucket when a removal leaves it too
+//! empty. So there is never a second table, and the work of each operation is bounded. In every state, the
+//! buckets form a prefix tree over the low bits of the hash. Splits and merges therefore do not disturb walks
+//! in the order of the *reversed* hash ([`Table::scan`], [`Table::sweep`]). That gives SCAN its guarantee.
 //!
 //! **Lookup** touches the directory, one bucket (a cache line) and one entry. Six keys in seven need no
 //! overflow bucket. The fingerprint and the tag are compared before an entry is read.
 //!
 //! **Entries** are one packed allocation each, which includes expiry and access clock. The table counts every
-//! byte that it allocates, by jemalloc's size classes.
+//! byte that it allocates, by jemalloc's size classes. A key of 10 bytes with a value of 32 takes 48 bytes,
+//! and about 15 more in the buckets.
 //!
 //! The modules, from the bottom up:
 //!
