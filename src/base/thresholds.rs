@@ -1,4 +1,5 @@
-//! Up to which sizes values keep their small encodings. The configuration has them, and the data types need them.
+//! Up to which sizes values keep their small encodings. The configuration has them, and the data types need
+//! them.
 
 /// The parameters of the same names.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

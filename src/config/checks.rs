@@ -24,7 +24,8 @@ pub(super) fn append_dir_name(name: &[u8]) -> Result<(), String> {
     filled_name(name, "appenddirname", "dirname")
 }
 
-/// For a parameter that is not supported, and without which the server would be less protected or have other data.
+/// For a parameter that is not supported, and without which the server would be less protected or have other
+/// data.
 pub(super) fn unset(value: &[u8]) -> Result<(), String> {
     match value {
         [] => Ok(()),

@@ -1,14 +1,11 @@
 //! Configuration: parameters with names, types and defaults; redis.conf; CONFIG GET, SET and REWRITE.
 //!
 //! Every parameter is declared once, in a row of [`rows`]. Its [`kinds::Kind`] turns the given words into a
-//! canonical
-//! text, which CONFIG GET shows. A parameter that the server acts on also has a typed field in [`Settings`].
-//! All others
-//! are kept as text.
+//! canonical text, which CONFIG GET shows. A parameter that the server acts on also has a typed field in
+//! [`Settings`]. All others are kept as text.
 //!
 //! Every parameter always has a valid value. Nothing here reads a file, a clock or the system. So whether a
-//! port is free,
-//! or a renamed command exists, is checked elsewhere.
+//! port is free, or a renamed command exists, is checked elsewhere.
 pub mod acl;
 pub mod arguments;
 mod bus;

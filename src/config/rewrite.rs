@@ -73,8 +73,8 @@ impl Config {
         page
     }
 
-    /// If `aclfile` is set, users belong there. One of an included file gets a line only if it has changed. If it was
-    /// deleted, that line disables it.
+    /// If `aclfile` is set, users belong there. One of an included file gets a line only if it has changed.
+    /// If it was deleted, that line disables it.
     fn put_users(&self, page: &mut Page) {
         let deleted = self.included_users.keys().filter(|name| !self.users.contains_key(*name));
         for name in self.users.keys().chain(deleted) {

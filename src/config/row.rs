@@ -1,8 +1,8 @@
 //! A row declares one parameter: names, kind of value, default, when it may change, and the field that holds
 //! it.
 //!
-//! A parameter either works, or the log says that it has no effect ([`Row::warning`]). `tests/config/effects.rs` checks
-//! that the code reads every parameter that is said to work.
+//! A parameter either works, or the log says that it has no effect ([`Row::warning`]).
+//! `tests/config/effects.rs` checks that the code reads every parameter that is said to work.
 use super::kinds::Kind;
 use super::parameter_value::ParameterValue;
 use super::settings::Settings;
@@ -164,7 +164,8 @@ impl Row {
         self.substitutes.iter().find(|known| known.given.as_bytes().eq_ignore_ascii_case(value))
     }
 
-    /// What the log says if the parameter has this canonical value, and that has no effect or only a part of it.
+    /// What the log says if the parameter has this canonical value, and that has no effect or only a part of
+    /// it.
     pub fn warning(&self, value: &[u8]) -> Option<&'static str> {
         let names_subkeys = || value.iter().any(|letter| b"STIV".contains(letter));
         match self.support() {

@@ -1,8 +1,7 @@
 //! The typed fields, one for each parameter that the server acts on.
 //!
 //! `Settings::default()` holds zeros and empty texts, not the defaults of redis.conf. Those stand in the rows
-//! and are
-//! filled in by `Config::default()`.
+//! and are filled in by `Config::default()`.
 use super::cluster::ClusterSettings;
 use super::tls::TlsSettings;
 use super::values::{
@@ -138,8 +137,7 @@ pub struct Settings {
     /// The process title that `ps` shows, with `{variables}`.
     pub proc_title_template: String,
     /// Pause of a save after each key, in microseconds. If it is negative, the number of keys between pauses
-    /// of one
-    /// microsecond.
+    /// of one microsecond.
     pub rdb_key_save_delay_us: i32,
     /// Pause of loading an RDB file after each key. Units as for `rdb-key-save-delay`.
     pub key_load_delay_us: i32,
@@ -157,7 +155,8 @@ pub struct Settings {
     pub auth_timeout_seconds: u32,
     /// How long the error for a connection's first wrong password waits.
     pub auth_failure_delay_ms: u64,
-    /// The limit on threads that serve clients, including the engine's. Unless a line sets it, the cores decide.
+    /// The limit on threads that serve clients, including the engine's. Unless a line sets it, the cores
+    /// decide.
     pub io_threads: usize,
     /// All of them are used, whatever the load and the number of cores. For tests.
     pub io_threads_always_active: bool,
@@ -272,8 +271,7 @@ pub struct Settings {
     /// Whether a replica answers requests while its link to the primary is down.
     pub replica_serve_stale_data: bool,
     /// Lets a replica with data accept a snapshot from an empty primary with another replication ID. Not in
-    /// Redis; see P15
-    /// in `docs/promises.md`.
+    /// Redis; see P15 in `docs/promises.md`.
     pub replica_accept_empty_primary: bool,
     /// The parameters of Cluster.
     pub cluster: ClusterSettings,

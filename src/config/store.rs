@@ -22,8 +22,7 @@ use crate::acl::{DEFAULT, PasswordHash, User};
 const BACKLOG_BYTES_MIN: u64 = 16 * 1024;
 
 /// A `rename-command` directive. An empty new name removes the command. Whether the names are valid is
-/// checked
-/// elsewhere, because the configuration does not know the command table.
+/// checked elsewhere, because the configuration does not know the command table.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rename {
     /// The command's name.
@@ -75,7 +74,8 @@ impl Changes {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Config {
     settings: Settings,
-    /// Values of parameters without a field, if they differ from the default, and values that have a substitute.
+    /// Values of parameters without a field, if they differ from the default, and values that have a
+    /// substitute.
     stored: BTreeMap<&'static str, Stored>,
     /// Commands to rename, in this order.
     pub renames: Vec<Rename>,
@@ -185,8 +185,8 @@ impl Config {
     }
 
     /// The path at which a file is written before it is complete. The name is always the same, so that
-    /// crashes do not leave
-    /// many files behind. It contains the port, so that two servers can share a directory.
+    /// crashes do not leave many files behind. It contains the port, so that two servers can share a
+    /// directory.
     pub fn temporary_path(&self, name: &str) -> PathBuf {
         self.in_directory(&format!("temp-{}-{name}", self.main_port()))
     }
@@ -202,9 +202,8 @@ impl Config {
     }
 
     /// Names and values, as CONFIG GET returns them. A pattern finds listed names. A name without wildcards
-    /// finds any
-    /// parameter, and is returned as the client spelt it. Each name appears once; the result is sorted by
-    /// name.
+    /// finds any parameter, and is returned as the client spelt it. Each name appears once; the result is
+    /// sorted by name.
     pub fn get(&self, patterns: &[&[u8]]) -> Vec<(Vec<u8>, Vec<u8>)> {
         let mut found = BTreeMap::new();
         for pattern in patterns {
@@ -256,7 +255,8 @@ impl Config {
         Ok(changes)
     }
 
-    /// Log lines about the changed parameters that have no effect. They show no values, which may be passwords.
+    /// Log lines about the changed parameters that have no effect. They show no values, which may be
+    /// passwords.
     pub fn warnings(&self, changes: &Changes) -> Vec<String> {
         let warning = |changed: &Changed| {
             let (row, name) = rows::find(changed.name.as_bytes())?;

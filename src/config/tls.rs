@@ -2,7 +2,8 @@
 
 use super::values::{CertificateUser, ClientCertificates, Secret};
 
-/// The parameters of TLS. Fields have the names of redis.conf without `tls-`. `tls-cluster` is one of Cluster's.
+/// The parameters of TLS. Fields have the names of redis.conf without `tls-`. `tls-cluster` is one of
+/// Cluster's.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct TlsSettings {
     /// The port for clients with TLS; 0 for none.

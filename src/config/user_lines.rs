@@ -56,8 +56,8 @@ pub(super) fn split_file(source: &str, text: &[u8]) -> Result<Vec<UserLine>, Con
     all.filter(|(line, _)| !matches!(line, [] | [b'#', ..])).map(split).collect()
 }
 
-/// As in Redis, a quote in an ACL file is part of its password or pattern. But no rule begins with one, so such a line
-/// is read like one of redis.conf. `>"password"` gives the default user both meanings.
+/// As in Redis, a quote in an ACL file is part of its password or pattern. But no rule begins with one, so
+/// such a line is read like one of redis.conf. `>"password"` gives the default user both meanings.
 fn words(line: &[u8]) -> Vec<Vec<u8>> {
     let plain: Vec<_> =
         line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).map(Vec::from).collect();
@@ -77,8 +77,8 @@ fn words(line: &[u8]) -> Vec<Vec<u8>> {
 }
 
 impl Config {
-    /// ACL LOAD: replaces all users by those of a file, or changes nothing. If the file does not name the default user,
-    /// that stays as it is.
+    /// ACL LOAD: replaces all users by those of a file, or changes nothing. If the file does not name the
+    /// default user, that stays as it is.
     pub fn load_users(&mut self, text: &[u8], known: Known<'_>) -> Result<Vec<Warning>, ConfigError> {
         let mut next = self.clone();
         next.users.retain(|name, _| name == DEFAULT);
@@ -130,7 +130,8 @@ impl Config {
         self.user_places.insert(name.to_vec(), place.clone());
     }
 
-    /// A line may replace one of another file: CONFIG REWRITE writes one for a user of an included file that has changed.
+    /// A line may replace one of another file: CONFIG REWRITE writes one for a user of an included file that
+    /// has changed.
     fn declared(
         &self,
         UserLine { place, name, rules, .. }: &UserLine,
@@ -153,9 +154,9 @@ impl Config {
         }
     }
 
-    /// The passwords of the default user add up. Redis would let the `nopass` that a rewrite has left override a
-    /// `requirepass` that was added later. But a line as a server saves it has all passwords, so it replaces those of other
-    /// files: they may have been taken away.
+    /// The passwords of the default user add up. Redis would let the `nopass` that a rewrite has left
+    /// override a `requirepass` that was added later. But a line as a server saves it has all passwords, so
+    /// it replaces those of other files: they may have been taken away.
     fn keep_passwords(&self, user: &mut User, line: &UserLine) -> Option<&'static str> {
         let (says_nopass, own) = (user.takes_any_password, user.passwords().count());
         let is_saved = !says_nopass && !line.rules.iter().any(|rule| rule.starts_with(b">"));
@@ -172,7 +173,8 @@ fn is_administrator(user: &User) -> bool {
     user.is_on && user.root.commands.is_all() && user.root.keys.is_all()
 }
 
-/// Redis 6.0 had no rules for channels, and wrote its default user without any. Such a user could grant them itself.
+/// Redis 6.0 had no rules for channels, and wrote its default user without any. Such a user could grant them
+/// itself.
 fn grant_channels(user: &mut User, line: &UserLine) -> Option<&'static str> {
     let is_for_channels =
         |rule: &Vec<u8>| rule.starts_with(b"&") || rule.eq_ignore_ascii_case(b"resetchannels");

@@ -316,7 +316,8 @@ pub struct KeyspaceEvents(u32);
 
 impl KeyspaceEvents {
     /// The letters, in the order of the bits. `K` publishes to the channel of the key, `E` to that of the
-    /// event. `S`, `T`, `I` and `V` are Redis 8.8's channels for fields, and are only kept. The others are classes.
+    /// event. `S`, `T`, `I` and `V` are Redis 8.8's channels for fields, and are only kept. The others are
+    /// classes.
     pub const LETTERS: &'static [u8] = b"g$lshzxetdnmKEocaSTIV";
     /// The letter `A` means all classes except `n`, `m`, `o` and `c`.
     const ALL: u32 = (1 << 10) - 1;
@@ -332,8 +333,8 @@ impl KeyspaceEvents {
         letters.iter().try_fold(0, |bits, letter| Some(bits | bit(letter)?)).map(KeyspaceEvents)
     }
 
-    /// The letters in canonical order. It is Redis's order, except that Redis omits `n`, `o` and `c` after `A`,
-    /// and so loses them on CONFIG REWRITE.
+    /// The letters in canonical order. It is Redis's order, except that Redis omits `n`, `o` and `c` after
+    /// `A`, and so loses them on CONFIG REWRITE.
     pub fn letters(self) -> Vec<u8> {
         let all = self.0 & Self::ALL == Self::ALL;
         let set = |letter: &u8| Self::from_letters(&[*letter]).is_some_and(|one| self.0 & one.0 == one.0);

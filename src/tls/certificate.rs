@@ -27,8 +27,8 @@ const OCSP_NO_CHECK: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.6.1.5.
 /// `proxyCertInfo` (RFC 3820). Redis refuses a certificate with it, critical or not.
 const PROXY: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.6.1.5.5.7.1.14");
 
-/// The extensions that may be critical. Like Redis, Seawall asks for no policy and for no revocation, so the limits on
-/// these do not apply.
+/// The extensions that may be critical. Like Redis, Seawall asks for no policy and for no revocation, so the
+/// limits on these do not apply.
 const KNOWN: [ObjectIdentifier; 12] = [
     OCSP_NO_CHECK,
     rfc5280::ID_CE_CRL_DISTRIBUTION_POINTS,
@@ -158,8 +158,8 @@ impl Certificate {
             || self.has_extension(PROXY)
     }
 
-    /// Whether another certificate of the CA file counts only through this one. If its signature is of a kind that cannot be
-    /// checked, it counts by itself, unless that would lose a limit on names or uses.
+    /// Whether another certificate of the CA file counts only through this one. If its signature is of a kind
+    /// that cannot be checked, it counts by itself, unless that would lose a limit on names or uses.
     pub(super) fn stands_above(
         &self,
         other: &Certificate,
@@ -176,8 +176,8 @@ impl Certificate {
         self.has_issued(other, algorithms) || !other.is_self_issued() && (has_limits || !self.is_root(1))
     }
 
-    /// Checks the limits on a client's or server's own key that webpki ignores. The script that comes with Redis uses
-    /// Netscape's to make certificates only for clients or only for servers.
+    /// Checks the limits on a client's or server's own key that webpki ignores. The script that comes with
+    /// Redis uses Netscape's to make certificates only for clients or only for servers.
     pub(super) fn check_key_usage(&self, purpose: ObjectIdentifier) -> Result<(), CertificateError> {
         let is_client = purpose == rfc5280::ID_KP_CLIENT_AUTH;
         let has_kind = |bits: BitStringRef<'_>| bits.bits().nth(usize::from(!is_client)) == Some(true);
@@ -210,7 +210,8 @@ impl Certificate {
         }
     }
 
-    /// Whether it may issue certificates if the operator trusts it. Old roots do not say that they are authorities.
+    /// Whether it may issue certificates if the operator trusts it. Old roots do not say that they are
+    /// authorities.
     pub(super) fn is_root(&self, below: usize) -> bool {
         let signs = matches!(self.fields.get::<KeyUsage>(), Ok(Some((_, usage))) if usage.key_cert_sign());
         let is_old =

@@ -1,8 +1,8 @@
 //! Checks the chain of a certificate that OpenSSL accepts and webpki does not look at.
 //!
-//! Most instructions for Redis make such certificates: `openssl x509 -req` one of version 1, and `openssl req -x509` one
-//! that is also an authority. The rules here are narrower than RFC 5280: only the first valid issuer of each certificate is
-//! tried.
+//! Most instructions for Redis make such certificates: `openssl x509 -req` one of version 1, and
+//! `openssl req -x509` one that is also an authority. The rules here are narrower than RFC 5280: only the
+//! first valid issuer of each certificate is tried.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -61,7 +61,8 @@ impl Check<'_> {
     }
 }
 
-/// The authorities above a certificate, its issuer first. OpenSSL sends these if the certificate's file has no others.
+/// The authorities above a certificate, its issuer first. OpenSSL sends these if the certificate's file has
+/// no others.
 pub(super) fn issuers(
     leaf: &Certificate,
     authorities: &[Certificate],

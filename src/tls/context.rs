@@ -58,7 +58,8 @@ impl Context {
     }
 }
 
-/// What the three configurations have in common. rustls uses a version of TLS only if it has cipher suites for it.
+/// What the three configurations have in common. rustls uses a version of TLS only if it has cipher suites
+/// for it.
 struct Builder<'a> {
     settings: &'a TlsSettings,
     provider: Arc<CryptoProvider>,

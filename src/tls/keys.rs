@@ -55,7 +55,8 @@ fn decrypt_pkcs8(bytes: &[u8], password: &[u8]) -> Result<Vec<u8>, &'static str>
     Ok(key.decrypt(password).map_err(|_| WRONG_PASSWORD)?.as_bytes().to_vec())
 }
 
-/// What `openssl genrsa -aes256` wrote before version 3. `method` is a cipher's name and the initialisation vector.
+/// What `openssl genrsa -aes256` wrote before version 3. `method` is a cipher's name and the initialisation
+/// vector.
 fn decrypt_traditional(bytes: &[u8], method: &str, password: &[u8]) -> Result<Vec<u8>, &'static str> {
     let (cipher, vector) = method.split_once(',').ok_or(OTHER_CIPHER)?;
     let vector = hex::decode(vector).map_err(|_| OTHER_CIPHER)?;

@@ -1,5 +1,5 @@
-//! Rewrites the fields of a certificate that OpenSSL reads and `x509-cert` does not. Signatures are checked on the
-//! original bytes.
+//! Rewrites the fields of a certificate that OpenSSL reads and `x509-cert` does not. Signatures are checked
+//! on the original bytes.
 
 use x509_cert::der::oid::ObjectIdentifier;
 use x509_cert::der::{Decode, Result};
@@ -9,11 +9,12 @@ use super::der::{SEQUENCE, TRUE, children, encode};
 const EXTENSIONS: u8 = 0xa3;
 const YEAR_1970: &[u8] = b"\x17\x0d700101000000Z";
 
-/// A date before 1970 becomes 1970. An extension whose OID cannot be represented is left out, unless it is critical:
-/// such a certificate stays unreadable.
+/// A date before 1970 becomes 1970. An extension whose OID cannot be represented is left out, unless it is
+/// critical: such a certificate stays unreadable.
 pub(super) fn readable(signed: &[u8]) -> Result<Vec<u8>> {
     let fields = children(signed)?;
-    // The validity follows the version (which may be missing), the serial number, the algorithm and the issuer.
+    // The validity follows the version (which may be missing), the serial number, the algorithm and the
+    // issuer.
     let validity = 3 + usize::from(fields.first().is_some_and(|field| field.starts_with(&[0xa0])));
     let rewritten = fields.iter().enumerate().map(|(at, field)| match field {
         _ if at == validity => since_1970(field),

@@ -180,8 +180,8 @@ impl Material {
         Material { settings: config.tls.clone(), needs_authority: needs_authority(config), ..self.clone() }
     }
 
-    /// The certificates of `tls-ca-cert-file` and `tls-ca-cert-dir`. Collections of a system have some that cannot be
-    /// used: `left_out` gets a sentence about each.
+    /// The certificates of `tls-ca-cert-file` and `tls-ca-cert-dir`. Collections of a system have some that
+    /// cannot be used: `left_out` gets a sentence about each.
     pub(super) fn authorities(&self, mut left_out: impl FnMut(String)) -> Result<Vec<Certificate>, String> {
         let named = self.authorities.iter().map(|file| Ok((file, file.certificates()?)));
         let mut files = named.collect::<Result<Vec<_>, String>>()?;
@@ -201,7 +201,8 @@ impl Material {
         Ok(files.into_iter().flat_map(|(_, all)| all).flatten().collect())
     }
 
-    /// The certificate for clients, that for other servers if it differs, and the authority that expires first.
+    /// The certificate for clients, that for other servers if it differs, and the authority that expires
+    /// first.
     pub fn certificates(&self) -> [Option<Certificate>; 3] {
         let authority = self.authorities(drop).into_iter().flatten().min_by_key(Certificate::expiry);
         [self.server.leaf(), self.client.as_ref().and_then(Pair::leaf), authority]

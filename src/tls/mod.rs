@@ -1,7 +1,7 @@
 //! Makes rustls's configurations from the parameters of TLS, and judges certificates.
 //!
-//! Files and the time come from the caller. Only the random numbers of handshakes are the system's; no decision depends
-//! on them. `node/wire/` has the connections.
+//! Files and the time come from the caller. Only the random numbers of handshakes are the system's; no
+//! decision depends on them. `node/wire/` has the connections.
 
 mod certificate;
 mod chain;

@@ -1,9 +1,9 @@
-//! Keeps rustls from reading the server name (SNI) that a client sends. Redis ignores the name. rustls refuses one that
-//! is no strict host name, such as `localhost:6379`, and has no switch for that.
+//! Keeps rustls from reading the server name (SNI) that a client sends. Redis ignores the name. rustls
+//! refuses one that is no strict host name, such as `localhost:6379`, and has no switch for that.
 //!
-//! [`NameHider`] gives the extension an unassigned number before rustls reads it. Both ends must hash the same messages,
-//! so the cipher suites' hash puts the true number back, and so does the check of a client's signature in TLS 1.2. If a
-//! step misses, the handshake fails.
+//! [`NameHider`] gives the extension an unassigned number before rustls reads it. Both ends must hash the
+//! same messages, so the cipher suites' hash puts the true number back, and so does the check of a client's
+//! signature in TLS 1.2. If a step misses, the handshake fails.
 
 use std::borrow::Cow;
 use std::sync::LazyLock;
@@ -65,8 +65,8 @@ impl NameHider {
     }
 }
 
-/// Where the low byte of an extension's number stands in a ClientHello, which may be incomplete (RFC 8446, 4.1.2).
-/// Other messages may follow it.
+/// Where the low byte of an extension's number stands in a ClientHello, which may be incomplete (RFC 8446,
+/// 4.1.2). Other messages may follow it.
 fn find_extension(messages: &[u8], number: u8) -> Option<usize> {
     let &[CLIENT_HELLO, high, middle, low, ..] = messages else { return None };
     let hello = messages.get(..4 + u32::from_be_bytes([0, high, middle, low]) as usize).unwrap_or(messages);
@@ -75,7 +75,8 @@ fn find_extension(messages: &[u8], number: u8) -> Option<usize> {
             hello.get(at..at + length_bytes)?.iter().fold(0, |sum, byte| sum << 8 | usize::from(*byte));
         Some(at + length_bytes + length)
     };
-    // Type, length, version and random take 38 bytes. Session ID, cipher suites and compression methods follow.
+    // Type, length, version and random take 38 bytes. Session ID, cipher suites and compression methods
+    // follow.
     let mut at = [1, 2, 1].into_iter().try_fold(38, after_list)? + 2;
     while *hello.get(at..at + 2)? != [0, number] {
         at = after_list(at + 2, 2)?;

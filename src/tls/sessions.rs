@@ -1,4 +1,5 @@
-//! The sessions that clients may resume. rustls's own cache has no time limit, and allocates all its places at once.
+//! The sessions that clients may resume. rustls's own cache has no time limit, and allocates all its places
+//! at once.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Mutex;

@@ -43,8 +43,9 @@ pub(super) fn key_for(leaf: &Certificate, key: &PrivateKeyDer<'_>) -> Result<Arc
     })
 }
 
-/// The key in the one form of SEC 1 that ring reads: with the uncompressed public point, and without parameters. Java
-/// leaves the point out. ring checks that it belongs to the secret number, on P-256 or P-384.
+/// The key in the one form of SEC 1 that ring reads: with the uncompressed public point, and without
+/// parameters. Java leaves the point out. ring checks that it belongs to the secret number, on P-256 or
+/// P-384.
 fn with_public_part(key: &PrivateKeyDer<'_>, point: &[u8]) -> Option<PrivateKeyDer<'static>> {
     let number = secret_number(key)?;
     let digits = &number[number.iter().position(|byte| *byte != 0)?..];

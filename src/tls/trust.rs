@@ -24,7 +24,8 @@ use crate::config::ClientCertificates;
 type Der<'a> = CertificateDer<'a>;
 type Signed = Result<HandshakeSignatureValid, Error>;
 
-/// The certificates of `tls-ca-cert-file` and `tls-ca-cert-dir`, for one purpose: to judge clients, or servers.
+/// The certificates of `tls-ca-cert-file` and `tls-ca-cert-dir`, for one purpose: to judge clients, or
+/// servers.
 #[derive(Debug)]
 pub(super) struct Trust {
     purpose: ObjectIdentifier,

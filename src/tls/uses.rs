@@ -1,4 +1,5 @@
-//! OpenSSL's trust settings, which follow the certificate in a TRUSTED CERTIFICATE (`openssl x509 -addreject`).
+//! OpenSSL's trust settings, which follow the certificate in a TRUSTED CERTIFICATE
+//! (`openssl x509 -addreject`).
 
 use x509_cert::der::Result;
 use x509_cert::der::oid::ObjectIdentifier;
@@ -29,7 +30,8 @@ impl Uses {
         Ok(uses)
     }
 
-    /// Whether it is trusted for this purpose, if the settings say so. Trust for other uses only is a rejection.
+    /// Whether it is trusted for this purpose, if the settings say so. Trust for other uses only is a
+    /// rejection.
     pub fn verdict(&self, purpose: ObjectIdentifier) -> Option<bool> {
         let is_in =
             |all: &Vec<Vec<u8>>| all.iter().any(|id| id == purpose.as_bytes() || id == ANY_USE.as_bytes());

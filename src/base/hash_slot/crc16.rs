@@ -1,5 +1,5 @@
-//! CRC-16/XMODEM, eight bytes at a time. A cluster computes it for every request, and byte by byte each step would
-//! wait for the one before.
+//! CRC-16/XMODEM, eight bytes at a time. A cluster computes it for every request, and byte by byte each step
+//! would wait for the one before.
 
 const POLYNOMIAL: u16 = 0x1021;
 

@@ -32,8 +32,8 @@ pub fn matches(pattern: &[u8], text: &[u8], case: Case) -> bool {
     matches_while(pattern, text, case, |_| true)
 }
 
-/// [`matches()`] with a limit on its work. `may_spend` gets the number of bytes of the pattern that a step has read. If it
-/// returns false, the text does not match.
+/// [`matches()`] with a limit on its work. `may_spend` gets the number of bytes of the pattern that a step
+/// has read. If it returns false, the text does not match.
 #[inline]
 pub fn matches_while(
     pattern: &[u8],
@@ -76,7 +76,8 @@ pub fn matches_while(
     pattern[at..].iter().all(|byte| *byte == b'*' && may_spend(1))
 }
 
-/// The length of the first element of the pattern, and whether it matches `byte`. The element must not be `*`.
+/// The length of the first element of the pattern, and whether it matches `byte`. The element must not be
+/// `*`.
 fn element(pattern: &[u8], byte: u8, case: Case) -> (usize, bool) {
     match pattern {
         [] => (1, false),

@@ -43,8 +43,8 @@ impl CommandRules {
         Ok(())
     }
 
-    /// Applies the rules to a command, or to a sub-command with its full name. `is_in` says whether it belongs to a
-    /// category.
+    /// Applies the rules to a command, or to a sub-command with its full name. `is_in` says whether it
+    /// belongs to a category.
     pub fn decide(&self, name: &[u8], is_in: impl Fn(&[u8]) -> bool) -> Allowed {
         let (mut is_allowed, mut arguments) = (self.begins_with_all, Vec::new());
         for (adds, named) in self.changes.iter().map(|rule| (rule[0] == b'+', &rule[1..])) {

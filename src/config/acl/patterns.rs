@@ -9,8 +9,8 @@ use super::rules::{SYNTAX, is_word};
 /// Comparing this much of a prefix costs about as much as one step of a glob.
 const PREFIX_STEP_BYTES: usize = 64;
 
-/// What a pattern allows, or what a command needs. Commands that only ask whether a key exists, or how large it is, need
-/// neither.
+/// What a pattern allows, or what a command needs. Commands that only ask whether a key exists, or how large
+/// it is, need neither.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Access {
     /// Data of the value are returned or copied.

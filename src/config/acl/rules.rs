@@ -38,8 +38,8 @@ impl RuleError {
         }
     }
 
-    /// The message about a line of a file. A word that is not understood may be a password that lacks its `>`, so only
-    /// rules for commands are repeated.
+    /// The message about a line of a file. A word that is not understood may be a password that lacks its
+    /// `>`, so only rules for commands are repeated.
     pub fn message(&self) -> String {
         match (self.reason, self.rule.first()) {
             (None, _) => "Unmatched parenthesis in selector definition".to_owned(),
@@ -57,7 +57,8 @@ pub fn is_word(text: &[u8]) -> bool {
     !text.iter().any(|byte| byte.is_ascii_whitespace() || b"\0\x0b".contains(byte))
 }
 
-/// Takes the first rule from the words. A selector may be spread over several of them; `None` if it does not end.
+/// Takes the first rule from the words. A selector may be spread over several of them; `None` if it does not
+/// end.
 pub(super) fn take<'a>(words: &mut &[&'a [u8]]) -> Option<Cow<'a, [u8]>> {
     if !words.first()?.starts_with(b"(") {
         return words.split_off_first().map(|word| Cow::Borrowed(*word));

@@ -22,7 +22,8 @@ impl User {
         check_words(&self.line(b"")[2..])
     }
 
-    /// An estimate of the memory of a user with this name, with the tables that the engine makes for its selectors.
+    /// An estimate of the memory of a user with this name, with the tables that the engine makes for its
+    /// selectors.
     pub fn memory_bytes(&self, name: &[u8]) -> usize {
         const RULE_BYTES: usize = 64;
         const SELECTOR_BYTES: usize = 1536;

@@ -82,7 +82,8 @@ impl Restoring {
         matches!(self.stage, Stage::Ended(_))
     }
 
-    /// The value. If there is none, the payload has to be read in the usual way, which also tells what is wrong.
+    /// The value. If there is none, the payload has to be read in the usual way, which also tells what is
+    /// wrong.
     pub fn into_value(self) -> Option<Loaded<'static>> {
         if let Stage::Ended(value) = self.stage { value } else { None }
     }

@@ -1,6 +1,6 @@
-//! Counts the keys of a cluster's database, in ranges of hash slots of two sizes. Counting a key takes two additions in
-//! memory that stays in the cache. Finding the hash slot of the n-th key, or the next one with keys, takes at most a
-//! few dozen steps. The count of a single hash slot is the length of its table.
+//! Counts the keys of a cluster's database, in ranges of hash slots of two sizes. Counting a key takes two
+//! additions in memory that stays in the cache. Finding the hash slot of the n-th key, or the next one with
+//! keys, takes at most a few dozen steps. The count of a single hash slot is the length of its table.
 
 use super::key::SLOT_COUNT;
 
@@ -46,8 +46,8 @@ impl Counts {
         self.narrow[slot / NARROW] = self.narrow[slot / NARROW].wrapping_add(change as u32);
     }
 
-    /// The hash slot of the key with this rank, among the keys of the hash slots from `slot` on. Ranks begin at 0 and
-    /// follow the order of hash slots.
+    /// The hash slot of the key with this rank, among the keys of the hash slots from `slot` on. Ranks begin
+    /// at 0 and follow the order of hash slots.
     pub(super) fn of_rank(
         &self,
         mut slot: usize,

@@ -2,8 +2,8 @@
 //!
 //! [`Frozen::of`] copies nothing. From then on the value itself saves what is about to change, until that
 //! part has been shown. Meanwhile the value may be changed, moved or dropped. A dropped value is freed in
-//! slices after it has been shown. A long string is shared ([`Frozen::of_entry`]), and copied if an edit changes
-//! it in place.
+//! slices after it has been shown. A long string is shared ([`Frozen::of_entry`]), and copied if an edit
+//! changes it in place.
 //!
 //! First comes a [`Head`], then as many [`Part`]s as it says. Lists and streams come in the order of RDB
 //! files. For other types the order does not matter.

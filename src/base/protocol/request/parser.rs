@@ -99,8 +99,8 @@ impl Parser {
         self.parse_from(input, 0, limits, batch_max, batch)
     }
 
-    /// Adds all complete requests from `start` on to a batch that has those of other connections before it. An unfinished
-    /// one has to be parsed again from its beginning.
+    /// Adds all complete requests from `start` on to a batch that has those of other connections before it.
+    /// An unfinished one has to be parsed again from its beginning.
     pub fn parse_behind(input: &[u8], start: usize, limits: &Limits, batch: &mut Batch) -> Parsed {
         Parser::default().parse_from(input, start, limits, usize::MAX, batch)
     }

@@ -1,7 +1,8 @@
 //! Reading hashes that Redis 8.10 writes with a template: a list of field names that many hashes share. They
 //! become ordinary hashes.
 //!
-//! An RDB file defines each template once, and its hashes refer to it by number. A payload contains the names.
+//! An RDB file defines each template once, and its hashes refer to it by number. A payload contains the
+//! names.
 
 use std::collections::BTreeMap;
 

@@ -32,7 +32,8 @@ struct Chunk {
 /// must empty the buckets before the directory is dropped.
 pub(super) struct Directory {
     chunks: Vec<Chunk>,
-    /// The buckets of the first chunk. A cluster has thousands of small tables, whose lists are not in the cache.
+    /// The buckets of the first chunk. A cluster has thousands of small tables, whose lists are not in the
+    /// cache.
     first: *mut Bucket,
     /// The number of buckets: `2^level + split`, or 0.
     len: usize,

@@ -1,6 +1,6 @@
 //! The hash table of the keyspace, also used within large hashes and sets. It never pauses to rehash, and is
-//! designed for few bytes and few cache misses. It is our own because no library has all of this together with
-//! a cursor for SCAN.
+//! designed for few bytes and few cache misses. It is our own because no library has all of this together
+//! with a cursor for SCAN.
 //!
 //! **Linear hashing** (Litwin 1980). The table grows by splitting one bucket when an insertion makes it too
 //! full; below 256 buckets it doubles at once. It shrinks by merging one bucket when a removal leaves it too

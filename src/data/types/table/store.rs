@@ -24,7 +24,8 @@ use crate::types::{HashKey, Payload};
 /// | 6 | 14.0 | one in five |
 const FILL_MAX: usize = 21;
 const FILL_UNIT: usize = 4;
-/// With fewer buckets than this, the tags lack the bit that decides a split. Each key is then read and hashed again.
+/// With fewer buckets than this, the tags lack the bit that decides a split. Each key is then read and hashed
+/// again.
 const SMALL: usize = 256;
 
 /// A hash table of entries. An entry has a byte string as its key, a [`Value`](crate::types::Value), an
@@ -271,8 +272,8 @@ impl<V: Payload> Table<V> {
         }
     }
 
-    /// Splits one bucket, or all buckets of a small table. Its memory doubles anyway, and its keys can then be
-    /// fetched together. In a cluster most tables are small.
+    /// Splits one bucket, or all buckets of a small table. Its memory doubles anyway, and its keys can then
+    /// be fetched together. In a cluster most tables are small.
     #[inline(never)]
     fn grow(&mut self) {
         let buckets = self.directory.len();
