@@ -10,11 +10,9 @@ import sys
 import redis
 from redis.cluster import LoadBalancingStrategy
 
-HERE = os.path.dirname(os.path.realpath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", folder) for folder in ("clusters", "replication")]
-import data
-import nodes
+from lib.clusters import data, nodes
 
+HERE = os.path.dirname(os.path.realpath(__file__))
 KEYS = [f"key:{number}" for number in range(100)]
 
 

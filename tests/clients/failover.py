@@ -7,11 +7,10 @@ import subprocess
 import sys
 import threading
 
-sys.path[:0] = [os.path.join(os.path.dirname(__file__), "..", folder) for folder in ("replication", "failovers")]
-import group
-import servers
+from lib import waiting
+from lib.failovers import group
+from lib.ports import consecutive_ports
 
-PORT = 27900
 DOWN_AFTER = 1000
 # Seconds. On a busy machine a library takes long to start.
 PATIENCE = 180
@@ -46,7 +45,7 @@ def writers(home, ports):
 def counts_at(primary, library):
     """Waits until the library writes at this server."""
     before = int(primary.call("GET", library) or 0)
-    servers.wait_for(f"{library} writes at the primary", lambda: int(primary.call("GET", library) or 0) > before, PATIENCE, 0.05)
+    waiting.wait_for(f"{library} writes at the primary", lambda: int(primary.call("GET", library) or 0) > before, PATIENCE, 0.05)
 
 
 def main(program, home):
@@ -54,7 +53,7 @@ def main(program, home):
     folder = os.path.join(home, "failover")
     shutil.rmtree(folder, ignore_errors=True)
     running = []
-    it = group.Group(folder, PORT, {"it": program}, "it", ["it"] * 3, DOWN_AFTER)
+    it = group.Group(folder, consecutive_ports(group.PORTS), {"it": program}, "it", ["it"] * 3, DOWN_AFTER)
     try:
         for writer in writers(home, [sentinel.port for sentinel in it.sentinels]):
             running.append(writer)

@@ -16,12 +16,10 @@ import txredisapi
 import valkey
 from twisted.internet import ssl, task
 
-HERE = os.path.dirname(os.path.realpath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", folder) for folder in ("secured", "clusters", "replication")]
-import tls
-import users
-from deployment import Deployment
+from lib.secured import tls, users
+from lib.secured.deployment import Deployment
 
+HERE = os.path.dirname(os.path.realpath(__file__))
 USER, PASSWORD = "app", "secret"
 RIGHTS = "~app:* &app:* +@all -@admin"
 VALUE = "many records " * 20000

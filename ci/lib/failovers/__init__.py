@@ -1,0 +1,1 @@
+"""ci/failovers: servers and sentinels under faults."""

@@ -1,0 +1,1 @@
+"""ci/interop: replication between Seawall and other servers."""

@@ -1,0 +1,1 @@
+"""ci/sandbox: servers under a system call filter."""

@@ -1,0 +1,160 @@
+"""Runs servers under the whole system call filter of Debian's redis-server.service, which kills at a forbidden call.
+
+  ci/sandbox [--ours PROGRAM]
+
+  server    AOF, saves, CONFIG REWRITE, ACL SAVE, I/O threads, and a replica that follows over TLS.
+  sentinel  A sentinel promotes a replica, and saves that.
+  cluster   Two nodes meet, and one replicates the other.
+  proof     Without fdatasync the first case is killed. This shows that the filter is in force.
+
+Every process must end with status 0 after SIGTERM. A failed case keeps its folder. Takes some seconds.
+"""
+
+import argparse
+import os
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+
+from lib.ports import free_port
+from lib.programs import ROOT, ours
+from lib.resp import Refused
+from lib.servers import Server, exit_on_signals
+from lib.waiting import Failed, wait_for
+
+NOBODY = 65534
+
+
+class Deployment:
+    """Servers under the filter, each in a directory of its own."""
+
+    def __init__(self, program: str, home: Path) -> None:
+        self.program, self.home = program, home
+        self.filter = [sys.executable, str(Path(__file__).with_name("filtered.py"))]
+        self.servers: list[Server] = []
+
+    def file(self, name: str, text: str) -> Path:
+        path = self.home / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text)
+        if os.geteuid() == 0:
+            # A server that replaces a file of another owner would like to call chown.
+            os.chown(path, NOBODY, NOBODY)
+        return path
+
+    def start(self, name: str, *lines: str, options: tuple[str, ...] = ()) -> Server:
+        config = self.file(f"{name}/redis.conf", "\n".join(["repl-diskless-sync-delay 0", *lines, ""]))
+        command = shlex.join([*self.filter, self.program, str(config)])
+        self.servers.append(Server(name, command, str(config.parent), *options))
+        return self.servers[-1]
+
+    def stop_in_order(self) -> None:
+        for server in self.servers:
+            server.process.terminate()
+            if status := server.process.wait(60):
+                raise Failed(f"{server.name} ended with {status}")
+
+    def killed_by_filter(self) -> list[str]:
+        return [server.name for server in self.servers if server.process.poll() == -signal.SIGSYS]
+
+
+def tls_lines(port: int) -> list[str]:
+    node, authority = (ROOT / "tests/data/tls" / name for name in ("node.pem", "authority.pem"))
+    return [f"tls-port {port}", f'tls-cert-file "{node}"', f'tls-key-file "{node}"', f'tls-ca-cert-file "{authority}"']
+
+
+def run_in_background(server: Server, command: str, field: str) -> None:
+    server.call(command)
+    wait_for(f"{command} ends", lambda: server.info(field) == "0")
+
+
+def save_everything(server: Server) -> None:
+    for command in ["SAVE", "CONFIG REWRITE", "ACL SETUSER app on", "ACL SAVE", "ACL LOAD", "MEMORY PURGE"]:
+        server.call(*command.split())
+    for command, field in [("BGSAVE", "rdb_bgsave_in_progress"), ("BGREWRITEAOF", "aof_rewrite_in_progress")]:
+        run_in_background(server, command, field)
+    if {server.info("rdb_last_bgsave_status"), server.info("aof_last_bgrewrite_status")} != {"ok"}:
+        raise Failed("a save has failed")
+
+
+def server_case(deployment: Deployment) -> None:
+    port, users = free_port(), deployment.file("users.acl", "")
+    lines = ["io-threads 2", "io-threads-always-active yes", f'aclfile "{users}"', *tls_lines(port)]
+    primary = deployment.start("primary", *lines, options=("--save", "3600 1"))
+    primary.call("SAVE")
+    primary.set("appendonly", "yes")
+    wait_for("the AOF is begun", lambda: primary.info("aof_rewrite_in_progress") == "0")
+    primary.call("EVAL", "redis.call('SET', 'large', string.rep('x', 9e6))", 0)
+    save_everything(primary)
+    following = [f"replicaof localhost {port}", "tls-replication yes", "appendonly yes"]
+    replica = deployment.start("replica", *following, *tls_lines(free_port()))
+    wait_for("the link is up", replica.link_up)
+    wait_for("an I/O thread reads", lambda: primary.number("io_threaded_reads_processed"))
+    primary.call("SET", "a", 1)
+    wait_for("the replica has the write", lambda: replica.call("GET", "a") == b"1")
+    wait_for("the replica has its AOF", lambda: replica.info("aof_rewrite_in_progress") == "0")
+
+
+def sentinel_case(deployment: Deployment) -> None:
+    primary = deployment.start("primary")
+    replica = deployment.start("replica", f"replicaof 127.0.0.1 {primary.port}")
+    wait_for("the link is up", replica.link_up)
+    monitor = f"sentinel monitor main 127.0.0.1 {primary.port} 1"
+    sentinel = deployment.start("sentinel", monitor, options=("--sentinel",))
+    wait_for("a failover begins", lambda: sentinel.call("SENTINEL", "FAILOVER", "main") == "OK", pause=0.1)
+    config = Path(sentinel.home, "redis.conf")
+    wait_for("the new primary is saved", lambda: f"monitor main 127.0.0.1 {replica.port} " in config.read_text())
+
+
+def cluster_case(deployment: Deployment) -> None:
+    bus = free_port()
+    primary = deployment.start("primary", "cluster-enabled yes", f"cluster-port {bus}")
+    replica = deployment.start("replica", "cluster-enabled yes", f"cluster-port {free_port()}")
+    primary.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+    replica.call("CLUSTER", "MEET", "127.0.0.1", primary.port, bus)
+    wait_for("the nodes meet", lambda: replica.call("CLUSTER", "REPLICATE", primary.call("CLUSTER", "MYID")) == "OK")
+    wait_for("the cluster serves", lambda: primary.call("SET", "a", 1) == "OK")
+    wait_for("the replica has the write", lambda: replica.call("DBSIZE") == 1)
+
+
+def proof_case(deployment: Deployment) -> None:
+    deployment.filter += ["--without", "fdatasync"]
+    try:
+        server_case(deployment)
+    except OSError:
+        wait_for("the filter kills the server", deployment.killed_by_filter)
+        deployment.servers.pop()
+    else:
+        raise Failed("the filter has no effect")
+
+
+def passes(name: str, case: Callable[[Deployment], None], program: str) -> bool:
+    deployment = Deployment(program, Path(tempfile.mkdtemp(prefix=f"sandbox-{name}-")))
+    try:
+        case(deployment)
+        deployment.stop_in_order()
+    except (Failed, Refused, OSError, subprocess.TimeoutExpired) as error:
+        killed = "".join(f"\n    {name} was killed by the filter" for name in deployment.killed_by_filter())
+        print(f"{name:10} FAIL: {error}{killed}\n    logs: {deployment.home}", flush=True)
+        return False
+    finally:
+        for server in deployment.servers:
+            server.kill()
+    print(f"{name:10} ok", flush=True)
+    shutil.rmtree(deployment.home)
+    return True
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--ours", metavar="PROGRAM", help="by default $SERVER, or else Seawall is built")
+    program = parser.parse_args().ours or ours()
+    exit_on_signals()
+    cases = {"server": server_case, "sentinel": sentinel_case, "cluster": cluster_case, "proof": proof_case}
+    failed = [name for name, case in cases.items() if not passes(name, case, program)]
+    sys.exit(1 if failed else 0)

@@ -1,0 +1,1 @@
+"""ci/threads: throughput and latency against the number of I/O threads."""

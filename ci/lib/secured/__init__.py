@@ -1,0 +1,1 @@
+"""ci/secured: TLS and ACL users."""
