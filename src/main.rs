@@ -117,11 +117,14 @@ fn serve(mut loaded: startup::Loaded) -> ExitCode {
 
 /// Raises the limit of open files, and lowers `maxclients` if that is not enough.
 fn fit_maxclients(config: &mut Config) {
-    let (wanted, lanes) = (config.maxclients, config.lanes_max(Tokio::cores()));
-    config.maxclients = host::allow_clients(wanted, lanes);
+    let (wanted, threads) = (config.maxclients, config.extra_threads_max(Tokio::cores()));
+    config.maxclients = host::allow_clients(wanted, threads);
     if config.maxclients < wanted {
-        let cause =
-            if lanes > 0 { " I/O threads need some too; io-threads 1 leaves those to clients." } else { "" };
+        let cause = if threads > 0 {
+            " I/O threads need some too; io-threads 1 leaves those to clients."
+        } else {
+            ""
+        };
         warn!(
             "You requested maxclients of {wanted} but the limit of open files allows only {}.{cause}",
             config.maxclients

@@ -342,7 +342,7 @@ pub fn apply_change(apply: Apply, config: &mut Config, config_file: &str) -> Res
         Apply::Logging => log::set_verbosity(verbosity(config.loglevel)),
         Apply::Directory => enter_directory(config).map_err(|e| host::reason(&e))?,
         Apply::MaxClients => {
-            let served = host::allow_clients(config.maxclients, config.lanes_max(Tokio::cores()));
+            let served = host::allow_clients(config.maxclients, config.extra_threads_max(Tokio::cores()));
             if served < config.maxclients {
                 return Err(format!(
                     "The operating system is not able to handle the specified number of clients, try with {served}"

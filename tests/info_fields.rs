@@ -90,7 +90,7 @@ fn values_are_what_their_kind_says() {
         reply(&mut engine, words);
     }
     engine.follow("127.0.0.1", 1, NOW);
-    engine.lanes.worked.push(Duration::from_secs(1));
+    engine.io_threads.worked.push(Duration::from_secs(1));
     let view = View::new(&engine, NOW);
     for row in SECTIONS.iter().flat_map(|section| section.rows) {
         match row {

@@ -368,12 +368,12 @@ fn only_the_node_waits() {
 
 /// Threads that share only queues can differ only in the order of hand-overs, which the simulator draws.
 #[test]
-fn lanes_share_no_state_with_the_engine() {
+fn io_threads_share_no_state_with_the_engine() {
     let is_shared = |name: &str| ["Engine", "Shared", "Mutex", "RwLock", "atomic"].contains(&name);
     let mut breaches = Vec::new();
-    for source in sources("src/node/lane") {
+    for source in sources("src/node/io_thread") {
         let found = source.tokens.iter().filter(|token| is_shared(&token.text));
-        breaches.extend(found.map(|token| breach(&source, token.line, "a lane has only its queues")));
+        breaches.extend(found.map(|token| breach(&source, token.line, "an I/O thread has only its queues")));
     }
     require_none(breaches);
 }

@@ -29,7 +29,7 @@ pub fn start_with_file(
         bug.configure(&mut config);
     }
     let mut faults = bug.map_or(Faults { simulated_scripts: true, ..Faults::default() }, Bug::faults);
-    draw_lanes(&mut config, &mut faults);
+    draw_io_threads(&mut config, &mut faults);
     let options = NodeOptions {
         table: if config.sentinel.is_some() { commands::sentinel::table() } else { bugs::table(bug) },
         config,
@@ -40,8 +40,9 @@ pub fn start_with_file(
     Node::start(options)
 }
 
-/// Unless `io-threads` is set, the seed gives all nodes of a run the same number of lanes, from none to three.
-fn draw_lanes(config: &mut Config, faults: &mut Faults) {
+/// Unless `io-threads` is set, the seed gives all nodes of a run the same number of I/O threads, from none to
+/// three.
+fn draw_io_threads(config: &mut Config, faults: &mut Faults) {
     let mut random = World::current().on_env(|env| env.seeds.stream("threads", 0));
     faults.lanes.small_bursts_max = random.pick(&[None, None, Some(1), Some(2)]);
     (faults.lanes.moves_by_chance, config.io_threads_always_active) = (true, true);

@@ -2,14 +2,15 @@
 
 use super::Config;
 
-/// Without `io-threads`, lanes are used from this number of cores on. One core is left to the kernel and to saves.
+/// Without `io-threads`, I/O threads are used from this number of cores on. One core is left to the kernel
+/// and to saves.
 const CORES_MIN: usize = 4;
 /// Without `io-threads`, there are at most this many threads.
 const THREADS_MAX: usize = 16;
 
 impl Config {
-    /// The number of lanes that a node may start.
-    pub fn lanes_max(&self, cores: usize) -> usize {
+    /// The number of I/O threads that a node may start besides its main thread.
+    pub fn extra_threads_max(&self, cores: usize) -> usize {
         let threads = match self.io_threads {
             _ if self.sentinel.is_some() => 1,
             given if self.io_threads_always_active => given,
@@ -19,6 +20,12 @@ impl Config {
         };
         threads.saturating_sub(1)
     }
+
+    /// The earlier name of [`Config::extra_threads_max`].
+    #[deprecated(note = "use `extra_threads_max`")]
+    pub fn lanes_max(&self, cores: usize) -> usize {
+        self.extra_threads_max(cores)
+    }
 }
 
 #[cfg(test)]
@@ -27,12 +34,12 @@ mod tests {
 
     #[test]
     fn the_limit_follows_the_cores_unless_a_line_sets_it() {
-        for (line, cores, lanes) in
+        for (line, cores, threads) in
             [("", 2, 0), ("", 8, 6), ("", 64, 15), ("io-threads 1", 8, 0), ("io-threads 8", 2, 1)]
         {
             let mut config = Config::default();
             config.load("redis.conf", line.as_bytes(), &mut |_| Ok(Vec::new())).unwrap();
-            assert_eq!(config.lanes_max(cores), lanes, "{line} on {cores}");
+            assert_eq!(config.extra_threads_max(cores), threads, "{line} on {cores}");
         }
     }
 }

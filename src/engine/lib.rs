@@ -53,10 +53,10 @@ mod given;
 mod identity;
 pub mod imports;
 mod intent;
+mod io_threads;
 pub mod key_flags;
 mod key_range;
 mod key_spec;
-mod lanes;
 mod lookup;
 pub mod lua;
 mod memory;
@@ -71,6 +71,7 @@ mod prefetch;
 mod prepared;
 mod producers;
 pub mod pubsub;
+mod released;
 pub mod replication;
 mod request_keys;
 mod run;
@@ -97,8 +98,8 @@ pub use expiry::ExpiryProgress;
 pub use failure::Failure;
 pub use flow::{Flow, Job, Reload};
 pub use identity::{Identity, REDIS_VERSION, SEAWALL_VERSION, address_text, is_local, random_id};
+pub use io_threads::{IoThreadFaults, IoThreads};
 pub use key_range::KeyRange;
-pub use lanes::{LaneFaults, Lanes};
 pub use lookup::Lookup;
 pub use memory::ReplicationMemory;
 pub use migration::{Cargo, Migration, Migrations};
@@ -107,6 +108,8 @@ pub use notify::Class;
 pub use pause::{Pause, PausePurpose, PauseScope};
 pub use pending::{Queued, Transaction, Watch};
 pub use prepared::Prepared;
+#[allow(deprecated, reason = "programs of earlier versions use it")]
+pub use released::LaneFaults;
 pub use running::Source;
 pub use script::{
     Existing, FLAG_NAMES, Kind, Libraries, Library, LongRun, Runnable, ScriptFigures, Scripts, Sha,
@@ -204,7 +207,7 @@ pub struct Engine {
     /// The process's CPU time, as the node last measured it.
     pub process_cpu: ProcessCpu,
     /// The figures of the I/O threads.
-    pub lanes: Lanes,
+    pub io_threads: IoThreads,
     /// Changes of the data since the start (Redis's `dirty`).
     pub changes: u64,
     /// Reads the node's monotonic clock. It measures requests that run inside others or for clients that
@@ -302,7 +305,7 @@ impl Engine {
             debug: DebugSwitches::default(),
             process_memory: ProcessMemory::default(),
             process_cpu: ProcessCpu::default(),
-            lanes: Lanes::default(),
+            io_threads: IoThreads::default(),
             changes: 0,
             stopwatch: Monotonic::default,
             entropy: None,

@@ -154,7 +154,7 @@ async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, clien
     let mut left = None;
     loop {
         match std::future::poll_fn(|cx| left.take().map_or_else(|| connection.poll(cx), Poll::Ready)).await {
-            Event::Lent(lane) => left = connection.stay_lent(lane).await,
+            Event::Lent(thread) => left = connection.stay_lent(thread).await,
             Event::Job(job) => {
                 let mut reply = Vec::new();
                 jobs::run(&shared, job, client, &mut reply).await;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tracing::info;
 
 use super::clock::{TICK_MAX, now};
-use super::lending::keeper::Keeper;
+use super::lending::periodic::Balancer;
 use super::persistence;
 use super::replication::following::link;
 use super::shared::Shared;
@@ -34,7 +34,7 @@ const SENTINEL_TICK: Duration = Duration::from_secs(1);
 
 /// Runs the periodic work until the node ends.
 pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
-    let (mut ticks, mut commands, mut keeper) = (0, 0, Keeper::start(&shared));
+    let (mut ticks, mut commands, mut balancer) = (0, 0, Balancer::start(&shared));
     loop {
         let tick = tick_length(&shared.engine.borrow());
         R::sleep(tick).await;
@@ -55,7 +55,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         let at = now::<R>();
         read_memory::<R>(&mut shared.engine.borrow_mut(), ticks, &mut commands);
         housekeeping(&shared, ticks, at);
-        keeper.iter_mut().for_each(|keeper| keeper.tend(&shared, at.mono));
+        balancer.iter_mut().for_each(|balancer| balancer.tick(&shared, at.mono));
         shared.deliver();
         ticks += 1;
     }

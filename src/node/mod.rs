@@ -9,7 +9,7 @@
 //! | `start` | starts and stops a node |
 //! | `clients`, `listeners`, `switch` | accept clients, and serve each in a task |
 //! | `connection` | reads a client's requests, runs them, sends the replies |
-//! | `lane`, `lending` | I/O threads, and how busy connections are lent to them |
+//! | `io_thread`, `lending` | I/O threads, and how busy connections are lent to them |
 //! | `jobs`, `configure`, `config_file`, `acl_file` | what commands leave to the node: CONFIG SET and REWRITE, saves, SHUTDOWN |
 //! | `cron`, `shutdown` | the periodic work; the steps of a shutdown |
 //! | `replication` | the connections to replicas, and to the primary |
@@ -32,8 +32,8 @@ mod configure;
 mod connection;
 mod cron;
 mod effects;
+mod io_thread;
 mod jobs;
-mod lane;
 mod lending;
 mod listeners;
 mod migrate;

@@ -5,7 +5,7 @@ use crate::config::{Apply, Config};
 use crate::engine::access::AccessFaults;
 use crate::engine::replication::ReplicationFaults;
 use crate::engine::table::CommandTable;
-use crate::engine::{Identity, LaneFaults};
+use crate::engine::{Identity, IoThreadFaults};
 use crate::sentinel::faults::SentinelFaults;
 
 /// What a node needs to start.
@@ -41,8 +41,8 @@ pub struct Faults {
     pub simulated_scripts: bool,
     /// Injected bugs of access control.
     pub access: AccessFaults,
-    /// Injected bugs of I/O threads.
-    pub lanes: LaneFaults,
+    /// Injected bugs of I/O threads. The field keeps its released name, since a field cannot have an alias.
+    pub lanes: IoThreadFaults,
     /// Injected bugs of replication.
     pub replication: ReplicationFaults,
     /// Injected bugs of sentinels.

@@ -56,10 +56,10 @@ pub(super) struct Shared<R: Runtime> {
     pub bus: Bus,
     /// Idle connections of MIGRATE.
     pub targets: RefCell<Pool<R>>,
-    /// The lanes, and the connections that are lent to them.
+    /// The I/O threads, and the connections that are lent to them.
     pub loans: RefCell<Loans>,
     /// Wakes the task that passes on news for them.
-    pub news_for_lanes: Notify,
+    pub news_for_io_threads: Notify,
     /// Certificates, and handshakes that are not over.
     pub tls: Rc<Secured>,
     /// Held by CONFIG REWRITE and ACL SAVE, so that an older text never replaces a newer one.
@@ -103,7 +103,7 @@ impl<R: Runtime> Shared<R> {
             bus: Bus::default(),
             targets: RefCell::default(),
             loans: RefCell::default(),
-            news_for_lanes: Notify::new(),
+            news_for_io_threads: Notify::new(),
             tls,
             rewriting: Mutex::default(),
             runtime: std::marker::PhantomData,
@@ -120,7 +120,7 @@ impl<R: Runtime> Shared<R> {
     pub fn limit_handshakes(&self) {
         const SPARE: usize = 8;
         let engine = self.engine.borrow();
-        self.tls.lobby.keep_at_most(
+        self.tls.handshakes.keep_at_most(
             (engine.config.maxclients as usize).saturating_sub(engine.sessions.len()).max(SPARE),
         );
     }
@@ -181,13 +181,13 @@ impl<R: Runtime> Shared<R> {
 
     fn tell(&self, engine: &mut Engine, client: SessionHandle) {
         let session = &engine.sessions[client];
-        if session.share.is_none() || self.faults.lanes.ends_early && session.closing.is_some() {
+        if session.share.is_none() || engine.io_threads.faults.ends_early && session.closing.is_some() {
             return self.wake(client);
         }
-        if engine.lanes.woken.is_empty() {
-            self.news_for_lanes.notify_one();
+        if engine.io_threads.woken.is_empty() {
+            self.news_for_io_threads.notify_one();
         }
-        engine.lanes.woken.push(client);
+        engine.io_threads.woken.push(client);
     }
 
     /// Wakes the task of a client.

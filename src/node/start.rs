@@ -7,7 +7,7 @@ use tracing::info;
 
 use super::clients::accept_from;
 use super::clock::{TICK_MAX, now};
-use super::cluster::{self, Seat};
+use super::cluster::{self, Resources};
 use super::listeners::{self, Listeners};
 use super::options::NodeOptions;
 use super::shared::Shared;
@@ -37,13 +37,13 @@ impl<R: Runtime> Node<R> {
         let mut engine = Engine::new(config, table, identity, R::random());
         engine.stopwatch = R::now;
         engine.entropy = Some(R::random);
-        engine.lanes.faults = faults.lanes;
+        engine.io_threads.faults = faults.lanes;
         engine.accounts.faults = faults.access;
         engine.replication.faults = faults.replication;
         engine.scripts.is_simulated = faults.simulated_scripts;
         let is_sentinel = engine.config.sentinel.is_some();
         let is_in_cluster = engine.config.cluster.enabled && !is_sentinel;
-        let seat = is_in_cluster.then(|| cluster::load::<R>(&mut engine, faults.cluster)).transpose()?;
+        let bus = is_in_cluster.then(|| cluster::load::<R>(&mut engine, faults.cluster)).transpose()?;
         let found = if is_sentinel {
             sentinel::load::<R>(&mut engine, faults.sentinel)?;
             None
@@ -62,8 +62,8 @@ impl<R: Runtime> Node<R> {
         }
         R::spawn(cron::run(shared.clone()));
         match found {
-            Some(plan) => R::spawn(bring_up(shared.clone(), plan, listeners, seat)),
-            None => begin_serving(&shared, Some(listeners), seat),
+            Some(plan) => R::spawn(bring_up(shared.clone(), plan, listeners, bus)),
+            None => begin_serving(&shared, Some(listeners), bus),
         }
         Ok(Node { shared })
     }
@@ -109,7 +109,7 @@ async fn bring_up<R: Runtime>(
     shared: Rc<Shared<R>>,
     plan: persistence::Plan<R>,
     listeners: Listeners<R>,
-    seat: Option<Seat<R>>,
+    bus: Option<Resources<R>>,
 ) {
     R::tell_phase(Phase::Loading);
     let mut listeners = Some(listeners);
@@ -122,13 +122,17 @@ async fn bring_up<R: Runtime>(
         work.as_mut().poll(cx)
     });
     match ended.await {
-        Ok(()) => begin_serving(&shared, listeners, seat),
+        Ok(()) => begin_serving(&shared, listeners, bus),
         Err(e) => shared.fail(e),
     }
 }
 
-fn begin_serving<R: Runtime>(shared: &Rc<Shared<R>>, listeners: Option<Listeners<R>>, seat: Option<Seat<R>>) {
-    seat.into_iter().for_each(|seat| cluster::start(shared, seat));
+fn begin_serving<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    listeners: Option<Listeners<R>>,
+    bus: Option<Resources<R>>,
+) {
+    bus.into_iter().for_each(|bus| cluster::start(shared, bus));
     listeners.into_iter().for_each(|listeners| accept_from(shared, listeners));
     R::tell_phase(Phase::Serving);
     info!("Ready to accept connections");

@@ -204,6 +204,16 @@ pub trait Runtime: Sized + 'static {
 
     /// Starts a thread with an event loop of its own, which runs the task that `main` makes. A runtime that can do so must
     /// also implement [`Runtime::detach`] and [`Runtime::attach`].
+    fn start_io_thread<F: Future<Output = ()> + 'static>(
+        name: String,
+        main: impl FnOnce() -> F + Send + 'static,
+    ) -> io::Result<()> {
+        #[allow(deprecated, reason = "an implementation may override only the old name")]
+        Self::start_lane(name, main)
+    }
+
+    /// The earlier name of [`Runtime::start_io_thread`], which calls it unless it is overridden.
+    #[deprecated(note = "use `start_io_thread`")]
     fn start_lane<F: Future<Output = ()> + 'static>(
         name: String,
         main: impl FnOnce() -> F + Send + 'static,
@@ -224,8 +234,15 @@ pub trait Runtime: Sized + 'static {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    /// Lets microseconds pass, in which nothing wakes this thread. It may hold up the thread's other tasks, so it is only
-    /// for lanes.
+    /// Lets microseconds pass, in which nothing wakes this thread. It may hold up the thread's other tasks,
+    /// so it is only for I/O threads.
+    fn sleep_briefly(duration: Duration) -> impl Future<Output = ()> + 'static {
+        #[allow(deprecated, reason = "an implementation may override only the old name")]
+        Self::nap(duration)
+    }
+
+    /// The earlier name of [`Runtime::sleep_briefly`], which calls it unless it is overridden.
+    #[deprecated(note = "use `sleep_briefly`")]
     fn nap(duration: Duration) -> impl Future<Output = ()> + 'static {
         Self::sleep(duration)
     }

@@ -46,7 +46,7 @@ impl Machine {
         Machine { lookup: engine.lookup(), engine, clients, burst: Burst::default(), position: 0 }
     }
 
-    /// Does the work of a lane, which is not measured.
+    /// Does the work of an I/O thread, which is not measured.
     fn fill(&mut self, command: &str, requests: usize, sessions: usize) -> &mut Machine {
         self.burst.clear();
         for _ in 0..requests {

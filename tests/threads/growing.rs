@@ -64,6 +64,8 @@ impl Runtime for EightCores {
         }
     }
 
+    /// Overrides and calls the released name, so that the test also shows that both still work.
+    #[allow(deprecated, reason = "runtimes of earlier versions use it")]
     fn start_lane<F: Future<Output = ()> + 'static>(
         name: String,
         main: impl FnOnce() -> F + Send + 'static,
@@ -85,7 +87,7 @@ impl Runtime for EightCores {
         random() -> u64;
         spawn(future: impl Future<Output = ()> + 'static) -> ();
         yield_now() -> impl Future<Output = ()> + 'static;
-        nap(duration: Duration) -> impl Future<Output = ()> + 'static;
+        sleep_briefly(duration: Duration) -> impl Future<Output = ()> + 'static;
         detach(stream: Socket) -> io::Result<Detached>;
         attach(stream: Detached) -> io::Result<Socket>;
         connect(address: SocketAddr) -> impl Future<Output = io::Result<Socket>> + 'static;

@@ -14,7 +14,7 @@ use std::sync::OnceLock;
 use seawall::cluster::ClusterFaults;
 use seawall::commands;
 use seawall::config::Config;
-use seawall::engine::LaneFaults;
+use seawall::engine::IoThreadFaults;
 use seawall::engine::access::AccessFaults;
 use seawall::engine::command::{Command, Flag, Handler};
 use seawall::engine::replication::ReplicationFaults;
@@ -123,21 +123,21 @@ pub enum Bug {
     TrustedWaiter,
     /// A subscriber stays although its user has lost the channel.
     KeptSubscriber,
-    /// Requests that a lane has read still run after their client was killed.
+    /// Requests that an I/O thread has read still run after their client was killed.
     KillOvertaken,
     /// A reply in a burst overtakes a message for the same client.
     TwoQueues,
-    /// A lane returns a connection whose burst is under way.
+    /// An I/O thread returns a connection whose burst is under way.
     EarlyMove,
-    /// What a socket has not taken is lost when its connection leaves a lane.
+    /// What a socket has not taken is lost when its connection leaves an I/O thread.
     DroppedRest,
     /// Replies in a burst do not wait for the AOF.
     GateSkipped,
-    /// A burst is lost when its lane has as many under way as it may.
+    /// A burst is lost when its I/O thread has as many under way as it may.
     FullRing,
-    /// A new client gets the handle of a killed one whose connection is still in a lane.
+    /// A new client gets the handle of a killed one whose connection is still in an I/O thread.
     EarlyReuse,
-    /// A shutdown does not wait for what lanes have to send to replicas.
+    /// A shutdown does not wait for what I/O threads have to send to replicas.
     ForgottenRelay,
 }
 
@@ -376,7 +376,7 @@ impl Bug {
             load_past_torn: self == Bug::LoadPastTorn,
             forget_expiry: self == Bug::ForgottenExpiry,
             simulated_scripts: true,
-            lanes: LaneFaults {
+            lanes: IoThreadFaults {
                 drops_when_full: self == Bug::FullRing,
                 ends_early: self == Bug::EarlyReuse,
                 serves_killed: self == Bug::KillOvertaken,
@@ -385,7 +385,7 @@ impl Bug {
                 drops_unsent: self == Bug::DroppedRest,
                 forgets_relays: self == Bug::ForgottenRelay,
                 skips_gate: self == Bug::GateSkipped,
-                ..LaneFaults::default()
+                ..IoThreadFaults::default()
             },
             access: AccessFaults {
                 trusts_queued: self == Bug::TrustedQueue,

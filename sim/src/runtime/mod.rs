@@ -146,13 +146,20 @@ impl Runtime for SimRuntime {
         ProcessMemory::default()
     }
 
-    /// A lane is a task of the node. All that tells it from a thread is when it runs.
-    fn start_lane<F: Future<Output = ()> + 'static>(
+    /// An I/O thread is a task of the node. Only the times at which it runs make it act like a thread.
+    fn start_io_thread<F: Future<Output = ()> + 'static>(
         _: String,
         main: impl FnOnce() -> F + Send + 'static,
     ) -> io::Result<()> {
         Self::spawn(main());
         Ok(())
+    }
+
+    fn start_lane<F: Future<Output = ()> + 'static>(
+        name: String,
+        main: impl FnOnce() -> F + Send + 'static,
+    ) -> io::Result<()> {
+        Self::start_io_thread(name, main)
     }
 
     fn detach(stream: SimStream) -> io::Result<Detached> {

@@ -11,7 +11,7 @@ mod durability;
 mod few_nodes;
 mod flush;
 mod harness;
-mod lanes;
+mod io_threads;
 mod loading;
 mod replication;
 mod sentinel;
@@ -126,7 +126,7 @@ pub const ALL: &[Scenario] = &[
     cluster::MEMBERSHIP,
     access::SCENARIO,
     tls::SCENARIO,
-    lanes::SCENARIO,
+    io_threads::SCENARIO,
 ];
 
 /// The scenario of this name.

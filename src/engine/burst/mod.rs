@@ -1,7 +1,7 @@
 //! A burst: requests of several clients that travel to the engine together, with space for their replies.
 //!
-//! It owns all that it refers to, so it can move between threads. Single requests then profit from prefetching as one
-//! client's pipeline does.
+//! It owns all that it refers to, so it can move between threads. Single requests then profit from
+//! prefetching as one client's pipeline does.
 
 mod running;
 
@@ -48,7 +48,8 @@ pub enum Found {
     Requests,
     /// No complete request yet.
     Nothing,
-    /// Something that cannot travel in a burst: an error, a large request, or a command for the server itself.
+    /// Something that cannot travel in a burst: an error, a large request, or a command for the server
+    /// itself.
     Special,
 }
 

@@ -9,10 +9,11 @@ use crate::lookup::Lookup;
 use crate::session::{Closing, SessionHandle, Traffic};
 use crate::{Engine, Flow};
 
-/// With more replies at once, or a larger transaction, a client could be near one of its limits. They are checked by
-/// the engine's own thread.
+/// With more replies at once, or a larger transaction, a client could be near one of its limits. They are
+/// checked by the engine's own thread.
 const CLIENT_BYTES_MAX: usize = 128 << 10;
-/// From here on they are checked at once. Otherwise all clients of a lane could have a huge reply before the first is closed.
+/// From here on they are checked at once. Otherwise all clients of an I/O thread could have a huge reply
+/// before the first is closed.
 const UNCOUNTED_BYTES_MAX: usize = 1 << 20;
 /// A session and its input are prefetched so many parts before they are used.
 const PARTS_AHEAD: usize = 2;
@@ -71,7 +72,7 @@ impl Engine {
     fn move_outbox(&mut self, client: SessionHandle, output: &mut Vec<u8>) {
         self.close_share(client);
         let outbox = &mut self.sessions[client].outbox;
-        if !outbox.is_empty() && !self.lanes.faults.replies_overtake {
+        if !outbox.is_empty() && !self.io_threads.faults.replies_overtake {
             output.extend_from_slice(&std::mem::take(outbox));
         }
     }

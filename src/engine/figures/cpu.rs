@@ -21,12 +21,12 @@ pub(super) const ROWS: &[Row] = &[
         prefix: "used_active_time_io_thread_",
         label: "thread",
         fields: &[Field { name: "", kind: Kind::Counter, unit: Seconds }],
-        read: lanes,
+        read: io_threads,
     }),
 ];
 
-fn lanes<'a>(view: &View<'a>) -> Vec<Member<'a>> {
-    let numbered = (1..).zip(&view.engine.lanes.worked);
+fn io_threads<'a>(view: &View<'a>) -> Vec<Member<'a>> {
+    let numbered = (1..).zip(&view.engine.io_threads.worked);
     numbered
         .map(|(number, worked)| Member { label: format!("{number}").into(), values: vec![precise(*worked)] })
         .collect()

@@ -34,9 +34,9 @@ pub(super) const ROWS: &[Row] = &[
     gauge("lru_clock", Seconds, |view| (view.now.wall.seconds() & LRU_CLOCK_MASK).into()),
     text("executable", |view| (&view.engine.identity.executable).into()),
     text("config_file", |view| (&view.engine.identity.config_file).into()),
-    flag("io_threads_active", |view| (view.engine.lanes.active > 0).into()),
-    gauge("io_threads_in_use", Count, |view| (view.engine.lanes.active + 1).into()),
-    gauge("io_threads_max", Count, |view| (view.engine.lanes.max + 1).into()),
+    flag("io_threads_active", |view| (view.engine.io_threads.active > 0).into()),
+    gauge("io_threads_in_use", Count, |view| (view.engine.io_threads.active + 1).into()),
+    gauge("io_threads_max", Count, |view| (view.engine.io_threads.max + 1).into()),
     gauge("shutdown_in_milliseconds", Milliseconds, |view| {
         view.engine.shutdown.time_left(view.now.mono).map(|left| left.as_millis()).into()
     }),

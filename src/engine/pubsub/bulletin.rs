@@ -1,5 +1,5 @@
-//! Messages for clients whose connections are lent to lanes. Each stands once in the bulletin, however many get it. A
-//! session has a range of the bulletin, which comes before its outbox.
+//! Messages for clients whose connections are lent to I/O threads. Each stands once in the bulletin, however
+//! many get it. A session has a range of the bulletin, which comes before its outbox.
 
 use std::ops::Range;
 
@@ -13,12 +13,13 @@ impl Engine {
     /// Sends a message through the bulletin, if that is possible. `at` is where it stands there, once it does.
     #[inline]
     pub(super) fn post(&mut self, client: SessionHandle, message: &[u8], at: &mut Option<usize>) -> bool {
-        let Some(share) = self.longer_share(client, at.unwrap_or(self.lanes.bulletin.len()), message.len())
+        let Some(share) =
+            self.longer_share(client, at.unwrap_or(self.io_threads.bulletin.len()), message.len())
         else {
             return false;
         };
         if at.replace(share.end - message.len()).is_none() {
-            self.lanes.bulletin.extend_from_slice(message);
+            self.io_threads.bulletin.extend_from_slice(message);
         }
         if share.len() == message.len() {
             self.wake(client);
@@ -50,16 +51,16 @@ impl Engine {
     pub fn close_share(&mut self, client: SessionHandle) {
         let session = &mut self.sessions[client];
         if let Some(share) = session.share.take().filter(|share| !share.is_empty()) {
-            session.outbox = [&self.lanes.bulletin[share], &session.outbox].concat();
+            session.outbox = [&self.io_threads.bulletin[share], &session.outbox].concat();
         }
     }
 
     /// Moves all that waits for a client into the bulletin, and returns where it stands. The node must do this, or close
     /// the share, for every woken client before it takes the bulletin.
     pub fn take_share(&mut self, client: SessionHandle) -> [Range<usize>; 2] {
-        let (session, start) = (&mut self.sessions[client], self.lanes.bulletin.len());
-        self.lanes.bulletin.extend_from_slice(&std::mem::take(&mut session.outbox));
-        let ranges = [session.share.replace(0..0).unwrap_or_default(), start..self.lanes.bulletin.len()];
+        let (session, start) = (&mut self.sessions[client], self.io_threads.bulletin.len());
+        self.io_threads.bulletin.extend_from_slice(&std::mem::take(&mut session.outbox));
+        let ranges = [session.share.replace(0..0).unwrap_or_default(), start..self.io_threads.bulletin.len()];
         self.sessions.note_transfer(client);
         self.count_lent_traffic(client, 0, ranges[0].len() + ranges[1].len());
         ranges

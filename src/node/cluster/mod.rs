@@ -12,7 +12,7 @@ mod start;
 
 use std::rc::Rc;
 
-pub(super) use start::{Seat, load};
+pub(super) use start::{Resources, load};
 
 use super::clock::now;
 use super::effects::flush_effects;
@@ -23,7 +23,7 @@ use crate::persistence::saves::Change;
 use crate::runtime::Runtime;
 
 /// Joins the bus. The data must have been loaded: until then, the other nodes take this one for dead.
-pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>, Seat { listeners, lock }: Seat<R>) {
+pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>, Resources { listeners, lock }: Resources<R>) {
     shared.engine.borrow_mut().start_cluster(now::<R>());
     listeners.into_iter().for_each(|listener| R::spawn(links::accept_all(shared.clone(), listener)));
     R::spawn(run(shared.clone(), lock));

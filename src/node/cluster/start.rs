@@ -14,7 +14,7 @@ use crate::node::listeners;
 use crate::runtime::Runtime;
 
 /// What a node holds as long as it runs.
-pub(in crate::node) struct Seat<R: Runtime> {
+pub(in crate::node) struct Resources<R: Runtime> {
     pub(super) listeners: Vec<R::Listener>,
     pub(super) lock: R::File,
 }
@@ -24,7 +24,10 @@ pub(super) fn file(config: &Config) -> PathBuf {
 }
 
 /// Gives the engine its cluster and its role. Call it before the data are loaded, which depends on the role.
-pub(in crate::node) fn load<R: Runtime>(engine: &mut Engine, faults: ClusterFaults) -> io::Result<Seat<R>> {
+pub(in crate::node) fn load<R: Runtime>(
+    engine: &mut Engine,
+    faults: ClusterFaults,
+) -> io::Result<Resources<R>> {
     let (config, path) = (&engine.config, file(&engine.config));
     let port = check(config).map_err(|why| io::Error::new(io::ErrorKind::InvalidInput, why))?;
     let lock = lock::<R>(&path)?;
@@ -36,7 +39,7 @@ pub(in crate::node) fn load<R: Runtime>(engine: &mut Engine, faults: ClusterFaul
     cluster.use_tls(config.cluster.tls);
     engine.cluster = Some(Box::new(cluster));
     engine.take_cluster_role(now::<R>());
-    Ok(Seat { listeners, lock })
+    Ok(Resources { listeners, lock })
 }
 
 /// Returns the port of the bus.

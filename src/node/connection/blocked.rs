@@ -1,5 +1,5 @@
-//! A client that waits for a key, until the engine answers it, its timeout ends, or its connection closes; and
-//! one that waits for the end of a pause.
+//! A client that waits for a key, until the engine answers it, its timeout ends, or its connection closes;
+//! and one that waits for the end of a pause.
 //!
 //! The connection is still read, because only that shows whether it has closed: the engine must not give an
 //! element of a list to a client that is gone. Requests that arrive meanwhile are kept and run afterwards.
@@ -53,11 +53,12 @@ impl<R: Runtime> Connection<R> {
         }
     }
 
-    /// Waits for the end of a pause, or until the client is woken. Earlier replies are sent meanwhile. Like in
-    /// Redis, the requests of a client that is gone by then are dropped: it may have sent them again.
+    /// Waits for the end of a pause, or until the client is woken. Earlier replies are sent meanwhile. Like
+    /// in Redis, the requests of a client that is gone by then are dropped: it may have sent them again.
     pub async fn wait(&mut self, until: Monotonic) -> Wake {
         if until <= R::now() {
-            // A request that works in slices only lets others run. It is completed even if its client has closed.
+            // A request that works in slices only lets others run. It is completed even if its client has
+            // closed.
             R::yield_now().await;
             self.unparsed = !self.input.is_empty();
             return Wake::Answered;

@@ -1,4 +1,4 @@
-//! A connection whose socket is lent to a lane. Its task waits for the return.
+//! A connection whose socket is lent to an I/O thread. Its task waits for the return.
 
 use std::task::{Context, Poll};
 
@@ -6,14 +6,16 @@ use super::{Connection, Event};
 use crate::engine::Flow;
 use crate::engine::burst::Interruption;
 use crate::engine::session::Closing;
-use crate::node::lane::Leftovers;
-use crate::node::lending::loans::Homecoming;
+use crate::node::io_thread::Leftovers;
+use crate::node::lending::loans::Recall;
 use crate::protocol::request::Parser;
 use crate::runtime::Runtime;
 
-/// A connection is lent after this many plain turns in between those of others. A single client gains nothing from a lane.
+/// A connection is lent after this many plain turns in between those of others. A single client gains nothing
+/// from an I/O thread.
 const TURNS_MIN: u8 = 8;
-/// Each move costs as much as several requests. So after a loan of fewer requests than this, it takes as many turns.
+/// Each move costs as much as several requests. So after a loan of fewer requests than this, it takes as many
+/// turns.
 const TURNS_MAX: u8 = 250;
 
 impl<R: Runtime> Connection<R> {
@@ -21,16 +23,16 @@ impl<R: Runtime> Connection<R> {
     #[inline]
     pub(super) fn count_turn(&mut self, follows_other: bool) {
         let engine = self.shared.engine.borrow();
-        if engine.lanes.active > 0 {
+        if engine.io_threads.active > 0 {
             let weight =
                 if engine.config.io_threads_always_active { TURNS_MAX } else { follows_other.into() };
             self.plain_turns = self.plain_turns.saturating_add(weight);
         }
     }
 
-    /// The lane to which the connection is to be lent now, before it reads.
+    /// The I/O thread to which the connection is to be lent now, before it reads.
     #[inline]
-    pub(super) fn next_lane(&mut self) -> Option<usize> {
+    pub(super) fn next_thread(&mut self) -> Option<usize> {
         if self.plain_turns < TURNS_MIN
             || self.was_loan_short && self.plain_turns < TURNS_MAX
             || !self.is_plain()
@@ -38,10 +40,10 @@ impl<R: Runtime> Connection<R> {
             return None;
         }
         self.plain_turns = 0;
-        self.shared.loans.borrow().lane_for(self.client)
+        self.shared.loans.borrow().thread_for(self.client)
     }
 
-    /// An open transaction may have commands that a lane would not take.
+    /// An open transaction may have commands that an I/O thread would not take.
     fn is_plain(&self) -> bool {
         let engine = self.shared.engine.borrow();
         let session = &engine.sessions[self.client];
@@ -56,12 +58,12 @@ impl<R: Runtime> Connection<R> {
     }
 
     /// Lends the socket until it is recalled. Returns what its last request has left to do.
-    pub async fn stay_lent(&mut self, lane: usize) -> Option<Event> {
+    pub async fn stay_lent(&mut self, thread: usize) -> Option<Event> {
         let before = self.commands();
-        self.lend(lane);
-        let homecoming = std::future::poll_fn(|cx| self.poll_return(cx)).await;
+        self.lend(thread);
+        let recall = std::future::poll_fn(|cx| self.poll_return(cx)).await;
         self.was_loan_short = self.commands() - before < TURNS_MAX.into();
-        let event = self.settle(homecoming).await;
+        let event = self.take_back(recall).await;
         self.shared.loans.borrow_mut().end(self.client);
         self.shared.engine.borrow_mut().sessions[self.client].is_lent = false;
         // Messages that have come since the recall are still in the outbox.
@@ -70,10 +72,7 @@ impl<R: Runtime> Connection<R> {
     }
 
     /// Limits apply only to what the socket does not take.
-    async fn settle(
-        &mut self,
-        Homecoming { leftovers, diverted, interruption }: Homecoming,
-    ) -> Option<Event> {
+    async fn take_back(&mut self, Recall { leftovers, diverted, interruption }: Recall) -> Option<Event> {
         self.shared.engine.borrow_mut().close_share(self.client);
         self.take_over(*leftovers?, diverted);
         let event = interruption.and_then(|interruption| self.resume(interruption));
@@ -90,24 +89,24 @@ impl<R: Runtime> Connection<R> {
         self.shared.engine.borrow().sessions[self.client].commands
     }
 
-    fn lend(&mut self, lane: usize) {
+    fn lend(&mut self, thread: usize) {
         self.note_traffic(0, 0);
         self.shared.engine.borrow_mut().open_share(self.client);
         self.shared.engine.borrow_mut().sessions[self.client].is_lent = true;
-        self.shared.loans.borrow_mut().lend(self.client, self.stream.detach::<R>(), lane);
+        self.shared.loans.borrow_mut().lend(self.client, self.stream.detach::<R>(), thread);
     }
 
-    fn poll_return(&mut self, cx: &mut Context<'_>) -> Poll<Homecoming> {
+    fn poll_return(&mut self, cx: &mut Context<'_>) -> Poll<Recall> {
         self.shared.poll_mailbox(self.client, cx);
-        if self.shared.faults.lanes.ends_early && self.closing().is_some() {
+        if self.shared.engine.borrow().io_threads.faults.ends_early && self.closing().is_some() {
             self.shared.loans.borrow_mut().recall(self.client);
-            return Poll::Ready(Homecoming::default());
+            return Poll::Ready(Recall::default());
         }
         self.shared.loans.borrow_mut().take_back(self.client).map_or(Poll::Pending, Poll::Ready)
     }
 
     fn take_over(&mut self, Leftovers { wire, input, mut unsent, has_ended }: Leftovers, diverted: Vec<u8>) {
-        if self.shared.faults.lanes.drops_unsent {
+        if self.shared.engine.borrow().io_threads.faults.drops_unsent {
             unsent.clear();
         }
         unsent.extend(diverted);
@@ -139,7 +138,8 @@ impl<R: Runtime> Connection<R> {
         Event::of(flow).filter(|event| !matches!(event, Event::Paused(_)))
     }
 
-    /// Ready when no connection that has to be closed is still in a lane. The reply to CLIENT KILL waits for that.
+    /// Ready when no connection that has to be closed is still in an I/O thread. The reply to CLIENT KILL
+    /// waits for that.
     #[cold]
     pub(super) fn poll_killed(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         let (engine, mut loans) = (self.shared.engine.borrow(), self.shared.loans.borrow_mut());

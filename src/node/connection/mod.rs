@@ -18,7 +18,7 @@
 //! | `sending` | sends the replies |
 //! | `output`, `chunk` | replies that cannot be sent yet |
 //! | `blocked`, `script` | a client that waits for a key, or runs a long script |
-//! | `lent` | a connection whose socket a lane serves |
+//! | `lent` | a connection whose socket an I/O thread serves |
 
 mod blocked;
 mod chunk;
@@ -69,7 +69,7 @@ pub(super) struct Connection<R: Runtime> {
     /// Discarded data, in bytes, that this connection must free before it continues.
     owed_garbage: usize,
     received_bytes: u64,
-    /// Its turns since it last needed anything but replies, while lanes are in use.
+    /// Its turns since it last needed anything but replies, while I/O threads are in use.
     plain_turns: u8,
     /// Its last loan was not worth the moves.
     was_loan_short: bool,
@@ -88,7 +88,7 @@ pub(super) enum Event {
     Script,
     /// The client is a replica from now on.
     Replica,
-    /// The socket is to be lent to this lane.
+    /// The socket is to be lent to this I/O thread.
     Lent(usize),
     End,
 }
@@ -192,8 +192,8 @@ impl<R: Runtime> Connection<R> {
             }
             let progress = if std::mem::take(&mut self.unparsed) {
                 self.run_input(cx)
-            } else if let Some(lane) = self.next_lane() {
-                return Poll::Ready(Event::Lent(lane));
+            } else if let Some(thread) = self.next_thread() {
+                return Poll::Ready(Event::Lent(thread));
             } else {
                 ready!(self.poll_read(cx))
             };

@@ -127,7 +127,8 @@ impl<R: Runtime> Connection<R> {
         over
     }
 
-    /// Whether a client that has never authenticated lets errors pile up. After RESET it may still have replies to read.
+    /// Whether a client that has never authenticated lets errors pile up. After RESET it may still have
+    /// replies to read.
     fn hoards(&self, engine: &Engine) -> bool {
         let session = &engine.sessions[self.client];
         let is_stranger = engine.must_authenticate(session) && session.reset_at == session.connected.mono;

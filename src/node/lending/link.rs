@@ -1,4 +1,4 @@
-//! The queue to one lane, with the orders that wait for the AOF.
+//! The queue to one I/O thread, with the orders that wait for the AOF.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -8,9 +8,10 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 
 use crate::engine::session::SessionHandle;
-use crate::node::lane::{Order, Parcel};
+use crate::node::io_thread::{Messages, Order};
 
-/// Output limits do not see the messages that are on their way to a lane. So they are at most this much for all its clients.
+/// Output limits do not see the messages that are on their way to an I/O thread. So they are at most this
+/// much for all its clients.
 const POSTED_BYTES_MAX: u64 = 16 << 20;
 
 pub(super) struct Link {
@@ -19,15 +20,16 @@ pub(super) struct Link {
     held: VecDeque<(u64, Order)>,
     /// The position for which the first of them waited at the last check.
     awaited: Option<u64>,
-    /// A recall must not wait for the AOF: nobody would see a blocked client leave, and a suspended script stops all others.
+    /// A recall must not wait for the AOF: nobody would see a blocked client leave, and a suspended script
+    /// stops all others.
     pub is_urgent: bool,
     /// The number of its connections that have not been recalled.
     pub connections: usize,
-    /// How long the lane has worked.
+    /// How long the I/O thread has worked.
     pub worked: Duration,
     /// Who gets which part of the next bulletin.
     shares: Vec<(SessionHandle, Range<usize>)>,
-    /// The weight of all parcels, and of those that the lane has reported as taken.
+    /// The weight of all messages, and of those that the I/O thread has reported as taken.
     posted_bytes: u64,
     pub taken_bytes: u64,
 }
@@ -39,20 +41,21 @@ impl Link {
         Link { orders, held, awaited, is_urgent, connections, worked, shares, posted_bytes, taken_bytes }
     }
 
-    /// Sends an order behind all earlier ones, and not before the AOF has acknowledged the position, if there is one.
+    /// Sends an order behind all earlier ones, and not before the AOF has acknowledged the position, if there
+    /// is one.
     pub fn send(&mut self, order: Order, position: Option<u64>) {
         if position.is_none() && self.held.is_empty() {
             return self.send_at_once(order);
         }
         if let Order::Answer(_) = order {
-            self.send_at_once(Order::GoOn);
+            self.send_at_once(Order::AnswerDelayed);
         }
         self.held.push_back((position.unwrap_or(0), order));
     }
 
-    /// For an order that concerns none of the lane's present connections, or whose turn has come.
+    /// For an order that concerns none of the I/O thread's present connections, or whose turn has come.
     pub fn send_at_once(&self, order: Order) {
-        // A lane ends only with the node.
+        // An I/O thread ends only with the node.
         let _ = self.orders.send(order);
     }
 
@@ -63,9 +66,9 @@ impl Link {
     /// Sends the bulletin, if a part of it has been addressed.
     pub fn post(&mut self, bulletin: &Arc<Vec<u8>>, position: Option<u64>) {
         if !self.shares.is_empty() {
-            let parcel = Parcel::new(bulletin.clone(), std::mem::take(&mut self.shares));
-            self.posted_bytes += parcel.weight_bytes;
-            self.send(Order::Post(parcel), position);
+            let messages = Messages::new(bulletin.clone(), std::mem::take(&mut self.shares));
+            self.posted_bytes += messages.weight_bytes;
+            self.send(Order::Post(messages), position);
         }
     }
 
@@ -79,7 +82,9 @@ impl Link {
             Order::Answer(burst) => {
                 burst.parts().map(|part| (burst.client(part), burst.take_replies(part).to_vec())).collect()
             }
-            Order::Post(parcel) => parcel.take().map(|(client, bytes)| (client, bytes.to_vec())).collect(),
+            Order::Post(messages) => {
+                messages.take().map(|(client, bytes)| (client, bytes.to_vec())).collect()
+            }
             _ => Vec::new(),
         };
         self.held.iter_mut().flat_map(take).collect()

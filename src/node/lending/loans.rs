@@ -1,4 +1,4 @@
-//! Which connection is lent to which lane, and what waits for its return.
+//! Which connection is lent to which I/O thread, and what waits for its return.
 
 use std::task::Waker;
 
@@ -7,27 +7,27 @@ use super::link::Link;
 use crate::engine::Flow;
 use crate::engine::burst::Interruption;
 use crate::engine::session::SessionHandle;
-use crate::node::lane::{Leftovers, Order, Outlet, RelayGauge};
+use crate::node::io_thread::{Leftovers, Order, Outlet, RelayGauge};
 use crate::node::wire::DetachedWire;
 use crate::runtime::Runtime;
 
 struct Loan {
     client: SessionHandle,
-    lane: u8,
+    thread: u8,
     /// Set from the recall on.
-    homecoming: Option<Box<Homecoming>>,
+    recall: Option<Box<Recall>>,
 }
 
 /// What a recalled connection finds. The output in these fields is sent in their order.
 #[derive(Default)]
-pub(in crate::node) struct Homecoming {
+pub(in crate::node) struct Recall {
     pub leftovers: Option<Box<Leftovers>>,
-    /// Output that was taken out of the queue to the lane.
+    /// Output that was taken out of the queue to the I/O thread.
     pub diverted: Vec<u8>,
     pub interruption: Option<Interruption>,
 }
 
-/// The lanes and their connections, as the engine's thread sees them.
+/// The I/O threads and their connections, as the engine's thread sees them.
 #[derive(Default)]
 pub(in crate::node) struct Loans {
     pub(super) links: Vec<Link>,
@@ -40,30 +40,30 @@ pub(in crate::node) struct Loans {
 }
 
 impl Loans {
-    /// The lane for a busy connection. `None` if it is to stay.
-    pub fn lane_for(&self, client: SessionHandle) -> Option<usize> {
+    /// The I/O thread for a busy connection. `None` if it is to stay.
+    pub fn thread_for(&self, client: SessionHandle) -> Option<usize> {
         self.emptiest().filter(|_| !self.plan.keeps(client.index()))
     }
 
     fn emptiest(&self) -> Option<usize> {
-        (0..self.plan.lanes).min_by_key(|lane| self.links[*lane].connections)
+        (0..self.plan.threads).min_by_key(|thread| self.links[*thread].connections)
     }
 
-    pub fn lend(&mut self, client: SessionHandle, wire: DetachedWire, lane: usize) {
+    pub fn lend(&mut self, client: SessionHandle, wire: DetachedWire, thread: usize) {
         self.all.resize_with(self.all.len().max(client.index() + 1), || None);
-        self.all[client.index()] = Some(Loan { client, lane: lane as u8, homecoming: None });
-        self.links[lane].connections += 1;
-        self.links[lane].send_at_once(Order::Serve(client, wire));
+        self.all[client.index()] = Some(Loan { client, thread: thread as u8, recall: None });
+        self.links[thread].connections += 1;
+        self.links[thread].send_at_once(Order::Serve(client, wire));
     }
 
-    /// Lets a lane carry the bytes of a replica from now on, if lanes are in use.
+    /// Lets an I/O thread carry the bytes of a replica from now on, if I/O threads are in use.
     pub fn relay<R: Runtime>(&mut self, replica: SessionHandle, outlet: &mut Outlet<R>) {
-        if let Some(lane) = replica.index().checked_rem(self.plan.lanes)
+        if let Some(thread) = replica.index().checked_rem(self.plan.threads)
             && let Some((relay, gauge)) = outlet.relay()
         {
             self.relays.retain(|gauge| !gauge.has_ended());
             self.relays.push(gauge);
-            self.links[lane].send_at_once(Order::Relay(relay));
+            self.links[thread].send_at_once(Order::Relay(relay));
         }
     }
 
@@ -71,23 +71,23 @@ impl Loans {
         !self.relays.iter().all(RelayGauge::has_ended)
     }
 
-    /// Whether the sockets of replicas have taken all that was given to lanes for them.
+    /// Whether the sockets of replicas have taken all that was given to I/O threads for them.
     pub(super) fn are_relays_empty(&self) -> bool {
         self.relays.iter().all(RelayGauge::is_empty)
     }
 
-    /// The lane of a connection, unless it has been recalled.
+    /// The I/O thread of a connection, unless it has been recalled.
     #[inline]
-    pub(super) fn lane_of(&self, client: SessionHandle) -> Option<usize> {
-        let loan = self.all[client.index()].as_ref().filter(|loan| loan.homecoming.is_none())?;
-        Some(loan.lane.into())
+    pub(super) fn thread_of(&self, client: SessionHandle) -> Option<usize> {
+        let loan = self.all[client.index()].as_ref().filter(|loan| loan.recall.is_none())?;
+        Some(loan.thread.into())
     }
 
     /// Recalls a connection, unless that has been done. `None` if it is not lent.
-    pub fn recall(&mut self, client: SessionHandle) -> Option<&mut Homecoming> {
+    pub fn recall(&mut self, client: SessionHandle) -> Option<&mut Recall> {
         let loan = self.all[client.index()].as_mut()?;
-        let link = &mut self.links[usize::from(loan.lane)];
-        Some(loan.homecoming.get_or_insert_with(|| {
+        let link = &mut self.links[usize::from(loan.thread)];
+        Some(loan.recall.get_or_insert_with(|| {
             link.connections -= 1;
             link.send(Order::Recall(client), None);
             Box::default()
@@ -96,18 +96,18 @@ impl Loans {
 
     /// Recalls a connection whose request has left something to do.
     pub(super) fn interrupt(&mut self, client: SessionHandle, interruption: Interruption) {
-        if let Some(lane) = self.lane_of(client) {
-            self.links[lane].is_urgent |= matches!(interruption.flow, Flow::Blocked | Flow::Script);
+        if let Some(thread) = self.thread_of(client) {
+            self.links[thread].is_urgent |= matches!(interruption.flow, Flow::Blocked | Flow::Script);
         }
-        if let Some(homecoming) = self.recall(client) {
-            homecoming.interruption = Some(interruption);
+        if let Some(recall) = self.recall(client) {
+            recall.interruption = Some(interruption);
         }
     }
 
     /// Takes a connection if it is back. [`Loans::end`] must follow.
-    pub fn take_back(&mut self, client: SessionHandle) -> Option<Homecoming> {
-        let homecoming = self.all[client.index()].as_mut()?.homecoming.as_deref_mut()?;
-        homecoming.leftovers.is_some().then(|| std::mem::take(homecoming))
+    pub fn take_back(&mut self, client: SessionHandle) -> Option<Recall> {
+        let recall = self.all[client.index()].as_mut()?.recall.as_deref_mut()?;
+        recall.leftovers.is_some().then(|| std::mem::take(recall))
     }
 
     pub fn end(&mut self, client: SessionHandle) {
@@ -131,23 +131,24 @@ impl Loans {
         self.links.iter_mut().for_each(|link| link.release(acknowledged));
     }
 
-    /// Takes all output out of the orders that are held, and recalls its connections. Each then waits for the AOF by
-    /// itself, so that a slow disk holds up no more clients than without lanes.
-    pub(super) fn divert(&mut self, lane: usize) {
-        for (client, bytes) in self.links[lane].take_held_output() {
-            self.recall(client).into_iter().for_each(|homecoming| homecoming.diverted.extend(&bytes));
+    /// Takes all output out of the orders that are held, and recalls its connections. Each then waits for the
+    /// AOF by itself, so that a slow disk holds up no more clients than without I/O threads.
+    pub(super) fn divert(&mut self, thread: usize) {
+        for (client, bytes) in self.links[thread].take_held_output() {
+            self.recall(client).into_iter().for_each(|recall| recall.diverted.extend(&bytes));
         }
-        self.links[lane].release(u64::MAX);
+        self.links[thread].release(u64::MAX);
     }
 
     /// Recalls connections that the plan wants elsewhere. Call it once in a period.
     pub(super) fn rebalance(&mut self) {
         let fair =
-            self.links.iter().map(|link| link.connections).sum::<usize>().div_ceil(self.plan.lanes.max(1));
+            self.links.iter().map(|link| link.connections).sum::<usize>().div_ceil(self.plan.threads.max(1));
         for index in 0..self.all.len() {
             let Some(loan) = &self.all[index] else { continue };
-            let (client, lane) = (loan.client, usize::from(loan.lane));
-            if self.plan.keeps(index) || lane >= self.plan.lanes || self.links[lane].connections > fair {
+            let (client, thread) = (loan.client, usize::from(loan.thread));
+            if self.plan.keeps(index) || thread >= self.plan.threads || self.links[thread].connections > fair
+            {
                 self.recall(client);
             }
         }

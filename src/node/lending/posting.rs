@@ -1,4 +1,5 @@
-//! The task that passes on the engine's news for lent connections: messages, with one order for each lane, and ends.
+//! The task that passes on the engine's news for lent connections: messages, with one order for each I/O
+//! thread, and ends.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -15,7 +16,7 @@ const OUTBOX_BYTES_MAX: usize = 64 << 10;
 
 pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
     loop {
-        shared.news_for_lanes.notified().await;
+        shared.news_for_io_threads.notified().await;
         let position = awaited_position(&shared);
         // No client with a share may be left out.
         shared.deliver();
@@ -24,13 +25,13 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
 }
 
 fn post(engine: &mut Engine, loans: &mut Loans, position: Option<u64>) {
-    for client in std::mem::take(&mut engine.lanes.woken) {
+    for client in std::mem::take(&mut engine.io_threads.woken) {
         // It may have come back since.
         if engine.sessions.get(client).is_some_and(|session| session.share.is_some()) {
             address(engine, loans, client);
         }
     }
-    let bulletin = Arc::new(std::mem::take(&mut engine.lanes.bulletin));
+    let bulletin = Arc::new(std::mem::take(&mut engine.io_threads.bulletin));
     loans.links.iter_mut().for_each(|link| link.post(&bulletin, position));
 }
 
@@ -38,8 +39,8 @@ fn address(engine: &mut Engine, loans: &mut Loans, client: SessionHandle) {
     let session = &engine.sessions[client];
     let is_plain = session.closing.is_none() && session.outbox.len() <= OUTBOX_BYTES_MAX;
     match loans
-        .lane_of(client)
-        .map(|lane| &mut loans.links[lane])
+        .thread_of(client)
+        .map(|thread| &mut loans.links[thread])
         .filter(|link| is_plain && !link.is_behind())
     {
         Some(link) => engine.take_share(client).into_iter().for_each(|range| link.address(client, range)),

@@ -1,4 +1,4 @@
-//! The task that takes the lanes' reports and runs their bursts.
+//! The task that takes the I/O threads' reports and runs their bursts.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -10,17 +10,17 @@ use crate::engine::Engine;
 use crate::engine::burst::Burst;
 use crate::node::clock::{later, now};
 use crate::node::effects::flush_effects;
-use crate::node::lane::{Order, Report};
+use crate::node::io_thread::{Order, Report};
 use crate::node::shared::Shared;
 use crate::runtime::{Now, Runtime};
 
 /// After this time, replies leave. Bursts within it share one write to the AOF.
 const TURN: Duration = Duration::from_micros(100);
-/// How long a shutdown waits for lanes to send what they hold.
+/// How long a shutdown waits for I/O threads to send what they hold.
 const DRAIN_MAX: Duration = Duration::from_secs(1);
 const DRAIN_POLL: Duration = Duration::from_millis(1);
 
-/// Bursts that have run, each with its lane.
+/// Bursts that have run, each with its I/O thread.
 type Answered = Vec<(usize, Box<Burst>)>;
 
 pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>, mut reports: UnboundedReceiver<(usize, Report)>) {
@@ -52,17 +52,19 @@ fn take_all<R: Runtime>(
         (&mut *shared.engine.borrow_mut(), &mut *shared.loans.borrow_mut(), now::<R>());
     let end = now.mono + TURN;
     while now.mono < end
-        && let Some((lane, report)) = reports.next()
+        && let Some((thread, report)) = reports.next()
     {
         match report {
-            Report::Requests(burst) => answered.push((lane, run_burst::<R>(engine, loans, burst, &mut now))),
+            Report::Requests(burst) => {
+                answered.push((thread, run_burst::<R>(engine, loans, burst, &mut now)))
+            }
             Report::Stuck(client) => _ = loans.recall(client),
             Report::Returned(client, leftovers) => {
-                _ = loans.recall(client).map(|homecoming| homecoming.leftovers = Some(leftovers));
+                _ = loans.recall(client).map(|recall| recall.leftovers = Some(leftovers));
                 shared.wake(client);
             }
             Report::Totals(worked, bytes) => {
-                (loans.links[lane].worked, loans.links[lane].taken_bytes) = (worked, bytes)
+                (loans.links[thread].worked, loans.links[thread].taken_bytes) = (worked, bytes)
             }
         }
     }
@@ -79,8 +81,11 @@ fn run_burst<R: Runtime>(
     for part in burst.parts() {
         let client = burst.client(part);
         let is_killed = engine.sessions.get(client).is_some_and(|session| session.closing.is_some());
-        let may_run =
-            if is_killed { engine.lanes.faults.serves_killed } else { loans.lane_of(client).is_some() };
+        let may_run = if is_killed {
+            engine.io_threads.faults.serves_killed
+        } else {
+            loans.thread_of(client).is_some()
+        };
         if !may_run {
             loans.recall(client);
         } else if let Some(interruption) = engine.run_part(&mut burst, part, now, later::<R>) {
@@ -97,10 +102,10 @@ fn send_back<R: Runtime>(shared: &Rc<Shared<R>>, answered: &mut Answered) {
     let position = awaited_position(shared);
     let (spares_readers, mut loans) =
         (shared.engine.borrow().aof.policy.spares_readers(), shared.loans.borrow_mut());
-    answered.drain(..).for_each(|(lane, burst)| loans.links[lane].send(Order::Answer(burst), position));
-    for lane in 0..loans.links.len() {
-        if std::mem::take(&mut loans.links[lane].is_urgent) || spares_readers {
-            loans.divert(lane);
+    answered.drain(..).for_each(|(thread, burst)| loans.links[thread].send(Order::Answer(burst), position));
+    for thread in 0..loans.links.len() {
+        if std::mem::take(&mut loans.links[thread].is_urgent) || spares_readers {
+            loans.divert(thread);
         }
     }
 }
@@ -110,16 +115,18 @@ pub(super) fn awaited_position<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<u64
     flush_effects(shared);
     let engine = shared.engine.borrow();
     let policy = &engine.aof.policy;
-    (policy.accepted() > policy.acknowledged() && !engine.lanes.faults.skips_gate).then(|| policy.accepted())
+    (policy.accepted() > policy.acknowledged() && !engine.io_threads.faults.skips_gate)
+        .then(|| policy.accepted())
 }
 
-/// Recalls all connections for a shutdown, and waits until their lanes have sent what they held.
+/// Recalls all connections for a shutdown, and waits until their I/O threads have sent what they held.
 pub(in crate::node) async fn drain<R: Runtime>(shared: &Shared<R>) {
     shared.loans.borrow_mut().recall_if(|_| true);
     let deadline = R::now() + DRAIN_MAX;
-    let awaits_relays = shared.loans.borrow().has_relays() && !shared.faults.lanes.forgets_relays;
+    let awaits_relays =
+        shared.loans.borrow().has_relays() && !shared.engine.borrow().io_threads.faults.forgets_relays;
     if awaits_relays {
-        // The tasks of replicas first give their lanes the last writes.
+        // The tasks of replicas first give their I/O threads the last writes.
         R::sleep(DRAIN_POLL).await;
     }
     let is_left =

@@ -159,7 +159,7 @@ fn write<R: Runtime>(
     }
     let is_delayed = log.delays_write(engine.debug.aof_write_delay, R::now());
     if let Some(file) =
-        log.file.as_ref().filter(|_| !is_delayed && engine.lanes.delegated_bytes.contains(&bytes))
+        log.file.as_ref().filter(|_| !is_delayed && engine.io_threads.delegated_bytes.contains(&bytes))
         && let Some(ticket) = engine.aof.policy.delegate_write(R::now(), out)
     {
         return R::spawn(write_on_pool(shared.clone(), file.clone(), log.held.copy(bytes as usize), ticket));

@@ -1,4 +1,5 @@
-//! The handshake of TLS. A signature takes as long as thousands of requests, so it is made outside the event loop.
+//! The handshake of TLS. A signature takes as long as thousands of requests, so it is made outside the event
+//! loop.
 
 use std::io::{self, ErrorKind, Read};
 use std::net::IpAddr;
@@ -8,32 +9,33 @@ use rustls::server::{Accepted, Acceptor};
 use rustls::{Connection, HandshakeKind, ServerConfig};
 use tokio::io::AsyncWriteExt;
 
-use super::lobby::Lobby;
+use super::handshake_queue::HandshakeQueue;
 use super::{Wire, failure};
 use crate::runtime::{Runtime, Stream};
 use crate::tls::{Certificate, Clock, NameHider};
 
-/// The handshake of a connection that another program has opened. It gets no thread before its greeting is complete.
+/// The handshake of a connection that another program has opened. It gets no thread before its greeting is
+/// complete.
 pub(super) async fn accept<R: Runtime>(
     mut socket: R::Stream,
     from: IpAddr,
     config: Arc<ServerConfig>,
-    lobby: &Lobby,
+    queue: &HandshakeQueue,
 ) -> io::Result<Wire<R::Stream>> {
     std::future::poll_fn(|cx| socket.poll_readable(cx)).await?;
     let greeting = Box::pin(greeting(&socket)).await?;
-    let answered = lobby.sign_for::<R, _>(from, move || {
+    let answered = queue.sign_for::<R, _>(from, move || {
         greeting.into_connection(config).map(|new| Box::new(new.into())).map_err(Box::new)
     });
     let session: Box<Connection> = answered.await?.map_err(|refusal| refuse(&socket, *refusal))?;
     // A resumption needs no signature, so its address does not owe one while it is unfinished.
     let is_resumed = session.handshake_kind() == Some(HandshakeKind::Resumed);
     if is_resumed {
-        lobby.give_credit(from);
+        queue.give_credit(from);
     }
-    let session = complete::<R>(&mut socket, session, lobby).await?;
+    let session = complete::<R>(&mut socket, session, queue).await?;
     if !is_resumed {
-        lobby.give_credit(from);
+        queue.give_credit(from);
     }
     check_resumed(&session, Clock(R::wall_clock)).map_err(|e| failure(e.into()))?;
     Ok(Wire::encrypted(socket, *session))
@@ -76,7 +78,7 @@ fn check_resumed(session: &Connection, clock: Clock) -> Result<(), rustls::Certi
 pub(super) async fn complete<R: Runtime>(
     socket: &mut R::Stream,
     mut session: Box<Connection>,
-    lobby: &Lobby,
+    queue: &HandshakeQueue,
 ) -> io::Result<Box<Connection>> {
     send(socket, &mut session).await?;
     // A client that was asked for another kind of key sends its greeting again.
@@ -85,7 +87,7 @@ pub(super) async fn complete<R: Runtime>(
     while session.is_handshaking() {
         receive(socket, hider.as_mut(), |bytes| session.read_tls(bytes)).await?;
         let outcome;
-        (session, outcome) = lobby.compute::<R, _>(move || process(session)).await?;
+        (session, outcome) = queue.compute::<R, _>(move || process(session)).await?;
         // After an error this is the alert that tells the other end why.
         let sent = send(socket, &mut session).await;
         outcome.map_err(failure).and(sent)?;

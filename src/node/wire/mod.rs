@@ -8,11 +8,11 @@
 //! |---|---|
 //! | `records` | encrypts and decrypts once the handshake is over |
 //! | `handshake` | the handshake, whose computations run outside the event loop |
-//! | `lobby` | the limits on handshakes that others begin |
+//! | `handshake_queue` | the limits on handshakes that others begin |
 //! | `secured` | a node's certificates, and when they are read again |
 
 mod handshake;
-mod lobby;
+mod handshake_queue;
 mod records;
 mod secured;
 
@@ -29,8 +29,8 @@ use records::Records;
 
 /// A socket, and the state of TLS if that is used.
 ///
-/// Nothing needs to be flushed: a write is complete only when the socket has all of it. After an incomplete write, the
-/// next one must begin with the bytes that were left.
+/// Nothing needs to be flushed: a write is complete only when the socket has all of it. After an incomplete
+/// write, the next one must begin with the bytes that were left.
 pub(super) struct Wire<S: Stream> {
     /// `None` while it is with another thread, or if it could not be moved.
     socket: Option<S>,

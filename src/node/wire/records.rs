@@ -23,8 +23,8 @@ pub(super) struct Records {
     surplus: Vec<u8>,
     /// Whether the other end has said that it sends no more.
     has_ended: bool,
-    /// The socket has not taken all of the last record. Its last byte has not been reported as written, so that the
-    /// writer comes back.
+    /// The socket has not taken all of the last record. Its last byte has not been reported as written, so
+    /// that the writer comes back.
     owes_byte: bool,
 }
 
@@ -33,8 +33,8 @@ impl Records {
         Records { session, surplus: Vec::new(), has_ended: false, owes_byte: false }
     }
 
-    /// A socket that closes without an alert counts as the end too. Most clients do that, and a request that is cut off
-    /// does not run.
+    /// A socket that closes without an alert counts as the end too. Most clients do that, and a request that
+    /// is cut off does not run.
     #[inline(never)]
     pub fn poll_read(
         &mut self,

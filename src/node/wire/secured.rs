@@ -11,7 +11,7 @@ use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ClientConnection};
 use tracing::{debug, info, warn};
 
-use super::lobby::Lobby;
+use super::handshake_queue::HandshakeQueue;
 use super::{Wire, failure, handshake};
 use crate::config::{Changes, Config};
 use crate::engine::figures::{CertificateFigures, TlsFigures};
@@ -36,13 +36,14 @@ pub(in crate::node) struct Secured {
     tended_at: Cell<Monotonic>,
     /// Whether the log has told of a failed handshake in this second. Others must not be able to fill it.
     has_warned: Cell<bool>,
-    pub lobby: Lobby,
+    pub handshakes: HandshakeQueue,
 }
 
 impl Secured {
     pub fn new<R: Runtime>(config: &Config) -> io::Result<Secured> {
         let (loaded, figures, read_at, tended_at, has_warned) = Default::default();
-        let secured = Secured { loaded, figures, read_at, tended_at, has_warned, lobby: Lobby::new() };
+        let secured =
+            Secured { loaded, figures, read_at, tended_at, has_warned, handshakes: HandshakeQueue::new() };
         secured
             .load::<R>(config)
             .map_err(|why| io::Error::other(format!("Failed to configure TLS. {why}")))?;
@@ -56,7 +57,8 @@ impl Secured {
         material.map_or(Ok(()), |material| self.install::<R>(material))
     }
 
-    /// Applies CONFIG SET. If it names no file, it takes effect with the files from before while those on disk are wrong.
+    /// Applies CONFIG SET. If it names no file, it takes effect with the files from before while those on
+    /// disk are wrong.
     pub fn change<R: Runtime>(&self, config: &Config, changes: &Changes) -> Result<(), String> {
         let Err(why) = self.load::<R>(config) else { return Ok(()) };
         let names_file =
@@ -96,7 +98,7 @@ impl Secured {
         }
         self.tended_at.set(now);
         self.has_warned.set(false);
-        self.lobby.forgive();
+        self.handshakes.forgive();
         let interval = SECOND * config.tls.auto_reload_interval_seconds;
         if !interval.is_zero()
             && now - self.read_at.get() >= interval
@@ -115,8 +117,12 @@ impl Secured {
         let Ok(Address::Ip(from)) = socket.peer_address() else { return None };
         let _ = socket.set_nodelay(true);
         let config = self.context().map(|all| if service == Service::Bus { all.bus } else { all.server })?;
-        let handshake = Box::pin(handshake::accept::<R>(socket, from.ip(), config, &self.lobby));
-        self.lobby.host::<R, _>(handshake).await.inspect_err(|e| self.tell_failure(&from.to_string(), e)).ok()
+        let handshake = Box::pin(handshake::accept::<R>(socket, from.ip(), config, &self.handshakes));
+        self.handshakes
+            .run::<R, _>(handshake)
+            .await
+            .inspect_err(|e| self.tell_failure(&from.to_string(), e))
+            .ok()
     }
 
     /// Health checks connect and close, which is no reason for a warning.
@@ -138,7 +144,7 @@ impl Secured {
         // The name is only sent, for proxies that choose a server by it.
         let name = ServerName::try_from(host.to_owned()).unwrap_or(Ipv4Addr::UNSPECIFIED.into());
         let session = Box::new(ClientConnection::new(config, name).map_err(failure)?.into());
-        let session = handshake::complete::<R>(&mut socket, session, &self.lobby).await?;
+        let session = handshake::complete::<R>(&mut socket, session, &self.handshakes).await?;
         Ok(Wire::encrypted(socket, *session))
     }
 }

@@ -14,7 +14,7 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 /// File descriptors that a node needs in addition to those of its clients: listeners, files, the event loop.
 const RESERVED_DESCRIPTORS: u64 = 32;
 /// Those of an I/O thread's event loop.
-const LANE_DESCRIPTORS: u64 = 4;
+const IO_THREAD_DESCRIPTORS: u64 = 4;
 
 /// Waits for SIGTERM or SIGINT and returns its name. From then on SIGHUP and SIGPIPE are ignored, as in
 /// Redis.
@@ -32,9 +32,10 @@ pub async fn termination() -> io::Result<&'static str> {
     Ok(name.await)
 }
 
-/// Raises the limit of open files for `wanted` clients and some I/O threads. Returns how many clients the limit allows.
-pub fn allow_clients(wanted: u32, lanes: usize) -> u32 {
-    let reserved = RESERVED_DESCRIPTORS + lanes as u64 * LANE_DESCRIPTORS;
+/// Raises the limit of open files for `wanted` clients and some I/O threads. Returns how many clients the
+/// limit allows.
+pub fn allow_clients(wanted: u32, threads: usize) -> u32 {
+    let reserved = RESERVED_DESCRIPTORS + threads as u64 * IO_THREAD_DESCRIPTORS;
     let needed = u64::from(wanted) + reserved;
     let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) else { return wanted };
     if soft >= needed {

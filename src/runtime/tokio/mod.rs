@@ -10,7 +10,7 @@ pub mod allocator;
 mod disk;
 pub mod host;
 pub mod input;
-mod lane;
+mod io_thread;
 pub mod log;
 mod names;
 mod network;
@@ -104,33 +104,44 @@ impl Runtime for Tokio {
     }
 
     fn cores() -> usize {
-        lane::cores()
+        io_thread::cores()
     }
 
     #[cfg(target_os = "linux")]
     fn idle_time() -> Option<Duration> {
-        lane::idle_time()
+        io_thread::idle_time()
+    }
+
+    fn start_io_thread<F: Future<Output = ()> + 'static>(
+        name: String,
+        main: impl FnOnce() -> F + Send + 'static,
+    ) -> io::Result<()> {
+        io_thread::start(name, main)
+    }
+
+    async fn sleep_briefly(duration: Duration) {
+        // tokio's timers count milliseconds.
+        std::thread::sleep(duration);
+        Self::yield_now().await;
     }
 
     fn start_lane<F: Future<Output = ()> + 'static>(
         name: String,
         main: impl FnOnce() -> F + Send + 'static,
     ) -> io::Result<()> {
-        lane::start(name, main)
+        Self::start_io_thread(name, main)
     }
 
-    async fn nap(duration: Duration) {
-        // tokio's timers count milliseconds.
-        std::thread::sleep(duration);
-        Self::yield_now().await;
+    fn nap(duration: Duration) -> impl Future<Output = ()> + 'static {
+        Self::sleep_briefly(duration)
     }
 
     fn detach(stream: Socket) -> io::Result<Detached> {
-        lane::detach(stream)
+        io_thread::detach(stream)
     }
 
     fn attach(stream: Detached) -> io::Result<Socket> {
-        lane::attach(stream)
+        io_thread::attach(stream)
     }
 
     fn sleep_until(deadline: Monotonic) -> impl Future<Output = ()> + 'static {

@@ -22,7 +22,7 @@ use super::snapshot;
 use crate::engine::session::{Closing, SessionHandle, Traffic};
 use crate::engine::{Engine, Flow, address_text};
 use crate::node::clock::now;
-use crate::node::lane::Outlet;
+use crate::node::io_thread::Outlet;
 use crate::node::replication::following::link;
 use crate::node::scratch::Scratch;
 use crate::node::shared::Shared;

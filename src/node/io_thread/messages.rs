@@ -1,4 +1,4 @@
-//! What a lane and the engine's thread tell each other. Each queue keeps its order.
+//! What an I/O thread and the engine's thread tell each other. Each queue keeps its order.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -9,35 +9,36 @@ use crate::engine::burst::Burst;
 use crate::engine::session::SessionHandle;
 use crate::node::wire::DetachedWire;
 
-/// From the engine's thread to a lane.
+/// From the engine's thread to an I/O thread.
 pub(in crate::node) enum Order {
     /// Serve this connection. It has no unread input and no unsent output.
     Serve(SessionHandle, DetachedWire),
     /// Send the replies of this burst, and read from its clients again.
     Answer(Box<Burst>),
     /// A burst has run, but its replies wait for the AOF. Do not keep the next one back for it.
-    GoOn,
+    AnswerDelayed,
     /// Send these messages, which no request has asked for.
-    Post(Parcel),
+    Post(Messages),
     /// Return this connection as soon as none of its requests is under way.
     Recall(SessionHandle),
     /// Carry the bytes of a replica's connection until it ends.
     Relay(Relay),
 }
 
-/// From a lane to the engine's thread.
+/// From an I/O thread to the engine's thread.
 pub(in crate::node) enum Report {
     /// Run these requests. Each burst comes back once.
     Requests(Box<Burst>),
-    /// The lane no longer reads from this connection, and waits for its recall.
+    /// The I/O thread no longer reads from this connection, and waits for its recall.
     Stuck(SessionHandle),
     /// The answer to a recall. No later report names this client.
     Returned(SessionHandle, Box<Leftovers>),
-    /// The totals so far: how long the lane has worked, and the weight of the parcels that it has taken.
+    /// The totals so far: how long the I/O thread has worked, and the weight of the messages that it has
+    /// taken.
     Totals(Duration, u64),
 }
 
-/// A connection as a lane leaves it.
+/// A connection as an I/O thread leaves it.
 pub(in crate::node) struct Leftovers {
     pub wire: DetachedWire,
     /// Input that has not run.
@@ -48,18 +49,18 @@ pub(in crate::node) struct Leftovers {
     pub has_ended: bool,
 }
 
-/// Messages for clients of one lane. All lanes share their bytes.
-pub(in crate::node) struct Parcel {
+/// Messages for clients of one I/O thread. All I/O threads share their bytes.
+pub(in crate::node) struct Messages {
     bulletin: Arc<Vec<u8>>,
     shares: Vec<(SessionHandle, Range<usize>)>,
     /// The memory that it holds, and the bytes to be sent.
     pub weight_bytes: u64,
 }
 
-impl Parcel {
-    pub fn new(bulletin: Arc<Vec<u8>>, shares: Vec<(SessionHandle, Range<usize>)>) -> Parcel {
+impl Messages {
+    pub fn new(bulletin: Arc<Vec<u8>>, shares: Vec<(SessionHandle, Range<usize>)>) -> Messages {
         let sent: usize = shares.iter().map(|(_, range)| range.len()).sum();
-        Parcel { weight_bytes: (bulletin.len() + size_of_val(&shares[..]) + sent) as u64, bulletin, shares }
+        Messages { weight_bytes: (bulletin.len() + size_of_val(&shares[..]) + sent) as u64, bulletin, shares }
     }
 
     /// Takes the messages out.

@@ -1,4 +1,4 @@
-//! A lane's one task: it follows orders, reads what is readable, and hands over bursts.
+//! An I/O thread's one task: it follows orders, reads what is readable, and hands over bursts.
 
 use std::collections::VecDeque;
 use std::io;
@@ -8,60 +8,64 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
-use super::messages::{Order, Parcel, Report};
-use super::seat::Seat;
+use super::connection::Connection;
+use super::messages::{Messages, Order, Report};
 use crate::engine::burst::Burst;
 use crate::engine::session::SessionHandle;
-use crate::engine::{LaneFaults, Lookup};
+use crate::engine::{IoThreadFaults, Lookup};
 use crate::runtime::{Monotonic, Runtime};
 
 const READ_BYTES: usize = 16 << 10;
-/// With this many bursts under way, about 4 MB, the lane stops reading. TCP then slows the clients down.
+/// With this many bursts under way, about 4 MB, the I/O thread stops reading. TCP then slows the clients
+/// down.
 const BURSTS_MAX: usize = 64;
-/// While an answer is near, the next burst waits until it has this many requests. Each costs the engine's thread as
-/// much as dozens of requests if it has to wake up.
+/// While an answer is near, the next burst waits until it has this many requests. Each costs the engine's
+/// thread as much as dozens of requests if it has to wake up.
 const REQUESTS_MIN: usize = 16;
-/// With spare cores, the lane stays awake this long after a hand-over, so that the engine's thread need not wake it.
-const VIGIL: Duration = Duration::from_micros(20);
-/// Without them, each hand-over takes a core from a client or a lane. So the lane naps while requests keep coming, this long
-/// and at most this often for a burst.
-const NAPS: (Duration, usize) = (Duration::from_micros(20), 8);
-/// Fewer connections could not fill a burst that is worth a nap.
-const NAPPING_SEATS_MIN: usize = 8;
+/// With spare cores, the I/O thread spins this long after a hand-over, so that the engine's thread need not
+/// wake it.
+const SPIN: Duration = Duration::from_micros(20);
+/// Without them, each hand-over takes a core from a client or another I/O thread. So the I/O thread sleeps
+/// while requests keep coming, this long and at most this often for a burst.
+const SLEEPS: (Duration, usize) = (Duration::from_micros(20), 8);
+/// Fewer connections could not fill a burst that is worth a sleep.
+const SLEEP_CONNECTIONS_MIN: usize = 8;
 /// The number of empty bursts that are kept.
 const SPARE_MAX: usize = 8;
 /// The totals are reported when one of them has grown by this much.
 const REPORTED: (Duration, u64) = (Duration::from_millis(4), 256 << 10);
 
-/// What a lane is given at its start.
+/// What an I/O thread is given at its start.
 pub(in crate::node) struct Setup {
     pub number: usize,
     pub reports: UnboundedSender<(usize, Report)>,
     pub lookup: Arc<Lookup>,
-    /// Whether every thread has a core, and there are more than two. That decides how the lane waits.
+    /// Whether every thread has a core, and there are more than two. That decides how the I/O thread waits.
     pub has_spare_cores: bool,
-    pub faults: LaneFaults,
+    pub faults: IoThreadFaults,
 }
 
-/// Starts a lane, which ends when the returned queue is dropped.
+/// Starts an I/O thread, which ends when the returned queue is dropped.
 pub(in crate::node) fn start<R: Runtime>(setup: Setup) -> io::Result<UnboundedSender<Order>> {
     let (sender, orders) = unbounded_channel();
-    R::start_lane(format!("io_thd_{}", setup.number + 1), move || Lane::<R>::new(setup, orders).run())?;
+    R::start_io_thread(format!("io_thd_{}", setup.number + 1), move || {
+        IoThread::<R>::new(setup, orders).run()
+    })?;
     Ok(sender)
 }
 
-struct Lane<R: Runtime> {
+struct IoThread<R: Runtime> {
     setup: Setup,
     orders: UnboundedReceiver<Order>,
     /// By the index of their sessions.
-    seats: Vec<Option<Box<Seat<R>>>>,
-    seated: usize,
-    bells: (UnboundedSender<SessionHandle>, UnboundedReceiver<SessionHandle>),
+    connections: Vec<Option<Box<Connection<R>>>>,
+    connection_count: usize,
+    ready: (UnboundedSender<SessionHandle>, UnboundedReceiver<SessionHandle>),
     readable: VecDeque<SessionHandle>,
     unflushed: VecDeque<SessionHandle>,
     space: Box<[u8]>,
     bursts: Bursts,
-    /// The time at work and the weight of parcels: so far, and as last reported.
+    /// The time at work and the weight of messages: so far, and as last reported.
     totals: [(Duration, u64); 2],
 }
 
@@ -76,15 +80,15 @@ struct Bursts {
     sent_at: Monotonic,
 }
 
-impl<R: Runtime> Lane<R> {
-    fn new(setup: Setup, orders: UnboundedReceiver<Order>) -> Lane<R> {
-        let (seats, readable, unflushed, bursts, totals) = Default::default();
-        Lane {
+impl<R: Runtime> IoThread<R> {
+    fn new(setup: Setup, orders: UnboundedReceiver<Order>) -> IoThread<R> {
+        let (connections, readable, unflushed, bursts, totals) = Default::default();
+        IoThread {
             setup,
             orders,
-            seats,
-            seated: 0,
-            bells: unbounded_channel(),
+            connections,
+            connection_count: 0,
+            ready: unbounded_channel(),
             readable,
             unflushed,
             space: vec![0; READ_BYTES].into(),
@@ -110,7 +114,8 @@ impl<R: Runtime> Lane<R> {
 
     async fn follow_all(&mut self, orders: &mut Vec<Order>) {
         for (left, order) in (0..orders.len()).rev().zip(orders.drain(..)) {
-            // The event loop has to find out that a new socket is writable, and in the end which clients have answered.
+            // The event loop has to find out that a new socket is writable, and in the end which clients have
+            // answered.
             let needs_events = left == 0 || matches!(order, Order::Serve(..));
             self.follow(order);
             if needs_events {
@@ -122,22 +127,23 @@ impl<R: Runtime> Lane<R> {
 
     async fn gather(&mut self) {
         let mut before = 0;
-        for _ in 0..NAPS.1 {
+        for _ in 0..SLEEPS.1 {
             if !self.expects_more(std::mem::replace(&mut before, self.bursts.open.parts().len())) {
                 return;
             }
-            R::nap(NAPS.0).await;
+            R::sleep_briefly(SLEEPS.0).await;
             let begun = R::now();
             self.read_all();
             self.count(R::now() - begun);
         }
     }
 
-    /// Whether a nap is likely to add to the burst, which had so many clients before the last one.
+    /// Whether a sleep is likely to add to the burst, which had so many clients before the last one.
     fn expects_more(&self, before: usize) -> bool {
-        let may_nap =
-            !self.setup.has_spare_cores && self.seated >= NAPPING_SEATS_MIN && self.bursts.under_way == 0;
-        may_nap && (before + 1..self.seated).contains(&self.bursts.open.parts().len())
+        let may_sleep = !self.setup.has_spare_cores
+            && self.connection_count >= SLEEP_CONNECTIONS_MIN
+            && self.bursts.under_way == 0;
+        may_sleep && (before + 1..self.connection_count).contains(&self.bursts.open.parts().len())
     }
 
     /// Ready when there are orders, or something to read. False if the node has ended.
@@ -145,7 +151,7 @@ impl<R: Runtime> Lane<R> {
         if self.setup.has_spare_cores
             && self.bursts.under_way > 0
             && self.orders.is_empty()
-            && R::now() - self.bursts.sent_at < VIGIL
+            && R::now() - self.bursts.sent_at < SPIN
         {
             R::come_back(cx);
         } else if let Poll::Ready(count) = self.orders.poll_recv_many(cx, orders, BURSTS_MAX) {
@@ -154,42 +160,47 @@ impl<R: Runtime> Lane<R> {
         if self.is_full() {
             return Poll::Pending;
         }
-        self.bells.1.poll_recv(cx).map(|client| self.readable.extend(client)).map(|()| true)
+        self.ready.1.poll_recv(cx).map(|client| self.readable.extend(client)).map(|()| true)
     }
 
     fn follow(&mut self, order: Order) {
         match order {
             Order::Serve(client, wire) => {
-                self.seats.resize_with(self.seats.len().max(client.index() + 1), || None);
-                self.seats[client.index()] = Some(Box::new(Seat::new(client, wire, self.bells.0.clone())));
+                self.connections.resize_with(self.connections.len().max(client.index() + 1), || None);
+                self.connections[client.index()] =
+                    Some(Box::new(Connection::new(client, wire, self.ready.0.clone())));
                 self.readable.push_back(client);
-                self.seated += 1;
+                self.connection_count += 1;
             }
             Order::Answer(burst) => self.answer(burst),
-            Order::GoOn => self.bursts.is_answer_near = false,
-            Order::Post(parcel) => self.post(parcel),
-            Order::Recall(client) => self.with_seat(client, |seat, _| seat.is_recalled = true),
+            Order::AnswerDelayed => self.bursts.is_answer_near = false,
+            Order::Post(messages) => self.post(messages),
+            Order::Recall(client) => {
+                self.with_connection(client, |connection, _| connection.is_recalled = true)
+            }
             Order::Relay(relay) => R::spawn(relay.run::<R>()),
         }
     }
 
-    /// A lane that is behind sends the messages of several parcels in one write, and so catches up.
-    fn post(&mut self, mut parcel: Parcel) {
-        self.totals[0].1 += parcel.weight_bytes;
-        for (client, bytes) in parcel.take() {
-            self.with_seat(client, |seat, lane| lane.unflushed.extend(seat.gather(bytes).then_some(client)));
+    /// An I/O thread that is behind sends the messages of several orders in one write, and so catches up.
+    fn post(&mut self, mut messages: Messages) {
+        self.totals[0].1 += messages.weight_bytes;
+        for (client, bytes) in messages.take() {
+            self.with_connection(client, |connection, thread| {
+                thread.unflushed.extend(connection.gather(bytes).then_some(client))
+            });
         }
     }
 
     fn flush(&mut self) {
         while let Some(client) = self.unflushed.pop_front() {
-            self.with_seat(client, |seat, _| seat.flush());
+            self.with_connection(client, |connection, _| connection.flush());
         }
     }
 
     fn answer(&mut self, mut burst: Box<Burst>) {
         for part in burst.parts() {
-            self.with_seat(burst.client(part), |seat, _| seat.answer(&mut burst, part));
+            self.with_connection(burst.client(part), |connection, _| connection.answer(&mut burst, part));
             self.readable.push_back(burst.client(part));
         }
         burst.clear();
@@ -199,27 +210,28 @@ impl<R: Runtime> Lane<R> {
         self.bursts.spare.truncate(SPARE_MAX);
     }
 
-    /// Works on a connection, and reports what has become of it. A bell may still ring for one that has left.
-    fn with_seat(&mut self, client: SessionHandle, work: impl FnOnce(&mut Seat<R>, &mut Self)) {
-        let Some(mut seat) = self.seats[client.index()].take() else { return };
-        work(&mut seat, self);
-        if seat.is_recalled && (!seat.is_under_way || self.setup.faults.returns_early) {
-            self.seated -= 1;
-            return self.report(Report::Returned(client, Box::new(seat.leave())));
+    /// Works on a connection, and reports what has become of it. A wake-up may still come for one that has
+    /// left.
+    fn with_connection(&mut self, client: SessionHandle, work: impl FnOnce(&mut Connection<R>, &mut Self)) {
+        let Some(mut connection) = self.connections[client.index()].take() else { return };
+        work(&mut connection, self);
+        if connection.is_recalled && (!connection.is_under_way || self.setup.faults.returns_early) {
+            self.connection_count -= 1;
+            return self.report(Report::Returned(client, Box::new(connection.leave())));
         }
-        if seat.is_newly_stuck() {
+        if connection.is_newly_stuck() {
             self.report(Report::Stuck(client));
         }
-        self.seats[client.index()] = Some(seat);
+        self.connections[client.index()] = Some(connection);
     }
 
     fn read_all(&mut self) {
-        self.readable.extend(std::iter::from_fn(|| self.bells.1.try_recv().ok()));
+        self.readable.extend(std::iter::from_fn(|| self.ready.1.try_recv().ok()));
         while !self.is_full()
             && let Some(client) = self.readable.pop_front()
         {
-            self.with_seat(client, |seat, lane| {
-                seat.read(&mut lane.space, &mut lane.bursts.open, &lane.setup.lookup)
+            self.with_connection(client, |connection, thread| {
+                connection.read(&mut thread.space, &mut thread.bursts.open, &thread.setup.lookup)
             });
             if self.bursts.open.is_full()
                 || self.setup.faults.small_bursts_max.is_some() && self.bursts.open.requests() > 0

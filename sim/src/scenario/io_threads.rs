@@ -1,5 +1,5 @@
-//! Connections move between the engine's thread and its lanes all the time. Each request runs once, replies and messages
-//! keep their order, and nothing runs for a client that has been killed.
+//! Connections move between the engine's thread and its I/O threads all the time. Each request runs once,
+//! replies and messages keep their order, and nothing runs for a client that has been killed.
 
 use std::pin::Pin;
 
@@ -35,7 +35,7 @@ type Work = Pin<Box<dyn Future<Output = Result<(), String>>>>;
 
 fn judge(moves: u64) -> Judged {
     let judgement =
-        if moves > 0 { Judgement::Passed } else { Judgement::Inconclusive("no lane was used".into()) };
+        if moves > 0 { Judgement::Passed } else { Judgement::Inconclusive("no I/O thread was used".into()) };
     Judged { judgement, summary: format!("{moves} moves of sockets"), history: History::new(), loss: None }
 }
 
@@ -70,7 +70,8 @@ async fn run(sim: &Simulation, node: NodeId) -> Result<(), String> {
     for work in all.into_iter().map(|work| sim.run_on(node, work)).collect::<Vec<_>>() {
         work.await.ok_or("a client has stopped")??;
     }
-    // A lane reads no further request while a reply waits. So both requests of that client must come in one read.
+    // An I/O thread reads no further request while a reply waits. So both requests of that client must come
+    // in one read.
     sim.set_short_io(0.0);
     leave_while_the_disk_is_slow(&mut client).await?;
     outlast_the_timeout(&mut client).await?;
@@ -88,7 +89,7 @@ async fn shut_down_at_once(client: &mut Client) -> Result<(), String> {
     is_kept.then_some(()).ok_or("the replica has lost the last write before a shutdown".into())
 }
 
-/// The end of a blocked client is noticed, although replies of its lane wait for the AOF.
+/// The end of a blocked client is noticed, although replies of its I/O thread wait for the AOF.
 async fn leave_while_the_disk_is_slow(client: &mut Client) -> Result<(), String> {
     let (mut leaver, mut pusher) = (connect(1).await?, connect(1).await?);
     demand(&mut leaver, "DEBUG AOF-FLUSH-SLEEP 300000").await?;
@@ -160,7 +161,7 @@ async fn pipeline(number: u64, mut random: Random) -> Result<(), String> {
     Ok(())
 }
 
-/// A request and its reply. Many kinds make the connection leave its lane.
+/// A request and its reply. Many kinds make the connection leave its I/O thread.
 fn request(number: u64, count: &mut i64, random: &mut Random) -> (String, Value) {
     let length = random.pick(&LENGTHS);
     let line = match random.below(60) {

@@ -1,4 +1,5 @@
-//! A replica's connection whose system calls and encryption a lane does. The engine's thread only copies into a buffer.
+//! A replica's connection whose system calls and encryption an I/O thread does. The engine's thread only
+//! copies into a buffer.
 
 use std::cell::Cell;
 use std::io;
@@ -25,7 +26,7 @@ pub(in crate::node) enum Outlet<R: Runtime> {
     Relayed { pipe: DuplexStream, given_bytes: Rc<Cell<usize>>, _is_open: oneshot::Sender<()> },
 }
 
-/// The end that a lane has.
+/// The end that an I/O thread has.
 pub(in crate::node) struct Relay {
     wire: DetachedWire,
     pipe: DuplexStream,
@@ -80,8 +81,8 @@ impl<R: Runtime> Outlet<R> {
 }
 
 impl Relay {
-    /// Ends when the replica does, or when the outlet has been dropped and its bytes are sent. After an error, the outlet
-    /// sees the end of the stream.
+    /// Ends when the replica does, or when the outlet has been dropped and its bytes are sent. After an
+    /// error, the outlet sees the end of the stream.
     pub(super) async fn run<R: Runtime>(self) {
         let ((from_replica, to_replica), (from_outlet, to_outlet)) =
             (split(self.wire.attach::<R>()), split(self.pipe));

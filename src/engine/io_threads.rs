@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use super::client::SessionHandle;
 
-/// The figures of the lanes, as the node last measured them, and news for their connections.
+/// The figures of the I/O threads, as the node last measured them, and news for their connections.
 #[derive(Debug, Default)]
-pub struct Lanes {
-    /// The number of lanes that get connections.
+pub struct IoThreads {
+    /// The number of I/O threads that get connections.
     pub active: usize,
-    /// The number of lanes that the configuration, the cores and the system allow.
+    /// The number of I/O threads that the configuration, the cores and the system allow.
     pub max: usize,
-    /// For each lane that has been started, how long it has worked.
+    /// For each I/O thread that has been started, how long it has worked.
     pub worked: Vec<Duration>,
     /// The sizes of those writes to the AOF that another thread does.
     pub delegated_bytes: Range<u64>,
@@ -21,17 +21,18 @@ pub struct Lanes {
     /// The clients with lent connections that have messages or have to be closed.
     pub woken: Vec<SessionHandle>,
     /// Always empty in production; tests set it to verify the checkers.
-    pub faults: LaneFaults,
+    pub faults: IoThreadFaults,
 }
 
-/// Injected bugs of lanes, and settings for simulations.
+/// Injected bugs of I/O threads, and settings for simulations.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct LaneFaults {
+pub struct IoThreadFaults {
     /// Connections are recalled by chance. In a simulation code takes no time, so load would move none.
     pub moves_by_chance: bool,
-    /// A lane stops reading with so many bursts under way, each of one client. The real limits need thousands of clients.
+    /// An I/O thread stops reading with so many bursts under way, each of one client. The real limits need
+    /// thousands of clients.
     pub small_bursts_max: Option<usize>,
-    /// The burst with which a lane reaches its limit is lost.
+    /// The burst with which an I/O thread reaches its limit is lost.
     pub drops_when_full: bool,
     /// The session of a killed client ends before its connection is back, so that another client may get its handle.
     pub ends_early: bool,
@@ -41,10 +42,10 @@ pub struct LaneFaults {
     pub replies_overtake: bool,
     /// Replies do not wait for the AOF.
     pub skips_gate: bool,
-    /// A lane returns a connection whose burst is under way.
+    /// An I/O thread returns a connection whose burst is under way.
     pub returns_early: bool,
     /// What a socket has not taken is lost when its connection returns.
     pub drops_unsent: bool,
-    /// A shutdown does not wait for what lanes have to send to replicas.
+    /// A shutdown does not wait for what I/O threads have to send to replicas.
     pub forgets_relays: bool,
 }

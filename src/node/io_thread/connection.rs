@@ -1,4 +1,4 @@
-//! One connection in a lane.
+//! One connection in an I/O thread.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -18,19 +18,20 @@ use crate::runtime::Runtime;
 const FRUITLESS_READS_MAX: u8 = 4;
 const GATHERED_BYTES_MAX: usize = 8 << 10;
 
-/// Adds a client to those that the lane has to read. One task serves them all, so that it knows when a burst is complete.
-struct Bell(SessionHandle, UnboundedSender<SessionHandle>);
+/// Adds a client to those that the I/O thread has to read. One task serves them all, so that it knows when a
+/// burst is complete.
+struct ReadyWaker(SessionHandle, UnboundedSender<SessionHandle>);
 
-impl Wake for Bell {
+impl Wake for ReadyWaker {
     fn wake(self: Arc<Self>) {
         let _ = self.1.send(self.0);
     }
 }
 
-pub(super) struct Seat<R: Runtime> {
+pub(super) struct Connection<R: Runtime> {
     client: SessionHandle,
     wire: Wire<R::Stream>,
-    bell: Waker,
+    waker: Waker,
     input: Vec<u8>,
     unsent: Vec<u8>,
     fruitless_reads: u8,
@@ -42,19 +43,19 @@ pub(super) struct Seat<R: Runtime> {
     pub is_recalled: bool,
 }
 
-impl<R: Runtime> Seat<R> {
+impl<R: Runtime> Connection<R> {
     pub fn new(
         client: SessionHandle,
         wire: DetachedWire,
         readable: UnboundedSender<SessionHandle>,
-    ) -> Seat<R> {
-        let (wire, bell) = (wire.attach::<R>(), Waker::from(Arc::new(Bell(client, readable))));
+    ) -> Connection<R> {
+        let (wire, waker) = (wire.attach::<R>(), Waker::from(Arc::new(ReadyWaker(client, readable))));
         let (input, unsent, [has_ended, is_stuck, has_told, is_under_way, is_recalled]) =
             (Vec::new(), Vec::new(), [false; 5]);
-        Seat {
+        Connection {
             client,
             wire,
-            bell,
+            waker,
             input,
             unsent,
             fruitless_reads: 0,
@@ -72,7 +73,7 @@ impl<R: Runtime> Seat<R> {
             return;
         }
         let mut buffer = ReadBuf::new(space);
-        match Pin::new(&mut self.wire).poll_read(&mut Context::from_waker(&self.bell), &mut buffer) {
+        match Pin::new(&mut self.wire).poll_read(&mut Context::from_waker(&self.waker), &mut buffer) {
             Poll::Pending => {}
             Poll::Ready(Ok(())) if !buffer.filled().is_empty() => self.take(buffer.filled(), burst, lookup),
             Poll::Ready(_) => (self.has_ended, self.is_stuck) = (true, true),
@@ -86,7 +87,7 @@ impl<R: Runtime> Seat<R> {
         self.is_stuck = found == Found::Special || self.fruitless_reads > FRUITLESS_READS_MAX;
         if !self.is_under_way {
             self.input.extend_from_slice(read);
-            self.bell.wake_by_ref();
+            self.waker.wake_by_ref();
         }
     }
 

@@ -1,4 +1,4 @@
-//! The periodic work: measures the load, starts lanes, and moves connections as the plan says.
+//! The periodic work: measures the load, starts I/O threads, and moves connections as the plan says.
 
 use std::ops::Range;
 use std::rc::Rc;
@@ -13,15 +13,16 @@ use super::link::Link;
 use super::loans::Loans;
 use super::{posting, serving};
 use crate::engine::{Engine, Lookup};
-use crate::node::lane::{self, Report, Setup};
+use crate::node::io_thread::{self, Report, Setup};
 use crate::node::shared::Shared;
 use crate::runtime::{Monotonic, Runtime};
 
 const PERIOD: Duration = Duration::from_millis(100);
-/// A connection that has been idle for this long is recalled. So the number of a lane's connections says how busy it is.
+/// A connection that has been idle for this long is recalled. So the number of an I/O thread's connections
+/// says how busy it is.
 const IDLE_MAX: Duration = Duration::from_secs(10);
-/// The writes to the AOF that are delegated if there are spare cores. A smaller one costs less than waking a thread, and a
-/// larger one is done in portions.
+/// The writes to the AOF that are delegated if there are spare cores. A smaller one costs less than waking a
+/// thread, and a larger one is done in portions.
 const DELEGATED_BYTES: Range<u64> = 8 << 10..1 << 20;
 
 /// Totals from which a [`Load`] is computed.
@@ -29,9 +30,9 @@ const DELEGATED_BYTES: Range<u64> = 8 << 10..1 << 20;
 struct Totals {
     at: Monotonic,
     engine: Duration,
-    lanes: Duration,
+    threads: Duration,
     calls: u64,
-    /// Asked only while another lane is wanted, since that takes long on a large machine.
+    /// Asked only while another I/O thread is wanted, since that takes long on a large machine.
     idle: Option<Duration>,
 }
 
@@ -42,7 +43,7 @@ impl Totals {
         Totals {
             at,
             engine: cpu.thread_user + cpu.thread_system,
-            lanes: engine.lanes.worked.iter().sum(),
+            threads: engine.io_threads.worked.iter().sum(),
             idle: None,
             calls,
         }
@@ -53,59 +54,63 @@ impl Totals {
         let percent = |now: Duration, then| (now.saturating_sub(then).as_secs_f64() * 100.0 / seconds) as u32;
         Load {
             engine_percent: percent(self.engine, before.engine),
-            lanes_percent: percent(self.lanes, before.lanes),
+            threads_percent: percent(self.threads, before.threads),
             idle_percent: self.idle.zip(before.idle).map_or(0, |(now, then)| percent(now, then)),
             calls_per_second: (self.calls.saturating_sub(before.calls) as f64 / seconds) as u64,
         }
     }
 }
 
-/// It exists only if the node may have lanes.
-pub(in crate::node) struct Keeper {
+/// The state of the periodic work. It exists only if the node may have I/O threads.
+pub(in crate::node) struct Balancer {
     has_spare_cores: bool,
     reports: UnboundedSender<(usize, Report)>,
     lookup: Arc<Lookup>,
     totals: Totals,
 }
 
-impl Keeper {
-    pub fn start<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Keeper> {
+impl Balancer {
+    pub fn start<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Balancer> {
         let (engine, cores) = (&mut *shared.engine.borrow_mut(), R::cores());
-        engine.lanes.max = engine.config.lanes_max(cores);
+        engine.io_threads.max = engine.config.extra_threads_max(cores);
         if engine.sentinel.is_none() || engine.config.io_threads > 1 {
-            info!("Threads that may serve clients: {}. Usable cores: {cores}.", engine.lanes.max + 1);
+            info!("Threads that may serve clients: {}. Usable cores: {cores}.", engine.io_threads.max + 1);
         }
-        (engine.lanes.max > 0).then(|| Keeper::new(shared, engine, cores))
+        (engine.io_threads.max > 0).then(|| Balancer::new(shared, engine, cores))
     }
 
-    fn new<R: Runtime>(shared: &Rc<Shared<R>>, engine: &mut Engine, cores: usize) -> Keeper {
-        let has_spare_cores = cores > engine.lanes.max.max(2);
+    fn new<R: Runtime>(shared: &Rc<Shared<R>>, engine: &mut Engine, cores: usize) -> Balancer {
+        let has_spare_cores = cores > engine.io_threads.max.max(2);
         let (reports, received) = unbounded_channel();
         R::spawn(serving::run(shared.clone(), received));
         R::spawn(posting::run(shared.clone()));
-        let keeper =
-            Keeper { has_spare_cores, reports, lookup: Arc::new(engine.lookup()), totals: Totals::default() };
-        keeper.adopt::<R>(Plan::default(), engine, &mut shared.loans.borrow_mut());
-        keeper
+        let balancer = Balancer {
+            has_spare_cores,
+            reports,
+            lookup: Arc::new(engine.lookup()),
+            totals: Totals::default(),
+        };
+        balancer.adopt::<R>(Plan::default(), engine, &mut shared.loans.borrow_mut());
+        balancer
     }
 
     /// Call it at least once in a period, after the engine has been told its CPU time.
-    pub fn tend<R: Runtime>(&mut self, shared: &Shared<R>, now: Monotonic) {
+    pub fn tick<R: Runtime>(&mut self, shared: &Shared<R>, now: Monotonic) {
         if now - self.totals.at < PERIOD {
             return;
         }
         let (engine, loans) = (&mut *shared.engine.borrow_mut(), &mut *shared.loans.borrow_mut());
-        engine.lanes.worked = loans.links.iter().map(|link| link.worked).collect();
+        engine.io_threads.worked = loans.links.iter().map(|link| link.worked).collect();
         let load = self.measure::<R>(engine, loans.plan, now);
-        self.adopt::<R>(loans.plan.next(load, engine.lanes.max), engine, loans);
+        self.adopt::<R>(loans.plan.next(load, engine.io_threads.max), engine, loans);
         recall_idle(engine, loans, now);
         loans.rebalance();
-        look_after::<R>(engine, loans);
+        check_loans::<R>(engine, loans);
     }
 
     fn measure<R: Runtime>(&mut self, engine: &Engine, plan: Plan, now: Monotonic) -> Load {
         let before = std::mem::replace(&mut self.totals, Totals::of(engine, now));
-        if plan.is_strained(self.totals.since(before), engine.lanes.max) {
+        if plan.is_strained(self.totals.since(before), engine.io_threads.max) {
             // Where the system does not tell, one core counts as always idle.
             self.totals.idle = R::idle_time().or(Some(now - Monotonic::default()));
         }
@@ -113,40 +118,43 @@ impl Keeper {
     }
 
     fn adopt<R: Runtime>(&self, plan: Plan, engine: &mut Engine, loans: &mut Loans) {
-        let plan = if engine.config.io_threads_always_active { Plan::with(engine.lanes.max) } else { plan };
-        while loans.links.len() < plan.lanes.min(engine.lanes.max) {
-            self.add_lane::<R>(engine, loans);
+        let plan =
+            if engine.config.io_threads_always_active { Plan::with(engine.io_threads.max) } else { plan };
+        while loans.links.len() < plan.threads.min(engine.io_threads.max) {
+            self.add_thread::<R>(engine, loans);
         }
-        loans.plan = if plan.lanes > engine.lanes.max { Plan::with(engine.lanes.max) } else { plan };
-        engine.lanes.delegated_bytes = match loans.plan.lanes {
+        loans.plan =
+            if plan.threads > engine.io_threads.max { Plan::with(engine.io_threads.max) } else { plan };
+        engine.io_threads.delegated_bytes = match loans.plan.threads {
             1.. if engine.config.io_threads_always_active => 0..DELEGATED_BYTES.end,
             1.. if self.has_spare_cores => DELEGATED_BYTES,
             _ => 0..0,
         };
-        if std::mem::replace(&mut engine.lanes.active, loans.plan.lanes) != loans.plan.lanes {
-            debug!("I/O threads in use besides the main thread: {}", loans.plan.lanes);
+        if std::mem::replace(&mut engine.io_threads.active, loans.plan.threads) != loans.plan.threads {
+            debug!("I/O threads in use besides the main thread: {}", loans.plan.threads);
         }
     }
 
-    fn add_lane<R: Runtime>(&self, engine: &mut Engine, loans: &mut Loans) {
+    fn add_thread<R: Runtime>(&self, engine: &mut Engine, loans: &mut Loans) {
         let (number, reports, lookup) = (loans.links.len(), self.reports.clone(), self.lookup.clone());
-        match lane::start::<R>(Setup {
+        match io_thread::start::<R>(Setup {
             number,
             reports,
             lookup,
             has_spare_cores: self.has_spare_cores,
-            faults: engine.lanes.faults,
+            faults: engine.io_threads.faults,
         }) {
             Ok(orders) => loans.links.push(Link::new(orders)),
             Err(e) => {
                 warn!("Can't start a further I/O thread: {e}");
-                engine.lanes.max = number;
+                engine.io_threads.max = number;
             }
         }
     }
 }
 
-/// A lane does not report the beginning of a request. So a connection must be back before `timeout` judges it.
+/// An I/O thread does not report the beginning of a request. So a connection must be back before `timeout`
+/// judges it.
 fn recall_idle(engine: &Engine, loans: &mut Loans, now: Monotonic) {
     let timeout = Duration::from_secs(engine.config.timeout_seconds.into());
     let limit = if timeout.is_zero() { IDLE_MAX } else { IDLE_MAX.min(timeout / 2) };
@@ -154,14 +162,14 @@ fn recall_idle(engine: &Engine, loans: &mut Loans, now: Monotonic) {
 }
 
 /// Does what is too costly for each burst: the memory of clients, and replies that the AOF holds up for long.
-fn look_after<R: Runtime>(engine: &mut Engine, loans: &mut Loans) {
+fn check_loans<R: Runtime>(engine: &mut Engine, loans: &mut Loans) {
     loans.clients().for_each(|client| engine.sessions.set_traffic(client, engine.sessions[client].traffic));
-    for lane in 0..loans.links.len() {
-        if loans.links[lane].is_stalled() {
-            loans.divert(lane);
+    for thread in 0..loans.links.len() {
+        if loans.links[thread].is_stalled() {
+            loans.divert(thread);
         }
     }
-    if engine.lanes.faults.moves_by_chance {
+    if engine.io_threads.faults.moves_by_chance {
         loans.recall_if(|_| R::random().is_multiple_of(8));
     }
 }

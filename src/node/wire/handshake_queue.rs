@@ -1,9 +1,9 @@
 //! The limits on handshakes that others begin: their number, their time, and the signatures made for them.
 //!
-//! A recorded greeting costs its sender nothing, and this node a signature. So addresses that leave many handshakes
-//! unfinished share a small ration. The latest of their connections goes first: it may be a real client behind the same
-//! proxy, and is the least likely to have given up. Each handshake that completes lets another of its address begin, so a
-//! pool that reconnects all at once is served at its own pace.
+//! A recorded greeting costs its sender nothing, and this node a signature. So addresses that leave many
+//! handshakes unfinished share a small ration. The latest of their connections goes first: it may be a real
+//! client behind the same proxy, and is the least likely to have given up. Each handshake that completes lets
+//! another of its address begin, so a pool that reconnects all at once is served at its own pace.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,7 +56,7 @@ impl Drop for Place<'_> {
 }
 
 /// The connections whose handshake is not over.
-pub(in crate::node) struct Lobby {
+pub(in crate::node) struct HandshakeQueue {
     all: Line,
     rationed: Rc<Line>,
     /// The address and number of each place in `rationed`, and of some that have left it in the last second.
@@ -68,15 +68,15 @@ pub(in crate::node) struct Lobby {
     entrance: Semaphore,
 }
 
-impl Lobby {
-    pub(super) fn new() -> Lobby {
+impl HandshakeQueue {
+    pub(super) fn new() -> HandshakeQueue {
         let (threads, entrance) = (Semaphore::new(THREADS), Semaphore::new(1));
         let (all, rationed, rationed_by_address, debts) = Default::default();
-        Lobby { all, rationed, rationed_by_address, debts, threads, entrance }
+        HandshakeQueue { all, rationed, rationed_by_address, debts, threads, entrance }
     }
 
     /// Runs a handshake until its time is over or its place is needed.
-    pub(super) async fn host<R: Runtime, T>(
+    pub(super) async fn run<R: Runtime, T>(
         &self,
         handshake: impl Future<Output = io::Result<T>>,
     ) -> io::Result<T> {
@@ -137,7 +137,8 @@ impl Lobby {
         self.debts.borrow().get(&from).is_none_or(|debt| *debt < DEBT_MAX)
     }
 
-    /// Takes one signature off an address's debt. If it has credit then, its latest waiting connection goes on.
+    /// Takes one signature off an address's debt. If it has credit then, its latest waiting connection goes
+    /// on.
     pub(super) fn give_credit(&self, from: IpAddr) {
         self.debts.borrow_mut().entry(from).and_modify(|debt| *debt = debt.saturating_sub(1));
         let mut places = self.rationed_by_address.borrow_mut();
