@@ -1,27 +1,28 @@
 //! Seawall: a Redis-compatible datastore, built so that a simulator can replay every run of it from a seed.
 //!
-//! The modules, from the top layer to the bottom. A module imports only modules below it; `tests/purity.rs` lists which.
+//! The modules, from the top layer to the bottom. A module imports only modules below it;
+//! `tests/engine/purity/layers.rs` lists which. Most stand in crates of their own, and are re-exported here.
 //!
-//! | module | what it does |
-//! |---|---|
-//! | [`node`] | the layer that awaits: sockets, timers, files, tasks; generic over [`runtime::Runtime`] |
-//! | [`commands`] | a folder for each command group; a command's entry stands beside its handler |
-//! | [`engine`] | runs one request at a time to completion: lookup, gates, handler, effects |
-//! | [`cluster`] | a node's part in a cluster: gossip, failures, elections, slots: decisions only |
-//! | [`sentinel`] | watches groups of servers, and replaces a primary that has failed: decisions only |
-//! | [`persistence`] | the formats of RDB file and AOF, and when the AOF is written and synced |
-//! | [`script`] | the Lua machine, which knows neither commands nor keys |
-//! | [`dump`] | values in the encoding of RDB files, both ways |
-//! | [`keyspace`] | databases, expiry, eviction, snapshot |
-//! | [`replication`] | replication IDs, the backlog, how far each replica is: decisions only |
-//! | [`tls`] | certificates, keys and cipher suites |
-//! | [`config`] | parameters and redis.conf |
-//! | [`acl`] | users and their rules |
-//! | [`stats`] | counters of INFO |
-//! | [`types`] | data structures: the hash table, listpacks, and every type of value |
-//! | [`protocol`] | RESP2, RESP3, inline requests |
-//! | [`text`] | numbers, quoting, patterns, sizes: how Redis writes them |
-//! | [`runtime`] | the only access to time, randomness, network, disk and tasks |
+//! | module | crate | what it does |
+//! |---|---|---|
+//! | [`node`] | | the layer that awaits: sockets, timers, files, tasks; generic over [`runtime::Runtime`] |
+//! | [`tls`] | | certificates, keys and cipher suites |
+//! | [`runtime`] | | the only access to time, randomness, network, disk and tasks |
+//! | [`commands`] | commands | a folder for each command group; a command's entry stands beside its handler |
+//! | [`engine`] | engine | runs one request at a time to completion: lookup, gates, handler, effects |
+//! | [`script`] | engine | the Lua machine, which knows neither commands nor keys |
+//! | [`stats`] | engine | counters of INFO |
+//! | [`cluster`] | ha | a node's part in a cluster: gossip, failures, elections, slots |
+//! | [`sentinel`] | ha | watches groups of servers, and replaces a primary that has failed |
+//! | [`replication`] | ha | replication IDs, the backlog, how far each replica is |
+//! | [`persistence`] | data | the formats of RDB file and AOF, and when the AOF is written and synced |
+//! | [`dump`] | data | values in the encoding of RDB files, both ways |
+//! | [`keyspace`] | data | databases, expiry, eviction, snapshot |
+//! | [`types`] | data | data structures: the hash table, listpacks, and every type of value |
+//! | [`config`] | config | parameters and redis.conf |
+//! | [`acl`] | config | users and their rules |
+//! | [`protocol`] | base | RESP2, RESP3, inline requests |
+//! | [`text`] | base | numbers, quoting, patterns, sizes: how Redis writes them |
 
 pub mod node;
 pub mod runtime;

@@ -13,7 +13,13 @@
     reason = "a client outside the server: it needs real sockets, processes and files"
 )]
 
-mod support;
+#[path = "support/ports.rs"]
+mod ports;
+#[path = "support/process.rs"]
+#[allow(dead_code, reason = "other tests use the rest")]
+mod process;
+#[path = "support/transcript/mod.rs"]
+mod transcript;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -21,13 +27,13 @@ use std::sync::Arc;
 
 use libtest_mimic::{Arguments, Failed, Trial};
 
-use support::record::Recording;
-use support::runner::run;
-use support::server::Target;
+use transcript::record::Recording;
+use transcript::runner::run;
+use transcript::target::Target;
 
 fn main() -> ExitCode {
     let arguments = Arguments::from_args();
-    let target = match Target::from_environment(env!("CARGO_BIN_EXE_seawall"), env!("CARGO_TARGET_TMPDIR")) {
+    let target = match Target::from_environment() {
         Ok(target) => Arc::new(target),
         Err(reason) => return fail(&reason),
     };

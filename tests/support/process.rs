@@ -4,6 +4,7 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use seawall::protocol::client::{DecodeLimits, Decoder, Value, encode};
@@ -19,7 +20,11 @@ pub struct TestDir(pub PathBuf);
 
 impl TestDir {
     pub fn new(name: &str) -> TestDir {
-        let path = std::env::temp_dir().join(format!("seawall-saving-{}-{name}", std::process::id()));
+        static NEXT: AtomicU32 = AtomicU32::new(0);
+        let (process, number) = (std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
+        let path = std::env::temp_dir().join(format!("seawall-{process}-{number}-{name}"));
+        // A server must not load what a killed run with the same process ID has left.
+        let _ = std::fs::remove_dir_all(&path);
         std::fs::create_dir_all(&path).unwrap();
         TestDir(path)
     }
@@ -43,9 +48,28 @@ pub fn temporary(test_dir: &TestDir, server: &Server) -> PathBuf {
 pub struct Server {
     process: Child,
     pub port: u16,
+    /// Removed after the process has ended.
+    own_dir: Option<TestDir>,
 }
 
 impl Server {
+    /// Runs a command that is to listen at this port.
+    pub fn of(command: &mut Command, port: u16) -> std::io::Result<Server> {
+        let process = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+        Ok(Server { process, port, own_dir: None })
+    }
+
+    pub fn owning(mut self, test_dir: TestDir) -> Server {
+        self.own_dir = Some(test_dir);
+        self
+    }
+
+    /// Starts our server in a directory of its own.
+    pub fn ours(options: &[&str]) -> Server {
+        let test_dir = TestDir::new("server");
+        Server::start(OURS, &test_dir.0, options).owning(test_dir)
+    }
+
     pub fn spawn(program: &str, test_dir: &Path, options: &[&str]) -> Server {
         Server::spawn_at(program, test_dir, ports::free_port(), options)
     }
@@ -58,8 +82,7 @@ impl Server {
         let (file, options) = options.split_at(usize::from(has_file));
         command.args(file).args(["--port", &port.to_string(), "--bind", "127.0.0.1"]);
         command.args(["--enable-debug-command", "yes"]).args(options);
-        command.current_dir(test_dir).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        Server { process: command.spawn().unwrap(), port }
+        Server::of(command.current_dir(test_dir), port).unwrap()
     }
 
     /// Starts a server and waits until it has loaded its data.
@@ -88,6 +111,18 @@ impl Server {
         Client::open(self.port).unwrap()
     }
 
+    /// A socket, for tests of the bytes on it.
+    pub fn connect(&self) -> TcpStream {
+        self.client().stream
+    }
+
+    /// A figure of Linux about the process's memory, such as `VmRSS:`.
+    pub fn kilobytes(&self, figure: &str) -> u64 {
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.process.id())).unwrap();
+        let value = status.lines().find_map(|line| line.strip_prefix(figure)).unwrap();
+        value.trim().trim_end_matches(" kB").parse().unwrap()
+    }
+
     pub fn wait_until(&self, what: &str, mut holds: impl FnMut(&mut Client) -> bool) {
         let deadline = Instant::now() + PATIENCE;
         while Instant::now() < deadline {
@@ -99,6 +134,12 @@ impl Server {
             std::thread::sleep(Duration::from_millis(5));
         }
         panic!("not within {PATIENCE:?}: {what}");
+    }
+
+    /// Sends a signal, such as `TERM`.
+    pub fn signal(&self, name: &str) {
+        let number = self.process.id().to_string();
+        assert!(Command::new("kill").args(["-s", name, &number]).status().unwrap().success());
     }
 
     /// Sends SIGKILL, as in a crash.

@@ -25,6 +25,8 @@ use seawall::persistence::aof::{LogBase, Manifest, Names, Next, Reader};
 use seawall::persistence::rdb::{Loader, Part};
 use seawall::runtime::{Address, Monotonic, Now, UnixTime};
 
+type BaseKey = (usize, Vec<u8>, Option<i64>, usize);
+
 const NOW: Now = Now { mono: Monotonic(1), wall: UnixTime(1_700_000_000_000_000) };
 /// Commands that stop the server or take long, and reads whose replies can be as large as the request says.
 const SKIPPED: &[&str] =
@@ -150,7 +152,7 @@ impl Loading {
 
     /// Each key with its database, its expiry, and the length of the commands that create it. Then the whole
     /// base.
-    fn base(&mut self) -> (Vec<(usize, Vec<u8>, Option<i64>, usize)>, Vec<u8>) {
+    fn base(&mut self) -> (Vec<BaseKey>, Vec<u8>) {
         let Ok(head) = self.engine.begin_save(Purpose::Base, NOW) else { return Default::default() };
         let (mut base, mut entries, mut log) = (LogBase::new(None, false), Vec::new(), Vec::new());
         head.libraries.iter().for_each(|library| base.library(library));

@@ -22,8 +22,8 @@ static CONTEXT: LazyLock<Context> = LazyLock::new(|| {
 
 fn read(path: &Path) -> std::io::Result<Vec<u8>> {
     Ok(match path.ends_with("node") {
-        true => include_bytes!("../../tests/data/tls/node.pem").into(),
-        false => include_bytes!("../../tests/data/tls/authority.pem").into(),
+        true => include_bytes!("../../data/tls/node.pem").into(),
+        false => include_bytes!("../../data/tls/authority.pem").into(),
     })
 }
 

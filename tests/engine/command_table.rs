@@ -1,0 +1,200 @@
+//! Compares our command table with those of real servers.
+//!
+//! `data/commands.json` holds what COMMAND returns on the servers that each entry names in `in`: arity,
+//! flags, key specifications, ACL categories, group, version, tips.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seawall::commands::{GROUPS, sentinel};
+use seawall::engine::KeyRange;
+use seawall::engine::command::{Begin, Command, Find, Flag, KeySpec};
+use seawall::engine::table::CommandTable;
+use serde_json::{Value, json};
+
+const REFERENCE: &str = include_str!("../data/commands.json");
+/// The commands that only sentinels have.
+const SENTINEL_REFERENCE: &str = include_str!("../data/sentinel-commands.json");
+/// Sub-commands of SENTINEL that only ours has.
+const SENTINEL_OURS: &[&str] = &["sentinel|forget", "sentinel|report"];
+
+/// The servers whose commands we want to support, eventually all of them.
+const TARGETS: &[&str] = &["redis-7.0.15", "redis-8.6.3", "redis-8.8.0", "valkey-9.1.2"];
+
+/// Commands and subcommands that are not implemented yet.
+const NOT_YET: &[&str] = &[
+    // Modules.
+    "module|load",
+    "module|loadex",
+    "module|unload",
+    // Tracking of the most frequently used keys.
+    "hotkeys",
+    // Atomic migration of hash slots between nodes, and additions of newer versions to Cluster.
+    "cluster|cancelslotmigrations",
+    "cluster|getslotmigrations",
+    "cluster|migrateslots",
+    "cluster|migration",
+    "cluster|slot-stats",
+    "clusterscan",
+    // Valkey: redirection within a cluster, and import from another server.
+    "client|capa",
+    "client|import-source",
+];
+
+/// Facts in which our table differs, with the reason.
+const DIFFERENT: &[(&str, &str, &str)] = &[
+    ("exec", "flags", "Valkey has another name for skip_slowlog; we use Redis's"),
+    ("sentinel|failover", "arity", "Redis has no options; we have those of Valkey"),
+];
+
+fn reference() -> BTreeMap<String, Value> {
+    read(REFERENCE)
+}
+
+fn read(reference: &str) -> BTreeMap<String, Value> {
+    serde_json::from_str(reference).expect("the reference is JSON")
+}
+
+fn ours() -> BTreeMap<&'static str, &'static Command> {
+    with_subcommands(GROUPS.iter().flat_map(|group| group.iter()))
+}
+
+fn with_subcommands(
+    commands: impl Iterator<Item = &'static Command>,
+) -> BTreeMap<&'static str, &'static Command> {
+    commands.flat_map(|c| std::iter::once(c).chain(c.subcommands)).map(|c| (c.name, c)).collect()
+}
+
+fn is_not_yet(name: &str) -> bool {
+    let parent = name.split('|').next().unwrap_or(name);
+    NOT_YET.contains(&name) || NOT_YET.contains(&parent)
+}
+
+#[test]
+fn every_command_is_there_or_known_to_be_missing() {
+    let ours = ours();
+    let mut wrong = Vec::new();
+    for (name, facts) in reference() {
+        let is_in = |server: &&str| facts["in"].as_array().is_some_and(|all| all.contains(&json!(server)));
+        let target = TARGETS.iter().any(is_in);
+        match (ours.contains_key(name.as_str()), is_not_yet(&name)) {
+            (false, false) if target => wrong.push(format!("{name} is missing")),
+            (true, true) => wrong.push(format!("{name} is there, but listed as missing")),
+            _ => {}
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn commands_say_of_themselves_what_they_say_elsewhere() {
+    let wrong = differences(&ours(), &reference());
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn a_sentinel_has_the_commands_of_other_sentinels() {
+    let all = with_subcommands(sentinel::COMMANDS.iter());
+    let ours: BTreeMap<_, _> = all.into_iter().filter(|(name, _)| !SENTINEL_OURS.contains(name)).collect();
+    let reference = reference().into_iter().chain(read(SENTINEL_REFERENCE)).collect();
+    let wrong = differences(&ours, &reference);
+    assert!(wrong.is_empty(), "{wrong:#?}");
+    let missing: Vec<String> =
+        read(SENTINEL_REFERENCE).into_keys().filter(|name| !ours.contains_key(name.as_str())).collect();
+    assert!(missing.is_empty(), "{missing:?}");
+}
+
+/// What our commands say otherwise than those of the reference.
+fn differences(
+    ours: &BTreeMap<&'static str, &'static Command>,
+    reference: &BTreeMap<String, Value>,
+) -> Vec<String> {
+    let mut wrong = Vec::new();
+    for (&name, command) in ours {
+        let Some(theirs) = reference.get(name) else {
+            wrong.push(format!("{name} is in no other server"));
+            continue;
+        };
+        for (fact, our_value) in facts(command) {
+            let differs = theirs[fact] != our_value;
+            let explained = DIFFERENT.iter().any(|(n, f, _)| (*n, *f) == (name, fact));
+            if differs && !explained {
+                wrong.push(format!("{name}: {fact} is {our_value}, elsewhere {}", theirs[fact]));
+            } else if explained && !differs {
+                wrong.push(format!("{name}: {fact} is the same, but explained as different"));
+            }
+        }
+    }
+    wrong
+}
+
+#[test]
+fn names_are_found_in_any_case_and_nothing_else_is() {
+    let table = CommandTable::new(GROUPS);
+    for (name, id) in table.names() {
+        let mut mixed = name.to_vec();
+        mixed.iter_mut().step_by(2).for_each(u8::make_ascii_uppercase);
+        assert_eq!((table.find(&name.to_ascii_uppercase()), table.find(&mixed)), (Some(id), Some(id)));
+        for i in 0..name.len() {
+            // A byte that is a letter only if a single bit is ignored.
+            let other = [&name[..i], &[name[i] ^ 0x40], &name[i + 1..]].concat();
+            assert_eq!(table.find(&other), None, "{}", other.escape_ascii());
+        }
+    }
+}
+
+#[test]
+fn names_summaries_and_containers_are_well_formed() {
+    let mut names = BTreeSet::new();
+    for (name, command) in ours() {
+        assert!(names.insert(name), "{name} is there twice");
+        assert!(
+            !command.summary.is_empty() && command.summary.len() < 120,
+            "{name} needs a summary of one line"
+        );
+        assert!(command.summary.ends_with('.'), "{name}: a summary is a sentence");
+        for sub in command.subcommands {
+            assert_eq!(sub.name.split('|').next(), Some(name), "{} has another parent", sub.name);
+        }
+    }
+}
+
+/// What COMMAND returns, in the form of the reference file.
+fn facts(command: &Command) -> [(&'static str, Value); 8] {
+    let mut flags: Vec<&str> =
+        Flag::SHOWN.iter().filter(|(flag, _)| command.has(*flag)).map(|(_, name)| *name).collect();
+    flags.sort_unstable();
+    let mut categories: Vec<String> =
+        command.category_names().iter().map(|name| format!("@{name}")).collect();
+    categories.sort_unstable();
+    let range = KeyRange::of(command);
+    [
+        ("arity", json!(command.arity)),
+        ("flags", json!(flags)),
+        ("acl", json!(categories)),
+        ("group", json!(command.group.name())),
+        ("since", json!(command.since)),
+        ("tips", json!(command.tips)),
+        ("keys", json!([range.first, range.last, range.step])),
+        ("key_specs", command.keys.iter().map(key_spec).collect()),
+    ]
+}
+
+fn key_spec(spec: &KeySpec) -> Value {
+    let begin = match spec.begin {
+        Begin::Index(index) => json!(["type", "index", "spec", ["index", index]]),
+        Begin::Keyword(word, from) => {
+            json!(["type", "keyword", "spec", ["keyword", word, "startfrom", from]])
+        }
+        Begin::Unknown => json!(["type", "unknown", "spec", []]),
+    };
+    let find = match spec.find {
+        Find::Range { last, step, limit } => {
+            json!(["type", "range", "spec", ["lastkey", last, "keystep", step, "limit", limit]])
+        }
+        Find::KeyNum { index, first, step } => {
+            json!(["type", "keynum", "spec", ["keynumidx", index, "firstkey", first, "keystep", step]])
+        }
+        Find::Unknown => json!(["type", "unknown", "spec", []]),
+    };
+    json!(["flags", spec.flags.names(), "begin_search", begin, "find_keys", find])
+}

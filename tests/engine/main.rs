@@ -1,0 +1,15 @@
+//! Tests within one process: the engine without a node, its tables, and the rules of the source code.
+
+mod command_table;
+mod digest;
+mod effects;
+mod eviction;
+mod freeing;
+mod gates;
+mod info_fields;
+mod permissions;
+mod purity;
+mod stream_effects;
+#[path = "../support/engine.rs"]
+mod test_engine;
+mod waiting;

@@ -1,0 +1,123 @@
+//! Which modules each one may import. The compiler keeps the order of the crates; this is finer.
+
+use std::path::Path;
+
+use super::source::{Named, Source, sources};
+use super::{breach, require_none};
+
+/// The crates below `src/` that have code.
+pub const CRATES: [&str; 6] = ["commands", "engine", "ha", "data", "config", "base"];
+
+/// The layers, from the top to the bottom, each with those that it may import. The table at the top of `src/lib.rs`
+/// describes them in the same order. All may import the small modules of `base`.
+const LAYERS: &[(&str, &str)] = &[
+    (
+        "node",
+        "runtime tls engine cluster sentinel replication persistence dump keyspace config protocol text",
+    ),
+    ("tls", "runtime config text"),
+    ("runtime", ""),
+    ("commands", "engine stats cluster sentinel replication dump keyspace types config acl protocol text"),
+    (
+        "engine",
+        "script stats cluster sentinel replication persistence dump keyspace types config acl protocol text",
+    ),
+    ("script", "protocol text"),
+    ("stats", ""),
+    ("cluster", "config text"),
+    ("sentinel", "config protocol text"),
+    ("replication", "config protocol text"),
+    ("persistence", "dump types protocol text"),
+    ("dump", "types text"),
+    ("keyspace", "types text"),
+    ("types", "text"),
+    ("config", "acl text"),
+    ("acl", "text"),
+    ("protocol", "text"),
+    ("text", ""),
+];
+
+/// The layer of a module or file, by the first two names of its path below `src/`.
+fn layer_at<'a>(first: &'a str, second: &'a str) -> Option<&'a str> {
+    match (first, second) {
+        ("engine", "lua") => Some("script"),
+        ("engine", "stats") | ("config", "acl") | ("base", "protocol" | "text") => Some(second),
+        ("base", _) | ("ha" | "data", "lib.rs") | ("startup" | "check" | "features", _) => None,
+        ("ha" | "data", _) => Some(second),
+        _ => Some(first),
+    }
+}
+
+fn layer_of(source: &Source) -> Option<&str> {
+    let mut names = source.file.split('/').skip(1);
+    layer_at(names.next()?, names.next()?)
+}
+
+/// The folder of the file's crate, unless that is `src/` itself.
+fn crate_of(source: &Source) -> Option<&str> {
+    source.file.split('/').nth(1).filter(|name| CRATES.contains(name))
+}
+
+fn imported<'a>(source: &'a Source, path: &'a [String]) -> Option<&'a str> {
+    let name = |at: usize| path.get(at).map_or("", String::as_str);
+    match (name(0), crate_of(source)) {
+        _ if path.len() < 2 => None,
+        ("crate", Some(own)) => layer_at(own, name(1)),
+        ("crate", None) => layer_at(name(1), name(2)),
+        (other, _) => layer_at(other.strip_prefix("seawall_")?, name(1)),
+    }
+}
+
+fn read(file: &str) -> String {
+    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(file)).expect("the file exists")
+}
+
+#[test]
+fn layers_are_ordered_and_documented() {
+    let order: Vec<&str> = LAYERS.iter().map(|(layer, _)| *layer).collect();
+    let root = read("src/lib.rs");
+    let rows = root.lines().filter(|line| line.starts_with("//! | [`"));
+    let documented: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
+    assert_eq!(documented, order, "src/lib.rs describes the layers in their order");
+    for (i, (layer, imports)) in LAYERS.iter().enumerate() {
+        let above: Vec<_> =
+            imports.split_whitespace().filter(|name| !order[i + 1..].contains(name)).collect();
+        assert!(above.is_empty(), "{layer} is not above {above:?}");
+    }
+}
+
+#[test]
+fn modules_import_what_their_layer_allows() {
+    let mut breaches = Vec::new();
+    for source in sources("src") {
+        let Some(layer) = layer_of(&source) else { continue };
+        let Some((_, allowed)) = LAYERS.iter().find(|(name, _)| *name == layer) else {
+            breaches.push(breach(&source, 1, &format!("{layer} has no place among the layers")));
+            continue;
+        };
+        for Named { path, line } in source.paths() {
+            let is_forbidden = |name: &&str| *name != layer && !allowed.split(' ').any(|it| it == *name);
+            if let Some(name) = imported(&source, &path).filter(is_forbidden) {
+                breaches.push(breach(&source, line, &format!("{layer} may not import {name}")));
+            }
+        }
+    }
+    require_none(breaches);
+}
+
+/// Cargo would skip the tests of a crate that is missing there.
+#[test]
+fn a_plain_cargo_test_tests_every_crate_of_the_server() {
+    let manifest = read("Cargo.toml");
+    let list = manifest.split("default-members").nth(1).and_then(|rest| rest.split(']').next());
+    let files = sources("src");
+    let crates = files.iter().filter_map(|source| source.file.strip_suffix("/lib.rs"));
+    let is_listed =
+        |folder: &&str| *folder == "src" || list.is_some_and(|it| it.contains(&format!("\"{folder}\"")));
+    require_none(
+        crates
+            .filter(|folder| !is_listed(folder))
+            .map(|folder| format!("{folder} is no default member"))
+            .collect(),
+    );
+}

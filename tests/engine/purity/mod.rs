@@ -1,0 +1,132 @@
+//! Checks the rules of the architecture in the source code: which modules each one may import, where the
+//! operating system may be used, where code may await, and which files may contain `unsafe`.
+//!
+//! Source files are read as tokens, so comments and strings do not count. Clippy forbids some of the same
+//! things, but does not know the modules.
+#![allow(clippy::disallowed_methods, reason = "a test reads the sources")]
+
+mod circles;
+mod layers;
+mod source;
+mod words;
+
+use source::{Named, Source, is_below, sources};
+
+/// Every file or directory with `unsafe` code, and why it is needed.
+const UNSAFE: &[(&str, &str)] = &[
+    ("src/runtime/tokio/allocator.rs", "implements `GlobalAlloc`"),
+    ("src/engine/lua/bridge.rs", "passes an engine's borrow through Lua"),
+    ("src/engine/lua/vm.rs", "switches the collector of a Lua state"),
+    ("src/data/types/shared.rs", "lets snapshots read a value that its owner changes between two looks"),
+    ("src/data/types/stream/mod.rs", "reads text that the stream itself has written"),
+    ("src/data/types/table/", "stores entries in allocations of their exact size"),
+    ("tests/benches/growth.rs", "asks the allocator how much is used"),
+    ("jepsen/clock/src/lib.rs", "replaces functions of the C library"),
+];
+
+/// Files that may use tokio and the operating system.
+const DOORS: &[&str] = &["src/runtime/", "src/main.rs"];
+/// Files that may use `await`.
+const WAITING: &[&str] = &["src/node/", "src/runtime/", "src/main.rs"];
+
+/// Paths that only files in [`DOORS`] may use, including everything below them. `*` stands for any prefix.
+const OUTSIDE: &[&str] = &[
+    "tokio::net",
+    "tokio::time",
+    "tokio::fs",
+    "tokio::process",
+    "tokio::signal",
+    "tokio::runtime",
+    "tokio::task",
+    "tokio::spawn",
+    "std::thread",
+    "std::fs",
+    "std::process",
+    "std::env",
+    "std::os",
+    "std::time::Instant",
+    "std::time::SystemTime",
+    "std::net::TcpStream",
+    "std::net::TcpListener",
+    "std::net::UdpSocket",
+    "*::Instant::now",
+    "*::SystemTime::now",
+    "*::RandomState",
+    "*::thread_rng",
+    "getrandom",
+];
+
+/// Fails if there are violations, and lists all of them with file and line.
+fn require_none(breaches: Vec<String>) {
+    assert!(breaches.is_empty(), "\n{}\n", breaches.join("\n"));
+}
+
+fn breach(source: &Source, line: usize, what: &str) -> String {
+    format!("{}:{line}: {what}", source.file)
+}
+
+#[test]
+fn only_the_doors_name_time_threads_files_and_sockets() {
+    let mut breaches = Vec::new();
+    for source in sources("src").iter().filter(|source| !source.is_in(DOORS)) {
+        for Named { path, line } in source.paths() {
+            if OUTSIDE.iter().any(|place| is_below(&path, place)) {
+                breaches.push(breach(source, line, &format!("{} belongs into src/runtime", path.join("::"))));
+            }
+        }
+    }
+    require_none(breaches);
+}
+
+#[test]
+fn only_the_node_waits() {
+    let mut breaches = Vec::new();
+    for source in sources("src").iter().filter(|source| !source.is_in(WAITING)) {
+        let waits = source.lines_with(&[".", "await"]).chain(source.lines_with(&["async"]));
+        breaches.extend(waits.map(|line| breach(source, line, "only src/node waits")));
+    }
+    require_none(breaches);
+}
+
+/// Threads that share only queues can differ only in the order of hand-overs, which the simulator draws.
+#[test]
+fn io_threads_share_no_state_with_the_engine() {
+    let is_shared = |name: &str| ["Engine", "Shared", "Mutex", "RwLock", "atomic"].contains(&name);
+    let mut breaches = Vec::new();
+    for source in sources("src/node/io_thread") {
+        let found = source.tokens.iter().filter(|token| is_shared(&token.text));
+        breaches.extend(found.map(|token| breach(&source, token.line, "an I/O thread has only its queues")));
+    }
+    require_none(breaches);
+}
+
+#[test]
+fn every_select_says_its_order() {
+    let mut breaches = Vec::new();
+    for source in sources("src").iter().chain(&sources("sim/src")) {
+        for at in 0..source.tokens.len() {
+            let is_select = source.text(at) == "select" && source.text(at + 1) == "!";
+            if is_select && source.text(at + 3) != "biased" {
+                let line = source.tokens[at].line;
+                breaches.push(breach(source, line, "`select!` without `biased;` lets chance decide"));
+            }
+        }
+    }
+    require_none(breaches);
+}
+
+#[test]
+fn unsafe_code_stands_only_where_it_is_listed() {
+    let places: Vec<&str> = UNSAFE.iter().map(|(place, _)| *place).collect();
+    let (mut breaches, mut found) = (Vec::new(), Vec::new());
+    for source in ["src", "sim", "jepsen", "tests"].iter().flat_map(|folder| sources(folder)) {
+        let Some(line) = source.lines_with(&["unsafe"]).next() else { continue };
+        match places.iter().find(|place| source.is_in(&[**place])) {
+            Some(place) => found.push(*place),
+            None => breaches.push(breach(&source, line, "`unsafe` in a file that is not listed")),
+        }
+    }
+    let idle = places.iter().filter(|place| !found.contains(*place));
+    breaches.extend(idle.map(|place| format!("{place} is listed, but has no `unsafe`")));
+    require_none(breaches);
+}

@@ -1,0 +1,7 @@
+//! Nodes of a cluster as processes: their files, their bus, and MIGRATE.
+
+mod files;
+mod loading;
+mod migrate;
+mod open_slot;
+mod strangers;

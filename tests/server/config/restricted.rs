@@ -1,0 +1,73 @@
+//! A process that the system restricts: in the threads that it may start, and in how it reaches its supervisor.
+//! `ci/sandbox` tests filters of system calls.
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::net::{SocketAddr, UnixDatagram};
+use std::process::Command;
+
+use super::pipes::{Started, log};
+use crate::process::{OURS, PATIENCE, Server, TestDir};
+
+/// Words before a command that make it subject to the limit on processes, from which root is exempt.
+fn as_user() -> &'static str {
+    let is_root = std::fs::metadata("/proc/self").unwrap().uid() == 0;
+    if is_root { "setpriv --reuid 65534 --regid 65534 --clear-groups" } else { "" }
+}
+
+fn succeeds(line: &str) -> bool {
+    Command::new("bash").args(["-c", line]).output().unwrap().status.success()
+}
+
+/// A directory for that user, with the program in it. `None` if util-linux is not installed.
+fn users_directory(name: &str) -> Option<TestDir> {
+    let test_dir = TestDir::new(name);
+    std::fs::set_permissions(&test_dir.0, std::fs::Permissions::from_mode(0o777)).unwrap();
+    let program = std::env::var("SEAWALL_TEST_PROGRAM").unwrap_or(OURS.to_owned());
+    let (path, user) = (test_dir.0.display(), as_user());
+    succeeds(&format!("cp '{program}' '{path}/program' && {user} prlimit '{path}/program' --version"))
+        .then_some(test_dir)
+}
+
+#[test]
+fn a_running_server_needs_no_further_thread() {
+    let Some(test_dir) = users_directory("no-threads") else { return };
+    let primary_dir = TestDir::new("no-threads-primary");
+    let primary = Server::start(OURS, &primary_dir.0, &["--repl-diskless-sync-delay", "0"]);
+    primary.client().run(&["SET c 3"]);
+    let line = format!(
+        "touch conf; exec {} ./program conf --port $port --bind 127.0.0.1 --save 3600 1 >log 2>&1",
+        as_user()
+    );
+    let mut server = Started::by(&line, &test_dir.0);
+    let mut client = server.client().unwrap_or_else(|| panic!("{}", log(&test_dir)));
+    assert!(succeeds(&format!("{} prlimit --pid {} --nproc=1:1", as_user(), server.process.id())));
+    client.run(&["SET a 1", "SAVE", "CONFIG REWRITE", "CONFIG SET appendonly yes", "SET b 2"]);
+    client.run(&[&format!("REPLICAOF localhost {}", primary.port)]);
+    primary.wait_until("the replica has found its primary", |_| client.info("master_link_status") == "up");
+    primary.wait_until("the AOF is written", |_| client.info("aof_rewrite_in_progress") == "0");
+    client.send(&["SHUTDOWN", "FORCE"]);
+    assert!(server.process.wait().unwrap().success(), "{}", log(&test_dir));
+}
+
+#[test]
+fn a_server_without_threads_says_so_and_does_not_start() {
+    let Some(test_dir) = users_directory("never-threads") else { return };
+    let line =
+        format!("exec {} prlimit --nproc=1 ./program --port $port --bind 127.0.0.1 >log 2>&1", as_user());
+    let mut server = Started::by(&line, &test_dir.0);
+    assert!(server.client().is_none());
+    assert_eq!(server.process.wait().unwrap().code(), Some(1), "{}", log(&test_dir));
+    assert!(log(&test_dir).contains("Raise the limit on processes"), "{}", log(&test_dir));
+}
+
+#[test]
+fn systemd_is_notified_through_an_abstract_socket() {
+    let (test_dir, name) = (TestDir::new("abstract"), format!("seawall-test-{}", std::process::id()));
+    let systemd = UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(&name).unwrap()).unwrap();
+    systemd.set_read_timeout(Some(PATIENCE)).unwrap();
+    let _server =
+        Started::by(&format!("export NOTIFY_SOCKET=@{name}; seawall --supervised systemd"), &test_dir.0);
+    let mut buffer = [0; 4096];
+    let mut next = || systemd.recv(&mut buffer).map(|length| buffer[..length].to_vec()).unwrap();
+    while !next().ends_with(b"\nREADY=1\n") {}
+}

@@ -1,0 +1,28 @@
+//! Tests with real processes: our server, and those of Redis and Valkey where they are installed.
+#![allow(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "clients outside the server: they need real sockets, processes and files"
+)]
+
+mod aof;
+mod cluster;
+mod config;
+mod dump;
+mod limits;
+mod log_lines;
+#[path = "../support/ports.rs"]
+mod ports;
+#[path = "../support/process.rs"]
+mod process;
+mod replay;
+mod replica;
+mod replicas;
+#[path = "../support/sample.rs"]
+mod sample;
+mod saving;
+mod shutdown;
+#[path = "../support/engine.rs"]
+#[allow(dead_code, reason = "the tests of the engine use the rest")]
+mod test_engine;
+mod threads;

@@ -1,0 +1,12 @@
+//! A real node as a replica, of a primary that the test imitates byte by byte, and of a real server.
+
+mod applying;
+mod connecting;
+mod empty;
+mod following;
+mod names;
+mod primary;
+mod real;
+mod restart;
+mod sentinels;
+mod snapshot;

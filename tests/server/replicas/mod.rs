@@ -1,0 +1,8 @@
+//! A primary as seen by its replicas. The tests use raw sockets that imitate replicas, and check every byte.
+
+mod copies;
+mod failover;
+mod fake;
+mod full_sync;
+mod partial;
+mod slow;
