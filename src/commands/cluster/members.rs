@@ -45,11 +45,12 @@ pub(super) fn replicate(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 pub(super) fn failover(call: &mut Call<'_>) -> Result<(), Failure> {
-    // A primary with Valkey that shuts down names its successor in the replication stream.
+    // A primary that shuts down names its successor in the replication stream.
     let is_named = call.len() == 5 && call.arg(4) == enabled(call)?.myself().id.as_bytes();
     at_most(call, if is_named && call.engine.is_applying() { 5 } else { 3 })?;
     let mode = match call.request.get(2).map(<[u8]>::to_ascii_lowercase).as_deref() {
         None => FailoverMode::Coordinated,
+        Some(b"force") if call.engine.is_applying() => enabled(call)?.mode_of_order(),
         Some(b"force") => FailoverMode::Force,
         Some(b"takeover") => FailoverMode::Takeover,
         Some(_) => return Err(Failure::SYNTAX),

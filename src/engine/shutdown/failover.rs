@@ -107,11 +107,12 @@ impl Engine {
         self.is_script_suspended() && self.shutdown.how.save == Some(false)
     }
 
-    /// Only Valkey 9 and Seawall know REPLICAID, so it is left out where there is no choice.
+    /// Only Valkey 9 and Seawall know REPLICAID, and only after FORCE. The only replica gets a plain CLUSTER
+    /// FAILOVER, which loses nothing however late it is obeyed.
     fn order_failover(&mut self, successor: NodeId, is_only: bool, now: Monotonic) -> Phase {
         info!("Asking replica {successor} to take over before shutting down.");
         let order: [&[u8]; 5] = [b"CLUSTER", b"FAILOVER", b"FORCE", b"REPLICAID", successor.as_bytes()];
-        self.tell_replicas(&order[..if is_only { 3 } else { 5 }]);
+        self.tell_replicas(&order[..if is_only { 2 } else { 5 }]);
         let time = Duration::from_millis(self.config.cluster.manual_failover_timeout_ms);
         self.shutdown.election_until = Some(now + time + ELECTION_MARGIN);
         Phase::Electing(now)

@@ -45,6 +45,13 @@ impl Cluster {
         Ok(())
     }
 
+    /// The form of a forced failover that the primary orders as it shuts down. The order can come late, when the primary
+    /// accepts writes again. So a primary with Seawall, which stays to help, is asked for its final offset.
+    pub fn mode_of_order(&self) -> FailoverMode {
+        let is_seawall = self.my_primary().is_some_and(|primary| primary.status.is_some());
+        if is_seawall { FailoverMode::Coordinated } else { FailoverMode::Force }
+    }
+
     fn primary_to_replace(&self, mode: FailoverMode) -> Result<NodeId, &'static str> {
         if self.myself().is_primary() {
             return Err("ERR You should send CLUSTER FAILOVER to a replica");

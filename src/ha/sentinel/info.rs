@@ -166,6 +166,15 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_sentinel_of_redis_or_of_valkey_is_recognized() {
+        assert!(
+            Info::parse(b"redis_mode:sentinel").is_sentinel
+                && Info::parse(b"server_mode:sentinel").is_sentinel
+        );
+        assert!(!Info::parse(b"server_mode:standalone").is_sentinel);
+    }
+
+    #[test]
     fn a_primary_names_its_replicas_and_a_replica_its_link() {
         let primary = Info::parse(
             b"# Server\r\nrun_id:ab\r\nrole:master\r\nslave0:ip=::1,port=7,state=online\r\nslave1:10.0.0.2,8,online\r\nslave2:x\r\n\

@@ -4,4 +4,5 @@ mod files;
 mod loading;
 mod migrate;
 mod open_slot;
+mod shutdown;
 mod strangers;

@@ -5,6 +5,9 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::process::Command;
 
+use seawall::runtime::Runtime;
+use seawall::runtime::tokio::Tokio;
+
 use super::pipes::{Started, log};
 use crate::process::{OURS, PATIENCE, Server, TestDir};
 
@@ -70,4 +73,39 @@ fn systemd_is_notified_through_an_abstract_socket() {
     let mut buffer = [0; 4096];
     let mut next = || systemd.recv(&mut buffer).map(|length| buffer[..length].to_vec()).unwrap();
     while !next().ends_with(b"\nREADY=1\n") {}
+}
+
+/// As for a file that is mounted by itself, which cannot be replaced either.
+#[test]
+fn a_sentinel_writes_its_file_in_place_in_a_directory_of_another_user() {
+    let Some(test_dir) = users_directory("in-place") else { return };
+    let (directory, file) = (test_dir.0.join("etc"), test_dir.0.join("etc/sentinel.conf"));
+    let allow = |path, mode| std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).unwrap();
+    std::fs::create_dir(&directory).unwrap();
+    std::fs::write(&file, "sentinel monitor cache 127.0.0.1 1 2\n").unwrap();
+    allow(&file, 0o666);
+    allow(&directory, 0o555);
+    let options = "--sentinel --port $port --bind 127.0.0.1";
+    let line = format!("exec {} ./program etc/sentinel.conf {options} >log 2>&1", as_user());
+    let mut sentinel = Started::by(&line, &test_dir.0);
+    let mut client = sentinel.client().unwrap_or_else(|| panic!("{}", log(&test_dir)));
+    let reply = client.ask(&["SENTINEL", "SET", "cache", "parallel-syncs", "7"]);
+    allow(&directory, 0o755);
+    assert!(reply.is_ok(), "{reply:?}");
+    assert!(std::fs::read_to_string(&file).unwrap().contains("sentinel parallel-syncs cache 7\n"));
+}
+
+/// A time namespace adds to one clock what a suspension of the machine would.
+#[test]
+fn the_clock_of_leases_counts_the_time_in_which_the_machine_was_suspended() {
+    const SUSPENDED_SECONDS: u64 = 1_000_000_000;
+    let unshare = format!("unshare --time --boottime {SUSPENDED_SECONDS}");
+    let own = std::env::current_exe().unwrap();
+    if std::env::var_os("SEAWALL_TEST_SUSPENDED").is_some() {
+        assert!(Tokio::now().0 / 1_000_000_000 >= SUSPENDED_SECONDS);
+    } else if succeeds(&format!("{unshare} true")) {
+        let name = std::thread::current().name().unwrap().to_owned();
+        let run = format!("SEAWALL_TEST_SUSPENDED=1 {unshare} '{}' --exact {name}", own.display());
+        assert!(succeeds(&format!("{run} | grep '1 passed'")));
+    }
 }

@@ -2,5 +2,6 @@
 
 mod formats;
 mod orders;
+mod restart;
 mod service;
 mod trial;

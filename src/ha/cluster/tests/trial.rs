@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use seawall_base::time::Now;
 use seawall_config::Config;
 
-use crate::cluster::message::{Body, Gossip, Message};
+use crate::cluster::message::{Body, Gossip, Header, Message};
 use crate::cluster::{Cluster, Effect, LinkId, Local, NodeId, SlotSet, TICK};
 
 pub const NODES: &str = include_str!("../../../../tests/fuzz/seeds/nodes_conf/four-nodes");
@@ -43,11 +43,23 @@ pub struct Trial {
     /// All that the node has sent.
     sent: Vec<Vec<u8>>,
     config: Config,
+    offset: u64,
+    /// Changes what the others say in their PONG.
+    edit_pong: fn(&mut Header),
 }
 
 impl Trial {
     /// The node has run for three seconds. Its node timeout is two.
     pub fn new(node: u8) -> Trial {
+        Trial::started(node, 100, |_| {})
+    }
+
+    /// Like [`Trial::new`], for a node that has started without data.
+    pub fn empty(node: u8, edit_pong: fn(&mut Header)) -> Trial {
+        Trial::started(node, 0, edit_pong)
+    }
+
+    fn started(node: u8, offset: u64, edit_pong: fn(&mut Header)) -> Trial {
         let mut config = Config::default();
         config.cluster.node_timeout_ms = 2000;
         let mut trial = Trial {
@@ -57,6 +69,8 @@ impl Trial {
             is_disk_full: false,
             sent: Vec::new(),
             config,
+            offset,
+            edit_pong,
         };
         trial.input(|cluster| cluster.start(&SlotSet::default()));
         trial.tick(30);
@@ -85,7 +99,7 @@ impl Trial {
         let linked_at = self.cluster.my_primary().map(|_| self.now.mono);
         self.cluster.observe(
             &self.config,
-            Local { offset: Some(100), linked_at, ..Local::default() },
+            Local { offset: Some(self.offset), linked_at, ..Local::default() },
             self.now,
         );
         input(&mut self.cluster);
@@ -110,9 +124,9 @@ impl Trial {
             && (1..=4).contains(&node)
             && !self.silent.contains(&node)
         {
-            self.input(|cluster| {
-                _ = cluster.received(number, &from(node, Body::Pong(Gossip::default())).to_bytes())
-            });
+            let mut pong = from(node, Body::Pong(Gossip::default()));
+            (self.edit_pong)(&mut pong.header);
+            self.input(|cluster| _ = cluster.received(number, &pong.to_bytes()));
         }
         self.sent.push(bytes);
         Some(())
