@@ -23,6 +23,16 @@ pub use super::client::{ClientRole, Closing, ReplyMode, SessionHandle, Traffic, 
 /// The size of a client's reply buffer in Redis, and of the blocks in the list that follows it.
 pub const REPLY_BUFFER_BYTES: usize = 16 * 1024;
 
+/// Where a write ends. The replication stream and the AOF count different bytes, and either may be off, so
+/// neither number follows from the other. One that is off keeps the number of the last write that it got.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct WritePosition {
+    /// The replication offset, which replicas acknowledge.
+    pub offset: u64,
+    /// The position in the AOF, which its syncs reach.
+    pub aof: u64,
+}
+
 /// A connected client.
 #[derive(Debug)]
 pub struct Session {
@@ -92,10 +102,8 @@ pub struct Session {
     pub subscriptions: Option<Box<Subscriptions>>,
     /// Whether it is an ordinary client, a replica or the primary.
     pub role: ClientRole,
-    /// The replication offset after its last write, for WAIT.
-    pub write_offset: u64,
-    /// The position of the AOF after its last write, for WAITAOF.
-    pub log_position: u64,
+    /// Where its last write ends: for WAIT, WAITAOF and the gate that its replies pass.
+    pub last_write: WritePosition,
     /// The state of CLIENT TRACKING, if it is on.
     pub tracking: Option<Box<ClientTracking>>,
     /// Bytes that other clients have caused to be sent to it, and that the node has not taken yet.
@@ -242,8 +250,7 @@ impl Sessions {
             closing: None,
             subscriptions: None,
             role: ClientRole::Ordinary,
-            write_offset: 0,
-            log_position: 0,
+            last_write: WritePosition::default(),
             tracking: None,
             outbox: Vec::new(),
             share: None,

@@ -20,6 +20,7 @@
 //! | `sentinel` | the connections, saves and scripts of a sentinel |
 //! | `persistence` | the data on disk |
 //! | `effects` | passes the effects of commands to the AOF and the replicas |
+//! | `gate` | holds output back until the writes before it are as durable as promised |
 //! | `shared`, `scratch` | the state that all these tasks share |
 //! | `options`, `clock` | what a node needs to start; the time |
 
@@ -32,6 +33,7 @@ mod configure;
 mod connection;
 mod cron;
 mod effects;
+mod gate;
 mod io_thread;
 mod jobs;
 mod lending;

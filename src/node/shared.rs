@@ -8,6 +8,7 @@ use std::task::{Context, Poll, Waker};
 use tokio::sync::{Mutex, Notify, oneshot};
 
 use super::cluster::outside::Bus;
+use super::gate::GateQueue;
 use super::lending::loans::Loans;
 use super::migrate::pool::Pool;
 use super::options::{ApplyHook, Faults};
@@ -33,6 +34,8 @@ pub(super) struct Shared<R: Runtime> {
     pub scratch: RefCell<Scratch>,
     /// The AOF's files, and effects that are not written yet.
     pub aof: RefCell<AofWriter<R>>,
+    /// The clients to be woken when the gate opens.
+    pub at_gate: RefCell<GateQueue<SessionHandle>>,
     /// Snapshots that are being sent to replicas.
     pub syncs: RefCell<Syncs<R>>,
     /// The client whose connection is being served.
@@ -90,6 +93,7 @@ impl<R: Runtime> Shared<R> {
             faults,
             scratch: RefCell::default(),
             aof: RefCell::default(),
+            at_gate: RefCell::default(),
             syncs: RefCell::default(),
             served: Cell::default(),
             frozen_until: Cell::default(),

@@ -52,14 +52,14 @@ fn answer(reply: &mut Reply<'_>, goal: Goal, found: Found) {
 impl Engine {
     /// How many replicas have a client's last write, and whether it is on this node's disk.
     fn copies(&self, client: SessionHandle, copies: Copies) -> Found {
-        let session = &self.sessions[client];
+        let last_write = self.sessions[client].last_write;
         let replicas = match self.replication.faults.wait_early {
             true => self.replication.replicas.values().filter(|replica| replica.is_online).count(),
-            false => having(self.replication.replicas.values(), session.write_offset, copies),
+            false => having(self.replication.replicas.values(), last_write.offset, copies),
         };
         let policy = &self.aof.policy;
         let is_in_force = policy.collects() && !policy.is_beginning();
-        Found { replicas, local: is_in_force && policy.synced() >= session.log_position }
+        Found { replicas, local: is_in_force && policy.synced() >= last_write.aof }
     }
 
     /// Replies to a client that waits for acknowledgements with the numbers reached so far.

@@ -37,11 +37,11 @@ impl Engine {
     pub fn note_write(&mut self, client: SessionHandle) {
         let readers = self.effects.readers();
         if readers.replicas {
-            self.sessions[client].write_offset = self.replication_offset();
+            self.sessions[client].last_write.offset = self.replication_offset();
         }
         if readers.log {
             let position = self.aof.policy.accepted() + self.effects.pending_bytes(Reader::Log) as u64;
-            self.sessions[client].log_position = position;
+            self.sessions[client].last_write.aof = position;
         }
     }
 

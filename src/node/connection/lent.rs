@@ -6,6 +6,7 @@ use super::{Connection, Event};
 use crate::engine::Flow;
 use crate::engine::burst::Interruption;
 use crate::engine::session::Closing;
+use crate::node::gate;
 use crate::node::io_thread::Leftovers;
 use crate::node::lending::loans::Recall;
 use crate::protocol::request::Parser;
@@ -48,7 +49,7 @@ impl<R: Runtime> Connection<R> {
         let engine = self.shared.engine.borrow();
         let session = &engine.sessions[self.client];
         let is_empty = self.input.is_empty() && self.large.is_none() && self.output.unsent() == 0;
-        let is_calm = !engine.shutdown.is_under_way() && !engine.aof.policy.spares_readers();
+        let is_calm = !engine.shutdown.is_under_way() && !gate::spares_readers(&engine);
         is_empty
             && is_calm
             && session.user.is_some()

@@ -1,9 +1,5 @@
-//! Replies that cannot be sent yet: because the socket does not take them, or because they must wait for the
-//! AOF.
-//!
-//! A range of replies waits for all effects that existed when it was first to be sent. So a reply never tells
-//! of a write that a crash could still undo against the promise of `appendfsync`, whether its own command
-//! made the write or an earlier one.
+//! Replies that cannot be sent yet: because the socket does not take them, or because they wait at the gate
+//! (`node/gate.rs`).
 
 use std::collections::VecDeque;
 use std::io;
@@ -14,7 +10,7 @@ use tokio::io::AsyncWrite;
 
 use super::chunk::Chunk;
 use crate::config::OutputLimit;
-use crate::node::effects::ReplyGate;
+use crate::node::gate::{Gate, GateQueue};
 use crate::protocol::reply::Gap;
 use crate::runtime::Monotonic;
 
@@ -40,12 +36,11 @@ pub(super) struct Output {
     /// Whether `pending` is one of the node's shared buffers. It is returned if the socket takes all of it at
     /// once.
     lent: bool,
-    /// Ranges that wait for the AOF, in order. Each has its end, counted in bytes sent since the client
-    /// connected, and the position of the AOF for which it waits.
-    marks: VecDeque<(u64, u64)>,
-    /// Bytes before this one may be sent, counted in the same way as the ends in `marks`.
+    /// The ends of the ranges that wait at the gate, counted in bytes since the client connected.
+    ends: GateQueue<u64>,
+    /// Bytes before this one may be sent, counted in the same way as `ends`.
     passed: u64,
-    /// The last position of the AOF for which a wake-up was requested.
+    /// The last position for which a wake-up was requested.
     awaited: u64,
     /// The time since when the soft limit has been exceeded.
     over_since: Option<Monotonic>,
@@ -172,31 +167,30 @@ impl Output {
         (self.behind, self.behind_bytes, self.behind_memory) = (VecDeque::new(), 0, 0);
         self.lent = false;
         self.sent = 0;
-        self.marks.clear();
+        self.ends.clear();
         self.passed = self.sent_bytes;
     }
 
-    /// The position of the AOF for which the first unsent bytes wait. `None` if they need not wait, or if a
+    /// The position for which the first unsent bytes wait. `None` if they need not wait, or if a
     /// wake-up for it was requested already.
     pub fn newly_awaited(&mut self) -> Option<u64> {
-        let (_, position) = *self.marks.front()?;
+        let position = self.ends.awaited()?;
         (std::mem::replace(&mut self.awaited, position) != position).then_some(position)
     }
 
     /// Marks new unsent bytes with the position for which they wait. Returns how many of the unsent bytes may
     /// be sent.
-    fn pass(&mut self, gate: ReplyGate) -> usize {
+    fn pass(&mut self, gate: Gate) -> usize {
         let end = self.sent_bytes + self.unsent() as u64;
         if gate.is_open() {
-            self.marks.clear();
+            self.ends.clear();
             self.passed = end;
         } else {
-            let marked = self.marks.back().map_or(self.passed.max(self.sent_bytes), |(marked, _)| *marked);
+            let marked = self.ends.last().copied().unwrap_or(self.passed.max(self.sent_bytes));
             if marked < end {
-                self.marks.push_back((end, gate.accepted));
+                self.ends.push(gate.position, end);
             }
-            while let Some((passed, _)) = self.marks.pop_front_if(|(_, wanted)| *wanted <= gate.acknowledged)
-            {
+            while let Some(passed) = self.ends.pop_passed(gate.open_to) {
                 self.passed = passed;
             }
         }
@@ -204,12 +198,12 @@ impl Output {
     }
 
     /// Sends replies. If nothing is unsent before them, they are not copied first. Keeps what the socket does
-    /// not take, or what must wait for the AOF. Returns how many bytes were sent.
+    /// not take, or what must wait at the gate. Returns how many bytes were sent.
     pub fn send<S: AsyncWrite + Unpin>(
         &mut self,
         stream: &mut S,
         replies: &mut Vec<u8>,
-        gate: ReplyGate,
+        gate: Gate,
         cx: &mut Context<'_>,
     ) -> io::Result<usize> {
         // Earlier replies must leave first.
@@ -226,12 +220,12 @@ impl Output {
         Ok(sent)
     }
 
-    /// Sends earlier replies that need not wait for the AOF. Ready when everything is sent. Returns how many
+    /// Sends earlier replies that need not wait at the gate. Ready when everything is sent. Returns how many
     /// bytes were sent.
     pub fn poll_flush<S: AsyncWrite + Unpin>(
         &mut self,
         stream: &mut S,
-        gate: ReplyGate,
+        gate: Gate,
         cx: &mut Context<'_>,
     ) -> Poll<io::Result<usize>> {
         if self.pending.is_empty() {
@@ -379,10 +373,10 @@ mod tests {
         assert!(!output.is_over(&LIMIT, Monotonic(6_000_000_000)));
     }
 
-    /// Adds `more` bytes. Returns how many may be sent when the AOF has these positions.
-    fn passed(output: &mut Output, more: usize, accepted: u64, acknowledged: u64) -> usize {
+    /// Adds `more` bytes. Returns how many may be sent when the gate has these positions.
+    fn passed(output: &mut Output, more: usize, position: u64, open_to: u64) -> usize {
         output.push(vec![b'x'; more]);
-        output.pass(ReplyGate { accepted, acknowledged })
+        output.pass(Gate { position, open_to })
     }
 
     #[test]

@@ -12,7 +12,7 @@ use tracing::debug;
 use super::{Connection, Progress, Yielding};
 use crate::engine::Engine;
 use crate::engine::session::Traffic;
-use crate::node::effects::flush_effects;
+use crate::node::gate::{self, Gate};
 use crate::node::scratch::Scratch;
 use crate::protocol::request::LargeArgument;
 use crate::replication::Blocks;
@@ -51,7 +51,7 @@ impl<R: Runtime> Connection<R> {
             self.note_traffic(received, 0);
             return Ok(());
         }
-        let gate = flush_effects(&self.shared);
+        let gate = Gate::for_served_client(&self.shared);
         let sent = self.output.send(&mut self.stream, &mut scratch.output, gate, cx);
         // Also after an error: the next connection must not find these replies.
         scratch.output.clear();
@@ -84,16 +84,16 @@ impl<R: Runtime> Connection<R> {
             && self.output.unsent() == 0
     }
 
-    /// Sends earlier replies that need not wait for the AOF. Ready when everything is sent.
+    /// Sends earlier replies that need not wait at the gate. Ready when everything is sent.
     pub(super) fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if self.output.unsent() == 0 {
             return Poll::Ready(Ok(()));
         }
         let before = self.output.sent_bytes;
-        let gate = flush_effects(&self.shared);
+        let gate = Gate::for_served_client(&self.shared);
         let flushed = self.output.poll_flush(&mut self.stream, gate, cx);
         if let Some(position) = self.output.newly_awaited() {
-            self.shared.aof.borrow_mut().wait(position, self.client);
+            gate::wake_at(&self.shared, position, self.client);
         }
         let sent = self.output.sent_bytes - before;
         if sent > 0 {

@@ -15,7 +15,7 @@ pub(in crate::node) enum Order {
     Serve(SessionHandle, DetachedWire),
     /// Send the replies of this burst, and read from its clients again.
     Answer(Box<Burst>),
-    /// A burst has run, but its replies wait for the AOF. Do not keep the next one back for it.
+    /// A burst has run, but its replies wait at the gate. Do not keep the next one back for it.
     AnswerDelayed,
     /// Send these messages, which no request has asked for.
     Post(Messages),

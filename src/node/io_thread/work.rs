@@ -75,7 +75,7 @@ struct Bursts {
     #[allow(clippy::vec_box, reason = "they travel as pointers")]
     spare: Vec<Box<Burst>>,
     under_way: usize,
-    /// A burst is under way, and is not known to wait for the AOF.
+    /// A burst is under way, and is not known to wait at the gate.
     is_answer_near: bool,
     sent_at: Monotonic,
 }

@@ -1,6 +1,5 @@
-//! The queue to one I/O thread, with the orders that wait for the AOF.
+//! The queue to one I/O thread, with the orders that wait at the gate.
 
-use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,6 +7,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 
 use crate::engine::session::SessionHandle;
+use crate::node::gate::GateQueue;
 use crate::node::io_thread::{Messages, Order};
 
 /// Output limits do not see the messages that are on their way to an I/O thread. So they are at most this
@@ -16,11 +16,10 @@ const POSTED_BYTES_MAX: u64 = 16 << 20;
 
 pub(super) struct Link {
     orders: UnboundedSender<Order>,
-    /// Each with the position of the AOF that must be acknowledged first.
-    held: VecDeque<(u64, Order)>,
+    held: GateQueue<Order>,
     /// The position for which the first of them waited at the last check.
     awaited: Option<u64>,
-    /// A recall must not wait for the AOF: nobody would see a blocked client leave, and a suspended script
+    /// A recall must not wait at the gate: nobody would see a blocked client leave, and a suspended script
     /// stops all others.
     pub is_urgent: bool,
     /// The number of its connections that have not been recalled.
@@ -41,8 +40,8 @@ impl Link {
         Link { orders, held, awaited, is_urgent, connections, worked, shares, posted_bytes, taken_bytes }
     }
 
-    /// Sends an order behind all earlier ones, and not before the AOF has acknowledged the position, if there
-    /// is one.
+    /// Sends an order behind all earlier ones, and not before the gate opens for the position, if there is
+    /// one.
     pub fn send(&mut self, order: Order, position: Option<u64>) {
         if position.is_none() && self.held.is_empty() {
             return self.send_at_once(order);
@@ -50,7 +49,7 @@ impl Link {
         if let Order::Answer(_) = order {
             self.send_at_once(Order::AnswerDelayed);
         }
-        self.held.push_back((position.unwrap_or(0), order));
+        self.held.push(position.unwrap_or(0), order);
     }
 
     /// For an order that concerns none of the I/O thread's present connections, or whose turn has come.
@@ -78,7 +77,7 @@ impl Link {
 
     /// Takes all output out of the orders that are held.
     pub fn take_held_output(&mut self) -> Vec<(SessionHandle, Vec<u8>)> {
-        let take = |(_, order): &mut (u64, Order)| match order {
+        let take = |order: &mut Order| match order {
             Order::Answer(burst) => {
                 burst.parts().map(|part| (burst.client(part), burst.take_replies(part).to_vec())).collect()
             }
@@ -87,18 +86,18 @@ impl Link {
             }
             _ => Vec::new(),
         };
-        self.held.iter_mut().flat_map(take).collect()
+        self.held.items_mut().flat_map(take).collect()
     }
 
-    pub fn release(&mut self, acknowledged: u64) {
-        while let Some((_, order)) = self.held.pop_front_if(|(position, _)| *position <= acknowledged) {
+    pub fn release(&mut self, open_to: u64) {
+        while let Some(order) = self.held.pop_passed(open_to) {
             self.send_at_once(order);
         }
     }
 
     /// Whether an order has been held since the last call.
     pub fn is_stalled(&mut self) -> bool {
-        let first = self.held.front().map(|(position, _)| *position);
+        let first = self.held.awaited();
         std::mem::replace(&mut self.awaited, first) == first && first.is_some()
     }
 }

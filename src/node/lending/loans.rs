@@ -126,13 +126,13 @@ impl Loans {
         wanted.into_iter().for_each(|client| _ = self.recall(client));
     }
 
-    /// Sends what has waited for this position of the AOF.
-    pub fn release(&mut self, acknowledged: u64) {
-        self.links.iter_mut().for_each(|link| link.release(acknowledged));
+    /// Sends what has waited at the gate for this position.
+    pub fn release(&mut self, open_to: u64) {
+        self.links.iter_mut().for_each(|link| link.release(open_to));
     }
 
-    /// Takes all output out of the orders that are held, and recalls its connections. Each then waits for the
-    /// AOF by itself, so that a slow disk holds up no more clients than without I/O threads.
+    /// Takes all output out of the orders that are held, and recalls its connections. Each then waits at the
+    /// gate by itself, so that a slow disk holds up no more clients than without I/O threads.
     pub(super) fn divert(&mut self, thread: usize) {
         for (client, bytes) in self.links[thread].take_held_output() {
             self.recall(client).into_iter().for_each(|recall| recall.diverted.extend(&bytes));

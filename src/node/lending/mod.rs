@@ -10,13 +10,13 @@
 //! - From its recall on, no request of a connection runs in a burst. Those under way come back with it.
 //! - A session ends only after its connection is back. So no burst has the handle of an earlier client.
 //! - All that an I/O thread is to send passes through its one queue, in the engine's order, and not before
-//!   the AOF allows.
+//!   the gate opens.
 //! - This thread never waits for an I/O thread.
 //!
 //! | file | what it does |
 //! |---|---|
 //! | `balance` | decides how many I/O threads are used |
-//! | `link` | the queue to one I/O thread, with the orders that wait for the AOF |
+//! | `link` | the queue to one I/O thread, with the orders that wait at the gate |
 //! | `loans` | which connection is where |
 //! | `serving` | the task that takes the I/O threads' reports |
 //! | `posting` | the task that passes on messages |

@@ -161,7 +161,7 @@ fn recall_idle(engine: &Engine, loans: &mut Loans, now: Monotonic) {
     loans.recall_if(|client| engine.sessions.get(client).is_some_and(|s| now - s.active.mono > limit));
 }
 
-/// Does what is too costly for each burst: the memory of clients, and replies that the AOF holds up for long.
+/// Does what is too costly for each burst: the memory of clients, and replies that the gate holds up for long.
 fn check_loans<R: Runtime>(engine: &mut Engine, loans: &mut Loans) {
     loans.clients().for_each(|client| engine.sessions.set_traffic(client, engine.sessions[client].traffic));
     for thread in 0..loans.links.len() {

@@ -9,7 +9,7 @@ use super::loans::Loans;
 use crate::engine::Engine;
 use crate::engine::burst::Burst;
 use crate::node::clock::{later, now};
-use crate::node::effects::flush_effects;
+use crate::node::gate::{self, Gate};
 use crate::node::io_thread::{Order, Report};
 use crate::node::shared::Shared;
 use crate::runtime::{Now, Runtime};
@@ -100,8 +100,8 @@ fn send_back<R: Runtime>(shared: &Rc<Shared<R>>, answered: &mut Answered) {
     shared.scratch.borrow_mut().takes_turns(last.client(0));
     shared.deliver();
     let position = awaited_position(shared);
-    let (spares_readers, mut loans) =
-        (shared.engine.borrow().aof.policy.spares_readers(), shared.loans.borrow_mut());
+    let spares_readers = gate::spares_readers(&shared.engine.borrow());
+    let mut loans = shared.loans.borrow_mut();
     answered.drain(..).for_each(|(thread, burst)| loans.links[thread].send(Order::Answer(burst), position));
     for thread in 0..loans.links.len() {
         if std::mem::take(&mut loans.links[thread].is_urgent) || spares_readers {
@@ -110,13 +110,9 @@ fn send_back<R: Runtime>(shared: &Rc<Shared<R>>, answered: &mut Answered) {
     }
 }
 
-/// Passes on the effects. Returns the position of the AOF for which output must wait, if it must.
+/// Flushes the effects. Returns the position for which output must wait, if it must.
 pub(super) fn awaited_position<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<u64> {
-    flush_effects(shared);
-    let engine = shared.engine.borrow();
-    let policy = &engine.aof.policy;
-    (policy.accepted() > policy.acknowledged() && !engine.io_threads.faults.skips_gate)
-        .then(|| policy.accepted())
+    Gate::for_all_clients(shared).awaited().filter(|_| !shared.engine.borrow().io_threads.faults.skips_gate)
 }
 
 /// Recalls all connections for a shutdown, and waits until their I/O threads have sent what they held.

@@ -1,8 +1,7 @@
-//! The node's state of the AOF: pending effects, open files, and clients that wait for an acknowledgement.
+//! The node's state of the AOF: pending effects and open files.
 //!
 //! [`crate::persistence::aof::AofPolicy`] decides what happens with them, and [`super::aof`] does it.
 
-use std::collections::VecDeque;
 use std::io;
 use std::rc::Rc;
 use std::time::Duration;
@@ -13,7 +12,6 @@ use super::files::error_text;
 use super::held::Held;
 use super::owned::Owned;
 use super::portion::Arrivals;
-use crate::engine::session::SessionHandle;
 use crate::persistence::aof::{Annotator, Manifest, Rewrite, Sums, Written};
 use crate::runtime::{Appended, File, Monotonic, Runtime, append_counted};
 
@@ -57,8 +55,6 @@ pub(in crate::node) struct AofWriter<R: Runtime> {
     pub(super) is_abandoned: bool,
     /// Whether the node is shutting down. Then no rewrite begins.
     pub(super) is_ending: bool,
-    /// Clients whose replies wait for these positions, in rising order.
-    waiting: VecDeque<(u64, SessionHandle)>,
 }
 
 impl<R: Runtime> Default for AofWriter<R> {
@@ -78,28 +74,11 @@ impl<R: Runtime> Default for AofWriter<R> {
             has_rewriter: false,
             is_abandoned: false,
             is_ending: false,
-            waiting: VecDeque::new(),
         }
     }
 }
 
 impl<R: Runtime> AofWriter<R> {
-    /// Wakes a client when the AOF has acknowledged this position.
-    pub fn wait(&mut self, position: u64, client: SessionHandle) {
-        // In most cases this is at the end.
-        let behind = self.waiting.partition_point(|(other, _)| *other <= position);
-        self.waiting.insert(behind, (position, client));
-    }
-
-    /// Removes and returns the next client whose position is acknowledged.
-    pub(super) fn reached(&mut self, acknowledged: u64) -> Option<SessionHandle> {
-        let (position, client) = *self.waiting.front()?;
-        (position <= acknowledged).then(|| {
-            self.waiting.pop_front();
-            client
-        })
-    }
-
     /// Whether the next write must still wait, if each write is delayed by `delay`. Further portions of one
     /// write are not delayed.
     pub(super) fn delays_write(&mut self, delay: Duration, now: Monotonic) -> bool {
