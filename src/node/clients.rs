@@ -81,14 +81,11 @@ async fn accept_all<R: Runtime>(
 }
 
 async fn accept_unless_off<L: Listener>(listener: &L, switch: &Switch) -> Option<io::Result<L::Stream>> {
-    let mut accept = std::pin::pin!(listener.accept());
-    std::future::poll_fn(|cx| {
-        if switch.poll_off(cx) {
-            return Poll::Ready(None);
-        }
-        accept.as_mut().poll(cx).map(Some)
-    })
-    .await
+    tokio::select! {
+        biased;
+        () = switch.turned_off() => None,
+        accepted = listener.accept() => Some(accepted),
+    }
 }
 
 fn admit_plain<R: Runtime>(shared: &Rc<Shared<R>>, socket: R::Stream) {

@@ -141,7 +141,7 @@ fn housekeeping<R: Runtime>(shared: &Shared<R>, ticks: u64, at: Now) {
     if engine.sentinel.is_some() || ticks.is_multiple_of(u64::from(engine.config.hz.max(1))) {
         engine.close_unauthenticated(at.mono);
     }
-    shared.tls.tend::<R>(&engine.config, at.mono);
+    shared.tls.tick::<R>(&engine.config, at.mono);
     engine.evict_clients();
     engine.migrations.cached_sockets = shared.targets.borrow_mut().close_idle(at.mono);
     if engine.pause.take_ended(at.mono) {

@@ -81,7 +81,7 @@ struct Stop {
     stopped: Cell<bool>,
     /// The error that stopped the node, if there was one.
     error: RefCell<Option<io::Error>>,
-    waker: RefCell<Option<Waker>>,
+    changed: Notify,
 }
 
 impl<R: Runtime> Shared<R> {
@@ -202,9 +202,7 @@ impl<R: Runtime> Shared<R> {
     /// Stops the node.
     pub fn stop(&self) {
         self.stop.stopped.set(true);
-        if let Some(waker) = self.stop.waker.take() {
-            waker.wake();
-        }
+        self.stop.changed.notify_waiters();
     }
 
     /// Stops the node because of an error.
@@ -213,13 +211,12 @@ impl<R: Runtime> Shared<R> {
         self.stop();
     }
 
-    /// Ready when the node has stopped, with the error if it has failed.
-    pub fn poll_stopped(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if self.stop.stopped.get() {
-            return Poll::Ready(self.stop.error.take().map_or(Ok(()), Err));
+    /// Waits until the node has stopped. Returns the error if it has failed.
+    pub async fn stopped(&self) -> io::Result<()> {
+        while !self.stop.stopped.get() {
+            self.stop.changed.notified().await;
         }
-        self.stop.waker.replace(Some(cx.waker().clone()));
-        Poll::Pending
+        self.stop.error.take().map_or(Ok(()), Err)
     }
 }
 

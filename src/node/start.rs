@@ -70,7 +70,7 @@ impl<R: Runtime> Node<R> {
 
     /// Waits until the node has stopped: by SHUTDOWN, by [`Node::stop`], or because of the returned error.
     pub async fn stopped(&self) -> io::Result<()> {
-        std::future::poll_fn(|cx| self.shared.poll_stopped(cx)).await
+        self.shared.stopped().await
     }
 
     /// Does the same as SHUTDOWN, and waits for it. Returns false if the node keeps running because it cannot
@@ -115,13 +115,16 @@ async fn bring_up<R: Runtime>(
     let mut listeners = Some(listeners);
     let mut patience = std::pin::pin!(R::sleep(TICK_MAX));
     let mut work = std::pin::pin!(persistence::bring_up(&shared, plan));
-    let ended = std::future::poll_fn(|cx| {
-        if listeners.is_some() && patience.as_mut().poll(cx).is_ready() {
-            listeners.take().into_iter().for_each(|listeners| accept_from(&shared, listeners));
+    let ended = loop {
+        tokio::select! {
+            biased;
+            () = &mut patience, if listeners.is_some() => {
+                listeners.take().into_iter().for_each(|listeners| accept_from(&shared, listeners));
+            }
+            ended = &mut work => break ended,
         }
-        work.as_mut().poll(cx)
-    });
-    match ended.await {
+    };
+    match ended {
         Ok(()) => begin_serving(&shared, listeners, bus),
         Err(e) => shared.fail(e),
     }

@@ -16,8 +16,10 @@ use super::prepared::Prepared;
 /// A larger request does not travel in a burst. No parameter can set a lower limit.
 const REQUEST_BYTES_MAX: usize = 32 << 10;
 const LIMITS: Limits = Limits { bulk_bytes_max: REQUEST_BYTES_MAX, authenticated: true };
-/// A burst with this many requests, or this much input, takes no further client.
-const FULL: (usize, usize) = (64, 48 << 10);
+/// A burst with this many requests takes no further client.
+const FULL_REQUESTS: usize = 64;
+/// A burst with this much input takes no further client.
+const FULL_BYTES: usize = 48 << 10;
 /// The capacity that the output keeps for the next use.
 const OUTPUT_KEPT_BYTES: usize = 64 << 10;
 
@@ -90,7 +92,7 @@ impl Burst {
 
     /// Whether it should take no further client.
     pub fn is_full(&self) -> bool {
-        self.requests() >= FULL.0 || self.input.len() >= FULL.1
+        self.requests() >= FULL_REQUESTS || self.input.len() >= FULL_BYTES
     }
 
     /// The numbers of its parts. Each client has one.

@@ -47,8 +47,9 @@ impl Engine {
         now: &mut Now,
         clock: impl Fn(Now) -> Now,
     ) -> Option<Interruption> {
-        let (client, start, received) =
-            (burst.client(part), burst.output.len(), burst.parts[part].rest.start);
+        let client = burst.client(part);
+        let start = burst.output.len();
+        let received = burst.parts[part].rest.start;
         if let Some(next) = burst.parts.get(part + PARTS_AHEAD) {
             self.sessions.prefetch(next.client);
             prefetch_value(&burst.input[next.rest.start]);

@@ -34,14 +34,11 @@ impl<R: Runtime> Connection<R> {
         loop {
             let wake = match deadline {
                 None => std::future::poll_fn(|cx| self.poll_blocked(cx)).await,
-                Some(at) => {
-                    let mut sleep = std::pin::pin!(R::sleep_until(at));
-                    let look = |cx: &mut Context<'_>| match self.poll_blocked(cx) {
-                        Poll::Pending => sleep.as_mut().poll(cx).map(|()| None),
-                        woken => woken,
-                    };
-                    std::future::poll_fn(look).await
-                }
+                Some(at) => tokio::select! {
+                    biased;
+                    wake = std::future::poll_fn(|cx| self.poll_blocked(cx)) => wake,
+                    () = R::sleep_until(at) => None,
+                },
             };
             match wake {
                 Some(wake) => {

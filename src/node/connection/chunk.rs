@@ -7,6 +7,7 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub(super) enum Chunk {
     Own(Vec<u8>),
+    /// Not a `Bytes`: making one of the keyspace's `Arc` would cost an allocation for each reply.
     Shared(Arc<Vec<u8>>, Range<usize>),
 }
 

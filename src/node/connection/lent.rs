@@ -112,8 +112,11 @@ impl<R: Runtime> Connection<R> {
         }
         unsent.extend(diverted);
         self.recount(input.len() as u64, unsent.len() as u64);
-        (self.stream, self.parser, self.ending) = (wire.attach::<R>(), Parser::default(), has_ended);
-        (self.unparsed, self.input) = (!input.is_empty(), input);
+        self.stream = wire.attach::<R>();
+        self.parser = Parser::default();
+        self.ending = has_ended;
+        self.unparsed = !input.is_empty();
+        self.input = input;
         self.output.push(unsent);
     }
 

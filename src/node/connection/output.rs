@@ -144,7 +144,9 @@ impl Output {
         let Some(next) = self.behind.pop_front() else { return false };
         self.behind_bytes -= next.len();
         self.behind_memory -= next.memory_bytes();
-        (self.pending, self.sent, self.lent) = (next, 0, false);
+        self.pending = next;
+        self.sent = 0;
+        self.lent = false;
         true
     }
 
@@ -164,7 +166,9 @@ impl Output {
     /// Drops the unsent replies.
     pub fn clear(&mut self) {
         self.pending = Chunk::default();
-        (self.behind, self.behind_bytes, self.behind_memory) = (VecDeque::new(), 0, 0);
+        self.behind = VecDeque::new();
+        self.behind_bytes = 0;
+        self.behind_memory = 0;
         self.lent = false;
         self.sent = 0;
         self.ends.clear();
@@ -213,7 +217,8 @@ impl Output {
         self.sent_bytes += sent as u64;
         if self.pending.is_empty() && replies.len() - sent >= CHUNK_BYTES {
             // A large rest keeps its buffer instead of being copied.
-            (self.pending, self.sent) = (Chunk::Own(std::mem::take(replies)), sent);
+            self.pending = Chunk::Own(std::mem::take(replies));
+            self.sent = sent;
         } else {
             self.extend(&replies[sent..]);
         }
@@ -228,11 +233,10 @@ impl Output {
         gate: Gate,
         cx: &mut Context<'_>,
     ) -> Poll<io::Result<usize>> {
+        self.is_cut_short = false;
         if self.pending.is_empty() {
-            self.is_cut_short = false;
             return Poll::Ready(Ok(0));
         }
-        self.is_cut_short = false;
         let (passed, before) = (self.pass(gate), self.sent_bytes);
         let may_leave = passed.min(WRITTEN_BYTES_MAX) as u64;
         loop {
@@ -254,7 +258,8 @@ impl Output {
         if self.lent {
             let mut replies = std::mem::take(&mut self.pending).into_own();
             replies.clear();
-            (self.pending, self.sent) = (Chunk::Own(replies), 0);
+            self.pending = Chunk::Own(replies);
+            self.sent = 0;
         } else {
             self.clear();
         }

@@ -15,9 +15,11 @@ use crate::node::scratch::Scratch;
 use crate::protocol::request::LargeArgument;
 use crate::runtime::Runtime;
 
-/// Minimum and maximum space reserved for the rest of an incomplete request. Within these limits it is at
-/// most what has arrived already. So a length that a client only announces costs no memory.
-pub(super) const ROOM_BYTES: (usize, usize) = (16 * 1024, 1024 * 1024);
+/// The least space that is reserved for the rest of an incomplete request. Beyond this it is at most what has
+/// arrived already. So a length that a client only announces costs no memory.
+const ROOM_BYTES_MIN: usize = 16 * 1024;
+/// The most space that is reserved for the rest of an incomplete request.
+pub(super) const ROOM_BYTES_MAX: usize = 1024 * 1024;
 
 /// Larger arguments are copied for the AOF and the replicas while they arrive.
 const COPIED_BYTES_MIN: usize = 1024 * 1024;
@@ -59,7 +61,7 @@ impl<R: Runtime> Connection<R> {
 
     /// Reads the next part of an incomplete request.
     fn poll_read_more(&mut self, scratch: &mut Scratch, cx: &mut Context<'_>) -> Poll<io::Result<Progress>> {
-        let room = self.parser.needs().min(self.input.len()).clamp(ROOM_BYTES.0, ROOM_BYTES.1);
+        let room = self.parser.needs().min(self.input.len()).clamp(ROOM_BYTES_MIN, ROOM_BYTES_MAX);
         let length = ready!(read_into(&mut self.stream, &mut self.input, room, cx))?;
         if length == 0 {
             return Poll::Ready(Ok(self.end_of_input()));
@@ -92,13 +94,14 @@ impl<R: Runtime> Connection<R> {
     /// Reads more of a large argument. When it is complete, its request runs like any other.
     fn poll_read_large(&mut self, scratch: &mut Scratch, cx: &mut Context<'_>) -> Poll<io::Result<Progress>> {
         let Some(large) = &mut self.large else { return Poll::Ready(Ok(Progress::Done)) };
-        let room = large.missing().min(ROOM_BYTES.1);
+        let room = large.missing().min(ROOM_BYTES_MAX);
         let length = ready!(read_into(&mut self.stream, large.buffer(), room, cx))?;
         if length == 0 {
             return Poll::Ready(Ok(self.end_of_input()));
         }
         self.received_bytes += length as u64;
-        (self.yielding, self.plain_turns) = (Yielding::ToAll, 0);
+        self.yielding = Yielding::ToAll;
+        self.plain_turns = 0;
         self.copy_large();
         let Some(large) = &self.large else { return Poll::Ready(Ok(Progress::Done)) };
         let is_whole = large.missing() == 0;

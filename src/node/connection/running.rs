@@ -5,7 +5,7 @@ use std::task::Context;
 
 use tracing::debug;
 
-use super::reading::ROOM_BYTES;
+use super::reading::ROOM_BYTES_MAX;
 use super::{Connection, Event, Progress};
 use crate::engine::session::SessionHandle;
 use crate::engine::{Engine, Flow, Job};
@@ -47,7 +47,7 @@ impl<R: Runtime> Connection<R> {
                 self.copy = copy;
             }
             input.drain(..consumed);
-            if input.capacity() > ROOM_BYTES.1 {
+            if input.capacity() > ROOM_BYTES_MAX {
                 input.shrink_to(2 * input.len());
             }
             self.input = input;

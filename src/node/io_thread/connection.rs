@@ -20,11 +20,14 @@ const GATHERED_BYTES_MAX: usize = 8 << 10;
 
 /// Adds a client to those that the I/O thread has to read. One task serves them all, so that it knows when a
 /// burst is complete.
-struct ReadyWaker(SessionHandle, UnboundedSender<SessionHandle>);
+struct ReadyWaker {
+    client: SessionHandle,
+    ready: UnboundedSender<SessionHandle>,
+}
 
 impl Wake for ReadyWaker {
     fn wake(self: Arc<Self>) {
-        let _ = self.1.send(self.0);
+        let _ = self.ready.send(self.client);
     }
 }
 
@@ -47,23 +50,20 @@ impl<R: Runtime> Connection<R> {
     pub fn new(
         client: SessionHandle,
         wire: DetachedWire,
-        readable: UnboundedSender<SessionHandle>,
+        ready: UnboundedSender<SessionHandle>,
     ) -> Connection<R> {
-        let (wire, waker) = (wire.attach::<R>(), Waker::from(Arc::new(ReadyWaker(client, readable))));
-        let (input, unsent, [has_ended, is_stuck, has_told, is_under_way, is_recalled]) =
-            (Vec::new(), Vec::new(), [false; 5]);
         Connection {
             client,
-            wire,
-            waker,
-            input,
-            unsent,
+            wire: wire.attach::<R>(),
+            waker: Waker::from(Arc::new(ReadyWaker { client, ready })),
+            input: Vec::new(),
+            unsent: Vec::new(),
             fruitless_reads: 0,
-            has_ended,
-            is_stuck,
-            has_told,
-            is_under_way,
-            is_recalled,
+            has_ended: false,
+            is_stuck: false,
+            has_told: false,
+            is_under_way: false,
+            is_recalled: false,
         }
     }
 
@@ -75,12 +75,17 @@ impl<R: Runtime> Connection<R> {
         let mut buffer = ReadBuf::new(space);
         match Pin::new(&mut self.wire).poll_read(&mut Context::from_waker(&self.waker), &mut buffer) {
             Poll::Pending => {}
-            Poll::Ready(Ok(())) if !buffer.filled().is_empty() => self.take(buffer.filled(), burst, lookup),
-            Poll::Ready(_) => (self.has_ended, self.is_stuck) = (true, true),
+            Poll::Ready(Ok(())) if !buffer.filled().is_empty() => {
+                self.on_read(buffer.filled(), burst, lookup)
+            }
+            Poll::Ready(_) => {
+                self.has_ended = true;
+                self.is_stuck = true;
+            }
         }
     }
 
-    fn take(&mut self, read: &[u8], burst: &mut Burst, lookup: &Lookup) {
+    fn on_read(&mut self, read: &[u8], burst: &mut Burst, lookup: &Lookup) {
         let found = burst.add(self.client, [&self.input, read], lookup);
         self.fruitless_reads = if found == Found::Nothing { self.fruitless_reads + 1 } else { 0 };
         self.is_under_way = found == Found::Requests;
@@ -93,7 +98,8 @@ impl<R: Runtime> Connection<R> {
 
     /// Takes its part of a burst that has come back.
     pub fn answer(&mut self, burst: &mut Burst, part: usize) {
-        (self.input, self.is_under_way) = (burst.rest(part).to_vec(), false);
+        self.input = burst.rest(part).to_vec();
+        self.is_under_way = false;
         self.flush();
         self.write(burst.take_replies(part));
     }

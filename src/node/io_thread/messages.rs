@@ -1,8 +1,9 @@
 //! What an I/O thread and the engine's thread tell each other. Each queue keeps its order.
 
 use std::ops::Range;
-use std::sync::Arc;
 use std::time::Duration;
+
+use bytes::Bytes;
 
 use super::relay::Relay;
 use crate::engine::burst::Burst;
@@ -33,9 +34,16 @@ pub(in crate::node) enum Report {
     Stuck(SessionHandle),
     /// The answer to a recall. No later report names this client.
     Returned(SessionHandle, Box<Leftovers>),
-    /// The totals so far: how long the I/O thread has worked, and the weight of the messages that it has
-    /// taken.
-    Totals(Duration, u64),
+    /// The thread's totals so far.
+    Totals(Totals),
+}
+
+/// What an I/O thread has done since its start.
+#[derive(Clone, Copy, Default)]
+pub(in crate::node) struct Totals {
+    pub worked: Duration,
+    /// The weight of the [`Messages`] that it has taken.
+    pub taken_bytes: u64,
 }
 
 /// A connection as an I/O thread leaves it.
@@ -49,22 +57,29 @@ pub(in crate::node) struct Leftovers {
     pub has_ended: bool,
 }
 
+/// The part of a bulletin that is for one client.
+pub(in crate::node) struct Share {
+    pub client: SessionHandle,
+    /// Not a slice of the `Bytes`: for each client, two threads would then change one shared counter.
+    pub range: Range<usize>,
+}
+
 /// Messages for clients of one I/O thread. All I/O threads share their bytes.
 pub(in crate::node) struct Messages {
-    bulletin: Arc<Vec<u8>>,
-    shares: Vec<(SessionHandle, Range<usize>)>,
+    bulletin: Bytes,
+    shares: Vec<Share>,
     /// The memory that it holds, and the bytes to be sent.
     pub weight_bytes: u64,
 }
 
 impl Messages {
-    pub fn new(bulletin: Arc<Vec<u8>>, shares: Vec<(SessionHandle, Range<usize>)>) -> Messages {
-        let sent: usize = shares.iter().map(|(_, range)| range.len()).sum();
+    pub fn new(bulletin: Bytes, shares: Vec<Share>) -> Messages {
+        let sent: usize = shares.iter().map(|share| share.range.len()).sum();
         Messages { weight_bytes: (bulletin.len() + size_of_val(&shares[..]) + sent) as u64, bulletin, shares }
     }
 
     /// Takes the messages out.
     pub fn take(&mut self) -> impl Iterator<Item = (SessionHandle, &[u8])> {
-        self.shares.drain(..).map(|(client, range)| (client, &self.bulletin[range]))
+        self.shares.drain(..).map(|share| (share.client, &self.bulletin[share.range]))
     }
 }

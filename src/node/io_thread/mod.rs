@@ -10,6 +10,6 @@ mod messages;
 mod relay;
 mod work;
 
-pub(super) use messages::{Leftovers, Messages, Order, Report};
+pub(super) use messages::{Leftovers, Messages, Order, Report, Share, Totals};
 pub(super) use relay::{Outlet, RelayGauge};
 pub(super) use work::{Setup, start};

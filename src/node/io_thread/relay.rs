@@ -3,7 +3,7 @@
 
 use std::cell::Cell;
 use std::io;
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
@@ -54,9 +54,11 @@ impl<R: Runtime> Outlet<R> {
     /// Gives up the socket for good. `None` if that has happened already.
     pub fn relay(&mut self) -> Option<(Relay, RelayGauge)> {
         let Outlet::Direct(wire) = self else { return None };
-        let (wire, sent_bytes) = (wire.detach::<R>(), watch::Sender::new(0));
+        let wire = wire.detach::<R>();
+        let sent_bytes = watch::Sender::new(0);
         let gauge = RelayGauge { given_bytes: Rc::default(), sent_bytes: sent_bytes.subscribe() };
-        let ((pipe, far), (_is_open, closed)) = (duplex(BUFFER_BYTES), oneshot::channel());
+        let (pipe, far) = duplex(BUFFER_BYTES);
+        let (_is_open, closed) = oneshot::channel();
         *self = Outlet::Relayed { pipe, given_bytes: gauge.given_bytes.clone(), _is_open };
         Some((Relay { wire, pipe: far, sent_bytes, closed }, gauge))
     }
@@ -84,19 +86,18 @@ impl Relay {
     /// Ends when the replica does, or when the outlet has been dropped and its bytes are sent. After an
     /// error, the outlet sees the end of the stream.
     pub(super) async fn run<R: Runtime>(self) {
-        let ((from_replica, to_replica), (from_outlet, to_outlet)) =
-            (split(self.wire.attach::<R>()), split(self.pipe));
-        let mut sending = pin!(send::<R>(from_outlet, to_replica, &self.sent_bytes));
-        let mut receiving = pin!(receive(from_replica, to_outlet));
-        let mut lingering = pin!(async {
+        let (from_replica, to_replica) = split(self.wire.attach::<R>());
+        let (from_outlet, to_outlet) = split(self.pipe);
+        let linger = async {
             let _ = self.closed.await;
             R::sleep(LINGER).await;
-        });
-        let any = |cx: &mut Context<'_>| {
-            let has_ended = sending.as_mut().poll(cx).is_ready() || receiving.as_mut().poll(cx).is_ready();
-            if has_ended { Poll::Ready(()) } else { lingering.as_mut().poll(cx) }
         };
-        std::future::poll_fn(any).await;
+        tokio::select! {
+            biased;
+            _ = send::<R>(from_outlet, to_replica, &self.sent_bytes) => {}
+            _ = receive(from_replica, to_outlet) => {}
+            () = linger => {}
+        }
     }
 }
 

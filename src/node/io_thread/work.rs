@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::connection::Connection;
-use super::messages::{Messages, Order, Report};
+use super::messages::{Messages, Order, Report, Totals};
 use crate::engine::burst::Burst;
 use crate::engine::session::SessionHandle;
 use crate::engine::{IoThreadFaults, Lookup};
@@ -26,14 +26,16 @@ const REQUESTS_MIN: usize = 16;
 /// wake it.
 const SPIN: Duration = Duration::from_micros(20);
 /// Without them, each hand-over takes a core from a client or another I/O thread. So the I/O thread sleeps
-/// while requests keep coming, this long and at most this often for a burst.
-const SLEEPS: (Duration, usize) = (Duration::from_micros(20), 8);
+/// this long at a time while requests keep coming.
+const SLEEP: Duration = Duration::from_micros(20);
+/// The maximum number of sleeps for one burst.
+const SLEEPS_MAX: usize = 8;
 /// Fewer connections could not fill a burst that is worth a sleep.
 const SLEEP_CONNECTIONS_MIN: usize = 8;
 /// The number of empty bursts that are kept.
 const SPARE_MAX: usize = 8;
 /// The totals are reported when one of them has grown by this much.
-const REPORTED: (Duration, u64) = (Duration::from_millis(4), 256 << 10);
+const REPORT_STEP: Totals = Totals { worked: Duration::from_millis(4), taken_bytes: 256 << 10 };
 
 /// What an I/O thread is given at its start.
 pub(in crate::node) struct Setup {
@@ -60,13 +62,16 @@ struct IoThread<R: Runtime> {
     /// By the index of their sessions.
     connections: Vec<Option<Box<Connection<R>>>>,
     connection_count: usize,
-    ready: (UnboundedSender<SessionHandle>, UnboundedReceiver<SessionHandle>),
+    /// The clients whose sockets have woken this task.
+    ready: UnboundedReceiver<SessionHandle>,
+    ready_sender: UnboundedSender<SessionHandle>,
     readable: VecDeque<SessionHandle>,
     unflushed: VecDeque<SessionHandle>,
     space: Box<[u8]>,
     bursts: Bursts,
-    /// The time at work and the weight of messages: so far, and as last reported.
-    totals: [(Duration, u64); 2],
+    totals: Totals,
+    /// The totals as they were last reported.
+    reported: Totals,
 }
 
 #[derive(Default)]
@@ -82,18 +87,20 @@ struct Bursts {
 
 impl<R: Runtime> IoThread<R> {
     fn new(setup: Setup, orders: UnboundedReceiver<Order>) -> IoThread<R> {
-        let (connections, readable, unflushed, bursts, totals) = Default::default();
+        let (ready_sender, ready) = unbounded_channel();
         IoThread {
             setup,
             orders,
-            connections,
+            connections: Vec::new(),
             connection_count: 0,
-            ready: unbounded_channel(),
-            readable,
-            unflushed,
+            ready,
+            ready_sender,
+            readable: VecDeque::new(),
+            unflushed: VecDeque::new(),
             space: vec![0; READ_BYTES].into(),
-            bursts,
-            totals,
+            bursts: Bursts::default(),
+            totals: Totals::default(),
+            reported: Totals::default(),
         }
     }
 
@@ -127,11 +134,11 @@ impl<R: Runtime> IoThread<R> {
 
     async fn gather(&mut self) {
         let mut before = 0;
-        for _ in 0..SLEEPS.1 {
+        for _ in 0..SLEEPS_MAX {
             if !self.expects_more(std::mem::replace(&mut before, self.bursts.open.parts().len())) {
                 return;
             }
-            R::sleep_briefly(SLEEPS.0).await;
+            R::sleep_briefly(SLEEP).await;
             let begun = R::now();
             self.read_all();
             self.count(R::now() - begun);
@@ -160,7 +167,7 @@ impl<R: Runtime> IoThread<R> {
         if self.is_full() {
             return Poll::Pending;
         }
-        self.ready.1.poll_recv(cx).map(|client| self.readable.extend(client)).map(|()| true)
+        self.ready.poll_recv(cx).map(|client| self.readable.extend(client)).map(|()| true)
     }
 
     fn follow(&mut self, order: Order) {
@@ -168,7 +175,7 @@ impl<R: Runtime> IoThread<R> {
             Order::Serve(client, wire) => {
                 self.connections.resize_with(self.connections.len().max(client.index() + 1), || None);
                 self.connections[client.index()] =
-                    Some(Box::new(Connection::new(client, wire, self.ready.0.clone())));
+                    Some(Box::new(Connection::new(client, wire, self.ready_sender.clone())));
                 self.readable.push_back(client);
                 self.connection_count += 1;
             }
@@ -184,7 +191,7 @@ impl<R: Runtime> IoThread<R> {
 
     /// An I/O thread that is behind sends the messages of several orders in one write, and so catches up.
     fn post(&mut self, mut messages: Messages) {
-        self.totals[0].1 += messages.weight_bytes;
+        self.totals.taken_bytes += messages.weight_bytes;
         for (client, bytes) in messages.take() {
             self.with_connection(client, |connection, thread| {
                 thread.unflushed.extend(connection.gather(bytes).then_some(client))
@@ -226,7 +233,7 @@ impl<R: Runtime> IoThread<R> {
     }
 
     fn read_all(&mut self) {
-        self.readable.extend(std::iter::from_fn(|| self.ready.1.try_recv().ok()));
+        self.readable.extend(std::iter::from_fn(|| self.ready.try_recv().ok()));
         while !self.is_full()
             && let Some(client) = self.readable.pop_front()
         {
@@ -244,7 +251,9 @@ impl<R: Runtime> IoThread<R> {
     fn hand_over(&mut self) {
         let bursts = &mut self.bursts;
         let burst = std::mem::replace(&mut bursts.open, bursts.spare.pop().unwrap_or_default());
-        (bursts.under_way, bursts.sent_at, bursts.is_answer_near) = (bursts.under_way + 1, R::now(), true);
+        bursts.under_way += 1;
+        bursts.sent_at = R::now();
+        bursts.is_answer_near = true;
         if !(self.setup.faults.drops_when_full && self.is_full()) {
             self.report(Report::Requests(burst));
         }
@@ -255,11 +264,12 @@ impl<R: Runtime> IoThread<R> {
     }
 
     fn count(&mut self, worked: Duration) {
-        self.totals[0].0 += worked;
-        let [now, told] = self.totals;
-        if now.0 - told.0 >= REPORTED.0 || now.1 - told.1 >= REPORTED.1 {
-            self.totals[1] = now;
-            self.report(Report::Totals(now.0, now.1));
+        self.totals.worked += worked;
+        if self.totals.worked - self.reported.worked >= REPORT_STEP.worked
+            || self.totals.taken_bytes - self.reported.taken_bytes >= REPORT_STEP.taken_bytes
+        {
+            self.reported = self.totals;
+            self.report(Report::Totals(self.totals));
         }
     }
 

@@ -1,14 +1,13 @@
 //! The queue to one I/O thread, with the orders that wait at the gate.
 
 use std::ops::Range;
-use std::sync::Arc;
-use std::time::Duration;
 
+use bytes::Bytes;
 use tokio::sync::mpsc::UnboundedSender;
 
 use crate::engine::session::SessionHandle;
 use crate::node::gate::GateQueue;
-use crate::node::io_thread::{Messages, Order};
+use crate::node::io_thread::{Messages, Order, Share, Totals};
 
 /// Output limits do not see the messages that are on their way to an I/O thread. So they are at most this
 /// much for all its clients.
@@ -24,20 +23,26 @@ pub(super) struct Link {
     pub is_urgent: bool,
     /// The number of its connections that have not been recalled.
     pub connections: usize,
-    /// How long the I/O thread has worked.
-    pub worked: Duration,
+    /// What the I/O thread has last reported.
+    pub totals: Totals,
     /// Who gets which part of the next bulletin.
-    shares: Vec<(SessionHandle, Range<usize>)>,
-    /// The weight of all messages, and of those that the I/O thread has reported as taken.
+    shares: Vec<Share>,
+    /// The weight of all messages that have been sent to it.
     posted_bytes: u64,
-    pub taken_bytes: u64,
 }
 
 impl Link {
     pub fn new(orders: UnboundedSender<Order>) -> Link {
-        let (held, awaited, is_urgent, connections, worked, shares, posted_bytes, taken_bytes) =
-            Default::default();
-        Link { orders, held, awaited, is_urgent, connections, worked, shares, posted_bytes, taken_bytes }
+        Link {
+            orders,
+            held: GateQueue::default(),
+            awaited: None,
+            is_urgent: false,
+            connections: 0,
+            totals: Totals::default(),
+            shares: Vec::new(),
+            posted_bytes: 0,
+        }
     }
 
     /// Sends an order behind all earlier ones, and not before the gate opens for the position, if there is
@@ -59,11 +64,11 @@ impl Link {
     }
 
     pub fn address(&mut self, client: SessionHandle, range: Range<usize>) {
-        self.shares.extend((!range.is_empty()).then_some((client, range)));
+        self.shares.extend((!range.is_empty()).then_some(Share { client, range }));
     }
 
     /// Sends the bulletin, if a part of it has been addressed.
-    pub fn post(&mut self, bulletin: &Arc<Vec<u8>>, position: Option<u64>) {
+    pub fn post(&mut self, bulletin: &Bytes, position: Option<u64>) {
         if !self.shares.is_empty() {
             let messages = Messages::new(bulletin.clone(), std::mem::take(&mut self.shares));
             self.posted_bytes += messages.weight_bytes;
@@ -72,7 +77,7 @@ impl Link {
     }
 
     pub fn is_behind(&self) -> bool {
-        self.posted_bytes - self.taken_bytes > POSTED_BYTES_MAX
+        self.posted_bytes - self.totals.taken_bytes > POSTED_BYTES_MAX
     }
 
     /// Takes all output out of the orders that are held.

@@ -100,7 +100,7 @@ impl Balancer {
             return;
         }
         let (engine, loans) = (&mut *shared.engine.borrow_mut(), &mut *shared.loans.borrow_mut());
-        engine.io_threads.worked = loans.links.iter().map(|link| link.worked).collect();
+        engine.io_threads.worked = loans.links.iter().map(|link| link.totals.worked).collect();
         let load = self.measure::<R>(engine, loans.plan, now);
         self.adopt::<R>(loans.plan.next(load, engine.io_threads.max), engine, loans);
         recall_idle(engine, loans, now);
@@ -136,14 +136,15 @@ impl Balancer {
     }
 
     fn add_thread<R: Runtime>(&self, engine: &mut Engine, loans: &mut Loans) {
-        let (number, reports, lookup) = (loans.links.len(), self.reports.clone(), self.lookup.clone());
-        match io_thread::start::<R>(Setup {
+        let number = loans.links.len();
+        let setup = Setup {
             number,
-            reports,
-            lookup,
+            reports: self.reports.clone(),
+            lookup: self.lookup.clone(),
             has_spare_cores: self.has_spare_cores,
             faults: engine.io_threads.faults,
-        }) {
+        };
+        match io_thread::start::<R>(setup) {
             Ok(orders) => loans.links.push(Link::new(orders)),
             Err(e) => {
                 warn!("Can't start a further I/O thread: {e}");

@@ -2,7 +2,8 @@
 //! thread, and ends.
 
 use std::rc::Rc;
-use std::sync::Arc;
+
+use bytes::Bytes;
 
 use super::loans::Loans;
 use super::serving::awaited_position;
@@ -31,7 +32,7 @@ fn post(engine: &mut Engine, loans: &mut Loans, position: Option<u64>) {
             address(engine, loans, client);
         }
     }
-    let bulletin = Arc::new(std::mem::take(&mut engine.io_threads.bulletin));
+    let bulletin = Bytes::from(std::mem::take(&mut engine.io_threads.bulletin));
     loans.links.iter_mut().for_each(|link| link.post(&bulletin, position));
 }
 

@@ -34,7 +34,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>, mut reports: Unbounde
         let waiting = (0..reports.len()).flat_map(|_| reports.try_recv());
         let mut round = [first].into_iter().chain(waiting).peekable();
         while round.peek().is_some() {
-            take_all(&shared, &mut round, &mut answered);
+            handle_reports(&shared, &mut round, &mut answered);
             send_back(&shared, &mut answered);
         }
         if !reports.is_empty() {
@@ -43,13 +43,14 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>, mut reports: Unbounde
     }
 }
 
-fn take_all<R: Runtime>(
+fn handle_reports<R: Runtime>(
     shared: &Shared<R>,
     mut reports: impl Iterator<Item = (usize, Report)>,
     answered: &mut Answered,
 ) {
-    let (engine, loans, mut now) =
-        (&mut *shared.engine.borrow_mut(), &mut *shared.loans.borrow_mut(), now::<R>());
+    let engine = &mut *shared.engine.borrow_mut();
+    let loans = &mut *shared.loans.borrow_mut();
+    let mut now = now::<R>();
     let end = now.mono + TURN;
     while now.mono < end
         && let Some((thread, report)) = reports.next()
@@ -63,9 +64,7 @@ fn take_all<R: Runtime>(
                 _ = loans.recall(client).map(|recall| recall.leftovers = Some(leftovers));
                 shared.wake(client);
             }
-            Report::Totals(worked, bytes) => {
-                (loans.links[thread].worked, loans.links[thread].taken_bytes) = (worked, bytes)
-            }
+            Report::Totals(totals) => loans.links[thread].totals = totals,
         }
     }
 }

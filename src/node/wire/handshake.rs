@@ -116,7 +116,7 @@ async fn receive(
 ) -> io::Result<()> {
     loop {
         std::future::poll_fn(|cx| socket.poll_readable(cx)).await?;
-        match read(&mut Socket(socket, hider.as_deref_mut())) {
+        match read(&mut Socket { stream: socket, hider: hider.as_deref_mut() }) {
             Ok(0) => return Err(ErrorKind::UnexpectedEof.into()),
             Err(e) if e.kind() == ErrorKind::WouldBlock => {}
             other => return other.map(drop),
@@ -124,12 +124,15 @@ async fn receive(
     }
 }
 
-struct Socket<'a, S>(&'a S, Option<&'a mut NameHider>);
+struct Socket<'a, S> {
+    stream: &'a S,
+    hider: Option<&'a mut NameHider>,
+}
 
 impl<S: Stream> Read for Socket<'_, S> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let count = self.0.try_read(buffer)?;
-        if let Some(hider) = &mut self.1 {
+        let count = self.stream.try_read(buffer)?;
+        if let Some(hider) = &mut self.hider {
             hider.hide(&mut buffer[..count]);
         }
         Ok(count)

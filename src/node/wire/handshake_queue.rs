@@ -9,9 +9,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 use std::net::IpAddr;
-use std::pin::{Pin, pin};
 use std::rc::Rc;
-use std::task::Poll;
 use std::time::Duration;
 
 use tokio::sync::{Semaphore, SemaphorePermit, oneshot};
@@ -42,8 +40,8 @@ struct Place<'a> {
 
 impl Line {
     fn join(&self) -> Place<'_> {
-        let (number, (sender, removed)) =
-            (self.arrivals.replace(self.arrivals.get() + 1), oneshot::channel());
+        let number = self.arrivals.replace(self.arrivals.get() + 1);
+        let (sender, removed) = oneshot::channel();
         self.waiting.borrow_mut().insert(number, sender);
         Place { line: self, number, removed }
     }
@@ -70,9 +68,14 @@ pub(in crate::node) struct HandshakeQueue {
 
 impl HandshakeQueue {
     pub(super) fn new() -> HandshakeQueue {
-        let (threads, entrance) = (Semaphore::new(THREADS), Semaphore::new(1));
-        let (all, rationed, rationed_by_address, debts) = Default::default();
-        HandshakeQueue { all, rationed, rationed_by_address, debts, threads, entrance }
+        HandshakeQueue {
+            all: Line::default(),
+            rationed: Rc::default(),
+            rationed_by_address: RefCell::default(),
+            debts: RefCell::default(),
+            threads: Semaphore::new(THREADS),
+            entrance: Semaphore::new(1),
+        }
     }
 
     /// Runs a handshake until its time is over or its place is needed.
@@ -80,14 +83,14 @@ impl HandshakeQueue {
         &self,
         handshake: impl Future<Output = io::Result<T>>,
     ) -> io::Result<T> {
-        let (mut place, mut handshake) = (self.all.join(), pin!(R::timeout(HANDSHAKE_MAX, handshake)));
-        std::future::poll_fn(|cx| match Pin::new(&mut place.removed).poll(cx) {
-            Poll::Ready(_) => {
-                Poll::Ready(Err(io::Error::new(ErrorKind::TimedOut, "max number of clients reached")))
+        let mut place = self.all.join();
+        tokio::select! {
+            biased;
+            _ = &mut place.removed => {
+                Err(io::Error::new(ErrorKind::TimedOut, "max number of clients reached"))
             }
-            Poll::Pending => handshake.as_mut().poll(cx).map(Result::flatten),
-        })
-        .await
+            ended = R::timeout(HANDSHAKE_MAX, handshake) => ended.flatten(),
+        }
     }
 
     /// Closes the oldest connections until at most `count` are left.

@@ -27,13 +27,19 @@ pub(in crate::node) enum Service {
     Bus,
 }
 
+/// The contents of the files in use, and what rustls has made of them.
+struct Loaded {
+    material: Material,
+    context: Context,
+}
+
 /// What a node needs for TLS.
 pub(in crate::node) struct Secured {
-    loaded: RefCell<Option<(Material, Context)>>,
+    loaded: RefCell<Option<Loaded>>,
     /// Shared with the engine, for INFO.
     pub figures: Rc<RefCell<TlsFigures>>,
     read_at: Cell<Monotonic>,
-    tended_at: Cell<Monotonic>,
+    ticked_at: Cell<Monotonic>,
     /// Whether the log has told of a failed handshake in this second. Others must not be able to fill it.
     has_warned: Cell<bool>,
     pub handshakes: HandshakeQueue,
@@ -41,9 +47,14 @@ pub(in crate::node) struct Secured {
 
 impl Secured {
     pub fn new<R: Runtime>(config: &Config) -> io::Result<Secured> {
-        let (loaded, figures, read_at, tended_at, has_warned) = Default::default();
-        let secured =
-            Secured { loaded, figures, read_at, tended_at, has_warned, handshakes: HandshakeQueue::new() };
+        let secured = Secured {
+            loaded: RefCell::default(),
+            figures: Rc::default(),
+            read_at: Cell::default(),
+            ticked_at: Cell::default(),
+            has_warned: Cell::default(),
+            handshakes: HandshakeQueue::new(),
+        };
         secured
             .load::<R>(config)
             .map_err(|why| io::Error::other(format!("Failed to configure TLS. {why}")))?;
@@ -77,26 +88,26 @@ impl Secured {
     }
 
     fn keep_files<R: Runtime>(&self, config: &Config) -> Result<(), String> {
-        let before = self.loaded.borrow().as_ref().map(|(material, _)| material.with_settings(config));
+        let before = self.loaded.borrow().as_ref().map(|loaded| loaded.material.with_settings(config));
         before.map_or(Ok(()), |material| self.install::<R>(material))
     }
 
     fn install<R: Runtime>(&self, material: Material) -> Result<(), String> {
-        if self.loaded.borrow().as_ref().is_none_or(|(old, _)| *old != material) {
+        if self.loaded.borrow().as_ref().is_none_or(|old| old.material != material) {
             let context = Context::new(&material, Clock(R::wall_clock))?;
             self.figures.replace(figures_of(&material));
-            self.loaded.replace(Some((material, context)));
+            self.loaded.replace(Some(Loaded { material, context }));
             info!("TLS configuration loaded");
         }
         Ok(())
     }
 
     /// The periodic work.
-    pub fn tend<R: Runtime>(&self, config: &Config, now: Monotonic) {
-        if now - self.tended_at.get() < SECOND {
+    pub fn tick<R: Runtime>(&self, config: &Config, now: Monotonic) {
+        if now - self.ticked_at.get() < SECOND {
             return;
         }
-        self.tended_at.set(now);
+        self.ticked_at.set(now);
         self.has_warned.set(false);
         self.handshakes.forgive();
         let interval = SECOND * config.tls.auto_reload_interval_seconds;
@@ -109,7 +120,7 @@ impl Secured {
     }
 
     fn context(&self) -> Option<Context> {
-        self.loaded.borrow().as_ref().map(|(_, context)| context.clone())
+        self.loaded.borrow().as_ref().map(|loaded| loaded.context.clone())
     }
 
     /// Does the handshake of an accepted connection. `None` if it fails.

@@ -23,13 +23,11 @@ pub async fn termination() -> io::Result<&'static str> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     // Nothing reads this stream. It only replaces the default action of the signal.
     let _hangup = signal(SignalKind::hangup())?;
-    let name = std::future::poll_fn(|cx| {
-        if terminate.poll_recv(cx).is_ready() {
-            return std::task::Poll::Ready("SIGTERM");
-        }
-        interrupt.poll_recv(cx).map(|_| "SIGINT")
-    });
-    Ok(name.await)
+    ::tokio::select! {
+        biased;
+        _ = terminate.recv() => Ok("SIGTERM"),
+        _ = interrupt.recv() => Ok("SIGINT"),
+    }
 }
 
 /// Raises the limit of open files for `wanted` clients and some I/O threads. Returns how many clients the

@@ -12,7 +12,8 @@ use super::pool;
 /// The addresses of a host, with this port. If no thread can be started, lookups share one.
 pub(super) async fn look_up(host: String, port: u16) -> io::Result<Vec<SocketAddr>> {
     let find = move || (host, port).to_socket_addrs().map(Iterator::collect);
-    let ((tell, told), own) = (oneshot::channel(), find.clone());
+    let (tell, told) = oneshot::channel();
+    let own = find.clone();
     // An error means that the caller no longer waits for the result.
     let job = move || drop(tell.send(own()));
     match std::thread::Builder::new().name("seawall-names".into()).spawn(job) {

@@ -12,28 +12,31 @@ use tokio::process::{Child, Command};
 use super::super::{Ended, Program};
 
 /// A program and the ID of its process, which tokio forgets when the program has ended.
-struct Running(Child, u32);
+struct Running {
+    child: Child,
+    id: u32,
+}
 
 /// Starts a program. Its output goes where that of this process goes.
 pub(super) fn start(words: &[String]) -> io::Result<Box<dyn Program>> {
     let [path, arguments @ ..] = words else { return Err(io::ErrorKind::InvalidInput.into()) };
     let child = Command::new(path).args(arguments).stdin(Stdio::null()).spawn()?;
     let id = child.id().unwrap_or(0);
-    Ok(Box::new(Running(child, id)))
+    Ok(Box::new(Running { child, id }))
 }
 
 impl Program for Running {
     fn id(&self) -> u32 {
-        self.1
+        self.id
     }
 
     fn kill(&mut self) {
         // An error means that it has ended.
-        let _ = self.0.start_kill();
+        let _ = self.child.start_kill();
     }
 
     fn poll_ended(&mut self, cx: &mut Context<'_>) -> Poll<Ended> {
-        pin!(self.0.wait()).poll(cx).map(|status| ended(status.unwrap_or_default()))
+        pin!(self.child.wait()).poll(cx).map(|status| ended(status.unwrap_or_default()))
     }
 }
 
