@@ -1,7 +1,7 @@
 //! A burst: requests of several clients that travel to the engine together, with space for their replies.
 //!
-//! It owns all that it refers to, so it can move between threads. Single requests then profit from
-//! prefetching as one client's pipeline does.
+//! It owns all that it refers to, so it can move between threads, and each buffer has one owner at a time.
+//! Single requests then profit from prefetching as one client's pipeline does.
 
 mod running;
 

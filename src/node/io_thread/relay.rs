@@ -1,5 +1,8 @@
 //! A replica's connection whose system calls and encryption an I/O thread does. The engine's thread only
 //! copies into a buffer.
+//!
+//! The engine's thread counts bytes as sent once it has copied them from the backlog. So a shutdown asks a
+//! [`RelayGauge`] whether the I/O thread has written them.
 
 use std::cell::Cell;
 use std::io;

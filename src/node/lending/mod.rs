@@ -3,7 +3,10 @@
 //! A connection's task stays on this thread, and waits while its socket is away (`node/connection/lent.rs`).
 //! I/O threads serve only what needs nothing but a reply. For all else the connection is recalled, and served
 //! as if there were no I/O threads: a blocked or paused client, a long script, a job, a large request or
-//! reply, a full socket, and every end.
+//! reply, a full socket, and every end. So blocking, pauses, limits and jobs exist once. The price: clients
+//! that block all the time gain nothing from I/O threads.
+//!
+//! I/O threads know nothing of durability. Their orders wait at the gate (`node/gate.rs`) on this thread.
 //!
 //! What must hold:
 //!
