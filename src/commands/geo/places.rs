@@ -90,7 +90,7 @@ fn geoadd(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) const GEOPOS: Command = Command {
     name: "geopos",
     arity: -2,
-    summary: "Returns the longitude and latitude of members.",
+    summary: "Returns where members are, as longitude and latitude.",
     complexity: "O(1) for each member",
     syntax: "key [member [member ...]]",
     handler: geopos,
@@ -136,7 +136,7 @@ fn geohash(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) const GEODIST: Command = Command {
     name: "geodist",
     arity: -4,
-    summary: "Returns the distance between two members.",
+    summary: "Measures how far two members are apart.",
     syntax: "key member1 member2 [M | KM | FT | MI]",
     handler: geodist,
     ..BASE

@@ -16,7 +16,7 @@ pub(super) const GET_PRIMARY: Command = Command {
     flags: &[Flag::Admin],
     group: Group::Sentinel,
     since: "2.8.4",
-    summary: "Returns the port and address of a master Redis instance.",
+    summary: "Tells a client where a group's primary listens.",
     syntax: "master-name",
     handler: get_primary,
     ..Command::DEFAULT
@@ -25,7 +25,7 @@ pub(super) const GET_PRIMARY: Command = Command {
 pub(super) const GET_PRIMARY_NEWER: Command = Command {
     name: "sentinel|get-primary-addr-by-name",
     since: "8.0.0",
-    summary: "Returns the port and address of a primary instance.",
+    summary: "Valkey's name for GET-MASTER-ADDR-BY-NAME.",
     syntax: "primary-name",
     ..GET_PRIMARY
 };
@@ -36,7 +36,7 @@ pub(super) const IS_DOWN: Command = Command {
     flags: &[Flag::Admin],
     group: Group::Sentinel,
     since: "2.8.4",
-    summary: "Determines whether a master Redis instance is down.",
+    summary: "Tells another sentinel whether this one considers a primary down, and gives its vote if asked.",
     syntax: "ip port current-epoch runid",
     handler: is_down,
     ..Command::DEFAULT
@@ -45,7 +45,7 @@ pub(super) const IS_DOWN: Command = Command {
 pub(super) const IS_DOWN_NEWER: Command = Command {
     name: "sentinel|is-primary-down-by-addr",
     since: "8.0.0",
-    summary: "Determines whether a primary instance is down.",
+    summary: "Valkey's name for IS-MASTER-DOWN-BY-ADDR.",
     ..IS_DOWN
 };
 

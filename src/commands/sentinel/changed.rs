@@ -13,7 +13,7 @@ use super::shared::{NO_SUCH_GROUP, SUBCOMMAND};
 pub(super) const FLUSHCONFIG: Command = Command {
     name: "sentinel|flushconfig",
     arity: 2,
-    summary: "Rewrites the Redis Sentinel configuration file.",
+    summary: "Saves the sentinel's state to its file now.",
     handler: flush_config,
     ..SUBCOMMAND
 };
@@ -21,7 +21,7 @@ pub(super) const FLUSHCONFIG: Command = Command {
 pub(super) const MONITOR: Command = Command {
     name: "sentinel|monitor",
     arity: 6,
-    summary: "Starts monitoring.",
+    summary: "Adds a group, with the address of its primary and its quorum.",
     syntax: "name ip port quorum",
     handler: monitor,
     ..SUBCOMMAND
@@ -30,7 +30,7 @@ pub(super) const MONITOR: Command = Command {
 pub(super) const REMOVE: Command = Command {
     name: "sentinel|remove",
     arity: 3,
-    summary: "Stops monitoring.",
+    summary: "Removes a group from this sentinel.",
     syntax: "master-name",
     handler: remove,
     ..SUBCOMMAND
@@ -39,7 +39,7 @@ pub(super) const REMOVE: Command = Command {
 pub(super) const RESET: Command = Command {
     name: "sentinel|reset",
     arity: 3,
-    summary: "Resets Redis masters by name matching a pattern.",
+    summary: "Forgets the replicas and sentinels of the matching groups, and discovers them again.",
     complexity: "O(N) where N is the number of monitored masters",
     syntax: "pattern",
     handler: reset,
@@ -49,7 +49,7 @@ pub(super) const RESET: Command = Command {
 pub(super) const SET: Command = Command {
     name: "sentinel|set",
     arity: -5,
-    summary: "Changes the configuration of a monitored Redis master.",
+    summary: "Sets options of a group.",
     syntax: "master-name option value [option value ...]",
     handler: set,
     ..SUBCOMMAND

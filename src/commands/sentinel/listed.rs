@@ -14,7 +14,7 @@ use super::shared::{NO_SUCH_GROUP, SUBCOMMAND};
 pub(super) const MASTERS: Command = Command {
     name: "sentinel|masters",
     arity: 2,
-    summary: "Returns a list of monitored Redis masters.",
+    summary: "Describes the primary of every group.",
     complexity: "O(N) where N is the number of masters",
     handler: masters,
     ..SUBCOMMAND
@@ -23,7 +23,7 @@ pub(super) const MASTERS: Command = Command {
 pub(super) const PRIMARIES: Command = Command {
     name: "sentinel|primaries",
     since: "8.0.0",
-    summary: "Returns a list of monitored primaries.",
+    summary: "Valkey's name for MASTERS.",
     complexity: "O(N) where N is the number of primaries",
     ..MASTERS
 };
@@ -31,7 +31,7 @@ pub(super) const PRIMARIES: Command = Command {
 pub(super) const MASTER: Command = Command {
     name: "sentinel|master",
     arity: 3,
-    summary: "Returns the state of a master Redis instance.",
+    summary: "Describes the primary of one group.",
     syntax: "master-name",
     handler: master,
     ..SUBCOMMAND
@@ -40,7 +40,7 @@ pub(super) const MASTER: Command = Command {
 pub(super) const PRIMARY: Command = Command {
     name: "sentinel|primary",
     since: "8.0.0",
-    summary: "Returns the state of a primary instance.",
+    summary: "Valkey's name for MASTER.",
     syntax: "primary-name",
     ..MASTER
 };
@@ -49,24 +49,20 @@ pub(super) const REPLICAS: Command = Command {
     name: "sentinel|replicas",
     arity: 3,
     since: "5.0.0",
-    summary: "Returns a list of the monitored Redis replicas.",
+    summary: "Describes the replicas of a group.",
     complexity: "O(N) where N is the number of replicas",
     syntax: "master-name",
     handler: replicas,
     ..SUBCOMMAND
 };
 
-pub(super) const SLAVES: Command = Command {
-    name: "sentinel|slaves",
-    since: "2.8.0",
-    summary: "Returns a list of the monitored replicas.",
-    ..REPLICAS
-};
+pub(super) const SLAVES: Command =
+    Command { name: "sentinel|slaves", since: "2.8.0", summary: "The older name for REPLICAS.", ..REPLICAS };
 
 pub(super) const SENTINELS: Command = Command {
     name: "sentinel|sentinels",
     arity: 3,
-    summary: "Returns a list of Sentinel instances.",
+    summary: "Describes the other sentinels of a group.",
     complexity: "O(N) where N is the number of Sentinels",
     syntax: "master-name",
     handler: sentinels,

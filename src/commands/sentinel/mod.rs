@@ -42,7 +42,7 @@ const SENTINEL: Command = Command {
     flags: &[Flag::Admin],
     group: Group::Sentinel,
     since: "2.8.4",
-    summary: "A container for Redis Sentinel commands.",
+    summary: "Inspects and changes what a sentinel monitors.",
     complexity: "Depends on subcommand.",
     subcommands: &[
         state::CKQUORUM,

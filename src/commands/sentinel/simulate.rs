@@ -12,7 +12,7 @@ pub(super) const SIMULATE_FAILURE: Command = Command {
     flags: &[Flag::Admin],
     group: Group::Sentinel,
     since: "3.2.0",
-    summary: "Simulates failover scenarios.",
+    summary: "Makes the sentinel exit at a step of its next failover, for tests.",
     syntax: "[crash-after-election] [crash-after-promotion] [help]",
     handler: simulate_failure,
     ..Command::DEFAULT

@@ -14,7 +14,7 @@ use crate::help;
 pub(super) const CKQUORUM: Command = Command {
     name: "sentinel|ckquorum",
     arity: 3,
-    summary: "Checks for a Redis Sentinel quorum.",
+    summary: "Tells whether enough sentinels can be reached to fail a group over.",
     complexity: "",
     syntax: "master-name",
     handler: check_quorum,
@@ -26,7 +26,7 @@ pub(super) const HELP: Command = Command {
     arity: 2,
     flags: &[Flag::Loading, Flag::Stale],
     since: "6.2.0",
-    summary: "Returns helpful text about the different subcommands.",
+    summary: "Prints this help.",
     handler: help::of_container,
     ..SUBCOMMAND
 };
@@ -35,7 +35,7 @@ pub(super) const INFO_CACHE: Command = Command {
     name: "sentinel|info-cache",
     arity: -3,
     since: "3.2.0",
-    summary: "Returns the cached `INFO` replies from the deployment's instances.",
+    summary: "Returns the last INFO that each server of these groups has sent, with its age.",
     complexity: "O(N) where N is the number of instances",
     syntax: "nodename [nodename ...]",
     handler: info_cache,
@@ -46,7 +46,7 @@ pub(super) const MYID: Command = Command {
     name: "sentinel|myid",
     arity: 2,
     since: "6.2.0",
-    summary: "Returns the Redis Sentinel instance ID.",
+    summary: "Returns the ID by which other sentinels know this one.",
     handler: my_id,
     ..SUBCOMMAND
 };
@@ -54,7 +54,7 @@ pub(super) const MYID: Command = Command {
 pub(super) const PENDING_SCRIPTS: Command = Command {
     name: "sentinel|pending-scripts",
     arity: 2,
-    summary: "Returns information about pending scripts for Redis Sentinel.",
+    summary: "Lists the notification and reconfiguration scripts that run or wait.",
     complexity: "",
     handler: pending_scripts,
     ..SUBCOMMAND

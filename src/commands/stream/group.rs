@@ -227,7 +227,7 @@ const CREATECONSUMER: Command = Command {
     flags: &[Flag::Write, Flag::DenyOom],
     keys: INSERTS,
     since: "6.2.0",
-    summary: "Creates a consumer in a consumer group.",
+    summary: "Adds a consumer to a group, without reading entries.",
     syntax: "key group consumer",
     handler: create_consumer,
     ..BASE
