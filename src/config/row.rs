@@ -117,6 +117,8 @@ pub struct Row {
     pub apply: Apply,
     /// Values of newer servers that are kept and shown, each with the value that is in force instead.
     pub substitutes: &'static [Substitute],
+    /// For a parameter that only Seawall has: what it does, as `docs/reference/parameters.md` says it.
+    pub own: Option<&'static str>,
 }
 
 /// A value that is accepted, but acts as another.
@@ -152,7 +154,13 @@ impl Row {
             looked_up: false,
             apply: Apply::Nothing,
             substitutes: &[],
+            own: None,
         }
+    }
+
+    pub(super) const fn own(mut self, description: &'static str) -> Self {
+        self.own = Some(description);
+        self
     }
 
     pub(super) const fn substitutes(mut self, values: &'static [Substitute]) -> Self {

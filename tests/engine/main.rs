@@ -9,6 +9,7 @@ mod gates;
 mod info_fields;
 mod permissions;
 mod purity;
+mod reference;
 mod stream_effects;
 #[path = "../support/engine.rs"]
 mod test_engine;

@@ -14,13 +14,20 @@ const COMPRESSIONS: &[Substitute] = &[
 ];
 
 pub(super) const ROWS: &[Row] = &[
-    Row::new("aof-checksum", Kind::Bool, "yes").field(field!(aof_checksum)),
+    Row::new("aof-checksum", Kind::Bool, "yes").field(field!(aof_checksum)).own(
+        "Writes checksums into the AOF, so that a start notices damage. They stand in comment lines, \
+             which Redis 7 and Valkey ignore.",
+    ),
     Row::new("aof-disable-auto-gc", Kind::Bool, "no").field(field!(aof_disable_auto_gc)),
     Row::new("aof-load-corrupt-tail-max-size", Kind::int(0, I64_MAX), "0").unlisted(),
     Row::new("aof-load-truncated", Kind::Bool, "yes").field(field!(aof_load_truncated)),
     Row::new("aof-skip-failing-commands", Kind::Bool, "no")
         .unlisted()
-        .field(field!(aof_skip_failing_commands)),
+        .field(field!(aof_skip_failing_commands))
+        .own(
+            "Lets the server start although commands in its AOF cannot be applied. It skips them, except \
+             for a SELECT.",
+        ),
     Row::new("aof-rewrite-incremental-fsync", Kind::Bool, "yes").field(field!(aof_rewrite_incremental_fsync)),
     Row::new("aof-timestamp-enabled", Kind::Bool, "no").field(field!(aof_timestamp_enabled)),
     Row::new("aof-use-rdb-preamble", Kind::Bool, "yes").field(field!(aof_use_rdb_preamble)),
@@ -52,7 +59,8 @@ pub(super) const ROWS: &[Row] = &[
         .field(field!(no_appendfsync_on_rewrite))
         .apply(Apply::AofPolicy),
     Row::new("rdb-compatibility", Kind::Enum(RdbCompatibility::NAMES), "redis-7.0")
-        .field(field!(rdb_compatibility)),
+        .field(field!(rdb_compatibility))
+        .own("The server for which RDB files, the base of the AOF and DUMP payloads are written."),
     Row::new("rdb-del-sync-files", Kind::Bool, "no"),
     Row::new("rdb-save-incremental-fsync", Kind::Bool, "yes").field(field!(rdb_save_incremental_fsync)),
     Row::new("rdb-version-check", Kind::Enum(&["strict", "relaxed"]), "strict").unlisted(),

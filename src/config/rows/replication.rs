@@ -30,7 +30,12 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("repl-rdb-channel", Kind::Bool, "yes").unlisted().moot(),
     Row::new("repl-throttling-enabled", Kind::Bool, "no").unlisted().moot(),
     Row::new("repl-timeout", Kind::int(1, I32_MAX), "60").field(field!(repl_timeout_seconds)),
-    Row::new("replica-accept-empty-primary", Kind::Bool, "no").field(field!(replica_accept_empty_primary)),
+    Row::new("replica-accept-empty-primary", Kind::Bool, "no")
+        .field(field!(replica_accept_empty_primary))
+        .own(
+            "Lets a replica that has data accept a full resync from a primary that has just started \
+             without data.",
+        ),
     Row::new("replica-announce-ip", Kind::Text, "")
         .aliases(&["slave-announce-ip"])
         .field(field!(replica_announce_ip)),

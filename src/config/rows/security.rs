@@ -9,8 +9,17 @@ pub(super) const ROWS: &[Row] = &[
         .field(field!(acl_pubsub_default)),
     Row::new("aclfile", Kind::Text, "").immutable().field(field!(aclfile)),
     Row::new("acllog-max-len", Kind::int(0, I64_MAX), "128").field(field!(acllog_max_len)),
-    Row::new("auth-failure-delay", Kind::int(0, 1000), "30").unlisted().field(field!(auth_failure_delay_ms)),
-    Row::new("auth-timeout", Kind::int(0, I32_MAX), "60").unlisted().field(field!(auth_timeout_seconds)),
+    Row::new("auth-failure-delay", Kind::int(0, 1000), "30")
+        .unlisted()
+        .field(field!(auth_failure_delay_ms))
+        .own(
+            "The milliseconds by which the error for a connection's first wrong password is delayed. \
+             Further ones wait longer. 0 turns the delay off.",
+        ),
+    Row::new("auth-timeout", Kind::int(0, I32_MAX), "60")
+        .unlisted()
+        .field(field!(auth_timeout_seconds))
+        .own("The seconds after which a client that has not logged in is closed. 0 means never."),
     Row::new("enable-debug-command", Kind::Enum(Permission::NAMES), "no")
         .immutable()
         .field(field!(enable_debug_command)),

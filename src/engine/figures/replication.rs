@@ -6,7 +6,7 @@ use seawall_base::time::Monotonic;
 use seawall_ha::replication::{Link, Replica, ReplicationId, Stage, Upstream};
 
 use super::Unit::{Bytes, Count, Milliseconds, Percent, Seconds};
-use super::row::{Row, flag, gauge, state, text};
+use super::row::{Row, flag, gauge, own, state, text};
 use super::{Family, Field, Kind, Member, Unit, Value, View};
 
 pub(super) const ROWS: &[Row] = &[
@@ -20,14 +20,18 @@ pub(super) const ROWS: &[Row] = &[
         let silent = |primary: &Upstream| seconds_since(view, primary.heard_at);
         upstream(view).map(|primary| if primary.is_connected() { silent(primary) } else { -1 }).into()
     }),
-    gauge("master_last_io_milliseconds_ago", Milliseconds, |view| {
-        // It goes on while the link is down. Sentinels see by it which replica has the primary's last data.
-        let heard_at = |primary: &Upstream| {
-            if primary.is_connected() { Some(primary.heard_at) } else { primary.left_at }
-        };
-        let silence = |at: Monotonic| (view.now.mono - at).as_millis() as i64;
-        upstream(view).map(|primary| heard_at(primary).map_or(-1, silence)).into()
-    }),
+    own(
+        "On a replica: how long it has heard nothing from a primary, also while the link is down. -1 \
+         if it has not had a link.",
+        gauge("master_last_io_milliseconds_ago", Milliseconds, |view| {
+            // It goes on while the link is down. Sentinels see by it which replica has the primary's last data.
+            let heard_at = |primary: &Upstream| {
+                if primary.is_connected() { Some(primary.heard_at) } else { primary.left_at }
+            };
+            let silence = |at: Monotonic| (view.now.mono - at).as_millis() as i64;
+            upstream(view).map(|primary| heard_at(primary).map_or(-1, silence)).into()
+        }),
+    ),
     flag("master_sync_in_progress", |view| upstream(view).map(|_| transfer(view).is_some()).into()),
     gauge("slave_read_repl_offset", Bytes, |view| upstream(view).map(|_| stream_offset(view)).into()),
     gauge("slave_repl_offset", Bytes, |view| upstream(view).map(|_| stream_offset(view)).into()),
@@ -45,8 +49,18 @@ pub(super) const ROWS: &[Row] = &[
         let since = |primary: &Upstream| primary.down_since.filter(|_| view.engine.following.was_linked);
         cut_off(view).map(|primary| since(primary).map_or(-1, |at| seconds_since(view, at))).into()
     }),
-    text("master_link_down_reason", |view| cut_off(view).and_then(|primary| primary.failure.as_ref()).into()),
-    text("master_sync_refused", |view| upstream(view).and_then(|primary| primary.refused.as_ref()).into()),
+    own(
+        "On a replica whose link is down: why the last link or attempt has ended.",
+        text("master_link_down_reason", |view| {
+            cut_off(view).and_then(|primary| primary.failure.as_ref()).into()
+        }),
+    ),
+    own(
+        "On a replica that refuses a full resync from a primary that has lost its data: the reason.",
+        text("master_sync_refused", |view| {
+            upstream(view).and_then(|primary| primary.refused.as_ref()).into()
+        }),
+    ),
     gauge("slave_priority", Count, |view| upstream(view).map(|_| view.config.replica_priority).into()),
     flag("slave_read_only", |view| upstream(view).map(|_| view.config.replica_read_only).into()),
     flag("replica_announced", |view| upstream(view).map(|_| view.config.replica_announced).into()),

@@ -23,6 +23,8 @@ pub struct Figure {
     pub field: Field,
     /// Reads the value. It is [`Value::Absent`] while the figure does not apply.
     pub read: Read,
+    /// For a figure that only Seawall has: what it tells, as `docs/reference/info.md` says it.
+    pub own: Option<&'static str>,
 }
 
 /// Figures that exist once for each database, replica, command or the like. INFO writes a line for each member
@@ -100,23 +102,31 @@ pub enum Unit {
 }
 
 pub(super) const fn counter(name: &'static str, unit: Unit, read: Read) -> Row {
-    Row::One(Figure { field: Field { name, kind: Kind::Counter, unit }, read })
+    Row::One(Figure { field: Field { name, kind: Kind::Counter, unit }, read, own: None })
 }
 
 pub(super) const fn gauge(name: &'static str, unit: Unit, read: Read) -> Row {
-    Row::One(Figure { field: Field { name, kind: Kind::Gauge, unit }, read })
+    Row::One(Figure { field: Field { name, kind: Kind::Gauge, unit }, read, own: None })
 }
 
 pub(super) const fn flag(name: &'static str, read: Read) -> Row {
-    Row::One(Figure { field: Field { name, kind: Kind::Flag, unit: Unit::None }, read })
+    Row::One(Figure { field: Field { name, kind: Kind::Flag, unit: Unit::None }, read, own: None })
 }
 
 pub(super) const fn state(name: &'static str, read: Read) -> Row {
-    Row::One(Figure { field: Field { name, kind: Kind::State, unit: Unit::None }, read })
+    Row::One(Figure { field: Field { name, kind: Kind::State, unit: Unit::None }, read, own: None })
 }
 
 pub(super) const fn text(name: &'static str, read: Read) -> Row {
-    Row::One(Figure { field: Field { name, kind: Kind::Text, unit: Unit::None }, read })
+    Row::One(Figure { field: Field { name, kind: Kind::Text, unit: Unit::None }, read, own: None })
+}
+
+/// Marks a single figure as one that only Seawall has.
+pub(super) const fn own(description: &'static str, mut row: Row) -> Row {
+    if let Row::One(figure) = &mut row {
+        figure.own = Some(description);
+    }
+    row
 }
 
 /// The value of a figure about something that this server never does.

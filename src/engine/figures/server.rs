@@ -1,7 +1,7 @@
 //! Figures about the process and its configuration.
 
 use super::Unit::{Count, Days, Microseconds, Milliseconds, PerSecond, Seconds};
-use super::row::{Row, flag, gauge, never, state, text};
+use super::row::{Row, flag, gauge, never, own, state, text};
 use super::{Family, Field, Kind, Member, Unit, View};
 use crate::{REDIS_VERSION, SEAWALL_VERSION};
 
@@ -14,7 +14,10 @@ pub(super) const ROWS: &[Row] = &[
     text("redis_git_sha1", |_| "00000000".into()),
     text("redis_git_dirty", never),
     text("redis_build_id", never),
-    text("seawall_version", |_| SEAWALL_VERSION.into()),
+    own(
+        "Seawall's version. `redis_version` is that of the Redis that it behaves like.",
+        text("seawall_version", |_| SEAWALL_VERSION.into()),
+    ),
     state("redis_mode", |view| view.engine.mode().into()),
     text("os", |view| (&view.engine.identity.os).into()),
     text("arch_bits", |_| usize::BITS.into()),
@@ -35,14 +38,23 @@ pub(super) const ROWS: &[Row] = &[
     text("executable", |view| (&view.engine.identity.executable).into()),
     text("config_file", |view| (&view.engine.identity.config_file).into()),
     flag("io_threads_active", |view| (view.engine.io_threads.active > 0).into()),
-    gauge("io_threads_in_use", Count, |view| (view.engine.io_threads.active + 1).into()),
-    gauge("io_threads_max", Count, |view| (view.engine.io_threads.max + 1).into()),
+    own(
+        "The threads that serve clients now, including the main thread.",
+        gauge("io_threads_in_use", Count, |view| (view.engine.io_threads.active + 1).into()),
+    ),
+    own(
+        "The limit on the threads that serve clients, including the main thread.",
+        gauge("io_threads_max", Count, |view| (view.engine.io_threads.max + 1).into()),
+    ),
     gauge("shutdown_in_milliseconds", Milliseconds, |view| {
         view.engine.shutdown.time_left(view.now.mono).map(|left| left.as_millis()).into()
     }),
-    gauge("shutdown_failover_requested", Count, |view| {
-        view.engine.shutdown.asks_sentinels().then_some(1u64).into()
-    }),
+    own(
+        "1 while a primary that is shutting down asks its sentinels for a failover. Absent otherwise.",
+        gauge("shutdown_failover_requested", Count, |view| {
+            view.engine.shutdown.asks_sentinels().then_some(1u64).into()
+        }),
+    ),
     Row::Each(Family {
         prefix: "listener",
         label: "listener",

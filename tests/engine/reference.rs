@@ -1,0 +1,65 @@
+//! Writes the pages of `docs/reference/` from the server's tables, and compares them with the files.
+//!
+//! `SEAWALL_WRITE_REFERENCE=1 cargo test --test engine reference::` writes the files again.
+
+mod commands;
+mod info;
+mod parameters;
+
+use std::path::Path;
+
+const WRITE: &str = "SEAWALL_WRITE_REFERENCE";
+
+#[test]
+fn the_page_of_commands_is_current() {
+    compare("commands.md", &commands::page());
+}
+
+#[test]
+fn the_page_of_parameters_is_current() {
+    compare("parameters.md", &parameters::page());
+}
+
+#[test]
+fn the_page_of_info_fields_is_current() {
+    compare("info.md", &info::page());
+}
+
+#[allow(clippy::disallowed_methods, reason = "the pages are files of the repository")]
+fn compare(name: &str, text: &str) {
+    let command = format!("{WRITE}=1 cargo test --test engine reference::");
+    let page = format!("<!-- Generated from the server's tables by `{command}` -->\n\n{text}");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference").join(name);
+    if std::env::var_os(WRITE).is_some() {
+        std::fs::write(&path, &page).unwrap();
+    }
+    let file = std::fs::read_to_string(&path).unwrap_or_default();
+    let line = page.lines().zip(file.lines()).take_while(|(wanted, found)| wanted == found).count();
+    assert!(
+        file == page,
+        "docs/reference/{name} differs from the server's table in line {}:\n  file:  {}\n  table: {}\n\
+         To write the page again, run: {command}",
+        line + 1,
+        file.lines().nth(line).unwrap_or("(its end)"),
+        page.lines().nth(line).unwrap_or("(its end)"),
+    );
+}
+
+/// A table in Markdown, after an empty line.
+fn table<const N: usize>(head: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
+    let line =
+        |cells: [String; N]| format!("| {} |\n", cells.map(|cell| cell.replace('|', "\\|")).join(" | "));
+    let rows: String = rows.into_iter().map(line).collect();
+    format!("\n{}{}|\n{rows}", line(head.map(String::from)), "|---".repeat(N))
+}
+
+/// Words as code, with commas between them.
+fn code<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
+    words.into_iter().map(|word| format!("`{word}`")).collect::<Vec<_>>().join(", ")
+}
+
+/// A line of links to headings of the same page.
+fn contents<'a>(headings: impl IntoIterator<Item = &'a str>) -> String {
+    let links: Vec<String> = headings.into_iter().map(|heading| format!("[{heading}](#{heading})")).collect();
+    format!("\n{}\n", links.join(" · "))
+}
