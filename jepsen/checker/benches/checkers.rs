@@ -4,10 +4,10 @@
 #![allow(missing_docs)]
 
 #[allow(dead_code, reason = "the tests need more of it")]
-#[path = "../tests/databases/mod.rs"]
+#[path = "../tests/integration/databases.rs"]
 mod databases;
 #[allow(dead_code, reason = "the tests need more of it")]
-#[path = "../tests/support/mod.rs"]
+#[path = "../tests/integration/support.rs"]
 mod support;
 
 use databases::Isolation;

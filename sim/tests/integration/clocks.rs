@@ -1,14 +1,13 @@
 //! Tests of the clocks as a node sees them.
 
-mod common;
-
 use std::time::Duration;
 
-use common::{R, idle_node, millis, run, seconds};
 use proptest::prelude::*;
 use seawall::runtime::{Monotonic, Now, Runtime};
 use seawall_sim::clock::Clock;
 use seawall_sim::{NodeId, Simulation};
+
+use crate::common::{R, idle_node, millis, run, seconds};
 
 async fn clocks(sim: &Simulation, node: NodeId) -> Now {
     sim.run_on(node, async { Now { mono: R::now(), wall: R::wall_clock() } }).await.unwrap()

@@ -1,17 +1,16 @@
 //! Tests of traps on a node's disk, of disks that block their node, and of disks that lie.
 
-mod common;
-
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 use std::rc::Rc;
 
-use common::{R, SERVER, idle_node, kind, millis, run, run_with, seconds, timed};
 use seawall::runtime::{File, OpenMode, Runtime};
 use seawall_sim::runtime::SimFile;
 use seawall_sim::{Effect, NodeId, Operation, Options, Simulation, Status, Trap, When};
+
+use crate::common::{R, SERVER, idle_node, kind, millis, run, run_with, seconds, timed};
 
 const EIO: i32 = 5;
 

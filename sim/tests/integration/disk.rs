@@ -1,16 +1,15 @@
 //! Tests of the disk as a node sees it, and of what is left after a power loss.
 
-mod common;
-
 use std::collections::BTreeSet;
 use std::future::Future;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use common::{R, idle_node, kind, millis, run, run_with, seconds, timed};
 use seawall::runtime::{File, OpenMode, Runtime};
 use seawall_sim::runtime::SimFile;
 use seawall_sim::{NodeId, Options, Simulation};
+
+use crate::common::{R, idle_node, kind, millis, run, run_with, seconds, timed};
 
 const EIO: i32 = 5;
 

@@ -1,11 +1,8 @@
 //! Tests of host names: lookups by a node, changes by an operator, and replicas that follow a name.
 
-mod common;
-
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 
-use common::{R, kind, millis, run, seconds, timed};
 use seawall::config::Config;
 use seawall::engine::Engine;
 use seawall::runtime::{File, OpenMode, Runtime};
@@ -13,6 +10,8 @@ use seawall_sim::client::Client;
 use seawall_sim::deployment::{Deployment, address};
 use seawall_sim::server::Process;
 use seawall_sim::{NodeId, Simulation};
+
+use crate::common::{R, kind, millis, run, seconds, timed};
 
 fn machine(sim: &Simulation, name: &str, last: u8) -> NodeId {
     sim.add_node(name, [10, 0, 9, last], std::future::pending)

@@ -1,11 +1,10 @@
 //! Tests that the checker of durability accepts correct crashes, and finds each kind of loss.
 
-mod crashes;
-
-use crashes::{Dice, Run, Shape, run};
 use proptest::prelude::*;
 use seawall_checker::durability::{Broken, Content, Effect, Fate, Found, Kind, Log, Promise, Reading, check};
 use std::time::Duration;
+
+use crate::crashes::{self, Dice, Run, Shape, run};
 
 const EVERY_SECOND: Promise = Promise::EverySec { window: Duration::from_secs(2) };
 const ALL: [Promise; 5] =

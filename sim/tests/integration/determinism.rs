@@ -98,7 +98,7 @@ fn two_processes_give_the_same_trace() {
         return;
     }
     let output = std::process::Command::new(std::env::current_exe().unwrap())
-        .args(["two_processes_give_the_same_trace", "--exact", "--nocapture"])
+        .args(["determinism::two_processes_give_the_same_trace", "--exact", "--nocapture"])
         .env(CHILD, "1")
         .env("SOMETHING_THAT_MOVES_THE_STACK", "x".repeat(5000))
         .output()

@@ -1,4 +1,5 @@
-//! The network as processes see it. Needs root: cargo test -p seawall-jepsen --test network -- --ignored
+//! The network as processes see it. Needs root:
+//! `cargo test -p seawall-jepsen --test integration -- --ignored network::`.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "a test with sockets")]
 
 use std::io::{self, Read, Write};

@@ -1,15 +1,14 @@
 //! Tests of the lifecycle of nodes, and of the report on a run.
 
-mod common;
-
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::{R, SERVER, idle_node, millis, run, run_with, seconds};
 use seawall::runtime::{Listener, Runtime};
 use seawall_sim::{NodeId, Options, Outcome, Simulation, Status};
+
+use crate::common::{R, SERVER, idle_node, millis, run, run_with, seconds};
 
 /// A node that counts its starts. A task of it counts ten times per second.
 fn beating(sim: &Simulation) -> (NodeId, Rc<Cell<u32>>, Rc<Cell<u32>>) {

@@ -1,15 +1,16 @@
 //! Tests of the network as a node sees it.
 
-mod common;
-
 use std::future::Future;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use common::{R, SERVER, deaf_node, idle_node, kind, millis, pair, run, run_with, seconds, server, timed};
 use seawall::runtime::{Address, Listener, Runtime, Stream};
 use seawall_sim::{NetworkOptions, NodeId, Options, Simulation};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+use crate::common::{
+    R, SERVER, deaf_node, idle_node, kind, millis, pair, run, run_with, seconds, server, timed,
+};
 
 const HERE: NodeId = NodeId::SCENARIO;
 

@@ -1,14 +1,13 @@
 //! Tests of programs that nodes run, and of nodes that end themselves.
 
-mod common;
-
 use std::cell::RefCell;
 use std::io::ErrorKind;
 use std::rc::Rc;
 
-use common::{R, SERVER, kind, run, seconds, timed};
 use seawall::runtime::{Ended, Program, Runtime};
 use seawall_sim::Status;
+
+use crate::common::{R, SERVER, kind, run, seconds, timed};
 
 async fn end_of(mut program: Box<dyn Program>) -> Ended {
     std::future::poll_fn(|cx| program.poll_ended(cx)).await

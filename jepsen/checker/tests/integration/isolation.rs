@@ -1,9 +1,6 @@
 //! Properties of the checker of transactions. It accepts what a database with some isolation level did. Its
 //! verdicts agree with trying every serial order, and with an independent implementation.
 
-mod databases;
-
-use databases::{Isolation, Shape, run};
 use proptest::prelude::*;
 use proptest::sample::Index;
 use seawall_checker::transactions::{
@@ -11,6 +8,8 @@ use seawall_checker::transactions::{
 };
 use seawall_checker::{edn, transactions};
 use std::collections::BTreeMap;
+
+use crate::databases::{Isolation, Shape, run};
 
 fn judge(log: &Log) -> Report {
     check(log).expect("it is well-formed")

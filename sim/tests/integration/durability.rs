@@ -1,9 +1,6 @@
-//! Tests for faults that random runs have found in the AOF's behaviour after crashes. Each has a node, a
+//! Tests for bugs that random runs have found in the AOF's behaviour after crashes. Each has a node, a
 //! client, and one moment at which the disk, the process or the power fails.
 
-mod common;
-
-use common::{R, SERVER, millis, run_with, seconds};
 use seawall::config::Config;
 use seawall::engine::Identity;
 use seawall::node::{Node, NodeOptions};
@@ -11,6 +8,8 @@ use seawall::protocol::client::Value;
 use seawall::runtime::Runtime;
 use seawall_sim::client::Client;
 use seawall_sim::{Effect, NodeId, Operation, Options, Simulation, Status, Trap, When};
+
+use crate::common::{R, SERVER, millis, run_with, seconds};
 
 /// Each test runs with these seeds, since power loss keeps unsynced data at random.
 const SEEDS: std::ops::Range<u64> = 0..12;

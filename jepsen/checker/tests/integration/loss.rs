@@ -1,15 +1,14 @@
 //! Tests that the loss meter accepts correct failovers, reports what they lose, and finds losses that are not
 //! allowed.
 
-mod failovers;
-
-use failovers::{Ended, Shape, run};
 use proptest::prelude::*;
 use seawall_checker::durability::{Content, Effect, Found, Reading};
 use seawall_checker::loss::{
     Cause, Durability, Fate, Kept, Ledger, Promise, Promotion, Report, Settings, WriteId, elements, measure,
 };
 use std::time::Duration;
+
+use crate::failovers::{Ended, Shape, run};
 
 const fn at(millis: u64) -> Duration {
     Duration::from_millis(millis)

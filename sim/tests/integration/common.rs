@@ -1,5 +1,4 @@
 //! Shared code of the tests of the simulated world.
-#![allow(dead_code, reason = "each test binary uses a part of it")]
 
 use std::cell::RefCell;
 use std::future::Future;

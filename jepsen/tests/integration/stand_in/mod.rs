@@ -1,5 +1,6 @@
 //! A small server with a chosen bug. If the checkers do not detect it here, they would not detect it in a
 //! real server.
+#![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "a server with sockets and threads")]
 
 mod stream;
 

@@ -2,8 +2,6 @@
 //! server. Clients take turns, so every run is the same.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "real sockets and clocks")]
 
-mod stand_in;
-
 use std::time::{Duration, Instant};
 
 use seawall_checker::loss::{Durability, Kept};
@@ -14,7 +12,8 @@ use seawall_jepsen::record::{Operation, Record};
 use seawall_jepsen::verdict::{Verdict, promises};
 use seawall_jepsen::workload::account::Account;
 use seawall_jepsen::workload::{Append, Queue, Set, Stream, Strings, Use, Workload};
-use stand_in::Lie;
+
+use crate::stand_in::{self, Lie};
 
 const CLIENTS: usize = 3;
 const OPERATIONS: u64 = 600;

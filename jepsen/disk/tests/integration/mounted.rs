@@ -1,5 +1,5 @@
-//! Tests the disk through the kernel, as programs use it. Needs root and /dev/fuse: `cargo test -p
-//! seawall-disk -- --include-ignored`.
+//! Tests the disk through the kernel, as programs use it. Needs root and /dev/fuse:
+//! `cargo test -p seawall-disk --test integration -- --ignored mounted::`.
 #![allow(
     clippy::disallowed_methods,
     clippy::disallowed_types,

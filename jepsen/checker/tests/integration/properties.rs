@@ -1,15 +1,14 @@
 //! Properties of the search. It accepts what a correct server did, agrees with a simple search, and finds
 //! wrong replies.
 
-mod support;
-
 use proptest::prelude::*;
 use seawall_checker::{
     Call, Condition, History, Model, Moment, Need, Operation, Outcome, Reply, StringKey, Verdict,
     linearizability,
 };
 use std::time::Duration;
-use support::{Calls, Dice, Shape, execution, with_outcome};
+
+use crate::support::{Calls, Dice, Shape, execution, with_outcome};
 
 fn verdict(history: &History) -> Verdict {
     linearizability::check(history, &StringKey, linearizability::STEPS_MAX)

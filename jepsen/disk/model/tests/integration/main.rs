@@ -1,0 +1,3 @@
+//! Tests of the model of a disk.
+
+mod power;

@@ -1,0 +1,3 @@
+//! Tests of the file system.
+
+mod mounted;

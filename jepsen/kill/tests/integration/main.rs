@@ -1,0 +1,3 @@
+//! Tests of the program `seawall-kill`.
+
+mod released;

@@ -1,0 +1,16 @@
+//! Tests of the simulated world and of the scenarios that run in it.
+
+mod clocks;
+mod common;
+mod determinism;
+mod disk;
+mod durability;
+mod failover;
+mod names;
+mod network;
+mod nodes;
+mod programs;
+mod released;
+mod scenarios;
+mod traps;
+mod written;
