@@ -1,41 +1,63 @@
-//! Runs every scenario with a few seeds, as many as a normal `cargo test` can afford. `ci/sweep` shows that
-//! injected bugs are found.
+//! One test for each scenario: it passes with one seed, and that seed repeats its run. `ci/sweep` plays more
+//! seeds, and shows that injected bugs are found.
 
-use seawall_sim::scenario::{ALL, Judgement, Report, Scenario, Settings};
+use seawall_sim::nemesis::Fault;
+use seawall_sim::scenario::{self, Judgement, Report, Settings};
 
-const SEEDS: std::ops::Range<u64> = 0..3;
-/// Seeds for the scenarios with the `Nemesis`, which has many kinds of faults.
-const SEEDS_OF_THE_NEMESIS: std::ops::Range<u64> = 0..8;
+/// A seed that is not among the fixed ones of `ci/sweep`.
+const SEED: u64 = 4711;
+/// Every fault of the `Nemesis` must occur within these seeds.
+const NEMESIS_SEEDS: std::ops::Range<u64> = 0..8;
 
-fn run(scenario: &Scenario, seed: u64) -> Report {
+fn run(name: &str, seed: u64) -> Report {
+    let scenario = scenario::find(name).unwrap_or_else(|| panic!("there is no scenario '{name}'"));
     (scenario.run)(Settings { seed, plant: None })
 }
 
-#[test]
-fn every_scenario_passes() {
-    for scenario in ALL {
-        for seed in SEEDS {
-            let report = run(scenario, seed);
-            assert_eq!(report.judgement, Judgement::Passed, "{report}");
-        }
-    }
+fn passes_and_repeats(name: &str) {
+    let first = run(name, SEED);
+    assert_eq!(first.judgement, Judgement::Passed, "{first}");
+    let second = run(name, SEED);
+    assert_eq!((first.trace_hash, first.trace_entries), (second.trace_hash, second.trace_entries), "{first}");
+    assert_eq!(first.history, second.history, "{first}");
 }
 
-#[test]
-fn a_seed_repeats_its_run() {
-    for scenario in ALL {
-        let (one, other) = (run(scenario, 4711), run(scenario, 4711));
-        assert_eq!((one.trace_hash, one.trace_entries), (other.trace_hash, other.trace_entries), "{one}");
-        assert_eq!(one.history, other.history, "{one}");
-    }
+/// Declares a test for each scenario, under the scenario's name. It does not compile if one is missing.
+macro_rules! scenario_tests {
+    ($($name:ident)*) => {
+        const _: () = assert!(
+            [$(stringify!($name)),*].len() == scenario::ALL.len(),
+            "each scenario of `scenario::ALL` must be named in `scenario_tests!`"
+        );
+        $(
+            #[test]
+            fn $name() {
+                passes_and_repeats(&stringify!($name).replace('_', "-"));
+            }
+        )*
+    };
+}
+
+scenario_tests! {
+    single_node data_types consumer_groups
+    durability_none durability_rdb durability_save_points durability_always durability_everysec durability_no
+    durability_both durability_no_sync_on_rewrite durability_switched durability_flush
+    replication_loading replication_plain replication_async replication_wait replication_persistent
+    replication_dumps replication_failover replication_stop replication_chain replication_min_replicas
+    sentinel_failover sentinel_incidents sentinel_changes sentinel_groups
+    cluster_failover cluster_failures cluster_handovers cluster_moves cluster_membership
+    access_rules tls_streams lanes
 }
 
 #[test]
 fn every_fault_of_the_nemesis_is_met() {
-    let reports: Vec<Report> = SEEDS_OF_THE_NEMESIS.map(|seed| run(&ALL[0], seed)).collect();
-    for fault in seawall_sim::nemesis::Fault::ALL {
-        let name = format!("fault {fault:?}").to_lowercase();
-        let met: u64 = reports.iter().filter_map(|report| report.coverage.get(&name)).sum();
-        assert!(met > 0, "no run met '{name}'");
+    let mut unmet: Vec<String> = Fault::ALL.map(|fault| format!("fault {fault:?}").to_lowercase()).into();
+    for seed in NEMESIS_SEEDS {
+        let coverage = run("single-node", seed).coverage;
+        unmet.retain(|name| coverage.get(name).is_none_or(|count| *count == 0));
+        if unmet.is_empty() {
+            return;
+        }
     }
+    panic!("no run met {unmet:?}");
 }
