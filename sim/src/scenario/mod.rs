@@ -135,12 +135,17 @@ pub fn find(name: &str) -> Option<&'static Scenario> {
 }
 
 impl Report {
-    /// The command line that repeats this run.
+    /// The command line that repeats this run. It names this build's cargo profile, since a seed is valid for
+    /// one profile only.
     pub fn replay(&self) -> String {
         let Settings { seed, plant } = self.settings;
         let bug = plant.map(|bug| format!(" --bug {}", bug.name())).unwrap_or_default();
         let name = self.scenario;
-        format!("cargo run --release -p seawall-sim -- run --scenario {name} --seed {seed}{bug}")
+        let profile = match env!("SEAWALL_SIM_PROFILE") {
+            "release" => "--release".to_owned(),
+            other => format!("--profile {other}"),
+        };
+        format!("cargo run {profile} -p seawall-sim -- run --scenario {name} --seed {seed}{bug}")
     }
 }
 
