@@ -49,7 +49,7 @@ enum Task {
     /// Run a scenario that can also be run against real servers (see ci/jepsen)
     #[command(args_override_self = true, after_help = recipes::list())]
     Play(Play),
-    /// List scenarios and injected bugs
+    /// List the scenarios with what they check, and the injected bugs with the scenarios that find them
     List,
 }
 
@@ -152,11 +152,14 @@ fn find_bug(name: &Option<String>) -> Result<Option<Bug>, String> {
     name.as_ref().map(find).transpose()
 }
 
+/// Prints one line for each scenario and bug. Scripts read the headings, and the first word of each line.
 fn list() -> Result<ExitCode, String> {
     print_line!("Scenarios:");
-    scenario::ALL.iter().for_each(|scenario| print_line!("  {:20} {}", scenario.name, scenario.about));
+    scenario::ALL.iter().for_each(|scenario| print_line!("  {:29} {}", scenario.name, scenario.about));
     print_line!("Injected bugs:");
-    Bug::ALL.iter().for_each(|bug| print_line!("  {}", bug.name()));
+    Bug::ALL
+        .iter()
+        .for_each(|bug| print_line!("  {:29} {} Found by {}.", bug.name(), bug.about(), bug.scenario()));
     Ok(ExitCode::SUCCESS)
 }
 

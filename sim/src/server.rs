@@ -18,7 +18,7 @@ pub fn start(bug: Option<Bug>, config: Config) -> std::io::Result<Node<SimRuntim
     start_with_file(bug, config, "")
 }
 
-/// Does the same for a node that has a configuration file with this path. It may be a sentinel.
+/// Starts a node that has a configuration file with this path. It may be a sentinel.
 pub fn start_with_file(
     bug: Option<Bug>,
     mut config: Config,
@@ -28,24 +28,25 @@ pub fn start_with_file(
     if let Some(bug) = bug {
         bug.configure(&mut config);
     }
-    let mut faults = bug.map_or(Faults { simulated_scripts: true, ..Faults::default() }, Bug::faults);
-    draw_io_threads(&mut config, &mut faults);
+    let mut switches = bug.map_or(Faults { simulated_scripts: true, ..Faults::default() }, Bug::faults);
+    draw_io_threads(&mut config, &mut switches);
     let options = NodeOptions {
         table: if config.sentinel.is_some() { commands::sentinel::table() } else { bugs::table(bug) },
         config,
         host: Box::new(|_, _| Ok(())),
         identity: Identity { config_file: config_file.to_owned(), ..Identity::default() },
-        faults,
+        faults: switches,
     };
     Node::start(options)
 }
 
-/// Unless `io-threads` is set, the seed gives all nodes of a run the same number of I/O threads, from none to
-/// three.
-fn draw_io_threads(config: &mut Config, faults: &mut Faults) {
+/// Unless `io-threads` is set, the seed gives all nodes of a run the same number of I/O threads, from
+/// none to three.
+fn draw_io_threads(config: &mut Config, switches: &mut Faults) {
     let mut random = World::current().on_env(|env| env.seeds.stream("threads", 0));
-    faults.lanes.small_bursts_max = random.pick(&[None, None, Some(1), Some(2)]);
-    (faults.lanes.moves_by_chance, config.io_threads_always_active) = (true, true);
+    switches.lanes.small_bursts_max = random.pick(&[None, None, Some(1), Some(2)]);
+    switches.lanes.moves_by_chance = true;
+    config.io_threads_always_active = true;
     if !config.has_line("io-threads") {
         config.io_threads = 1 + random.below(4) as usize;
     }

@@ -26,7 +26,9 @@ const NAME: &str = "consumer-groups";
 /// The scenario `consumer-groups`.
 pub(super) const SCENARIO: Scenario = Scenario {
     name: NAME,
-    about: "Producers and consumers of one stream, with network faults and pauses. No entry is lost or delivered twice.",
+    about: "Eight producers and consumers of one stream, with network faults and pauses. No acknowledged \
+        entry is lost. The group gets each entry once as new, and it is pending until it is \
+        acknowledged.",
     run,
 };
 

@@ -23,7 +23,8 @@ const NAME: &str = "data-types";
 /// The scenario `data-types`.
 pub(super) const SCENARIO: Scenario = Scenario {
     name: NAME,
-    about: "Lists, sets, hashes, transactions, scripts and blocking commands, with the faults of single-node. Each group of keys is linearizable.",
+    about: "Six clients with lists, sets, hashes, sorted sets, blocking commands, transactions and \
+        scripts, and the faults of single-node. Each group of keys is linearizable.",
     run,
 };
 

@@ -19,7 +19,9 @@ use crate::simulation::Simulation;
 /// The scenario `lanes`.
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "lanes",
-    about: "Pipelines, messages, blocked, slow and killed clients, while connections move between I/O threads.",
+    about: "Pipelines, subscribers, and blocked, slow and killed clients, while connections move between \
+        I/O threads. Each request runs once, replies and messages keep their order, and nothing runs \
+        for a killed client.",
     run: |settings| harness::run("lanes", settings, simulate, judge),
 };
 

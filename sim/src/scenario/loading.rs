@@ -20,7 +20,8 @@ use crate::simulation::Simulation;
 /// The scenario `replication-loading`.
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "replication-loading",
-    about: "Transactions on a replica that loads a snapshot. They see all of it or nothing.",
+    about: "Transactions that were queued before a replica loads a snapshot over a slow link, and run \
+        meanwhile. They see all of the new data, none of it, or get an error.",
     run: |settings| harness::run("replication-loading", settings, simulate, judge),
 };
 

@@ -23,7 +23,8 @@ const NAME: &str = "single-node";
 /// The scenario `single-node`.
 pub(super) const SCENARIO: Scenario = Scenario {
     name: NAME,
-    about: "One node without persistence, with network faults, pauses and crashes. Each key is linearizable.",
+    about: "One node without persistence, and twelve clients with pipelines on registers and counters. \
+        Network faults, pauses and crashes. Each key is linearizable; a crash wipes all keys.",
     run,
 };
 

@@ -19,7 +19,9 @@ use worker::Worker;
 /// The scenario `access-rules`.
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "access-rules",
-    about: "Users and their permissions change while clients of all kinds work and a replica follows.",
+    about: "ACL SETUSER, DELUSER and LOAD, while clients log in, read, write, run scripts and \
+        transactions, block and subscribe. Each outcome fits rules that were in force during its \
+        request. A replica has the same data.",
     run: |settings| harness::run("access-rules", settings, simulate, few_nodes::judge),
 };
 

@@ -19,31 +19,37 @@ const DURABLE: &str = "appendonly yes\ncluster-allow-replica-migration no";
 
 pub(super) const FAILOVER: Scenario = Scenario {
     name: "cluster-failover",
-    about: "A cluster under partitions, pauses, kills, power loss and faults of disks.",
+    about: "A cluster under two faults at a time: partitions, bad links, pauses, kills, power loss (also \
+        within a save of nodes.conf), slow and full disks, wrong clocks. Only writes during the faults \
+        may be lost.",
     run: |settings| harness::run("cluster-failover", settings, failover, judge),
 };
 
 pub(super) const FAILURES: Scenario = Scenario {
     name: "cluster-failures",
-    about: "A known kind of failure of a cluster's primary, with limits on loss and downtime.",
+    about: "One of ten known failures of a cluster's primary. It is replaced within 1.25 node timeouts and \
+        3 s. Only the writes of its last 50 ms may be lost, and 0.7 s more if it is cut off.",
     run: |settings| harness::run("cluster-failures", settings, failures, judge),
 };
 
 pub(super) const HANDOVERS: Scenario = Scenario {
     name: "cluster-handovers",
-    about: "CLUSTER FAILOVER in its three forms, also at several nodes at once.",
+    about: "CLUSTER FAILOVER at several nodes at once, and FORCE and TAKEOVER across a partition. Without \
+        these two, no acknowledged write is lost.",
     run: |settings| harness::run("cluster-handovers", settings, handovers, judge),
 };
 
 pub(super) const MOVES: Scenario = Scenario {
     name: "cluster-moves",
-    about: "Slots are moved under load, while nodes crash and hand their roles over.",
+    about: "Slots are moved under load, while either end crashes, hands its role over, or loses its \
+        connections. No acknowledged write is lost.",
     run: |settings| harness::run("cluster-moves", settings, moves, judge),
 };
 
 pub(super) const MEMBERSHIP: Scenario = Scenario {
     name: "cluster-membership",
-    about: "Nodes of a cluster join, leave, and change their addresses and shards.",
+    about: "Nodes of a cluster are forgotten, join, swap addresses and change shards, and a slot is taken \
+        by force. Only writes to that slot, or of a killed primary's last 50 ms, may be lost.",
     run: |settings| harness::run("cluster-membership", settings, membership, judge),
 };
 

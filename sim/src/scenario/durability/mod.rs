@@ -48,26 +48,36 @@ scenarios! {
     /// Without persistence. No data are there after a crash.
     NONE, WITHOUT: "One node without persistence that is killed or loses power. It restarts empty.";
     /// With snapshots that a client requests.
-    RDB, SNAPSHOTS: "One node with snapshots by SAVE and BGSAVE, with disk faults and crashes. It restarts with a complete snapshot.";
+    RDB, SNAPSHOTS:
+        "One node with snapshots by SAVE and BGSAVE, with disk faults and crashes. It restarts with one \
+        complete snapshot, and keeps TTLs.";
     /// With snapshots that the node saves by itself.
     SAVE_POINTS, SELF_SAVING:
-        "One node with snapshots by save points, with disk faults and crashes. It restarts with a complete snapshot.";
+        "One node with snapshots by save points, with disk faults and crashes. It restarts with one \
+        complete snapshot, and keeps TTLs.";
     /// With the AOF and `appendfsync always`.
     ALWAYS, LOG_ALWAYS:
-        "One node with appendfsync always, with disk faults and crashes. No acknowledged write is lost.";
+        "One node with appendfsync always and BGREWRITEAOF, with disk faults and crashes. No acknowledged \
+        write is lost, and transactions are complete.";
     /// With the AOF and `appendfsync everysec`.
     EVERY_SECOND, LOG_EVERY_SECOND:
-        "One node with appendfsync everysec, with disk faults and crashes. At most two seconds of writes are lost.";
+        "One node with appendfsync everysec, with disk faults and crashes. At most the last two seconds of \
+        writes are lost. Time in which the disk blocked or failed does not count.";
     /// With the AOF and `appendfsync no`.
-    UNSYNCED, LOG_UNSYNCED: "One node with appendfsync no, with disk faults and crashes. It restarts with an earlier state.";
+    UNSYNCED, LOG_UNSYNCED:
+        "One node with appendfsync no, with disk faults and crashes. It restarts with an earlier state.";
     /// With the AOF and snapshots.
-    BOTH, BOTH: "One node with appendfsync always and save points, with disk faults and crashes. No acknowledged write is lost.";
+    BOTH, BOTH:
+        "One node with appendfsync always, save points, SAVE, BGSAVE and BGREWRITEAOF, with disk faults \
+        and crashes. No acknowledged write is lost.";
     /// With the AOF and `no-appendfsync-on-rewrite`.
     REWRITE_UNSYNCED, REWRITE_UNSYNCED:
-        "One node with no-appendfsync-on-rewrite, with disk faults and crashes. Writes before the first rewrite are kept.";
+        "One node with appendfsync always and no-appendfsync-on-rewrite, with disk faults and crashes. \
+        Writes before the first rewrite since the start are kept.";
     /// With an AOF that is turned off and on.
     SWITCHED, SWITCHED:
-        "One node whose AOF is turned off and on, with disk faults and crashes. Writes while it was on are kept.";
+        "One node with appendfsync always whose AOF is turned off and on, with disk faults and crashes. \
+        Writes while it was on are kept.";
 }
 
 const CLIENTS: u8 = 5;

@@ -52,23 +52,41 @@ macro_rules! scenarios {
 
 scenarios! {
     /// One primary all the time, and replicas that come and go.
-    PLAIN: "One primary, and replicas that come and go. A replica always has a state that its primary had.";
+    PLAIN:
+        "One primary that stays, and two to four replicas that are cut off, reset, paused and killed. \
+        Clients use WAIT. No acknowledged write is lost.";
     /// Failovers by any rule.
-    ASYNC: "Failovers by different rules. Counts the acknowledged writes that asynchronous replication loses.";
+    ASYNC:
+        "Failovers to the replica with the highest offset, to a random one, or to the first that answers. \
+        Nothing is on disk. What must survive does, and the loss is measured.";
     /// Failovers to the furthest replica, with clients that use WAIT.
-    WAIT: "Failovers to the replica with the highest offset, and clients that use WAIT. Checks which writes survive.";
+    WAIT:
+        "Failovers to the replica with the highest offset, and clients that use WAIT. What WAIT guarantees \
+        survives.";
     /// The AOF on all nodes, with power losses, and clients that use WAITAOF.
-    PERSISTENT: "The AOF on all nodes, clients that use WAITAOF, power losses and failovers.";
+    PERSISTENT:
+        "The AOF on all nodes, clients that use WAITAOF, power losses and failovers. What WAITAOF \
+        guarantees survives.";
     /// Nodes that come back with an older snapshot.
-    DUMPS: "Nodes that restart with an older RDB file. Partial resyncs after restarts.";
+    DUMPS:
+        "Nodes that restart with an older RDB file, and partial resyncs after restarts. What WAIT \
+        guarantees survives.";
     /// The command FAILOVER.
-    FAILOVER: "The command FAILOVER with all its options. If it reports success, no acknowledged write is lost.";
+    FAILOVER:
+        "FAILOVER in all its forms, at any moment, with faults while it runs. No acknowledged write is \
+        lost by one without FORCE.";
     /// Orderly stops by SIGTERM and SHUTDOWN.
-    STOP: "Orderly stops by SIGTERM and SHUTDOWN, then a restart or a promotion. No acknowledged write is lost.";
+    STOP:
+        "SIGTERM and SHUTDOWN in all their forms, of any node, then a restart or a promotion. No \
+        acknowledged write is lost. A stop within shutdown-timeout leaves no replica behind.";
     /// Replicas of replicas.
-    CHAIN: "Replicas of replicas, and failovers among them.";
+    CHAIN:
+        "Replicas of replicas, and failovers among them. They know their primaries by host name, and some \
+        lookups fail. What must survive does, and the loss is measured.";
     /// A bound on lost writes by `min-replicas-to-write` (promise P5 in docs/promises.md).
-    BOUNDED: "Failovers with min-replicas-to-write. Measures for how long before a failover writes are lost.";
+    BOUNDED:
+        "Failovers with a min-replicas-to-write that counts all replicas. The age of lost writes is \
+        bounded.";
 }
 
 const WRITERS: u8 = 4;

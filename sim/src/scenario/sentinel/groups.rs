@@ -26,7 +26,8 @@ use crate::simulation::Simulation;
 /// Several groups.
 pub(crate) const SCENARIO: Scenario = Scenario {
     name: "sentinel-groups",
-    about: "A machine with many primaries dies.",
+    about: "A machine with 20 primaries dies. Each group has a primary again in time, and keeps its own \
+        data.",
     run: |settings| harness::run("sentinel-groups", settings, simulate, judge),
 };
 

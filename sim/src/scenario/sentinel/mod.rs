@@ -42,21 +42,26 @@ use circumstance::Circumstance;
 /// Failovers by sentinels.
 pub(super) const FAILOVER: Scenario = Scenario {
     name: "sentinel-failover",
-    about: "Sentinels replace primaries that fail, and clients find the new ones through them.",
+    about: "Three or four servers with an AOF, and three or five sentinels. All meet kills, power loss, \
+        pauses, partitions, clock steps and slow disks. The invariants of sentinels hold, and no write \
+        is lost that had to survive.",
     run: |settings| harness::run("sentinel-failover", settings, simulate, judge),
 };
 
 /// Incidents that are known from Redis's and Valkey's sentinels.
 pub(super) const INCIDENTS: Scenario = Scenario {
     name: "sentinel-incidents",
-    about: "Incidents happen that have made the sentinels of Redis do the wrong thing, or nothing.",
+    about: "Incidents that are known from the sentinels of Redis and Valkey, such as a leader that dies \
+        after its election. The checks are those of sentinel-failover.",
     run: |settings| harness::run("sentinel-incidents", settings, simulate_incidents, judge),
 };
 
 /// Changes around the sentinels.
 pub(super) const CHANGES: Scenario = Scenario {
     name: "sentinel-changes",
-    about: "Names, files, messages and sentinels change, and the primary fails.",
+    about: "One change, and a failure of the primary: late hello messages, RESET, names that vanish, slow \
+        lookups, copied or new files, a primary that restarts without its data. The checks are those \
+        of sentinel-failover. Without a failure nothing happens.",
     run: |settings| harness::run("sentinel-changes", settings, simulate_changes, judge),
 };
 

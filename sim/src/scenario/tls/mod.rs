@@ -23,7 +23,9 @@ use proxy::{Cut, Harm, Proxy};
 /// The scenario `tls-streams`.
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "tls-streams",
-    about: "MIGRATE and replication over TLS. Handshakes are delayed, stalled or ended at every byte.",
+    about: "MIGRATE over TLS through a proxy that delays, stalls or ends each connection at another byte, \
+        and a replica behind a bad link. A key arrives whole or not at all, and does arrive after a \
+        delay. The replica has the same data.",
     run: |settings| harness::run("tls-streams", settings, simulate, few_nodes::judge),
 };
 

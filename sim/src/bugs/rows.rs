@@ -1,0 +1,209 @@
+//! The injected bugs, one row each:
+//!
+//! ```text
+//! /// What it does, in one line. `seawall-sim list` prints it.
+//! Variant("name", "the scenario that finds it", ["part of the failure message that it causes", ...])
+//!     => how it is injected;
+//! ```
+
+use super::Injection::{Disk, Handlers, Setting, Switch, WithoutFlags};
+use super::{Row, data, gates, log, strings};
+
+macro_rules! bugs {
+    ($(
+        #[doc = $about:literal]
+        $variant:ident($name:literal, $scenario:literal, [$($symptom:literal),+]) => $injection:expr;
+    )*) => {
+        /// A bug that can be injected into a node.
+        #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+        pub enum Bug {
+            $(#[doc = $about] $variant,)*
+        }
+
+        impl Bug {
+            /// All injected bugs.
+            pub const ALL: [Bug; ROWS.len()] = [$(Bug::$variant),*];
+        }
+
+        /// The rows, in the order of the variants of [`Bug`].
+        pub(super) const ROWS: &[Row] = &[$(Row {
+            name: $name,
+            about: $about.trim_ascii(),
+            scenario: $scenario,
+            symptoms: &[$($symptom),+],
+            injection: $injection,
+        }),*];
+    };
+}
+
+bugs! {
+    /// SET replies before it is applied.
+    ReplyBeforeWrite("reply-before-write", "single-node", ["Not linearizable"])
+        => Handlers(strings::REPLY_BEFORE_WRITE);
+    /// Now and then INCR returns the new value and does not store it.
+    LostIncrement("lost-increment", "single-node", ["Not linearizable"])
+        => Handlers(strings::LOST_INCREMENT);
+    /// For a while after an overwrite, GET may return the old value.
+    StaleRead("stale-read", "single-node", ["Not linearizable"])
+        => Handlers(strings::STALE_READ);
+    /// Now and then LPOP returns an element and does not remove it.
+    DoublePop("double-pop", "data-types", ["Not linearizable"])
+        => Handlers(data::DOUBLE_POP);
+    /// Now and then SADD reports a new member and does not store it.
+    ForgottenMember("forgotten-member", "data-types", ["Not linearizable"])
+        => Handlers(data::FORGOTTEN_MEMBER);
+    /// Now and then a command of a transaction or script gets a reply, but is not applied.
+    HalfTransaction("half-transaction", "data-types", ["Not linearizable"])
+        => Handlers(data::HALF_TRANSACTION);
+    /// Now and then a stream entry vanishes as soon as its ID was returned.
+    LostEntry("lost-entry", "consumer-groups", ["lost"])
+        => Handlers(data::LOST_ENTRY);
+    /// The directory is not synced after a rename.
+    SkippedDirectorySync("skipped-directory-sync", "durability-rdb", ["lost"])
+        => Disk(|lies| lies.directory_sync_skipped = true);
+    /// A snapshot is renamed before it is synced.
+    RenameBeforeSync("rename-before-sync", "durability-rdb", ["has ended"])
+        => Disk(|lies| lies.sync_reported_early = Some("temp"));
+    /// A failed sync counts as successful.
+    IgnoredSyncError("ignored-sync-error", "durability-rdb", ["lost"])
+        => Disk(|lies| lies.sync_errors_hidden = true);
+    /// With `appendfsync always`, replies do not wait for the sync of the AOF.
+    ReplyBeforeSync("reply-before-sync", "durability-always", ["lost"])
+        => Disk(|lies| lies.sync_reported_early = Some(".incr"));
+    /// The AOF has transactions without MULTI and EXEC.
+    UnwrappedTransaction("unwrapped-transaction", "durability-everysec", ["has ended", "half a transaction"])
+        => Disk(|lies| lies.forgery = Some(log::unwrap));
+    /// What follows an incomplete command in the AOF is loaded, and nothing is cut off.
+    LoadPastTorn("load-past-torn", "durability-everysec", ["half a transaction", "what cannot be there"])
+        => Switch(|s| s.load_past_torn = true);
+    /// A snapshot contains no TTLs.
+    ForgottenExpiry("forgotten-expiry", "durability-rdb", ["an expiry"])
+        => Switch(|s| s.forget_expiry = true);
+    /// WAIT counts replicas that have not confirmed the write.
+    AcknowledgedEarly("acknowledged-early", "replication-wait", ["WAIT counts"])
+        => Switch(|s| s.replication.wait_early = true);
+    /// A promoted replica keeps its primary's replication ID.
+    KeptName("kept-name", "replication-async", ["both write stream"])
+        => Switch(|s| s.replication.keeps_old_id = true);
+    /// A partial resync leaves out a byte.
+    SkippedByte("skipped-byte", "replication-plain", ["cannot follow the stream", "again and again"])
+        => Switch(|s| s.replication.skips_byte = true);
+    /// A replica applies the stream before it has the whole snapshot.
+    EarlyStream("early-stream", "replication-plain", ["holds other data"])
+        => Switch(|s| s.replication.applies_early = true);
+    /// A replica evicts keys.
+    EvictingReplica("evicting-replica", "replication-plain", ["holds other data"])
+        => Switch(|s| s.replication.evicts_as_replica = true);
+    /// A replica deletes expired keys by its own clock.
+    ExpiringReplica("expiring-replica", "replication-plain", ["holds other data"])
+        => Switch(|s| s.replication.expires_as_replica = true);
+    /// After a partial resync a replica has forgotten which database is selected.
+    ForgottenSelect("forgotten-select", "replication-plain", ["holds other data"])
+        => Switch(|s| s.replication.forgets_select = true);
+    /// The second replication ID is valid for one byte too many.
+    SecondOffset("second-offset", "replication-async", ["is said to reach"])
+        => Switch(|s| s.replication.second_offset_off_by_one = true);
+    /// Scripts run while writes are paused.
+    PassedPause("passed-pause", "replication-stop", ["lost"])
+        => WithoutFlags(gates::PASSED_PAUSE);
+    /// An orderly stop does not wait for replicas.
+    HastyStop("hasty-stop", "replication-stop", ["lacks what it had"])
+        => Setting(|config| config.shutdown_timeout_seconds = 0);
+    /// A script that has written is aborted when there are too few replicas.
+    CutScript("cut-script", "replication-min-replicas", ["half a transaction", "which was refused"])
+        => Handlers(gates::CUT_SCRIPT);
+    /// EXEC runs queued commands while the data set is loaded.
+    ExecWhileLoading("exec-while-loading", "replication-loading", ["half a transaction"])
+        => WithoutFlags(gates::EXEC_WHILE_LOADING);
+    /// FLUSHALL replies before the RDB file is empty.
+    LateFlush("late-flush", "durability-flush", ["flushed keys are back"])
+        => Handlers(gates::LATE_FLUSH);
+    /// A replica that has restarted, and has no link yet, counts as one that has just lost it.
+    TrustedRestart("trusted-restart", "sentinel-failover", ["is promoted with"])
+        => Switch(|s| s.sentinel.trusts_restarted = true);
+    /// Replication IDs are not compared when a replica is chosen.
+    IgnoredStreams("ignored-streams", "sentinel-failover", ["is promoted with"])
+        => Switch(|s| s.sentinel.ignores_streams = true);
+    /// A sentinel does not notice that a server refuses its order.
+    UnreadReplies("unread-replies", "sentinel-failover", ["has named a writable primary"])
+        => Switch(|s| s.sentinel.ignores_replies = true);
+    /// A vote is sent before it is on disk.
+    VoteBeforeSave("vote-before-save", "sentinel-failover", ["has voted in epoch"])
+        => Switch(|s| s.sentinel.votes_before_save = true);
+    /// Addresses are compared as text.
+    AddressesAsText("addresses-as-text", "sentinel-failover",
+        ["no convergence after the last fault", "does not name node"])
+        => Switch(|s| s.sentinel.compares_text = true);
+    /// All sentinels start their elections at the same moment.
+    SentinelsInStep("sentinels-in-step", "sentinel-failover", ["has named a writable primary"])
+        => Switch(|s| s.sentinel.acts_in_step = true);
+    /// A sentinel adopts what sentinels of another deployment say.
+    ForeignHello("foreign-hello", "sentinel-failover", ["names a server of another deployment"])
+        => Switch(|s| s.sentinel.trusts_any_hello = true);
+    /// Votes of a later epoch count for an earlier failover.
+    LaterVotes("later-votes", "sentinel-groups", ["both lead", "are both promoted", "are both the primary"])
+        => Switch(|s| s.sentinel.takes_later_votes = true);
+    /// A sentinel that has not heard of a promotion demotes the new primary at once.
+    HastyDemotion("hasty-demotion", "sentinel-changes", ["has not failed, and is a replica again"])
+        => Switch(|s| s.sentinel.demotes_at_once = true);
+    /// A primary of a cluster serves without a lease.
+    NoLease("no-lease", "cluster-failures", ["after its lease", "both accept writes"])
+        => Switch(|s| s.cluster.ignores_lease = true);
+    /// A vote is sent before it is in nodes.conf.
+    UnsavedVote("unsaved-vote", "cluster-failures", ["has voted in epoch"])
+        => Switch(|s| s.cluster.votes_before_save = true);
+    /// Replicas vote too.
+    AllNodesVote("all-nodes-vote", "cluster-failures", ["has voted in epoch"])
+        => Switch(|s| s.cluster.all_nodes_vote = true);
+    /// A primary that has restarted without its data keeps its role.
+    EmptyPrimary("empty-primary", "cluster-failures", ["lost"])
+        => Setting(|config| config.replica_accept_empty_primary = true);
+    /// A voter forgets in which epoch it has voted.
+    DoubleVote("double-vote", "cluster-handovers", ["has voted in epoch"])
+        => Switch(|s| s.cluster.votes_twice = true);
+    /// A primary accepts writes during CLUSTER FAILOVER.
+    UnpausedHandover("unpaused-handover", "cluster-handovers", ["lost"])
+        => Switch(|s| s.cluster.writes_in_handover = true);
+    /// Writes to a key that MIGRATE is sending go unnoticed.
+    UnlockedMigration("unlocked-migration", "cluster-moves", ["lost"])
+        => Switch(|s| s.cluster.migrates_unlocked = true);
+    /// Replicas are not told which slots are being moved.
+    HiddenOpenSlots("hidden-open-slots", "cluster-moves", ["lost"])
+        => Switch(|s| s.cluster.hides_open_slots = true);
+    /// The keys of a lost slot stay on the replicas.
+    UnreplicatedDrop("unreplicated-drop", "cluster-membership", ["holds other data"])
+        => Switch(|s| s.cluster.drops_keys_alone = true);
+    /// EXEC does not check the permissions of queued requests again.
+    TrustedQueue("trusted-queue", "access-rules", ["was allowed, and"])
+        => Switch(|s| s.access.trusts_queued = true);
+    /// A blocked client is served although its user has lost the permission.
+    TrustedWaiter("trusted-waiter", "access-rules", ["was allowed, and"])
+        => Switch(|s| s.access.trusts_blocked = true);
+    /// A subscriber stays although its user has lost the channel.
+    KeptSubscriber("kept-subscriber", "access-rules", ["was allowed, and"])
+        => Switch(|s| s.access.keeps_subscribers = true);
+    /// Requests that an I/O thread has read still run after their client was killed.
+    KillOvertaken("kill-overtaken", "lanes", ["after it was killed"])
+        => Switch(|s| s.lanes.serves_killed = true);
+    /// A reply by way of an I/O thread overtakes a message for the same client.
+    TwoQueues("two-queues", "lanes", ["has overtaken"])
+        => Switch(|s| s.lanes.replies_overtake = true);
+    /// An I/O thread returns a connection whose requests are still under way.
+    EarlyMove("early-move", "lanes", ["lost"])
+        => Switch(|s| s.lanes.returns_early = true);
+    /// What a socket has not taken is lost when its connection leaves an I/O thread.
+    DroppedRest("dropped-rest", "lanes", ["lost"])
+        => Switch(|s| s.lanes.drops_unsent = true);
+    /// Replies by way of an I/O thread do not wait for the AOF.
+    GateSkipped("gate-skipped", "durability-always", ["lost"])
+        => Switch(|s| s.lanes.skips_gate = true);
+    /// Requests are lost when their I/O thread has as many under way as it may.
+    FullRing("full-ring", "lanes", ["lost"])
+        => Switch(|s| s.lanes.drops_when_full = true);
+    /// A new client gets the handle of a killed one whose connection an I/O thread still has.
+    EarlyReuse("early-reuse", "lanes", ["after it was killed"])
+        => Switch(|s| s.lanes.ends_early = true);
+    /// A shutdown does not wait for what I/O threads have to send to replicas.
+    ForgottenRelay("forgotten-relay", "lanes", ["lost"])
+        => Switch(|s| s.lanes.forgets_relays = true);
+}
