@@ -19,7 +19,7 @@ use crate::client::Client;
 use crate::coverage::Counter;
 use crate::disk::{Effect, Operation, Strike, Trap, When};
 use crate::environment::{NodeId, Status};
-use crate::operator;
+use crate::node_files;
 use crate::random::Random;
 use crate::runtime::SimRuntime;
 use crate::server::Process;
@@ -204,7 +204,7 @@ impl CrashInjector {
             };
             let operation = format!("{:?}", strike.operation).to_lowercase();
             self.simulation
-                .count(&format!("{during}{what} at {operation} of {}", operator::kind(&strike.path)));
+                .count(&format!("{during}{what} at {operation} of {}", node_files::kind(&strike.path)));
         }
     }
 
@@ -384,10 +384,10 @@ impl CrashInjector {
     /// Flips a bit of a file and restarts the node. The node has to refuse the file, or the damage must not
     /// matter. If the file is refused, the operator restores it from a copy.
     async fn revive_rotten(&mut self) {
-        let files = operator::files(&self.simulation, self.node);
+        let files = node_files::files(&self.simulation, self.node);
         let guarded = |path: PathBuf| {
             let content = self.simulation.read_file(self.node, &path).ok()?;
-            let positions = operator::guarded(&path, &content);
+            let positions = node_files::guarded(&path, &content);
             (!positions.is_empty()).then_some((path, content, positions))
         };
         let mut files: Vec<_> = files.into_iter().filter_map(guarded).collect();
@@ -401,7 +401,7 @@ impl CrashInjector {
         let _ = self.simulation.rot_at(self.node, &path, position);
         self.simulation.restart(self.node);
         self.sleep(1000, 2000).await;
-        let what = operator::kind(&path.to_string_lossy());
+        let what = node_files::kind(&path.to_string_lossy());
         if self.is_up() {
             self.count_fault(&format!("{what} did not matter"));
             return;

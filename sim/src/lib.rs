@@ -11,7 +11,7 @@
 //! - `world`: ties these parts together
 //! - `runtime`: what a node sees; `host`: the executor below the world
 //! - `simulation`: what a scenario sees
-//! - `client`, `workload`, `nemesis`, `crashes`, `bugs`: building blocks of scenarios
+//! - `client`, `workload`, `nemesis`, `node_files`, `crashes`, `bugs`: building blocks of scenarios
 //! - `deployment`, `sentinels`, `invariant`, `failover`, `faults`: building blocks of scenarios with several nodes
 //! - `scenario`: the scenarios themselves
 //!
@@ -51,7 +51,7 @@ pub mod invariant;
 pub mod nemesis;
 pub mod network;
 #[cfg(madsim)]
-pub mod operator;
+pub mod node_files;
 pub mod options;
 pub mod programs;
 pub mod queue;
@@ -78,7 +78,7 @@ pub use environment::{NodeId, Status};
 pub use options::{DiskSettings, Lies, LinkSettings, LookupSettings, NetworkOptions, Options};
 #[cfg(madsim)]
 #[allow(deprecated, reason = "programs of earlier versions use them")]
-pub use released::{ground, havoc, plants, wrecker};
+pub use released::{ground, havoc, operator, plants, wrecker};
 pub use runtime::SimRuntime;
 pub use seawall_random::{self as random, Random};
 #[cfg(madsim)]

@@ -12,6 +12,12 @@ pub mod plants {
     pub use crate::bugs::{Bug as Plant, table};
 }
 
+/// A node's files, seen from outside.
+#[deprecated(note = "use `node_files`")]
+pub mod operator {
+    pub use crate::node_files::{files, guarded, kind, mend_log};
+}
+
 /// The state that all parts of the world share.
 #[deprecated(note = "use `environment`")]
 pub mod ground {

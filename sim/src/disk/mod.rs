@@ -8,7 +8,7 @@
 //!
 //! This module connects them with the trace and the counters.
 
-mod operator;
+mod outside;
 mod passage;
 mod trap;
 

@@ -26,7 +26,7 @@ use crate::NodeId;
 use crate::bugs::Bug;
 use crate::crashes::{Asked, CrashInjector, DiskFault, End};
 use crate::environment::Status;
-use crate::operator;
+use crate::node_files;
 use crate::runtime::SimRuntime;
 use crate::server::Process;
 use crate::simulation::Simulation;
@@ -256,7 +256,7 @@ impl Run {
                 Err(trouble) => trouble,
             };
             if self.sim.status(self.node) == Status::Ended {
-                if !std::mem::take(&mut may_mend) || !operator::mend_log(&self.sim, self.node) {
+                if !std::mem::take(&mut may_mend) || !node_files::mend_log(&self.sim, self.node) {
                     return Err("the node has ended, and nothing stood in its way".into());
                 }
                 self.sim.count("log mended by the operator");

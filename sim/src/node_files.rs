@@ -1,5 +1,5 @@
-//! A node's files as an operator knows them: the kind of each file, where damage has to be detected, and how
-//! to repair a torn AOF.
+//! A node's files, seen from outside: the kind of each file, where damage has to be detected, and how to
+//! repair a torn AOF.
 
 use std::path::{Path, PathBuf};
 
