@@ -8,15 +8,13 @@
 use std::time::Duration;
 
 use seawall::config::Config;
-use seawall_checker::timeline::Statistics;
 use seawall_checker::{History, Store};
 
-use super::harness::{self, ADDRESS, ClientSetup, Judged, NODE_IP, Trial};
+use super::harness::{self, ADDRESS, ClientSetup, Judged, Trial};
 use super::{Judgement, Report, Scenario, Settings};
 use crate::bugs::Bug;
 use crate::nemesis::Fault;
 use crate::simulation::Simulation;
-use crate::workload::Recorder;
 use crate::workload::data::{self, Worker};
 
 const NAME: &str = "data-types";
@@ -33,12 +31,7 @@ const TRIAL: Trial = Trial { clients: 6, faults: &Fault::ALL, faults_last: Durat
 const ANSWERED_MIN: usize = 300;
 
 fn run(settings: Settings) -> Report {
-    harness::run(NAME, settings, simulate, |history: History| Judged {
-        judgement: judge(&history),
-        summary: Statistics::of(&history).to_string(),
-        history,
-        loss: None,
-    })
+    harness::run(NAME, settings, simulate, |history| Judged::of_history(judge(&history), history))
 }
 
 /// A configuration with small thresholds, so that large encodings occur.
@@ -52,16 +45,10 @@ fn config() -> Config {
 }
 
 async fn simulate(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, History) {
-    let recorder = Recorder::new(&sim);
-    let node = sim.add_node("node", NODE_IP, move || harness::serve(bug, config()));
-    let for_clients = recorder.clone();
-    let work = move |ClientSetup { random, stop, rounds, .. }: ClientSetup| {
-        Worker { address: ADDRESS, recorder: for_clients.clone(), random, stop, rounds }.work()
+    let work = |recorder, ClientSetup { random, stop, rounds, .. }| {
+        Worker { address: ADDRESS, recorder, random, stop, rounds }.work()
     };
-    let recovered = TRIAL.run(&sim, node, &recorder, work).await;
-    let read = data::read_all(ADDRESS, &recorder).await;
-    let outcome = recovered.and(read.map_err(|e| format!("the node did not answer in the end: {e}")));
-    (outcome, recorder.history())
+    TRIAL.record(&sim, bug, config, work, data::read_all).await
 }
 
 fn judge(history: &History) -> Judgement {

@@ -2,6 +2,7 @@
 //! after it, and the report.
 
 use std::cell::Cell;
+use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::time::Duration;
@@ -39,6 +40,13 @@ pub(super) struct Judged {
     pub history: History,
     /// The lost writes, if the scenario measures them.
     pub loss: Option<loss::Report>,
+}
+
+impl Judged {
+    /// The verdict on a run whose only record is its history.
+    pub fn of_history(judgement: Judgement, history: History) -> Judged {
+        Judged { judgement, summary: Statistics::of(&history).to_string(), history, loss: None }
+    }
 }
 
 /// Runs a scenario. Its `simulate` returns what was seen, and `Err` if the clients were not served again after
@@ -116,6 +124,25 @@ pub(super) struct Trial {
 }
 
 impl Trial {
+    /// Starts a node, runs the clients, and reads the final data. Returns the history of all that, and `Err` if
+    /// the node does not serve after the faults.
+    pub async fn record<F: Future<Output = ()> + 'static>(
+        self,
+        sim: &Simulation,
+        bug: Option<Bug>,
+        config: fn() -> Config,
+        work: fn(Recorder, ClientSetup) -> F,
+        read_all: impl AsyncFnOnce(SocketAddr, &Recorder) -> io::Result<()>,
+    ) -> (Result<(), String>, History) {
+        let recorder = Recorder::new(sim);
+        let node = sim.add_node("node", NODE_IP, move || serve(bug, config()));
+        let for_clients = recorder.clone();
+        let recovered = self.run(sim, node, &recorder, move |setup| work(for_clients.clone(), setup)).await;
+        let read = read_all(ADDRESS, &recorder).await;
+        let outcome = recovered.and(read.map_err(|e| format!("the node did not answer in the end: {e}")));
+        (outcome, recorder.history())
+    }
+
     /// Runs the clients, first with faults and then without, until all of them are served again. Then stops
     /// them. Returns `Err` if they are not served.
     pub async fn run<F: Future<Output = ()> + 'static>(

@@ -7,16 +7,14 @@
 
 use std::time::Duration;
 
-use seawall_checker::timeline::Statistics;
 use seawall_checker::totals::{self, Finding};
 use seawall_checker::{History, StringKey};
 
-use super::harness::{self, ADDRESS, ClientSetup, Judged, NODE_IP, Trial};
+use super::harness::{self, ADDRESS, ClientSetup, Judged, Trial};
 use super::{Judgement, Report, Scenario, Settings};
 use crate::bugs::Bug;
 use crate::nemesis::Fault;
 use crate::simulation::Simulation;
-use crate::workload::Recorder;
 use crate::workload::strings::{self, Worker};
 
 const NAME: &str = "single-node";
@@ -33,25 +31,14 @@ const TRIAL: Trial = Trial { clients: 12, faults: &Fault::ALL, faults_last: Dura
 const ANSWERED_MIN: usize = 500;
 
 fn run(settings: Settings) -> Report {
-    harness::run(NAME, settings, simulate, |history: History| Judged {
-        judgement: judge(&history),
-        summary: Statistics::of(&history).to_string(),
-        history,
-        loss: None,
-    })
+    harness::run(NAME, settings, simulate, |history| Judged::of_history(judge(&history), history))
 }
 
 async fn simulate(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, History) {
-    let recorder = Recorder::new(&sim);
-    let node = sim.add_node("node", NODE_IP, move || harness::serve(bug, harness::in_memory()));
-    let for_clients = recorder.clone();
-    let work = move |ClientSetup { random, stop, rounds, .. }: ClientSetup| {
-        Worker { address: ADDRESS, recorder: for_clients.clone(), random, stop, rounds }.work()
+    let work = |recorder, ClientSetup { random, stop, rounds, .. }| {
+        Worker { address: ADDRESS, recorder, random, stop, rounds }.work()
     };
-    let recovered = TRIAL.run(&sim, node, &recorder, work).await;
-    let read = strings::read_all(ADDRESS, &recorder).await;
-    let outcome = recovered.and(read.map_err(|e| format!("the node did not answer in the end: {e}")));
-    (outcome, recorder.history())
+    TRIAL.record(&sim, bug, harness::in_memory, work, strings::read_all).await
 }
 
 fn judge(history: &History) -> Judgement {

@@ -4,25 +4,17 @@
 //! The checker treats a group of keys that are changed together as one key. Every element is added only once
 //! in a run, so a reply tells which write it saw.
 
-use std::cell::Cell;
 use std::io;
 use std::net::SocketAddr;
-use std::rc::Rc;
-use std::time::Duration;
 
 use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
 use seawall_checker::{Call, Reply, Request};
 
 use super::Recorder;
+use super::worker::{self, declare_worker};
 use crate::client::Client;
 use crate::random::Random;
-use crate::runtime::SimRuntime;
 
-/// The timeout of a client.
-const PATIENCE: Duration = Duration::from_millis(1500);
-/// The longest pause between two calls.
-const THINK_MICROS_MAX: u64 = 80_000;
 /// The timeout of blocking commands, in seconds.
 const BLOCK_SECONDS: &str = "0.2";
 /// The groups of keys, by the names that the checker uses.
@@ -57,47 +49,14 @@ enum Way {
     Script,
 }
 
-/// A client that works until `stop` is set.
-#[derive(Debug)]
-pub struct Worker {
-    /// The node's address.
-    pub address: SocketAddr,
-    /// The recorder for its operations.
-    pub recorder: Recorder,
-    /// Its own random numbers.
-    pub random: Random,
-    /// Set to make it stop.
-    pub stop: Rc<Cell<bool>>,
-    /// Number of calls that were answered.
-    pub rounds: Rc<Cell<u64>>,
-}
+declare_worker!(think_max_us: 80_000);
 
 impl Worker {
-    /// Works until `stop` is set. A connection that fails is replaced by a new one.
-    pub async fn work(mut self) {
-        while !self.stop.get() {
-            if let Ok(client) = Client::connect(self.address, PATIENCE).await {
-                // Any error just ends this connection.
-                let _ = self.use_connection(client).await;
-            }
-            let pause = Duration::from_micros(1000 + self.random.below(THINK_MICROS_MAX));
-            SimRuntime::sleep(pause).await;
-        }
-    }
-
-    async fn use_connection(&mut self, mut client: Client) -> io::Result<()> {
-        let number = self.recorder.new_client();
-        for _ in 0..1 + self.random.below(60) {
-            if self.stop.get() {
-                return Ok(());
-            }
-            let group = GROUPS[self.random.below(GROUPS.len() as u64) as usize];
-            let (requests, way) = self.choose(group, number);
-            self.call(number, group, requests, way, &mut client).await?;
-            self.rounds.set(self.rounds.get() + 1);
-            SimRuntime::sleep(Duration::from_micros(self.random.below(THINK_MICROS_MAX))).await;
-        }
-        Ok(())
+    /// Chooses one call, and makes it.
+    async fn round(&mut self, number: u32, client: &mut Client) -> io::Result<()> {
+        let group = GROUPS[self.random.below(GROUPS.len() as u64) as usize];
+        let (requests, way) = self.choose(group, number);
+        self.call(number, group, requests, way, client).await
     }
 
     /// Sends one call. Records it and its result.
@@ -294,7 +253,7 @@ fn reply(value: Value) -> Option<Reply> {
 
 /// Reads every key once, so that the checker knows the final data.
 pub async fn read_all(address: SocketAddr, recorder: &Recorder) -> io::Result<()> {
-    let mut client = Client::connect(address, PATIENCE).await?;
+    let mut client = worker::connect(address).await?;
     let number = recorder.new_client();
     let reads: [(&str, &[&str]); 8] = [
         ("list", &["LRANGE", "list:a", "0", "-1"]),

@@ -10,6 +10,7 @@ pub mod reading;
 pub mod replicated;
 pub mod strings;
 pub mod waiting;
+mod worker;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;

@@ -3,20 +3,15 @@
 //!
 //! Every value of a register is written only once in a run, so a read tells which write it saw.
 
-use std::cell::Cell;
 use std::io;
 use std::net::SocketAddr;
-use std::rc::Rc;
-use std::time::Duration;
 
 use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
 use seawall_checker::{Call, Condition, OpId, Reply};
 
 use super::Recorder;
+use super::worker::{self, declare_worker};
 use crate::client::Client;
-use crate::random::Random;
-use crate::runtime::SimRuntime;
 
 /// Keys that are only written, read and deleted.
 const REGISTERS: [&str; 3] = ["register:0", "register:1", "register:2"];
@@ -24,58 +19,15 @@ const REGISTERS: [&str; 3] = ["register:0", "register:1", "register:2"];
 const COUNTERS: [&str; 2] = ["counter:0", "counter:1"];
 /// The most commands sent at once.
 const PIPELINE_MAX: u64 = 8;
-/// The timeout of a client.
-const PATIENCE: Duration = Duration::from_millis(1500);
-/// The longest pause between pipelines.
-const THINK_MICROS_MAX: u64 = 60_000;
 /// Values are padded up to this number of bytes. Some fit into a key's entry in the hash table, some do not.
 const PADDING_MAX: u64 = 400;
 
-/// A client that works until `stop` is set.
-#[derive(Debug)]
-pub struct Worker {
-    /// The node's address.
-    pub address: SocketAddr,
-    /// The recorder for its operations.
-    pub recorder: Recorder,
-    /// Its own random numbers.
-    pub random: Random,
-    /// Set to make it stop.
-    pub stop: Rc<Cell<bool>>,
-    /// Number of pipelines that were answered completely.
-    pub rounds: Rc<Cell<u64>>,
-}
+declare_worker!(think_max_us: 60_000);
 
 impl Worker {
-    /// Works until `stop` is set. A connection that fails is replaced by a new one.
-    pub async fn work(mut self) {
-        while !self.stop.get() {
-            if let Ok(client) = Client::connect(self.address, PATIENCE).await {
-                // Any error just ends this connection.
-                let _ = self.use_connection(client).await;
-            }
-            let pause = Duration::from_micros(1000 + self.random.below(THINK_MICROS_MAX));
-            SimRuntime::sleep(pause).await;
-        }
-    }
-
-    async fn use_connection(&mut self, mut client: Client) -> io::Result<()> {
-        let number = self.recorder.new_client();
-        let connection_life = 1 + self.random.below(60);
-        for _ in 0..connection_life {
-            if self.stop.get() {
-                return Ok(());
-            }
-            self.pipeline(number, &mut client).await?;
-            self.rounds.set(self.rounds.get() + 1);
-            SimRuntime::sleep(Duration::from_micros(self.random.below(THINK_MICROS_MAX))).await;
-        }
-        Ok(())
-    }
-
     /// Sends some commands at once and receives their replies. If the connection fails, the result of
     /// unanswered ones is unknown.
-    async fn pipeline(&mut self, number: u32, client: &mut Client) -> io::Result<()> {
+    async fn round(&mut self, number: u32, client: &mut Client) -> io::Result<()> {
         let calls: Vec<(&str, Call)> =
             (0..1 + self.random.below(PIPELINE_MAX)).map(|_| self.choose(number)).collect();
         let commands: Vec<_> = calls.iter().map(|(key, call)| command(key, call)).collect();
@@ -149,7 +101,7 @@ impl Worker {
 
 /// Reads every key once, so that the checker knows the final data.
 pub async fn read_all(address: SocketAddr, recorder: &Recorder) -> io::Result<()> {
-    let mut client = Client::connect(address, PATIENCE).await?;
+    let mut client = worker::connect(address).await?;
     let number = recorder.new_client();
     for key in REGISTERS.iter().chain(&COUNTERS) {
         let operation = recorder.invoke(number, key, Call::Get);
