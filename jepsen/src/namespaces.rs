@@ -44,7 +44,7 @@ pub fn find(program: &str) -> Option<PathBuf> {
 /// is already inside.
 pub fn enter() -> io::Result<Option<ExitCode>> {
     if std::env::var_os(INSIDE).is_some() {
-        settle()?;
+        set_up_inside()?;
         return Ok(None);
     }
     unshare(CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNS)?;
@@ -54,7 +54,7 @@ pub fn enter() -> io::Result<Option<ExitCode>> {
     Ok(Some(ExitCode::from(status.code().or(signal).unwrap_or(1) as u8)))
 }
 
-fn settle() -> io::Result<()> {
+fn set_up_inside() -> io::Result<()> {
     set_pdeathsig(Signal::SIGKILL)?;
     let none: Option<&str> = None;
     mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_PRIVATE, none)?;

@@ -78,10 +78,10 @@ struct Played {
 fn judge_pods(
     deployment: &Deployment,
     pods: &Pods,
-    settled: Result<Vec<MachineId>, String>,
+    healthy: Result<Vec<MachineId>, String>,
     violations: &mut Vec<String>,
 ) -> Result<Vec<MachineId>, String> {
-    let primaries = settled.or_else(|why| {
+    let primaries = healthy.or_else(|why| {
         violations.push(why.clone());
         let named = pods.named(&deployment.nodes).or(deployment.primaries().first().copied());
         named.map(|primary| vec![primary]).ok_or(why)
@@ -123,7 +123,7 @@ impl Run<'_> {
     }
 
     fn execute_on(&self, deployment: &Deployment) -> Result<Outcomes, String> {
-        let primaries = deployment.settle(START_MAX);
+        let primaries = deployment.wait_until_healthy(START_MAX);
         let primaries = primaries.map_err(|why| format!("the servers do not come together: {why}"))?;
         self.try_waiting(deployment, primaries[0])?;
         let (began, is_whole) = (Instant::now(), AtomicBool::new(false));
@@ -159,12 +159,12 @@ impl Run<'_> {
         played.violations = deployment.nodes.crashes();
         deployment.start_all()?;
         let healing = Instant::now();
-        let settled = deployment.settle(self.heal_max).map_err(|why| {
+        let healthy = deployment.wait_until_healthy(self.heal_max).map_err(|why| {
             format!("not whole again {:?} after all faults were undone: {why}", self.heal_max)
         });
         played.primaries = match deployment.topology.pods() {
-            Some(pods) => judge_pods(deployment, pods, settled, &mut played.violations)?,
-            None => settled?,
+            Some(pods) => judge_pods(deployment, pods, healthy, &mut played.violations)?,
+            None => healthy?,
         };
         played.healed = healing.elapsed();
         Ok(played)

@@ -56,7 +56,10 @@ impl Tasks {
         let (content, number) = (Content::Waiting(future), self.last_number);
         if let Some(index) = self.free.pop() {
             let slot = &mut self.slots[index];
-            (slot.content, slot.life, slot.number, slot.missed) = (content, life, number, false);
+            slot.content = content;
+            slot.life = life;
+            slot.number = number;
+            slot.missed = false;
             slot.wake();
             return Place::Reused;
         }

@@ -203,7 +203,7 @@ impl History {
     pub fn restart_empty(&mut self, wipe: WipeId, at: Duration) {
         let completed = self.moment(at);
         let found = self.wipes.get_mut(wipe.0);
-        let result = settle(found, Outcome::Ok(Reply::Ok), completed);
+        let result = set_outcome(found, Outcome::Ok(Reply::Ok), completed);
         self.note(result);
     }
 
@@ -258,7 +258,7 @@ impl History {
 
     fn complete(&mut self, op: OpId, outcome: Outcome, at: Duration) {
         let completed = self.moment(at);
-        let result = settle(self.operations.get_mut(op.0), outcome, completed);
+        let result = set_outcome(self.operations.get_mut(op.0), outcome, completed);
         self.note(result);
     }
 
@@ -279,7 +279,7 @@ impl History {
     }
 }
 
-fn settle(found: Option<&mut Operation>, outcome: Outcome, completed: Moment) -> Result<(), Malformed> {
+fn set_outcome(found: Option<&mut Operation>, outcome: Outcome, completed: Moment) -> Result<(), Malformed> {
     let operation = found.ok_or(Malformed::NeverInvoked)?;
     if operation.completed.is_some() {
         return Err(Malformed::CompletedTwice(Box::new(operation.clone())));

@@ -201,7 +201,7 @@ impl Deployment {
     }
 
     /// Waits until the deployment has stayed healthy for a while. Returns its primaries.
-    pub fn settle(&self, patience: Duration) -> Result<Vec<MachineId>, String> {
+    pub fn wait_until_healthy(&self, patience: Duration) -> Result<Vec<MachineId>, String> {
         let deadline = Instant::now() + patience;
         let mut calm = 0;
         loop {

@@ -52,7 +52,8 @@ fn bins(outcomes: &Outcomes, span: &Span) -> Vec<Bin> {
     }
     for at in &outcomes.account.lost_at {
         let [kept, lost, ..] = &mut bins[span.bin(*at)].ends;
-        (*kept, *lost) = (kept.saturating_sub(1), *lost + 1);
+        *kept = kept.saturating_sub(1);
+        *lost += 1;
     }
     for (bin, latencies) in bins.iter_mut().zip(latencies) {
         bin.latencies = latencies.into_iter().collect();

@@ -192,7 +192,8 @@ impl Account {
     pub fn lose(&mut self, record: &Record, place: Place, at: Duration) {
         let loss = self.losses.entry(place).or_insert(Loss { count: 0, first: at, last: at });
         loss.count += 1;
-        (loss.first, loss.last) = (loss.first.min(at), loss.last.max(at));
+        loss.first = loss.first.min(at);
+        loss.last = loss.last.max(at);
         self.lost += 1;
         self.lost_at.push(at);
         let later = record.faults.iter().filter(|fault| fault.until >= at);

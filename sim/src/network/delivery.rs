@@ -88,7 +88,8 @@ impl Network {
         if here.state != State::Open {
             return *payload == Payload::Reset || self.refuse(env, end);
         }
-        (here.heard_at, here.probes_lost) = (env.now, 0);
+        here.heard_at = env.now;
+        here.probes_lost = 0;
         let pipe = &mut state.pipes[end.side];
         match payload {
             Payload::Established => return self.on_established(env, receiver),
@@ -197,7 +198,8 @@ impl Network {
         let Ok(state) = self.connection_mut(end) else { return };
         let here = &mut state.ends[end.side];
         here.state = State::Vanished;
-        (here.reader, here.writer) = (None, None);
+        here.reader = None;
+        here.writer = None;
         let pipe = &mut state.pipes[end.side];
         pipe.segments.retain(|segment| segment.leaves <= env.now);
         pipe.in_flight = pipe.segments.iter().map(|segment| segment.payload.length()).sum();

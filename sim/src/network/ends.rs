@@ -101,7 +101,8 @@ impl Network {
         let Ok(state) = self.connection_mut(end) else { return };
         let here = &mut state.ends[end.side];
         let was_open = std::mem::replace(&mut here.state, State::Closed) == State::Open;
-        (here.reader, here.writer) = (None, None);
+        here.reader = None;
+        here.writer = None;
         let unread = !std::mem::take(&mut state.pipes[1 - end.side].arrived).is_empty();
         let shut = std::mem::replace(&mut state.pipes[end.side].shut, true);
         match (was_open, unread) {

@@ -107,7 +107,8 @@ impl Network {
         let now = env.now;
         let Ok(state) = self.connection_mut(end) else { return };
         let here = &mut state.ends[end.side];
-        (here.heard_at, here.probes_lost) = (now, 0);
+        here.heard_at = now;
+        here.probes_lost = 0;
         self.arm_keepalive(env, end, now + interval);
     }
 

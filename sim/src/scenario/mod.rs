@@ -6,6 +6,7 @@
 mod access;
 mod cluster;
 mod consumer_groups;
+mod convergence;
 mod data_types;
 mod durability;
 mod few_nodes;
@@ -15,7 +16,6 @@ mod io_threads;
 mod loading;
 mod replication;
 mod sentinel;
-mod settled;
 mod single_node;
 mod tls;
 pub mod written;

@@ -80,7 +80,8 @@ impl Watcher {
         if let Err(broken) = self.judge(&looks, &sights) {
             self.shared.onlooker.accuse(broken);
         }
-        (self.before, self.looked_at) = (looks, self.shared.now());
+        self.before = looks;
+        self.looked_at = self.shared.now();
         let sights = || sights.iter().flatten();
         let latest = sights().max_by_key(|sight| sight.config_epoch);
         if let Some(Sight { primary: Some(primary), .. }) = latest

@@ -586,7 +586,8 @@ async fn both<A, B>(one: impl Future<Output = A>, other: impl Future<Output = B>
         match (first.take(), second.take()) {
             (Some(a), Some(b)) => std::task::Poll::Ready((a, b)),
             (a, b) => {
-                (first, second) = (a, b);
+                first = a;
+                second = b;
                 std::task::Poll::Pending
             }
         }

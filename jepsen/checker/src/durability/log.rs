@@ -318,7 +318,8 @@ impl Log {
     fn complete(&mut self, batch: BatchId, fate: Fate, at: Duration) {
         let completed = self.moment(at);
         let batch = &mut self.batches[batch.0];
-        (batch.fate, batch.completed) = (fate, Some(completed));
+        batch.fate = fate;
+        batch.completed = Some(completed);
     }
 
     /// The moment of the next event. Events at the same time keep their order.

@@ -187,7 +187,9 @@ impl Ledger {
                 *reply = numbers.next().copied();
             }
         }
-        (write.fate, write.acknowledged, write.assured) = (Fate::Acknowledged, Some(at), Some(at));
+        write.fate = Fate::Acknowledged;
+        write.acknowledged = Some(at);
+        write.assured = Some(at);
     }
 
     /// WAIT or WAITAOF has confirmed this durability. It must have been sent on the same connection after the
@@ -198,7 +200,8 @@ impl Ledger {
             || matches!(durability, Durability::WaitAof { local: 1, .. })
                 && write.durability == Durability::Async;
         if write.fate == Fate::Acknowledged && is_more {
-            (write.durability, write.assured) = (durability, Some(at));
+            write.durability = durability;
+            write.assured = Some(at);
         }
     }
 

@@ -201,7 +201,8 @@ impl Findings {
             Some((count, least, best)) => {
                 *count += 1;
                 if weight < *least {
-                    (*least, *best) = (weight, example());
+                    *least = weight;
+                    *best = example();
                 }
             }
             None => drop(self.found.insert(kind, (1, weight, example()))),

@@ -206,7 +206,8 @@ impl Log {
     fn complete(&mut self, transaction: TransactionId, fate: Fate, at: Duration) -> &mut Transaction {
         let completed = self.moment(at);
         let transaction = &mut self.transactions[transaction.0];
-        (transaction.fate, transaction.completed) = (fate, Some(completed));
+        transaction.fate = fate;
+        transaction.completed = Some(completed);
         transaction
     }
 

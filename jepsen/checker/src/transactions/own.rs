@@ -64,7 +64,8 @@ impl<'a> Known<'a> {
     /// Clears what another transaction knew.
     fn begin(&mut self, by: u32) {
         if self.by != Some(by) {
-            (self.by, self.read) = (Some(by), None);
+            self.by = Some(by);
+            self.read = None;
             self.own.clear();
         }
     }

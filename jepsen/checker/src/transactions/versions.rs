@@ -79,14 +79,14 @@ pub(super) fn infer<'a>(log: &'a Log, findings: &mut Findings) -> Result<Version
     examiner.find_lost(&lines, findings);
     let is_done = examiner.done();
     for (line, appends) in lines.iter_mut().zip(&examiner.appends) {
-        line.settle(appends, &is_done);
+        line.keep_certain_part(appends, &is_done);
     }
     Ok(Versions { lines, is_done })
 }
 
 impl Line<'_> {
     /// Reduces the list to its certain part, and finds the later writers.
-    fn settle(&mut self, appends: &[Append], is_done: &[bool]) {
+    fn keep_certain_part(&mut self, appends: &[Append], is_done: &[bool]) {
         let is_torn = self.agreed < self.list.len();
         self.list = &self.list[..self.agreed];
         self.versions.truncate(self.agreed);
@@ -140,7 +140,8 @@ fn longest(log: &Log) -> Vec<Line<'_>> {
         for (key, list) in transaction.found() {
             let line = &mut lines[key.index()];
             if list.len() > line.list.len() {
-                (line.list, line.reader) = (list, reader);
+                line.list = list;
+                line.reader = reader;
             }
         }
     }

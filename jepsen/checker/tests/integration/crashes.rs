@@ -198,7 +198,8 @@ fn plan_client(run: &mut Run, shape: Shape, client: u32, (begin, crash): (u64, u
                 roll => (Fate::Unknown, roll % 2 == 0),
             };
             if executed >= crash {
-                (fate, happens) = (Fate::Unknown, false);
+                fate = Fate::Unknown;
+                happens = false;
             }
             // A reply that was sent just before the process ended may still arrive.
             if now >= crash + 50 && fate == Fate::Acknowledged {

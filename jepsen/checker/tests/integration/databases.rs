@@ -163,7 +163,8 @@ impl World {
                 let found = self.read(key, running);
                 running.reads.push(found);
             } else if !self.lock(key(&op), running.id) {
-                (running.is_refused, running.done) = (true, running.ops.len());
+                running.is_refused = true;
+                running.done = running.ops.len();
                 break;
             } else if self.is_immediate() {
                 self.apply(&op);

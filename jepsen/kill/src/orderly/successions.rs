@@ -39,7 +39,7 @@ impl Successions {
     ) -> Result<Successions, Failure> {
         let cluster = Cluster::start(server, home, storage, &mut random)?;
         judge.ballast.load(cluster.port(cluster.primary)).map_err(crate::run::trouble)?;
-        cluster.settle()?;
+        cluster.wait_until_in_sync()?;
         Ok(Successions { cluster, mode, random, judge, clients: AtomicU32::new(0) })
     }
 
@@ -91,7 +91,7 @@ impl Successions {
         for node in self.cluster.replicas() {
             self.cluster.follow(node)?;
         }
-        self.cluster.settle()
+        self.cluster.wait_until_in_sync()
     }
 }
 

@@ -202,11 +202,11 @@ impl Cluster {
     }
 
     /// Waits until all nodes run and have the same replication ID and offset. No client may write meanwhile.
-    pub fn settle(&self) -> Result<(), Failure> {
+    pub fn wait_until_in_sync(&self) -> Result<(), Failure> {
         let deadline = Instant::now() + PATIENCE;
         loop {
             let states: Vec<Option<State>> = (0..NODES).map(|node| self.state(node)).collect();
-            if self.is_settled(&states) {
+            if self.is_in_sync(&states) {
                 return Ok(());
             }
             if Instant::now() > deadline {
@@ -219,7 +219,7 @@ impl Cluster {
         }
     }
 
-    fn is_settled(&self, states: &[Option<State>]) -> bool {
+    fn is_in_sync(&self, states: &[Option<State>]) -> bool {
         let Some(Some(primary)) = states.get(self.primary) else { return false };
         states.iter().enumerate().all(|(node, state)| {
             let is_follower = |state: &State| !state.is_primary && state.is_up;

@@ -77,7 +77,7 @@ impl<'a> Runner<'a> {
         bug: Option<&'a Bug>,
     ) -> Result<Runner<'a>, Failure> {
         ballast.load(cluster.port(cluster.primary)).map_err(trouble)?;
-        cluster.settle()?;
+        cluster.wait_until_in_sync()?;
         let records = Records::new(NODES, cluster.primary);
         Ok(Runner { cluster, random, records, ballast, bug, clients: 0 })
     }
@@ -90,7 +90,7 @@ impl<'a> Runner<'a> {
             self.under_load(fault, figures).map_err(|failure| during(fault, failure))?;
             self.spoil()?;
             let healing = Instant::now();
-            self.cluster.settle().map_err(|failure| during(fault, failure))?;
+            self.cluster.wait_until_in_sync().map_err(|failure| during(fault, failure))?;
             figures.slowest = figures.slowest.max(healing.elapsed());
             report = self.judge().map_err(|failure| during(fault, failure))?;
             *figures.faults.entry(fault).or_default() += 1;
@@ -297,7 +297,7 @@ impl<'a> Runner<'a> {
     /// Changes a replica's data, if the injected bug is one that does so.
     fn spoil(&self) -> Result<(), Failure> {
         let Some(request) = self.act().and_then(Mistake::behind_its_back) else { return Ok(()) };
-        self.cluster.settle()?;
+        self.cluster.wait_until_in_sync()?;
         let replica = self.cluster.replicas()[0];
         self.cluster.ask(replica, &["CONFIG", "SET", "replica-read-only", "no"])?;
         self.cluster.ask(replica, request)

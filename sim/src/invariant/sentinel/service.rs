@@ -46,7 +46,8 @@ impl Service {
     pub fn check(&mut self, view: &View<'_>) -> Result<(), String> {
         let working: Vec<(usize, u32)> = view.working().map(|(number, sight)| (number, sight.life)).collect();
         if !view.is_network_sound || working != self.calm.0 {
-            (self.calm, self.promoted) = ((working, view.now), None);
+            self.calm = (working, view.now);
+            self.promoted = None;
         }
         let is_calm = view.now - self.calm.1 > CALM_MIN && 2 * self.calm.0.len() > view.sights.len();
         self.check_service(view, is_calm)?;

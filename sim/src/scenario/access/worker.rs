@@ -44,7 +44,8 @@ impl Worker {
             Worker { sim, random, user, client, admin, name: String::new(), area: 0, is_subscribed: false };
         for _ in 0..CONNECTIONS {
             worker.use_connection().await?;
-            (worker.client, worker.is_subscribed) = (connect(1).await?, false);
+            worker.client = connect(1).await?;
+            worker.is_subscribed = false;
         }
         Ok(())
     }

@@ -12,8 +12,8 @@
 //! The invariants of [`crate::invariant`] are checked all the time. The loss meter judges the promises P4 to
 //! P7, P10 and P12 of docs/promises.md by what the clients were told.
 
+mod conditions;
 mod modes;
-mod settle;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -24,7 +24,7 @@ use seawall_checker::History;
 use seawall_checker::loss::{self, Ledger};
 
 use super::harness::{self, Judged};
-use super::{Judgement, Report, Scenario, Settings, settled};
+use super::{Judgement, Report, Scenario, Settings, convergence};
 use crate::NodeId;
 use crate::bugs::Bug;
 use crate::deployment::{Deployment, Number};
@@ -290,7 +290,7 @@ impl Run {
         self.strike(&running);
         self.pass(FAULTS_LAST).await?;
         stop.set(true);
-        settle::ended(self, running).await?;
+        conditions::ended(self, running).await?;
         self.heal();
         self.become_sound().await
     }
@@ -414,15 +414,15 @@ impl Run {
             }
             None => Rc::default(),
         };
-        let converged = settle::converge(self, &core).await;
+        let converged = conditions::converge(self, &core).await;
         stop.set(true);
-        settle::ended(self, running).await?;
+        conditions::ended(self, running).await?;
         converged?;
         self.heal();
-        settle::all_served(self).await?;
+        conditions::all_served(self).await?;
         self.shared.stop.set(true);
         self.pass(Duration::from_secs(3)).await?;
-        settled::all_equal(&self.shared).await?;
+        convergence::all_equal(&self.shared).await?;
         self.read().await
     }
 

@@ -11,7 +11,7 @@ use seawall_scenario::Harm;
 
 use super::circumstance::Circumstance;
 use super::incidents::pause;
-use super::{Run, settle};
+use super::{Run, conditions};
 use crate::client::Client;
 use crate::deployment::{address as server, name_of};
 use crate::faults::apply;
@@ -83,7 +83,7 @@ impl Run {
         self.heal();
         self.revive_sentinels();
         let recovered = match happened {
-            Ok(()) => settle::recover(self).await,
+            Ok(()) => conditions::recover(self).await,
             Err(why) => Err(why),
         };
         recovered.map_err(|why| format!("{change:?}: {why}"))

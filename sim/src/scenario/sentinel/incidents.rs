@@ -10,7 +10,7 @@ use seawall::sentinel::group::Stage;
 use seawall_checker::loss::Kept;
 use seawall_scenario::Harm;
 
-use super::{Run, settle};
+use super::{Run, conditions};
 use crate::client::Client;
 use crate::deployment::{Number, address as server};
 use crate::environment::Status;
@@ -81,7 +81,7 @@ impl Run {
             happened.map_err(|why| format!("{incident:?}: {why}"))?;
             self.heal();
             self.revive_sentinels();
-            settle::recover(self).await.map_err(|why| format!("{incident:?}: {why}"))?;
+            conditions::recover(self).await.map_err(|why| format!("{incident:?}: {why}"))?;
             self.shared.onlooker.broken().map_or(Ok(()), Err)?;
         }
         Ok(())

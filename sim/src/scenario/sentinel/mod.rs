@@ -12,9 +12,9 @@
 
 mod changes;
 mod circumstance;
+mod conditions;
 pub(super) mod groups;
 mod incidents;
-mod settle;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -263,12 +263,12 @@ impl Run {
     }
 
     async fn phases(&self, trouble: impl AsyncFn(&Run) -> Result<(), String>) -> Result<(), String> {
-        settle::come_together(self).await?;
+        conditions::come_together(self).await?;
         trouble(self).await?;
         self.heal();
-        settle::recover(self).await?;
+        conditions::recover(self).await?;
         self.shared.stop.set(true);
-        settle::read(self).await
+        conditions::read(self).await
     }
 
     /// Injects faults, and waits until all have ended.

@@ -15,7 +15,7 @@ use seawall::runtime::Runtime;
 use seawall_checker::loss::{self, Ledger};
 use seawall_scenario::{Arrangement, Scenario, Task};
 
-use super::{Judgement, settled};
+use super::{Judgement, convergence};
 use crate::NodeId;
 use crate::deployment::{Deployment, Number};
 use crate::invariant::Onlooker;
@@ -25,7 +25,7 @@ use crate::simulation::{Outcome, Simulation};
 use crate::workload::replicated::{Shared, read_all};
 
 /// All nodes have to be replicating within this time, both after the start and after the last fault.
-const SETTLING_MAX: Duration = Duration::from_secs(180);
+const CONVERGENCE_MAX: Duration = Duration::from_secs(180);
 /// A run with fewer acknowledged writes proves nothing.
 const ACKNOWLEDGED_MIN: usize = 50;
 
@@ -113,8 +113,8 @@ impl Run {
 
     async fn act(&self, seed: u64) -> Result<(), String> {
         let all: Vec<Number> = (0..self.shared.deployment.len()).collect();
-        let in_order = || settled::in_order(&self.shared, &all);
-        settled::wait(&self.shared, SETTLING_MAX, "at the start", in_order).await?;
+        let in_order = || convergence::in_order(&self.shared, &all);
+        convergence::wait(&self.shared, CONVERGENCE_MAX, "at the start", in_order).await?;
         // The machines besides those of the nodes. Each shares the partitions of one node, if any.
         let mut others: Vec<(NodeId, Option<Number>)> = self.operator.start(&self.sim).into_iter().collect();
         let clients = clients::Clients::start(&self.sim, &self.scenario, &self.shared);
@@ -132,9 +132,9 @@ impl Run {
         strikes.await;
         self.sim.heal();
         injector.start_all();
-        settled::wait(&self.shared, SETTLING_MAX, "after all faults were undone", in_order).await?;
+        convergence::wait(&self.shared, CONVERGENCE_MAX, "after all faults were undone", in_order).await?;
         self.shared.stop.set(true);
-        settled::all_equal(&self.shared).await?;
+        convergence::all_equal(&self.shared).await?;
         let began = self.shared.deployment.now();
         let reading = read_all(&self.shared, self.shared.primary.get()).await;
         let reading = reading.map_err(|e| format!("the primary cannot be read in the end: {e}"))?;

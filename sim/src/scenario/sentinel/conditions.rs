@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::Run;
 use crate::deployment::Number;
 use crate::invariant::sentinel::agreement;
-use crate::scenario::settled::{all_equal, in_order, wait};
+use crate::scenario::convergence::{all_equal, in_order, wait};
 use crate::workload::replicated::{lay_ballast, read_all};
 
 /// The servers and sentinels have to know each other within this time after the start.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::Run;
 use crate::deployment::Number;
-use crate::scenario::settled::{in_order, wait};
+use crate::scenario::convergence::{in_order, wait};
 use crate::workload::replicated::lay_ballast;
 
 /// All replicas have to follow the primary within this time after the start.
