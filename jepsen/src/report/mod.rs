@@ -1,18 +1,17 @@
 //! The results of a run, on the terminal and in results.json.
 
+mod json;
+
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use seawall_checker::loss::{self, Durability, Report, Tally};
-use serde_json::{Value, json};
-
-use crate::deployment::{Belief, Change, Role, Turn};
 use crate::nemesis::Window;
 use crate::record::Operation;
 use crate::run::Outcomes;
 use crate::tally::{Counts, Row, by_kind, millis};
 use crate::verdict::{Promise, Verdict};
 use crate::workload::account::{Account, Loss, Place};
+pub use json::json;
 
 /// Most faults that are listed.
 const FAULTS_MAX: usize = 12;
@@ -152,105 +151,6 @@ fn faults(all: &[Window]) -> Vec<Line> {
 
 fn s(time: Duration) -> f64 {
     time.as_secs_f64()
-}
-
-/// The results of a run as JSON. Times are in seconds since the start of the clients, nodes are numbered from
-/// 1.
-pub fn json(seed: u64, promise: &Promise, outcomes: &Outcomes, verdict: &Verdict) -> Value {
-    let (account, record) = (&outcomes.account, &outcomes.record);
-    let counts = Counts::of(&record.operations);
-    let (word, why) = match verdict {
-        Verdict::Held => ("kept", &[][..]),
-        Verdict::Broken(why) => ("broken", &why[..]),
-        Verdict::Inconclusive(why) => ("inconclusive", &why[..]),
-    };
-    json!({
-        "seed": seed,
-        "promise": { "id": promise.id, "text": promise.text },
-        "verdict": word,
-        "why": why,
-        "attempted": account.attempted,
-        "acknowledged": account.acknowledged,
-        "refused": counts.refused,
-        "unknown": counts.unknown,
-        "operations": by_kind(&record.operations).iter().map(kind_json).collect::<Vec<_>>(),
-        "survived": account.survived,
-        "lost": account.lost,
-        "lost_percent": account.lost_percent(),
-        "durabilities": account.meter.as_ref().map(durabilities_json),
-        "losses": account.losses.iter().map(loss_json).collect::<Vec<_>>(),
-        "recovered": account.recovered,
-        "consistency": account.consistency.as_ref().map(|consistency| {
-            json!({ "found": consistency.found, "anomalies": consistency.anomalies })
-        }),
-        "faults": record.faults.iter().map(fault_json).collect::<Vec<_>>(),
-        "roles": record.roles.iter().map(role_json).collect::<Vec<_>>(),
-        "beliefs": outcomes.beliefs.iter().map(belief_json).collect::<Vec<_>>(),
-        "faults_without_effect": record.faults.iter().filter(|fault| fault.effect.is_err()).count(),
-        "without_writes_s": s(record.without_writes()),
-        "worked_s": s(outcomes.worked),
-        "healed_s": s(outcomes.healed),
-    })
-}
-
-fn kind_json(row: &Row) -> Value {
-    let [median_s, p99_s, longest_s] = row.latencies.summary().map(|latency| latency.map(s));
-    json!({
-        "kind": row.kind.to_string(), "done": row.done, "refused": row.refused, "unknown": row.unknown,
-        "median_s": median_s, "p99_s": p99_s, "longest_s": longest_s,
-    })
-}
-
-/// The loss meter's table: a row for each durability, with the causes of its losses.
-fn durabilities_json(meter: &Report) -> Value {
-    let cause = |row: &loss::Row| {
-        json!({
-            "cause": row.cause.to_string(), "during": row.window, "count": row.lost,
-            "oldest_before_s": s(row.oldest), "newest_after_s": s(row.newest_after),
-        })
-    };
-    let durability = |(durability, tally): (&Durability, &Tally)| {
-        let causes = meter.rows.iter().filter(|row| row.durability == *durability).map(cause);
-        json!({
-            "durability": durability.to_string(), "acknowledged": tally.acknowledged, "survived": tally.survived,
-            "recovered": tally.recovered, "open": tally.open, "lost": tally.lost,
-            "lost_percent": tally.lost_percent(), "causes": causes.collect::<Vec<_>>(),
-        })
-    };
-    meter.tallies.iter().map(durability).collect()
-}
-
-fn loss_json((place, loss): (&Place, &Loss)) -> Value {
-    json!({
-        "node": place.node + 1, "faults": place.faults, "cause": place.cause.map(|cause| cause.to_string()),
-        "count": loss.count, "first_s": s(loss.first), "last_s": s(loss.last),
-    })
-}
-
-fn fault_json(fault: &Window) -> Value {
-    let nodes: Vec<usize> = fault.nodes.iter().map(|node| node + 1).collect();
-    let (Ok(effect) | Err(effect)) = &fault.effect;
-    json!({
-        "name": fault.name, "kind": fault.kind, "nodes": nodes, "from_s": s(fault.from), "until_s": s(fault.until),
-        "took_effect": fault.effect.is_ok(), "effect": effect,
-    })
-}
-
-/// A change of a node's role.
-fn role_json(change: &Change) -> Value {
-    let role = match change.role {
-        Role::Silent => "silent".into(),
-        Role::Primary => "primary".into(),
-        Role::Replica(None) => "replica".into(),
-        Role::Replica(Some(of)) => format!("replica of {}", of + 1),
-    };
-    json!({ "at_s": s(change.at), "node": change.node + 1, "role": role })
-}
-
-/// A change of what a node, or the sentinel on it, believes.
-fn belief_json(turn: &Turn) -> Value {
-    let Belief { epoch, primary } = turn.belief;
-    json!({ "at_s": s(turn.at), "node": turn.node + 1, "epoch": epoch, "primary": primary.map(|node| node + 1) })
 }
 
 /// All operations as a table with columns separated by tabs.
