@@ -148,15 +148,10 @@ async fn run_node(options: NodeOptions, pid_file: Option<PathBuf>) -> std::io::R
 /// Waits until a client or a signal ends the node. A signal does not, if something has to be saved and cannot be; a second one does.
 async fn end_of(node: &Node<Tokio>) -> std::io::Result<()> {
     loop {
-        let mut stopped = std::pin::pin!(node.stopped());
-        let mut signalled = std::pin::pin!(host::termination());
-        let first = std::future::poll_fn(|cx| match stopped.as_mut().poll(cx) {
-            std::task::Poll::Ready(ended) => std::task::Poll::Ready(Err(ended)),
-            std::task::Poll::Pending => signalled.as_mut().poll(cx).map(Ok),
-        });
-        let signal = match first.await {
-            Ok(signal) => signal?,
-            Err(ended) => return ended,
+        let signal = tokio::select! {
+            biased;
+            ended = node.stopped() => return ended,
+            signal = host::termination() => signal?,
         };
         info!("Received {signal} scheduling shutdown...");
         let how = node.inspect(|engine| startup::on_signal(&engine.config, signal));

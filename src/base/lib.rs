@@ -5,6 +5,7 @@ pub mod hash_slot;
 pub mod process;
 pub mod protocol;
 pub mod saves;
+pub mod send_queue;
 pub mod text;
 pub mod thresholds;
 pub mod time;

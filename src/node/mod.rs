@@ -13,11 +13,12 @@
 //! | `jobs`, `configure`, `config_file`, `acl_file` | what commands leave to the node: CONFIG SET and REWRITE, saves, SHUTDOWN |
 //! | `cron`, `shutdown` | the periodic work; the steps of a shutdown |
 //! | `replication` | the connections to replicas, and to the primary |
-//! | `peer` | connections that this node opens to other servers |
+//! | `peer` | connections to other servers, and the task of each link of Sentinel and Cluster |
 //! | `wire` | TLS on any of these connections |
 //! | `cluster` | the bus and the file of a node in a cluster |
 //! | `migrate` | sends keys to another server |
 //! | `sentinel` | the connections, saves and scripts of a sentinel |
+//! | `saver` | saves sentinel.conf or nodes.conf, and waits until a change is on disk |
 //! | `persistence` | the data on disk |
 //! | `effects` | passes the effects of commands to the AOF and the replicas |
 //! | `gate` | holds output back until the writes before it are as durable as promised |
@@ -44,6 +45,7 @@ mod peer;
 mod persistence;
 mod released;
 mod replication;
+mod saver;
 mod scratch;
 mod sentinel;
 mod shared;

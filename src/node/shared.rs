@@ -7,7 +7,7 @@ use std::task::{Context, Poll, Waker};
 
 use tokio::sync::{Mutex, Notify, oneshot};
 
-use super::cluster::outside::Bus;
+use super::cluster::tasks::BusTasks;
 use super::gate::GateQueue;
 use super::lending::loans::Loans;
 use super::migrate::pool::Pool;
@@ -15,7 +15,7 @@ use super::options::{ApplyHook, Faults};
 use super::persistence::AofWriter;
 use super::replication::Syncs;
 use super::scratch::Scratch;
-use super::sentinel::outside::Outside;
+use super::sentinel::tasks::SentinelTasks;
 use super::switch::Switch;
 use super::wire::{Secured, Service, Wire};
 use crate::engine::Engine;
@@ -53,10 +53,12 @@ pub(super) struct Shared<R: Runtime> {
     pub shutdown_askers: RefCell<Vec<oneshot::Sender<bool>>>,
     /// Wakes the task that follows the primary when the primary changes.
     following: RefCell<Option<Waker>>,
-    /// The connections of a sentinel, and who waits for its saves.
-    pub sentinel: Outside,
+    /// The connections and scripts of a sentinel.
+    pub sentinel: SentinelTasks,
     /// The tasks of the cluster bus.
-    pub bus: Bus,
+    pub bus: BusTasks,
+    /// A save of sentinel.conf or nodes.conf has ended, and its state machine knows the result.
+    pub state_saved: Notify,
     /// Idle connections of MIGRATE.
     pub targets: RefCell<Pool<R>>,
     /// The I/O threads, and the connections that are lent to them.
@@ -103,8 +105,9 @@ impl<R: Runtime> Shared<R> {
             stop: Stop::default(),
             shutdown_askers: RefCell::default(),
             following: RefCell::default(),
-            sentinel: Outside::default(),
-            bus: Bus::default(),
+            sentinel: SentinelTasks::default(),
+            bus: BusTasks::default(),
+            state_saved: Notify::new(),
             targets: RefCell::default(),
             loans: RefCell::default(),
             news_for_io_threads: Notify::new(),

@@ -26,8 +26,8 @@ impl Engine {
         }
     }
 
-    /// Takes the role that the cluster gives this node. All effects must have been handed over.
-    pub fn take_cluster_role(&mut self, now: Now) {
+    /// Adopts the role that the cluster gives this node. All effects must have been handed over.
+    pub fn adopt_cluster_role(&mut self, now: Now) {
         let primary = self.cluster.as_ref().and_then(|cluster| primary_of(cluster, &self.config));
         match primary.map(|(host, port)| (host.to_owned(), port)) {
             Some((host, port)) => self.follow(&host, port, now),

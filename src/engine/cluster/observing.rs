@@ -45,7 +45,7 @@ impl Engine {
     }
 
     /// Handles a message of the bus.
-    pub fn take_bus_message(&mut self, link: LinkId, bytes: &[u8], now: Now) {
+    pub fn on_bus_message(&mut self, link: LinkId, bytes: &[u8], now: Now) {
         let published = self.with_cluster(now, |cluster| cluster.received(link, bytes)).flatten();
         if let Some(Published { is_sharded, channel, text }) = published {
             self.publish(if is_sharded { Space::Shards } else { Space::Channels }, channel, text);

@@ -3,8 +3,9 @@
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
-use std::rc::Rc;
 
+use bytes::Bytes;
+use seawall_base::send_queue::SendQueue;
 use seawall_base::time::{Monotonic, Now};
 
 use super::address::Address;
@@ -33,14 +34,8 @@ pub struct Link {
     pub(super) is_known: bool,
     /// The bytes of a message that has not arrived whole.
     pub(super) input_bytes: usize,
-    /// Messages to send. Links share those that go to many nodes.
-    queue: VecDeque<Rc<[u8]>>,
-    /// Messages of clients. They wait until `queue` is empty: behind a flood of them, a PING would come too late for
-    /// the lease.
-    published: VecDeque<Rc<[u8]>>,
-    /// The part of the first message that has been sent.
-    sent_bytes: usize,
-    queued_bytes: usize,
+    /// The messages to send. Links share those that go to many nodes.
+    pub queue: SendQueue,
 }
 
 impl Link {
@@ -48,38 +43,29 @@ impl Link {
         Link { created_at: now, active_at: now.mono, ..Link::default() }
     }
 
-    pub(super) fn push(&mut self, message: Rc<[u8]>, is_published: bool) {
-        self.queued_bytes += message.len();
-        let waits = is_published && !self.queue.is_empty();
-        (if waits { &mut self.published } else { &mut self.queue }).push_back(message);
+    /// Messages of clients are deferred: behind a flood of them, a PING would come too late for the lease.
+    pub(super) fn push(&mut self, message: Bytes, is_published: bool) {
+        if is_published { self.queue.push_deferred(message) } else { self.queue.push(message) }
     }
 
     /// The next bytes to send.
     pub fn unsent(&self) -> Option<&[u8]> {
-        self.queue.front().map(|first| &first[self.sent_bytes..])
+        self.queue.unsent()
     }
 
     /// The number of all bytes that wait to be sent.
     pub fn unsent_bytes(&self) -> usize {
-        self.queued_bytes
+        self.queue.len()
     }
 
     /// The number of bytes that wait to be sent, or for the rest of their message.
     pub fn held_bytes(&self) -> usize {
-        self.queued_bytes + self.input_bytes
+        self.queue.len() + self.input_bytes
     }
 
     /// Notes that the socket has taken a part of [`Link::unsent`].
     pub fn note_sent(&mut self, bytes: usize) {
-        self.queued_bytes -= bytes;
-        self.sent_bytes += bytes;
-        if self.unsent().is_some_and(<[u8]>::is_empty) {
-            self.queue.pop_front();
-            self.sent_bytes = 0;
-        }
-        if self.queue.is_empty() {
-            self.queue.extend(self.published.pop_front());
-        }
+        self.queue.note_sent(bytes);
     }
 
     /// Notes that the other end is alive, although its next message may be far behind a large one.

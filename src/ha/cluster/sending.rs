@@ -3,9 +3,9 @@
 //! A message claims only what is on disk. So only votes and requests for votes wait for a save, and a slow
 //! disk does not make a node look dead.
 
-use std::rc::Rc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use tracing::warn;
 
 use super::address::Address;
@@ -73,7 +73,7 @@ impl Cluster {
 
     /// Sends a message to those of these nodes to which there is a link.
     pub(super) fn send(&mut self, receivers: &[NodeId], message: &Message<'_>) {
-        let bytes: Rc<[u8]> = message.to_bytes().into();
+        let bytes = encode(message);
         for id in receivers {
             if let Some(link) = self.link_for(*id, &message.body) {
                 self.queue(link, &message.body, bytes.clone());
@@ -89,14 +89,14 @@ impl Cluster {
     }
 
     pub(super) fn send_on(&mut self, link: LinkId, message: &Message<'_>) {
-        self.queue(link, &message.body, message.to_bytes().into());
+        self.queue(link, &message.body, encode(message));
     }
 
     pub(super) fn broadcast(&mut self, body: Body<'_>) {
         self.send(&self.others(Member::has_joined), &self.message(body));
     }
 
-    fn queue(&mut self, id: LinkId, body: &Body<'_>, bytes: Rc<[u8]>) {
+    fn queue(&mut self, id: LinkId, body: &Body<'_>, bytes: Bytes) {
         let Some(link) = self.links.get_mut(&id) else { return };
         let limit = match (link.dialled.is_some(), link.is_known) {
             (true, _) => self.settings.link_sendbuf_limit_bytes,
@@ -158,4 +158,9 @@ impl Cluster {
             self.send(&receivers, &self.message(Body::Publish(published)));
         }
     }
+}
+
+/// Without spare capacity, which the limits on queues would not count.
+fn encode(message: &Message<'_>) -> Bytes {
+    message.to_bytes().into_boxed_slice().into()
 }

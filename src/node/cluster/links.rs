@@ -1,33 +1,31 @@
-//! The connections of the bus. Each has a task that sends what the state machine has queued, and passes on the
-//! messages that arrive.
+//! The protocol of the bus, and how its links are accepted. Their queues and limits are in the state machine.
 
+use std::cell::RefMut;
 use std::io;
-use std::net::IpAddr;
-use std::pin::Pin;
 use std::rc::Rc;
-use std::task::{Context, Poll, ready};
-use std::time::Duration;
 
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use seawall_base::send_queue::SendQueue;
 use tracing::{debug, warn};
 
-use super::{settle, thaw, with};
-use crate::cluster::{Link, LinkId, TICK, message};
+use super::{flush_cluster_effects, wait_while_frozen, with};
+use crate::cluster::{LinkId, TICK, message};
 use crate::node::clock::now;
-use crate::node::peer::Peer;
+use crate::node::peer::WakeUps;
+use crate::node::peer::link::{self, Destination, Ends, Protocol};
 use crate::node::shared::Shared;
 use crate::node::wire::{Service, Wire};
-use crate::runtime::{Address, Listener, Runtime, Stream};
+use crate::runtime::{Listener, Runtime, Stream};
 
-/// The limit on opening a connection.
-const CONNECT_MAX: Duration = Duration::from_secs(1);
 /// A larger input buffer is freed when most of it is empty.
 const KEPT_BYTES: usize = 8 << 10;
+/// After a larger read, other tasks run before the next one.
+const TURN_BYTES: usize = 8 << 10;
 
-pub(super) fn wake<R: Runtime>(shared: &Shared<R>, link: LinkId) {
-    if let Some(waker) = shared.bus.links.borrow_mut().remove(&link) {
-        waker.wake();
-    }
+/// Starts the task of a link that this node opens.
+pub(super) fn open<R: Runtime>(shared: &Rc<Shared<R>>, link: LinkId, host: String, port: u16) {
+    let uses_tls = shared.engine.borrow().config.cluster.tls;
+    let destination = Destination { host, port, known: None, uses_tls };
+    R::spawn(link::dial(shared.clone(), destination, BusLink { link, is_open: false, input: Vec::new() }));
 }
 
 pub(super) async fn accept_all<R: Runtime>(shared: Rc<Shared<R>>, listener: R::Listener) {
@@ -52,121 +50,99 @@ async fn admit<R: Runtime>(shared: Rc<Shared<R>>, socket: R::Stream) {
     let stream =
         if uses_tls { shared.accept_tls(socket, Service::Bus).await } else { Some(Wire::plain(socket)) };
     let Some(stream) = stream else { return };
-    let Some((local, remote)) = ends(&stream) else { return };
-    if let Some(link) = with(&shared, |cluster| cluster.accepted(local, remote)) {
-        serve(&shared, link, stream).await;
-        with(&shared, |cluster| cluster.close(link));
-    }
-}
-
-pub(super) async fn open<R: Runtime>(shared: Rc<Shared<R>>, link: LinkId, host: String, port: u16) {
-    let source = shared.engine.borrow().config.bind_source_addr.clone();
-    let dialler = shared.tls.dialler(shared.engine.borrow().config.cluster.tls);
-    let peer = Peer { host, port, source, known: None, timeout: CONNECT_MAX, dialler };
-    if let Ok(stream) = peer.wire::<R>().await
-        && let Some((local, remote)) = ends(&stream)
+    let Ok(Ends { local, remote }) = Ends::of(&stream) else { return };
+    if let Some(link) = with(&shared, |cluster| cluster.accepted(local.to_canonical(), remote.to_canonical()))
     {
-        with(&shared, |cluster| cluster.opened(link, local, remote));
-        serve(&shared, link, stream).await;
-    }
-    with(&shared, |cluster| cluster.close(link));
-}
-
-/// The local and the remote address.
-fn ends(stream: &Wire<impl Stream>) -> Option<(IpAddr, IpAddr)> {
-    match stream.addresses() {
-        Ok((Address::Ip(remote), Address::Ip(local))) => {
-            Some((local.ip().to_canonical(), remote.ip().to_canonical()))
-        }
-        _ => None,
+        link::serve(&shared, stream, BusLink { link, is_open: true, input: Vec::new() }).await;
     }
 }
 
-async fn serve<R: Runtime>(shared: &Rc<Shared<R>>, link: LinkId, stream: Wire<R::Stream>) {
-    let Err(why) = Line { shared, link, stream, input: Vec::new() }.run().await;
-    debug!("A link of the cluster bus has ended: {why}");
-    shared.bus.links.borrow_mut().remove(&link);
-}
-
-struct Line<'a, R: Runtime> {
-    shared: &'a Rc<Shared<R>>,
+struct BusLink {
     link: LinkId,
-    stream: Wire<R::Stream>,
-    /// It grows with the bytes that arrive, not with the lengths that they announce.
+    is_open: bool,
+    /// It grows with the bytes that arrive, not with the lengths that they announce. A published message may not
+    /// fit into memory, and unlike `BytesMut` a `Vec` reports that instead of ending the process.
     input: Vec<u8>,
 }
 
-impl<R: Runtime> Line<'_, R> {
-    async fn run(&mut self) -> io::Result<std::convert::Infallible> {
-        loop {
-            let length = std::future::poll_fn(|cx| self.poll(cx)).await?;
-            thaw(self.shared).await;
-            self.pass_messages()?;
-            if length > KEPT_BYTES {
-                R::yield_now().await;
-            }
+impl<R: Runtime> Protocol<R> for BusLink {
+    type Id = LinkId;
+
+    fn id(&self) -> LinkId {
+        self.link
+    }
+
+    fn wake_ups(shared: &Shared<R>) -> &WakeUps<LinkId> {
+        &shared.bus.wake_ups
+    }
+
+    fn queue<'a>(&self, shared: &'a Shared<R>) -> Option<RefMut<'a, SendQueue>> {
+        let queue = RefMut::filter_map(shared.engine.borrow_mut(), |engine| {
+            Some(&mut engine.cluster.as_mut()?.links.get_mut(&self.link)?.queue)
+        });
+        queue.ok()
+    }
+
+    fn on_open(&mut self, shared: &Rc<Shared<R>>, Ends { local, remote }: Ends) {
+        self.is_open = true;
+        with(shared, |cluster| cluster.opened(self.link, local.to_canonical(), remote.to_canonical()));
+    }
+
+    fn on_progress(&self, shared: &Shared<R>) {
+        let mut engine = shared.engine.borrow_mut();
+        if let Some(link) = engine.cluster.as_mut().and_then(|cluster| cluster.links.get_mut(&self.link)) {
+            link.note_progress(R::now());
         }
     }
 
-    /// Sends what it can. Ready when bytes have arrived.
-    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
-        let mut engine = self.shared.engine.borrow_mut();
-        let link = engine.cluster.as_mut().and_then(|cluster| cluster.links.get_mut(&self.link));
-        let link = link.ok_or(io::ErrorKind::ConnectionAborted)?;
-        self.shared.bus.links.borrow_mut().insert(self.link, cx.waker().clone());
-        self.send(link, cx)?;
-        let length = ready!(self.poll_read(cx))?;
-        link.note_progress(R::now());
-        Poll::Ready(Ok(length))
+    fn feed(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.input.try_reserve(bytes.len()).map_err(|_| io::ErrorKind::OutOfMemory)?;
+        self.input.extend_from_slice(bytes);
+        Ok(())
     }
 
-    fn send(&mut self, link: &mut Link, cx: &mut Context<'_>) -> io::Result<()> {
-        while let Some(bytes) = link.unsent() {
-            let Poll::Ready(sent) = Pin::new(&mut self.stream).poll_write(cx, bytes)? else { break };
-            if sent < bytes.len() {
-                link.note_progress(R::now());
-            }
-            link.note_sent(sent);
+    async fn on_input(&mut self, shared: &Rc<Shared<R>>, fed_bytes: usize) -> io::Result<()> {
+        wait_while_frozen(shared).await;
+        self.pass_messages(shared)?;
+        self.note_input(shared);
+        if fed_bytes > TURN_BYTES {
+            R::yield_now().await;
         }
         Ok(())
     }
 
-    fn poll_read(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
-        let mut scratch = self.shared.scratch.borrow_mut();
-        let mut buffer = ReadBuf::new(&mut scratch.input);
-        ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer))?;
-        self.input.try_reserve(buffer.filled().len()).map_err(|_| io::ErrorKind::OutOfMemory)?;
-        self.input.extend_from_slice(buffer.filled());
-        Poll::Ready(
-            Some(buffer.filled().len())
-                .filter(|length| *length > 0)
-                .ok_or(io::ErrorKind::UnexpectedEof.into()),
-        )
+    fn on_end(self, shared: &Rc<Shared<R>>, why: io::Error) {
+        if self.is_open {
+            debug!("A link of the cluster bus has ended: {why}");
+        }
+        with(shared, |cluster| cluster.close(self.link));
     }
+}
 
-    fn pass_messages(&mut self) -> io::Result<()> {
+impl BusLink {
+    fn pass_messages<R: Runtime>(&mut self, shared: &Rc<Shared<R>>) -> io::Result<()> {
         let mut rest = &self.input[..];
         while let Some(bytes) =
             message::length(rest).map_err(not_bus)?.and_then(|length| rest.split_off(..length))
         {
-            self.shared.engine.borrow_mut().take_bus_message(self.link, bytes, now::<R>());
-            settle(self.shared);
+            shared.engine.borrow_mut().on_bus_message(self.link, bytes, now::<R>());
+            flush_cluster_effects(shared);
         }
         self.input.drain(..self.input.len() - rest.len());
         if self.input.len() < self.input.capacity() / 4 {
             self.input.shrink_to(KEPT_BYTES);
         }
-        self.note_input();
         Ok(())
     }
 
-    fn note_input(&self) {
-        let mut engine = self.shared.engine.borrow_mut();
+    /// Lets the state machine count the beginning of the next message, and refuse it.
+    fn note_input<R: Runtime>(&self, shared: &Rc<Shared<R>>) {
+        let mut engine = shared.engine.borrow_mut();
         let Some(cluster) = &mut engine.cluster else { return };
         cluster.note_input(self.link, &self.input);
         if cluster.has_effects() {
             drop(engine);
-            settle(self.shared);
+            flush_cluster_effects(shared);
         }
     }
 }

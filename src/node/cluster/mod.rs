@@ -3,23 +3,26 @@
 //! | file | what it does |
 //! |---|---|
 //! | `start` | locks and reads nodes.conf, and opens the bus port |
-//! | `links` | the connections of the bus |
-//! | `outside` | what these tasks share |
+//! | `links` | the protocol of the bus, and how its links are accepted |
+//! | `tasks` | what these tasks share |
 
 mod links;
-pub(in crate::node) mod outside;
 mod start;
+pub(in crate::node) mod tasks;
 
 use std::rc::Rc;
+
+use seawall_base::saves::{Change, Saves};
 
 pub(super) use start::{Resources, load};
 
 use super::clock::now;
 use super::effects::flush_effects;
+use super::saver::{self, StateFile};
 use super::shared::Shared;
 use super::{config_file, persistence};
 use crate::cluster::{Cluster, Effect, TICK};
-use crate::persistence::saves::Change;
+use crate::engine::Engine;
 use crate::runtime::Runtime;
 
 /// Joins the bus. The data must have been loaded: until then, the other nodes take this one for dead.
@@ -33,7 +36,7 @@ pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>, Resources { listeners, l
 async fn run<R: Runtime>(shared: Rc<Shared<R>>, _lock: R::File) {
     let mut next_tick = R::now();
     loop {
-        thaw(&shared).await;
+        wait_while_frozen(&shared).await;
         if R::now() >= next_tick {
             next_tick = R::now() + TICK;
             shared.engine.borrow_mut().tick_cluster(now::<R>());
@@ -41,7 +44,7 @@ async fn run<R: Runtime>(shared: Rc<Shared<R>>, _lock: R::File) {
         }
         let is_busy = shared.engine.borrow_mut().drop_lost_keys(now::<R>());
         flush_effects(&shared);
-        settle(&shared);
+        flush_cluster_effects(&shared);
         if is_busy {
             R::yield_now().await;
         } else {
@@ -51,7 +54,7 @@ async fn run<R: Runtime>(shared: Rc<Shared<R>>, _lock: R::File) {
 }
 
 /// Waits for the end of DEBUG SLEEP, with which tests make a node look dead.
-async fn thaw<R: Runtime>(shared: &Shared<R>) {
+async fn wait_while_frozen<R: Runtime>(shared: &Shared<R>) {
     if shared.frozen_until.get() > R::now() {
         R::sleep_until(shared.frozen_until.get()).await;
     }
@@ -60,12 +63,12 @@ async fn thaw<R: Runtime>(shared: &Shared<R>) {
 /// Gives the state machine an input, and does what it asks for.
 fn with<R: Runtime, T>(shared: &Rc<Shared<R>>, input: impl FnOnce(&mut Cluster) -> T) -> Option<T> {
     let result = shared.engine.borrow_mut().with_cluster(now::<R>(), input);
-    settle(shared);
+    flush_cluster_effects(shared);
     result
 }
 
 /// Does what the state machine has asked for.
-fn settle<R: Runtime>(shared: &Rc<Shared<R>>) {
+fn flush_cluster_effects<R: Runtime>(shared: &Rc<Shared<R>>) {
     // Blocked clients must get their redirections before a change of role would disconnect them.
     shared.engine.borrow_mut().obey_cluster(now::<R>());
     if shared.engine.borrow().has_outdated_role() {
@@ -74,9 +77,9 @@ fn settle<R: Runtime>(shared: &Rc<Shared<R>>) {
     let effects = shared.engine.borrow_mut().cluster.as_mut().map(|cluster| cluster.take_effects());
     for effect in effects.into_iter().flatten() {
         match effect {
-            Effect::Open(link, host, port) => R::spawn(links::open(shared.clone(), link, host, port)),
-            Effect::Attend(link) => links::wake(shared, link),
-            Effect::Save(text) => R::spawn(save(shared.clone(), text)),
+            Effect::Open(link, host, port) => links::open(shared, link, host, port),
+            Effect::Attend(link) => shared.bus.wake_ups.wake(link),
+            Effect::Save(text) => saver::begin(shared, NodesConf(text)),
         }
     }
     shared.deliver();
@@ -85,16 +88,27 @@ fn settle<R: Runtime>(shared: &Rc<Shared<R>>) {
 fn change_role<R: Runtime>(shared: &Rc<Shared<R>>) {
     // Earlier effects belong to the replication stream of the old role.
     flush_effects(shared);
-    shared.engine.borrow_mut().take_cluster_role(now::<R>());
+    shared.engine.borrow_mut().adopt_cluster_role(now::<R>());
     persistence::renew_log(shared);
     shared.wake_following();
 }
 
-async fn save<R: Runtime>(shared: Rc<Shared<R>>, text: String) {
-    let path = start::file(&shared.engine.borrow().config);
-    let saved = config_file::replace::<R>(&path, |_| text.into_bytes()).await;
-    with(&shared, |cluster| cluster.saved(saved.map_err(|e| e.to_string())));
-    shared.bus.saved.notify_waiters();
+/// A save of nodes.conf, with the text that the state machine had when it asked for it.
+struct NodesConf(String);
+
+impl StateFile for NodesConf {
+    fn saves(engine: &Engine) -> Option<&Saves> {
+        engine.cluster.as_ref().map(|cluster| &cluster.saves)
+    }
+
+    async fn write<R: Runtime>(self, shared: &Shared<R>) -> Result<(), String> {
+        let path = start::file(&shared.engine.borrow().config);
+        config_file::replace::<R>(&path, |_| self.0.into_bytes()).await.map_err(|e| e.to_string())
+    }
+
+    fn on_saved<R: Runtime>(shared: &Rc<Shared<R>>, result: Result<(), String>) {
+        with(shared, |cluster| cluster.saved(result));
+    }
 }
 
 /// Does what a command has asked for, and waits until its change is on disk. The error says why it is not.
@@ -102,15 +116,6 @@ pub(super) async fn wait_until_saved<R: Runtime>(
     shared: &Rc<Shared<R>>,
     change: Change,
 ) -> Result<(), String> {
-    settle(shared);
-    loop {
-        match shared.engine.borrow().cluster.as_ref().map(|cluster| &cluster.saves) {
-            Some(saves) if saves.has_refused(change) => {
-                return Err(saves.failure.clone().unwrap_or_default());
-            }
-            Some(saves) if !saves.has(change) => {}
-            _ => return Ok(()),
-        }
-        shared.bus.saved.notified().await;
-    }
+    flush_cluster_effects(shared);
+    saver::wait_until_saved::<R, NodesConf>(shared, change).await
 }

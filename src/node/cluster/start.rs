@@ -28,7 +28,8 @@ pub(in crate::node) fn load<R: Runtime>(
     engine: &mut Engine,
     faults: ClusterFaults,
 ) -> io::Result<Resources<R>> {
-    let (config, path) = (&engine.config, file(&engine.config));
+    let config = &engine.config;
+    let path = file(config);
     let port = check(config).map_err(|why| io::Error::new(io::ErrorKind::InvalidInput, why))?;
     let lock = lock::<R>(&path)?;
     let listeners =
@@ -38,7 +39,7 @@ pub(in crate::node) fn load<R: Runtime>(
     cluster.faults = faults;
     cluster.use_tls(config.cluster.tls);
     engine.cluster = Some(Box::new(cluster));
-    engine.take_cluster_role(now::<R>());
+    engine.adopt_cluster_role(now::<R>());
     Ok(Resources { listeners, lock })
 }
 

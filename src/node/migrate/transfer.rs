@@ -102,6 +102,18 @@ struct Transfer<'a, R: Runtime> {
     refusal: Option<Failure>,
 }
 
+/// A key whose replies have yet to be read.
+struct Sent<'a> {
+    key: &'a [u8],
+    requests: usize,
+}
+
+/// The value of a key, for RESTORE.
+struct Payload {
+    pieces: Vec<Vec<u8>>,
+    expiry_ms: Option<i64>,
+}
+
 impl<'a, R: Runtime> Transfer<'a, R> {
     async fn move_all(&mut self) -> Result<(), Failure> {
         let mut keys: Vec<&[u8]> = self.migration.keys.iter().map(Vec::as_slice).collect();
@@ -115,30 +127,23 @@ impl<'a, R: Runtime> Transfer<'a, R> {
         Err(RESTLESS)
     }
 
-    /// Returns the keys with the number of requests for each.
-    async fn send_all(
-        &mut self,
-        keys: Vec<&'a [u8]>,
-        is_again: bool,
-    ) -> Result<Vec<(&'a [u8], usize)>, Failure> {
+    async fn send_all(&mut self, keys: Vec<&'a [u8]>, is_again: bool) -> Result<Vec<Sent<'a>>, Failure> {
         let mut sent = Vec::new();
         for key in keys {
             let requests = match self.dump(key).await? {
-                Some((pieces, expiry_ms)) => {
-                    self.send_restore(key, pieces, expiry_ms, is_again).await.map(|()| 1)?
-                }
+                Some(payload) => self.send_restore(key, payload, is_again).await.map(|()| 1)?,
                 None if is_again => self.send_deletion(key),
                 None => continue,
             };
-            sent.push((key, requests));
+            sent.push(Sent { key, requests });
         }
         self.flush().await.map(|()| sent)
     }
 
     /// Returns the keys that have changed meanwhile.
-    async fn read_replies(&mut self, sent: Vec<(&'a [u8], usize)>) -> Result<Vec<&'a [u8]>, Failure> {
+    async fn read_replies(&mut self, sent: Vec<Sent<'a>>) -> Result<Vec<&'a [u8]>, Failure> {
         let mut changed = Vec::new();
-        for (key, requests) in sent {
+        for Sent { key, requests } in sent {
             let mut reply = Ok(());
             for _ in 0..requests {
                 reply = accepted(self.connection.line().await)?;
@@ -164,8 +169,8 @@ impl<'a, R: Runtime> Transfer<'a, R> {
         self.shared.engine.borrow().check_migration()
     }
 
-    /// The payload of a key in pieces, and its expiry.
-    async fn dump(&self, key: &[u8]) -> Result<Option<(Vec<Vec<u8>>, Option<i64>)>, Failure> {
+    /// `None` if the key does not exist.
+    async fn dump(&self, key: &[u8]) -> Result<Option<Payload>, Failure> {
         let deadline = R::now() + self.migration.timeout;
         loop {
             self.wait_for_turn().await?;
@@ -178,9 +183,11 @@ impl<'a, R: Runtime> Transfer<'a, R> {
             match cargo {
                 Cargo::Missing => return Ok(None),
                 Cargo::Busy => R::sleep(POLL).await,
-                Cargo::Whole(payload, expiry_ms) => return Ok(Some((vec![payload], expiry_ms))),
+                Cargo::Whole(payload, expiry_ms) => {
+                    return Ok(Some(Payload { pieces: vec![payload], expiry_ms }));
+                }
                 Cargo::Large(dumping, expiry_ms) => {
-                    return Ok(Some((finish::<R>(*dumping).await, expiry_ms)));
+                    return Ok(Some(Payload { pieces: finish::<R>(*dumping).await, expiry_ms }));
                 }
             }
         }
@@ -189,8 +196,7 @@ impl<'a, R: Runtime> Transfer<'a, R> {
     async fn send_restore(
         &mut self,
         key: &[u8],
-        pieces: Vec<Vec<u8>>,
-        expiry_ms: Option<i64>,
+        Payload { pieces, expiry_ms }: Payload,
         is_again: bool,
     ) -> Result<(), Failure> {
         let replaces = self.migration.replaces || is_again;

@@ -5,6 +5,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use bytes::{Buf, BytesMut};
 use tokio::io::{AsyncRead, AsyncWriteExt, ReadBuf};
 
 use crate::node::wire::Wire;
@@ -32,12 +33,12 @@ pub(in crate::node) struct Connection<R: Runtime> {
     /// The unused bytes are `buffer[start..end]`.
     start: usize,
     end: usize,
-    unsent: Vec<u8>,
+    unsent: BytesMut,
 }
 
 impl<R: Runtime> Connection<R> {
     pub(super) fn new(stream: Wire<R::Stream>, timeout: Duration) -> Connection<R> {
-        Connection { stream, timeout, buffer: Vec::new(), start: 0, end: 0, unsent: Vec::new() }
+        Connection { stream, timeout, buffer: Vec::new(), start: 0, end: 0, unsent: BytesMut::new() }
     }
 
     /// The address of the other server, and that of this end.
@@ -70,7 +71,8 @@ impl<R: Runtime> Connection<R> {
     pub fn pass(&mut self, bytes: usize) {
         self.start += bytes;
         if self.start == self.end {
-            (self.start, self.end) = (0, 0);
+            self.start = 0;
+            self.end = 0;
             if self.buffer.len() > KEPT_BYTES {
                 self.buffer = Vec::new();
             }
@@ -86,18 +88,13 @@ impl<R: Runtime> Connection<R> {
         Poll::Ready(Ok(length))
     }
 
-    /// Reads what is available into a buffer that connections share, so that idle ones hold none. Otherwise
-    /// like [`Connection::poll_fill`].
-    pub fn poll_read(&mut self, buffer: &mut [u8], cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
-        read(&mut self.stream, buffer, cx)
-    }
-
     /// Moves the unused bytes to the front and reserves space after them. They are at most an incomplete
     /// atomic batch or everything received, so this rarely copies much.
     fn make_room(&mut self, needs: usize) {
         if self.start > 0 {
             self.buffer.copy_within(self.start..self.end, 0);
-            (self.start, self.end) = (0, self.end - self.start);
+            self.end -= self.start;
+            self.start = 0;
         }
         let wanted = self.end + needs.clamp(READ_BYTES, ROOM_BYTES_MAX);
         if self.buffer.len() < wanted {
@@ -147,13 +144,17 @@ impl<R: Runtime> Connection<R> {
         }
         // An error will appear on the next read too.
         if let Ok(sent) = self.stream.try_write(&self.unsent) {
-            self.unsent.drain(..sent);
+            self.unsent.advance(sent);
         }
     }
 }
 
 /// Reads what is available. Returns the number of bytes; the end of the stream is an error.
-fn read(stream: &mut Wire<impl Stream>, buffer: &mut [u8], cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
+pub(super) fn read(
+    stream: &mut Wire<impl Stream>,
+    buffer: &mut [u8],
+    cx: &mut Context<'_>,
+) -> Poll<io::Result<usize>> {
     let mut buffer = ReadBuf::new(buffer);
     ready!(Pin::new(stream).poll_read(cx, &mut buffer))?;
     Poll::Ready(match buffer.filled().len() {

@@ -1,4 +1,4 @@
-//! Connections that this node opens to other servers.
+//! Connections to other servers.
 //!
 //! A [`Peer`] says where the other server is. [`Peer::connect`] resolves its name and opens a [`Connection`],
 //! which sends requests and keeps received bytes until they are used. [`reconnect`] opens a new connection
@@ -6,15 +6,21 @@
 //!
 //! A connection does not know what the bytes mean. Replies of one line are read with [`Connection::line`].
 //! Other formats are read from [`Connection::bytes`].
+//!
+//! A state machine, such as Sentinel or Cluster, cannot wait for a connection. Each of its connections is a [`link`],
+//! with a task and a queue of its own.
 
 mod connection;
+pub(super) mod link;
 mod opening;
+mod wake_ups;
 
 use std::io;
 use std::net::IpAddr;
 use std::time::Duration;
 
 pub(super) use connection::Connection;
+pub(super) use wake_ups::WakeUps;
 
 use super::wire::{Dialler, Wire};
 use crate::runtime::{Runtime, Stream};
@@ -45,7 +51,7 @@ impl Peer {
     }
 
     /// Connects, for a caller with buffers of its own.
-    pub async fn wire<R: Runtime>(&self) -> io::Result<Wire<R::Stream>> {
+    async fn wire<R: Runtime>(&self) -> io::Result<Wire<R::Stream>> {
         let socket = self.open::<R>().await?;
         // Messages are small, and clients of the other server may wait for them.
         let _ = socket.set_nodelay(true);

@@ -1,92 +1,79 @@
-//! Connections of a sentinel. Each has a task that sends what the state machine has given it, and passes on
-//! the replies.
+//! The protocol of a sentinel's links: it sends requests, and reads replies in RESP.
 
+use std::cell::RefMut;
 use std::io;
-use std::net::IpAddr;
 use std::rc::Rc;
-use std::task::{Poll, ready};
-use std::time::Duration;
 
-use super::outside::Line;
+use seawall_base::send_queue::SendQueue;
+
 use super::with;
-use crate::node::peer::{Connection, Peer};
+use crate::node::peer::WakeUps;
+use crate::node::peer::link::{self, Destination, Ends, Protocol};
 use crate::node::shared::Shared;
 use crate::protocol::client::{DecodeLimits, Decoder};
-use crate::runtime::{Address, Runtime};
+use crate::runtime::Runtime;
 use crate::sentinel::link::ConnectionId;
 
-/// The limit on opening a connection, not counting the lookup of its host.
-const CONNECT_MAX: Duration = Duration::from_secs(1);
 /// No reply that a sentinel expects is larger.
 const LIMITS: DecodeLimits = DecodeLimits { depth_max: 8, bulk_bytes_max: 16 << 20, elements_max: 1 << 16 };
 
-/// Opens a connection, and serves it until it ends.
-pub(super) fn open<R: Runtime>(
-    shared: &Rc<Shared<R>>,
-    connection: ConnectionId,
-    (host, port, known): (String, u16, Option<IpAddr>),
-) {
-    let line = shared.sentinel.links.add(connection);
-    let shared = shared.clone();
-    R::spawn(async move {
-        let source = shared.engine.borrow().config.bind_source_addr.clone();
-        let dialler = shared.tls.dialler(shared.engine.borrow().config.tls.replication);
-        let peer = Peer { host, port, source, known, timeout: CONNECT_MAX, dialler };
-        let ended = match peer.connect::<R>().await {
-            Ok(stream) => serve(&shared, connection, stream, &line).await,
-            Err(e) => e,
-        };
-        if !line.is_closed.get() {
-            shared.sentinel.links.close(connection);
-            with(&shared, |sentinel, now| sentinel.closed(connection, &ended, now));
-        }
-    });
+/// Starts the task of a connection.
+pub(super) fn open<R: Runtime>(shared: &Rc<Shared<R>>, connection: ConnectionId, destination: Destination) {
+    shared.sentinel.add(connection);
+    let protocol = SentinelLink { connection, decoder: Decoder::new(LIMITS) };
+    R::spawn(link::dial(shared.clone(), destination, protocol));
 }
 
-/// Passes on requests and replies until the connection ends. Returns why.
-async fn serve<R: Runtime>(
-    shared: &Rc<Shared<R>>,
+struct SentinelLink {
     connection: ConnectionId,
-    mut stream: Connection<R>,
-    line: &Line,
-) -> io::Error {
-    let (remote, local) = match stream.addresses() {
-        Ok((Address::Ip(remote), Address::Ip(local))) => (remote.ip(), local.ip()),
-        Ok(_) => return io::ErrorKind::Unsupported.into(),
-        Err(e) => return e,
-    };
-    if line.is_closed.get() {
-        return io::ErrorKind::Interrupted.into();
+    decoder: Decoder,
+}
+
+impl<R: Runtime> Protocol<R> for SentinelLink {
+    type Id = ConnectionId;
+
+    fn id(&self) -> ConnectionId {
+        self.connection
     }
-    with(shared, |sentinel, now| sentinel.opened(connection, local, remote, now));
-    let mut decoder = Decoder::new(LIMITS);
-    loop {
-        let filled = std::future::poll_fn(|cx| {
-            if line.is_closed.get() {
-                return Poll::Ready(Err(io::ErrorKind::Interrupted.into()));
-            }
-            line.waker.replace(Some(cx.waker().clone()));
-            let unsent = line.unsent.take();
-            if !unsent.is_empty() {
-                stream.report(&unsent);
-            }
-            let input = &mut shared.scratch.borrow_mut().input;
-            let length = ready!(stream.poll_read(input, cx))?;
-            decoder.feed(&input[..length]);
-            Poll::Ready(Ok(()))
-        });
-        if let Err(e) = filled.await {
-            return e;
+
+    fn wake_ups(shared: &Shared<R>) -> &WakeUps<ConnectionId> {
+        &shared.sentinel.wake_ups
+    }
+
+    fn queue<'a>(&self, shared: &'a Shared<R>) -> Option<RefMut<'a, SendQueue>> {
+        shared.sentinel.queue(self.connection)
+    }
+
+    fn on_open(&mut self, shared: &Rc<Shared<R>>, Ends { local, remote }: Ends) {
+        if shared.sentinel.has(self.connection) {
+            with(shared, |sentinel, now| sentinel.opened(self.connection, local, remote, now));
         }
-        loop {
-            match decoder.next() {
-                Ok(Some(value)) => with(shared, |sentinel, now| sentinel.received(connection, value, now)),
-                Ok(None) => break,
-                Err(e) => return io::Error::new(io::ErrorKind::InvalidData, e.to_string()),
-            }
-            if line.is_closed.get() {
-                return io::ErrorKind::Interrupted.into();
-            }
+    }
+
+    /// A server that closes a connection may have said why, and that reply has yet to be read.
+    fn on_write_error(&self, _: io::Error) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn feed(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.decoder.feed(bytes);
+        Ok(())
+    }
+
+    async fn on_input(&mut self, shared: &Rc<Shared<R>>, _: usize) -> io::Result<()> {
+        while shared.sentinel.has(self.connection)
+            && let Some(value) =
+                self.decoder.next().map_err(|e| io::Error::new(io::ErrorKind::InvalidData, e))?
+        {
+            with(shared, |sentinel, now| sentinel.received(self.connection, value, now));
+        }
+        Ok(())
+    }
+
+    fn on_end(self, shared: &Rc<Shared<R>>, why: io::Error) {
+        if shared.sentinel.has(self.connection) {
+            shared.sentinel.close(self.connection);
+            with(shared, |sentinel, now| sentinel.closed(self.connection, &why, now));
         }
     }
 }

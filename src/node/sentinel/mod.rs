@@ -2,31 +2,32 @@
 //!
 //! | file | what it does |
 //! |---|---|
-//! | `links` | connections to servers and other sentinels |
-//! | `outside` | what these tasks share |
+//! | `links` | the protocol of links to servers and other sentinels |
+//! | `tasks` | what these tasks share |
 //! | `scripts` | runs scripts |
 //! | `saving` | writes the state to the configuration file |
 
 mod links;
-pub(in crate::node) mod outside;
 mod saving;
 mod scripts;
+pub(in crate::node) mod tasks;
 
 use std::io;
 use std::rc::Rc;
-use std::task::Poll;
 
+use seawall_base::saves::{Change, Saves};
 use tracing::{info, warn};
 
 use super::clock::now;
 use super::config_file::remove_leftovers;
+use super::peer::link::Destination;
+use super::saver::{self, StateFile};
 use super::shared::Shared;
 use crate::engine::{Engine, random_id};
 use crate::runtime::{Monotonic, Runtime};
 use crate::sentinel::Sentinel;
 use crate::sentinel::effects::Effect;
 use crate::sentinel::faults::SentinelFaults;
-use crate::sentinel::saves::Change;
 
 /// Reads the sentinel's directives. It cannot start without a file that it can write, because it must
 /// remember its votes.
@@ -49,15 +50,18 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
     loop {
         with(&shared, |sentinel, now| sentinel.tick(now));
         let at = next_tick(&shared);
-        let mut sleep = std::pin::pin!(R::sleep_until(at));
-        std::future::poll_fn(|cx| {
-            if next_tick(&shared) < at {
-                return Poll::Ready(());
-            }
-            shared.sentinel.timer.replace(Some(cx.waker().clone()));
-            sleep.as_mut().poll(cx)
-        })
-        .await;
+        tokio::select! {
+            biased;
+            () = wait_for_earlier_tick(&shared, at) => {}
+            () = R::sleep_until(at) => {}
+        }
+    }
+}
+
+/// Waits until the sentinel asks for a tick before `at`.
+async fn wait_for_earlier_tick<R: Runtime>(shared: &Shared<R>, at: Monotonic) {
+    while next_tick(shared) >= at {
+        shared.sentinel.had_input.notified().await;
     }
 }
 
@@ -65,16 +69,27 @@ fn next_tick<R: Runtime>(shared: &Shared<R>) -> Monotonic {
     shared.engine.borrow().sentinel.as_ref().map_or(Monotonic(u64::MAX), |sentinel| sentinel.next_tick())
 }
 
-async fn save<R: Runtime>(shared: Rc<Shared<R>>) {
-    let saved = saving::save(&shared).await;
-    with(&shared, |sentinel, now| sentinel.saved(saved, now));
-    saving::wake_waiting(&shared);
+/// A save of sentinel.conf, with the state that the sentinel has when the file is written.
+struct SentinelConf;
+
+impl StateFile for SentinelConf {
+    fn saves(engine: &Engine) -> Option<&Saves> {
+        engine.sentinel.as_ref().map(|sentinel| &sentinel.common.saves)
+    }
+
+    async fn write<R: Runtime>(self, shared: &Shared<R>) -> Result<(), String> {
+        saving::save(shared).await
+    }
+
+    fn on_saved<R: Runtime>(shared: &Rc<Shared<R>>, result: Result<(), String>) {
+        with(shared, |sentinel, now| sentinel.saved(result, now));
+    }
 }
 
-/// Waits until a change is on disk. False if it cannot be saved.
+/// Does what a command has asked for, and waits until its change is on disk. False if it cannot be saved.
 pub(super) async fn wait_until_saved<R: Runtime>(shared: &Rc<Shared<R>>, change: Change) -> bool {
-    settle(shared);
-    saving::wait_for(shared, change).await
+    flush_sentinel_effects(shared);
+    saver::wait_until_saved::<R, SentinelConf>(shared, change).await.is_ok()
 }
 
 /// Gives the sentinel an input, and does what it asks for.
@@ -83,21 +98,21 @@ fn with<R: Runtime>(shared: &Rc<Shared<R>>, input: impl FnOnce(&mut Sentinel, Mo
         sentinel.common.wall = R::wall_clock();
         input(sentinel, R::now());
     }
-    settle(shared);
+    flush_sentinel_effects(shared);
 }
 
 /// Does what the sentinel has asked for. Call it after anything that may have changed its state.
-pub(super) fn settle<R: Runtime>(shared: &Rc<Shared<R>>) {
-    let before = next_tick(shared);
+fn flush_sentinel_effects<R: Runtime>(shared: &Rc<Shared<R>>) {
     let effects = shared.engine.borrow_mut().take_sentinel_effects();
     for effect in effects {
         match effect {
             Effect::Open { connection, host, port, known } => {
-                links::open(shared, connection, (host, port, known));
+                let uses_tls = shared.engine.borrow().config.tls.replication;
+                links::open(shared, connection, Destination { host, port, known, uses_tls });
             }
-            Effect::Send(connection, bytes) => shared.sentinel.links.send(connection, &bytes),
-            Effect::Close(connection) => shared.sentinel.links.close(connection),
-            Effect::Save => R::spawn(save(shared.clone())),
+            Effect::Send(connection, bytes) => shared.sentinel.send(connection, &bytes),
+            Effect::Close(connection) => shared.sentinel.close(connection),
+            Effect::Save => saver::begin(shared, SentinelConf),
             Effect::Run(script) => R::spawn(scripts::run(shared.clone(), script)),
             Effect::Kill(number) => scripts::kill(shared, number),
             Effect::Crash => {
@@ -109,9 +124,5 @@ pub(super) fn settle<R: Runtime>(shared: &Rc<Shared<R>>) {
         }
     }
     shared.deliver();
-    if next_tick(shared) <= before
-        && let Some(timer) = shared.sentinel.timer.take()
-    {
-        timer.wake();
-    }
+    shared.sentinel.had_input.notify_one();
 }

@@ -3,13 +3,10 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use tokio::sync::oneshot;
-
 use crate::engine::Engine;
 use crate::node::config_file::replace;
 use crate::node::shared::Shared;
 use crate::runtime::{File, OpenMode, Runtime, append_all};
-use crate::sentinel::saves::Change;
 
 /// The file that holds the state.
 pub(super) fn file(engine: &Engine) -> PathBuf {
@@ -52,32 +49,5 @@ pub(super) async fn save<R: Runtime>(shared: &Shared<R>) -> Result<(), String> {
             format!("{e}. Make the file or its directory writable, or set 'sentinel state-config-file'")
         }),
         replaced => replaced.map_err(|e| e.to_string()),
-    }
-}
-
-/// Wakes the tasks that wait for a save. The sentinel must know the result already.
-pub(super) fn wake_waiting<R: Runtime>(shared: &Shared<R>) {
-    for waiting in shared.sentinel.saves.take() {
-        // A client may have gone meanwhile.
-        let _ = waiting.send(());
-    }
-}
-
-/// Waits until a change is on disk. False if it cannot be saved.
-pub(super) async fn wait_for<R: Runtime>(shared: &Shared<R>, change: Change) -> bool {
-    loop {
-        let waiting = {
-            let engine = shared.engine.borrow();
-            let Some(sentinel) = &engine.sentinel else { return false };
-            if sentinel.common.saves.is_settled(change) {
-                return sentinel.common.saves.has(change);
-            }
-            let (sender, receiver) = oneshot::channel();
-            shared.sentinel.saves.borrow_mut().push(sender);
-            receiver
-        };
-        if waiting.await.is_err() {
-            return false;
-        }
     }
 }

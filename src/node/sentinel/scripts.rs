@@ -1,8 +1,7 @@
 //! Runs the scripts that a sentinel calls for its events.
 
-use std::pin::Pin;
+use std::future::poll_fn;
 use std::rc::Rc;
-use std::task::Poll;
 
 use tokio::sync::oneshot;
 use tracing::warn;
@@ -32,16 +31,13 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>, Script { number, word
 }
 
 /// Waits for the end of a program, and kills it when told to.
-async fn end_of(mut program: Box<dyn Program>, mut killed: oneshot::Receiver<()>) -> Ended {
-    let mut is_killed = false;
-    std::future::poll_fn(|cx| {
-        if !is_killed && let Poll::Ready(Ok(())) = Pin::new(&mut killed).poll(cx) {
-            is_killed = true;
-            program.kill();
-        }
-        program.poll_ended(cx)
-    })
-    .await
+async fn end_of(mut program: Box<dyn Program>, killed: oneshot::Receiver<()>) -> Ended {
+    tokio::select! {
+        biased;
+        Ok(()) = killed => program.kill(),
+        ended = poll_fn(|cx| program.poll_ended(cx)) => return ended,
+    }
+    poll_fn(|cx| program.poll_ended(cx)).await
 }
 
 /// Kills a script that runs. Its end is reported as usual.

@@ -5,6 +5,7 @@
 
 use std::fmt;
 
+use bytes::{Buf, BytesMut};
 use memchr::memchr;
 
 use super::value::Value;
@@ -15,8 +16,6 @@ const LINE_BYTES_MAX: usize = 64 * 1024;
 /// The maximum number of elements for which memory is reserved in advance. Memory for more is allocated as
 /// they arrive.
 const ELEMENTS_RESERVED_MAX: usize = 1024;
-/// The number of decoded bytes that may stay in the buffer before the rest is moved to the front.
-const BYTES_BEHIND_MAX: usize = 64 * 1024;
 /// A larger buffer is freed when it is empty. A program can have many connections that are rarely used.
 const KEPT_BYTES: usize = 1024;
 
@@ -75,9 +74,8 @@ impl std::error::Error for DecodeError {}
 #[derive(Default, Debug)]
 pub struct Decoder {
     limits: DecodeLimits,
-    buffer: Vec<u8>,
-    /// The position of the first byte that is not decoded yet.
-    at: usize,
+    /// The bytes that are not decoded yet.
+    buffer: BytesMut,
     /// The incomplete aggregates, from the outermost to the innermost.
     open: Vec<Frame>,
 }
@@ -99,7 +97,7 @@ struct Frame {
     values: Vec<Value>,
 }
 
-/// What begins at a position of the buffer.
+/// What the buffer begins with.
 enum Element {
     Scalar(Value),
     Aggregate(Kind, usize),
@@ -113,10 +111,6 @@ impl Decoder {
 
     /// Adds bytes that have arrived.
     pub fn feed(&mut self, bytes: &[u8]) {
-        if self.at == self.buffer.len() || self.at > BYTES_BEHIND_MAX {
-            self.buffer.drain(..self.at);
-            self.at = 0;
-        }
         self.buffer.extend_from_slice(bytes);
     }
 
@@ -124,8 +118,8 @@ impl Decoder {
     /// not be used any more.
     #[expect(clippy::should_implement_trait, reason = "more may follow after None")]
     pub fn next(&mut self) -> Result<Option<Value>, DecodeError> {
-        while let Some((element, end)) = element(&self.buffer, self.at, &self.limits)? {
-            self.at = end;
+        while let Some((element, end)) = element(&self.buffer, &self.limits)? {
+            self.buffer.advance(end);
             let complete = match element {
                 Element::Scalar(value) => self.deliver(value),
                 Element::Aggregate(kind, length) => self.open(kind, length)?,
@@ -134,8 +128,9 @@ impl Decoder {
                 return Ok(complete);
             }
         }
-        if self.at == self.buffer.len() && self.buffer.capacity() > KEPT_BYTES {
-            (self.buffer, self.at) = (Vec::new(), 0);
+        // Unlike `capacity`, `try_reclaim` also counts the space of the bytes that have been decoded.
+        if self.buffer.is_empty() && self.buffer.try_reclaim(KEPT_BYTES + 1) {
+            self.buffer = BytesMut::new();
         }
         Ok(None)
     }
@@ -188,10 +183,9 @@ fn pairs(values: Vec<Value>) -> Vec<(Value, Value)> {
     pairs
 }
 
-/// Decodes the element at `at`. Returns it and the position after it, or `None` if it has not arrived
-/// completely.
-fn element(buffer: &[u8], at: usize, limits: &DecodeLimits) -> Result<Option<(Element, usize)>, DecodeError> {
-    let Some((line, end)) = line(buffer, at)? else { return Ok(None) };
+/// Decodes the first element. Returns it and its length, or `None` if it has not arrived completely.
+fn element(buffer: &[u8], limits: &DecodeLimits) -> Result<Option<(Element, usize)>, DecodeError> {
+    let Some((line, end)) = line(buffer)? else { return Ok(None) };
     let [mark, rest @ ..] = line else { return Err(DecodeError::InvalidLine) };
     let element = match mark {
         b'+' => Element::Scalar(Value::Simple(rest.to_vec())),
@@ -213,18 +207,17 @@ fn element(buffer: &[u8], at: usize, limits: &DecodeLimits) -> Result<Option<(El
     Ok(Some((element, end)))
 }
 
-/// The line at `at` without its line break, and the position of the next line. `None` if the line has not
+/// The first line without its line break, and the position of the next line. `None` if the line has not
 /// arrived completely.
-fn line(buffer: &[u8], at: usize) -> Result<Option<(&[u8], usize)>, DecodeError> {
-    let rest = &buffer[at..];
-    let Some(end) = memchr(b'\n', rest) else {
-        return if rest.len() > LINE_BYTES_MAX { Err(DecodeError::LineTooLong) } else { Ok(None) };
+fn line(buffer: &[u8]) -> Result<Option<(&[u8], usize)>, DecodeError> {
+    let Some(end) = memchr(b'\n', buffer) else {
+        return if buffer.len() > LINE_BYTES_MAX { Err(DecodeError::LineTooLong) } else { Ok(None) };
     };
     if end > LINE_BYTES_MAX {
         return Err(DecodeError::LineTooLong);
     }
-    let line = rest[..end].strip_suffix(b"\r").ok_or(DecodeError::InvalidLine)?;
-    Ok(Some((line, at + end + 1)))
+    let line = buffer[..end].strip_suffix(b"\r").ok_or(DecodeError::InvalidLine)?;
+    Ok(Some((line, end + 1)))
 }
 
 fn length(digits: &[u8], max: usize) -> Result<usize, DecodeError> {

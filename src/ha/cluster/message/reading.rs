@@ -1,5 +1,7 @@
 //! Reads messages from bytes that may be malformed.
 
+use bytes::Buf;
+
 use super::parts::*;
 use crate::cluster::address::{Address, HOST_BYTES, is_host, is_name};
 use crate::cluster::id::NodeId;
@@ -135,15 +137,15 @@ impl<'a> Input<'a> {
     }
 
     fn u16(&mut self) -> Option<u16> {
-        self.array().copied().map(u16::from_be_bytes)
+        self.0.try_get_u16().ok()
     }
 
     fn u32(&mut self) -> Option<u32> {
-        self.array().copied().map(u32::from_be_bytes)
+        self.0.try_get_u32().ok()
     }
 
     fn u64(&mut self) -> Option<u64> {
-        self.array().copied().map(u64::from_be_bytes)
+        self.0.try_get_u64().ok()
     }
 
     fn id(&mut self) -> Option<NodeId> {
