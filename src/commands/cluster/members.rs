@@ -40,7 +40,8 @@ pub(super) fn forget(call: &mut Call<'_>) -> Result<(), Failure> {
 
 pub(super) fn replicate(call: &mut Call<'_>) -> Result<(), Failure> {
     at_most(call, 3)?;
-    let (id, has_keys) = (call.arg(2), !call.db().is_empty());
+    let id = call.arg(2);
+    let has_keys = !call.db().is_empty();
     change(call, |cluster| cluster.replicate(id, has_keys))
 }
 

@@ -90,9 +90,11 @@ pub(super) fn setslot(call: &mut Call<'_>) -> Result<(), Failure> {
     if cluster.myself().is_primary() == call.engine.is_applying() {
         return Err(Failure::fixed("ERR Please use SETSLOT only with masters."));
     }
-    let (is_replicated, slot, (wanted, length)) =
-        (cluster.replicates_slots(), slot(call, 2)?, slot_change(call)?);
-    let (is_only_news, has_keys) = (cluster.is_only_news(slot, wanted), call.db().slot_len(slot) > 0);
+    let is_replicated = cluster.replicates_slots();
+    let slot = slot(call, 2)?;
+    let (wanted, length) = slot_change(call)?;
+    let is_only_news = cluster.is_only_news(slot, wanted);
+    let has_keys = call.db().slot_len(slot) > 0;
     let set = |cluster: &mut Cluster| cluster.set_slot(slot, wanted, has_keys);
     if is_only_news { change_at_once(call, set) } else { change(call, set) }?;
     if is_replicated {

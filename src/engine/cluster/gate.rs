@@ -111,9 +111,10 @@ impl Engine {
         writes: bool,
         now: Now,
     ) -> Option<Failure> {
-        let (cluster, session) = (self.cluster.as_ref()?, &self.sessions[client]);
-        let (slot, accepts_replica) =
-            (hash_slot(session.blocked.as_ref()?.keys.first()?), session.accepts_replica);
+        let cluster = self.cluster.as_ref()?;
+        let session = &self.sessions[client];
+        let slot = hash_slot(session.blocked.as_ref()?.keys.first()?);
+        let accepts_replica = session.accepts_replica;
         let access = Access { slot, writes, is_asking: true, accepts_replica, ..Access::default() };
         let redirect = cluster.route(access, Presence::default, now.mono).err()?;
         Some(Failure::new(cluster.explain(redirect, session.is_encrypted)))

@@ -27,6 +27,13 @@ pub(super) struct Shard {
     told: Vec<u64>,
     /// Whether the bus showed the primary as down at the last tick.
     was_primary_down: bool,
-    /// Since when this replica has known that it is behind, and how many bytes it had received then.
-    behind: Option<(Monotonic, u64)>,
+    behind: Option<Behind>,
+}
+
+/// This replica knows that it is behind its primary.
+#[derive(Debug)]
+struct Behind {
+    since: Monotonic,
+    /// The number of bytes that it had received then.
+    received_bytes: u64,
 }

@@ -7,6 +7,7 @@ use seawall_ha::cluster::{Cluster, Health, OpenSlot};
 use seawall_ha::replication::{Link, Upstream};
 use tracing::warn;
 
+use super::Behind;
 use crate::Engine;
 use crate::session::{ClientRole, Closing};
 
@@ -27,7 +28,8 @@ impl Engine {
     }
 
     fn probe_replicas(&mut self, now: Now) {
-        let (changes, offset) = (self.changes, self.replication_offset());
+        let changes = self.changes;
+        let offset = self.replication_offset();
         for probe in [&mut self.shard.best, &mut self.shard.worst] {
             self.replication.serving.wants_acks |= probe.follow(changes, offset, now.mono);
         }
@@ -61,9 +63,11 @@ impl Engine {
     /// primary failed meanwhile, all writes since the cut would be lost. A new link gets them at once.
     fn replace_stalled_link(&mut self, now: Now) {
         let received = self.following.received_bytes;
-        let earlier = self.shard.behind.take().filter(|(_, bytes)| *bytes == received);
-        self.shard.behind = self.is_behind(now).then(|| earlier.unwrap_or((now.mono, received)));
-        let link = self.shard.behind.take_if(|(since, _)| now.mono - *since >= STALL_MAX);
+        let earlier = self.shard.behind.take().filter(|behind| behind.received_bytes == received);
+        self.shard.behind = self
+            .is_behind(now)
+            .then(|| earlier.unwrap_or(Behind { since: now.mono, received_bytes: received }));
+        let link = self.shard.behind.take_if(|behind| now.mono - behind.since >= STALL_MAX);
         let link =
             link.and_then(|_| self.sessions.iter().find(|(_, session)| session.role == ClientRole::Primary));
         if let Some((client, _)) = link {

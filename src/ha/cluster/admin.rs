@@ -6,6 +6,7 @@ use tracing::{info, warn};
 
 use super::id::NodeId;
 use super::member::{Member, Role};
+use super::message::Claim;
 use super::slots::SlotSet;
 use super::state::{Cluster, Service};
 
@@ -32,7 +33,8 @@ impl Cluster {
 
     /// CLUSTER REPLICATE.
     pub fn replicate(&mut self, id: &[u8], has_keys: bool) -> Result<(), String> {
-        let (primary, myself) = (self.named(id)?, self.myself());
+        let primary = self.named(id)?;
+        let myself = self.myself();
         if primary.id == self.id {
             return Err("ERR Can't replicate myself".into());
         }
@@ -53,8 +55,14 @@ impl Cluster {
         self.others(|_| true).into_iter().for_each(|id| self.remove(id));
         self.set_role(self.id, Role::Primary);
         self.assign(&self.myself().slots.clone(), None);
-        (self.candidacy, self.request, self.handover, self.in_step_at) = (None, None, None, None);
-        (self.open, self.imported, self.forgotten, self.has_foreign_data) = Default::default();
+        self.candidacy = None;
+        self.request = None;
+        self.handover = None;
+        self.in_step_at = None;
+        self.open.clear();
+        self.imported.clear();
+        self.forgotten.clear();
+        self.has_foreign_data = false;
         self.service = Service::default();
         self.myself_mut().shard = NodeId::random(&mut self.random);
         if is_hard {
@@ -65,8 +73,12 @@ impl Cluster {
     fn change_identity(&mut self) {
         let id = NodeId::random(&mut self.random);
         self.members = [(id, Member { id, config_epoch: 0, ..self.myself().clone() })].into();
-        (self.id, self.current_epoch, self.vote_epoch, self.vote) = (id, 0, 0, None);
-        (self.saved_claim, self.saving_claim) = Default::default();
+        self.id = id;
+        self.current_epoch = 0;
+        self.vote_epoch = 0;
+        self.vote = None;
+        self.saved_claim = Claim::default();
+        self.saving_claim = Claim::default();
         warn!("Node hard reset, now I'm {id}");
     }
 
@@ -94,7 +106,7 @@ impl Cluster {
             .any(|other| other.id != self.id && other.is_primary() && other.config_epoch >= own);
         let is_needed = own == 0 || own < self.current_epoch || is_tied;
         if is_needed {
-            self.take_new_epoch();
+            self.raise_config_epoch();
             info!("New configEpoch set to {}", self.current_epoch);
         }
         is_needed

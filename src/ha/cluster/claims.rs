@@ -23,12 +23,19 @@ impl Cluster {
         }
     }
 
+    /// Begins an epoch in which no known node has claimed slots, and this one has not voted.
+    pub(super) fn begin_epoch(&mut self) {
+        debug_assert!(self.has_highest_epoch(), "no epoch is above the current one");
+        self.note_epoch(self.current_epoch.saturating_add(1));
+    }
+
     /// Takes over what a node says about itself.
     ///
     /// Its messages come over two links, so an old one can arrive after a new one. A change counts only if its
     /// epoch is higher, or if it answers a PING that was sent after the last change. Otherwise the node is asked.
-    pub(super) fn take_claim(&mut self, header: &Header, asked_at: Option<Monotonic>) {
-        let (id, claim) = (header.sender, &header.claim);
+    pub(super) fn on_claim(&mut self, header: &Header, asked_at: Option<Monotonic>) {
+        let id = header.sender;
+        let claim = &header.claim;
         let Some(member) = self.member(id) else { return };
         let is_answer = asked_at.is_some_and(|at| at >= member.changed_at);
         let role = claim.primary.map_or(Role::Primary, |primary| Role::Replica(Some(primary)));
@@ -58,7 +65,7 @@ impl Cluster {
     fn note_replica(&mut self, id: NodeId, primary: NodeId, claim: &Claim) {
         if self.member(id).is_some_and(|member| member.slots.overlaps(&claim.slots)) {
             // It has been replaced. Its slots must not be without an owner until the successor is heard.
-            self.take_update(primary, claim.epoch, &claim.slots);
+            self.on_update(primary, claim.epoch, &claim.slots);
         }
         self.set_role(id, Role::Replica(Some(primary)));
         self.members.entry(id).and_modify(|member| member.config_epoch = claim.epoch);
@@ -71,15 +78,19 @@ impl Cluster {
             return;
         };
         self.members.entry(id).and_modify(|member| {
-            (member.had_replicas, member.shard) = (member.primary().is_some(), shard);
-            (member.role, member.changed_at, member.voted_out) = (role, self.now.mono, None);
-            (member.slots, member.disclaimed) = Default::default();
+            member.had_replicas = member.primary().is_some();
+            member.shard = shard;
+            member.role = role;
+            member.changed_at = self.now.mono;
+            member.voted_out = None;
+            *member.slots = SlotSet::default();
+            *member.disclaimed = SlotSet::default();
         });
         self.changed();
     }
 
     /// A third node has said which slots a node owns.
-    pub(super) fn take_update(&mut self, owner: NodeId, epoch: u64, slots: &SlotSet) {
+    pub(super) fn on_update(&mut self, owner: NodeId, epoch: u64, slots: &SlotSet) {
         let is_news = |member: &Member| member.has_joined() && member.config_epoch < epoch;
         if owner != self.id && self.member(owner).is_some_and(is_news) {
             self.note_epoch(epoch);
@@ -109,7 +120,8 @@ impl Cluster {
 
     pub(super) fn set_config_epoch(&mut self, id: NodeId, epoch: u64) {
         if let Some(member) = self.members.get_mut(&id).filter(|member| member.config_epoch != epoch) {
-            (member.config_epoch, member.changed_at) = (epoch, self.now.mono);
+            member.config_epoch = epoch;
+            member.changed_at = self.now.mono;
             member.voted_out.take_if(|vote| vote.is_forced);
             self.changed();
         }
@@ -123,6 +135,10 @@ impl Cluster {
 
     /// Gives slots to a primary, or to none.
     pub(super) fn assign(&mut self, slots: &SlotSet, to: Option<NodeId>) {
+        debug_assert!(
+            to.is_none_or(|to| self.member(to).is_some_and(Member::is_primary)),
+            "only primaries own slots"
+        );
         let mut replaced = Vec::new();
         for member in
             self.members.values_mut().filter(|member| Some(member.id) == to || member.slots.overlaps(slots))
@@ -171,12 +187,20 @@ impl Cluster {
 
     /// Makes this node a replica of a primary.
     pub(super) fn follow(&mut self, primary: NodeId, is_same_shard: bool) {
+        debug_assert!(primary != self.id, "a node never follows itself");
         self.set_role(self.id, Role::Replica(Some(primary)));
-        (self.candidacy, self.request, self.handover) = (None, None, None);
-        (self.lost, self.local.linked_at, self.local.is_refusing) = (SlotSet::default(), None, false);
-        (self.service.empty_since, self.due.announcement, self.is_drained) = (None, true, false);
+        self.candidacy = None;
+        self.request = None;
+        self.handover = None;
+        self.lost = SlotSet::default();
+        self.local.linked_at = None;
+        self.local.is_refusing = false;
+        self.service.empty_since = None;
+        self.due.announcement = true;
+        self.is_drained = false;
         if !is_same_shard {
-            (self.in_step_at, self.has_foreign_data) = (None, true);
+            self.in_step_at = None;
+            self.has_foreign_data = true;
             self.open.clear();
             self.imported.clear();
         }
@@ -225,14 +249,14 @@ impl Cluster {
             is_contested => (has_lease || is_contested) && self.id < id,
         };
         if prevails {
-            self.take_new_epoch();
+            self.raise_config_epoch();
             info!("configEpoch collision with node {id}. configEpoch set to {}", self.current_epoch);
         }
     }
 
     /// Raises this node's epoch above all known ones, without a vote.
-    pub(super) fn take_new_epoch(&mut self) {
-        self.note_epoch(self.current_epoch.saturating_add(1));
+    pub(super) fn raise_config_epoch(&mut self) {
+        self.begin_epoch();
         self.set_config_epoch(self.id, self.current_epoch);
     }
 }

@@ -57,7 +57,8 @@ impl Cluster {
     }
 
     pub(super) fn continue_candidacy(&mut self) {
-        let (cause, candidacy) = (self.cause(), self.candidacy.take());
+        let cause = self.cause();
+        let candidacy = self.candidacy.take();
         let Some(cause) = cause else { return self.report.obstacle.clear() };
         if let Some(reason) = self.disqualification(cause) {
             return self.note_obstacle(reason.into());
@@ -118,7 +119,8 @@ impl Cluster {
     /// Schedules an election. If several primaries have failed, their shards take turns, since a voter has one vote
     /// in an epoch.
     fn stand(&mut self, cause: Cause, lost_elections: u32) -> Candidacy {
-        let (step, head) = (self.step(), self.my_head().id);
+        let step = self.step();
+        let head = self.my_head().id;
         let turn = self.voters().filter(|voter| voter.has_failed() && voter.id < head).count() as u32;
         let delay = match cause {
             Cause::Request => self.jitter(step * lost_elections),
@@ -151,9 +153,10 @@ impl Cluster {
         if self.now.mono < starts_at + RANK_DELAY * rank {
             return None;
         }
-        self.note_epoch(self.current_epoch.saturating_add(1));
-        let (epoch, change, ends_at) =
-            (self.current_epoch, self.saves.last(), self.now.mono + self.election_time());
+        self.begin_epoch();
+        let epoch = self.current_epoch;
+        let change = self.saves.last();
+        let ends_at = self.now.mono + self.election_time();
         info!(
             "Starting a failover election for epoch {epoch} (rank #{rank}, offset {}): {}",
             self.myself().offset,
@@ -187,7 +190,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn take_vote(&mut self, header: &Header) {
+    pub(super) fn on_vote(&mut self, header: &Header) {
         let counts = self.member(header.sender).is_some_and(Member::is_voter) || self.faults.all_nodes_vote;
         let election = self.candidacy.as_mut().and_then(|candidacy| candidacy.election.as_mut());
         if let Some(election) = election.filter(|election| counts && election.epoch == header.current_epoch) {
@@ -212,16 +215,23 @@ impl Cluster {
     /// Takes the slots of the primary. Writes wait until a majority knows it, so that no later election overlooks
     /// them.
     pub(super) fn replace_primary(&mut self, epoch: u64, why: &str) {
-        let (former, slots) = (self.my_head().id, self.my_head().slots.clone());
+        debug_assert!(self.my_primary().is_some(), "only a replica replaces a primary");
+        let former = self.my_head().id;
+        let slots = self.my_head().slots.clone();
         self.report.last_failover = format!("{} replaced {former} in epoch {epoch} after {why}", self.id);
         self.report.obstacle.clear();
         self.set_role(self.id, Role::Primary);
         self.set_config_epoch(self.id, epoch);
         self.assign(&slots, Some(self.id));
-        (self.candidacy, self.request, self.has_foreign_data) = (None, None, false);
-        let (now, patience) = (self.now.mono, self.timeout());
+        self.candidacy = None;
+        self.request = None;
+        self.has_foreign_data = false;
+        let now = self.now.mono;
+        let patience = self.timeout();
         let service = &mut self.service;
-        (service.lease_until, service.lease_from, service.rejoins_at) = (Some(now), now, now);
+        service.lease_until = Some(now);
+        service.lease_from = now;
+        service.rejoins_at = now;
         service.awaits_lease_until = Some(now + patience);
     }
 }

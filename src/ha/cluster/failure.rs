@@ -43,7 +43,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn take_failure(&mut self, sender: NodeId, id: NodeId) {
+    pub(super) fn on_fail(&mut self, sender: NodeId, id: NodeId) {
         if id != self.id && self.member(id).is_some_and(|member| !member.has_failed()) {
             info!("FAIL message received from {sender} about {id}");
             self.set_health(id, Health::Failed(self.now.mono));

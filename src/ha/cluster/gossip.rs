@@ -8,11 +8,11 @@ use super::address::Address;
 use super::id::NodeId;
 use super::link::LinkId;
 use super::member::{Health, Member, Role};
-use super::message::{Gossip, Header, Rumour, node_flag};
+use super::message::{Ban, Gossip, GossipEntry, Header, node_flag};
 use super::state::Cluster;
 
-/// The limits on rumours in one message: about random nodes, and about suspected ones.
-const RANDOM_RUMOURS_MAX: usize = 20;
+/// The limits on gossip entries in one message: about random nodes, and about suspected ones.
+const RANDOM_ENTRIES_MAX: usize = 20;
 const SUSPECTS_MAX: usize = 64;
 /// Further entries of a message are ignored. Redis sends one for each tenth node, and one for each suspected node.
 const GOSSIP_ENTRIES_MAX: usize = 2048;
@@ -28,7 +28,8 @@ impl Cluster {
 
     fn begin_handshake(&mut self, address: Address, is_invited: bool) {
         if !self.members().any(|member| !member.has_joined() && member.address == address) {
-            let (id, now) = (NodeId::random(&mut self.random), self.now.mono);
+            let id = NodeId::random(&mut self.random);
+            let now = self.now.mono;
             self.add(Member { handshake_since: Some(now), is_invited, ..Member::new(id, address, now) });
         }
     }
@@ -42,6 +43,7 @@ impl Cluster {
     }
 
     pub(super) fn remove(&mut self, id: NodeId) {
+        debug_assert!(id != self.id, "a node never forgets itself");
         let Some(Member { contact, handshake_since, .. }) = self.members.remove(&id) else { return };
         [contact.outbound, contact.inbound].into_iter().flatten().for_each(|link| self.close(link));
         self.open.retain(|_, open| open.partner() != id);
@@ -51,7 +53,8 @@ impl Cluster {
     }
 
     pub(super) fn expire_members(&mut self) {
-        let (now, limit) = (self.now.mono, self.timeout().max(HANDSHAKE_MIN));
+        let now = self.now.mono;
+        let limit = self.timeout().max(HANDSHAKE_MIN);
         self.forgotten.retain(|_, until| now < *until);
         for id in self.others(|member| member.handshake_since.is_some_and(|since| now - since > limit)) {
             warn!(
@@ -63,7 +66,7 @@ impl Cluster {
     }
 
     /// An unknown node has sent MEET. Its gossip counts only after the handshake.
-    pub(super) fn take_invitation(&mut self, link: LinkId, header: &Header) {
+    pub(super) fn on_meet_of_stranger(&mut self, link: LinkId, header: &Header) {
         if let Some(address) = self.address_of_sender(link, header).filter(|_| header.sender != self.id) {
             self.begin_handshake(address, false);
         }
@@ -96,7 +99,7 @@ impl Cluster {
         let id = header.sender;
         if self.members.contains_key(&id) {
             self.remove(made_up);
-            self.members.entry(id).and_modify(|known| known.rumoured = Some(dialled));
+            self.members.entry(id).and_modify(|known| known.gossiped_address = Some(dialled));
             return false;
         }
         let Some(member) = self.members.remove(&made_up) else { return false };
@@ -110,7 +113,7 @@ impl Cluster {
     }
 
     fn address_of_sender(&self, link: LinkId, header: &Header) -> Option<Address> {
-        let (_, remote) = self.links.get(&link)?.ends?;
+        let remote = self.links.get(&link)?.ends?.remote;
         let announced = &header.address;
         let host = if announced.host.is_empty() { remote.to_string() } else { announced.host.clone() };
         Some(Address { host, ..*announced })
@@ -133,7 +136,8 @@ impl Cluster {
         member.is_displaced = false;
         if member.address != address {
             info!("Address updated for node {id}, now {address}");
-            (member.address, self.due.save) = (address, true);
+            member.address = address;
+            self.due.save = true;
         }
     }
 
@@ -142,23 +146,23 @@ impl Cluster {
     pub(super) fn learn_own_host(&mut self, link: LinkId, is_trusted: bool) {
         let is_wanted = is_trusted && !self.has_seen_own_host || self.myself().address.host.is_empty();
         let ends = self.links.get(&link).and_then(|link| link.ends);
-        if let Some((local, _)) = ends.filter(|_| is_wanted && self.announced_host().is_none()) {
+        if let Some(ends) = ends.filter(|_| is_wanted && self.announced_host().is_none()) {
             self.has_seen_own_host = is_trusted;
-            self.set_address(self.id, Address { host: local.to_string(), ..self.myself().address });
+            self.set_address(self.id, Address { host: ends.local.to_string(), ..self.myself().address });
         }
     }
 
-    pub(super) fn take_gossip(&mut self, sender: NodeId, gossip: &Gossip) {
-        for (id, seconds) in &gossip.forgotten {
+    pub(super) fn on_gossip(&mut self, sender: NodeId, gossip: &Gossip) {
+        for Ban { id, seconds } in &gossip.forgotten {
             if ![self.id, self.my_head().id, sender].contains(id) && self.members.contains_key(id) {
                 self.ban(*id, Duration::from_secs(*seconds));
             }
         }
-        let rumours = &gossip.rumours[..gossip.rumours.len().min(GOSSIP_ENTRIES_MAX)];
-        let new: Vec<&Rumour> = rumours.iter().filter(|rumour| self.is_new(rumour)).collect();
+        let entries = &gossip.entries[..gossip.entries.len().min(GOSSIP_ENTRIES_MAX)];
+        let new: Vec<&GossipEntry> = entries.iter().filter(|entry| self.is_new(entry)).collect();
         let room = if new.is_empty() { 0 } else { self.make_room_for_gossip() };
-        new.into_iter().take(room).for_each(|rumour| self.add_rumoured(rumour));
-        rumours.iter().for_each(|rumour| self.take_rumour(sender, rumour));
+        new.into_iter().take(room).for_each(|entry| self.add_from_gossip(entry));
+        entries.iter().for_each(|entry| self.on_gossip_entry(sender, entry));
     }
 
     /// Forgets a node, and ignores gossip about it for some time.
@@ -169,14 +173,14 @@ impl Cluster {
 
     /// A node that the sender cannot reach is not added. Otherwise one node that
     /// has missed CLUSTER FORGET would bring it back to all.
-    fn is_new(&self, Rumour { id, flags, .. }: &Rumour) -> bool {
+    fn is_new(&self, GossipEntry { id, flags, .. }: &GossipEntry) -> bool {
         let is_usable = flags
             & (node_flag::NO_ADDRESS | node_flag::HANDSHAKE | node_flag::FAILED | node_flag::SUSPECTED)
             == 0;
         is_usable && !self.members.contains_key(id) && !self.forgotten.contains_key(id)
     }
 
-    fn add_rumoured(&mut self, Rumour { id, address, flags, .. }: &Rumour) {
+    fn add_from_gossip(&mut self, GossipEntry { id, address, flags, .. }: &GossipEntry) {
         if !self.members.contains_key(id) {
             let role = if flags & node_flag::REPLICA == 0 { Role::Primary } else { Role::Replica(None) };
             self.add(Member { role, is_unheard: true, ..Member::new(*id, address.clone(), self.now.mono) });
@@ -185,40 +189,45 @@ impl Cluster {
         }
     }
 
-    fn take_rumour(&mut self, sender: NodeId, rumour: &Rumour) {
-        let Some(member) = self.members.get_mut(&rumour.id).filter(|member| member.id != self.id) else {
+    fn on_gossip_entry(&mut self, sender: NodeId, entry: &GossipEntry) {
+        let Some(member) = self.members.get_mut(&entry.id).filter(|member| member.id != self.id) else {
             return;
         };
-        if rumour.flags & (node_flag::SUSPECTED | node_flag::FAILED) != 0 {
+        if entry.flags & (node_flag::SUSPECTED | node_flag::FAILED) != 0 {
             member.reports.insert(sender, self.now.mono);
-            return self.fail_if_agreed(rumour.id);
+            return self.fail_if_agreed(entry.id);
         }
         member.reports.remove(&sender);
-        if member.contact.awaited_since.is_some() && rumour.address != member.address {
-            member.rumoured = Some(rumour.address.clone());
+        if member.contact.awaited_since.is_some() && entry.address != member.address {
+            member.gossiped_address = Some(entry.address.clone());
         }
     }
 
-    pub(super) fn take_names(&mut self, sender: NodeId, gossip: &Gossip) {
+    pub(super) fn note_names(&mut self, sender: NodeId, gossip: &Gossip) {
         let Some(member) = self.members.get_mut(&sender) else { return };
         let shard = gossip.shard.unwrap_or(member.shard);
         member.knows_shards = gossip.shard.is_some() || member.status.is_some();
         if (&member.hostname, &member.nodename, member.shard) != (&gossip.hostname, &gossip.nodename, shard) {
-            (member.hostname, member.nodename) = (gossip.hostname.clone(), gossip.nodename.clone());
-            (member.shard, self.due.save) = (shard, true);
+            member.hostname = gossip.hostname.clone();
+            member.nodename = gossip.nodename.clone();
+            member.shard = shard;
+            self.due.save = true;
         }
     }
 
     /// Redis 7.0 logs a warning for each extension but the host name, so it gets no others.
     pub(super) fn gossip_for(&mut self, receiver: NodeId) -> Gossip {
-        let rumours =
-            self.choose_subjects(receiver).iter().map(|id| self.rumour(&self.members[id])).collect();
-        let mut gossip = Gossip { rumours, hostname: self.myself().hostname.clone(), ..Gossip::default() };
+        let entries =
+            self.choose_subjects(receiver).iter().map(|id| self.gossip_entry(&self.members[id])).collect();
+        let mut gossip = Gossip { entries, hostname: self.myself().hostname.clone(), ..Gossip::default() };
         if self.member(receiver).is_some_and(|member| member.knows_shards) {
-            let forgotten =
-                self.forgotten.iter().map(|(id, until)| (*id, (*until - self.now.mono).as_secs()));
-            gossip.forgotten = forgotten.filter(|(_, seconds)| *seconds > 0).take(MEMBERS_MAX).collect();
-            (gossip.nodename, gossip.shard) = (self.myself().nodename.clone(), Some(self.my_head().shard));
+            let forgotten = self
+                .forgotten
+                .iter()
+                .map(|(id, until)| Ban { id: *id, seconds: (*until - self.now.mono).as_secs() });
+            gossip.forgotten = forgotten.filter(|ban| ban.seconds > 0).take(MEMBERS_MAX).collect();
+            gossip.nodename = self.myself().nodename.clone();
+            gossip.shard = Some(self.my_head().shard);
         }
         gossip
     }
@@ -228,7 +237,7 @@ impl Cluster {
         let subjects = self.others(|member| member.id != receiver && member.has_joined() && is_news(member));
         let (suspects, rest) =
             subjects.into_iter().partition(|id| self.members[id].health == Health::Suspected);
-        let wanted = (self.members.len() / 10).clamp(3, RANDOM_RUMOURS_MAX);
+        let wanted = (self.members.len() / 10).clamp(3, RANDOM_ENTRIES_MAX);
         [self.sample(rest, wanted), self.sample(suspects, SUSPECTS_MAX)].concat()
     }
 
@@ -236,9 +245,9 @@ impl Cluster {
         (0..count.min(ids.len())).map(|_| ids.swap_remove(self.random_below(ids.len()))).collect()
     }
 
-    fn rumour(&self, member: &Member) -> Rumour {
+    fn gossip_entry(&self, member: &Member) -> GossipEntry {
         let seconds = |at: Option<_>| at.map_or(0, |at| (self.unix_ms(at) / 1000) as u32);
-        Rumour {
+        GossipEntry {
             id: member.id,
             ping_sent_seconds: seconds(member.contact.awaited_since),
             pong_received_seconds: seconds(member.contact.answered_at),

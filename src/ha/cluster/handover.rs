@@ -32,12 +32,12 @@ impl Cluster {
         let primary = self.primary_to_replace(mode)?;
         info!("Manual failover user request accepted ({mode:?}).");
         if mode == FailoverMode::Takeover {
-            self.take_new_epoch();
+            self.raise_config_epoch();
             self.replace_primary(self.current_epoch, "CLUSTER FAILOVER TAKEOVER");
         } else if !self.request.is_some_and(|request| request.is_ready) {
             let is_ready = mode == FailoverMode::Force;
-            (self.request, self.candidacy) =
-                (Some(Request { since: self.now.mono, final_offset: None, is_ready }), None);
+            self.request = Some(Request { since: self.now.mono, final_offset: None, is_ready });
+            self.candidacy = None;
             if !is_ready {
                 self.send(&[primary], &self.message(Body::HandoverRequest));
             }
@@ -90,7 +90,7 @@ impl Cluster {
         Duration::from_millis(self.settings.manual_failover_timeout_ms)
     }
 
-    pub(super) fn begin_handover(&mut self, header: &Header) {
+    pub(super) fn on_handover_request(&mut self, header: &Header) {
         // Two replicas could win one after the other, and the writes between would be lost.
         if let Some(other) = self.handover.filter(|handover| handover.to != header.sender) {
             warn!("Manual failover of {} refused: {} is taking over", header.sender, other.to);
@@ -116,7 +116,7 @@ impl Cluster {
     }
 
     /// Only an answer to a later PING proves that the pause is that of this attempt, and not of an earlier one.
-    pub(super) fn take_final_offset(&mut self, header: &Header, asked_at: Option<Monotonic>) {
+    pub(super) fn note_final_offset(&mut self, header: &Header, asked_at: Option<Monotonic>) {
         let is_paused = header.flags & flag::PAUSED != 0 && self.myself().primary() == Some(header.sender);
         let Some(request) = self.request.as_mut().filter(|request| is_paused && !request.is_ready) else {
             return;
@@ -175,6 +175,7 @@ impl Cluster {
         };
         warn!("Manual failover timed out: {reason}");
         self.report.last_failover = format!("CLUSTER FAILOVER timed out because {reason}");
-        (self.request, self.candidacy) = (None, None);
+        self.request = None;
+        self.candidacy = None;
     }
 }

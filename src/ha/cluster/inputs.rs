@@ -18,10 +18,12 @@ const TICKS_PER_SECOND: u64 = 10;
 impl Cluster {
     /// Takes note of the time, the parameters and the state of the data. Call it before each input.
     pub fn observe(&mut self, config: &Config, local: Local, now: Now) {
-        (self.local, self.now) = (local, now);
+        self.local = local;
+        self.now = now;
         self.configure(config);
         if local.linked_at.is_some() {
-            (self.in_step_at, self.has_foreign_data) = (local.linked_at, false);
+            self.in_step_at = local.linked_at;
+            self.has_foreign_data = false;
         }
         // All servers hide a replica with the offset 0 from clients.
         let offset = local.offset.filter(|_| !self.has_foreign_data && !local.is_loading).unwrap_or(0);
@@ -31,15 +33,18 @@ impl Cluster {
 
     fn configure(&mut self, config: &Config) {
         self.repl_ping_period = Duration::from_secs(config.repl_ping_replica_period_seconds.into());
-        let (ports, address) = (announced_ports(config), &self.myself().address);
+        let ports = announced_ports(config);
+        let address = &self.myself().address;
         if self.settings == config.cluster && (address.port, address.other_port) == ports {
             return;
         }
         self.has_seen_own_host &= self.settings.announce_ip == config.cluster.announce_ip;
         self.use_tls(config.cluster.tls);
         self.settings = config.cluster.clone();
-        (self.due.announcement, self.due.save) = (true, true);
-        let (settings, host) = (&config.cluster, self.announced_host().map(str::to_owned));
+        self.due.announcement = true;
+        self.due.save = true;
+        let settings = &config.cluster;
+        let host = self.announced_host().map(str::to_owned);
         // The bus stays where it is if CONFIG SET changes the client port.
         let bus_port = *self.listens_on.get_or_insert(Cluster::bus_port(config).unwrap_or(0));
         let myself = self.myself_mut();
@@ -94,7 +99,7 @@ impl Cluster {
 
     fn each_second(&mut self) {
         self.ping_one();
-        self.settle_imports();
+        self.expire_imports();
         self.resign_if_empty();
         if self.due.save {
             self.saves.note();
@@ -108,13 +113,15 @@ impl Cluster {
         self.continue_expired_handover();
         self.continue_candidacy();
         self.send_vote();
-        self.judge_service();
+        self.update_service();
     }
 
     /// What has to be done outside, in this order.
     pub fn take_effects(&mut self) -> Vec<Effect> {
         if self.saves.begin() || self.saves.retry(self.now.mono) {
-            (self.saving_claim, self.due.save) = (self.claim(), false);
+            self.assert_invariants();
+            self.saving_claim = self.claim();
+            self.due.save = false;
             self.effects.push(Effect::Save(self.nodes_conf()));
         }
         std::mem::take(&mut self.effects)

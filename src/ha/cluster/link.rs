@@ -15,6 +15,13 @@ use super::id::NodeId;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct LinkId(pub(super) u64);
 
+/// The IP addresses of a connection.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Ends {
+    pub local: IpAddr,
+    pub remote: IpAddr,
+}
+
 /// A connection of the bus.
 #[derive(Debug, Default)]
 pub struct Link {
@@ -24,8 +31,8 @@ pub struct Link {
     pub dialled: Option<Address>,
     /// When it was created.
     pub created_at: Now,
-    /// The local and the remote address. `None` while it is being opened.
-    pub(super) ends: Option<(IpAddr, IpAddr)>,
+    /// `None` while it is being opened.
+    pub(super) ends: Option<Ends>,
     /// When the PINGs were sent that have no answer yet. Answers come in this order.
     pub(super) pings: VecDeque<Monotonic>,
     /// When bytes last arrived, or left after they had waited.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::effect::Effect;
 use super::id::NodeId;
-use super::link::{Link, LinkId};
+use super::link::{Ends, Link, LinkId};
 use super::member::{Health, Member};
 use super::state::Cluster;
 
@@ -18,7 +18,7 @@ impl Cluster {
     /// Another node has connected.
     pub fn accepted(&mut self, local: IpAddr, remote: IpAddr) -> LinkId {
         let mut link = Link::new(self.now);
-        link.ends = Some((local, remote));
+        link.ends = Some(Ends { local, remote });
         let id = self.add_link(link);
         self.limit_unknown_links();
         id
@@ -27,7 +27,7 @@ impl Cluster {
     /// The link of an [`Effect::Open`] is open.
     pub fn opened(&mut self, id: LinkId, local: IpAddr, remote: IpAddr) {
         let Some(link) = self.links.get_mut(&id) else { return };
-        link.ends = Some((local, remote));
+        link.ends = Some(Ends { local, remote });
         link.member.into_iter().for_each(|member| self.ping(member));
     }
 
@@ -57,7 +57,8 @@ impl Cluster {
     pub(super) fn bind_inbound(&mut self, id: LinkId, sender: NodeId) {
         let Some((link, member)) = self.links.get_mut(&id).zip(self.members.get_mut(&sender)) else { return };
         if link.member.is_none() {
-            (link.member, member.is_invited) = (Some(sender), false);
+            link.member = Some(sender);
+            member.is_invited = false;
             member.contact.inbound.replace(id).into_iter().for_each(|earlier| self.close(earlier));
         }
     }
@@ -89,17 +90,20 @@ impl Cluster {
     }
 
     pub(super) fn dial(&mut self, id: NodeId) {
-        let (now, tries_rumour) = (self.now.mono, self.random_below(2) == 0);
+        let now = self.now.mono;
+        let tries_gossip = self.random_below(2) == 0;
         let Some(member) = self.members.get_mut(&id) else { return };
         // A node that cannot even be dialled must come under suspicion, too.
         member.contact.awaited_since.get_or_insert(now);
         member.contact.dialled_at = Some(now);
-        let address = member.rumoured.take_if(|_| tries_rumour).unwrap_or_else(|| member.address.clone());
+        let address =
+            member.gossiped_address.take_if(|_| tries_gossip).unwrap_or_else(|| member.address.clone());
         if address.host.is_empty() {
             return;
         }
         let mut link = Link::new(self.now);
-        (link.member, link.dialled) = (Some(id), Some(address.clone()));
+        link.member = Some(id);
+        link.dialled = Some(address.clone());
         let link = self.add_link(link);
         self.members.entry(id).and_modify(|member| member.contact.outbound = Some(link));
         self.effects.push(Effect::Open(link, address.host, address.bus_port));

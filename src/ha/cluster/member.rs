@@ -66,7 +66,7 @@ pub struct Member {
     /// Another node answers at its address.
     pub(super) is_displaced: bool,
     /// Another address, at which other nodes say they reach it.
-    pub(super) rumoured: Option<Address>,
+    pub(super) gossiped_address: Option<Address>,
     /// Its `cluster-replica-no-failover`.
     pub never_fails_over: bool,
     /// Whether its shard has had replicas. Only then may others move to it.
@@ -132,7 +132,7 @@ impl Member {
             is_invited: false,
             is_unheard: false,
             is_displaced: false,
-            rumoured: None,
+            gossiped_address: None,
             never_fails_over: false,
             had_replicas: false,
             orphaned_since: None,

@@ -19,7 +19,8 @@ impl Cluster {
     }
 
     pub(super) fn help_orphans(&mut self) {
-        let (working, now) = (self.working_replicas(), self.now.mono);
+        let working = self.working_replicas();
+        let now = self.now.mono;
         for member in self.members.values_mut() {
             let count = working.get(&member.id);
             member.had_replicas |= count.is_some();

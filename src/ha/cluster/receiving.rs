@@ -24,10 +24,10 @@ impl Cluster {
             return is_known.then_some(*published);
         } else if is_known {
             self.note_sender(link, header);
-            self.take_body(link, header, body, asked_at);
+            self.on_message_of_member(link, header, body, asked_at);
         } else if let Body::Meet(_) = body {
             self.admit_meet(link).then_some(())?;
-            self.take_invitation(link, header);
+            self.on_meet_of_stranger(link, header);
         }
         // The answer comes last, so that a replaced primary gets its UPDATE before it.
         if let Body::Ping(_) | Body::Meet(_) = body {
@@ -40,11 +40,14 @@ impl Cluster {
     /// When the PING was sent that a PONG answers. `None` if it answers none, or comes from the wrong node.
     fn match_answer(&mut self, id: LinkId, header: &Header) -> Option<Monotonic> {
         let link = self.links.get_mut(&id)?;
-        let (asked_at, expected) = (link.pings.pop_front()?, link.member?);
-        let (next, dialled) = (link.pings.front().copied(), link.dialled.clone()?);
+        let asked_at = link.pings.pop_front()?;
+        let expected = link.member?;
+        let next = link.pings.front().copied();
+        let dialled = link.dialled.clone()?;
         self.identify(id, expected, dialled, header).then_some(())?;
         let contact = &mut self.members.get_mut(&header.sender)?.contact;
-        (contact.awaited_since, contact.answered_at) = (next, Some(self.now.mono));
+        contact.awaited_since = next;
+        contact.answered_at = Some(self.now.mono);
         if header.status.is_none_or(|status| status.flags & Status::WITHHOLDS_LEASE == 0) {
             contact.granted_at = Some(asked_at);
         }
@@ -55,36 +58,44 @@ impl Cluster {
         self.bind_inbound(link, header.sender);
         self.note_epoch(header.current_epoch.max(header.claim.epoch));
         let Some(sender) = self.members.get_mut(&header.sender) else { return };
-        (sender.offset, sender.status, sender.contact.heard_at) =
-            (header.offset, header.status, self.now.mono);
+        sender.offset = header.offset;
+        sender.status = header.status;
+        sender.contact.heard_at = self.now.mono;
         sender.is_unheard = false;
         sender.never_fails_over = header.node_flags & node_flag::NO_FAILOVER != 0;
         sender.replicates_slots =
             header.status.is_some() || header.node_flags & node_flag::LIGHT_HEADERS != 0;
     }
 
-    fn take_body(&mut self, link: LinkId, header: &Header, body: &Body<'_>, asked_at: Option<Monotonic>) {
+    fn on_message_of_member(
+        &mut self,
+        link: LinkId,
+        header: &Header,
+        body: &Body<'_>,
+        asked_at: Option<Monotonic>,
+    ) {
         match body {
             Body::Ping(gossip) | Body::Meet(gossip) => {
                 self.learn_address(link, header);
-                self.take_news(link, header, gossip, None);
+                self.on_heartbeat(link, header, gossip, None);
             }
-            Body::Pong(gossip) => self.take_news(link, header, gossip, asked_at),
-            Body::Fail(id) => self.take_failure(header.sender, *id),
-            Body::VoteRequest => self.take_vote_request(link, header),
-            Body::Vote => self.take_vote(header),
-            Body::Update { owner, epoch, slots } => self.take_update(*owner, *epoch, slots),
-            Body::HandoverRequest => self.begin_handover(header),
+            Body::Pong(gossip) => self.on_heartbeat(link, header, gossip, asked_at),
+            Body::Fail(id) => self.on_fail(header.sender, *id),
+            Body::VoteRequest => self.on_vote_request(link, header),
+            Body::Vote => self.on_vote(header),
+            Body::Update { owner, epoch, slots } => self.on_update(*owner, *epoch, slots),
+            Body::HandoverRequest => self.on_handover_request(header),
             Body::Publish(_) => {}
         }
     }
 
-    fn take_news(&mut self, link: LinkId, header: &Header, gossip: &Gossip, asked_at: Option<Monotonic>) {
-        self.take_gossip(header.sender, gossip);
-        self.take_claim(header, asked_at);
-        self.take_names(header.sender, gossip);
+    /// PING, PONG or MEET. `asked_at` is when the PING was sent that it answers.
+    fn on_heartbeat(&mut self, link: LinkId, header: &Header, gossip: &Gossip, asked_at: Option<Monotonic>) {
+        self.on_gossip(header.sender, gossip);
+        self.on_claim(header, asked_at);
+        self.note_names(header.sender, gossip);
         self.correct(link, header);
-        self.take_final_offset(header, asked_at);
+        self.note_final_offset(header, asked_at);
         if asked_at.is_some() {
             self.note_recovery(header.sender);
         }

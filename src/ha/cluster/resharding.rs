@@ -5,7 +5,7 @@ use tracing::warn;
 use super::id::NodeId;
 use super::member::Member;
 use super::slots::{OpenSlot, SlotSet};
-use super::state::Cluster;
+use super::state::{Cluster, Import};
 
 /// The forms of CLUSTER SETSLOT, with the ID as the client has sent it.
 #[derive(Clone, Copy, Debug)]
@@ -95,7 +95,7 @@ impl Cluster {
                 return Err("CLUSTERDOWN The cluster is down".into());
             }
             Some(OpenSlot::Importing(source)) => {
-                self.imported.insert(slot, (source, self.now.mono));
+                self.imported.insert(slot, Import { source, ended_at: self.now.mono });
                 if self.myself().is_primary() {
                     self.bump_epoch();
                 }
@@ -116,20 +116,21 @@ impl Cluster {
             .iter()
             .filter(|(slot, _)| claimed.contains(**slot) && myself.slots.contains(**slot));
         if epoch >= myself.config_epoch
-            && imported.any(|(_, (source, _))| *source == claimant)
+            && imported.any(|(_, import)| import.source == claimant)
             && self.has_lease(self.now.mono)
         {
             warn!("Node {claimant} still claims a slot that was imported from it. Taking a new epoch");
-            self.take_new_epoch();
+            self.raise_config_epoch();
         }
     }
 
     /// Forgets imports of which the source's shard must have heard by now.
-    pub(super) fn settle_imports(&mut self) {
-        let (now, limit) = (self.now.mono, self.election_time());
-        self.imported.retain(|_, (source, since)| {
+    pub(super) fn expire_imports(&mut self) {
+        let now = self.now.mono;
+        let limit = self.election_time();
+        self.imported.retain(|_, Import { source, ended_at }| {
             let answered_at = self.members.get(source).map_or(Some(now), |source| source.contact.answered_at);
-            answered_at.is_none_or(|at| at - *since < limit)
+            answered_at.is_none_or(|at| at - *ended_at < limit)
         });
     }
 
@@ -139,7 +140,7 @@ impl Cluster {
             return;
         }
         let partners = self.open.values_mut().map(|(OpenSlot::Migrating(id) | OpenSlot::Importing(id))| id);
-        let sources = self.imported.values_mut().map(|(source, _)| source);
+        let sources = self.imported.values_mut().map(|import| &mut import.source);
         partners.chain(sources).filter(|id| **id == former).for_each(|id| *id = successor);
     }
 

@@ -26,7 +26,8 @@ impl Cluster {
             return;
         }
         if self.members.len() > 1 {
-            (self.service.lease_until, self.service.rejoins_at) = (Some(now), now + START_DELAY);
+            self.service.lease_until = Some(now);
+            self.service.rejoins_at = now + START_DELAY;
         }
         let is_empty = with_keys.is_empty() && self.myself().offset == 0 && self.myself().is_voter();
         self.service.empty_since = is_empty.then_some(now);

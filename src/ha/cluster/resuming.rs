@@ -50,7 +50,8 @@ impl Cluster {
 
     /// Returns true if there is no evidence to wait for.
     fn overrule_election(&mut self, expired: &mut ExpiredHandover) -> bool {
-        let (replica, since) = (expired.handover.to, *expired.confirmed_at.get_or_insert(self.now.mono));
+        let replica = expired.handover.to;
+        let since = *expired.confirmed_at.get_or_insert(self.now.mono);
         // Other servers accept writes as soon as they are elected, and grant no leases.
         let has_leases =
             self.is_all_seawall() && self.member(replica).is_none_or(|replica| replica.status.is_some());
@@ -66,7 +67,7 @@ impl Cluster {
             return true;
         }
         if self.leave_no_majority(is_recent) {
-            self.take_new_epoch();
+            self.raise_config_epoch();
             warn!(
                 "Replica {replica} may have been elected, but has not served. configEpoch set to {}",
                 self.current_epoch

@@ -32,7 +32,8 @@ impl Cluster {
     /// The claim for messages. What this node gives up is told at once, and what it gains when that is on disk.
     /// So PINGs and their answers never wait for the disk.
     fn public_claim(&self) -> Claim {
-        let (myself, saved) = (self.myself(), &self.saved_claim);
+        let myself = self.myself();
+        let saved = &self.saved_claim;
         if !myself.is_primary() {
             self.claim()
         } else if saved.slots == *myself.slots {
@@ -54,7 +55,8 @@ impl Cluster {
     }
 
     pub(super) fn message<'a>(&self, body: Body<'a>) -> Message<'a> {
-        let (myself, claim) = (self.myself(), self.public_claim());
+        let myself = self.myself();
+        let claim = self.public_claim();
         let role = if claim.primary.is_some() { node_flag::REPLICA } else { node_flag::PRIMARY };
 
         let header = Header {
@@ -97,6 +99,12 @@ impl Cluster {
     }
 
     fn queue(&mut self, id: LinkId, body: &Body<'_>, bytes: Bytes) {
+        debug_assert!(
+            !matches!(body, Body::Vote)
+                || self.vote.is_some_and(|vote| self.saves.has(vote.change))
+                || self.faults.votes_before_save,
+            "a vote is on disk before it is sent"
+        );
         let Some(link) = self.links.get_mut(&id) else { return };
         let limit = match (link.dialled.is_some(), link.is_known) {
             (true, _) => self.settings.link_sendbuf_limit_bytes,
@@ -120,7 +128,8 @@ impl Cluster {
 
     pub(super) fn ping(&mut self, id: NodeId) {
         let Some(link) = self.link_to(id) else { return };
-        let (gossip, now) = (self.gossip_for(id), self.now.mono);
+        let gossip = self.gossip_for(id);
+        let now = self.now.mono;
         let Some((member, line)) = self.members.get_mut(&id).zip(self.links.get_mut(&link)) else { return };
         // After the handshake, only an answer on this link shows that the address is still that node's.
         let is_verified = member.contact.answered_at.is_some_and(|at| at >= line.created_at.mono);
@@ -146,7 +155,8 @@ impl Cluster {
 
     /// Tells all nodes of this one's state.
     pub(super) fn announce(&mut self) {
-        (self.due.announcement, self.due.announced_flags) = (false, self.status().flags);
+        self.due.announcement = false;
+        self.due.announced_flags = self.status().flags;
         self.others(Member::has_joined).into_iter().for_each(|id| self.ping(id));
     }
 

@@ -16,7 +16,7 @@ use tracing::{info, warn};
 use super::inputs::TICK;
 use super::member::{Health, Member};
 use super::message::Header;
-use super::state::Cluster;
+use super::state::{Cluster, Outage};
 
 /// Why the state is `fail` until the data are loaded.
 pub(super) const STARTING: &str = "this node is starting";
@@ -38,7 +38,7 @@ impl Cluster {
 
     /// Why the cluster's state is `fail`, and since when.
     pub fn down(&self) -> Option<(&'static str, Monotonic)> {
-        self.service.down
+        self.service.down.map(|outage| (outage.reason, outage.since))
     }
 
     /// Whether writes wait for answers of other nodes.
@@ -65,11 +65,11 @@ impl Cluster {
         })
     }
 
-    pub(super) fn judge_service(&mut self) {
+    pub(super) fn update_service(&mut self) {
         let delayed = self.delays_writes();
         self.renew_lease();
-        self.judge_state();
-        self.judge_fence();
+        self.update_state();
+        self.update_fence();
         self.due.rerouting |= delayed != self.delays_writes();
         if self.due.rerouting {
             self.service.plain_slots = self.myself().slots.without(&self.open.keys().copied().collect());
@@ -78,7 +78,8 @@ impl Cluster {
         let until = self.service.lease_until.unwrap_or(Monotonic(u64::MAX));
         self.service.plain_until = if is_plain { until } else { Monotonic(0) };
         if is_plain && self.myself().is_voter() {
-            (self.in_step_at, self.has_foreign_data) = (Some(self.now.mono), false);
+            self.in_step_at = Some(self.now.mono);
+            self.has_foreign_data = false;
         }
     }
 
@@ -88,7 +89,8 @@ impl Cluster {
     }
 
     fn renew_lease(&mut self) {
-        let (now, time) = (self.now.mono, self.lease_time());
+        let now = self.now.mono;
+        let time = self.lease_time();
         let is_needed = self.myself().is_voter() && self.quorum() > 1 && !self.faults.ignores_lease;
         // A node that needed no lease until now cannot have been replaced.
         let held = self.service.lease_until.unwrap_or(now + time);
@@ -122,20 +124,21 @@ impl Cluster {
         (at >= self.service.lease_from && self.saved_claim.primary.is_none()).then_some(at)
     }
 
-    fn judge_state(&mut self) {
+    fn update_state(&mut self) {
         let now = self.now.mono;
         let isolation = self.isolation();
         if isolation.is_some() && self.myself().is_voter() && !self.is_all_seawall() {
             self.service.rejoins_at = now + self.timeout().clamp(REJOIN_MIN, REJOIN_MAX);
         }
         let reason = isolation.or_else(|| self.gap()).or_else(|| self.caution());
-        if reason != self.service.down.map(|(reason, _)| reason) {
+        if reason != self.service.down.map(|outage| outage.reason) {
             match reason {
                 Some(reason) => warn!("Cluster state changed: fail ({reason})"),
                 None => info!("Cluster state changed: ok"),
             }
-            let since = self.service.down.map_or(now, |(_, since)| since);
-            (self.service.down, self.due.rerouting) = (reason.map(|reason| (reason, since)), true);
+            let since = self.service.down.map_or(now, |outage| outage.since);
+            self.service.down = reason.map(|reason| Outage { reason, since });
+            self.due.rerouting = true;
         }
     }
 
@@ -171,7 +174,7 @@ impl Cluster {
         is_early.then_some("this primary has been away and waits for news of a successor")
     }
 
-    fn judge_fence(&mut self) {
+    fn update_fence(&mut self) {
         let limit = self.late_after();
         let is_prompt =
             |voter: &&Member| voter.contact.awaited_since.is_none_or(|since| self.age(since) < limit);

@@ -26,7 +26,8 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(10 * 365 * 86_400);
 
 /// A node's view of its cluster.
 ///
-/// Invariants: `members` has this node. A slot is in the set of one member at most, and that is a primary.
+/// Invariants: `members` has this node. A slot is in the set of one member at most, and that is a primary. No epoch
+/// of a member or a vote is above `current_epoch`, which only CLUSTER RESET HARD lowers.
 #[derive(Debug)]
 pub struct Cluster {
     /// The highest epoch that this node has seen.
@@ -51,8 +52,8 @@ pub struct Cluster {
     pub(super) members: BTreeMap<NodeId, Member>,
     /// Nodes that gossip must not bring back until this time.
     pub(super) forgotten: BTreeMap<NodeId, Monotonic>,
-    /// Slots that were imported a short while ago: from which node, and when.
-    pub(super) imported: BTreeMap<u16, (NodeId, Monotonic)>,
+    /// Slots that were imported a short while ago.
+    pub(super) imported: BTreeMap<u16, Import>,
     /// The claim in nodes.conf. Messages claim no more than this.
     pub(super) saved_claim: Claim,
     /// The claim in the save that is under way.
@@ -112,8 +113,8 @@ pub(super) struct Service {
     pub plain_slots: SlotSet,
     /// Until then, all requests for `plain_slots` are served.
     pub plain_until: Monotonic,
-    /// Why the cluster's state is `fail`, and since when.
-    pub down: Option<(&'static str, Monotonic)>,
+    /// `None` while the cluster's state is `ok`.
+    pub down: Option<Outage>,
     /// `None` if this node needs no lease.
     pub lease_until: Option<Monotonic>,
     /// Only answers to PINGs from this time on count for the lease.
@@ -127,6 +128,21 @@ pub(super) struct Service {
     pub expired_handover: Option<ExpiredHandover>,
     /// Since when it has waited for a replica to replace it, because it has started without data.
     pub empty_since: Option<Monotonic>,
+}
+
+/// Why the cluster's state is `fail`, and since when.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Outage {
+    pub reason: &'static str,
+    pub since: Monotonic,
+}
+
+/// The end of a slot's import.
+#[derive(Debug)]
+pub(super) struct Import {
+    /// The primary of the shard from which the slot has come.
+    pub source: NodeId,
+    pub ended_at: Monotonic,
 }
 
 /// Work that is collected, so that many changes cause it only once.
@@ -146,7 +162,8 @@ impl Cluster {
     /// A new node that knows no other. `seed` determines its ID and every random choice.
     pub fn new(seed: u64, now: Now) -> Cluster {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
-        let (id, shard) = (NodeId::random(&mut random), NodeId::random(&mut random));
+        let id = NodeId::random(&mut random);
+        let shard = NodeId::random(&mut random);
         let myself = Member { shard, ..Member::new(id, Address::default(), now.mono) };
         Cluster {
             current_epoch: 0,
@@ -164,7 +181,10 @@ impl Cluster {
             imported: BTreeMap::new(),
             saved_claim: Claim::default(),
             saving_claim: Claim::default(),
-            service: Service { down: Some((STARTING, now.mono)), ..Service::default() },
+            service: Service {
+                down: Some(Outage { reason: STARTING, since: now.mono }),
+                ..Service::default()
+            },
             candidacy: None,
             vote: None,
             request: None,
@@ -273,6 +293,21 @@ impl Cluster {
 
     pub(super) fn jitter(&mut self, limit: Duration) -> Duration {
         Duration::from_millis(self.random_below(limit.as_millis() as usize) as u64)
+    }
+
+    /// Checks the invariants, in builds with assertions. Loading nodes.conf would silently repair a violation.
+    pub(super) fn assert_invariants(&self) {
+        debug_assert!(self.has_highest_epoch(), "no epoch is above the current one");
+        debug_assert!(self.voters().all(Member::is_primary), "only primaries own slots");
+        debug_assert!(
+            self.voters().fold(SlotSet::default(), |all, voter| all.or(&voter.slots)).len()
+                == self.voters().map(|voter| voter.slots.len()).sum::<usize>(),
+            "no slot has two owners"
+        );
+    }
+
+    pub(super) fn has_highest_epoch(&self) -> bool {
+        self.members().map(|member| member.config_epoch).fold(self.vote_epoch, u64::max) <= self.current_epoch
     }
 
     /// Notes a change of roles, slots or epochs. It is saved at once.

@@ -31,7 +31,8 @@ impl Cluster {
     pub fn note_input(&mut self, id: LinkId, input: &[u8]) {
         let is_known = message::sender(input).is_some_and(|sender| self.knows(sender));
         let Some(link) = self.links.get_mut(&id) else { return };
-        (link.input_bytes, link.is_known) = (input.len(), link.is_known || is_known);
+        link.input_bytes = input.len();
+        link.is_known = link.is_known || is_known;
         if link.is_known || input.len() < message::SENDER_END {
             return;
         }
@@ -97,7 +98,7 @@ impl Cluster {
     }
 
     fn refuse(&mut self, link: LinkId, why: &str) {
-        let remote = self.links.get(&link).and_then(|link| link.ends).map(|(_, remote)| remote);
+        let remote = self.links.get(&link).and_then(|link| link.ends).map(|ends| ends.remote);
         if let Some(remote) =
             remote.filter(|_| self.refused_at.is_none_or(|at| self.age(at) >= WARNING_PERIOD))
         {

@@ -15,7 +15,7 @@ use super::state::Cluster;
 const PATIENCE: Duration = Duration::from_secs(10);
 
 impl Cluster {
-    pub(super) fn take_vote_request(&mut self, link: LinkId, header: &Header) {
+    pub(super) fn on_vote_request(&mut self, link: LinkId, header: &Header) {
         self.note_rival(header.current_epoch);
         self.extend_handover(header.sender);
         if !self.myself().is_voter() && !self.faults.all_nodes_vote {
@@ -90,9 +90,15 @@ impl Cluster {
 
     fn grant(&mut self, header: &Header) {
         let candidate = header.sender;
+        debug_assert!(header.current_epoch == self.current_epoch, "a vote is given in the current epoch");
+        debug_assert!(
+            self.vote_epoch < self.current_epoch || self.faults.votes_twice,
+            "an epoch has one vote"
+        );
         self.vote_epoch = header.current_epoch;
         self.vote = Some(Vote { candidate, change: self.saves.note(), is_sent: false });
-        let (until, is_forced) = (self.now.mono + self.election_time(), header.flags & flag::FORCED != 0);
+        let until = self.now.mono + self.election_time();
+        let is_forced = header.flags & flag::FORCED != 0;
         if let Some(primary) = header.claim.primary.and_then(|id| self.members.get_mut(&id)) {
             primary.voted_out = Some(Dismissal { candidate, until, is_forced });
         }

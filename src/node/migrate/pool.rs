@@ -48,6 +48,7 @@ impl<R: Runtime> Pool<R> {
 
 /// The parts of a migration on which its connection depends.
 fn setting(Migration { target, credentials, target_db, timeout, .. }: &Migration) -> Migration {
-    let (target, credentials) = (target.clone(), credentials.clone());
+    let target = target.clone();
+    let credentials = credentials.clone();
     Migration { target, credentials, target_db: *target_db, timeout: *timeout, ..Migration::default() }
 }

@@ -60,7 +60,8 @@ async fn connect_and_move<R: Runtime>(
 }
 
 async fn connect<R: Runtime>(shared: &Shared<R>, migration: &Migration) -> Result<Connection<R>, Failure> {
-    let ((host, port), timeout) = (migration.target.clone(), migration.timeout);
+    let (host, port) = migration.target.clone();
+    let timeout = migration.timeout;
     let source = shared.engine.borrow().config.bind_source_addr.clone();
     let dialler = shared.tls.dialler(shared.engine.borrow().config.cluster.tls);
     let peer = Peer { host, port, source, known: None, timeout, dialler };

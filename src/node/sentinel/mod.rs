@@ -33,7 +33,8 @@ use crate::sentinel::faults::SentinelFaults;
 /// remember its votes.
 pub(super) fn load<R: Runtime>(engine: &mut Engine, faults: SentinelFaults) -> io::Result<()> {
     let invalid = |e: String| io::Error::new(io::ErrorKind::InvalidInput, e);
-    let (id, at) = (random_id(R::random), now::<R>());
+    let id = random_id(R::random);
+    let at = now::<R>();
     let mut sentinel =
         Sentinel::load(&engine.config, id, R::random(), at.mono).map_err(|e| invalid(e.to_string()))?;
     sentinel.common.faults = faults;

@@ -97,7 +97,7 @@ pub(in crate::cluster) struct Header {
 
 /// What the sender knows about a third node.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(in crate::cluster) struct Rumour {
+pub(in crate::cluster) struct GossipEntry {
     pub id: NodeId,
     pub ping_sent_seconds: u32,
     pub pong_received_seconds: u32,
@@ -105,14 +105,20 @@ pub(in crate::cluster) struct Rumour {
     pub flags: u16,
 }
 
+/// A node that CLUSTER FORGET has removed, and for how long gossip must not bring it back.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(in crate::cluster) struct Ban {
+    pub id: NodeId,
+    pub seconds: u64,
+}
+
 /// The body of PING, PONG and MEET, with the extensions that mean the same to all servers.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(in crate::cluster) struct Gossip {
-    pub rumours: Vec<Rumour>,
+    pub entries: Vec<GossipEntry>,
     pub hostname: String,
     pub nodename: String,
-    /// Nodes, and for how many seconds they must stay out.
-    pub forgotten: Vec<(NodeId, u64)>,
+    pub forgotten: Vec<Ban>,
     pub shard: Option<NodeId>,
 }
 

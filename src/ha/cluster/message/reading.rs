@@ -53,7 +53,7 @@ impl<'a> Message<'a> {
 #[derive(Clone, Copy)]
 struct Contents {
     kind: u16,
-    rumours: u16,
+    entries: u16,
     extensions: u16,
 }
 
@@ -62,19 +62,30 @@ struct Input<'a>(&'a [u8]);
 
 impl<'a> Input<'a> {
     fn header(&mut self) -> Option<(Header, Contents)> {
-        let (port, kind, rumours) = (self.u16()?, self.u16()?, self.u16()?);
-        let (current_epoch, epoch, offset) = (self.u64()?, self.u64()?, self.u64()?);
-        let (sender, slots, primary) = (self.id()?, self.slots()?, self.optional_id()?);
-        let (host, extensions) = (self.host()?, self.u16()?);
-        let (_, status, other_port) = (self.take(UNUSED_BYTES)?, status(*self.array()?), self.u16()?);
-        let (bus_port, node_flags, &[state, flags, _, _]) = (self.u16()?, self.u16()?, self.array()?);
-        let (address, claim) =
-            (Address { host, port, other_port, bus_port }, Claim { primary, epoch, slots });
+        let port = self.u16()?;
+        let kind = self.u16()?;
+        let entries = self.u16()?;
+        let current_epoch = self.u64()?;
+        let epoch = self.u64()?;
+        let offset = self.u64()?;
+        let sender = self.id()?;
+        let slots = self.slots()?;
+        let primary = self.optional_id()?;
+        let host = self.host()?;
+        let extensions = self.u16()?;
+        self.take(UNUSED_BYTES)?;
+        let status = status(*self.array()?);
+        let other_port = self.u16()?;
+        let bus_port = self.u16()?;
+        let node_flags = self.u16()?;
+        let &[state, flags, _, _] = self.array()?;
+        let address = Address { host, port, other_port, bus_port };
+        let claim = Claim { primary, epoch, slots };
         let is_down = state != 0;
         let header =
             Header { sender, address, current_epoch, claim, offset, node_flags, flags, is_down, status };
         let extensions = if flags & flag::EXTENSIONS == 0 { 0 } else { extensions };
-        (primary != Some(sender)).then_some((header, Contents { kind, rumours, extensions }))
+        (primary != Some(sender)).then_some((header, Contents { kind, entries, extensions }))
     }
 
     fn body(&mut self, contents: Contents) -> Option<Body<'a>> {
@@ -93,39 +104,51 @@ impl<'a> Input<'a> {
     }
 
     fn published(&mut self, is_sharded: bool) -> Option<Published<'a>> {
-        let (channel, text) = (self.u32()? as usize, self.u32()? as usize);
-        Some(Published { is_sharded, channel: self.take(channel)?, text: self.take(text)? })
+        let channel_bytes = self.u32()? as usize;
+        let text_bytes = self.u32()? as usize;
+        Some(Published { is_sharded, channel: self.take(channel_bytes)?, text: self.take(text_bytes)? })
     }
 
-    /// A damaged rumour is left out. The rest of the message still shows that its sender is alive.
+    /// A damaged gossip entry is left out. The rest of the message still shows that its sender is alive.
     fn gossip(&mut self, contents: Contents) -> Option<Gossip> {
         let mut gossip = Gossip::default();
-        for _ in 0..contents.rumours {
-            gossip.rumours.extend(Input(self.take(104)?).rumour());
+        for _ in 0..contents.entries {
+            gossip.entries.extend(Input(self.take(104)?).gossip_entry());
         }
         (0..contents.extensions).try_for_each(|_| self.extension(&mut gossip))?;
         Some(gossip)
     }
 
-    fn rumour(&mut self) -> Option<Rumour> {
-        let (id, ping_sent_seconds, pong_received_seconds) = (self.id()?, self.u32()?, self.u32()?);
-        let (host, port, bus_port, flags) = (self.host()?, self.u16()?, self.u16()?, self.u16()?);
+    fn gossip_entry(&mut self) -> Option<GossipEntry> {
+        let id = self.id()?;
+        let ping_sent_seconds = self.u32()?;
+        let pong_received_seconds = self.u32()?;
+        let host = self.host()?;
+        let port = self.u16()?;
+        let bus_port = self.u16()?;
+        let flags = self.u16()?;
         let address = Address { host, port, other_port: self.u16()?, bus_port };
-        Some(Rumour { id, ping_sent_seconds, pong_received_seconds, address, flags })
+        Some(GossipEntry { id, ping_sent_seconds, pong_received_seconds, address, flags })
     }
 
     /// Types from 4 on are skipped: Redis 8 sends a secret as type 4, and Valkey an address.
     fn extension(&mut self, gossip: &mut Gossip) -> Option<()> {
-        let (length, kind, _) = (self.u32()? as usize, self.u16()?, self.u16()?);
+        let length = self.u32()? as usize;
+        let kind = self.u16()?;
+        let _unused = self.u16()?;
         let mut data = Input(self.take(length.checked_sub(8).filter(|length| length % 8 == 0)?)?);
         match kind {
             0 => gossip.hostname = text(data.0, is_name),
             1 => gossip.nodename = text(data.0, is_name),
-            2 => gossip.forgotten.extend(data.id().zip(data.u64())),
+            2 => gossip.forgotten.extend(data.ban()),
             3 => gossip.shard = data.id(),
             _ => {}
         }
         Some(())
+    }
+
+    fn ban(&mut self) -> Option<Ban> {
+        Some(Ban { id: self.id()?, seconds: self.u64()? })
     }
 
     fn take(&mut self, length: usize) -> Option<&'a [u8]> {

@@ -19,9 +19,9 @@ impl Message<'_> {
 
     fn write_header(&self, out: &mut Vec<u8>, extensions: u16) {
         let Header { sender, address, current_epoch, claim, offset, node_flags, .. } = &self.header;
-        let rumours = self.body.gossip().map_or(0, |gossip| gossip.rumours.len() as u16);
+        let entries = self.body.gossip().map_or(0, |gossip| gossip.entries.len() as u16);
         write_padded(out, SIGNATURE, 8);
-        write_shorts(out, &[VERSION, address.port, self.body.kind(), rumours]);
+        write_shorts(out, &[VERSION, address.port, self.body.kind(), entries]);
         out.extend([*current_epoch, claim.epoch, *offset].map(u64::to_be_bytes).as_flattened());
         out.extend(sender.as_bytes());
         claim.slots.write(out);
@@ -44,7 +44,7 @@ fn write_status(out: &mut Vec<u8>, status: Option<Status>) {
 fn write_body(out: &mut Vec<u8>, body: &Body<'_>) {
     match body {
         Body::Ping(gossip) | Body::Pong(gossip) | Body::Meet(gossip) => {
-            gossip.rumours.iter().for_each(|rumour| write_rumour(out, rumour));
+            gossip.entries.iter().for_each(|entry| write_gossip_entry(out, entry));
         }
         Body::Fail(id) => out.extend(id.as_bytes()),
         Body::Publish(Published { channel, text, .. }) => {
@@ -61,14 +61,14 @@ fn write_body(out: &mut Vec<u8>, body: &Body<'_>) {
     }
 }
 
-fn write_rumour(out: &mut Vec<u8>, rumour: &Rumour) {
-    out.extend(rumour.id.as_bytes());
-    out.extend(rumour.ping_sent_seconds.to_be_bytes());
-    out.extend(rumour.pong_received_seconds.to_be_bytes());
-    write_padded(out, rumour.address.host.as_bytes(), HOST_BYTES);
+fn write_gossip_entry(out: &mut Vec<u8>, entry: &GossipEntry) {
+    out.extend(entry.id.as_bytes());
+    out.extend(entry.ping_sent_seconds.to_be_bytes());
+    out.extend(entry.pong_received_seconds.to_be_bytes());
+    write_padded(out, entry.address.host.as_bytes(), HOST_BYTES);
     write_shorts(
         out,
-        &[rumour.address.port, rumour.address.bus_port, rumour.flags, rumour.address.other_port, 0],
+        &[entry.address.port, entry.address.bus_port, entry.flags, entry.address.other_port, 0],
     );
 }
 
@@ -77,8 +77,10 @@ fn extensions(gossip: &Gossip) -> Vec<(u16, Vec<u8>)> {
     let names =
         [(0, &gossip.hostname), (1, &gossip.nodename)].into_iter().filter(|(_, name)| !name.is_empty());
     let names = names.map(|(kind, name)| (kind, [name.as_bytes(), &[0]].concat()));
-    let forgotten =
-        gossip.forgotten.iter().map(|(id, seconds)| (2, [id.as_bytes(), &seconds.to_be_bytes()].concat()));
+    let forgotten = gossip
+        .forgotten
+        .iter()
+        .map(|Ban { id, seconds }| (2, [id.as_bytes(), &seconds.to_be_bytes()].concat()));
     names.chain(forgotten).chain(gossip.shard.map(|shard| (3, shard.as_bytes().to_vec()))).collect()
 }
 

@@ -41,7 +41,9 @@ impl Cluster {
 
     fn adopt(&mut self, file: File) -> Result<(), String> {
         self.id = file.myself.ok_or("no line has the flag 'myself'")?;
-        (self.members, self.open, self.vote_epoch) = (file.members, file.open, file.vote_epoch);
+        self.members = file.members;
+        self.open = file.open;
+        self.vote_epoch = file.vote_epoch;
         let epochs = self.members().map(|member| member.config_epoch);
         self.current_epoch = epochs.fold(file.current_epoch.max(file.vote_epoch), u64::max);
         self.open.retain(|_, open| self.members.contains_key(&open.partner()));

@@ -24,22 +24,24 @@ impl Cluster {
 
     /// Other servers refuse a file in which a replica has another shard ID than its primary.
     fn stored_names(&self, member: &Member) -> String {
-        let (nodename, shard) =
-            (labelled(",nodename=", &member.nodename), self.head_of(self.head_of(member)).shard);
+        let nodename = labelled(",nodename=", &member.nodename);
+        let shard = self.head_of(self.head_of(member)).shard;
         let other = if self.settings.tls { "tcp" } else { "tls" };
         format!(",{},{other}-port={}{nodename},shard-id={shard}", member.hostname, member.address.other_port)
     }
 
     fn line(&self, member: &Member, port: u16, names: &str) -> String {
-        let (Member { id, contact, .. }, address) = (member, Address { port, ..member.address.clone() });
+        let Member { id, contact, .. } = member;
+        let address = Address { port, ..member.address.clone() };
         // Redis 8 does not start as a replica without the ID of a primary.
         let primary = member.primary().filter(|primary| self.members.contains_key(primary) || *id == self.id);
         let primary = primary.map_or("-".into(), |id| id.to_string());
         let [ping, pong] =
             [contact.awaited_since, contact.answered_at].map(|at| at.map_or(0, |at| self.unix_ms(at)));
         let link = if *id == self.id || self.link_to(*id).is_some() { "connected" } else { "disconnected" };
-        let (flags, epoch, slots) =
-            (self.flag_names(member), self.head_of(member).config_epoch, self.slot_words(member));
+        let flags = self.flag_names(member);
+        let epoch = self.head_of(member).config_epoch;
+        let slots = self.slot_words(member);
         format!("{id} {address}{names} {flags} {primary} {ping} {pong} {epoch} {link}{slots}")
     }
 
