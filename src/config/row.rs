@@ -2,7 +2,7 @@
 //! it.
 //!
 //! A parameter either works, or the log says that it has no effect ([`Row::warning`]).
-//! `tests/config/effects.rs` checks that the code reads every parameter that is said to work.
+//! `tests/server/config/effects.rs` checks that the code reads every parameter that is said to work.
 use super::kinds::Kind;
 use super::parameter_value::ParameterValue;
 use super::settings::Settings;

@@ -1,5 +1,5 @@
 //! Checks that every written value can be read again, and that other bytes are refused or give a complete
-//! value. Tests with real servers are in `tests/dump`.
+//! value. Tests with real servers are in `tests/server/dump`.
 
 use proptest::collection::vec;
 use proptest::prelude::*;

@@ -1,4 +1,4 @@
-//! Rules for the table. That values are read as their kind says is tested in `tests/info_fields.rs`.
+//! Rules for the table. That values are read as their kind says is tested in `tests/engine/info_fields.rs`.
 
 use std::collections::BTreeSet;
 

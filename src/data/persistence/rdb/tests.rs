@@ -1,4 +1,4 @@
-//! Tests of writing, reading and checking RDB files. `tests/dump` compares with real servers.
+//! Tests of writing, reading and checking RDB files. `tests/server/dump` compares with real servers.
 
 use proptest::collection::vec;
 use proptest::prelude::*;
