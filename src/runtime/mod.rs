@@ -265,11 +265,15 @@ pub trait Runtime: Sized + 'static {
         future: impl Future<Output = T>,
     ) -> impl Future<Output = io::Result<T>> {
         async move {
-            ::tokio::select! {
-                biased;
-                value = future => Ok(value),
-                () = Self::sleep(duration) => Err(io::ErrorKind::TimedOut.into()),
-            }
+            let mut future = std::pin::pin!(future);
+            let mut sleep = std::pin::pin!(Self::sleep(duration));
+            std::future::poll_fn(|cx| {
+                if let Poll::Ready(value) = future.as_mut().poll(cx) {
+                    return Poll::Ready(Ok(value));
+                }
+                sleep.as_mut().poll(cx).map(|()| Err(io::ErrorKind::TimedOut.into()))
+            })
+            .await
         }
     }
 

@@ -1,5 +1,5 @@
 //! Replies that cannot be sent yet: because the socket does not take them, or because they wait at the gate
-//! (`node/gate.rs`).
+//! (`node/gate/`).
 
 use std::collections::VecDeque;
 use std::io;

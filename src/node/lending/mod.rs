@@ -6,7 +6,7 @@
 //! reply, a full socket, and every end. So blocking, pauses, limits and jobs exist once. The price: clients
 //! that block all the time gain nothing from I/O threads.
 //!
-//! I/O threads know nothing of durability. Their orders wait at the gate (`node/gate.rs`) on this thread.
+//! I/O threads know nothing of durability. Their orders wait at the gate (`node/gate/`) on this thread.
 //!
 //! What must hold:
 //!

@@ -15,7 +15,7 @@ use crate::engine::effects::Piece;
 use crate::engine::persistence::Purpose;
 use crate::node::clock::now;
 use crate::node::effects::hand_over_effects;
-use crate::node::gate;
+use crate::node::gate::open_gate;
 use crate::node::shared::Shared;
 use crate::persistence::aof::{Action, Rewrite, Sums, Written};
 use crate::runtime::{File, Now, Runtime};
@@ -213,7 +213,7 @@ fn act<R: Runtime>(shared: &Rc<Shared<R>>, engine: &mut Engine, log: &mut AofWri
         Action::CutBack { bytes } => log.cut_back(bytes),
         Action::NextFile => log.go_on_in_next(),
         Action::Discard { bytes } => log.held.forget(bytes as usize),
-        Action::Acknowledge { through } => gate::open(shared, through),
+        Action::Acknowledge { through } => open_gate(shared, through),
         Action::StartRewrite(kind) => {
             if kind == Rewrite::Beside {
                 info!("Starting automatic rewriting of AOF");
