@@ -41,7 +41,7 @@ const RELEASED: &[(&str, &[&str])] = &[
     ("lane", &["src/engine/lib.rs", "src/engine/released.rs", "src/config/threads.rs"]),
     // The field `Faults::lanes`, and the scenario `lanes`.
     ("lane", &["src/node/options.rs", "src/node/start.rs", "sim/src/server.rs", "sim/src/bugs/"]),
-    ("lane", &["sim/src/scenario/io_threads.rs", "docs/testing/simulator.md"]),
+    ("lane", &["sim/src/scenario/io_threads.rs", "sim/tests/", "docs/testing/simulator.md"]),
     // `Seats` and the fields that say on which machine a client runs.
     ("seat", &["jepsen/", "sim/src/scenario/written/"]),
     // `workload::keeper`, the client that asks for saves.
