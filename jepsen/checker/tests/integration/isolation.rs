@@ -60,11 +60,10 @@ fn execute(transaction: &Transaction, lists: &Lists) -> Option<Lists> {
 }
 
 /// The verdict of the crate `adya` for a history as `history.edn`.
-fn others_opinion(log: &Log, level: Level) -> adya::Valid {
-    let history = adya::History::from_edn(&edn::transactions(log)).expect("it can be read");
+fn others_opinion(history: &adya::History, level: Level) -> adya::Valid {
     let models = vec![level.to_string().replace(' ', "-")];
     let options = adya::Opts { models, ..adya::Opts::default() };
-    adya::check(&history, adya::Workload::ListAppend, &options).valid
+    adya::check(history, adya::Workload::ListAppend, &options).valid
 }
 
 /// The log with one read changed. `how` selects the change.
@@ -201,9 +200,10 @@ fn agrees_with_others(log: &Log) -> Result<(), TestCaseError> {
     if has(Kind::Unwritten) {
         return Ok(());
     }
+    let history = adya::History::from_edn(&edn::transactions(log)).expect("it can be read");
     for level in Level::ALL.into_iter().filter(|level| !is_open(level)) {
         let is_broken = report.verdict(level) == Verdict::Broken;
-        let opinion = others_opinion(log, level);
+        let opinion = others_opinion(&history, level);
         let expected = opinion == adya::Valid::False;
         prop_assert_eq!(is_broken, expected, "{} {:?}\n{}{}", level, opinion, notation::write(log), report);
     }
