@@ -112,7 +112,7 @@ impl World {
         let now = Now { mono: Monotonic(1_000_000_000), ..NOW };
         let mut test = TestEngine::with(config, CommandTable::new(&groups), 1, now);
         test.engine.effects.set_readers(seawall::engine::effects::Audience::ALL);
-        let clients = (0..clients).map(|_| test.connect()).collect();
+        let clients = (0..clients).map(|n| if n == 0 { test.client } else { test.connect() }).collect();
         World { test, clients }
     }
 

@@ -42,7 +42,7 @@ impl TestEngine {
         let mut out = Vec::new();
         let flow = self.engine.run(self.client, owned.request(), prepared, &mut out, self.now);
         if flow != Flow::Script {
-            self.engine.finish(self.client, owned.request(), prepared, Duration::from_micros(5), self.now);
+            self.engine.finish(self.client, owned.request(), prepared, Duration::from_micros(1), self.now);
         }
         (flow, out)
     }
