@@ -336,7 +336,7 @@ fn name((db, key): &(usize, Vec<u8>)) -> String {
 /// Describes a node's replicas.
 fn replicas_of(engine: &Engine) -> String {
     let replicas = engine.replication.replicas.values().map(|replica| {
-        format!("{} {:?} sent {} acked {}", replica.address(), replica.stage, replica.sent, replica.acked)
+        format!("{} {} sent {} acked {}", replica.address(), replica.stage(), replica.sent(), replica.acked())
     });
     replicas.collect::<Vec<String>>().join(", ")
 }
@@ -347,10 +347,10 @@ fn look_at(engine: &Engine, life: u32) -> Look {
     let is_taking = |link: &Link| matches!(link, Link::Transfer { .. });
     let is_loading = engine.persistence.loading().is_some();
     let at = |is_meant: fn(Stage) -> bool| -> Vec<(Number, u64)> {
-        let meant = replication.replicas.values().filter(|replica| is_meant(replica.stage));
+        let meant = replication.replicas.values().filter(|replica| is_meant(*replica.stage()));
         meant.filter_map(|replica| Some((number_of(&replica.address())?, replica.has_at_least()))).collect()
     };
-    let beginning = at(|stage| matches!(stage, Stage::Waiting { .. } | Stage::Loading { .. }));
+    let beginning = at(|stage| matches!(stage, Stage::Waiting { .. } | Stage::Loading(_)));
     Look {
         life,
         stream: replication.stream.clone(),
@@ -368,7 +368,7 @@ fn look_at(engine: &Engine, life: u32) -> Look {
             refused: engine.stats.sync_partial_err,
         },
         beginning: beginning.into_iter().map(|(replica, _)| replica).collect(),
-        streaming: at(|stage| stage == Stage::Streaming),
+        streaming: at(|stage| matches!(stage, Stage::Streaming(_))),
     }
 }
 

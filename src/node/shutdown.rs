@@ -12,7 +12,6 @@ use super::shared::Shared;
 use crate::engine::Engine;
 use crate::engine::shutdown::{Safeguards, Shutdown, ShutdownStep};
 use crate::node::effects::flush_effects;
-use crate::replication::Stage;
 use crate::runtime::{Now, Phase, Runtime};
 
 /// How often a shutdown checks whether replicas have caught up, a script has ended, or an aborted save has
@@ -140,17 +139,12 @@ fn tell_of_replicas(engine: &Engine, now: Now) {
     let mut behind = 0;
     for replica in engine.replicas_behind() {
         behind += 1;
-        let state = match replica.stage {
-            Stage::Greeting | Stage::Waiting { .. } => "wait_bgsave",
-            Stage::Loading { .. } => "send_bulk",
-            Stage::Streaming => "online",
-        };
-        let lag = if replica.stage == Stage::Streaming { (now.mono - replica.acked_at).as_secs() } else { 0 };
+        let (state, lag) = (replica.stage().word(), replica.lag_seconds(now.mono));
         info!(
             "Lagging replica {}:{} reported offset {} behind master, lag={lag}, state={state}.",
             replica.address(),
             replica.port,
-            written.saturating_sub(replica.acked),
+            written.saturating_sub(replica.acked()),
         );
     }
     info!("{} of {count} replicas are in sync when shutting down.", count - behind);

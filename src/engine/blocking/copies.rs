@@ -54,7 +54,7 @@ impl Engine {
     fn copies(&self, client: SessionHandle, copies: Copies) -> Found {
         let last_write = self.sessions[client].last_write;
         let replicas = match self.replication.faults.wait_early {
-            true => self.replication.replicas.values().filter(|replica| replica.is_online).count(),
+            true => self.replication.replicas.values().filter(|replica| replica.is_online()).count(),
             false => having(self.replication.replicas.values(), last_write.offset, copies),
         };
         let policy = &self.aof.policy;

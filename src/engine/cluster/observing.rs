@@ -6,7 +6,7 @@ use seawall_base::time::{Monotonic, Now};
 use seawall_config::Config;
 use seawall_ha::cluster::message::Published;
 use seawall_ha::cluster::{Cluster, Link, LinkId, Local, SlotSet};
-use seawall_ha::replication::{Stage, Upstream};
+use seawall_ha::replication::Upstream;
 
 use crate::pubsub::Space;
 use crate::{Engine, PausePurpose};
@@ -97,9 +97,8 @@ impl Engine {
     /// The lag of the best replica, and of the worst. A replica that is not connected has acknowledged nothing.
     fn replica_lags(&mut self, cluster: &Cluster, now: Monotonic) -> [Duration; 2] {
         let electable = cluster.electable_replicas();
-        let streaming =
-            self.replication.replicas.values().filter(|replica| replica.stage == Stage::Streaming);
-        let acked = streaming.map(|replica| replica.acked);
+        let streaming = self.replication.replicas.values().filter(|replica| replica.is_streaming());
+        let acked = streaming.map(|replica| replica.acked());
         let (best, worst) = match self.replication.is_replica() || !cluster.expects_replicas() {
             true => (Some(u64::MAX), Some(u64::MAX)),
             false if electable == 0 => (acked.max(), Some(u64::MAX)),

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use seawall_base::time::Monotonic;
-use seawall_ha::replication::{Link, Replica, ReplicationId, Stage, Upstream};
+use seawall_ha::replication::{Link, Replica, ReplicationId, Upstream};
 
 use super::Unit::{Bytes, Count, Milliseconds, Percent, Seconds};
 use super::row::{Row, flag, gauge, own, state, text};
@@ -145,17 +145,13 @@ fn stream_offset(view: &View<'_>) -> u64 {
 
 /// The replicas that have asked for the data.
 fn replicas<'a>(view: &View<'a>) -> impl Iterator<Item = &'a Replica> {
-    view.engine.replication.replicas.values().filter(|replica| replica.stage != Stage::Greeting)
+    view.engine.replication.replicas.values().filter(|replica| replica.has_asked())
 }
 
 fn each_replica<'a>(view: &View<'a>) -> Vec<Member<'a>> {
     let member = |(number, replica): (usize, &Replica)| {
-        let (state, lag) = match replica.stage {
-            Stage::Greeting | Stage::Waiting { .. } => ("wait_bgsave", 0),
-            Stage::Loading { .. } => ("send_bulk", 0),
-            Stage::Streaming => ("online", replica.lag_seconds(view.now.mono)),
-        };
-        let (ip, port, acked) = (replica.address(), replica.port, replica.acked);
+        let (state, lag) = (replica.stage().word(), replica.lag_seconds(view.now.mono));
+        let (ip, port, acked) = (replica.address(), replica.port, replica.acked());
         let values = vec![ip.into(), port.into(), state.into(), acked.into(), lag.into()];
         Member { label: number.to_string().into(), values }
     };

@@ -22,7 +22,8 @@ impl Engine {
         replication.serving.holds_pings = true;
         // Replicas acknowledge once a second, which is long for a failover. GETACK makes them answer at once,
         // but adds to the offset that they have to reach. So it is sent only if no replica can take over yet.
-        replication.serving.wants_acks = replication.replicas.values().all(|replica| replica.acked < offset);
+        replication.serving.wants_acks =
+            replication.replicas.values().all(|replica| replica.acked() < offset);
         self.pause.start(PausePurpose::Failover, PauseScope::Writes, None, now.mono);
     }
 

@@ -4,7 +4,7 @@
 mod replicas;
 
 use seawall_base::time::Monotonic;
-use seawall_ha::replication::{Replica, Stage, Unread};
+use seawall_ha::replication::{Replica, Unread};
 
 use super::Replication;
 use crate::session::SessionHandle;
@@ -59,7 +59,7 @@ impl Serving {
 impl Replication {
     /// The replicas that have sent PSYNC or SYNC.
     pub fn served(&self) -> impl Iterator<Item = (SessionHandle, &Replica)> {
-        let asked = |(_, replica): &(&SessionHandle, &Replica)| replica.stage != Stage::Greeting;
+        let asked = |(_, replica): &(&SessionHandle, &Replica)| replica.has_asked();
         self.replicas.iter().filter(asked).map(|(client, replica)| (*client, replica))
     }
 

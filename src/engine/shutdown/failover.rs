@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 use seawall_ha::cluster::{Cluster, Health, Member, NodeId};
-use seawall_ha::replication::{Replica, Stage};
+use seawall_ha::replication::Replica;
 use tracing::{info, warn};
 
 use super::Phase;
@@ -148,7 +148,7 @@ impl Engine {
 }
 
 fn is_online(replica: &Replica) -> bool {
-    replica.stage == Stage::Streaming && !replica.only_snapshot
+    replica.is_streaming() && !replica.only_snapshot
 }
 
 fn give_up(reason: &str) -> Phase {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use seawall_base::time::{Monotonic, Now};
-use seawall_ha::replication::{Replica, Stage};
+use seawall_ha::replication::Replica;
 use tracing::warn;
 
 use super::{Phase, Safeguards, Shutdown, ShutdownStep, Situation};
@@ -134,7 +134,7 @@ impl Engine {
 /// Whether a replica lacks something before this offset. A client that only wants a snapshot (`rdb-only`)
 /// lacks nothing.
 pub(super) fn is_behind(replica: &Replica, end: u64) -> bool {
-    let streams = replica.stage == Stage::Streaming;
-    let has = if replica.is_old { replica.sent } else { replica.acked };
-    !replica.only_snapshot && !(streams && has >= end && (replica.is_old || replica.has_said))
+    let streams = replica.is_streaming();
+    let has = if replica.is_old { replica.sent() } else { replica.acked() };
+    !replica.only_snapshot && !(streams && has >= end && (replica.is_old || replica.has_acknowledged()))
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 
-use super::{Replica, Stage};
+use super::Replica;
 
 /// Which copies count.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -20,13 +20,13 @@ pub enum Copies {
 pub fn having<'a>(replicas: impl IntoIterator<Item = &'a Replica>, offset: u64, copies: Copies) -> usize {
     let has = |replica: &&Replica| {
         let reached = match copies {
-            Copies::Received => replica.acked,
-            Copies::Synced => replica.synced,
+            Copies::Received => replica.acked(),
+            Copies::Synced => replica.synced(),
         };
         // This matters at offset 0, where data stands that was written before there was a replica. It takes
         // no acknowledgement to reach it.
-        let is_copy = replica.is_online && replica.is_another() && !replica.only_snapshot;
-        is_copy && replica.has_said && reached >= offset
+        let is_copy = replica.is_another() && !replica.only_snapshot;
+        is_copy && replica.has_acknowledged() && reached >= offset
     };
     replicas.into_iter().filter(has).count()
 }
@@ -40,7 +40,7 @@ pub fn having<'a>(replicas: impl IntoIterator<Item = &'a Replica>, offset: u64, 
 pub fn good<'a>(replicas: impl IntoIterator<Item = &'a Replica>, lag_max: Duration, now: Monotonic) -> usize {
     let is_near = |behind: Duration| behind.as_secs() <= lag_max.as_secs();
     let is_good = |replica: &&Replica| {
-        let is_copy = replica.stage == Stage::Streaming && replica.is_online && replica.is_another();
+        let is_copy = replica.is_online() && replica.is_another();
         is_copy && replica.behind_for(now).is_some_and(is_near)
     };
     replicas.into_iter().filter(is_good).count()
@@ -51,11 +51,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_comes_by_another_link_is_counted_once() {
+    fn a_replica_with_two_links_is_counted_once() {
         let (now, lag_max) = (Monotonic(1), Duration::from_secs(10));
         let streaming = |from| {
             let mut replica = Replica::new(None, now);
-            replica.goes_on(from, now);
+            replica.begin_partial_resync(from, now);
             replica.note_written(from, now);
             replica.on_ack(from, None, now);
             replica
@@ -74,10 +74,10 @@ mod tests {
     }
 
     #[test]
-    fn who_is_heard_of_but_lacks_what_is_old_is_not_good() {
+    fn a_replica_that_acknowledges_but_lacks_old_writes_is_not_good() {
         let at = |millis| Monotonic(1) + Duration::from_millis(millis);
         let mut replica = Replica::new(None, at(0));
-        replica.goes_on(10, at(0));
+        replica.begin_partial_resync(10, at(0));
         let is_good = |replica: &Replica, now| good([replica], Duration::from_secs(1), now) == 1;
         assert!(!is_good(&replica, at(0)), "nobody knows how old that is which it lacks");
         for tenth in 0..=30 {

@@ -19,7 +19,7 @@
 
 use seawall_base::time::Monotonic;
 
-use super::{Replica, Stage};
+use super::Replica;
 
 /// The state of a FAILOVER.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -86,9 +86,7 @@ impl Failover {
             Some((host, port)) => replica.is_at(host, *port),
             None => true,
         };
-        let has_everything = |replica: &&Replica| {
-            replica.stage == Stage::Streaming && replica.has_said && replica.acked >= offset
-        };
+        let has_everything = |replica: &&Replica| replica.has_acknowledged() && replica.acked() >= offset;
         let next = match replicas.into_iter().filter(is_meant).find(has_everything) {
             Some(replica) => Step::HandTo { host: replica.address(), port: replica.port, is_forced: false },
             None if deadline.is_none_or(|deadline| now < deadline) => return Step::Wait,
@@ -115,9 +113,9 @@ mod tests {
 
     fn replica(host: &str, acked: u64) -> Replica {
         let mut replica = Replica::new(None, at(0));
-        (replica.announced_ip, replica.port) = (host.into(), 7000);
-        replica.stage = Stage::Streaming;
-        replica.on_ack(acked, None, at(0));
+        replica.announced_ip = host.into();
+        replica.port = 7000;
+        replica.begin_partial_resync(acked, at(0));
         replica
     }
 

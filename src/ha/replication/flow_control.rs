@@ -26,7 +26,8 @@ use std::time::Duration;
 use seawall_base::time::Monotonic;
 use seawall_config::OutputLimit;
 
-use super::{Replica, Stage};
+use super::replica_progress::Readiness;
+use super::{Replica, Stage, Streaming};
 
 /// The period over which a replica's progress is measured.
 const WINDOW: Duration = Duration::from_secs(4);
@@ -65,10 +66,16 @@ impl Pace {
             self.took_at = now;
         }
         if has_all || self.taken >= WINDOW_BYTES_MIN {
-            (self.is_moving, self.since, self.taken) = (true, now, 0);
+            self.begin_window(true, now);
         } else if now - self.since >= WINDOW {
-            (self.is_moving, self.since, self.taken) = (false, now, 0);
+            self.begin_window(false, now);
         }
+    }
+
+    fn begin_window(&mut self, is_moving: bool, now: Monotonic) {
+        self.is_moving = is_moving;
+        self.since = now;
+        self.taken = 0;
     }
 
     /// Whether the replica makes progress.
@@ -124,16 +131,17 @@ pub fn write_until<'a>(
 fn reach(replica: &Replica, limit: u64, held: u64, now: Monotonic) -> Option<u64> {
     let from = replica.needs_from().filter(|_| replica.is_moving(now) && !replica.only_snapshot)?;
     let eighth = limit / 8;
-    let lead = match replica.stage {
-        Stage::Loading { .. } => {
-            let sent = eighth * 3 / 1000 * u64::from(replica.loaded_permille.min(1000));
+    let lead = match replica.stage() {
+        Stage::Greeting | Stage::Waiting { .. } => return None,
+        Stage::Loading(loading) => {
+            let sent = eighth * 3 / 1000 * u64::from(loading.sent_permille.min(1000));
             (2 * eighth + sent).saturating_sub(held)
         }
-        _ if replica.is_online => (6 * eighth).saturating_sub(replica.sent_behind / 2).max(eighth / 4),
-        _ => {
-            let seconds = (now - replica.loaded_at).as_secs_f64();
+        Stage::Streaming(Streaming { readiness: Readiness::AwaitingAck { since }, .. }) => {
+            let seconds = (now - *since).as_secs_f64();
             5 * eighth + (2.0 * eighth as f64 * seconds / (seconds + HALF_LOADED)) as u64
         }
+        Stage::Streaming(streaming) => (6 * eighth).saturating_sub(streaming.sent_behind / 2).max(eighth / 4),
     };
     Some(from + lead)
 }
@@ -151,14 +159,15 @@ mod tests {
 
     fn streaming(sent: u64) -> Replica {
         let mut replica = Replica::new(None, at(0));
-        replica.goes_on(sent, at(0));
+        replica.begin_partial_resync(sent, at(0));
         replica
     }
 
     fn loading(permille: u32) -> Replica {
         let mut replica = Replica::new(None, at(0));
-        replica.loads(1000, at(0));
-        replica.loaded_permille = permille;
+        replica.begin_full_resync(at(0));
+        replica.begin_snapshot(1000, at(0));
+        replica.on_snapshot_sent(0, permille, true);
         replica
     }
 
@@ -176,7 +185,7 @@ mod tests {
     #[test]
     fn one_that_stays_behind_comes_nearer_with_what_it_is_sent() {
         let mut replica = streaming(0);
-        let lead = |replica: &Replica| write_until([replica], LIMIT, 0, at(0)) - replica.sent;
+        let lead = |replica: &Replica| write_until([replica], LIMIT, 0, at(0)) - replica.sent();
         replica.on_sent(100 * MIB);
         replica.note_rest(false);
         assert_eq!(lead(&replica), LIMIT / 4 * 3 - 50 * MIB);
@@ -197,11 +206,12 @@ mod tests {
     }
 
     #[test]
-    fn one_that_takes_nothing_holds_nobody_up() {
+    fn a_replica_that_has_stopped_reading_does_not_slow_down_writers() {
         let mut replica = streaming(0);
         let mut reached = |now: u64, taken: u64, has_all: bool| {
-            replica.pace.took(taken);
-            replica.pace.tick(has_all, at(now));
+            replica.on_sent(taken);
+            replica.note_rest(has_all);
+            replica.on_tick(0, at(now));
             write_until([&replica], LIMIT, 0, at(now)) < u64::MAX
         };
         assert!(reached(3900, 0, false), "not yet");
@@ -216,19 +226,19 @@ mod tests {
     #[test]
     fn while_a_replica_loads_writers_are_slow_as_long_as_it_lives() {
         let mut replica = loading(1000);
-        replica.has_loaded(false, at(0));
+        replica.end_snapshot(false, at(0));
         let lead = |replica: &Replica, seconds: u64| write_until([replica], LIMIT, 0, at(seconds * 1000));
         assert_eq!(lead(&replica, 0) - 1000, LIMIT / 8 * 5);
         assert!(lead(&replica, 3) > lead(&replica, 0));
         assert_eq!(lead(&replica, 6), u64::MAX, "nothing was heard of it");
-        replica.acked_at = at(1_000_000);
+        replica.on_input(at(1_000_000));
         assert!(lead(&replica, 1000) - 1000 < LIMIT / 8 * 7);
         replica.on_ack(1000, None, at(1_001_000));
         assert_eq!(lead(&replica, 1001) - 1000, LIMIT / 4 * 3);
     }
 
     #[test]
-    fn who_takes_a_little_is_not_stuck() {
+    fn a_replica_that_takes_a_little_is_not_stuck() {
         let mut pace = Pace::new(at(0));
         pace.tick(false, at(5000));
         assert_eq!(pace.stuck_for(at(5000)), Duration::from_secs(5));
@@ -239,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn who_moves_may_be_behind_as_far_as_the_hard_limit() {
+    fn a_replica_that_moves_may_be_behind_as_far_as_the_hard_limit() {
         let limit = OutputLimit { hard_bytes: 100, soft_bytes: 10, soft_seconds: 5 };
         let over = |limit: OutputLimit, steps: &[(u64, u64, bool)]| -> Vec<bool> {
             let mut excess = Excess::default();

@@ -50,7 +50,7 @@ pub use failover::{Failover, Step};
 pub use id::ReplicationId;
 pub use marks::Marks;
 pub use probe::Probe;
-pub use replica_progress::{Capabilities, Parts, Replica, Stage};
+pub use replica_progress::{Capabilities, Loading, Parts, Replica, Stage, Streaming};
 pub use retry::Retry;
 pub use start::Start;
 pub use stream::{Answer, Refusal, ReplicationStream};

@@ -12,37 +12,26 @@
 //! It is online after a partial resync, after a snapshot of known length, or after its first REPLCONF ACK.
 //! The last is for snapshots that end with a mark: nothing may follow the mark until the replica has found
 //! it.
+//!
+//! What the replica says about itself is public. Its progress changes only through the methods here.
+
+mod stage;
+#[cfg(test)]
+mod tests;
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 
-use super::flow_control::Pace;
+pub(super) use self::stage::Readiness;
+use self::stage::Socket;
+pub use self::stage::{Loading, Stage, Streaming};
 use super::marks::Marks;
 use super::unread::Needs;
 
 /// While loading, a replica sends a newline each second. After this time of silence it counts as stuck.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
-
-/// The state of a replica's link, from its first REPLCONF to the replication stream.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Stage {
-    /// It has sent REPLCONF, but not yet PSYNC or SYNC.
-    Greeting,
-    /// It waits for a snapshot to begin.
-    Waiting {
-        /// When it asked for the full resync.
-        since: Monotonic,
-    },
-    /// It is sent a snapshot.
-    Loading {
-        /// The offset at which the snapshot was taken.
-        offset: u64,
-    },
-    /// It is sent the replication stream.
-    Streaming,
-}
 
 /// What a replica supports (REPLCONF capa).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -76,13 +65,8 @@ impl Parts {
 }
 
 /// A replica's link, as its primary sees it.
-///
-/// Invariants: `acked` and `synced` never fall while it streams. `acked` is not beyond `sent`, unless the
-/// replica reports a wrong offset.
 #[derive(Clone, Debug)]
 pub struct Replica {
-    /// Where it is between its first REPLCONF and the replication stream.
-    pub stage: Stage,
     /// What it said in REPLCONF capa.
     pub capabilities: Capabilities,
     /// The port on which it listens (REPLCONF listening-port), or 0 if it did not say.
@@ -97,46 +81,34 @@ pub struct Replica {
     pub must_read: Option<Needs>,
     /// It asked with SYNC. It knows no offsets and sends no acknowledgements.
     pub is_old: bool,
-    /// The offset up to which its socket has taken the stream.
-    pub sent: u64,
-    /// The offset from which it was first sent the stream.
-    began: u64,
-    /// The last offset that it acknowledged.
-    pub acked: u64,
-    /// The last offset that it reported to be on its disk.
-    pub synced: u64,
-    /// The time of its last acknowledgement, or of another sign of life while it loads.
-    pub acked_at: Monotonic,
+    /// The address of its connection, if it came over the network.
+    peer: Option<SocketAddr>,
+    stage: Stage,
+    reports: Reports,
+    /// When it last sent something, or began a stage in which it has to.
+    heard_at: Monotonic,
+    /// What it had been sent when another link came from the same address. The replica may have given up
+    /// this one.
+    outdated_at: Option<u64>,
+}
+
+/// What a replica has reported since its PSYNC. It may do so in any stage, and may name any offset. So the
+/// offsets never fall, but can be beyond what was sent.
+#[derive(Clone, Debug, Default)]
+struct Reports {
+    acked: u64,
+    synced: u64,
     /// At which times which offsets had been written here.
     written: Marks<Monotonic>,
     /// It has everything that had been written at this time.
     has_until: Option<Monotonic>,
-    /// It may be sent the replication stream. The module explains when.
-    pub is_online: bool,
-    /// `acked` comes from the replica: it sent an acknowledgement, or asked for a partial resync.
-    pub has_said: bool,
-    /// How much of its snapshot has been sent, in thousandths.
-    pub loaded_permille: u32,
-    /// When its whole snapshot had been sent.
-    pub loaded_at: Monotonic,
-    /// The value of `sent` when another link came from the same address. The replica may have given up this
-    /// one.
-    outdated_at: Option<u64>,
-    /// Its socket has taken all that there is to send at the moment.
-    pub has_all: bool,
-    /// Bytes of the stream that its socket has taken since `has_all` was last true.
-    pub sent_behind: u64,
-    /// How fast its socket takes what there is to send.
-    pub pace: Pace,
-    /// The address of its connection, if it came over the network.
-    pub peer: Option<SocketAddr>,
 }
 
+/// Changes of the stage.
 impl Replica {
     /// A replica that has just sent its first REPLCONF, PSYNC or SYNC.
     pub fn new(peer: Option<SocketAddr>, now: Monotonic) -> Replica {
         Replica {
-            stage: Stage::Greeting,
             capabilities: Capabilities::default(),
             port: 0,
             announced_ip: Vec::new(),
@@ -144,110 +116,216 @@ impl Replica {
             parts: Parts::ALL,
             must_read: None,
             is_old: false,
-            sent: 0,
-            began: 0,
-            acked: 0,
-            synced: 0,
-            acked_at: now,
-            written: Marks::default(),
-            has_until: None,
-            is_online: false,
-            has_said: false,
-            loaded_permille: 0,
-            loaded_at: now,
-            outdated_at: None,
-            has_all: true,
-            sent_behind: 0,
-            pace: Pace::new(now),
             peer,
+            stage: Stage::Greeting,
+            reports: Reports::default(),
+            heard_at: now,
+            outdated_at: None,
         }
     }
 
-    /// Notes how much has been written by now. Call it several times a second, and before each
-    /// [`Replica::on_ack`].
+    /// It gets a partial resync from this offset.
+    pub fn begin_partial_resync(&mut self, from: u64, now: Monotonic) {
+        debug_assert!(!self.has_asked(), "a link has one PSYNC");
+        self.stage = Stage::Streaming(Streaming::new(from, Readiness::Acknowledged, Socket::new(now)));
+        self.reports = Reports { acked: from, ..Reports::default() };
+        self.heard_at = now;
+    }
+
+    /// It gets a full resync, and waits for a snapshot to begin.
+    pub fn begin_full_resync(&mut self, now: Monotonic) {
+        debug_assert!(!self.has_asked(), "a link has one PSYNC");
+        self.stage = Stage::Waiting { since: now };
+        self.reports = Reports::default();
+        self.heard_at = now;
+    }
+
+    /// Its snapshot begins, taken at this offset.
+    pub fn begin_snapshot(&mut self, offset: u64, now: Monotonic) {
+        debug_assert!(matches!(self.stage, Stage::Waiting { .. }), "only a waiting replica gets a snapshot");
+        self.stage = Stage::Loading(Loading { offset, sent_permille: 0, socket: Socket::new(now) });
+    }
+
+    /// The whole snapshot has been sent. `length_known`: the replica knows its length, so the stream may
+    /// follow at once.
+    pub fn end_snapshot(&mut self, length_known: bool, now: Monotonic) {
+        debug_assert!(matches!(self.stage, Stage::Loading(_)), "only a snapshot that has begun can end");
+        let Stage::Loading(loading) = self.stage else { return };
+        let readiness = if length_known { Readiness::Online } else { Readiness::AwaitingAck { since: now } };
+        let socket = Socket { has_all: loading.socket.has_all, ..Socket::new(now) };
+        self.stage = Stage::Streaming(Streaming::new(loading.offset, readiness, socket));
+        self.heard_at = now;
+    }
+}
+
+/// Progress within a stage.
+impl Replica {
+    /// Measures its pace, and notes the offset that has been written. Call it several times a second.
+    pub fn on_tick(&mut self, written: u64, now: Monotonic) {
+        if let Stage::Loading(Loading { socket, .. }) | Stage::Streaming(Streaming { socket, .. }) =
+            &mut self.stage
+        {
+            socket.pace.tick(socket.has_all, now);
+        }
+        self.note_written(written, now);
+    }
+
+    /// Notes how much has been written by now. Call it before each [`Replica::on_ack`].
     pub fn note_written(&mut self, offset: u64, now: Monotonic) {
-        self.written.note(offset, now);
+        self.reports.written.note(offset, now);
+    }
+
+    /// It has sent something. While it loads a snapshot, newlines show that it is alive.
+    pub fn on_input(&mut self, now: Monotonic) {
+        self.heard_at = now;
     }
 
     /// The replica acknowledges an offset (REPLCONF ACK). `synced` is the offset on its disk (FACK), if it
     /// sent one.
     pub fn on_ack(&mut self, acked: u64, synced: Option<u64>, now: Monotonic) {
-        self.acked = self.acked.max(acked);
-        self.synced = self.synced.max(synced.unwrap_or(0));
-        self.acked_at = now;
-        self.has_until = self.written.reached(self.acked);
+        let reports = &mut self.reports;
+        reports.acked = reports.acked.max(acked);
+        reports.synced = reports.synced.max(synced.unwrap_or(0));
+        reports.has_until = reports.written.reached(reports.acked);
+        self.heard_at = now;
         // A replica that has given up a link reads nothing more from it.
-        self.outdated_at = self.outdated_at.filter(|sent| self.acked <= *sent);
-        self.is_online |= self.stage == Stage::Streaming;
-        self.has_said |= self.stage == Stage::Streaming;
+        self.outdated_at = self.outdated_at.filter(|sent| reports.acked <= *sent);
+        if let Stage::Streaming(streaming) = &mut self.stage {
+            streaming.readiness = Readiness::Acknowledged;
+        }
     }
 
-    /// It gets a partial resync from this offset.
-    pub fn goes_on(&mut self, from: u64, now: Monotonic) {
-        (self.stage, self.is_online, self.has_said) = (Stage::Streaming, true, true);
-        (self.sent, self.began, self.acked, self.acked_at) = (from, from, from, now);
-        (self.written, self.has_until) = (Marks::default(), None);
-        self.pace = Pace::new(now);
-    }
-
-    /// It gets a full resync, and waits for a snapshot to begin.
-    pub fn begins_anew(&mut self, now: Monotonic) {
-        (self.stage, self.is_online, self.has_said) = (Stage::Waiting { since: now }, false, false);
-        (self.acked, self.synced, self.acked_at) = (0, 0, now);
-        (self.written, self.has_until) = (Marks::default(), None);
-    }
-
-    /// Its snapshot begins, taken at this offset.
-    pub fn loads(&mut self, offset: u64, now: Monotonic) {
-        (self.stage, self.loaded_permille) = (Stage::Loading { offset }, 0);
-        (self.sent, self.began) = (offset, offset);
-        self.pace = Pace::new(now);
-    }
-
-    /// The whole snapshot has been sent. `length_known`: the replica knows its length, so the stream may
-    /// follow at once.
-    pub fn has_loaded(&mut self, length_known: bool, now: Monotonic) {
-        (self.stage, self.acked_at, self.loaded_at) = (Stage::Streaming, now, now);
-        self.is_online = length_known;
-        self.pace = Pace::new(now);
+    /// Its socket has taken `bytes` more of the snapshot, and has `permille` thousandths of it now.
+    /// `has_all`: there is nothing more to send at the moment.
+    pub fn on_snapshot_sent(&mut self, bytes: u64, permille: u32, has_all: bool) {
+        if let Stage::Loading(loading) = &mut self.stage {
+            loading.sent_permille = permille;
+            loading.socket.pace.took(bytes);
+            loading.socket.has_all = has_all;
+        }
     }
 
     /// Its socket has taken this many bytes of the stream.
     pub fn on_sent(&mut self, bytes: u64) {
-        self.sent += bytes;
-        self.sent_behind += bytes;
-        self.pace.took(bytes);
+        debug_assert!(self.is_online(), "the replica would take the stream for a part of its snapshot");
+        if let Stage::Streaming(streaming) = &mut self.stage {
+            streaming.sent += bytes;
+            streaming.sent_behind += bytes;
+            streaming.socket.pace.took(bytes);
+        }
     }
 
-    /// Notes whether its socket has taken all that there is to send.
+    /// Notes whether its socket has taken all of the stream that there is.
     pub fn note_rest(&mut self, has_all: bool) {
-        self.has_all = has_all;
+        let Stage::Streaming(streaming) = &mut self.stage else { return };
+        streaming.socket.has_all = has_all;
         if has_all {
-            self.sent_behind = 0;
+            streaming.sent_behind = 0;
+        }
+    }
+
+    /// Another link came from the address at which this replica listens.
+    pub fn note_other_link(&mut self) {
+        self.outdated_at = Some(self.sent());
+    }
+}
+
+/// Questions about the replica.
+impl Replica {
+    /// Where it is between its first REPLCONF and the replication stream.
+    pub fn stage(&self) -> &Stage {
+        &self.stage
+    }
+
+    /// Whether it has sent PSYNC or SYNC.
+    pub fn has_asked(&self) -> bool {
+        !matches!(self.stage, Stage::Greeting)
+    }
+
+    /// Whether it needs no snapshot, or has been sent all of it.
+    pub fn is_streaming(&self) -> bool {
+        matches!(self.stage, Stage::Streaming(_))
+    }
+
+    /// Whether it may be sent the replication stream.
+    pub fn is_online(&self) -> bool {
+        matches!(self.readiness(), Some(Readiness::Online | Readiness::Acknowledged))
+    }
+
+    /// Whether [`Replica::acked`] comes from the replica: it has asked for a partial resync, or sent an
+    /// acknowledgement after its snapshot. Such a replica is online.
+    pub fn has_acknowledged(&self) -> bool {
+        self.readiness() == Some(Readiness::Acknowledged)
+    }
+
+    fn readiness(&self) -> Option<Readiness> {
+        match &self.stage {
+            Stage::Streaming(streaming) => Some(streaming.readiness),
+            _ => None,
+        }
+    }
+
+    /// The highest offset that it has acknowledged.
+    pub fn acked(&self) -> u64 {
+        self.reports.acked
+    }
+
+    /// The highest offset that it has reported to be on its disk.
+    pub fn synced(&self) -> u64 {
+        self.reports.synced
+    }
+
+    /// The offset up to which it is sent the data by snapshot and stream so far. 0 before either begins.
+    pub fn sent(&self) -> u64 {
+        self.needs_from().unwrap_or(0)
+    }
+
+    /// The offset from which on it still needs the stream.
+    pub fn needs_from(&self) -> Option<u64> {
+        match &self.stage {
+            Stage::Greeting | Stage::Waiting { .. } => None,
+            Stage::Loading(loading) => Some(loading.offset),
+            Stage::Streaming(streaming) => Some(streaming.sent),
+        }
+    }
+
+    /// The lowest offset from which it can ask for a partial resync if its link breaks.
+    pub fn has_at_least(&self) -> u64 {
+        match &self.stage {
+            Stage::Streaming(streaming) => self.acked().min(streaming.sent).max(streaming.began),
+            _ => self.sent(),
         }
     }
 
     /// Whether it makes progress. While it loads a snapshot that it has received, the only sign of that is
     /// that it still sends something.
     pub fn is_moving(&self, now: Monotonic) -> bool {
-        if self.stage == Stage::Streaming && !self.is_online {
-            return now - self.acked_at <= SILENCE_MAX;
+        match &self.stage {
+            Stage::Greeting | Stage::Waiting { .. } => true,
+            Stage::Loading(loading) => loading.socket.pace.is_moving(),
+            Stage::Streaming(_) if !self.is_online() => now - self.heard_at <= SILENCE_MAX,
+            Stage::Streaming(streaming) => streaming.socket.pace.is_moving(),
         }
-        self.pace.is_moving()
     }
 
-    /// The lowest offset from which it can ask for a partial resync if its link breaks.
-    pub fn has_at_least(&self) -> u64 {
-        self.acked.min(self.sent).max(self.began)
+    /// How long it has been silent, in stages in which it should send or take something (`repl-timeout`).
+    pub fn silent_for(&self, now: Monotonic) -> Duration {
+        match &self.stage {
+            Stage::Streaming(_) if !self.is_old => now - self.heard_at,
+            Stage::Loading(loading) => loading.socket.pace.stuck_for(now),
+            _ => Duration::ZERO,
+        }
     }
 
-    /// The offset from which on it still needs the stream.
-    pub fn needs_from(&self) -> Option<u64> {
-        match self.stage {
-            Stage::Greeting | Stage::Waiting { .. } => None,
-            Stage::Loading { offset } => Some(offset),
-            Stage::Streaming => Some(self.sent),
-        }
+    /// Whole seconds since it last sent something, as INFO shows them. 0 unless it streams.
+    pub fn lag_seconds(&self, now: Monotonic) -> u64 {
+        if self.is_streaming() { (now - self.heard_at).as_secs() } else { 0 }
+    }
+
+    /// The age of the oldest write that it may lack, at most. `None` until it has acknowledged enough to
+    /// tell.
+    pub fn behind_for(&self, now: Monotonic) -> Option<Duration> {
+        self.reports.has_until.map(|until| now - until)
     }
 
     /// The address that it announces, or else that of its connection.
@@ -263,25 +341,9 @@ impl Replica {
         self.port == port && self.address() == host
     }
 
-    /// Another link came from the address at which this replica listens.
-    pub fn note_other_link(&mut self) {
-        self.outdated_at = Some(self.sent);
-    }
-
     /// Whether it counts as a copy of its own. A replica that has reconnected must not count twice while its
     /// primary still holds the old link.
     pub fn is_another(&self) -> bool {
         self.outdated_at.is_none()
-    }
-
-    /// Whole seconds since [`Replica::acked_at`].
-    pub fn lag_seconds(&self, now: Monotonic) -> u64 {
-        (now - self.acked_at).as_secs()
-    }
-
-    /// The age of the oldest write that it may lack, at most. `None` until it has acknowledged enough to
-    /// tell.
-    pub fn behind_for(&self, now: Monotonic) -> Option<Duration> {
-        self.has_until.map(|until| now - until)
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use seawall_base::text::number::parse_i64;
 use seawall_engine::command::{Category, Command, Flag, Group};
 use seawall_engine::{Call, Failure};
-use seawall_ha::replication::{Failover, Stage};
+use seawall_ha::replication::Failover;
 
 pub(in crate::server) const FAILOVER: Command = Command {
     name: "failover",
@@ -50,8 +50,7 @@ fn failover(call: &mut Call<'_>) -> Result<(), Failure> {
     if replication.is_replica() {
         return Err(Failure::fixed("ERR FAILOVER is not valid when server is a replica."));
     }
-    let has_asked = |stage: Stage| stage != Stage::Greeting;
-    if !replication.replicas.values().any(|replica| has_asked(replica.stage)) {
+    if !replication.replicas.values().any(|replica| replica.has_asked()) {
         return Err(Failure::fixed("ERR FAILOVER requires connected replicas."));
     }
     if wish.force && (wish.timeout.is_none() || wish.target.is_none()) {
@@ -63,7 +62,7 @@ fn failover(call: &mut Call<'_>) -> Result<(), Failure> {
         let target = replication.replicas.values().find(|replica| replica.is_at(host, *port));
         match target {
             None => return Err(Failure::fixed("ERR FAILOVER target HOST and PORT is not a replica.")),
-            Some(replica) if !replica.is_online => {
+            Some(replica) if !replica.is_online() => {
                 return Err(Failure::fixed("ERR FAILOVER target replica is not online."));
             }
             Some(_) => {}

@@ -26,7 +26,7 @@ fn role(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 fn primary(call: &mut Call<'_>, offset: u64) {
-    let online = call.engine.replication.replicas.values().filter(|replica| replica.is_online);
+    let online = call.engine.replication.replicas.values().filter(|replica| replica.is_online());
     let online: Vec<Replica> = online.cloned().collect();
     call.reply.array(3);
     call.reply.bulk(b"master");
@@ -36,7 +36,7 @@ fn primary(call: &mut Call<'_>, offset: u64) {
         call.reply.array(3);
         call.reply.bulk(replica.address().as_bytes());
         call.reply.bulk(replica.port.to_string().as_bytes());
-        call.reply.bulk(replica.acked.to_string().as_bytes());
+        call.reply.bulk(replica.acked().to_string().as_bytes());
     }
 }
 

@@ -42,8 +42,8 @@ impl Engine {
         self.replication.serving.alone_since = None;
         self.note_other_links(client, now);
         match answer {
-            Answer::Continue { from } => self.go_on(client, from, now),
-            Answer::Full(_) => self.begin_anew(client, now),
+            Answer::Continue { from } => self.begin_partial_resync(client, from, now),
+            Answer::Full(_) => self.begin_full_resync(client, now),
         }
         answer
     }
@@ -62,13 +62,13 @@ impl Engine {
         }
     }
 
-    fn go_on(&mut self, client: SessionHandle, from: u64, now: Now) {
+    fn begin_partial_resync(&mut self, client: SessionHandle, from: u64, now: Now) {
         self.stats.sync_partial_ok += 1;
         let skipped =
             u64::from(self.replication.faults.skips_byte && from < self.replication.stream.offset());
         let written = self.replication_offset();
         let replica = self.replica_mut(client, now);
-        replica.goes_on(from + skipped, now.mono);
+        replica.begin_partial_resync(from + skipped, now.mono);
         // A replica that asks for a partial resync reports its offset with that.
         replica.note_written(written, now.mono);
         replica.on_ack(from + skipped, None, now.mono);
@@ -82,9 +82,9 @@ impl Engine {
         self.look_at_replicas(now.mono);
     }
 
-    fn begin_anew(&mut self, client: SessionHandle, now: Now) {
+    fn begin_full_resync(&mut self, client: SessionHandle, now: Now) {
         self.stats.sync_full += 1;
-        self.replica_mut(client, now).begins_anew(now.mono);
+        self.replica_mut(client, now).begin_full_resync(now.mono);
         if self.replication.backlog.is_none() && !self.replication.is_replica() {
             // Writes were not counted while there was no backlog, so the old replication ID and offset mean
             // nothing.
@@ -98,11 +98,11 @@ impl Engine {
     pub fn note_ack(&mut self, client: SessionHandle, acked: u64, synced: Option<u64>, now: Now) {
         let written = self.replication_offset();
         let replica = self.replica_mut(client, now);
-        let was_online = replica.is_online;
+        let was_online = replica.is_online();
         replica.note_written(written, now.mono);
         replica.on_ack(acked, synced, now.mono);
-        let is_online = replica.is_online;
-        if replica.has_said && replica.must_read.take().is_some() {
+        let is_online = replica.is_online();
+        if replica.has_acknowledged() && replica.must_read.take().is_some() {
             let place = (replica.address(), replica.port);
             self.replication.serving.unread.forget(&place);
         }
@@ -118,7 +118,7 @@ impl Engine {
     /// The replicas that wait for a snapshot with the same parts as the one that has waited longest, and
     /// since when that one has waited.
     pub fn waiting_replicas(&self) -> Option<(Monotonic, Parts, Vec<SessionHandle>)> {
-        let since = |replica: &Replica| match replica.stage {
+        let since = |replica: &Replica| match *replica.stage() {
             Stage::Waiting { since } => Some(since),
             _ => None,
         };
@@ -136,8 +136,7 @@ impl Engine {
     pub fn note_replica_lost(&mut self, client: SessionHandle, now: Monotonic) {
         let Some(replica) = self.replication.replicas.remove(&client) else { return };
         self.note_unread(&replica, now);
-        if replica.stage == Stage::Streaming && replica.is_online && !replica.only_snapshot && !replica.is_old
-        {
+        if replica.is_online() && !replica.only_snapshot && !replica.is_old {
             self.replication.serving.lost.push(Lost { from: replica.has_at_least(), at: now });
         }
         self.look_at_replicas(now);
@@ -159,7 +158,7 @@ impl Engine {
 
     /// Updates how far writers may go. Call it after all that changes a replica's position, and regularly.
     pub fn look_at_replicas(&mut self, now: Monotonic) {
-        let is_loading = |replica: &Replica| matches!(replica.stage, Stage::Loading { .. });
+        let is_loading = |replica: &Replica| matches!(replica.stage(), Stage::Loading(_));
         let held = match self.replication.replicas.values().any(is_loading) {
             true => self.save_figures().held_bytes as u64,
             false => 0,
@@ -216,8 +215,7 @@ impl Engine {
     pub fn tend_replicas(&mut self, now: Monotonic) {
         let written = self.replication_offset();
         for replica in self.replication.replicas.values_mut() {
-            replica.pace.tick(replica.has_all, now);
-            replica.note_written(written, now);
+            replica.on_tick(written, now);
         }
         let patience = Duration::from_secs(self.config.repl_timeout_seconds.into());
         self.replication.serving.lost.retain(|lost| now - lost.at <= patience);

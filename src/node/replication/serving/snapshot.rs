@@ -61,8 +61,8 @@ fn join<R: Runtime>(shared: &Rc<Shared<R>>, client: SessionHandle) -> bool {
     let Some(last) = syncs.last_file.clone() else { return false };
     let mut transfer = last.borrow_mut();
     let loads = |client: &SessionHandle| {
-        let stage = engine.replication.replicas.get(client).map(|replica| replica.stage);
-        stage == Some(Stage::Loading { offset: transfer.offset })
+        let stage = engine.replication.replicas.get(client).map(|replica| replica.stage());
+        matches!(stage, Some(Stage::Loading(loading)) if loading.offset == transfer.offset)
     };
     let is_wanted = engine.replication.replicas.get(&client).is_some_and(|r| r.parts == transfer.parts);
     if transfer.has_failed || !is_wanted || !transfer.takers().iter().any(loads) {
@@ -167,7 +167,7 @@ fn needs<R: Runtime>(shared: &Shared<R>, engine: &mut Engine, parts: Parts) -> O
 fn announce<R: Runtime>(engine: &mut Engine, client: SessionHandle, offset: u64) {
     let id = engine.replication.stream.id();
     let Some(replica) = engine.replication.replicas.get_mut(&client) else { return };
-    replica.loads(offset, R::now());
+    replica.begin_snapshot(offset, R::now());
     if !replica.is_old {
         let line = format!("+FULLRESYNC {id} {offset}\r\n");
         engine.sessions[client].outbox.extend_from_slice(line.as_bytes());

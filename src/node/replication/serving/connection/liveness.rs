@@ -5,8 +5,8 @@ use std::time::Duration;
 use tracing::warn;
 
 use super::{Link, name};
-use crate::replication::{Replica, Stage};
-use crate::runtime::{Monotonic, Runtime};
+use crate::replication::Stage;
+use crate::runtime::Runtime;
 
 impl<R: Runtime> Link<R> {
     /// Runs once a second. Returns false if the replica must be disconnected.
@@ -25,18 +25,18 @@ impl<R: Runtime> Link<R> {
         let engine = self.shared.engine.borrow();
         let patience = Duration::from_secs(engine.config.repl_timeout_seconds.into());
         let Some(replica) = engine.replication.replicas.get(&self.client) else { return true };
-        let is_silent = silence(replica, R::now()) > patience;
+        let is_silent = replica.silent_for(R::now()) > patience;
         if is_silent {
-            warn!("Disconnecting timedout replica ({}): {:?}", name(&engine, self.client), replica.stage);
+            warn!("Disconnecting timedout replica ({}): {}", name(&engine, self.client), replica.stage());
         }
         is_silent
     }
 
     /// Whether the replica waits for a snapshot of which nothing can be sent yet.
     fn waits_for_bytes(&self) -> bool {
-        match self.replica(|replica| replica.stage) {
+        match self.replica(|replica| *replica.stage()) {
             Some(Stage::Waiting { .. }) => true,
-            Some(Stage::Loading { .. }) => {
+            Some(Stage::Loading(_)) => {
                 let syncs = self.shared.syncs.borrow();
                 syncs.of.get(&self.client).is_some_and(|transfer| transfer.borrow().is_unfinished_file())
             }
@@ -56,14 +56,5 @@ impl<R: Runtime> Link<R> {
             engine.close_over_limit(self.client, lag as usize);
         }
         is_over
-    }
-}
-
-/// How long a replica has been silent, in states in which it should send or take something.
-fn silence(replica: &Replica, now: Monotonic) -> Duration {
-    match replica.stage {
-        Stage::Streaming if !replica.is_old => now - replica.acked_at,
-        Stage::Loading { .. } => replica.pace.stuck_for(now),
-        _ => Duration::ZERO,
     }
 }

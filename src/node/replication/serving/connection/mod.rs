@@ -109,7 +109,7 @@ fn name(engine: &Engine, client: SessionHandle) -> String {
 
 impl<R: Runtime> Link<R> {
     async fn run(&mut self) {
-        if matches!(self.replica(|replica| replica.stage), Some(Stage::Waiting { .. })) {
+        if matches!(self.replica(|replica| *replica.stage()), Some(Stage::Waiting { .. })) {
             snapshot::ask(&self.shared.clone(), self.client);
         }
         if !self.input.is_empty() && self.run_input().is_none() {
@@ -117,7 +117,7 @@ impl<R: Runtime> Link<R> {
         }
         loop {
             // One that uses SYNC acknowledges nothing. So a shutdown must know what the socket has taken.
-            if self.replica(|replica| replica.is_online && !replica.is_old) == Some(true) {
+            if self.replica(|replica| replica.is_online() && !replica.is_old) == Some(true) {
                 self.shared.loans.borrow_mut().relay(self.client, &mut self.stream);
             }
             let mut tick = std::pin::pin!(R::sleep(TICK));
@@ -212,8 +212,7 @@ impl<R: Runtime> Link<R> {
         let (consumed, is_fine) = {
             let (mut engine, mut scratch) = (shared.engine.borrow_mut(), shared.scratch.borrow_mut());
             if let Some(replica) = engine.replication.replicas.get_mut(&self.client) {
-                // While a replica loads a snapshot, it sends newlines to show that it is alive.
-                replica.acked_at = R::now();
+                replica.on_input(R::now());
             }
             self.run_requests(&mut engine, &mut scratch, &input)
         };

@@ -7,7 +7,6 @@ use tracing::info;
 
 use super::{Link, name};
 use crate::node::replication::serving::transfer::Transfer;
-use crate::replication::Stage;
 use crate::runtime::Runtime;
 
 /// After this many bytes, other tasks run.
@@ -90,9 +89,7 @@ impl<R: Runtime> Link<R> {
             _ => shown(),
         };
         if let Some(replica) = engine.replication.replicas.get_mut(&self.client) {
-            replica.pace.took(bytes);
-            replica.has_all = has_all;
-            replica.loaded_permille = (done * 1000 / all.max(1)) as u32;
+            replica.on_snapshot_sent(bytes, (done * 1000 / all.max(1)) as u32, has_all);
         }
         engine.look_at_replicas(R::now());
     }
@@ -101,7 +98,7 @@ impl<R: Runtime> Link<R> {
         let mut engine = self.shared.engine.borrow_mut();
         let name = name(&engine, self.client);
         let Some(replica) = engine.replication.replicas.get_mut(&self.client) else { return Ok(()) };
-        replica.has_loaded(length_known || replica.is_old, R::now());
+        replica.end_snapshot(length_known || replica.is_old, R::now());
         if replica.only_snapshot {
             info!("RDB transfer completed, rdb only replica ({name}) should be disconnected asap");
             return Err(io::ErrorKind::ConnectionAborted.into());
@@ -116,12 +113,12 @@ impl<R: Runtime> Link<R> {
         let mut engine = self.shared.engine.borrow_mut();
         let replication = &mut engine.replication;
         let Some(replica) = replication.replicas.get_mut(&self.client) else { return Poll::Ready(Ok(())) };
-        if !(replica.is_online && replica.stage == Stage::Streaming) {
+        if !replica.is_online() {
             return Poll::Ready(Ok(()));
         }
         let before = self.sent_bytes;
         let sent = loop {
-            let next = replication.backlog.as_ref().and_then(|backlog| backlog.read(replica.sent));
+            let next = replication.backlog.as_ref().and_then(|backlog| backlog.read(replica.sent()));
             // The backlog keeps what a connected replica needs, so this does not normally happen.
             let Some(next) = next else { break Poll::Ready(Err(io::ErrorKind::NotFound.into())) };
             if next.is_empty() {
