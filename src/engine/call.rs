@@ -11,6 +11,7 @@ mod lookup;
 mod report;
 
 pub use edit::{Around, Edited};
+pub use lookup::LookupFlags;
 
 use seawall_base::protocol::reply::{Gaps, Reply};
 use seawall_base::protocol::request::Request;

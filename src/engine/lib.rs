@@ -92,7 +92,7 @@ mod expiry;
 
 pub use apply::Unapplied;
 pub use blocking::{Goal, Unblocked, WaitFigures};
-pub use call::{Around, Edited};
+pub use call::{Around, Edited, LookupFlags};
 pub use debug::DebugSwitches;
 pub use expiry::ExpiryProgress;
 pub use failure::Failure;

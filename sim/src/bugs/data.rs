@@ -1,7 +1,7 @@
 //! Injected bugs in commands on lists, sets and streams, and in transactions.
 
 use seawall::engine::command::Handler;
-use seawall::engine::{Call, Failure};
+use seawall::engine::{Call, Failure, LookupFlags};
 use seawall::keyspace::{List, Set, Stream};
 use seawall::types::list::{End, Limits};
 
@@ -51,7 +51,7 @@ fn leave_out(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     let (key, by) = (call.key(1), call.integer(2)?);
     let mut text = Vec::new();
-    if let (Some(entry), _) = call.peek(&key) {
+    if let (Some(entry), _) = call.lookup(&key, LookupFlags::NONE) {
         entry.value().write_to(&mut text);
     }
     let held: i64 = String::from_utf8_lossy(&text).parse().unwrap_or(0);

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::time::Duration;
 
 use seawall::engine::command::Handler;
-use seawall::engine::{Call, Failure};
+use seawall::engine::{Call, Failure, LookupFlags};
 use seawall::keyspace::{Entry, Expiry, NewValue};
 use seawall::runtime::Monotonic;
 
@@ -102,7 +102,7 @@ fn get_stale(call: &mut Call<'_>) -> Result<(), Failure> {
 /// The current value of the command's key.
 fn current(call: &mut Call<'_>) -> Option<Vec<u8>> {
     let key = call.key(1);
-    let (entry, _) = call.peek(&key);
+    let (entry, _) = call.lookup(&key, LookupFlags::NONE);
     entry.map(|entry| {
         let mut text = Vec::new();
         entry.value().write_to(&mut text);

@@ -6,7 +6,7 @@ use seawall_data::keyspace::{Access, Entry, Key};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, OW, RO, UPDATE};
 use seawall_engine::persistence::insert;
-use seawall_engine::{Call, Class, Failure};
+use seawall_engine::{Call, Class, Failure, LookupFlags};
 
 use super::keys::type_name;
 use crate::newer::tell_replicas_if_known;
@@ -80,8 +80,8 @@ fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
     let decoded = call.take_restored();
     let options = Options::parse(call)?;
     let key = call.key(1);
-    if !options.replace && call.peek(&key).0.is_some() {
-        call.refresh(&key);
+    if !options.replace && call.lookup(&key, LookupFlags::NONE).0.is_some() {
+        call.note_access(&key);
         return Err(Failure::fixed("BUSYKEY Target key name already exists."));
     }
     let expiry_ms = expiry_ms(call, options.absolute)?;

@@ -3,7 +3,7 @@
 use seawall_data::keyspace::Entry;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE};
-use seawall_engine::{Call, Class, Failure};
+use seawall_engine::{Call, Class, Failure, LookupFlags};
 
 use crate::expiry::{self, Term};
 
@@ -199,7 +199,7 @@ pub(super) const PEXPIRETIME: Command = Command {
 /// key and -1 for a key without an expiry.
 fn ask(call: &mut Call<'_>, figure: fn(i64, i64) -> i64) -> Result<(), Failure> {
     let (key, now_ms) = (call.key(1), call.now.wall.millis());
-    let (entry, reply) = call.inspect(&key);
+    let (entry, reply) = call.lookup(&key, LookupFlags::COUNT | LookupFlags::KEYMISS);
     reply.integer(match entry.map(|entry| entry.expiry()) {
         None => -2,
         Some(None) => -1,

@@ -3,7 +3,7 @@
 use seawall_data::keyspace::Value;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{DELETE, RM, RO};
-use seawall_engine::{Call, Class, Failure};
+use seawall_engine::{Call, Class, Failure, LookupFlags};
 
 const BASE: Command = Command {
     group: Group::Generic,
@@ -67,7 +67,7 @@ fn exists(call: &mut Call<'_>) -> Result<(), Failure> {
     let mut found = 0;
     for i in 1..call.len() {
         let key = call.key(i);
-        found += i64::from(call.inspect(&key).0.is_some());
+        found += i64::from(call.lookup(&key, LookupFlags::COUNT | LookupFlags::KEYMISS).0.is_some());
     }
     call.reply.integer(found);
     Ok(())
@@ -86,7 +86,9 @@ fn touch(call: &mut Call<'_>) -> Result<(), Failure> {
     let mut found = 0;
     for i in 1..call.len() {
         let key = call.key(i);
-        found += i64::from(call.touch(&key));
+        found += i64::from(
+            call.lookup(&key, LookupFlags::COUNT | LookupFlags::KEYMISS | LookupFlags::TOUCH).0.is_some(),
+        );
     }
     call.reply.integer(found);
     Ok(())
@@ -104,7 +106,7 @@ pub(super) const TYPE: Command = Command {
 
 fn type_of(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(1);
-    let (entry, reply) = call.inspect(&key);
+    let (entry, reply) = call.lookup(&key, LookupFlags::COUNT | LookupFlags::KEYMISS);
     reply.simple(entry.map_or("none", |entry| type_name(entry.value())));
     Ok(())
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use seawall_engine::command::{Begin, Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, INCOMPLETE, RW};
-use seawall_engine::{Call, Failure, Flow, Job, Migration};
+use seawall_engine::{Call, Failure, Flow, Job, LookupFlags, Migration};
 
 pub(super) const MIGRATE: Command = Command {
     name: "migrate",
@@ -40,7 +40,7 @@ fn migrate(call: &mut Call<'_>) -> Result<(), Failure> {
     let hasher = *call.engine.keyspace.hasher();
     migration.keys.sort_unstable();
     migration.keys.dedup();
-    migration.keys.retain(|key| call.peek(&hasher.key(key)).0.is_some());
+    migration.keys.retain(|key| call.lookup(&hasher.key(key), LookupFlags::NONE).0.is_some());
     if migration.keys.is_empty() {
         call.reply.simple("NOKEY");
     } else {

@@ -3,7 +3,7 @@
 use seawall_data::keyspace::{Access, EntryRef};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::RO;
-use seawall_engine::{Call, Failure};
+use seawall_engine::{Call, Failure, LookupFlags};
 
 use crate::help;
 
@@ -39,7 +39,7 @@ const ENCODING: Command = Command {
 
 fn encoding(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(2);
-    match call.examine(&key) {
+    match call.lookup(&key, LookupFlags::COUNT) {
         (Some(entry), reply) => reply.bulk(entry.encoding().as_bytes()),
         (None, reply) => reply.null(),
     }
@@ -94,7 +94,7 @@ type Figure = fn(EntryRef<'_>, Access, i64) -> Result<i64, Failure>;
 
 fn answer(call: &mut Call<'_>, figure: Figure) -> Result<(), Failure> {
     let (key, access, now_ms) = (call.key(2), call.engine.access(), call.now.wall.millis());
-    match call.examine(&key) {
+    match call.lookup(&key, LookupFlags::COUNT) {
         (Some(entry), reply) => reply.integer(figure(entry, access, now_ms)?),
         (None, reply) => reply.null(),
     }

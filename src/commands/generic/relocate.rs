@@ -3,7 +3,7 @@
 use seawall_data::keyspace::{Entry, Key};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, INSERT, OW, RO, RW, UPDATE};
-use seawall_engine::{Call, Class, Failure};
+use seawall_engine::{Call, Class, Failure, LookupFlags};
 
 use super::keys::type_name;
 
@@ -48,16 +48,16 @@ fn renamenx(call: &mut Call<'_>) -> Result<(), Failure> {
 /// and `overwrite` is not set.
 fn give_name(call: &mut Call<'_>, overwrite: bool) -> Result<bool, Failure> {
     let (from, to) = (call.key(1), call.key(2));
-    if call.peek(&from).0.is_none() {
+    if call.lookup(&from, LookupFlags::NONE).0.is_none() {
         return Err(Failure::NO_SUCH_KEY);
     }
     if from.bytes == to.bytes {
-        call.refresh(&from);
+        call.note_access(&from);
         return Ok(overwrite);
     }
-    if call.peek(&to).0.is_some() && !overwrite {
-        call.refresh(&from);
-        call.refresh(&to);
+    if call.lookup(&to, LookupFlags::NONE).0.is_some() && !overwrite {
+        call.note_access(&from);
+        call.note_access(&to);
         return Ok(false);
     }
     let changes_type = changes_type(call, &from, call.db_index(), &to);
@@ -77,8 +77,8 @@ fn give_name(call: &mut Call<'_>, overwrite: bool) -> Result<bool, Failure> {
 
 /// Whether the target has another type than the source. `None` if one of them does not exist.
 fn changes_type(call: &mut Call<'_>, from: &Key<'_>, db: usize, to: &Key<'_>) -> Option<bool> {
-    let old = type_name(call.peek_in(db, to).0?.value());
-    Some(old != type_name(call.peek(from).0?.value()))
+    let old = type_name(call.lookup_in(db, to, LookupFlags::NONE).0?.value());
+    Some(old != type_name(call.lookup(from, LookupFlags::NONE).0?.value()))
 }
 
 pub(super) const COPY: Command = Command {
@@ -102,7 +102,9 @@ fn copy(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     let found = call.read(&from).0.is_some();
     let changes_type = found.then(|| changes_type(call, &from, db, &to)).flatten();
-    let copied = found && (call.peek_in(db, &to).0.is_none() || replace) && copy_entry(call, &from, db, &to);
+    let copied = found
+        && (call.lookup_in(db, &to, LookupFlags::NONE).0.is_none() || replace)
+        && copy_entry(call, &from, db, &to);
     if copied {
         call.event_in(db, Class::New, "new", &to);
         call.changed_in(db, Class::Generic, "copy_to", &to);
@@ -110,7 +112,7 @@ fn copy(call: &mut Call<'_>) -> Result<(), Failure> {
             call.overwritten(db, &to, changes_type);
         }
     } else if found {
-        call.refresh_in(db, &to);
+        call.note_access_in(db, &to);
     }
     call.reply.integer(i64::from(copied));
     Ok(())
@@ -174,7 +176,8 @@ fn move_to(call: &mut Call<'_>) -> Result<(), Failure> {
     if db == call.db_index() {
         return Err(SAME_PLACE);
     }
-    let moves = call.peek(&key).0.is_some() && call.peek_in(db, &key).0.is_none();
+    let moves = call.lookup(&key, LookupFlags::NONE).0.is_some()
+        && call.lookup_in(db, &key, LookupFlags::NONE).0.is_none();
     if let (true, Entry::Occupied(entry)) = (moves, call.entry(&key)) {
         let entry = entry.remove();
         let old = call.engine.keyspace.databases[db].insert_removed(&key, entry);

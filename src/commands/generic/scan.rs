@@ -4,7 +4,7 @@ use seawall_base::protocol::reply::Reply;
 use seawall_base::text::pattern::{Case, matches};
 use seawall_data::keyspace::{EntryRef, hash_slot};
 use seawall_engine::command::{Category, Command, Flag, Group};
-use seawall_engine::{Call, Failure};
+use seawall_engine::{Call, Failure, LookupFlags};
 use seawall_ha::cluster::SlotSet;
 
 use super::keys::type_name;
@@ -213,7 +213,7 @@ fn randomkey(call: &mut Call<'_>) -> Result<(), Failure> {
     // removed, and the number of draws is limited instead.
     while let Some(key) = random_visible_key(call).filter(|_| draws_left > 0) {
         let key = call.engine.keyspace.hasher().key(&key);
-        if call.peek(&key).0.is_some() {
+        if call.lookup(&key, LookupFlags::NONE).0.is_some() {
             call.reply.bulk(key.bytes);
             return Ok(());
         }

@@ -7,7 +7,7 @@ use seawall_data::keyspace::{SortedSet, SortedSetRef};
 use seawall_data::types::sorted_set::Cut;
 use seawall_engine::command::{Begin, Command, Find, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, KeyFlags, OW, RO, UPDATE};
-use seawall_engine::{Call, Failure};
+use seawall_engine::{Call, Failure, LookupFlags};
 
 use super::cell::{Cell, Place};
 use super::places::{place, place_of};
@@ -379,7 +379,8 @@ struct Found {
 fn search(call: &mut Call<'_>, form: Form) -> Result<(), Failure> {
     let mut query = Query::parse(call, form)?;
     let key = call.key(form.source());
-    let (set, shape) = (call.peek(&key).0.and_then(|entry| sorted_set(entry.value())), query.shape());
+    let (set, shape) =
+        (call.lookup(&key, LookupFlags::NONE).0.and_then(|entry| sorted_set(entry.value())), query.shape());
     let mut found = match (set, shape) {
         (Some(set), Some(shape)) => find(set, &shape, &query),
         _ => Vec::new(),

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use seawall_data::keyspace::{HashRef, Key, ObjectRef, Value};
-use seawall_engine::{Call, Failure};
+use seawall_engine::{Call, Failure, LookupFlags};
 
 /// Removes those of the named fields that have expired. The names are every `step`-th of the arguments.
 #[inline]
@@ -17,14 +17,14 @@ pub(super) fn settle(call: &mut Call<'_>, key: &Key<'_>, arguments: Range<usize>
 pub(super) fn check_type(call: &mut Call<'_>, key: &Key<'_>) -> Result<(), Failure> {
     let checked = peek(call, key).map(drop);
     if checked.is_err() {
-        call.refresh(key);
+        call.note_access(key);
     }
     checked
 }
 
 /// The hash at a key. This does not count as an access to the key.
 pub(super) fn peek<'k>(call: &'k mut Call<'_>, key: &Key<'_>) -> Result<Option<HashRef<'k>>, Failure> {
-    match call.peek(key).0.map(|entry| entry.value()) {
+    match call.lookup(key, LookupFlags::NONE).0.map(|entry| entry.value()) {
         None => Ok(None),
         Some(Value::Object(ObjectRef::Hash(hash))) => Ok(Some(hash)),
         Some(_) => Err(Failure::WRONG_TYPE),

@@ -82,7 +82,7 @@ fn hsetnx(call: &mut Call<'_>) -> Result<(), Failure> {
     settle(call, &key, 2..3, 1);
     let held = holds(call, &key, field);
     if !matches!(held, Ok(false)) {
-        call.refresh(&key);
+        call.note_access(&key);
     }
     if held? {
         call.reply.integer(0);

@@ -112,7 +112,7 @@ fn hsetex(call: &mut Call<'_>) -> Result<(), Failure> {
     settle(call, &key, options.pairs.clone(), 2);
     let admitted = admits(call, &key, &options);
     if !matches!(admitted, Ok(true)) {
-        call.refresh(&key);
+        call.note_access(&key);
     }
     let admitted = admitted?;
     call.reply.integer(i64::from(admitted));

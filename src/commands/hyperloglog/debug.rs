@@ -6,7 +6,7 @@ use seawall_data::keyspace::hyperloglog::{self as sketches, REGISTERS, Registers
 use seawall_data::keyspace::{Entry, Key};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RW};
-use seawall_engine::{Call, Failure};
+use seawall_engine::{Call, Failure, LookupFlags};
 
 use super::sketch::{bytes_of, corrupted};
 
@@ -31,7 +31,7 @@ pub(super) const PFDEBUG: Command = Command {
 
 fn pfdebug(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(2);
-    match call.peek(&key).0 {
+    match call.lookup(&key, LookupFlags::NONE).0 {
         None => return Err(Failure::fixed("ERR The specified key does not exist")),
         Some(entry) => bytes_of(entry.value())?,
     };
@@ -65,7 +65,7 @@ fn make_dense(call: &mut Call<'_>, key: &Key<'_>) -> Result<bool, Failure> {
 /// PFDEBUG GETREG: returns all registers. As in Redis, this first converts a sparse sketch to the dense form.
 fn getreg(call: &mut Call<'_>, key: &Key<'_>) -> Result<(), Failure> {
     make_dense(call, key)?;
-    let (entry, reply) = call.peek(key);
+    let (entry, reply) = call.lookup(key, LookupFlags::NONE);
     let Some(entry) = entry else { return Err(Failure::NO_SUCH_KEY) };
     let mut registers = Registers::default();
     registers.merge(bytes_of(entry.value())?).map_err(corrupted)?;
@@ -75,7 +75,7 @@ fn getreg(call: &mut Call<'_>, key: &Key<'_>) -> Result<(), Failure> {
 }
 
 fn decode(call: &mut Call<'_>, key: &Key<'_>) -> Result<(), Failure> {
-    let (entry, reply) = call.peek(key);
+    let (entry, reply) = call.lookup(key, LookupFlags::NONE);
     let Some(entry) = entry else { return Err(Failure::NO_SUCH_KEY) };
     let sketch = bytes_of(entry.value())?;
     if sketches::is_dense(sketch) {
@@ -95,7 +95,7 @@ fn decode(call: &mut Call<'_>, key: &Key<'_>) -> Result<(), Failure> {
 }
 
 fn encoding(call: &mut Call<'_>, key: &Key<'_>) -> Result<(), Failure> {
-    let (entry, reply) = call.peek(key);
+    let (entry, reply) = call.lookup(key, LookupFlags::NONE);
     let Some(entry) = entry else { return Err(Failure::NO_SUCH_KEY) };
     let dense = sketches::is_dense(bytes_of(entry.value())?);
     reply.simple(if dense { "dense" } else { "sparse" });

@@ -8,7 +8,7 @@ use seawall_data::types::List;
 use seawall_data::types::list::End;
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, INSERT, RW};
-use seawall_engine::{Call, Class, Failure, Nothing, Wait};
+use seawall_engine::{Call, Class, Failure, LookupFlags, Nothing, Wait};
 
 use super::words::{BASE, end, limits, popped, pushed, report_loss, write};
 use crate::timeout;
@@ -116,7 +116,7 @@ fn transfer(call: &mut Call<'_>, (from, to): (End, End)) -> Result<bool, Failure
         return Ok(false);
     }
     // Check the destination first: an element that cannot be stored must not be removed from the source.
-    has_list(call, &destination).inspect_err(|_| call.refresh(&source))?;
+    has_list(call, &destination).inspect_err(|_| call.note_access(&source))?;
     let mut text = Vec::new();
     let edited = call.edit(&source, |list: &mut List, around| {
         list.pop(from, 1, limits(around.config), |item| text = item.to_vec());
@@ -129,12 +129,12 @@ fn transfer(call: &mut Call<'_>, (from, to): (End, End)) -> Result<bool, Failure
 
 /// Whether a key exists. Fails if it holds another type than a list.
 fn has_list(call: &mut Call<'_>, key: &Key<'_>) -> Result<bool, Failure> {
-    match call.peek(key).0.map(|entry| entry.value()) {
+    match call.lookup(key, LookupFlags::NONE).0.map(|entry| entry.value()) {
         None => return Ok(false),
         Some(Value::Object(object)) if List::of(object).is_some() => return Ok(true),
         Some(_) => {}
     }
-    call.refresh(key);
+    call.note_access(key);
     Err(Failure::WRONG_TYPE)
 }
 

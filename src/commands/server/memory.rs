@@ -4,7 +4,7 @@ use seawall_base::text::size::human;
 use seawall_engine::command::{Command, Flag, Group, KeySpec};
 use seawall_engine::figures::{DatabaseOverhead, MemoryUse, ratio};
 use seawall_engine::key_flags::RO;
-use seawall_engine::{Call, Failure, Flow, Job};
+use seawall_engine::{Call, Failure, Flow, Job, LookupFlags};
 
 use crate::help;
 
@@ -55,7 +55,7 @@ fn usage(call: &mut Call<'_>) -> Result<(), Failure> {
         }
     }
     let key = call.key(2);
-    match call.peek(&key) {
+    match call.lookup(&key, LookupFlags::NONE) {
         (None, reply) => reply.null(),
         (Some(entry), reply) => {
             let bytes = entry.memory_bytes();

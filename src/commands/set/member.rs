@@ -3,7 +3,7 @@
 use seawall_data::keyspace::{EntryRef, Key, Kind, Set, SetRef, Value, View};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, INSERT, RO, RW};
-use seawall_engine::{Call, Class, Failure};
+use seawall_engine::{Call, Class, Failure, LookupFlags};
 
 use super::value::{answer, limits};
 
@@ -162,8 +162,8 @@ fn smove(call: &mut Call<'_>) -> Result<(), Failure> {
     if matches!(movable, Ok(true)) && source.bytes != target.bytes {
         carry(call, &source, &target, text)?;
     } else {
-        call.refresh(&source);
-        call.refresh(&target);
+        call.note_access(&source);
+        call.note_access(&target);
     }
     call.reply.integer(i64::from(movable?));
     Ok(())
@@ -172,9 +172,9 @@ fn smove(call: &mut Call<'_>) -> Result<(), Failure> {
 /// Whether the source set contains the member. Fails if one of the keys holds another type than a set. The
 /// type of the target is not checked if the source does not exist.
 fn is_movable(call: &mut Call<'_>, source: &Key<'_>, target: &Key<'_>, text: &[u8]) -> Result<bool, Failure> {
-    let Some(set) = held(call.peek(source).0)? else { return Ok(false) };
+    let Some(set) = held(call.lookup(source, LookupFlags::NONE).0)? else { return Ok(false) };
     let there = set.contains(text);
-    held(call.peek(target).0)?;
+    held(call.lookup(target, LookupFlags::NONE).0)?;
     Ok(there)
 }
 

@@ -13,7 +13,7 @@ use seawall_data::keyspace::{Item, ObjectRef, SetRef, SortedSet, SortedSetRef, V
 use seawall_data::types::sorted_set::{Element, Limits};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, OW, RO, UPDATE};
-use seawall_engine::{Call, Failure};
+use seawall_engine::{Call, Failure, LookupFlags};
 
 use super::changes::{propagate_elements, store};
 use super::limits::limits_of;
@@ -390,7 +390,8 @@ fn keep(call: &mut Call<'_>, operation: Operation, command: &'static str) -> Res
     let stored = build(&combined, &limits_of(call));
     let key = call.key(1);
     // Servers before Redis 8.8 do not know COUNT. If nothing changes, nothing is propagated.
-    if matches!(request.aggregate, Aggregate::Count) && (!combined.is_empty() || call.peek(&key).0.is_some())
+    if matches!(request.aggregate, Aggregate::Count)
+        && (!combined.is_empty() || call.lookup(&key, LookupFlags::NONE).0.is_some())
     {
         propagate_elements(call, &key, &combined);
     }

@@ -7,7 +7,7 @@ use seawall_data::keyspace::{Key, Kind, Value};
 use seawall_data::types::stream::{Group, GroupEdit, Stream, StreamId};
 use seawall_engine::command::{Category, Command, Flag, KeySpec};
 use seawall_engine::key_flags::{DELETE, INSERT, RW, UPDATE};
-use seawall_engine::{Call, Class, Failure};
+use seawall_engine::{Call, Class, Failure, LookupFlags};
 
 use super::base::BASE;
 use super::ids;
@@ -84,7 +84,7 @@ fn propagate(call: &mut Call<'_>, event: &'static str, key: &Key<'_>) {
 
 /// The stream at a key. This does not count as an access to the key.
 pub(super) fn peek<'c>(call: &'c mut Call<'_>, key: &Key<'_>) -> Result<Option<&'c Stream>, Failure> {
-    match call.peek(key).0.map(|entry| entry.value()) {
+    match call.lookup(key, LookupFlags::NONE).0.map(|entry| entry.value()) {
         None => Ok(None),
         Some(Value::Object(object)) => Stream::of(object).map(Some).ok_or(Failure::WRONG_TYPE),
         Some(_) => Err(Failure::WRONG_TYPE),

@@ -4,7 +4,7 @@
 use seawall_data::keyspace::Value;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, RO, RW, VARIABLE_FLAGS};
-use seawall_engine::{Call, Failure};
+use seawall_engine::{Call, Failure, LookupFlags};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::get_set::propagate_deleted;
@@ -68,8 +68,8 @@ fn delex(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     let condition = if call.len() == 2 { Some(Condition::Always) } else { Condition::of_value(call, 2) };
     let key = call.key(1);
-    call.refresh(&key);
-    let (entry, _) = call.peek(&key);
+    call.note_access(&key);
+    let (entry, _) = call.lookup(&key, LookupFlags::NONE);
     let admitted = match (entry.map(|entry| entry.value()), condition) {
         // As in Redis, the condition is not checked if the key does not exist.
         (None, _) => false,

@@ -3,7 +3,7 @@
 use seawall_data::keyspace::{Entry, Expiry, Key, NewValue, Value};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, INSERT, OW, RO, UPDATE};
-use seawall_engine::{Call, Class, Failure};
+use seawall_engine::{Call, Class, Failure, LookupFlags};
 
 use super::options::{Condition, Lifetime, Options};
 use super::value::{answer, stored};
@@ -131,9 +131,9 @@ fn all(
 ) -> Result<bool, Failure> {
     for i in pairs.clone().step_by(2) {
         let key = call.key(i);
-        let (entry, _) = call.peek(&key);
+        let (entry, _) = call.lookup(&key, LookupFlags::NONE);
         if !condition.admits(entry.map(|entry| entry.value()))? {
-            (pairs.start..=i).step_by(2).for_each(|seen| call.refresh(&call.key(seen)));
+            (pairs.start..=i).step_by(2).for_each(|seen| call.note_access(&call.key(seen)));
             return Ok(false);
         }
     }

@@ -7,7 +7,7 @@ use seawall_base::text::pattern::{Case, matches};
 use seawall_base::text::quote::write_quoted;
 use seawall_data::keyspace::{ObjectRef, Value};
 use seawall_engine::effects::Audience;
-use seawall_engine::{Call, Failure, Flow, Job, Reload};
+use seawall_engine::{Call, Failure, Flow, Job, LookupFlags, Reload};
 use tracing::{info, warn};
 
 use super::is_nonzero;
@@ -130,7 +130,7 @@ pub(super) fn table_of_database(call: &mut Call<'_>) -> Result<(), Failure> {
 
 pub(super) fn table_of_key(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(2);
-    let (entry, reply) = call.peek(&key);
+    let (entry, reply) = call.lookup(&key, LookupFlags::NONE);
     let entry = entry.ok_or(Failure::NO_SUCH_KEY)?;
     let is_table = matches!(entry.encoding(), "hashtable" | "skiplist");
     match entry.value() {

@@ -3,7 +3,7 @@
 use seawall_base::text;
 use seawall_data::keyspace::digest::value_digest;
 use seawall_data::keyspace::{Entry, NewValue, Value};
-use seawall_engine::{Call, Failure};
+use seawall_engine::{Call, Failure, LookupFlags};
 
 fn hexadecimal(sum: &[u8]) -> String {
     sum.iter().map(|byte| format!("{byte:02x}")).collect()
@@ -19,7 +19,7 @@ pub(super) fn digest_value(call: &mut Call<'_>) -> Result<(), Failure> {
     call.reply.array(call.len() - 2);
     for at in 2..call.len() {
         let key = call.key(at);
-        let (entry, reply) = call.peek(&key);
+        let (entry, reply) = call.lookup(&key, LookupFlags::NONE);
         let sum = entry.map_or([0; 20], value_digest);
         reply.simple(&hexadecimal(&sum));
     }
@@ -30,7 +30,7 @@ pub(super) fn digest_value(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) fn object(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(2);
     let (access, now_ms) = (call.engine.access(), call.now.wall.millis());
-    let (entry, reply) = call.peek(&key);
+    let (entry, reply) = call.lookup(&key, LookupFlags::NONE);
     let entry = entry.ok_or(Failure::NO_SUCH_KEY)?;
     let (clock, encoding) = (entry.clock(), entry.encoding());
     let (length, idle) = (serialized_bytes(&entry.value()), access.idle_seconds(clock, now_ms));
@@ -43,7 +43,7 @@ pub(super) fn object(call: &mut Call<'_>) -> Result<(), Failure> {
 /// Logs some figures about a value's structure, which Redis prints to its standard output.
 pub(super) fn structure(call: &mut Call<'_>, wanted: &str) -> Result<(), Failure> {
     let key = call.key(2);
-    let (entry, reply) = call.peek(&key);
+    let (entry, reply) = call.lookup(&key, LookupFlags::NONE);
     let entry = entry.ok_or(Failure::NO_SUCH_KEY)?;
     if entry.encoding() != wanted {
         return Err(Failure::new(format!("ERR Not a {wanted} encoded object.")));
