@@ -82,11 +82,13 @@ impl Saves {
     /// The save in progress has ended.
     pub fn end(&mut self, result: Result<(), String>, now: Monotonic) {
         let Some(change) = self.running.take() else { return };
+        debug_assert!(self.durable.max(self.refused) <= change, "saves end in the order of their changes");
         self.retry_at = now + RETRY;
         match result {
-            Ok(()) => (self.durable, self.failure) = (change, None),
-            Err(reason) => (self.refused, self.failure) = (change, Some(reason)),
+            Ok(()) => self.durable = change,
+            Err(_) => self.refused = change,
         }
+        self.failure = result.err();
     }
 }
 

@@ -100,11 +100,6 @@ impl Config {
         self.user(DEFAULT).is_some_and(|user| user.has_password(PasswordHash::of(given)))
     }
 
-    /// The default user as ACL LIST shows it.
-    pub fn default_user(&self) -> Vec<u8> {
-        self.user_words(DEFAULT).join(&b' ')
-    }
-
     pub(super) fn user_words(&self, name: &[u8]) -> Vec<Vec<u8>> {
         self.user(name).unwrap_or_default().line(name)
     }

@@ -10,6 +10,8 @@ use crate::{Engine, PausePurpose, PauseScope};
 impl Engine {
     /// Begins a failover. From now on writes wait.
     pub fn begin_failover(&mut self, failover: Failover, now: Now) {
+        debug_assert!(!self.replication.is_replica(), "only a primary can hand its role over");
+        debug_assert!(!self.replication.failover.is_under_way(), "there is one pause, for one failover");
         match &failover {
             Failover::WaitingForSync { target: Some((host, port)), .. } => {
                 info!("FAILOVER requested to {host}:{port}.")

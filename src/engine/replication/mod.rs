@@ -99,6 +99,7 @@ impl Replication {
 
     /// The answer to a replica that has the stream `asked` up to offset `from`.
     pub fn answer(&self, asked: Option<ReplicationId>, from: Option<u64>) -> Answer {
+        self.assert_backlog_ends_at_offset();
         let kept = self.backlog.as_ref().map(|backlog| backlog.range());
         self.stream.answer(asked, from, kept)
     }
@@ -110,6 +111,7 @@ impl Replication {
             backlog.append_blocks(blocks);
             self.has_news = true;
         }
+        self.assert_backlog_ends_at_offset();
     }
 
     /// Adds bytes to the stream whose commands have been applied.
@@ -119,5 +121,15 @@ impl Replication {
             backlog.append(bytes);
             self.has_news = true;
         }
+        self.assert_backlog_ends_at_offset();
+    }
+
+    /// Otherwise replicas would be sent bytes under the wrong offsets.
+    #[inline]
+    fn assert_backlog_ends_at_offset(&self) {
+        debug_assert!(
+            self.backlog.as_ref().is_none_or(|backlog| backlog.range().end == self.stream.offset()),
+            "the backlog does not end at the stream's offset"
+        );
     }
 }

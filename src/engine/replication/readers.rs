@@ -72,11 +72,11 @@ impl Engine {
         let replica = self.replication.replicas.get(&client)?;
         let place = (replica.address(), replica.port);
         let (needs, wait) = self.replication.serving.unread.waits(&place, now)?;
-        let found = (needs.clone(), wait);
-        if !self.still_needs(&found.0) && self.rdb_needs() == Ok(None) {
+        let needs = needs.clone();
+        if !self.still_needs(&needs) && self.rdb_needs() == Ok(None) {
             self.replication.serving.unread.forget(&place);
             return None;
         }
-        Some(found)
+        Some((needs, wait))
     }
 }

@@ -80,6 +80,10 @@ impl Backlog {
     /// Appends the next bytes of the stream without copying them.
     pub fn append_blocks(&mut self, blocks: Blocks) {
         for bytes in blocks.into_vecs() {
+            debug_assert!(
+                !bytes.is_empty() && bytes.len() <= BLOCK_BYTES,
+                "`room` relies on the size of blocks"
+            );
             let start = self.end;
             self.end += bytes.len() as u64;
             self.blocks.push_back(Block { start, bytes });
@@ -106,6 +110,7 @@ impl Backlog {
         }
         let number = self.blocks.partition_point(|block| block.end() <= from);
         let Some(block) = self.blocks.get(number) else { return Some(&[]) };
+        debug_assert!(block.start <= from, "the backlog has a gap at {from}");
         Some(&block.bytes[(from - block.start) as usize..])
     }
 

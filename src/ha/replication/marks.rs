@@ -16,13 +16,20 @@ const PAIRS_MAX: usize = 128;
 /// With fewer pairs than this, new ones are noted more often again.
 const PAIRS_FEW: usize = PAIRS_MAX / 4;
 
+/// A value, and the position at which it holds.
+#[derive(Clone, Copy, Debug)]
+struct Pair<T> {
+    place: u64,
+    what: T,
+}
+
 /// Values noted by position, for a position that only grows.
 #[derive(Clone, Debug)]
 pub struct Marks<T> {
     /// Position and value, both rising. Positions are at least `stride` apart.
-    pairs: VecDeque<(u64, T)>,
+    pairs: VecDeque<Pair<T>>,
     stride: u64,
-    latest: Option<(u64, T)>,
+    latest: Option<Pair<T>>,
     reached: Option<T>,
 }
 
@@ -36,18 +43,18 @@ impl<T: Copy> Marks<T> {
     /// Notes that `what` holds at `place`.
     pub fn note(&mut self, place: u64, what: T) {
         if let Some(latest) =
-            self.latest.filter(|latest| latest.0 != place && self.is_far_from_last(latest.0))
+            self.latest.filter(|latest| latest.place != place && self.is_far_from_last(latest.place))
         {
             if self.pairs.len() == PAIRS_MAX {
-                self.thin_out(latest.0);
+                self.thin_out(latest.place);
             }
             self.pairs.push_back(latest);
         }
-        self.latest = Some((place, what));
+        self.latest = Some(Pair { place, what });
     }
 
     fn is_far_from_last(&self, place: u64) -> bool {
-        self.pairs.back().is_none_or(|last| place >= last.0.saturating_add(self.stride))
+        self.pairs.back().is_none_or(|last| place >= last.place.saturating_add(self.stride))
     }
 
     fn thin_out(&mut self, latest: u64) {
@@ -56,17 +63,17 @@ impl<T: Copy> Marks<T> {
             number += 1;
             number % 2 == 1
         });
-        let span = latest - self.pairs.front().map_or(0, |first| first.0);
+        let span = latest - self.pairs.front().map_or(0, |first| first.place);
         self.stride = (2 * self.stride).max(span / PAIRS_MAX as u64);
     }
 
     /// Notes that `place` has been reached. Returns the last value noted there or before, if any. `place`
     /// must never fall.
     pub fn reached(&mut self, place: u64) -> Option<T> {
-        while let Some((_, what)) = self.pairs.pop_front_if(|(at, _)| *at <= place) {
+        while let Some(Pair { what, .. }) = self.pairs.pop_front_if(|pair| pair.place <= place) {
             self.reached = Some(what);
         }
-        if let Some((_, what)) = self.latest.filter(|latest| latest.0 <= place) {
+        if let Some(Pair { what, .. }) = self.latest.filter(|latest| latest.place <= place) {
             self.reached = Some(what);
         }
         if self.pairs.len() < PAIRS_FEW {

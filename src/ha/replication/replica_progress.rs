@@ -275,7 +275,7 @@ impl Replica {
         self.reports.synced
     }
 
-    /// The offset up to which it is sent the data by snapshot and stream so far. 0 before either begins.
+    /// The offset up to which its socket has taken the stream, or that of its snapshot. Otherwise 0.
     pub fn sent(&self) -> u64 {
         self.needs_from().unwrap_or(0)
     }

@@ -109,7 +109,7 @@ pub(in crate::node) async fn bring_up<R: Runtime>(shared: &Rc<Shared<R>>, plan: 
     {
         let (mut engine, at) = (shared.engine.borrow_mut(), now::<R>());
         engine.end_load(at);
-        engine.take_up_loaded_position();
+        engine.adopt_loaded_position();
         // CONFIG SET may have changed them during loading.
         engine.log_settings_changed(at.mono);
     }

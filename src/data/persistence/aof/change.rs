@@ -166,6 +166,12 @@ impl Plan {
     /// Puts the new manifest into force. The contents of the files that it names must be durable; their names
     /// become so here.
     fn publish(mut self) -> Change {
+        debug_assert!(
+            self.after.increments.is_sorted_by(|one, next| one.sequence < next.sequence),
+            "a start would refuse this manifest: {:?}",
+            self.after
+        );
+        debug_assert!(!self.removes_live_file(), "a crash could leave a manifest that names a removed file");
         let (temporary, name) = (self.after.names.temporary_manifest(), self.after.names.manifest());
         self.step(Step::SyncDirectory);
         self.step(Step::Write(temporary.clone(), self.after.text()));
@@ -177,6 +183,12 @@ impl Plan {
         let unneeded = abandoned.into_iter().filter(|entry| !self.after.is_live(&entry.name));
         self.steps.extend(unneeded.map(|entry| Step::Remove(entry.name)));
         self.unpublished()
+    }
+
+    /// Whether a step so far removes a file that the old or the new manifest needs.
+    fn removes_live_file(&self) -> bool {
+        let is_needed = |name: &str| self.before.is_live(name) || self.after.is_live(name);
+        self.steps.iter().any(|step| matches!(step, Step::Remove(name) if is_needed(name)))
     }
 
     /// Ends the plan without writing a manifest.

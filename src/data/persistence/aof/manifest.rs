@@ -154,12 +154,12 @@ impl Manifest {
                 let text = String::from_utf8_lossy(shown).trim().to_owned();
                 ManifestError { line: index + 1, text, what }
             };
-            manifest.take_line(line).map_err(error)?;
+            manifest.add_line(line).map_err(error)?;
         }
         Ok(manifest)
     }
 
-    fn take_line(&mut self, line: &[u8]) -> Result<(), &'static str> {
+    fn add_line(&mut self, line: &[u8]) -> Result<(), &'static str> {
         if line.len() > LINE_BYTES_MAX || !line.ends_with(b"\n") {
             // This includes the rest of a line that was cut.
             return Err(TOO_LONG);

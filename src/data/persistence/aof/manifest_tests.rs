@@ -313,15 +313,20 @@ impl World {
         } else if self.fresh {
             self.failed.push(self.data.clone());
         }
-        (self.rewriting, self.fresh) = (false, false);
+        self.rewriting = false;
+        self.fresh = false;
     }
 
     fn restart(&mut self, kept: u64) {
         self.disk = self.disk.crash(kept);
         let (manifest, data) = self.disk.load().expect("a manifest");
         assert!(data == self.promised || self.failed.contains(&data), "{data:?}");
-        (self.promised, self.failed) = (data.clone(), Vec::new());
-        (self.manifest, self.data, self.rewriting, self.fresh) = (manifest, data, false, false);
+        self.promised = data.clone();
+        self.failed = Vec::new();
+        self.manifest = manifest;
+        self.data = data;
+        self.rewriting = false;
+        self.fresh = false;
         let change = self.manifest.open();
         change.into_iter().for_each(|change| assert!(self.change(change, None, kept)));
     }

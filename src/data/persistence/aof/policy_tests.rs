@@ -459,7 +459,8 @@ impl World {
 
     fn take(&mut self, bytes: u64) {
         assert!(bytes > 0 && bytes <= self.held);
-        (self.held, self.held_from) = (self.held - bytes, self.held_from + bytes);
+        self.held -= bytes;
+        self.held_from += bytes;
     }
 
     fn is_writing(&self) -> bool {
@@ -586,7 +587,8 @@ impl World {
             return self.tell(|log, now, out| log.on_rewrite_ended(now, result, out));
         }
         let Some(kind) = self.log.rewrite_kind() else { return };
-        (self.asked, self.rewriting) = (None, Some(kind));
+        self.asked = None;
+        self.rewriting = Some(kind);
         self.snapshot = self.log.accepted();
         self.tell(|log, now, out| log.on_rewrite_started(now, kind, out));
     }

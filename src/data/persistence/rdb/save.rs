@@ -185,7 +185,8 @@ impl Saver {
         writer.out.push(form.code());
         writer.text(key);
         if form.version() > self.version {
-            (self.version, self.newest) = (form.version(), key.to_vec());
+            self.version = form.version();
+            self.newest = key.to_vec();
         }
     }
 

@@ -73,18 +73,20 @@ impl Engine {
 
     /// Forgets the position that a loaded file contained, since data was added to it.
     pub fn forget_loaded_position(&mut self) {
-        (self.following.loaded, self.following.said) = (None, Said::default());
+        self.following.loaded = None;
+        self.following.said = Said::default();
     }
 
     /// Takes over the position that the files loaded at the start contained, if there was one.
-    pub fn take_up_loaded_position(&mut self) {
+    pub fn adopt_loaded_position(&mut self) {
         let Some(Position { id, offset, db }) = self.following.loaded.take() else { return };
         let new = self.new_replication_id();
         let replication = &mut self.replication;
         match &mut replication.upstream {
             Some(upstream) => {
                 replication.stream.follow(id, offset);
-                (upstream.has_position, upstream.db) = (true, db);
+                upstream.has_position = true;
+                upstream.db = db;
                 replication.backlog = Some(Backlog::new(offset));
             }
             None => {

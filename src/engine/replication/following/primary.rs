@@ -99,12 +99,15 @@ impl Engine {
         }
         match upstream.is_connected() {
             true => {
-                (upstream.down_since, upstream.left_at, upstream.heard_at) = (None, None, now);
+                upstream.down_since = None;
+                upstream.left_at = None;
+                upstream.heard_at = now;
                 upstream.failure = None;
                 self.following.was_linked = true;
             }
             false if was_connected => {
-                (upstream.down_since, upstream.left_at) = (Some(now), Some(upstream.heard_at));
+                upstream.down_since = Some(now);
+                upstream.left_at = Some(upstream.heard_at);
             }
             false => {}
         }
@@ -154,7 +157,9 @@ impl Engine {
         let offset = replication.stream.offset();
         replication.backlog.get_or_insert_with(|| Backlog::new(offset));
         if let Some(upstream) = &mut replication.upstream {
-            (upstream.is_followed, upstream.refused, upstream.refused_since) = (true, None, None);
+            upstream.is_followed = true;
+            upstream.refused = None;
+            upstream.refused_since = None;
         }
     }
 

@@ -69,7 +69,8 @@ impl Engine {
         config.aof_load_truncated = false;
         let mut twin = Engine::new(config, self.table.clone(), self.identity.clone(), self.random());
         twin.keyspace = Keyspace::new(self.keyspace.databases.len(), *self.keyspace.hasher());
-        (twin.stopwatch, twin.debug) = (self.stopwatch, self.debug);
+        twin.stopwatch = self.stopwatch;
+        twin.debug = self.debug;
         twin.scripts.is_simulated = self.scripts.is_simulated;
         twin
     }

@@ -43,7 +43,8 @@ impl Engine {
     /// stream any more, so the next resync is a full one.
     pub fn lose_place(&mut self) {
         if let Some(upstream) = &mut self.replication.upstream {
-            (upstream.has_position, upstream.is_torn) = (false, true);
+            upstream.has_position = false;
+            upstream.is_torn = true;
         }
     }
 

@@ -69,7 +69,8 @@ impl Engine {
         let replication = &mut self.replication;
         replication.serving.forget_lost();
         replication.stream.forget(id);
-        (replication.origin, replication.has_loaded) = (Some(id), true);
+        replication.origin = Some(id);
+        replication.has_loaded = true;
         replication.backlog = None;
         if let Some(upstream) = &mut replication.upstream {
             upstream.has_position = false;
@@ -104,11 +105,13 @@ impl Engine {
         replication.origin = self.following.said.origin;
         if let Some(upstream) = &mut replication.upstream {
             upstream.is_followed = true;
-            (upstream.has_position, upstream.is_torn) = (place.is_some(), false);
+            upstream.has_position = place.is_some();
+            upstream.is_torn = false;
             // After a snapshot a primary sends a SELECT. But a primary that is a replica itself only forwards
             // the stream that it gets.
             upstream.db = self.following.said.db.unwrap_or(0);
-            (upstream.refused, upstream.refused_since) = (None, None);
+            upstream.refused = None;
+            upstream.refused_since = None;
         }
         if let Some(cluster) = &mut self.cluster {
             // The primary names the slots that are still open after the snapshot.

@@ -270,6 +270,7 @@ impl Engine {
             // From here on writes are not counted, so the replication ID must not be used any more.
             let id = self.new_replication_id();
             self.replication.stream.forget(id);
+            debug_assert!(self.replication.served().next().is_none(), "a replica still needs the backlog");
             self.replication.backlog = None;
             self.replication.serving.alone_since = None;
             self.update_readers();

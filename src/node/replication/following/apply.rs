@@ -142,7 +142,7 @@ impl<R: Runtime> Following<'_, R> {
             }
             let applied = self.apply();
             self.shared.deliver();
-            self.settle();
+            self.pass_on_effects();
             if applied? {
                 self.report();
             }
@@ -155,7 +155,7 @@ impl<R: Runtime> Following<'_, R> {
     }
 
     /// Passes the effects to the AOF and to this node's replicas.
-    fn settle(&mut self) {
+    fn pass_on_effects(&mut self) {
         flush_effects(self.shared);
         let mut engine = self.shared.engine.borrow_mut();
         wake_replicas(self.shared, &mut engine);
@@ -190,7 +190,8 @@ impl<R: Runtime> Following<'_, R> {
                     break;
                 }
             }
-            (done, end) = (done + 1, span.end);
+            done += 1;
+            end = span.end;
             if at.mono - begun.mono > SLICE {
                 break;
             }

@@ -116,6 +116,7 @@ impl<R: Runtime> Transfer<R> {
 
     /// Adds a replica, which gets the snapshot from its beginning. Only possible with a file.
     pub fn join(&mut self, client: SessionHandle) {
+        debug_assert!(self.is_file(), "the first pieces of a streamed snapshot may be gone");
         self.takers.insert(client, 0);
     }
 
@@ -193,6 +194,10 @@ impl<R: Runtime> Transfer<R> {
         if let Some(taken) = self.takers.get_mut(&client) {
             *taken += bytes;
         }
+        debug_assert!(
+            self.length().is_none_or(|length| self.taken(client) <= length),
+            "`is_done` would miss the end"
+        );
         self.let_go();
     }
 

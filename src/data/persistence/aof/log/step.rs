@@ -15,7 +15,7 @@ impl Reader {
     pub(super) fn step(&mut self) -> Result<Found, Obstacle> {
         let request = match self.request {
             Some(request) => request,
-            None if self.byte(self.at)? == b'#' => return self.take_annotation(),
+            None if self.byte(self.at)? == b'#' => return self.read_annotation(),
             None => {
                 let (count, at) = self.length(self.at, b'*')?;
                 if count == 0 {
@@ -25,11 +25,11 @@ impl Reader {
             }
         };
         self.request = Some(request);
-        self.take_arguments(request)
+        self.read_arguments(request)
     }
 
     /// Reads the missing arguments of a request.
-    fn take_arguments(&mut self, mut request: Unfinished) -> Result<Found, Obstacle> {
+    fn read_arguments(&mut self, mut request: Unfinished) -> Result<Found, Obstacle> {
         while request.missing > 0 {
             let (length, at) = self.length(self.at, b'$')?;
             let end = at.saturating_add(length);
@@ -70,7 +70,7 @@ impl Reader {
     }
 
     /// Reads a line that begins with `#`.
-    fn take_annotation(&mut self) -> Result<Found, Obstacle> {
+    fn read_annotation(&mut self) -> Result<Found, Obstacle> {
         let bytes = &self.buffer[self.start + self.at..];
         let seen = &bytes[..bytes.len().min(ANNOTATION_BYTES_MAX)];
         let end = memchr(b'\n', seen);

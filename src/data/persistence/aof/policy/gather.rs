@@ -34,9 +34,15 @@ pub(super) struct Ended {
 /// Decides how long the next sync waits.
 #[derive(Debug, Default)]
 pub(super) struct Gather {
-    /// The next sync waits until effects reach this position, or until this time.
-    waiting: Option<(u64, Monotonic)>,
+    waiting: Option<Wait>,
     trusted: u8,
+}
+
+/// The next sync waits until effects reach the position `wanted`, or until the time `until`.
+#[derive(Clone, Copy, Debug)]
+struct Wait {
+    wanted: u64,
+    until: Monotonic,
 }
 
 impl Gather {
@@ -47,12 +53,12 @@ impl Gather {
         let until = now + (ended.lasted / 2).min(WAIT_MAX);
         // An eighth may be missing, so that the last few clients do not delay all others.
         let wanted = ended.accepted + ended.covered - ended.covered / 8;
-        self.waiting = (self.trusted > 0 && is_worth_it).then_some((wanted, until));
-        self.waiting.map(|(_, until)| until)
+        self.waiting = (self.trusted > 0 && is_worth_it).then_some(Wait { wanted, until });
+        self.waiting.map(|wait| wait.until)
     }
 
     /// Whether the next sync may begin.
     pub(super) fn is_over(&self, now: Monotonic, accepted: u64) -> bool {
-        self.waiting.is_none_or(|(wanted, until)| accepted >= wanted || now >= until)
+        self.waiting.is_none_or(|Wait { wanted, until }| accepted >= wanted || now >= until)
     }
 }

@@ -193,7 +193,10 @@ impl AofPolicy {
         if self.rewriting || self.asked || matches!(self.state, State::Fresh { .. }) {
             out.push(Action::AbandonRewrite);
         }
-        (self.rewriting, self.asked, self.rewrite_retry, self.rewrite_failures) = (false, false, None, 0);
+        self.rewriting = false;
+        self.asked = false;
+        self.rewrite_retry = None;
+        self.rewrite_failures = 0;
         match self.state {
             State::Off => {}
             State::On | State::Switching { is_sound: true } => self.state = State::Closing { reopen: false },

@@ -22,7 +22,7 @@
 //!   without the earlier ones.
 //!
 //! Positions count the bytes of effects since the node started, across all files:
-//! `acknowledged`, `synced` ≤ `written` ≤ `accepted`.
+//! `synced` ≤ `written` ≤ `accepted`, and `acknowledged` ≤ `accepted`.
 //!
 //! **Acknowledging.** If `accepted` was X when a reply was made, the reply can be sent after
 //! [`Action::Acknowledge`] has reached X. That happens:

@@ -14,6 +14,7 @@ impl AofPolicy {
     /// Requests what can be done now. After a write, nothing else is requested, because its result decides
     /// what comes next.
     pub(super) fn pump(&mut self, now: Monotonic, out: &mut Vec<Action>) {
+        self.assert_invariants();
         if self.has_exited {
             return;
         }
@@ -30,6 +31,22 @@ impl AofPolicy {
         }
         self.sync(now, out);
         self.acknowledge(now, out);
+    }
+
+    /// What every input must leave true.
+    fn assert_invariants(&self) {
+        debug_assert!(self.written <= self.accepted, "more was written than accepted: {self:?}");
+        debug_assert!(self.synced <= self.written, "more counts as durable than was written: {self:?}");
+        debug_assert!(
+            self.fresh_synced <= self.written,
+            "more of a new file counts as durable than was written"
+        );
+        debug_assert!(self.acknowledged <= self.accepted, "effects were acknowledged before they exist");
+        debug_assert!(!self.rewriting || self.is_in_force(), "a rewrite runs beside no AOF: {self:?}");
+        debug_assert!(
+            self.running.is_none() || self.delegated.is_none(),
+            "a sync could count a write that has not ended"
+        );
     }
 
     fn ask_for_fresh(&mut self, now: Monotonic, out: &mut Vec<Action>) {

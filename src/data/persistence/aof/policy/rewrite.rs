@@ -91,7 +91,8 @@ impl AofPolicy {
     fn measure(&mut self, base_bytes: u64) {
         self.log_bytes = base_bytes + self.written.saturating_sub(self.boundary);
         self.base_bytes = self.log_bytes;
-        (self.rewrite_failures, self.rewrite_retry) = (0, None);
+        self.rewrite_failures = 0;
+        self.rewrite_retry = None;
     }
 
     pub(super) fn wants_rewrite(&self) -> bool {

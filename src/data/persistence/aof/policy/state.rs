@@ -266,8 +266,10 @@ impl AofPolicy {
     }
 
     fn forget_write(&mut self) {
-        (self.write_retry, self.postponed, self.delegated, self.portions) =
-            (None, None, None, Portions::None);
+        self.write_retry = None;
+        self.postponed = None;
+        self.delegated = None;
+        self.portions = Portions::None;
     }
 
     pub(super) fn discard(&mut self, bytes: u64, out: &mut Vec<Action>) {
@@ -278,6 +280,11 @@ impl AofPolicy {
     }
 
     pub(super) fn next_file(&mut self, out: &mut Vec<Action>) {
+        debug_assert!(
+            self.written >= self.boundary,
+            "effects that the new base contains would be applied twice"
+        );
+        debug_assert!(self.running.is_none(), "a sync of the old file would count for the new one");
         self.state = State::On;
         self.forget_write();
         out.push(Action::NextFile);

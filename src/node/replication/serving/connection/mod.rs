@@ -145,7 +145,7 @@ impl<R: Runtime> Link<R> {
             return Poll::Ready(Event::Frozen(frozen));
         }
         if self.shared.poll_mailbox(self.client, cx) {
-            self.take_outbox();
+            self.queue_outbox();
         }
         let closing = self.shared.engine.borrow().sessions[self.client].closing;
         if closing == Some(Closing::Now) {
@@ -171,10 +171,11 @@ impl<R: Runtime> Link<R> {
         }
     }
 
-    fn take_outbox(&mut self) {
+    fn queue_outbox(&mut self) {
         let outbox = std::mem::take(&mut self.shared.engine.borrow_mut().sessions[self.client].outbox);
         if self.unsent_from == self.unsent.len() {
-            (self.unsent, self.unsent_from) = (outbox, 0);
+            self.unsent = outbox;
+            self.unsent_from = 0;
         } else {
             self.unsent.extend_from_slice(&outbox);
         }

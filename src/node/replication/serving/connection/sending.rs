@@ -28,7 +28,8 @@ impl<R: Runtime> Link<R> {
             self.unsent_from += written;
             self.sent_bytes += written as u64;
         }
-        (self.unsent, self.unsent_from) = (Vec::new(), 0);
+        self.unsent = Vec::new();
+        self.unsent_from = 0;
         Poll::Ready(Ok(()))
     }
 
@@ -111,6 +112,7 @@ impl<R: Runtime> Link<R> {
     /// Sends the replication stream as far as it exists.
     fn poll_stream(&mut self, left: &mut usize, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let mut engine = self.shared.engine.borrow_mut();
+        let is_closing = engine.sessions[self.client].closing.is_some();
         let replication = &mut engine.replication;
         let Some(replica) = replication.replicas.get_mut(&self.client) else { return Poll::Ready(Ok(())) };
         if !replica.is_online() {
@@ -119,7 +121,7 @@ impl<R: Runtime> Link<R> {
         let before = self.sent_bytes;
         let sent = loop {
             let next = replication.backlog.as_ref().and_then(|backlog| backlog.read(replica.sent()));
-            // The backlog keeps what a connected replica needs, so this does not normally happen.
+            debug_assert!(next.is_some() || is_closing, "the backlog keeps what a connected replica needs");
             let Some(next) = next else { break Poll::Ready(Err(io::ErrorKind::NotFound.into())) };
             if next.is_empty() {
                 break Poll::Ready(Ok(()));
