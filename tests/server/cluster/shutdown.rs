@@ -27,11 +27,15 @@ fn obey_late(count: usize) {
     let (primary, replicas) = nodes.split_first().unwrap();
     let mut client = primary.client();
     client.run(&["CLUSTER ADDSLOTSRANGE 0 16383", "CONFIG SET cluster-manual-failover-timeout 500"]);
-    client.run(&["CONFIG SET repl-diskless-sync-delay 0 repl-ping-replica-period 3600"]);
+    // The monotonic clock may count from the boot, and no PING must be due however long ago that was.
+    client.run(&["CONFIG SET repl-diskless-sync-delay 0 repl-ping-replica-period 2000000000"]);
     client.run(&["CONFIG SET cluster-node-timeout 600000"]);
     replicas.iter().for_each(|replica| follow(primary, replica));
     primary.wait_until("it serves", |_| client.ask(&["SET", "a", "1"]) == ok());
     assert_eq!(client.ask(&["WAIT", &count.to_string(), "0"]), Value::Integer(count as i64));
+    // The tick after a write adds REPLCONF GETACK to the stream, unless writes are paused. A replica that was
+    // stopped before that would not be in sync, and would get no order.
+    client.run(&["CLIENT PAUSE 600000 WRITE"]);
     primary.wait_until("the replicas have the whole stream", |client| {
         let end = format!("offset={},", client.info("master_repl_offset"));
         (0..count).all(|n| client.info(&format!("slave{n}")).contains(&end))
@@ -39,6 +43,7 @@ fn obey_late(count: usize) {
 
     replicas.iter().for_each(|replica| replica.signal("STOP"));
     assert!(client.ask(&["SHUTDOWN", "NOSAVE", "FAILOVER", "SAFE"]).as_error().is_some());
+    client.run(&["CLIENT UNPAUSE"]);
     // The replicas cannot get the next write until the password is removed.
     client.run(&["CONFIG SET requirepass secret", "CLIENT KILL TYPE replica", "SET a 2"]);
     replicas.iter().for_each(|replica| replica.signal("CONT"));
