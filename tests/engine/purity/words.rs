@@ -18,6 +18,7 @@ const REPLACED: &[(&str, &str)] = &[
     ("key's deadline", "expiry"),
     ("primary's history", "replication stream"),
     ("planted", "injected"),
+    ("rumour", "gossip entry"),
     ("whoever", "the name of the thing"),
     ("see the module", "a sentence that says it"),
     ("lane", "I/O thread"),
