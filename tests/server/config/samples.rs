@@ -93,8 +93,9 @@ fn start(name: &str, test_dir: &Path) -> Result<(), String> {
             std::io::Read::read_to_string(&mut process.0.stderr.take().unwrap(), &mut said).unwrap();
             return Err(said);
         }
-        if let Some(mut client) = Client::open(port) {
-            let reply = client.ask(&["PING"]);
+        let is_loading = |reply: &Value| reply.as_error().is_some_and(|text| text.starts_with(b"LOADING"));
+        let reply = Client::open(port).map(|mut client| client.ask(&["PING"]));
+        if let Some(reply) = reply.filter(|reply| !is_loading(reply)) {
             let is_served = match &reply {
                 Value::Simple(text) => text == b"PONG",
                 Value::Error(text) => text.starts_with(b"NOAUTH"),
