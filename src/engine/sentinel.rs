@@ -1,8 +1,6 @@
 //! Events of a sentinel: published to subscribers, and logged.
 
-use seawall_ha::sentinel::effects::Effect;
-use seawall_ha::sentinel::events::{Event, Level};
-use seawall_ha::sentinel::report::CHANNEL;
+use seawall_ha::sentinel::{Effect, Event, Level, REPORT_CHANNEL};
 
 use super::Engine;
 use super::pubsub::Space;
@@ -22,7 +20,7 @@ impl Engine {
                 Effect::Tell(event) => self.tell(&event),
                 Effect::Report { level, text, message } => {
                     log(level, &text);
-                    self.publish(Space::Channels, CHANNEL.as_bytes(), message.as_bytes());
+                    self.publish(Space::Channels, REPORT_CHANNEL.as_bytes(), message.as_bytes());
                 }
                 effect => rest.push(effect),
             }

@@ -3,9 +3,7 @@
 use std::fmt;
 
 use seawall::runtime::Monotonic;
-use seawall::sentinel::Sentinel;
-use seawall::sentinel::group::{Failover, Vote};
-use seawall::sentinel::link::ServerId;
+use seawall::sentinel::{Failover, Sentinel, Server, ServerId, Vote};
 
 use crate::deployment::{Number, number_of};
 
@@ -56,37 +54,32 @@ pub struct Sight {
 impl Sight {
     /// Reads the state of a group. `None` if the sentinel does not watch it.
     pub fn of(sentinel: &Sentinel, group: &str, life: u32) -> Option<Sight> {
-        let group = sentinel.groups.get(group)?;
-        let number = |id: &ServerId| number_of(&group.servers[id].address.host);
-        let known = |id: &ServerId| {
-            let server = &group.servers[id];
-            Known {
-                id: *id,
-                number: number(id),
-                is_reachable: server.is_reachable(),
-                said_at: server.said_at,
-            }
+        let group = sentinel.group(group)?;
+        let number = |server: &Server| number_of(&server.address().host);
+        let known = |(id, server): (ServerId, &Server)| Known {
+            id,
+            number: number(server),
+            is_reachable: server.is_reachable(),
+            said_at: server.said_at(),
         };
-        // A server that is only being examined does not belong to the group yet.
-        let claimed = group.claim.as_ref().map(|claim| claim.id);
-        let votes = group.members.iter().filter_map(|(id, member)| {
-            let vote = &member.answer.as_ref()?.vote;
-            vote.leader.as_ref().map(|_| (id.clone(), vote.epoch))
+        let votes = group.members().filter_map(|(id, member)| {
+            let vote = &member.answer()?.vote;
+            vote.leader.as_ref().map(|_| (id.to_owned(), vote.epoch))
         });
         Some(Sight {
             life,
-            keys: group.keys,
-            id: sentinel.common.id.clone(),
-            epoch: sentinel.common.epoch,
-            config_epoch: group.config_epoch,
-            primary: number(&group.primary),
-            servers: group.servers.keys().filter(|id| Some(**id) != claimed).map(known).collect(),
-            others: group.members.len(),
-            vote: group.vote.clone(),
+            keys: group.keys(),
+            id: sentinel.id().to_owned(),
+            epoch: sentinel.epoch(),
+            config_epoch: group.config_epoch(),
+            primary: number(group.primary()),
+            servers: group.servers().map(known).collect(),
+            others: group.members().len(),
+            vote: group.vote().clone(),
             votes: votes.collect(),
-            failover: group.failover.clone(),
-            down: [group.primary().down_since.is_some(), group.down_since.is_some()],
-            is_in_tilt: sentinel.common.tilt.is_on(),
+            failover: group.failover().cloned(),
+            down: [group.primary().down_since().is_some(), group.down_since().is_some()],
+            is_in_tilt: sentinel.tilt().is_on(),
         })
     }
 

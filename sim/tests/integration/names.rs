@@ -187,8 +187,8 @@ fn a_slow_name_server_makes_no_primary_look_down_and_delays_no_failover() {
         let (id, process) = start_sentinel(&sim);
         let look = |what: fn(&Engine) -> bool| process.inspect(what).unwrap_or_default();
         let is_down = |engine: &Engine| {
-            let group = engine.sentinel.as_ref().map(|sentinel| &sentinel.groups["main"]);
-            group.is_some_and(|group| group.primary().down_since.is_some())
+            let group = engine.sentinel.as_ref().and_then(|sentinel| sentinel.group("main"));
+            group.is_some_and(|group| group.primary().down_since().is_some())
         };
         R::sleep(seconds(20)).await;
         sim.change_lookups(|lookups| lookups.latency = seconds(5)..seconds(6));
@@ -202,8 +202,10 @@ fn a_slow_name_server_makes_no_primary_look_down_and_delays_no_failover() {
         let has_switched = |engine: &Engine| {
             let sentinel = engine.sentinel.as_ref();
             sentinel.is_some_and(|sentinel| {
-                sentinel.common.tilt.total == 0
-                    && sentinel.groups["main"].primary().address.host == "10.0.0.2"
+                sentinel.tilt().total() == 0
+                    && sentinel
+                        .group("main")
+                        .is_some_and(|group| group.primary().address().host == "10.0.0.2")
             })
         };
         assert!(look(has_switched));

@@ -4,11 +4,7 @@ use seawall_base::protocol::reply::Reply;
 use seawall_base::text::number::parse_i64;
 use seawall_engine::command::{Command, Flag, Group};
 use seawall_engine::{Call, Failure, Flow, Job};
-use seawall_ha::sentinel::Sentinel;
-use seawall_ha::sentinel::address::Address;
-use seawall_ha::sentinel::group::Vote;
-use seawall_ha::sentinel::hello::CHANNEL;
-use seawall_ha::sentinel::saves::NO_CHANGE;
+use seawall_ha::sentinel::{Address, HELLO_CHANNEL, NO_CHANGE, Opinion, Sentinel, Vote};
 
 pub(super) const GET_PRIMARY: Command = Command {
     name: "sentinel|get-master-addr-by-name",
@@ -65,15 +61,15 @@ pub(super) const PUBLISH: Command = Command {
 pub(super) fn sentinel<'a>(call: &'a mut Call<'_>) -> Result<&'a mut Sentinel, Failure> {
     let sentinel = call.engine.sentinel.as_deref_mut();
     let sentinel = sentinel.ok_or(Failure::fixed("ERR This instance is not a sentinel"))?;
-    sentinel.common.wall = call.now.wall;
+    sentinel.set_wall_clock(call.now.wall);
     Ok(sentinel)
 }
 
 fn get_primary(call: &mut Call<'_>) -> Result<(), Failure> {
     let name = String::from_utf8_lossy(call.arg(2)).into_owned();
     let sentinel = sentinel(call)?;
-    let by_name = sentinel.common.settings.announce_hostnames;
-    let address = sentinel.groups.get(name.as_str()).map(|group| group.primary().address.clone());
+    let by_name = sentinel.settings().announce_hostnames;
+    let address = sentinel.group(&name).map(|group| group.primary().address().clone());
     match address {
         None => call.reply.null_array(),
         Some(address) => {
@@ -91,42 +87,34 @@ fn is_down(call: &mut Call<'_>) -> Result<(), Failure> {
     let (port, epoch) = (port as u16, epoch.max(0) as u64);
     let [host, candidate] = [2, 5].map(|i| String::from_utf8_lossy(call.arg(i)).into_owned());
     let (at, version) = (call.now.mono, call.reply.version());
-    let sentinel = sentinel(call)?;
-    let now = sentinel.time(at);
-    let address = Address::new(&host, port);
-    let common = &mut sentinel.common;
-    let group = sentinel.groups.values_mut().find(|group| group.primary().address.is_same(&address));
-    let Some(group) = group else {
-        answer(&mut call.reply, false, &Vote::default());
+    let candidate = Some(candidate.as_str()).filter(|candidate| *candidate != "*");
+    let Opinion { is_down, ballot } =
+        sentinel(call)?.on_is_down(&Address::new(&host, port), epoch, candidate, at);
+    let Some(ballot) = ballot else {
+        answer(&mut call.reply, is_down, &Vote::default());
         return Ok(());
     };
-    let says_down = group.primary().down_since.is_some() && !common.tilt.is_on();
-    if candidate == "*" {
-        answer(&mut call.reply, says_down, &Vote::default());
-        return Ok(());
-    }
-    let (vote, change) = group.vote(common, epoch, &candidate, now);
     let mut replies = [Vec::new(), Vec::new()];
     let [given, kept] = &mut replies;
-    answer(&mut Reply::new(given, version), says_down, &vote);
-    answer(&mut Reply::new(kept, version), says_down, &Vote::default());
-    call.then(Flow::Job(Job::SentinelSaved(change, replies)));
+    answer(&mut Reply::new(given, version), is_down, &ballot.vote);
+    answer(&mut Reply::new(kept, version), is_down, &Vote::default());
+    call.then(Flow::Job(Job::SentinelSaved(ballot.change, replies)));
     Ok(())
 }
 
-fn answer(reply: &mut Reply<'_>, says_down: bool, vote: &Vote) {
+fn answer(reply: &mut Reply<'_>, is_down: bool, vote: &Vote) {
     reply.array(3);
-    reply.integer(says_down.into());
+    reply.integer(is_down.into());
     reply.bulk(vote.leader.as_deref().unwrap_or("*").as_bytes());
     reply.integer(vote.epoch as i64);
 }
 
 fn publish(call: &mut Call<'_>) -> Result<(), Failure> {
-    if call.arg(1) != CHANNEL {
+    if call.arg(1) != HELLO_CHANNEL {
         return Err(Failure::fixed("ERR Only HELLO messages are accepted by Sentinel instances."));
     }
     let (message, at) = (call.arg(2), call.now.mono);
-    sentinel(call)?.take_hello(message, at);
+    sentinel(call)?.on_hello(message, at);
     // A new configuration must reach clients and servers at once.
     let reply = b":1\r\n".to_vec();
     call.then(Flow::Job(Job::SentinelSaved(NO_CHANGE, [reply.clone(), reply])));

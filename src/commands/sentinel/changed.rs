@@ -3,9 +3,8 @@
 use seawall_base::text::number::parse_i64;
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure, Flow, Job};
-use seawall_ha::sentinel::address::Address;
 use seawall_ha::sentinel::adjust::has_control_characters;
-use seawall_ha::sentinel::saves::Change;
+use seawall_ha::sentinel::{Address, Change};
 
 use super::asked::sentinel;
 use super::shared::{NO_SUCH_GROUP, SUBCOMMAND};
@@ -64,7 +63,7 @@ pub(super) fn confirm(call: &mut Call<'_>, change: Change) {
 }
 
 fn flush_config(call: &mut Call<'_>) -> Result<(), Failure> {
-    let change = sentinel(call)?.common.changed();
+    let change = sentinel(call)?.request_save();
     confirm(call, change);
     Ok(())
 }
@@ -83,14 +82,14 @@ fn monitor(call: &mut Call<'_>) -> Result<(), Failure> {
     let at = call.now.mono;
     let sentinel = sentinel(call)?;
     let address = Address::new(&host, u16::try_from(port).unwrap_or(0));
-    let is_name = sentinel.common.settings.resolve_hostnames && is_host_name(&host);
+    let is_name = sentinel.settings().resolve_hostnames && is_host_name(&host);
     if address.ip.is_none() && !is_name {
         return Err(Failure::fixed("ERR Invalid IP address or hostname specified"));
     }
     if u16::try_from(port).is_err() {
         return Err(Failure::fixed("ERR Invalid port number."));
     }
-    if sentinel.groups.contains_key(name.as_str()) {
+    if sentinel.group(&name).is_some() {
         return Err(Failure::fixed("ERR Duplicate master name."));
     }
     let change = sentinel.monitor(&name, address, u32::try_from(quorum).unwrap_or(u32::MAX), at);
@@ -114,7 +113,7 @@ fn reset(call: &mut Call<'_>) -> Result<(), Failure> {
     let (pattern, at) = (call.arg(2), call.now.mono);
     let sentinel = sentinel(call)?;
     let count = sentinel.reset(pattern, at);
-    let (change, reply) = (sentinel.common.saves.last(), format!(":{count}\r\n").into_bytes());
+    let (change, reply) = (sentinel.saves().last(), format!(":{count}\r\n").into_bytes());
     // As in Redis, a file that cannot be written is no error here.
     call.then(Flow::Job(Job::SentinelSaved(change, [reply.clone(), reply])));
     Ok(())

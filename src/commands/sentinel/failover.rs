@@ -3,9 +3,7 @@
 use seawall_base::text::number::parse_i64;
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
-use seawall_ha::sentinel::address::Address;
-use seawall_ha::sentinel::group::Request;
-use seawall_ha::sentinel::saves::NO_CHANGE;
+use seawall_ha::sentinel::{Address, NO_CHANGE, Request};
 
 use super::asked::sentinel;
 use super::changed::confirm;
@@ -31,16 +29,14 @@ fn failover(call: &mut Call<'_>) -> Result<(), Failure> {
     let wish = parse(call)?;
     let at = call.now.mono;
     let sentinel = sentinel(call)?;
-    let now = sentinel.time(at);
-    let group = sentinel.groups.get_mut(name.as_str());
-    let group = group.ok_or(NO_SUCH_GROUP)?;
+    let group = sentinel.group(&name).ok_or(NO_SUCH_GROUP)?;
     let request = match wish {
         Wish::Chosen(request) => request,
         Wish::Named(address) => Request::Given(
             group.find(&address).ok_or(Failure::fixed("ERR No such replica with that address"))?,
         ),
     };
-    group.request_failover(&mut sentinel.common, request, now).map_err(Failure::fixed)?;
+    sentinel.request_failover(&name, request, at).ok_or(NO_SUCH_GROUP)?.map_err(Failure::fixed)?;
     confirm(call, NO_CHANGE);
     Ok(())
 }

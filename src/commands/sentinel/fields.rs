@@ -5,13 +5,9 @@ use std::time::Duration;
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::time::Monotonic;
-use seawall_ha::sentinel::Sentinel;
-use seawall_ha::sentinel::address::Address;
-use seawall_ha::sentinel::contact::Contact;
-use seawall_ha::sentinel::group::{Failover, Group, Member, Request, Stage};
-use seawall_ha::sentinel::info::{Role, Upstream};
-use seawall_ha::sentinel::link::ServerId;
-use seawall_ha::sentinel::server::{Server, Turning};
+use seawall_ha::sentinel::{
+    Address, Contact, Failover, Group, Member, Role, Sentinel, Server, ServerId, Stage, Upstream,
+};
 
 /// The description of an instance: names and values.
 pub(super) struct Fields(Vec<(&'static str, String)>);
@@ -36,11 +32,11 @@ struct Instance<'a> {
 impl Fields {
     /// The primary of a group, and the group's options.
     pub fn of_primary(sentinel: &Sentinel, group: &Group, now: Monotonic) -> Fields {
-        let (primary, options) = (group.primary(), &group.options);
-        let mut fields = Fields::of_server(sentinel, group, group.primary, primary, now);
-        fields.add("config-epoch", group.config_epoch);
+        let (primary, options) = (group.primary(), group.options());
+        let mut fields = Fields::of_server(sentinel, group, group.primary_id(), primary, now);
+        fields.add("config-epoch", group.config_epoch());
         fields.add("num-slaves", group.listed().count());
-        fields.add("num-other-sentinels", group.members.len());
+        fields.add("num-other-sentinels", group.members().len());
         fields.add("quorum", options.quorum);
         fields.add_ms("failover-timeout", options.failover_timeout);
         fields.add("parallel-syncs", options.parallel_syncs);
@@ -58,15 +54,16 @@ impl Fields {
     pub fn of_replica(
         sentinel: &Sentinel,
         group: &Group,
-        (id, server): (ServerId, &Server),
+        id: ServerId,
+        server: &Server,
         now: Monotonic,
     ) -> Fields {
         let mut fields = Fields::of_server(sentinel, group, id, server, now);
-        let info = &server.info;
+        let info = server.info();
         let down_ms = match info.upstream {
             Upstream::Down(duration) => duration.as_millis() as i64,
             // Redis shows the -1 second that such a replica reports.
-            Upstream::Never if server.said_at.is_some() => -1000,
+            Upstream::Never if server.said_at().is_some() => -1000,
             Upstream::Never | Upstream::Up => 0,
         };
         let (host, port) = info.follows.as_ref().map_or(("?", 0), |(host, port)| (host.as_str(), *port));
@@ -84,26 +81,27 @@ impl Fields {
     pub fn of_sentinel(
         sentinel: &Sentinel,
         group: &Group,
-        (id, member): (&String, &Member),
+        id: &str,
+        member: &Member,
         now: Monotonic,
     ) -> Option<Fields> {
-        let peer = sentinel.common.peers.get(id)?;
-        let answer = member.answer.as_ref();
+        let peer = sentinel.peer(id)?;
+        let answer = member.answer();
         let instance = Instance {
-            name: id.clone(),
-            address: &peer.address,
+            name: id.to_owned(),
+            address: peer.address(),
             run_id: id,
-            flags: sentinel_flags(member, &peer.contact),
-            contact: &peer.contact,
-            references: sentinel.groups.values().filter(|group| group.members.contains_key(id)).count(),
+            flags: member.flags(peer),
+            contact: peer.contact(),
+            references: sentinel.groups().filter(|group| group.has_member(id)).count(),
             failover: None,
-            down_since: member.down_since,
+            down_since: member.down_since(),
             agreed_since: None,
-            down_after: group.options.down_after,
+            down_after: group.options().down_after,
         };
         let mut fields = instance.fields(sentinel, now);
         let leader = answer.and_then(|answer| answer.vote.leader.as_deref());
-        fields.add_age("last-hello-message", Some(member.heard_at), now);
+        fields.add_age("last-hello-message", Some(member.heard_at()), now);
         fields.add("voted-leader", leader.unwrap_or("?"));
         fields.add("voted-leader-epoch", answer.map_or(0, |answer| answer.vote.epoch));
         Some(fields)
@@ -116,24 +114,24 @@ impl Fields {
         server: &Server,
         now: Monotonic,
     ) -> Fields {
-        let is_primary = id == group.primary;
-        let by_name = sentinel.common.settings.announce_hostnames;
+        let is_primary = id == group.primary_id();
+        let by_name = sentinel.settings().announce_hostnames;
         let instance = Instance {
-            name: if is_primary { group.name.to_string() } else { server.address.with_port(by_name) },
-            address: &server.address,
-            run_id: &server.info.run_id,
-            flags: server_flags(group, id, server),
-            contact: &server.contact,
+            name: if is_primary { group.name().to_string() } else { server.address().with_port(by_name) },
+            address: server.address(),
+            run_id: &server.info().run_id,
+            flags: group.flags(id, server),
+            contact: server.contact(),
             references: 1,
-            failover: group.failover.as_ref().filter(|_| is_primary).map(state_name),
-            down_since: server.down_since,
-            agreed_since: group.down_since.filter(|_| is_primary),
-            down_after: group.options.down_after,
+            failover: group.failover().filter(|_| is_primary).map(state_name),
+            down_since: server.down_since(),
+            agreed_since: group.down_since().filter(|_| is_primary),
+            down_after: group.options().down_after,
         };
         let mut fields = instance.fields(sentinel, now);
-        fields.add_age("info-refresh", server.said_at, now);
-        fields.add("role-reported", if server.info.role == Role::Primary { "master" } else { "slave" });
-        fields.add_age("role-reported-time", Some(server.role_since), now);
+        fields.add_age("info-refresh", server.said_at(), now);
+        fields.add("role-reported", if server.info().role == Role::Primary { "master" } else { "slave" });
+        fields.add_age("role-reported-time", Some(server.role_since()), now);
         fields
     }
 
@@ -162,21 +160,21 @@ impl Fields {
 
 impl Instance<'_> {
     fn fields(&self, sentinel: &Sentinel, now: Monotonic) -> Fields {
-        let (link, pulse) = (&self.contact.link, &self.contact.pulse);
+        let contact = self.contact;
         let mut fields = Fields(Vec::new());
         fields.add("name", &self.name);
-        fields.add("ip", self.address.shown(sentinel.common.settings.announce_hostnames));
+        fields.add("ip", self.address.shown(sentinel.settings().announce_hostnames));
         fields.add("port", self.address.port);
         fields.add("runid", self.run_id);
         fields.add("flags", self.flags.join(","));
-        fields.add("link-pending-commands", link.pending());
+        fields.add("link-pending-commands", contact.pending());
         fields.add("link-refcount", self.references);
         if let Some(state) = self.failover {
             fields.add("failover-state", state);
         }
-        fields.add_age("last-ping-sent", pulse.silent_since(), now);
-        fields.add_age("last-ok-ping-reply", Some(pulse.valid_at), now);
-        fields.add_age("last-ping-reply", Some(pulse.answered_at), now);
+        fields.add_age("last-ping-sent", contact.silent_since(), now);
+        fields.add_age("last-ok-ping-reply", Some(contact.valid_at()), now);
+        fields.add_age("last-ping-reply", Some(contact.answered_at()), now);
         for (name, since) in [("s-down-time", self.down_since), ("o-down-time", self.agreed_since)] {
             if since.is_some() {
                 fields.add_age(name, since, now);
@@ -194,49 +192,6 @@ fn state_name(failover: &Failover) -> &'static str {
         Stage::Selection => "select_slave",
         Stage::CatchingUp { .. } | Stage::Promotion { is_told: false, .. } => "send_slaveof_noone",
         Stage::Handover { .. } | Stage::Promotion { is_told: true, .. } => "wait_promotion",
-        Stage::Turning => "reconf_slaves",
+        Stage::Reconfiguring => "reconf_slaves",
     }
-}
-
-fn server_flags(group: &Group, id: ServerId, server: &Server) -> Vec<&'static str> {
-    let (is_primary, failover) = (id == group.primary, group.failover.as_ref());
-    let is_chosen = failover.is_some_and(|failover| match failover.stage {
-        Stage::Handover { to } | Stage::CatchingUp { to } | Stage::Promotion { to, .. } => to == id,
-        _ => false,
-    });
-    // Clients do not use a primary that is marked so. The new one serves them while the other replicas turn to it.
-    let ending = failover.filter(|failover| is_primary && failover.stage != Stage::Turning);
-    let request = ending.and_then(|failover| failover.request);
-    let turning = server.turning.filter(|_| failover.is_some() && !is_primary).map(|(turning, _)| turning);
-    let is_rebooting = server.rebooting_since.is_some() && !group.options.reboot_down_after.is_zero();
-    let flags = [
-        (server.down_since.is_some(), "s_down"),
-        (is_primary && group.down_since.is_some(), "o_down"),
-        (is_primary, "master"),
-        (!is_primary, "slave"),
-        (!server.contact.is_usable(), "disconnected"),
-        (ending.is_some(), "failover_in_progress"),
-        (is_chosen, "promoted"),
-        (turning == Some(Turning::Sent), "reconf_sent"),
-        (turning == Some(Turning::InProgress), "reconf_inprog"),
-        (turning == Some(Turning::Done), "reconf_done"),
-        (request.is_some_and(|request| request != Request::Coordinated), "force_failover"),
-        (request == Some(Request::Coordinated), "coordinated_failover"),
-        (is_primary && is_rebooting, "master_reboot"),
-    ];
-    set_ones(&flags)
-}
-
-fn sentinel_flags(member: &Member, contact: &Contact) -> Vec<&'static str> {
-    let says_down = member.answer.as_ref().is_some_and(|answer| answer.down_since.is_some());
-    set_ones(&[
-        (member.down_since.is_some(), "s_down"),
-        (true, "sentinel"),
-        (!contact.is_usable(), "disconnected"),
-        (says_down, "master_down"),
-    ])
-}
-
-fn set_ones(flags: &[(bool, &'static str)]) -> Vec<&'static str> {
-    flags.iter().filter(|(is_set, _)| *is_set).map(|(_, name)| *name).collect()
 }

@@ -3,7 +3,7 @@
 use seawall_base::text::number::parse_i64;
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure, Flow, Job};
-use seawall_ha::sentinel::address::Address;
+use seawall_ha::sentinel::Address;
 
 use super::asked::sentinel;
 use super::shared::{NO_SUCH_GROUP, SUBCOMMAND};
@@ -24,7 +24,7 @@ fn forget(call: &mut Call<'_>) -> Result<(), Failure> {
     let [name, host] = [2, 3].map(|i| String::from_utf8_lossy(call.arg(i)).into_owned());
     let sentinel = sentinel(call)?;
     let forgotten = sentinel.forget(&name, &Address::new(&host, port)).ok_or(NO_SUCH_GROUP)?;
-    let change = sentinel.common.saves.last();
+    let change = sentinel.saves().last();
     let reply = format!(":{forgotten}\r\n").into_bytes();
     call.then(Flow::Job(Job::SentinelSaved(change, [reply, super::changed::NOT_SAVED.to_vec()])));
     Ok(())

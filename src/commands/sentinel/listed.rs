@@ -4,8 +4,7 @@ use seawall_base::protocol::reply::Reply;
 use seawall_base::time::Monotonic;
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
-use seawall_ha::sentinel::Sentinel;
-use seawall_ha::sentinel::group::Group;
+use seawall_ha::sentinel::{Group, Sentinel};
 
 use super::asked::sentinel;
 use super::fields::Fields;
@@ -73,8 +72,7 @@ fn masters(call: &mut Call<'_>) -> Result<(), Failure> {
     let at = call.now.mono;
     let sentinel = sentinel(call)?;
     let now = sentinel.time(at);
-    let all: Vec<Fields> =
-        sentinel.groups.values().map(|group| Fields::of_primary(sentinel, group, now)).collect();
+    let all: Vec<Fields> = sentinel.groups().map(|group| Fields::of_primary(sentinel, group, now)).collect();
     write_all(&mut call.reply, &all);
     Ok(())
 }
@@ -87,8 +85,8 @@ fn master(call: &mut Call<'_>) -> Result<(), Failure> {
 
 fn replicas(call: &mut Call<'_>) -> Result<(), Failure> {
     let all: Vec<Fields> = describe(call, |sentinel, group, now| {
-        let announced = group.listed().filter(|(_, server)| server.info.is_announced);
-        announced.map(|replica| Fields::of_replica(sentinel, group, replica, now)).collect()
+        let announced = group.listed().filter(|(_, server)| server.info().is_announced);
+        announced.map(|(id, server)| Fields::of_replica(sentinel, group, id, server, now)).collect()
     })?;
     write_all(&mut call.reply, &all);
     Ok(())
@@ -96,7 +94,10 @@ fn replicas(call: &mut Call<'_>) -> Result<(), Failure> {
 
 fn sentinels(call: &mut Call<'_>) -> Result<(), Failure> {
     let all: Vec<Fields> = describe(call, |sentinel, group, now| {
-        group.members.iter().filter_map(|member| Fields::of_sentinel(sentinel, group, member, now)).collect()
+        group
+            .members()
+            .filter_map(|(id, member)| Fields::of_sentinel(sentinel, group, id, member, now))
+            .collect()
     })?;
     write_all(&mut call.reply, &all);
     Ok(())
@@ -110,7 +111,7 @@ fn describe<T>(
     let (name, at) = (String::from_utf8_lossy(call.arg(2)).into_owned(), call.now.mono);
     let sentinel = sentinel(call)?;
     let now = sentinel.time(at);
-    let group = sentinel.groups.get(name.as_str()).ok_or(NO_SUCH_GROUP)?;
+    let group = sentinel.group(&name).ok_or(NO_SUCH_GROUP)?;
     Ok(read(sentinel, group, now))
 }
 

@@ -3,7 +3,7 @@
 use seawall_base::protocol::reply::Reply;
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
-use seawall_ha::sentinel::report::{Detail, Details, Report};
+use seawall_ha::sentinel::{Detail, Details, Report};
 
 use super::asked::sentinel;
 use super::shared::{NO_SUCH_GROUP, SUBCOMMAND};
@@ -20,9 +20,9 @@ pub(super) const REPORT: Command = Command {
 
 fn report(call: &mut Call<'_>) -> Result<(), Failure> {
     let name = String::from_utf8_lossy(call.arg(2)).into_owned();
-    let group = sentinel(call)?.groups.get(name.as_str());
+    let group = sentinel(call)?.group(&name);
     let group = group.ok_or(NO_SUCH_GROUP)?;
-    let reports: Vec<Details> = group.reports.all().map(Report::fields).collect();
+    let reports: Vec<Details> = group.reports().map(Report::fields).collect();
     write_all(&mut call.reply, &reports);
     Ok(())
 }

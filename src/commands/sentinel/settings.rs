@@ -4,7 +4,7 @@ use seawall_base::text::pattern::{Case, matches};
 use seawall_config::{Apply, Changes};
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure, Flow, Job};
-use seawall_ha::sentinel::adjust::Refusal;
+use seawall_ha::sentinel::Refusal;
 
 use super::asked::sentinel;
 use super::changed::confirm;
@@ -53,7 +53,7 @@ fn config(call: &mut Call<'_>) -> Result<(), Failure> {
 fn get(call: &mut Call<'_>) -> Result<(), Failure> {
     let patterns: Vec<&[u8]> = call.request.iter_from(3).collect();
     let level = call.engine.config.get(&[b"loglevel"]).into_iter().map(|(_, value)| ("loglevel", value));
-    let all: Vec<_> = sentinel(call)?.common.settings.all().into_iter().chain(level).collect();
+    let all: Vec<_> = sentinel(call)?.settings().all().into_iter().chain(level).collect();
     let mut found: Vec<&(&str, Vec<u8>)> = Vec::new();
     for pattern in patterns {
         let is_wanted = |name: &str| matches(pattern, name.as_bytes(), Case::Ignored);
@@ -120,7 +120,7 @@ fn debug(call: &mut Call<'_>) -> Result<(), Failure> {
         call.reply.ok();
         return Ok(());
     }
-    let periods = sentinel.common.periods.all();
+    let periods = sentinel.periods().all();
     call.reply.map(periods.len());
     for (name, period) in periods {
         call.reply.bulk(name.to_ascii_uppercase().as_bytes());

@@ -2,7 +2,7 @@
 
 use seawall_engine::command::{Command, Flag, Group};
 use seawall_engine::{Call, Failure};
-use seawall_ha::sentinel::crash::Moment;
+use seawall_ha::sentinel::Moment;
 
 use super::asked::sentinel;
 
@@ -29,7 +29,7 @@ fn simulate_failure(call: &mut Call<'_>) -> Result<(), Failure> {
         }
         let named = Moment::ALL.iter().find(|(name, _)| name.as_bytes() == word);
         let (_, moment) = named.ok_or(Failure::fixed("ERR Unknown failure simulation specified"))?;
-        sentinel(call)?.common.crashes |= *moment as u32;
+        sentinel(call)?.crash_at(*moment);
     }
     call.reply.ok();
     Ok(())

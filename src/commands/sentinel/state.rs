@@ -4,8 +4,7 @@ use seawall_base::protocol::reply::Reply;
 use seawall_base::time::Monotonic;
 use seawall_engine::command::{Category, Command, Flag, Group};
 use seawall_engine::{Call, Failure};
-use seawall_ha::sentinel::scripts;
-use seawall_ha::sentinel::server::Server;
+use seawall_ha::sentinel::{Job, Server};
 
 use super::asked::sentinel;
 use super::shared::{NO_SUCH_GROUP, SUBCOMMAND};
@@ -75,11 +74,11 @@ pub(super) const ROLE: Command = Command {
 fn check_quorum(call: &mut Call<'_>) -> Result<(), Failure> {
     let name = String::from_utf8_lossy(call.arg(2)).into_owned();
     let sentinel = sentinel(call)?;
-    let group = sentinel.groups.get(name.as_str()).ok_or(NO_SUCH_GROUP)?;
-    let unsaved = sentinel.common.saves.failure.clone();
+    let group = sentinel.group(&name).ok_or(NO_SUCH_GROUP)?;
+    let unsaved = sentinel.saves().failure.clone();
     let usable = group.reachable_sentinels() - usize::from(unsaved.is_some());
-    let lacks_quorum = usable < group.options.quorum as usize;
-    let lacks_majority = usable < group.members.len().div_ceil(2) + 1;
+    let lacks_quorum = usable < group.options().quorum as usize;
+    let lacks_majority = usable < group.members().len().div_ceil(2) + 1;
     if !lacks_quorum && !lacks_majority {
         call.reply.simple(&format!(
             "OK {usable} usable Sentinels. Quorum and failover authorization can be reached"
@@ -107,12 +106,12 @@ fn info_cache(call: &mut Call<'_>) -> Result<(), Failure> {
     let sentinel = sentinel(call)?;
     let now = sentinel.time(at);
     let groups: Vec<_> =
-        sentinel.groups.values().filter(|group| names.iter().any(|name| **name == *group.name)).collect();
+        sentinel.groups().filter(|group| names.iter().any(|name| name == group.name())).collect();
     let mut text = Vec::new();
     let mut reply = Reply::new(&mut text, version);
     reply.array(2 * groups.len());
     for group in groups {
-        reply.bulk(group.name.as_bytes());
+        reply.bulk(group.name().as_bytes());
         reply.array(group.listed().count() + 1);
         write_info(&mut reply, group.primary(), now);
         group.listed().for_each(|(_, server)| write_info(&mut reply, server, now));
@@ -124,10 +123,10 @@ fn info_cache(call: &mut Call<'_>) -> Result<(), Failure> {
 /// The age of a server's last reply to INFO, and the reply.
 fn write_info(reply: &mut Reply<'_>, server: &Server, now: Monotonic) {
     reply.array(2);
-    match server.said_at {
+    match server.said_at() {
         Some(said) => {
             reply.integer((now - said).as_millis() as i64);
-            reply.bulk(&server.text);
+            reply.bulk(server.info_text());
         }
         None => {
             reply.integer(0);
@@ -137,7 +136,7 @@ fn write_info(reply: &mut Reply<'_>, server: &Server, now: Monotonic) {
 }
 
 fn my_id(call: &mut Call<'_>) -> Result<(), Failure> {
-    let id = sentinel(call)?.common.id.clone();
+    let id = sentinel(call)?.id().to_owned();
     call.reply.bulk(id.as_bytes());
     Ok(())
 }
@@ -146,13 +145,13 @@ fn pending_scripts(call: &mut Call<'_>) -> Result<(), Failure> {
     let at = call.now.mono;
     let sentinel = sentinel(call)?;
     let now = sentinel.time(at);
-    let jobs: Vec<_> = sentinel.common.scripts.jobs().cloned().collect();
+    let jobs: Vec<_> = sentinel.scripts().jobs().cloned().collect();
     call.reply.array(jobs.len());
     jobs.iter().for_each(|job| write_job(&mut call.reply, job, now));
     Ok(())
 }
 
-fn write_job(reply: &mut Reply<'_>, job: &scripts::Job, now: Monotonic) {
+fn write_job(reply: &mut Reply<'_>, job: &Job, now: Monotonic) {
     let (flags, time, duration) = match job.started {
         Some(started) => ("running", "run-time", now - started),
         None => ("scheduled", "run-delay", job.not_before.map_or_else(Default::default, |at| at - now)),
@@ -175,7 +174,7 @@ fn write_job(reply: &mut Reply<'_>, job: &scripts::Job, now: Monotonic) {
 }
 
 fn role(call: &mut Call<'_>) -> Result<(), Failure> {
-    let names: Vec<_> = sentinel(call)?.groups.keys().cloned().collect();
+    let names: Vec<_> = sentinel(call)?.groups().map(|group| group.name().to_owned()).collect();
     call.reply.array(2);
     call.reply.bulk(b"sentinel");
     call.reply.array(names.len());

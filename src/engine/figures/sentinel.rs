@@ -1,24 +1,21 @@
 //! Figures about the groups that a sentinel monitors.
 
-use seawall_ha::sentinel::Sentinel;
-use seawall_ha::sentinel::group::Group;
+use seawall_ha::sentinel::{Group, Sentinel};
 
 use super::Unit::{Count, Seconds};
 use super::row::{Row, flag, gauge, text};
 use super::{Family, Field, Kind, Member, Unit, Value, View};
 
 pub(super) const ROWS: &[Row] = &[
-    gauge("sentinel_masters", Count, |view| of(view, |sentinel| sentinel.groups.len().into())),
-    flag("sentinel_tilt", |view| of(view, |sentinel| sentinel.common.tilt.is_on().into())),
+    gauge("sentinel_masters", Count, |view| of(view, |sentinel| sentinel.groups().len().into())),
+    flag("sentinel_tilt", |view| of(view, |sentinel| sentinel.tilt().is_on().into())),
     gauge("sentinel_tilt_since_seconds", Seconds, tilt_seconds),
-    gauge("sentinel_total_tilt", Count, |view| of(view, |sentinel| sentinel.common.tilt.total.into())),
-    gauge("sentinel_running_scripts", Count, |view| {
-        of(view, |sentinel| sentinel.common.scripts.running().into())
-    }),
+    gauge("sentinel_total_tilt", Count, |view| of(view, |sentinel| sentinel.tilt().total().into())),
+    gauge("sentinel_running_scripts", Count, |view| of(view, |sentinel| sentinel.scripts().running().into())),
     gauge("sentinel_scripts_queue_length", Count, |view| {
-        of(view, |sentinel| sentinel.common.scripts.jobs().count().into())
+        of(view, |sentinel| sentinel.scripts().jobs().count().into())
     }),
-    text("sentinel_simulate_failure_flags", |view| of(view, |sentinel| sentinel.common.crashes.into())),
+    text("sentinel_simulate_failure_flags", |view| of(view, |sentinel| sentinel.crash_flags().into())),
     Row::Each(Family {
         prefix: "master",
         label: "group",
@@ -40,29 +37,29 @@ fn of<'a>(view: &View<'a>, read: impl FnOnce(&'a Sentinel) -> Value<'a>) -> Valu
 /// How long TILT mode has lasted, or -1.
 fn tilt_seconds<'a>(view: &View<'a>) -> Value<'a> {
     let now = view.now.mono;
-    of(view, |sentinel| sentinel.common.tilt.since.map_or(-1, |since| (now - since).as_secs() as i64).into())
+    of(view, |sentinel| sentinel.tilt().since().map_or(-1, |since| (now - since).as_secs() as i64).into())
 }
 
 fn groups<'a>(view: &View<'a>) -> Vec<Member<'a>> {
     let Some(sentinel) = view.engine.sentinel.as_deref() else { return Vec::new() };
-    let by_name = sentinel.common.settings.announce_hostnames;
-    let address = |group: &'a Group| &group.primary().address;
+    let by_name = sentinel.settings().announce_hostnames;
+    let address = |group: &'a Group| group.primary().address();
     let member = |(number, group): (usize, &'a Group)| Member {
         label: number.to_string().into(),
         values: vec![
-            (&*group.name).into(),
+            group.name().into(),
             status(group).into(),
             // Redis does not put an IPv6 address in brackets here.
             format!("{}:{}", address(group).shown(by_name), address(group).port).into(),
             group.listed().count().into(),
-            (group.members.len() + 1).into(),
+            (group.members().len() + 1).into(),
         ],
     };
-    sentinel.groups.values().enumerate().map(member).collect()
+    sentinel.groups().enumerate().map(member).collect()
 }
 
 fn status(group: &Group) -> &'static str {
-    match (group.down_since, group.primary().down_since) {
+    match (group.down_since(), group.primary().down_since()) {
         (Some(_), _) => "odown",
         (None, Some(_)) => "sdown",
         (None, None) => "ok",

@@ -10,7 +10,7 @@ use seawall_base::text::number::parse_i64;
 use seawall_base::time::Monotonic;
 
 use super::Sentinel;
-use super::common::Common;
+use super::context::Context;
 use super::events::Level;
 use super::group::{Group, Options, Subject};
 use super::periods::Periods;
@@ -30,45 +30,45 @@ impl Sentinel {
     pub fn set(&mut self, name: &str, words: &[&[u8]], now: Monotonic) -> Option<Result<Change, Refusal>> {
         let now = self.time(now);
         let group = self.groups.get_mut(name)?;
-        Some(group.adjust(&mut self.common, words, now))
+        Some(group.adjust(&mut self.context, words, now))
     }
 
     /// Sets options of the whole sentinel.
     pub fn configure(&mut self, pairs: &[(&[u8], &[u8])], now: Monotonic) -> Result<Change, Refusal> {
         let now = self.time(now);
-        let mut settings = self.common.settings.clone();
+        let mut settings = self.context.settings.clone();
         for (name, value) in pairs {
             settings.set(name, value)?;
         }
         let login = |settings: &Settings| (settings.sentinel_user.clone(), settings.sentinel_pass.clone());
-        if login(&settings) != login(&self.common.settings) {
-            let Common { peers, out, .. } = &mut self.common;
+        if login(&settings) != login(&self.context.settings) {
+            let Context { peers, out, .. } = &mut self.context;
             peers.values_mut().for_each(|peer| peer.contact.restart(out, now));
         }
-        self.common.settings = settings;
-        self.common.wake(now);
-        Ok(self.common.changed())
+        self.context.settings = settings;
+        self.context.wake(now);
+        Ok(self.context.changed())
     }
 
     /// Sets periods.
     pub fn adjust_periods(&mut self, words: &[&[u8]]) -> Result<(), Refusal> {
-        let mut periods = self.common.periods.clone();
+        let mut periods = self.context.periods.clone();
         for pair in words.chunks(2) {
             periods.set(pair)?;
         }
-        self.common.periods = periods;
+        self.context.periods = periods;
         Ok(())
     }
 }
 
 impl Group {
-    fn adjust(&mut self, common: &mut Common, words: &[&[u8]], now: Monotonic) -> Result<Change, Refusal> {
+    fn adjust(&mut self, context: &mut Context, words: &[&[u8]], now: Monotonic) -> Result<Change, Refusal> {
         let (mut options, mut rest, mut events) = (self.options.clone(), words, Vec::new());
         while let Some((option, more)) = rest.split_first() {
             let name = option.to_ascii_lowercase();
             let count = if name == b"rename-command" { 2 } else { 1 };
             let Some((values, after)) = more.split_at_checked(count) else { return Err(unknown(option)) };
-            check_script(common, &name, values[0])?;
+            check_script(context, &name, values[0])?;
             options.adjust(option, values)?;
             let shown = if name == b"auth-pass" { "******".into() } else { text(&values.join(&b' ')) };
             events.push(format!("{} {shown}", text(option)));
@@ -79,16 +79,16 @@ impl Group {
         };
         if login(&options) != login(&self.options) {
             for server in self.servers.values_mut() {
-                server.contact.restart(&mut common.out, now);
-                server.hellos.restart(&mut common.out);
+                server.contact.restart(&mut context.out, now);
+                server.hellos.restart(&mut context.out);
             }
         }
         self.options = options;
         for event in events {
-            self.tell(common, Level::Warning, "+set", Subject::Primary, &event);
+            self.tell(context, Level::Warning, "+set", Subject::Primary, &event);
         }
-        common.wake(now);
-        Ok(common.changed())
+        context.wake(now);
+        Ok(context.changed())
     }
 }
 
@@ -96,15 +96,15 @@ const SCRIPTS_DENIED: &str = "Reconfiguration of scripts path is denied for secu
                               configuration directive in your Sentinel configuration";
 
 /// With a script that does not exist, the sentinel could not start again.
-fn check_script(common: &Common, option: &[u8], path: &[u8]) -> Result<(), Refusal> {
+fn check_script(context: &Context, option: &[u8], path: &[u8]) -> Result<(), Refusal> {
     let kind = match option {
         b"notification-script" => "Notification",
         b"client-reconfig-script" => "Client reconfiguration",
         _ => return Ok(()),
     };
-    if common.settings.deny_scripts_reconfig {
+    if context.settings.deny_scripts_reconfig {
         Err(SCRIPTS_DENIED.to_owned())
-    } else if !path.is_empty() && !(common.is_executable)(Path::new(&text(path))) {
+    } else if !path.is_empty() && !(context.is_executable)(Path::new(&text(path))) {
         Err(format!("{kind} script seems non existing or non executable"))
     } else {
         Ok(())

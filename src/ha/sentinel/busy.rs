@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 
-use super::common::Common;
+use super::context::Context;
 use super::group::Group;
 use super::link::{Question, ServerId};
 use super::pulse::Busy;
@@ -17,13 +17,13 @@ const RECOVERY: Duration = Duration::from_millis(500);
 
 impl Group {
     /// Tells a server that is down to end its script, once.
-    pub fn end_script(&mut self, common: &mut Common, id: ServerId, now: Monotonic) {
+    pub(super) fn end_script(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
         let Some(Busy::Running(kind)) = self.servers.get(&id).map(|server| server.busy) else { return };
         let request = [self.command(kind), b"KILL".to_vec()];
         let Some(server) = self.servers.get_mut(&id) else { return };
-        if server.contact.link.ask(&mut common.out, &request, Question::Anything) {
+        if server.contact.link.ask(&mut context.out, &request, Question::Anything) {
             (server.busy, server.contact.pulse.pinged_at) = (Busy::Told, None);
-            common.wake(now);
+            context.wake(now);
             if id == self.primary {
                 self.next_attempt = self.next_attempt.max(now + RECOVERY);
             }

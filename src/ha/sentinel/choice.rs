@@ -70,7 +70,7 @@ fn outage(server: &Server, now: Monotonic) -> Option<Duration> {
 
 impl Group {
     /// All replicas as candidates, the best first. Excluded ones come last.
-    pub fn candidates(&self, now: Monotonic) -> Vec<Candidate> {
+    pub(super) fn candidates(&self, now: Monotonic) -> Vec<Candidate> {
         let mut all: Vec<Candidate> =
             self.replicas().map(|(id, server)| self.candidate(id, server, now)).collect();
         // A doubt is about writes that it may lack. More of the same stream than a good replica has ends it.
@@ -92,7 +92,7 @@ impl Group {
 
     /// A replica that has been promoted already, with all that the others have. The sentinel that did it may have
     /// stopped before it could tell. Promoting another one would lose what this one has accepted since.
-    pub fn already_promoted(&self, now: Monotonic) -> Option<ServerId> {
+    pub(super) fn already_promoted(&self, now: Monotonic) -> Option<ServerId> {
         let (stream, candidates) = (self.streams.first()?, self.candidates(now));
         let fit =
             || candidates.iter().filter(|candidate| !matches!(candidate.standing, Standing::Excluded(_)));

@@ -9,7 +9,7 @@ use std::time::Duration;
 use seawall_base::time::Monotonic;
 
 use super::address::Address;
-use super::common::Common;
+use super::context::Context;
 use super::events::Level;
 use super::group::{Claim, Group, Subject};
 use super::hello::Hello;
@@ -27,9 +27,9 @@ const NAMED_MAX: Duration = Duration::from_secs(10);
 impl Group {
     /// Whether a hello message speaks of this group, and not of another one with the same name. If that is not
     /// known yet, the primary that it names is asked, and the next message decides.
-    pub fn trusts(&mut self, common: &mut Common, hello: &Hello, now: Monotonic) -> bool {
+    pub(super) fn trusts(&mut self, context: &mut Context, hello: &Hello, now: Monotonic) -> bool {
         let is_known = self.replicas_and_primary().any(|server| server.address.is_same(&hello.primary));
-        if common.faults.trusts_any_hello
+        if context.faults.trusts_any_hello
             || is_known
             || self.streams.is_empty() && self.members.is_empty()
             || self.has_handed_over_to(&hello.primary)
@@ -43,13 +43,13 @@ impl Group {
             return false;
         }
         if self.claim.as_ref().is_some_and(|claim| now > claim.until) {
-            self.drop_claim(common);
+            self.drop_claim(context);
         }
         if self.claim.is_none() {
-            let id = self.add(common, hello.primary.clone(), now);
+            let id = self.add(context, hello.primary.clone(), now);
             self.claim =
                 Some(Claim { id, hello: hello.clone(), until: now + CLAIM_LASTS, is_refused: false });
-            common.wake(now);
+            context.wake(now);
         }
         false
     }
@@ -66,7 +66,12 @@ impl Group {
     }
 
     /// The server that a claim is about has answered INFO. Returns the message if it can be trusted now.
-    pub fn settle_claim(&mut self, common: &mut Common, info: &Info, now: Monotonic) -> Option<Hello> {
+    pub(super) fn settle_claim(
+        &mut self,
+        context: &mut Context,
+        info: &Info,
+        now: Monotonic,
+    ) -> Option<Hello> {
         let has_our_data =
             info.streams.iter().any(|stream| self.known_streams().any(|known| known == stream));
         if has_our_data {
@@ -77,53 +82,53 @@ impl Group {
             claim.until = now + REFUSAL_LASTS;
             let Address { host, port, .. } = &claim.hello.primary;
             let details = format!("{host} {port} does not have this group's data");
-            self.tell(common, Level::Warning, "-foreign-hello", Subject::Primary, &details);
+            self.tell(context, Level::Warning, "-foreign-hello", Subject::Primary, &details);
         }
         None
     }
 
     /// The replication IDs of this group's data, as the primary and its replicas have told them.
-    pub fn known_streams(&self) -> impl Iterator<Item = &String> {
+    pub(super) fn known_streams(&self) -> impl Iterator<Item = &String> {
         let told = self.replicas().filter(|(_, server)| !self.follows_outside(server));
         let told = told.flat_map(|(_, server)| &server.info.streams);
         self.streams.iter().chain(told).filter(|id| id.bytes().any(|digit| digit != b'0'))
     }
 
     /// Stops examining the primary that another sentinel has named.
-    pub fn drop_claim(&mut self, common: &mut Common) {
+    pub(super) fn drop_claim(&mut self, context: &mut Context) {
         if let Some(claim) = self.claim.take() {
-            self.remove(common, claim.id);
+            self.remove(context, claim.id);
         }
     }
 
     /// Takes over the configuration in a hello message, if it is newer.
-    pub fn compare(&mut self, common: &mut Common, hello: &Hello, now: Monotonic) {
+    pub(super) fn compare(&mut self, context: &mut Context, hello: &Hello, now: Monotonic) {
         let is_same = hello.primary.is_same(&self.primary().address);
         if hello.config_epoch > self.config_epoch && is_same {
             self.config_epoch = hello.config_epoch;
-            common.changed();
-        } else if hello.config_epoch > self.config_epoch || !is_same && self.gives_way(common, hello, now) {
-            self.adopt(common, hello, now);
+            context.changed();
+        } else if hello.config_epoch > self.config_epoch || !is_same && self.gives_way(context, hello, now) {
+            self.adopt(context, hello, now);
         }
     }
 
     /// Whether the other configuration is valid although it is not newer. Files that name different primaries
     /// cause this, and so do failovers that operators have forced at the same time.
-    fn gives_way(&self, common: &Common, hello: &Hello, now: Monotonic) -> bool {
+    fn gives_way(&self, context: &Context, hello: &Hello, now: Monotonic) -> bool {
         let primary = self.primary();
         let named = self.find(&hello.primary).map(|id| &self.servers[&id]);
         // The others may not have looked the host name up again yet.
         let is_gone = primary.address.has_moved_from(&hello.primary)
             || named.is_some_and(|named| named.down_since.is_some());
         let follows = primary.has_reported(now) && primary.follows(&hello.primary);
-        let wins_tie = || named.is_some_and(|named| self.loses_tie(common, hello, named, now));
+        let wins_tie = || named.is_some_and(|named| self.loses_tie(context, hello, named, now));
         hello.config_epoch == self.config_epoch
             && (follows || !is_gone && (self.is_named_by_most(hello, now) || wins_tie()))
     }
 
     /// If this sentinel's primary cannot have a majority, one that serves beats one that does not. Among those
     /// that serve, the sentinel with the lower id decides.
-    fn loses_tie(&self, common: &Common, hello: &Hello, named: &Server, now: Monotonic) -> bool {
+    fn loses_tie(&self, context: &Context, hello: &Hello, named: &Server, now: Monotonic) -> bool {
         let serves = |server: &Server| {
             server.is_reachable() && server.has_reported(now) && server.info.role == Role::Primary
         };
@@ -136,7 +141,7 @@ impl Group {
         is_tie
             && self.failover.is_none()
             && serves(named)
-            && (hello.id < common.id || !serves(self.primary()))
+            && (hello.id < context.id || !serves(self.primary()))
     }
 
     /// Whether a majority of the known sentinels names this primary in a configuration that is not older than
@@ -150,8 +155,8 @@ impl Group {
         self.is_majority(self.members.values().filter(names).count())
     }
 
-    fn adopt(&mut self, common: &mut Common, hello: &Hello, now: Monotonic) {
-        self.tell(common, Level::Warning, "+config-update-from", Subject::Sentinel(&hello.id), "");
+    fn adopt(&mut self, context: &mut Context, hello: &Hello, now: Monotonic) {
+        self.tell(context, Level::Warning, "+config-update-from", Subject::Sentinel(&hello.id), "");
         self.failover = None;
         if !self.is_told_since(self.primary().role_since) {
             // It was replaced before it told of this data, so these are not the group's.
@@ -159,7 +164,7 @@ impl Group {
             std::mem::take(&mut self.streams).iter().for_each(|stream| self.remember_past(stream));
         }
         let id: ServerId =
-            self.find(&hello.primary).unwrap_or_else(|| self.add(common, hello.primary.clone(), now));
-        self.switch(common, id, hello.config_epoch, "observer", now);
+            self.find(&hello.primary).unwrap_or_else(|| self.add(context, hello.primary.clone(), now));
+        self.switch(context, id, hello.config_epoch, "observer", now);
     }
 }

@@ -10,7 +10,7 @@ use seawall_base::protocol::client::Value;
 use seawall_base::time::Monotonic;
 
 use super::address::Address;
-use super::common::Common;
+use super::context::Context;
 use super::group::{Group, Member};
 use super::info::Role;
 use super::link::Question;
@@ -21,7 +21,7 @@ const PERIOD: Duration = Duration::from_millis(500);
 
 impl Group {
     /// Asks for the primary, and for its present role, if a server has a role that it should not have.
-    pub fn ask_if_in_doubt(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn ask_if_in_doubt(&mut self, context: &mut Context, now: Monotonic) {
         let primary = self.primary();
         let is_wrong = |server: &Server| {
             server.is_reachable() && (server.info.role == Role::Primary || !server.follows(&primary.address))
@@ -33,20 +33,20 @@ impl Group {
         }
         let asked = if primary.info.role == Role::Replica { self.replica_ids() } else { Vec::new() };
         for id in asked.into_iter().chain([self.primary]) {
-            self.ask_info(common, id, 2 * PERIOD, now);
+            self.ask_info(context, id, 2 * PERIOD, now);
         }
         if self.questioned_at.is_none_or(|at| now - at >= PERIOD) {
-            self.ask_for_primary(common, now);
+            self.ask_for_primary(context, now);
         }
     }
 
     /// Asks the other sentinels for the group's primary. Those that owe replies are left out.
-    pub fn ask_for_primary(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn ask_for_primary(&mut self, context: &mut Context, now: Monotonic) {
         for id in self.members.keys() {
-            let Some(peer) = common.peers.get_mut(id) else { continue };
+            let Some(peer) = context.peers.get_mut(id) else { continue };
             let request = ["SENTINEL", "GET-MASTER-ADDR-BY-NAME", &*self.name];
             let question = Question::Primary(self.name.clone(), now);
-            if peer.contact.link.pending() == 0 && peer.contact.link.ask(&mut common.out, &request, question)
+            if peer.contact.link.pending() == 0 && peer.contact.link.ask(&mut context.out, &request, question)
             {
                 self.questioned_at = Some(now);
             }
@@ -54,7 +54,7 @@ impl Group {
     }
 
     /// Another sentinel has named its primary of this group. It was asked at `asked`.
-    pub fn take_named_primary(&mut self, id: &str, reply: &Value, asked: Monotonic) {
+    pub(super) fn take_named_primary(&mut self, id: &str, reply: &Value, asked: Monotonic) {
         let text = |value: &Value| value.as_bytes().map(|text| String::from_utf8_lossy(text).into_owned());
         let Some([host, port]) = reply.as_values() else { return };
         let port = text(port).and_then(|port| port.parse().ok());
@@ -67,18 +67,18 @@ impl Group {
 
     /// Whether a majority of sentinels has named this primary when asked since then. False if there is no other
     /// sentinel.
-    pub fn is_confirmed_since(&self, since: Monotonic) -> bool {
+    pub(super) fn is_confirmed_since(&self, since: Monotonic) -> bool {
         self.most(|member| member.confirmed_at.is_some_and(|asked| asked >= since))
     }
 
     /// Whether all sentinels that are up have named this primary when asked since then.
-    pub fn is_unopposed_since(&self, since: Monotonic) -> bool {
+    pub(super) fn is_unopposed_since(&self, since: Monotonic) -> bool {
         let mut up = self.members.values().filter(|member| member.down_since.is_none());
         up.all(|member| member.confirmed_at.is_some_and(|asked| asked >= since))
     }
 
     /// Whether a majority of sentinels has told of this configuration since then, perhaps late.
-    pub fn is_told_since(&self, since: Monotonic) -> bool {
+    pub(super) fn is_told_since(&self, since: Monotonic) -> bool {
         self.most(|member| member.heard_at > since && member.config_epoch == self.config_epoch)
     }
 

@@ -23,9 +23,9 @@ const LOGIN_ERRORS: [&str; 4] = ["WRONGPASS", "NOAUTH", "NOPERM", "ERR invalid p
 #[derive(Debug)]
 pub struct Contact {
     /// The connection.
-    pub link: Link,
+    pub(super) link: Link,
     /// PINGs and their replies.
-    pub pulse: Pulse,
+    pub(super) pulse: Pulse,
     /// Whether the instance has refused this sentinel's name or password, and has accepted none since.
     is_locked_out: bool,
     /// Whether its machine has closed or refused a connection since its last reply to PING.
@@ -34,12 +34,12 @@ pub struct Contact {
 
 impl Contact {
     /// An instance to which there is no connection yet.
-    pub fn new(now: Monotonic) -> Contact {
+    pub(super) fn new(now: Monotonic) -> Contact {
         Contact { link: Link::default(), pulse: Pulse::new(now), is_locked_out: false, has_stopped: false }
     }
 
     /// The connection has ended by itself, or could not be opened.
-    pub fn ended(&mut self, out: &mut Outbox, reason: &io::Error, now: Monotonic) {
+    pub(super) fn ended(&mut self, out: &mut Outbox, reason: &io::Error, now: Monotonic) {
         use io::ErrorKind::{BrokenPipe, ConnectionRefused, ConnectionReset, UnexpectedEof};
         self.has_stopped |=
             matches!(reason.kind(), ConnectionRefused | ConnectionReset | UnexpectedEof | BrokenPipe);
@@ -48,39 +48,39 @@ impl Contact {
     }
 
     /// A reply has arrived to the PING that was sent at that time.
-    pub fn on_pong(&mut self, sent: Monotonic, reply: &Value, now: Monotonic) {
+    pub(super) fn on_pong(&mut self, sent: Monotonic, reply: &Value, now: Monotonic) {
         self.pulse.answered(sent, is_valid(reply), now);
         self.has_stopped = false;
     }
 
     /// Whether the instance, if it is silent, may be running behind a partition: it has answered since this
     /// sentinel started, and was not seen to stop.
-    pub fn may_run(&self) -> bool {
+    pub(super) fn may_run(&self) -> bool {
         self.pulse.read_until.is_some() && !self.has_stopped
     }
 
     /// Replaces the connection, because the way to log in has changed.
-    pub fn restart(&mut self, out: &mut Outbox, now: Monotonic) {
+    pub(super) fn restart(&mut self, out: &mut Outbox, now: Monotonic) {
         self.link.restart(out);
         self.pulse.disconnected(now);
     }
 
     /// Whether all that the instance had sent before this time is read. If there is no connection, or the
     /// instance has not answered for some time, there is nothing to wait for.
-    pub fn is_read_until(&self, time: Monotonic, now: Monotonic) -> bool {
+    pub(super) fn is_read_until(&self, time: Monotonic, now: Monotonic) -> bool {
         !self.link.is_open()
             || self.pulse.read_until.is_some_and(|read| read >= time)
             || now - time > ANSWER_MAX
     }
 
     /// Whether there is a connection on which the instance accepts commands.
-    pub fn is_usable(&self) -> bool {
+    pub(super) fn is_usable(&self) -> bool {
         self.link.is_open() && !self.is_locked_out
     }
 
     /// Looks whether a reply to AUTH or PING refuses this sentinel's name or password. Returns the error, but
     /// only once until the instance has answered normally.
-    pub fn new_refusal(&mut self, reply: &Value) -> Option<String> {
+    pub(super) fn new_refusal(&mut self, reply: &Value) -> Option<String> {
         if is_valid(reply) {
             self.is_locked_out = false;
             self.link.trouble.clear();
@@ -96,7 +96,7 @@ impl Contact {
 
     /// Opens the connection if there is none, replaces one that seems dead, and sends a PING if it is time.
     /// `ping` is the command's name at the instance.
-    pub fn tend(
+    pub(super) fn tend(
         &mut self,
         out: &mut Outbox,
         (address, owner): (&Address, Owner),

@@ -1,6 +1,7 @@
 //! Crashes on request (SENTINEL SIMULATE-FAILURE): test suites end a sentinel in the middle of a failover.
 
-use super::common::Common;
+use super::Sentinel;
+use super::context::Context;
 use super::effects::Effect;
 
 /// A moment of a failover at which the sentinel can be told to crash. The value is its bit in INFO's field
@@ -19,9 +20,16 @@ impl Moment {
         [("crash-after-election", Moment::Election), ("crash-after-promotion", Moment::Promotion)];
 }
 
-impl Common {
+impl Sentinel {
+    /// Makes the sentinel crash at this moment of its next failover.
+    pub fn crash_at(&mut self, moment: Moment) {
+        self.context.crashes |= moment as u32;
+    }
+}
+
+impl Context {
     /// Crashes if it was told to at this moment.
-    pub fn crash_if_told(&mut self, moment: Moment) {
+    pub(super) fn crash_if_told(&mut self, moment: Moment) {
         if self.crashes & moment as u32 != 0 {
             self.out.effects.push(Effect::Crash);
         }

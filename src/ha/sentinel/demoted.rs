@@ -13,7 +13,7 @@ use std::time::Duration;
 use seawall_base::time::Monotonic;
 
 use super::address::Address;
-use super::common::Common;
+use super::context::Context;
 use super::events::Level;
 use super::group::{Group, Subject};
 use super::info::{Info, Role};
@@ -42,7 +42,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(15);
 
 impl Group {
     /// Where this server's data comes from.
-    pub fn source_of(&self, mut id: ServerId) -> Source {
+    pub(super) fn source_of(&self, mut id: ServerId) -> Source {
         for _ in 0..self.servers.len() {
             let server = &self.servers[&id];
             if server.info.role == Role::Primary {
@@ -93,7 +93,7 @@ impl Group {
 
     /// The server of the group that has become the primary without the sentinels. It continues the primary's
     /// replication stream, or the primary has begun to copy it.
-    pub fn successor(&self) -> Option<ServerId> {
+    pub(super) fn successor(&self) -> Option<ServerId> {
         let Source::Listed(id) = self.source_of_primary()? else { return None };
         let primary = self.primary();
         let is_continued = self.servers[&id].info.streams.contains(&primary.info.streams[0]);
@@ -101,25 +101,25 @@ impl Group {
     }
 
     /// Whether the primary gets its data from a primary outside the group.
-    pub fn is_standby(&self) -> bool {
+    pub(super) fn is_standby(&self) -> bool {
         self.source_of_primary() == Some(Source::Outside)
     }
 
     /// Whether the primary has been a replica for a while although most sentinels name it.
-    fn is_demoted(&self, common: &Common, now: Monotonic) -> bool {
+    fn is_demoted(&self, context: &Context, now: Monotonic) -> bool {
         let primary = self.primary();
         primary.info.role == Role::Replica
             && primary.has_reported(now)
             && primary.told_at.is_none_or(|told| now - told > ORDER_LASTS)
-            && now - primary.role_since > 4 * common.periods.publish
+            && now - primary.role_since > 4 * context.periods.publish
             && self.is_confirmed_since(primary.role_since)
     }
 
     /// Whether the primary has lost its role to another server, or has to because a replica has more.
-    pub fn needs_successor(&self, common: &Common, now: Monotonic) -> bool {
+    pub(super) fn needs_successor(&self, context: &Context, now: Monotonic) -> bool {
         let has_more =
             |server: &Server| server.is_reachable() && !has_all_of(&self.primary().info, &server.info);
-        self.is_demoted(common, now)
+        self.is_demoted(context, now)
             && match self.source_of(self.primary) {
                 Source::Listed(_) => self.successor().is_some(),
                 Source::Nowhere => self.replicas().any(|(_, server)| has_more(server)),
@@ -128,12 +128,12 @@ impl Group {
     }
 
     /// Gives the primary its role back, if it follows no primary and has all that any replica has.
-    pub fn restore_primary(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn restore_primary(&mut self, context: &mut Context, now: Monotonic) {
         let is_missing = self.failover.is_none()
-            && self.is_demoted(common, now)
+            && self.is_demoted(context, now)
             && self.source_of(self.primary) == Source::Nowhere;
-        if is_missing && self.has_lost_nothing(now) && self.tell_to_follow(common, self.primary, None, now) {
-            self.tell(common, Level::Warning, "+restore-master", Subject::Primary, "");
+        if is_missing && self.has_lost_nothing(now) && self.tell_to_follow(context, self.primary, None, now) {
+            self.tell(context, Level::Warning, "+restore-master", Subject::Primary, "");
         }
     }
 

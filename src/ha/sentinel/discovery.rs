@@ -3,8 +3,8 @@
 use seawall_base::time::Monotonic;
 
 use super::address::Address;
-use super::common::{Common, Peer};
 use super::contact::Contact;
+use super::context::{Context, Peer};
 use super::events::Level;
 use super::group::{Group, Member, Subject};
 use super::hello::Hello;
@@ -20,12 +20,12 @@ const SERVERS_MAX: usize = 1024;
 
 impl Group {
     /// A server has answered INFO.
-    pub fn take_info(&mut self, common: &mut Common, id: ServerId, text: Vec<u8>, now: Monotonic) {
+    pub(super) fn take_info(&mut self, context: &mut Context, id: ServerId, text: Vec<u8>, now: Monotonic) {
         let mut info = Info::parse(&text);
-        common.faults.misread(&mut info);
+        context.faults.misread(&mut info);
         if self.claim.as_ref().is_some_and(|claim| claim.id == id) {
-            if let Some(hello) = self.settle_claim(common, &info, now) {
-                self.take_hello(common, &hello, now);
+            if let Some(hello) = self.settle_claim(context, &info, now) {
+                self.on_hello(context, &hello, now);
             }
             return;
         }
@@ -57,41 +57,41 @@ impl Group {
             server.follows_since = now;
         }
         let role = server.info.role;
-        if self.forget_moved(common, id) {
+        if self.forget_moved(context, id) {
             return;
         }
         if self.servers.get_mut(&id).is_some_and(|server| std::mem::take(&mut server.is_dropped)) {
-            common.changed();
-            self.tell(common, Level::Notice, "+slave", Subject::Server(id), "");
+            context.changed();
+            self.tell(context, Level::Notice, "+slave", Subject::Server(id), "");
         }
         if is_leaving {
-            self.wait_for_turn(common, now);
+            self.wait_for_turn(context, now);
         }
         if has_restarted {
-            self.tell(common, Level::Notice, "+reboot", Subject::Server(id), "");
+            self.tell(context, Level::Notice, "+reboot", Subject::Server(id), "");
         }
         if has_turned {
             let is_expected = is_primary == (role == Role::Primary);
             let details =
                 format!("new reported role is {}", if role == Role::Primary { "master" } else { "slave" });
             let event = if is_expected { "+role-change" } else { "-role-change" };
-            self.tell(common, Level::Verbose, event, Subject::Server(id), &details);
+            self.tell(context, Level::Verbose, event, Subject::Server(id), &details);
         }
         match role {
-            Role::Primary if is_primary => self.learn_from_primary(common, now),
+            Role::Primary if is_primary => self.learn_from_primary(context, now),
             Role::Primary => {
                 let stream = self.servers[&id].info.streams[0].clone();
                 self.remember_past(&stream);
-                self.note_promotion(common, id, now);
+                self.note_promotion(context, id, now);
             }
             Role::Replica if has_old_data => self.remember_past(&self.servers[&id].info.streams[0].clone()),
             Role::Replica => {}
         }
-        self.explain_return(common, id, now);
+        self.explain_return(context, id, now);
     }
 
     /// Adds replicas that the primary names, and remembers what data it has.
-    fn learn_from_primary(&mut self, common: &mut Common, now: Monotonic) {
+    fn learn_from_primary(&mut self, context: &mut Context, now: Monotonic) {
         let info = &self.primary().info;
         let (replicas, streams) = (info.replicas.clone(), info.streams.clone());
         let (run_id, keys) = (info.run_id.clone(), (!info.is_loading).then_some(info.keys));
@@ -100,16 +100,16 @@ impl Group {
         for (host, port) in replicas {
             let address = Address::new(&host, port);
             if self.find(&address).is_none() {
-                let id = self.add(common, address, now);
-                common.changed();
-                self.tell(common, Level::Notice, "+slave", Subject::Server(id), "");
+                let id = self.add(context, address, now);
+                context.changed();
+                self.tell(context, Level::Notice, "+slave", Subject::Server(id), "");
             }
         }
     }
 
     /// A sentinel has sent a hello message for this group.
-    pub fn take_hello(&mut self, common: &mut Common, hello: &Hello, now: Monotonic) {
-        if self.is_own(common, &hello.address) {
+    pub(super) fn on_hello(&mut self, context: &mut Context, hello: &Hello, now: Monotonic) {
+        if self.is_own(context, &hello.address) {
             // A message from before this sentinel got a new id.
             return;
         }
@@ -117,16 +117,16 @@ impl Group {
             (member.heard_at, member.config_epoch) = (now, hello.config_epoch);
             member.primary = Some(hello.primary.clone());
         }
-        if !self.has_room_for(hello) || !self.trusts(common, hello, now) {
+        if !self.has_room_for(hello) || !self.trusts(context, hello, now) {
             return;
         }
-        self.meet(common, hello, now);
-        if hello.epoch > common.epoch {
-            common.epoch = hello.epoch;
-            common.changed();
-            self.tell_text(common, Level::Warning, "+new-epoch", hello.epoch.to_string());
+        self.meet(context, hello, now);
+        if hello.epoch > context.epoch {
+            context.epoch = hello.epoch;
+            context.changed();
+            self.tell_text(context, Level::Warning, "+new-epoch", hello.epoch.to_string());
         }
-        self.compare(common, hello, now);
+        self.compare(context, hello, now);
     }
 
     fn has_room_for(&self, hello: &Hello) -> bool {
@@ -135,41 +135,41 @@ impl Group {
     }
 
     /// Whether this is the address of this sentinel.
-    fn is_own(&self, common: &Common, address: &Address) -> bool {
-        let Settings { announce_ip, announce_port, port, .. } = &common.settings;
+    fn is_own(&self, context: &Context, address: &Address) -> bool {
+        let Settings { announce_ip, announce_port, port, .. } = &context.settings;
         let is_own_ip = |server: &Server| address.ip.is_some() && server.contact.link.local_ip == address.ip;
         let is_own_host = *announce_ip == address.host || self.servers.values().any(is_own_ip);
         is_own_host && address.port == if *announce_port == 0 { *port } else { *announce_port }
     }
 
     /// Notes the sentinel itself, and its address.
-    fn meet(&mut self, common: &mut Common, hello: &Hello, now: Monotonic) {
-        let known = common.peers.get(&hello.id).map(|peer| peer.address.is_same(&hello.address));
+    fn meet(&mut self, context: &mut Context, hello: &Hello, now: Monotonic) {
+        let known = context.peers.get(&hello.id).map(|peer| peer.address.is_same(&hello.address));
         if known == Some(false)
-            && let Some(peer) = common.peers.get_mut(&hello.id)
+            && let Some(peer) = context.peers.get_mut(&hello.id)
         {
-            peer.contact.link.close(&mut common.out);
+            peer.contact.link.close(&mut context.out);
             peer.address = hello.address.clone();
-            common.changed();
-            self.tell(common, Level::Notice, "+sentinel-address-switch", Subject::Sentinel(&hello.id), "");
+            context.changed();
+            self.tell(context, Level::Notice, "+sentinel-address-switch", Subject::Sentinel(&hello.id), "");
         }
         if known.is_none() {
-            common.add_peer(&hello.id, hello.address.clone(), now);
+            context.add_peer(&hello.id, hello.address.clone(), now);
         }
         let is_new = !self.members.contains_key(&hello.id);
         let member = self.members.entry(hello.id.clone()).or_insert_with(|| Member::new(now));
         (member.heard_at, member.config_epoch) = (now, hello.config_epoch);
         member.primary = Some(hello.primary.clone());
         if is_new {
-            common.changed();
-            self.tell(common, Level::Notice, "+sentinel", Subject::Sentinel(&hello.id), "");
+            context.changed();
+            self.tell(context, Level::Notice, "+sentinel", Subject::Sentinel(&hello.id), "");
         }
     }
 }
 
 impl Member {
     /// A sentinel that was just heard of.
-    pub fn new(now: Monotonic) -> Member {
+    pub(super) fn new(now: Monotonic) -> Member {
         Member {
             met_at: now,
             heard_at: now,
@@ -183,9 +183,9 @@ impl Member {
     }
 }
 
-impl Common {
+impl Context {
     /// Adds another sentinel. It replaces one that had the same address: that one has restarted with a new id.
-    pub fn add_peer(&mut self, id: &str, address: Address, now: Monotonic) {
+    pub(super) fn add_peer(&mut self, id: &str, address: Address, now: Monotonic) {
         self.replaced.extend(
             self.peers.iter().filter(|(_, peer)| peer.address.is_same(&address)).map(|(id, _)| id.clone()),
         );

@@ -28,7 +28,7 @@ pub enum Effect {
     Save,
     /// Publish the event and log it.
     Tell(Event),
-    /// Log the text of a decision, and publish the message to `report::CHANNEL`.
+    /// Log the text of a decision, and publish the message to `REPORT_CHANNEL`.
     Report {
         /// The level at which it is logged.
         level: Level,

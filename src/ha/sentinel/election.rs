@@ -7,11 +7,14 @@ use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 
-use super::common::Common;
+use super::Sentinel;
+use super::address::Address;
+use super::context::Context;
 use super::crash::Moment;
 use super::events::Level;
-use super::group::{Answer, Failover, Group, Member, Request, Stage, Subject, Vote};
-use super::saves::Change;
+use super::group::{Answer, Group, Member, Subject, Vote};
+use super::saves::{Change, NO_CHANGE};
+use super::stage::{Failover, Request, Stage};
 
 /// The shortest wait after an election without a winner. It doubles each time, and a random time is added.
 const RETRY: Duration = Duration::from_secs(1);
@@ -38,10 +41,48 @@ enum Tally {
     Open,
 }
 
+/// A vote that another sentinel may get.
+#[derive(Clone, Debug)]
+pub struct Ballot {
+    /// The last vote. It need not be for the sentinel that has asked.
+    pub vote: Vote,
+    /// The vote must not be sent before this change is on disk.
+    pub change: Change,
+}
+
+/// The reply to SENTINEL IS-MASTER-DOWN-BY-ADDR.
+#[derive(Clone, Debug, Default)]
+pub struct Opinion {
+    /// Whether this sentinel considers the primary down.
+    pub is_down: bool,
+    /// `None` if no vote was requested, or no group has this primary.
+    pub ballot: Option<Ballot>,
+}
+
+impl Sentinel {
+    /// Another sentinel asks whether the primary at this address is down. With a `candidate`, it also asks
+    /// for a vote in this epoch.
+    pub fn on_is_down(
+        &mut self,
+        primary: &Address,
+        epoch: u64,
+        candidate: Option<&str>,
+        now: Monotonic,
+    ) -> Opinion {
+        let now = self.time(now);
+        let context = &mut self.context;
+        let group = self.groups.values_mut().find(|group| group.primary().address.is_same(primary));
+        let Some(group) = group else { return Opinion::default() };
+        let is_down = group.primary().down_since.is_some() && !context.tilt.is_on();
+        let ballot = candidate.map(|candidate| group.on_vote_request(context, epoch, candidate, now));
+        Opinion { is_down, ballot }
+    }
+}
+
 impl Group {
     /// Begins a failover if the primary is down and the others can be asked for votes.
-    pub fn consider_failover(&mut self, common: &mut Common, now: Monotonic) {
-        if self.down_since.is_none() || self.failover.is_some() || common.saves.failure.is_some() {
+    pub(super) fn consider_failover(&mut self, context: &mut Context, now: Monotonic) {
+        if self.down_since.is_none() || self.failover.is_some() || context.saves.failure.is_some() {
             return;
         }
         if self.shares_id(now) {
@@ -49,85 +90,85 @@ impl Group {
             return;
         }
         if now < self.next_attempt {
-            return common.wake(self.next_attempt);
+            return context.wake(self.next_attempt);
         }
         if self.reachable_sentinels() < self.votes_needed() {
             self.next_attempt = now + REUNION;
         } else if self.has_replica_to_promote() && !self.is_standby() || self.successor().is_some() {
-            self.begin_failover(common, None, now);
+            self.begin_failover(context, None, now);
         }
     }
 
     /// Sentinels often notice a failure at the same moment. The one with the lowest id begins, and each other
     /// gives those before it a little time. So votes are rarely split.
-    pub fn wait_for_turn(&mut self, common: &mut Common, now: Monotonic) {
-        self.next_attempt = self.next_attempt.max(now + TURN * self.sentinels_before(common));
+    pub(super) fn wait_for_turn(&mut self, context: &mut Context, now: Monotonic) {
+        self.next_attempt = self.next_attempt.max(now + TURN * self.sentinels_before(context));
     }
 
     /// The number of sentinels that may begin an election before this one.
-    fn sentinels_before(&self, common: &Common) -> u32 {
-        let goes_first = |(id, member): &(&String, &Member)| **id < common.id && member.down_since.is_none();
-        if common.faults.acts_in_step { 0 } else { self.members.iter().filter(goes_first).count() as u32 }
+    fn sentinels_before(&self, context: &Context) -> u32 {
+        let goes_first = |(id, member): &(&String, &Member)| **id < context.id && member.down_since.is_none();
+        if context.faults.acts_in_step { 0 } else { self.members.iter().filter(goes_first).count() as u32 }
     }
 
     /// Begins a failover in a new epoch. An operator's request needs votes only if it is `COORDINATED`.
-    pub fn begin_failover(&mut self, common: &mut Common, request: Option<Request>, now: Monotonic) {
-        let epoch = common.begin_epoch(self.vote.epoch, now);
-        self.vote = Vote { epoch, leader: Some(common.id.clone()) };
-        let change = common.changed();
+    pub(super) fn begin_failover(&mut self, context: &mut Context, request: Option<Request>, now: Monotonic) {
+        let epoch = context.begin_epoch(self.vote.epoch, now);
+        self.vote = Vote { epoch, leader: Some(context.id.clone()) };
+        let change = context.changed();
         self.voted = change;
         let needs_votes = matches!(request, None | Some(Request::Coordinated));
         let stage = if needs_votes { Stage::Election { is_asked: false } } else { Stage::Selection };
         self.failover = Some(Failover { epoch, change, stage, since: now, request, replaced: None });
-        self.tell_text(common, Level::Warning, "+new-epoch", epoch.to_string());
-        self.tell(common, Level::Warning, "+try-failover", Subject::Primary, "");
+        self.tell_text(context, Level::Warning, "+new-epoch", epoch.to_string());
+        self.tell(context, Level::Warning, "+try-failover", Subject::Primary, "");
         if needs_votes {
-            let vote = format!("{} {epoch}", common.id);
-            self.tell_text(common, Level::Warning, "+vote-for-leader", vote);
+            let vote = format!("{} {epoch}", context.id);
+            self.tell_text(context, Level::Warning, "+vote-for-leader", vote);
         } else {
-            self.tell(common, Level::Warning, "+elected-leader", Subject::Primary, "");
-            self.begin_selection(common, now);
+            self.tell(context, Level::Warning, "+elected-leader", Subject::Primary, "");
+            self.begin_selection(context, now);
         }
     }
 
     /// Continues an election: asks for votes once the epoch is on disk, and counts them.
-    pub fn continue_election(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn continue_election(&mut self, context: &mut Context, now: Monotonic) {
         let Some(Failover { epoch, change, stage: Stage::Election { is_asked }, since, .. }) = self.failover
         else {
             return;
         };
-        if common.saves.has_refused(change) {
-            return self.lose_election(common, now);
+        if context.saves.has_refused(change) {
+            return self.lose_election(context, now);
         }
-        if !common.saves.has(change) {
+        if !context.saves.has(change) {
             return;
         }
         if !is_asked {
             self.members.values_mut().for_each(|member| member.asked_at = None);
             self.set_stage(Stage::Election { is_asked: true }, since);
         }
-        let epoch = if common.faults.takes_later_votes { common.epoch } else { epoch };
-        match self.tally(common, epoch) {
+        let epoch = if context.faults.takes_later_votes { context.epoch } else { epoch };
+        match self.tally(context, epoch) {
             Tally::Won => {
                 self.lost_elections = 0;
-                self.explain_election(common, epoch, true, now);
-                self.tell(common, Level::Warning, "+elected-leader", Subject::Primary, "");
-                common.crash_if_told(Moment::Election);
-                self.begin_selection(common, now);
+                self.explain_election(context, epoch, true, now);
+                self.tell(context, Level::Warning, "+elected-leader", Subject::Primary, "");
+                context.crash_if_told(Moment::Election);
+                self.begin_selection(context, now);
             }
-            Tally::Lost => self.lose_election(common, now),
-            Tally::Open if now - since > common.periods.election.min(self.options.failover_timeout) => {
-                self.lose_election(common, now);
+            Tally::Lost => self.lose_election(context, now),
+            Tally::Open if now - since > context.periods.election.min(self.options.failover_timeout) => {
+                self.lose_election(context, now);
             }
-            Tally::Open => self.ask_sentinels(common, Some(epoch), now),
+            Tally::Open => self.ask_sentinels(context, Some(epoch), now),
         }
     }
 
     /// Counts the votes of this epoch, with this sentinel's own.
-    fn tally(&self, common: &Common, epoch: u64) -> Tally {
+    fn tally(&self, context: &Context, epoch: u64) -> Tally {
         let needed = self.votes_needed();
         let given =
-            |answer: &Answer| answer.vote.epoch == epoch && answer.vote.leader.as_ref() == Some(&common.id);
+            |answer: &Answer| answer.vote.epoch == epoch && answer.vote.leader.as_ref() == Some(&context.id);
         let answers = || self.members.values().filter_map(|member| member.answer.as_ref());
         let won = 1 + answers().filter(|answer| given(answer)).count();
         // The vote of a sentinel that is down will not come in time. One that has just started may have voted in
@@ -146,13 +187,13 @@ impl Group {
         }
     }
 
-    fn lose_election(&mut self, common: &mut Common, now: Monotonic) {
-        self.explain_election(common, self.vote.epoch, false, now);
-        self.tell(common, Level::Warning, "-failover-abort-not-elected", Subject::Primary, "");
+    fn lose_election(&mut self, context: &mut Context, now: Monotonic) {
+        self.explain_election(context, self.vote.epoch, false, now);
+        self.tell(context, Level::Warning, "-failover-abort-not-elected", Subject::Primary, "");
         // Votes were split, because requests took longer than a turn. So turns become longer with each failure.
         let turn = self.retry_pause();
-        self.retry_later(common, now);
-        self.next_attempt = self.next_attempt + turn * self.sentinels_before(common);
+        self.retry_later(context, now);
+        self.next_attempt = self.next_attempt + turn * self.sentinels_before(context);
     }
 
     fn retry_pause(&self) -> Duration {
@@ -160,66 +201,67 @@ impl Group {
     }
 
     /// Ends the failover without success. The next attempt comes after a while that grows with each failure.
-    pub fn retry_later(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn retry_later(&mut self, context: &mut Context, now: Monotonic) {
         let pause = self.retry_pause();
         self.lost_elections += 1;
         // If this sentinel has voted for another one meanwhile, that one still has its time.
-        let spread = if common.faults.acts_in_step { Duration::ZERO } else { common.random_below(pause / 2) };
+        let spread =
+            if context.faults.acts_in_step { Duration::ZERO } else { context.random_below(pause / 2) };
         self.next_attempt = self.next_attempt.max(now + pause + spread);
         self.failover = None;
     }
 
-    /// Another sentinel asks for this sentinel's vote. Returns the last vote, which may only be sent when the
-    /// returned change is on disk.
-    pub fn vote(
+    /// Another sentinel asks for this sentinel's vote.
+    pub(super) fn on_vote_request(
         &mut self,
-        common: &mut Common,
+        context: &mut Context,
         epoch: u64,
         candidate: &str,
         now: Monotonic,
-    ) -> (Vote, Change) {
-        self.listen(common, now);
-        if !common.is_plausible(epoch) {
-            return (self.vote.clone(), self.voted);
+    ) -> Ballot {
+        self.listen(context, now);
+        if !context.is_plausible(epoch) {
+            return Ballot { vote: self.vote.clone(), change: self.voted };
         }
         let may_vote = !self.is_careful;
-        if epoch > common.epoch {
-            common.epoch = epoch;
-            common.changed();
-            self.tell_text(common, Level::Warning, "+new-epoch", epoch.to_string());
+        if epoch > context.epoch {
+            context.epoch = epoch;
+            context.changed();
+            self.tell_text(context, Level::Warning, "+new-epoch", epoch.to_string());
         }
         // Elections of other groups may have raised the current epoch meanwhile, so that does not matter.
         if may_vote && epoch > self.vote.epoch && epoch > self.config_epoch {
-            let pause = self.pause_for(common, candidate, now);
+            let pause = self.pause_for(context, candidate, now);
             self.next_attempt = self.next_attempt.max(now + pause);
             self.vote = Vote { epoch, leader: Some(candidate.to_owned()) };
-            self.voted = common.changed();
-            self.tell_text(common, Level::Warning, "+vote-for-leader", format!("{candidate} {epoch}"));
-            self.explain_vote(common, candidate, epoch, now);
+            self.voted = context.changed();
+            self.tell_text(context, Level::Warning, "+vote-for-leader", format!("{candidate} {epoch}"));
+            self.explain_vote(context, candidate, epoch, now);
         }
-        (self.vote.clone(), if common.faults.votes_before_save { 0 } else { self.voted })
+        let change = if context.faults.votes_before_save { NO_CHANGE } else { self.voted };
+        Ballot { vote: self.vote.clone(), change }
     }
 
     /// How long a candidate that gets this sentinel's vote has time for its failover. If it has failed before, it
     /// gets less: Redis's sentinels may try forever, since they find no good replica after a long TILT.
-    fn pause_for(&self, common: &mut Common, candidate: &str, now: Monotonic) -> Duration {
+    fn pause_for(&self, context: &mut Context, candidate: &str, now: Monotonic) -> Duration {
         let is_same = self.vote.leader.as_deref() == Some(candidate);
         if is_same && self.vote.epoch > self.config_epoch && now < self.next_attempt {
             return SECOND_TRY;
         }
-        common.periods.election + common.random_below(RETRY)
+        context.periods.election + context.random_below(RETRY)
     }
 
     /// After a start, this sentinel may have an old file. So it listens before it votes, and counts every epoch that
     /// it hears of meanwhile as one in which it has voted.
-    pub fn listen(&mut self, common: &Common, now: Monotonic) {
+    pub(super) fn listen(&mut self, context: &Context, now: Monotonic) {
         if !self.is_careful {
             return;
         }
-        let heard = self.members.values().filter(|member| member.heard_at > common.started).count();
-        self.is_careful = now - common.started < CAREFUL && 2 * (heard + 1) <= self.members.len() + 1;
-        if common.epoch > self.vote.epoch {
-            self.vote = Vote { epoch: common.epoch, leader: None };
+        let heard = self.members.values().filter(|member| member.heard_at > context.started).count();
+        self.is_careful = now - context.started < CAREFUL && 2 * (heard + 1) <= self.members.len() + 1;
+        if context.epoch > self.vote.epoch {
+            self.vote = Vote { epoch: context.epoch, leader: None };
         }
     }
 }
@@ -227,7 +269,6 @@ impl Group {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sentinel::address::Address;
     use crate::sentinel::group::Options;
     use crate::sentinel::settings::Settings;
 
@@ -237,19 +278,19 @@ mod tests {
     }
 
     /// The sentinel with this id, which monitors a group together with the others of `a` to `e`.
-    fn sentinel(id: &str) -> (Common, Group) {
-        let mut common = Common::new(id.to_owned(), Settings::default(), 1, at(0));
-        let options = Options::new(&common.periods, 3);
-        let mut group = Group::new(&mut common, "main", Address::new("127.0.0.1", 1), options, at(0));
+    fn sentinel(id: &str) -> (Context, Group) {
+        let mut context = Context::new(id.to_owned(), Settings::default(), 1, at(0));
+        let options = Options::new(&context.periods, 3);
+        let mut group = Group::new(&mut context, "main", Address::new("127.0.0.1", 1), options, at(0));
         for other in ["a", "b", "c", "d", "e"].into_iter().filter(|other| *other != id) {
             group.members.insert(other.into(), Member::new(at(0)));
         }
-        (common, group)
+        (context, group)
     }
 
     #[test]
     fn an_election_is_lost_as_soon_as_only_sentinels_that_are_down_could_still_vote() {
-        let (common, mut group) = sentinel("a");
+        let (context, mut group) = sentinel("a");
         for id in ["d", "e"] {
             group.members.get_mut(id).unwrap().down_since = Some(at(0));
         }
@@ -257,7 +298,7 @@ mod tests {
             let vote = Vote { epoch: 1, leader: leader.map(str::to_owned) };
             group.members.get_mut(id).unwrap().answer =
                 Some(Answer { at: at(0), down_since: Some(at(0)), vote });
-            group.tally(&common, 1)
+            group.tally(&context, 1)
         };
         assert_eq!(tally_with("b", Some("a")), Tally::Open);
         assert_eq!(tally_with("c", Some("a")), Tally::Won);
@@ -269,10 +310,10 @@ mod tests {
     fn after_split_votes_sentinels_begin_further_apart_each_time() {
         for lost in 0..4 {
             let next = |id: &str| {
-                let (mut common, mut group) = sentinel(id);
+                let (mut context, mut group) = sentinel(id);
                 group.lost_elections = lost;
-                group.begin_failover(&mut common, None, at(0));
-                group.lose_election(&mut common, at(0));
+                group.begin_failover(&mut context, None, at(0));
+                group.lose_election(&mut context, at(0));
                 group.next_attempt
             };
             let apart = Duration::from_millis(500 << lost);
@@ -282,11 +323,11 @@ mod tests {
 
     #[test]
     fn a_candidate_that_loses_leaves_time_to_the_one_that_it_has_voted_for() {
-        let (mut common, mut group) = sentinel("a");
+        let (mut context, mut group) = sentinel("a");
         group.is_careful = false;
-        group.begin_failover(&mut common, None, at(0));
-        group.vote(&mut common, 2, "b", at(0));
-        group.lose_election(&mut common, at(100));
+        group.begin_failover(&mut context, None, at(0));
+        group.on_vote_request(&mut context, 2, "b", at(0));
+        group.lose_election(&mut context, at(100));
         assert!(group.next_attempt >= at(10_000));
     }
 }

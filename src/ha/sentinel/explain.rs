@@ -5,19 +5,20 @@ use std::time::Duration;
 use seawall_base::time::{Monotonic, UnixTime};
 
 use super::choice::{Candidate, Standing};
-use super::common::Common;
+use super::context::Context;
 use super::effects::Effect;
 use super::events::Level;
-use super::group::{Answer, Group, Stage};
+use super::group::{Answer, Group};
 use super::info::{Info, Role};
 use super::link::ServerId;
 use super::report::{Decision, Detail, Details, json, shown};
 use super::server::Server;
+use super::stage::Stage;
 
 /// Sentinels may notice a failure this long after one another. Until then nothing is missing.
 const NOTICED_WITHIN: Duration = Duration::from_secs(5);
 
-impl Common {
+impl Context {
     /// The wall clock at an earlier time.
     fn wall_at(&self, at: Monotonic, now: Monotonic) -> UnixTime {
         UnixTime(self.wall.0 - (now - at).as_micros() as i64)
@@ -26,46 +27,46 @@ impl Common {
 
 impl Group {
     /// Reports a decision, logs it and publishes it. One that is already in the present report is only counted.
-    pub fn explain(
+    pub(super) fn explain(
         &mut self,
-        common: &mut Common,
+        context: &mut Context,
         (level, kind): (Level, &'static str),
         text: String,
         details: Details,
         now: Monotonic,
     ) {
         let primary = self.primary().address.clone();
-        self.reports.open(&primary, primary.with_port(common.settings.announce_hostnames));
-        self.explain_more(common, (level, kind), text, details, now);
+        self.reports.open(&primary, primary.with_port(context.settings.announce_hostnames));
+        self.explain_more(context, (level, kind), text, details, now);
     }
 
     /// Like [`Group::explain`], but about the latest report, even if the group has a new primary since.
     fn explain_more(
         &mut self,
-        common: &mut Common,
+        context: &mut Context,
         (level, kind): (Level, &'static str),
         text: String,
         details: Details,
         now: Monotonic,
     ) {
-        let decision = Decision { at: common.wall, kind, text, details, repeated: None };
+        let decision = Decision { at: context.wall, kind, text, details, repeated: None };
         let mut fields = vec![("group", Detail::from(&*self.name))];
         fields.extend(decision.fields());
         let text = format!("{}: {}", self.name, decision.text);
         if self.reports.add(decision, now) {
-            common.out.effects.push(Effect::Report { level, text, message: json(&fields) });
+            context.out.effects.push(Effect::Report { level, text, message: json(&fields) });
         }
     }
 
-    fn place_of(&self, common: &Common, id: ServerId) -> String {
-        let by_name = common.settings.announce_hostnames;
+    fn place_of(&self, context: &Context, id: ServerId) -> String {
+        let by_name = context.settings.announce_hostnames;
         self.servers.get(&id).map(|server| server.address.with_port(by_name)).unwrap_or_default()
     }
 
     /// Enough sentinels consider the primary down.
-    pub fn explain_down(&mut self, common: &mut Common, agreeing: usize, now: Monotonic) {
+    pub(super) fn explain_down(&mut self, context: &mut Context, agreeing: usize, now: Monotonic) {
         let primary = self.primary();
-        let heard_at = common.wall_at(primary.contact.pulse.valid_at, now);
+        let heard_at = context.wall_at(primary.contact.pulse.valid_at, now);
         let reason = if primary.contact.pulse.silent_since().is_some() {
             match primary.contact.link.trouble.trim_end_matches('.') {
                 "" => format!("has not answered since {}", shown(heard_at)),
@@ -76,58 +77,70 @@ impl Group {
         } else {
             "has restarted and does not answer yet".to_owned()
         };
-        let (place, quorum) = (self.place_of(common, self.primary), self.options.quorum);
+        let (place, quorum) = (self.place_of(context, self.primary), self.options.quorum);
         let sentinels = self.members.len() + 1;
         let text = format!(
             "the primary {place} {reason}. {agreeing} of {sentinels} sentinels consider it down (quorum {quorum})"
         );
         let details =
-            vec![("last-reply", shown(heard_at).into()), ("sentinels", self.opinions(common, None, now))];
-        self.explain(common, (Level::Warning, "down"), text, details, now);
+            vec![("last-reply", shown(heard_at).into()), ("sentinels", self.opinions(context, None, now))];
+        self.explain(context, (Level::Warning, "down"), text, details, now);
     }
 
     /// The fence has begun or ended.
-    pub fn explain_fence(&mut self, common: &mut Common, is_begun: bool, now: Monotonic) {
+    pub(super) fn explain_fence(&mut self, context: &mut Context, is_begun: bool, now: Monotonic) {
         if is_begun {
             let text = "writes wait at the primary, which is cut off from most sentinels and replicas";
-            let details = vec![("sentinels", self.opinions(common, None, now))];
-            return self.explain(common, (Level::Warning, "fenced"), text.to_owned(), details, now);
+            let details = vec![("sentinels", self.opinions(context, None, now))];
+            return self.explain(context, (Level::Warning, "fenced"), text.to_owned(), details, now);
         }
         let text = "writes no longer wait because of the fence".to_owned();
-        self.explain_more(common, (Level::Warning, "unfenced"), text, Vec::new(), now);
+        self.explain_more(context, (Level::Warning, "unfenced"), text, Vec::new(), now);
     }
 
     /// This sentinel has voted for another one.
-    pub fn explain_vote(&mut self, common: &mut Common, candidate: &str, epoch: u64, now: Monotonic) {
-        let text = format!("voted for sentinel {} in epoch {epoch}", self.sentinel(common, candidate));
-        self.explain(common, (Level::Notice, "voted"), text, vec![("epoch", Detail::Number(epoch))], now);
+    pub(super) fn explain_vote(
+        &mut self,
+        context: &mut Context,
+        candidate: &str,
+        epoch: u64,
+        now: Monotonic,
+    ) {
+        let text = format!("voted for sentinel {} in epoch {epoch}", self.sentinel(context, candidate));
+        self.explain(context, (Level::Notice, "voted"), text, vec![("epoch", Detail::Number(epoch))], now);
     }
 
     /// An election of this sentinel has ended.
-    pub fn explain_election(&mut self, common: &mut Common, epoch: u64, is_won: bool, now: Monotonic) {
+    pub(super) fn explain_election(
+        &mut self,
+        context: &mut Context,
+        epoch: u64,
+        is_won: bool,
+        now: Monotonic,
+    ) {
         let (kind, level) = if is_won { ("elected", Level::Notice) } else { ("not-elected", Level::Warning) };
         let result = if is_won { "was elected to do the failover" } else { "was not elected" };
         let (needed, sentinels) = (self.votes_needed(), self.members.len() + 1);
         let given = self.members.values().filter_map(|member| member.answer.as_ref());
         let won = 1 + given.filter(|answer| answer.vote == self.vote).count();
         let text = format!("this sentinel {result}: {won} of {sentinels} votes so far, {needed} needed");
-        let votes = self.opinions(common, Some(epoch), now);
+        let votes = self.opinions(context, Some(epoch), now);
         let details = vec![("epoch", Detail::Number(epoch)), ("sentinels", votes)];
-        self.explain(common, (level, kind), text, details, now);
+        self.explain(context, (level, kind), text, details, now);
     }
 
     /// Notes votes that have arrived after the election was won.
-    pub fn explain_late_votes(&mut self, common: &Common, now: Monotonic) {
+    pub(super) fn explain_late_votes(&mut self, context: &Context, now: Monotonic) {
         let Some(failover) = &self.failover else { return };
         let epoch = failover.epoch;
         if matches!(failover.stage, Stage::Selection | Stage::Promotion { .. }) {
-            let votes = self.opinions(common, Some(epoch), now);
+            let votes = self.opinions(context, Some(epoch), now);
             self.reports.amend("elected", ("sentinels", votes));
         }
     }
 
     /// This replica is about to be promoted.
-    pub fn explain_choice(&mut self, common: &mut Common, chosen: ServerId, now: Monotonic) {
+    pub(super) fn explain_choice(&mut self, context: &mut Context, chosen: ServerId, now: Monotonic) {
         let candidates = self.candidates(now);
         let Some(best) = candidates.iter().find(|candidate| candidate.id == chosen) else { return };
         let doubt = match best.standing {
@@ -138,21 +151,21 @@ impl Group {
             .known_loss(best)
             .map(|bytes| format!(". It lacks at least {bytes} bytes that the primary had"));
         let text =
-            format!("chose replica {}{doubt}{}", self.place_of(common, chosen), lacks.unwrap_or_default());
-        let details = vec![("candidates", self.verdicts(common, &candidates, Some(best)))];
-        self.explain(common, (Level::Notice, "chosen"), text, details, now);
+            format!("chose replica {}{doubt}{}", self.place_of(context, chosen), lacks.unwrap_or_default());
+        let details = vec![("candidates", self.verdicts(context, &candidates, Some(best)))];
+        self.explain(context, (Level::Notice, "chosen"), text, details, now);
     }
 
     /// No replica can be promoted, or none yet.
-    pub fn explain_no_choice(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn explain_no_choice(&mut self, context: &mut Context, now: Monotonic) {
         let candidates = self.candidates(now);
         let reasons = candidates.iter().map(|candidate| {
-            format!("{}: {}", self.place_of(common, candidate.id), verdict(candidate, None))
+            format!("{}: {}", self.place_of(context, candidate.id), verdict(candidate, None))
         });
         let text = format!("there is no good replica ({})", reasons.collect::<Vec<_>>().join("; "));
         if !self.reports.contains(&text) {
-            let details = vec![("candidates", self.verdicts(common, &candidates, None))];
-            self.explain(common, (Level::Warning, "no-good-replica"), text, details, now);
+            let details = vec![("candidates", self.verdicts(context, &candidates, None))];
+            self.explain(context, (Level::Warning, "no-good-replica"), text, details, now);
         }
     }
 
@@ -163,10 +176,10 @@ impl Group {
         primary.offset.checked_sub(best.offset).filter(|bytes| is_comparable && *bytes > 0)
     }
 
-    fn verdicts(&self, common: &Common, candidates: &[Candidate], best: Option<&Candidate>) -> Detail {
+    fn verdicts(&self, context: &Context, candidates: &[Candidate], best: Option<&Candidate>) -> Detail {
         let row = |candidate: &Candidate| {
             vec![
-                ("replica", self.place_of(common, candidate.id).into()),
+                ("replica", self.place_of(context, candidate.id).into()),
                 ("offset", Detail::Number(candidate.offset)),
                 ("priority", Detail::Number(candidate.priority.into())),
                 ("verdict", verdict(candidate, best).into()),
@@ -176,42 +189,42 @@ impl Group {
     }
 
     /// The primary is about to be told to hand its role over to a replica.
-    pub fn explain_handover(&mut self, common: &mut Common, to: ServerId, now: Monotonic) {
-        let (old, new) = (self.place_of(common, self.primary), self.place_of(common, to));
+    pub(super) fn explain_handover(&mut self, context: &mut Context, to: ServerId, now: Monotonic) {
+        let (old, new) = (self.place_of(context, self.primary), self.place_of(context, to));
         let text = format!("an operator has requested a failover: {old} is to hand its role over to {new}");
-        self.explain(common, (Level::Notice, "sent"), text, Vec::new(), now);
+        self.explain(context, (Level::Notice, "sent"), text, Vec::new(), now);
     }
 
     /// The primary does not hand its role over.
-    pub fn explain_refusal(&mut self, common: &mut Common, reason: &str, now: Monotonic) {
-        let old = self.place_of(common, self.primary);
+    pub(super) fn explain_refusal(&mut self, context: &mut Context, reason: &str, now: Monotonic) {
+        let old = self.place_of(context, self.primary);
         let text = format!("{old} did not hand its role over: {reason}");
-        self.explain(common, (Level::Warning, "not-handed-over"), text, Vec::new(), now);
+        self.explain(context, (Level::Warning, "not-handed-over"), text, Vec::new(), now);
     }
 
     /// A replica was told to become the primary.
-    pub fn explain_promotion(&mut self, common: &mut Common, id: ServerId, now: Monotonic) {
-        let text = format!("told {} to become the primary", self.place_of(common, id));
-        self.explain(common, (Level::Notice, "sent"), text, Vec::new(), now);
+    pub(super) fn explain_promotion(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
+        let text = format!("told {} to become the primary", self.place_of(context, id));
+        self.explain(context, (Level::Notice, "sent"), text, Vec::new(), now);
     }
 
     /// A server has answered when it was told which primary to follow.
-    pub fn explain_answer(
+    pub(super) fn explain_answer(
         &mut self,
-        common: &mut Common,
+        context: &mut Context,
         id: ServerId,
         refusal: Option<&str>,
         now: Monotonic,
     ) {
-        let (place, level) = (self.place_of(common, id), refusal.map_or(Level::Notice, |_| Level::Warning));
+        let (place, level) = (self.place_of(context, id), refusal.map_or(Level::Notice, |_| Level::Warning));
         let text = format!("{place} answered: {}", refusal.unwrap_or("OK"));
-        self.explain_more(common, (level, "answered"), text, Vec::new(), now);
+        self.explain_more(context, (level, "answered"), text, Vec::new(), now);
     }
 
     /// A failover has ended without a new primary. `event` is Redis's name for the reason.
-    pub fn explain_abort(&mut self, common: &mut Common, event: &str, now: Monotonic) {
+    pub(super) fn explain_abort(&mut self, context: &mut Context, event: &str, now: Monotonic) {
         if event == "-failover-abort-no-good-slave" {
-            self.explain_no_choice(common, now);
+            self.explain_no_choice(context, now);
         }
         let reason = match event {
             "-failover-abort-no-good-slave" => "no replica can be promoted",
@@ -222,12 +235,12 @@ impl Group {
             other => other,
         };
         let text = format!("the failover was aborted: {reason}");
-        self.explain(common, (Level::Warning, "aborted"), text, Vec::new(), now);
+        self.explain(context, (Level::Warning, "aborted"), text, Vec::new(), now);
     }
 
     /// The group is about to get a new primary.
-    pub fn explain_switch(&mut self, common: &mut Common, to: ServerId, epoch: u64, now: Monotonic) {
-        let (new, old) = (self.place_of(common, to), self.place_of(common, self.primary));
+    pub(super) fn explain_switch(&mut self, context: &mut Context, to: ServerId, epoch: u64, now: Monotonic) {
+        let (new, old) = (self.place_of(context, to), self.place_of(context, self.primary));
         let is_ours = self.failover.is_some();
         let primary = self.primary();
         let silence = now - primary.contact.pulse.valid_at;
@@ -236,26 +249,26 @@ impl Group {
         let by = if is_ours { "" } else { " (another sentinel has led the failover)" };
         let text = format!("{new} is the primary instead of {old}{}{by}", after.unwrap_or_default());
         let details = vec![("epoch", Detail::Number(epoch))];
-        self.explain(common, (Level::Warning, "new-primary"), text, details, now);
-        self.reports.switched(new, epoch, common.wall);
+        self.explain(context, (Level::Warning, "new-primary"), text, details, now);
+        self.reports.switched(new, epoch, context.wall);
     }
 
     /// All replicas that can be reached follow the new primary, or the time for that is over.
-    pub fn explain_end(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn explain_end(&mut self, context: &mut Context, now: Monotonic) {
         let primary = &self.primary().address;
         let follows =
             |server: &Server| server.is_reachable() && server.follows(primary) && server.is_linked();
         let missing = self.replicas().filter(|(_, server)| !follows(server));
-        let missing: Vec<String> = missing.map(|(id, _)| self.place_of(common, id)).collect();
+        let missing: Vec<String> = missing.map(|(id, _)| self.place_of(context, id)).collect();
         let (text, level) = match missing.as_slice() {
             [] => ("all replicas follow the new primary".to_owned(), Level::Notice),
             missing => (format!("not following the new primary yet: {}", missing.join(", ")), Level::Warning),
         };
-        self.explain_more(common, (level, "finished"), text, Vec::new(), now);
+        self.explain_more(context, (level, "finished"), text, Vec::new(), now);
     }
 
     /// Reports once why nothing is done although the primary seems to be down.
-    pub fn explain_inaction(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn explain_inaction(&mut self, context: &mut Context, now: Monotonic) {
         if self.failover.is_some() {
             return;
         }
@@ -263,19 +276,19 @@ impl Group {
         if now - since < NOTICED_WITHIN {
             return;
         }
-        let Some(reason) = self.hindrance(common) else { return };
+        let Some(reason) = self.hindrance(context) else { return };
         let text = format!("the primary seems to be down, but there is no failover: {reason}");
         if !self.reports.contains(&text) {
-            let details = vec![("sentinels", self.opinions(common, None, now))];
-            self.explain(common, (Level::Warning, "not-started"), text, details, now);
+            let details = vec![("sentinels", self.opinions(context, None, now))];
+            self.explain(context, (Level::Warning, "not-started"), text, details, now);
         }
     }
 
-    fn hindrance(&self, common: &Common) -> Option<String> {
+    fn hindrance(&self, context: &Context) -> Option<String> {
         let (reachable, needed) = (self.reachable_sentinels(), self.votes_needed());
         if !self.has_replica_to_promote() {
             Some("there is no replica that can be promoted".to_owned())
-        } else if common.tilt.is_on() {
+        } else if context.tilt.is_on() {
             Some("this sentinel was stopped for a while, and only watches (TILT mode)".to_owned())
         } else if reachable < needed {
             let sentinels = self.members.len() + 1;
@@ -283,7 +296,7 @@ impl Group {
         } else if self.down_since.is_none() {
             Some("too few other sentinels consider it down".to_owned())
         } else {
-            common
+            context
                 .saves
                 .failure
                 .as_ref()
@@ -292,7 +305,7 @@ impl Group {
     }
 
     /// A server has answered INFO. If it is the old primary, reports what it had that the new one never got.
-    pub fn explain_return(&mut self, common: &mut Common, id: ServerId, now: Monotonic) {
+    pub(super) fn explain_return(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
         let (old, new) = (&self.servers[&id], &self.servers[&self.primary]);
         let Some(report) = self.reports.last().filter(|report| {
             let is_waiting = report.new.is_some() && !report.has_returned;
@@ -320,22 +333,22 @@ impl Group {
         };
         let details = report.lost.map(|bytes| ("lost-bytes-max", Detail::Number(bytes)));
         let text = format!("the old primary {} is back as a replica. {what}", report.old_shown);
-        self.explain_more(common, (level, "returned"), text, details.into_iter().collect(), now);
+        self.explain_more(context, (level, "returned"), text, details.into_iter().collect(), now);
     }
 
     /// The primary answers again.
-    pub fn explain_recovery(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn explain_recovery(&mut self, context: &mut Context, now: Monotonic) {
         if self.reports.is_open() {
-            let text = format!("the primary {} answers again", self.place_of(common, self.primary));
-            self.explain(common, (Level::Notice, "up"), text, Vec::new(), now);
+            let text = format!("the primary {} answers again", self.place_of(context, self.primary));
+            self.explain(context, (Level::Notice, "up"), text, Vec::new(), now);
         }
     }
 
     /// What each sentinel thinks of the primary, and how it voted in this epoch.
-    fn opinions(&self, common: &Common, epoch: Option<u64>, now: Monotonic) -> Detail {
+    fn opinions(&self, context: &Context, epoch: Option<u64>, now: Monotonic) -> Detail {
         let own = Answer { at: now, down_since: self.primary().down_since, vote: self.vote.clone() };
         let others = self.members.iter().map(|(id, member)| (id, member.answer.as_ref()));
-        let all = std::iter::once((&common.id, Some(&own))).chain(others);
+        let all = std::iter::once((&context.id, Some(&own))).chain(others);
         let rows = all.map(|(id, answer)| {
             let since = answer.and_then(|answer| answer.down_since);
             let opinion = match (answer, since) {
@@ -343,12 +356,12 @@ impl Group {
                 (_, None) => "up",
                 (_, Some(_)) => "down",
             };
-            let mut row = vec![("sentinel", self.sentinel(common, id).into()), ("primary", opinion.into())];
-            row.extend(since.map(|since| ("since", shown(common.wall_at(since, now)).into())));
+            let mut row = vec![("sentinel", self.sentinel(context, id).into()), ("primary", opinion.into())];
+            row.extend(since.map(|since| ("since", shown(context.wall_at(since, now)).into())));
             if let Some(epoch) = epoch {
                 let vote = answer.filter(|answer| answer.vote.epoch == epoch);
                 let leader = vote.and_then(|answer| answer.vote.leader.as_ref());
-                let leader = leader.map_or("none".to_owned(), |id| self.sentinel(common, id));
+                let leader = leader.map_or("none".to_owned(), |id| self.sentinel(context, id));
                 row.push(("voted-for", leader.into()));
             }
             row
@@ -357,15 +370,15 @@ impl Group {
     }
 
     /// The address of a sentinel, or its id if the address is not known.
-    fn sentinel(&self, common: &Common, id: &str) -> String {
-        if id == common.id {
+    fn sentinel(&self, context: &Context, id: &str) -> String {
+        if id == context.id {
             let mut links = self.servers.values().map(|server| &server.contact.link);
             let ip = links.find_map(|link| link.local_ip);
             let ip = ip.map(|ip| ip.to_string()).unwrap_or_default();
-            return common.own_address(&ip).with_port(false);
+            return context.own_address(&ip).with_port(false);
         }
-        let by_name = common.settings.announce_hostnames;
-        common.peers.get(id).map_or(id.to_owned(), |peer| peer.address.with_port(by_name))
+        let by_name = context.settings.announce_hostnames;
+        context.peers.get(id).map_or(id.to_owned(), |peer| peer.address.with_port(by_name))
     }
 }
 

@@ -1,7 +1,7 @@
 //! A failover, after the election: a replica is chosen and promoted, and the others follow it.
 //!
 //! ```text
-//! Election ──► Selection ──► Promotion ──► Turning ──► done
+//! Election ──► Selection ──► Promotion ──► Reconfiguring ──► done
 //!     └────────────┴─────────────┴─ aborted, and tried again later
 //! ```
 //!
@@ -15,12 +15,13 @@ use std::time::Duration;
 use seawall_base::time::Monotonic;
 
 use super::choice::Standing;
-use super::common::Common;
+use super::context::Context;
 use super::crash::Moment;
 use super::events::Level;
-use super::group::{Failover, Group, Stage, Subject};
+use super::group::{Group, Subject};
 use super::info::Role;
 use super::link::ServerId;
+use super::stage::{Failover, Stage};
 
 /// How long the selection waits for replies to INFO.
 pub const INFO_WAIT: Duration = Duration::from_millis(500);
@@ -33,74 +34,74 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 impl Group {
     /// Continues the failover in progress, if there is one.
-    pub fn continue_failover(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn continue_failover(&mut self, context: &mut Context, now: Monotonic) {
         match self.failover.as_ref().map(|failover| failover.stage) {
             None => {}
-            Some(Stage::Election { .. }) => self.continue_election(common, now),
-            Some(Stage::Selection) => self.select(common, now),
-            Some(Stage::Handover { to }) => self.continue_handover(common, to, now),
-            Some(Stage::CatchingUp { to }) => self.continue_catching_up(common, to, now),
-            Some(Stage::Promotion { to, is_told }) => self.promote(common, to, is_told, now),
-            Some(Stage::Turning) => self.turn_replicas(common, now),
+            Some(Stage::Election { .. }) => self.continue_election(context, now),
+            Some(Stage::Selection) => self.select(context, now),
+            Some(Stage::Handover { to }) => self.continue_handover(context, to, now),
+            Some(Stage::CatchingUp { to }) => self.continue_catching_up(context, to, now),
+            Some(Stage::Promotion { to, is_told }) => self.promote(context, to, is_told, now),
+            Some(Stage::Reconfiguring) => self.turn_replicas(context, now),
         }
     }
 
     /// Whether votes are being collected.
-    pub fn is_electing(&self) -> bool {
+    pub(super) fn is_electing(&self) -> bool {
         matches!(self.failover, Some(Failover { stage: Stage::Election { .. }, .. }))
     }
 
     /// Changes the stage of the failover, which has begun at `since`.
-    pub fn set_stage(&mut self, stage: Stage, since: Monotonic) {
+    pub(super) fn set_stage(&mut self, stage: Stage, since: Monotonic) {
         if let Some(failover) = &mut self.failover {
             (failover.stage, failover.since) = (stage, since);
         }
     }
 
     /// Asks all servers for their offsets and links.
-    pub fn begin_selection(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn begin_selection(&mut self, context: &mut Context, now: Monotonic) {
         self.set_stage(Stage::Selection, now);
-        self.tell(common, Level::Warning, "+failover-state-select-slave", Subject::Primary, "");
+        self.tell(context, Level::Warning, "+failover-state-select-slave", Subject::Primary, "");
         let ids: Vec<ServerId> = self.servers.keys().copied().collect();
         for id in ids {
-            self.ask_info(common, id, Duration::ZERO, now);
+            self.ask_info(context, id, Duration::ZERO, now);
         }
-        common.wake(now + INFO_WAIT);
+        context.wake(now + INFO_WAIT);
     }
 
-    fn select(&mut self, common: &mut Common, now: Monotonic) {
+    fn select(&mut self, context: &mut Context, now: Monotonic) {
         let Some(Failover { change, since, request, .. }) = self.failover else { return };
         if request.is_none() && self.primary().down_since.is_none() {
-            return self.abort(common, "-failover-abort-master-is-back", now);
+            return self.abort(context, "-failover-abort-master-is-back", now);
         }
-        if common.saves.has_refused(change) {
-            return self.abort(common, "-failover-abort-not-saved", now);
+        if context.saves.has_refused(change) {
+            return self.abort(context, "-failover-abort-not-saved", now);
         }
         // A primary that can be reached again gets the time to answer.
         let age = self.primary().contact.link.age(now);
         if request.is_none() && age.is_some_and(|age| age < ANSWER_WAIT) {
             return;
         }
-        if request.is_some() && self.waits_for_primary(common, since, now) {
+        if request.is_some() && self.waits_for_primary(context, since, now) {
             return;
         }
         let is_late = |said: Option<Monotonic>| said.is_none_or(|said| said < since);
         let is_missing = self.servers.values().any(|server| server.is_reachable() && is_late(server.said_at));
-        if !common.saves.has(change) || is_missing && now - since < INFO_WAIT {
+        if !context.saves.has(change) || is_missing && now - since < INFO_WAIT {
             return;
         }
         if let Some(request) = request {
             return match self.choose(request, now) {
-                Some(id) if self.is_being_turned(id, now) => self.ask_info(common, id, ANSWER_WAIT, now),
-                Some(id) => self.select_for_operator(common, id, now),
-                None => self.abort(common, "-failover-abort-no-good-slave", now),
+                Some(id) if self.is_being_turned(id, now) => self.ask_info(context, id, ANSWER_WAIT, now),
+                Some(id) => self.select_for_operator(context, id, now),
+                None => self.abort(context, "-failover-abort-no-good-slave", now),
             };
         }
         if let Some(id) = self.successor().or_else(|| self.already_promoted(now)) {
-            return self.select_replica(common, id, now);
+            return self.select_replica(context, id, now);
         }
         if self.is_standby() {
-            return self.abort(common, "-failover-abort-no-good-slave", now);
+            return self.abort(context, "-failover-abort-no-good-slave", now);
         }
         let best = self.candidates(now).into_iter().next();
         // Another one may come back only if there is one that is not here.
@@ -108,10 +109,10 @@ impl Group {
         let is_patient = now - since < PATIENCE && !is_complete;
         match best.map(|best| (best.id, best.standing)) {
             _ if now - since < PATIENCE && (is_missing || !is_complete) && self.is_healing(now) => {}
-            Some((id, Standing::Good)) => self.select_replica(common, id, now),
-            Some((id, Standing::Doubtful(_))) if !is_patient => self.select_replica(common, id, now),
-            _ if is_patient => self.explain_no_choice(common, now),
-            _ => self.abort(common, "-failover-abort-no-good-slave", now),
+            Some((id, Standing::Good)) => self.select_replica(context, id, now),
+            Some((id, Standing::Doubtful(_))) if !is_patient => self.select_replica(context, id, now),
+            _ if is_patient => self.explain_no_choice(context, now),
+            _ => self.abort(context, "-failover-abort-no-good-slave", now),
         }
     }
 
@@ -129,41 +130,41 @@ impl Group {
         self.replicas().any(|(_, server)| server.back_at.is_some_and(|at| now - at < HEALING))
     }
 
-    fn select_replica(&mut self, common: &mut Common, id: ServerId, now: Monotonic) {
-        self.tell(common, Level::Warning, "+selected-slave", Subject::Server(id), "");
-        self.explain_choice(common, id, now);
-        self.begin_promotion(common, id, now);
+    fn select_replica(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
+        self.tell(context, Level::Warning, "+selected-slave", Subject::Server(id), "");
+        self.explain_choice(context, id, now);
+        self.begin_promotion(context, id, now);
     }
 
     /// Promotes a replica without the primary's help.
-    pub fn begin_promotion(&mut self, common: &mut Common, id: ServerId, now: Monotonic) {
-        self.tell(common, Level::Notice, "+failover-state-send-slaveof-noone", Subject::Server(id), "");
+    pub(super) fn begin_promotion(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
+        self.tell(context, Level::Notice, "+failover-state-send-slaveof-noone", Subject::Server(id), "");
         self.set_stage(Stage::Promotion { to: id, is_told: false }, now);
-        self.promote(common, id, false, now);
+        self.promote(context, id, false, now);
     }
 
-    fn promote(&mut self, common: &mut Common, to: ServerId, is_told: bool, now: Monotonic) {
+    fn promote(&mut self, context: &mut Context, to: ServerId, is_told: bool, now: Monotonic) {
         let Some(since) = self.failover.as_ref().map(|failover| failover.since) else { return };
         let is_lost = self.servers.get(&to).is_none_or(|server| server.down_since.is_some());
         if is_lost || now - since > self.options.failover_timeout {
-            return self.abort(common, "-failover-abort-slave-timeout", now);
+            return self.abort(context, "-failover-abort-slave-timeout", now);
         }
-        if !is_told && self.tell_to_follow(common, to, None, now) {
-            self.tell(common, Level::Notice, "+failover-state-wait-promotion", Subject::Server(to), "");
-            self.explain_promotion(common, to, now);
+        if !is_told && self.tell_to_follow(context, to, None, now) {
+            self.tell(context, Level::Notice, "+failover-state-wait-promotion", Subject::Server(to), "");
+            self.explain_promotion(context, to, now);
             self.set_stage(Stage::Promotion { to, is_told: true }, since);
         }
     }
 
     /// Ends the failover without success.
-    pub fn abort(&mut self, common: &mut Common, event: &'static str, now: Monotonic) {
-        self.tell(common, Level::Warning, event, Subject::Primary, "");
-        self.explain_abort(common, event, now);
-        self.retry_later(common, now);
+    pub(super) fn abort(&mut self, context: &mut Context, event: &'static str, now: Monotonic) {
+        self.tell(context, Level::Warning, event, Subject::Primary, "");
+        self.explain_abort(context, event, now);
+        self.retry_later(context, now);
     }
 
     /// A server has reported that it is a primary. If it was being promoted, the group has a new primary.
-    pub fn note_promotion(&mut self, common: &mut Common, id: ServerId, now: Monotonic) {
+    pub(super) fn note_promotion(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
         let Some(Failover { epoch, stage, request, .. }) = self.failover else { return };
         let is_handover = stage == Stage::Handover { to: id };
         if !is_handover && stage != (Stage::Promotion { to: id, is_told: true }) {
@@ -171,23 +172,30 @@ impl Group {
         }
         if is_handover {
             // It has the role already. This saves it, and closes clients that expect a replica.
-            self.tell_to_follow(common, id, None, now);
+            self.tell_to_follow(context, id, None, now);
         }
         let old = self.primary;
-        self.tell(common, Level::Warning, "+promoted-slave", Subject::Server(id), "");
-        common.crash_if_told(Moment::Promotion);
-        self.tell(common, Level::Warning, "+failover-state-reconf-slaves", Subject::Primary, "");
-        self.switch(common, id, epoch, "leader", now);
-        self.set_stage(Stage::Turning, now);
+        self.tell(context, Level::Warning, "+promoted-slave", Subject::Server(id), "");
+        context.crash_if_told(Moment::Promotion);
+        self.tell(context, Level::Warning, "+failover-state-reconf-slaves", Subject::Primary, "");
+        self.switch(context, id, epoch, "leader", now);
+        self.set_stage(Stage::Reconfiguring, now);
         if let Some(failover) = &mut self.failover {
             failover.replaced = request.map(|_| old);
         }
     }
 
     /// From now on this server is the group's primary, by a configuration of this epoch. All sentinels are told.
-    pub fn switch(&mut self, common: &mut Common, to: ServerId, epoch: u64, role: &str, now: Monotonic) {
-        self.explain_switch(common, to, epoch, now);
-        let by_name = common.settings.announce_hostnames;
+    pub(super) fn switch(
+        &mut self,
+        context: &mut Context,
+        to: ServerId,
+        epoch: u64,
+        role: &str,
+        now: Monotonic,
+    ) {
+        self.explain_switch(context, to, epoch, now);
+        let by_name = context.settings.announce_hostnames;
         let place = |group: &Group| {
             let address = &group.primary().address;
             (address.shown(by_name), address.port.to_string())
@@ -206,17 +214,17 @@ impl Group {
         self.primary = to;
         let (host, port) = place(self);
         self.config_epoch = epoch;
-        self.announced_after = common.changed();
+        self.announced_after = context.changed();
         (self.down_since, self.lost_elections, self.next_attempt) = (None, 0, now);
         for member in self.members.values_mut() {
             (member.answer, member.confirmed_at) = (None, None);
         }
         for server in self.servers.values_mut() {
-            (server.turning, server.asked_at) = (None, None);
+            (server.reconfiguration, server.asked_at) = (None, None);
             (server.role_since, server.follows_since) = (now, now);
         }
         let text = format!("{} {old_host} {old_port} {host} {port}", self.name);
-        self.tell_text(common, Level::Warning, "+switch-master", text);
+        self.tell_text(context, Level::Warning, "+switch-master", text);
         if !self.options.reconfig_script.is_empty() {
             let words = [
                 &self.options.reconfig_script,
@@ -228,8 +236,8 @@ impl Group {
                 &host,
                 &port,
             ];
-            common.scripts.add(words.map(str::to_owned).to_vec());
+            context.scripts.add(words.map(str::to_owned).to_vec());
         }
-        self.publish_soon(now, common);
+        self.publish_soon(now, context);
     }
 }

@@ -29,7 +29,7 @@ pub struct SentinelFaults {
 
 impl SentinelFaults {
     /// Changes what a server says into what a careless sentinel would read.
-    pub fn misread(self, info: &mut Info) {
+    pub(super) fn misread(self, info: &mut Info) {
         let is_taken_for_good = self.trusts_restarted && info.upstream == Upstream::Never;
         if is_taken_for_good {
             info.upstream = Upstream::Down(Duration::ZERO);

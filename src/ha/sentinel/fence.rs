@@ -17,8 +17,8 @@ use std::time::Duration;
 use seawall_base::protocol::client::Value;
 use seawall_base::time::Monotonic;
 
-use super::common::Common;
 use super::contact::Contact;
+use super::context::Context;
 use super::events::Level;
 use super::group::{Group, Subject};
 use super::info::Role;
@@ -73,27 +73,27 @@ impl Group {
     }
 
     /// Whether writes wait at the present primary.
-    pub fn is_primary_fenced(&self) -> bool {
+    pub(super) fn is_primary_fenced(&self) -> bool {
         self.fence.as_ref().is_some_and(|fence| fence.server == self.primary)
     }
 
     /// Begins, renews or ends the fence.
-    pub fn guard(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn guard(&mut self, context: &mut Context, now: Monotonic) {
         let Some(fence) = &self.fence else {
-            if let Some(cut) = self.find_cut(common, now) {
-                self.begin_fence(common, cut, now);
+            if let Some(cut) = self.find_cut(context, now) {
+                self.begin_fence(context, cut, now);
             }
             return;
         };
         let server = fence.server;
-        if !self.needs_fence(common, now) {
-            return self.end_fence(common, now);
+        if !self.needs_fence(context, now) {
+            return self.end_fence(context, now);
         }
         if now - fence.renewed_at >= RENEWAL {
-            self.delay_writes(common, now);
+            self.delay_writes(context, now);
         }
-        self.ask_info(common, server, RENEWAL, now);
-        self.ask_for_primary(common, now);
+        self.ask_info(context, server, RENEWAL, now);
+        self.ask_for_primary(context, now);
     }
 
     /// How long sentinels and replicas must be out of reach.
@@ -102,23 +102,23 @@ impl Group {
     }
 
     /// The partition, if the primary has just been cut off from a majority of the sentinels, and of the replicas.
-    fn find_cut(&mut self, common: &mut Common, now: Monotonic) -> Option<Cut> {
+    fn find_cut(&mut self, context: &mut Context, now: Monotonic) -> Option<Cut> {
         let primary = self.primary();
         let may_be = self.options.fence
             && self.members.len() + 1 >= SENTINELS_MIN
             && primary.is_reachable()
             && primary.info.role == Role::Primary;
-        let cut = may_be.then(|| self.recent_silence(common, now))?;
+        let cut = may_be.then(|| self.recent_silence(context, now))?;
         if !self.can_elect(&cut, cut.sentinels.len()) {
             return None;
         }
-        self.ask_info(common, self.primary, RENEWAL, now);
+        self.ask_info(context, self.primary, RENEWAL, now);
         (self.primary().has_said_within(RENEWAL, now) && !self.has_most_replicas(&cut)).then_some(cut)
     }
 
-    fn recent_silence(&self, common: &Common, now: Monotonic) -> Cut {
+    fn recent_silence(&self, context: &Context, now: Monotonic) -> Cut {
         let is_recent = |heard_at: Monotonic| now - heard_at < self.silence_max() + INCIDENT;
-        let silent = self.members.keys().filter_map(|id| Some((id, self.silent_since(common, id, now)?)));
+        let silent = self.members.keys().filter_map(|id| Some((id, self.silent_since(context, id, now)?)));
         let silent: Vec<_> = silent.filter(|(_, heard_at)| is_recent(*heard_at)).collect();
         let was_running = |contact: &Contact| contact.may_run() && is_recent(contact.pulse.answered_at);
         let replicas = self.replicas().filter(|(_, server)| was_running(&server.contact));
@@ -130,8 +130,8 @@ impl Group {
     }
 
     /// When a sentinel was last heard, if that is long ago and it may still be running.
-    fn silent_since(&self, common: &Common, id: &str, now: Monotonic) -> Option<Monotonic> {
-        let (contact, member) = (&common.peers.get(id)?.contact, self.members.get(id)?);
+    fn silent_since(&self, context: &Context, id: &str, now: Monotonic) -> Option<Monotonic> {
+        let (contact, member) = (&context.peers.get(id)?.contact, self.members.get(id)?);
         let heard_at = contact.pulse.answered_at.max(member.heard_at);
         (contact.may_run() && now - heard_at > self.silence_max()).then_some(heard_at)
     }
@@ -152,9 +152,9 @@ impl Group {
     }
 
     /// For the log: which members cause the fence, and how to end it.
-    fn describe_cut(&self, common: &Common, cut: &Cut, now: Monotonic) -> String {
-        let by_name = common.settings.announce_hostnames;
-        let sentinels = cut.sentinels.iter().filter_map(|id| Some(&common.peers.get(id)?.address));
+    fn describe_cut(&self, context: &Context, cut: &Cut, now: Monotonic) -> String {
+        let by_name = context.settings.announce_hostnames;
+        let sentinels = cut.sentinels.iter().filter_map(|id| Some(&context.peers.get(id)?.address));
         let replicas = cut.replicas.iter().map(|id| &self.servers[id]);
         let replicas = replicas.filter(|server| now - server.contact.pulse.answered_at > SILENCE_MIN);
         let silent = sentinels.chain(replicas.map(|server| &server.address));
@@ -167,27 +167,27 @@ impl Group {
         )
     }
 
-    fn begin_fence(&mut self, common: &mut Common, cut: Cut, now: Monotonic) {
-        let (server, details) = (self.primary, self.describe_cut(common, &cut, now));
+    fn begin_fence(&mut self, context: &mut Context, cut: Cut, now: Monotonic) {
+        let (server, details) = (self.primary, self.describe_cut(context, &cut, now));
         self.fence = Some(Fence { server, cut, since: now, renewed_at: now, is_refused: false });
-        self.tell(common, Level::Warning, "+fence", Subject::Server(server), &details);
-        self.explain_fence(common, true, now);
-        self.delay_writes(common, now);
+        self.tell(context, Level::Warning, "+fence", Subject::Server(server), &details);
+        self.explain_fence(context, true, now);
+        self.delay_writes(context, now);
     }
 
-    fn delay_writes(&mut self, common: &mut Common, now: Monotonic) {
+    fn delay_writes(&mut self, context: &mut Context, now: Monotonic) {
         let millis = PAUSE.as_millis().to_string().into_bytes();
         let request = [self.command("CLIENT"), b"PAUSE".to_vec(), millis, b"WRITE".to_vec()];
         let Some(fence) = self.fence.as_mut().filter(|fence| !fence.is_refused) else { return };
         let Some(server) = self.servers.get_mut(&fence.server) else { return };
-        if server.contact.link.ask(&mut common.out, &request, Question::Pause) {
+        if server.contact.link.ask(&mut context.out, &request, Question::Pause) {
             fence.renewed_at = now;
             server.paused_until = Some(now + PAUSE);
         }
     }
 
     /// The reply to CLIENT PAUSE.
-    pub fn take_pause_reply(&mut self, common: &mut Common, reply: &Value) {
+    pub(super) fn take_pause_reply(&mut self, context: &mut Context, reply: &Value) {
         let Some(fence) = self.fence.as_mut().filter(|fence| !fence.is_refused) else { return };
         if let Some(refusal) = reply.as_error() {
             fence.is_refused = true;
@@ -196,12 +196,12 @@ impl Group {
                 server.paused_until = None;
             }
             let details = format!("#writes do not wait: {}", String::from_utf8_lossy(refusal));
-            self.tell(common, Level::Warning, "-fence-refused", Subject::Server(server), &details);
+            self.tell(context, Level::Warning, "-fence-refused", Subject::Server(server), &details);
         }
     }
 
     /// Whether writes would probably be lost without the fence.
-    fn needs_fence(&self, common: &Common, now: Monotonic) -> bool {
+    fn needs_fence(&self, context: &Context, now: Monotonic) -> bool {
         let Some(fence) = &self.fence else { return false };
         let Some(server) = self.servers.get(&fence.server) else { return false };
         if fence.server != self.primary {
@@ -213,31 +213,31 @@ impl Group {
             return false;
         }
         let is_missing = |id: &&String| {
-            let (Some(member), Some(peer)) = (self.members.get(*id), common.peers.get(*id)) else {
+            let (Some(member), Some(peer)) = (self.members.get(*id), context.peers.get(*id)) else {
                 return false;
             };
             let names_it = member.confirmed_at.is_some_and(|asked| asked >= fence.since);
             // When a partition ends, the other side may reset connections that it has given up.
-            !peer.contact.link.is_refused && (!names_it || self.silent_since(common, id, now).is_some())
+            !peer.contact.link.is_refused && (!names_it || self.silent_since(context, id, now).is_some())
         };
         self.can_elect(&fence.cut, fence.cut.sentinels.iter().filter(is_missing).count())
     }
 
-    fn end_fence(&mut self, common: &mut Common, now: Monotonic) {
+    fn end_fence(&mut self, context: &mut Context, now: Monotonic) {
         let Some(fence) = self.fence.take() else { return };
         let unpause = [self.command("CLIENT"), b"UNPAUSE".to_vec()];
         if let Some(server) = self.servers.get_mut(&fence.server) {
             // CLIENT UNPAUSE would also end a pause that a client has requested. Only newer servers show it.
             let is_ours = server.info.pause <= PAUSE;
             if server.paused_until.take().is_some() && is_ours {
-                server.contact.link.ask(&mut common.out, &unpause, Question::Anything);
+                server.contact.link.ask(&mut context.out, &unpause, Question::Anything);
             }
         }
         if !fence.is_refused {
             let is_primary = fence.server == self.primary;
             let details = if is_primary { "#writes continue" } else { "#it has been replaced" };
-            self.tell(common, Level::Warning, "-fence", Subject::Server(fence.server), details);
-            self.explain_fence(common, false, now);
+            self.tell(context, Level::Warning, "-fence", Subject::Server(fence.server), details);
+            self.explain_fence(context, false, now);
         }
     }
 }

@@ -9,7 +9,7 @@ use seawall_base::time::Monotonic;
 
 use super::Sentinel;
 use super::address::Address;
-use super::common::Common;
+use super::context::Context;
 use super::events::Level;
 use super::group::{Group, Subject};
 use super::info::{Info, Role};
@@ -22,19 +22,19 @@ const GONE_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
 impl Group {
     /// Forgets replicas that have been down for a day. One that was a primary when it last answered stays: if it
     /// came back, it would accept writes.
-    pub fn forget_gone(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn forget_gone(&mut self, context: &mut Context, now: Monotonic) {
         let is_gone = |server: &Server| {
             let was_replica = server.said_at.is_some() && server.info.role == Role::Replica;
             was_replica && server.down_since.is_some_and(|since| now - since > GONE_AFTER)
         };
         let gone: Vec<ServerId> =
             self.replicas().filter(|(_, server)| is_gone(server)).map(|(id, _)| id).collect();
-        gone.into_iter().for_each(|id| self.forget_replica(common, id));
+        gone.into_iter().for_each(|id| self.forget_replica(context, id));
     }
 
     /// Forgets a replica whose address belongs to another group now: the server there follows a primary that is not
     /// of this group, and has other data. An order would overwrite them.
-    pub fn forget_moved(&mut self, common: &mut Common, id: ServerId) -> bool {
+    pub(super) fn forget_moved(&mut self, context: &mut Context, id: ServerId) -> bool {
         let Some(server) = self.servers.get(&id).filter(|_| id != self.primary) else { return false };
         let Info { keys, streams, .. } = &server.info;
         let has_other_data = *keys > 0
@@ -43,13 +43,13 @@ impl Group {
             && !self.known_streams().any(|known| streams.contains(known));
         let is_moved = has_other_data && self.follows_outside(server);
         if is_moved {
-            self.forget_replica(common, id);
+            self.forget_replica(context, id);
         }
         is_moved
     }
 
     /// Whether a server follows one that is not of this group.
-    pub fn follows_outside(&self, server: &Server) -> bool {
+    pub(super) fn follows_outside(&self, server: &Server) -> bool {
         let primary = server.info.follows.as_ref().map(|(host, port)| Address::new(host, *port));
         // A server that is only being examined is not of this group either.
         let is_ours =
@@ -57,16 +57,16 @@ impl Group {
         primary.is_some_and(|primary| !is_ours(&primary))
     }
 
-    fn forget_replica(&mut self, common: &mut Common, id: ServerId) {
-        self.tell(common, Level::Notice, "-slave", Subject::Server(id), "");
-        self.remove(common, id);
-        common.changed();
+    fn forget_replica(&mut self, context: &mut Context, id: ServerId) {
+        self.tell(context, Level::Notice, "-slave", Subject::Server(id), "");
+        self.remove(context, id);
+        context.changed();
     }
 
-    fn forget_sentinel(&mut self, common: &mut Common, id: &str) {
-        self.tell(common, Level::Notice, "-sentinel", Subject::Sentinel(id), "");
+    fn forget_sentinel(&mut self, context: &mut Context, id: &str) {
+        self.tell(context, Level::Notice, "-sentinel", Subject::Sentinel(id), "");
         self.members.remove(id);
-        common.changed();
+        context.changed();
     }
 }
 
@@ -74,21 +74,22 @@ impl Sentinel {
     /// Forgets the replicas and sentinels of a group that have this address. Returns their number, or `None` if
     /// there is no such group. Those that still run are found again.
     pub fn forget(&mut self, group: &str, address: &Address) -> Option<usize> {
-        let (common, group) = (&mut self.common, self.groups.get_mut(group)?);
+        let (context, group) = (&mut self.context, self.groups.get_mut(group)?);
         let replicas = group.replicas().filter(|(_, server)| server.address.is_same(address));
         let replicas: Vec<ServerId> = replicas.map(|(id, _)| id).collect();
-        let is_there = |id: &&String| common.peers.get(*id).is_some_and(|peer| peer.address.is_same(address));
+        let is_there =
+            |id: &&String| context.peers.get(*id).is_some_and(|peer| peer.address.is_same(address));
         let sentinels: Vec<String> = group.members.keys().filter(is_there).cloned().collect();
-        replicas.iter().for_each(|id| group.forget_replica(common, *id));
-        sentinels.iter().for_each(|id| group.forget_sentinel(common, id));
+        replicas.iter().for_each(|id| group.forget_replica(context, *id));
+        sentinels.iter().for_each(|id| group.forget_sentinel(context, id));
         self.drop_unused_peers();
         Some(replicas.len() + sentinels.len())
     }
 
     /// Closes the connections to sentinels that no group has any more.
-    pub fn drop_unused_peers(&mut self) {
+    pub(super) fn drop_unused_peers(&mut self) {
         let is_used = |id: &String| self.groups.values().any(|group| group.members.contains_key(id));
-        let unused: Vec<String> = self.common.peers.keys().filter(|id| !is_used(id)).cloned().collect();
-        unused.iter().for_each(|id| self.common.drop_peer(id));
+        let unused: Vec<String> = self.context.peers.keys().filter(|id| !is_used(id)).cloned().collect();
+        unused.iter().for_each(|id| self.context.drop_peer(id));
     }
 }

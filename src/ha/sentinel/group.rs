@@ -7,7 +7,7 @@ use std::time::Duration;
 use seawall_base::time::Monotonic;
 
 use super::address::Address;
-use super::common::Common;
+use super::context::Context;
 use super::effects::Effect;
 use super::events::{Event, Level};
 use super::fence::Fence;
@@ -19,6 +19,7 @@ use super::report::Reports;
 use super::risks::Risks;
 use super::saves::Change;
 use super::server::Server;
+use super::stage::Failover;
 
 /// What the file or SENTINEL SET sets for a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,7 +30,7 @@ pub struct Options {
     pub down_after: Duration,
     /// `failover-timeout`
     pub failover_timeout: Duration,
-    /// `parallel-syncs`: how many replicas may turn to a new primary at the same time.
+    /// `parallel-syncs`: how many replicas are reconfigured at the same time after a promotion.
     pub parallel_syncs: u32,
     /// `master-reboot-down-after-period`; zero turns it off.
     pub reboot_down_after: Duration,
@@ -90,94 +91,34 @@ pub struct Answer {
 #[derive(Debug)]
 pub struct Member {
     /// When it became known.
-    pub met_at: Monotonic,
+    pub(super) met_at: Monotonic,
     /// When its last hello message for this group arrived.
-    pub heard_at: Monotonic,
+    pub(super) heard_at: Monotonic,
     /// The configuration epoch in that message.
-    pub config_epoch: u64,
+    pub(super) config_epoch: u64,
     /// The primary in that message.
-    pub primary: Option<Address>,
+    pub(super) primary: Option<Address>,
     /// Since when it has been considered down.
-    pub down_since: Option<Monotonic>,
+    pub(super) down_since: Option<Monotonic>,
     /// Its last answer about the primary, if that is not too old.
-    pub answer: Option<Answer>,
+    pub(super) answer: Option<Answer>,
     /// When it was last asked about the primary.
-    pub asked_at: Option<Monotonic>,
+    pub(super) asked_at: Option<Monotonic>,
     /// When it was asked for its primary, if it then named the one of this group.
-    pub confirmed_at: Option<Monotonic>,
+    pub(super) confirmed_at: Option<Monotonic>,
 }
 
 /// Another sentinel names a primary that this one does not know.
 #[derive(Clone, Debug)]
 pub struct Claim {
     /// The server. It does not belong to the group yet.
-    pub id: ServerId,
+    pub(super) id: ServerId,
     /// What the other sentinel said.
-    pub hello: Hello,
+    pub(super) hello: Hello,
     /// Until then, no other claim is examined.
-    pub until: Monotonic,
+    pub(super) until: Monotonic,
     /// Whether the server does not have this group's data.
-    pub is_refused: bool,
-}
-
-/// A failover that this sentinel does or wants to do.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Failover {
-    /// Its epoch.
-    pub epoch: u64,
-    /// The change that saves this epoch.
-    pub change: Change,
-    /// What is being done.
-    pub stage: Stage,
-    /// When that has begun.
-    pub since: Monotonic,
-    /// What an operator has requested. `None` if the primary has failed.
-    pub request: Option<Request>,
-    /// The old primary, until it has been told to follow the new one. Only if an operator has replaced it.
-    pub replaced: Option<ServerId>,
-}
-
-/// A failover that an operator requests with SENTINEL FAILOVER.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Request {
-    /// Promote the best replica. Writes are lost only if the primary cannot prevent it.
-    Best,
-    /// Promote the best replica if a majority of sentinels agrees and no write is lost.
-    Coordinated,
-    /// Promote this replica, whatever it lacks.
-    Given(ServerId),
-}
-
-/// The stages of a failover.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stage {
-    /// Votes are collected.
-    Election {
-        /// Whether the other sentinels have been asked for their votes.
-        is_asked: bool,
-    },
-    /// Replicas are asked for their offsets, and one is chosen.
-    Selection,
-    /// The primary hands its role over to this replica.
-    Handover {
-        /// The replica.
-        to: ServerId,
-    },
-    /// The primary does not hand its role over. It delays writes until this replica has received all earlier
-    /// ones.
-    CatchingUp {
-        /// The replica.
-        to: ServerId,
-    },
-    /// This replica is being promoted.
-    Promotion {
-        /// The replica.
-        to: ServerId,
-        /// Whether it has been told.
-        is_told: bool,
-    },
-    /// The other replicas are told to follow the new primary.
-    Turning,
+    pub(super) is_refused: bool,
 }
 
 /// What an event is about.
@@ -195,53 +136,53 @@ pub enum Subject<'a> {
 #[derive(Debug)]
 pub struct Group {
     /// Its name.
-    pub name: Rc<str>,
+    pub(super) name: Rc<str>,
     /// What the user has set.
-    pub options: Options,
+    pub(super) options: Options,
     /// The epoch of the failover that has made the present primary one.
-    pub config_epoch: u64,
+    pub(super) config_epoch: u64,
     /// The last vote.
-    pub vote: Vote,
+    pub(super) vote: Vote,
     /// Whether this sentinel has just started, and may have voted in epochs that its file does not know.
-    pub is_careful: bool,
+    pub(super) is_careful: bool,
     /// The change that saves this vote. It must be on disk before the vote is sent.
-    pub voted: Change,
+    pub(super) voted: Change,
     /// Its servers. One of them is the primary.
-    pub servers: BTreeMap<ServerId, Server>,
+    pub(super) servers: BTreeMap<ServerId, Server>,
     /// The primary.
-    pub primary: ServerId,
+    pub(super) primary: ServerId,
     /// The other sentinels that watch this group, by id.
-    pub members: BTreeMap<String, Member>,
+    pub(super) members: BTreeMap<String, Member>,
     /// A primary that another sentinel names, and that is being examined.
-    pub claim: Option<Claim>,
+    pub(super) claim: Option<Claim>,
     /// Since when enough sentinels consider the primary down.
-    pub down_since: Option<Monotonic>,
+    pub(super) down_since: Option<Monotonic>,
     /// The failover in progress.
-    pub failover: Option<Failover>,
+    pub(super) failover: Option<Failover>,
     /// The fence, while the primary is cut off.
-    pub fence: Option<Fence>,
+    pub(super) fence: Option<Fence>,
     /// What would prevent a failover.
-    pub risks: Risks,
+    pub(super) risks: Risks,
     /// Until then, this sentinel starts no election.
-    pub next_attempt: Monotonic,
+    pub(super) next_attempt: Monotonic,
     /// The number of elections without a winner since the last success.
-    pub lost_elections: u32,
+    pub(super) lost_elections: u32,
     /// The replication IDs of this group's data, the latest first.
-    pub streams: Vec<String>,
+    pub(super) streams: Vec<String>,
     /// Replication IDs of servers that said they were primaries when the group had another one.
-    pub past_streams: Vec<String>,
+    pub(super) past_streams: Vec<String>,
     /// When the other sentinels were last asked for their primary.
-    pub questioned_at: Option<Monotonic>,
+    pub(super) questioned_at: Option<Monotonic>,
     /// The run ID of the primary when it last said that it is one.
-    pub led_by: String,
+    pub(super) led_by: String,
     /// The number of keys that the primary had last. `None` if that is unknown.
-    pub keys: Option<u64>,
+    pub(super) keys: Option<u64>,
     /// Hello messages wait until this change is on disk, or could not be saved.
-    pub announced_after: Change,
+    pub(super) announced_after: Change,
     /// When hello messages were last sent to the other sentinels themselves. `None` if they are due at once.
-    pub announced_at: Option<Monotonic>,
+    pub(super) announced_at: Option<Monotonic>,
     /// What was decided about failures of the primary.
-    pub reports: Reports,
+    pub(super) reports: Reports,
 }
 
 /// How many replication IDs of a group are remembered.
@@ -249,8 +190,14 @@ const STREAMS_MAX: usize = 8;
 
 impl Group {
     /// A group of which only the primary's address is known.
-    pub fn new(common: &mut Common, name: &str, primary: Address, options: Options, now: Monotonic) -> Group {
-        let id = ServerId(common.out.number());
+    pub(super) fn new(
+        context: &mut Context,
+        name: &str,
+        primary: Address,
+        options: Options,
+        now: Monotonic,
+    ) -> Group {
+        let id = ServerId(context.out.number());
         Group {
             name: name.into(),
             options,
@@ -285,19 +232,17 @@ impl Group {
     }
 
     /// The replicas.
-    pub fn replicas(&self) -> impl Iterator<Item = (ServerId, &Server)> {
-        let claimed = self.claim.as_ref().map(|claim| claim.id);
-        let belongs = move |id: &ServerId| *id != self.primary && Some(*id) != claimed;
-        self.servers.iter().filter(move |(id, _)| belongs(id)).map(|(id, server)| (*id, server))
+    pub(super) fn replicas(&self) -> impl Iterator<Item = (ServerId, &Server)> {
+        self.servers().filter(|(id, _)| *id != self.primary)
     }
 
     /// All servers of the group.
-    pub fn replicas_and_primary(&self) -> impl Iterator<Item = &Server> {
+    pub(super) fn replicas_and_primary(&self) -> impl Iterator<Item = &Server> {
         self.replicas().map(|(_, server)| server).chain([self.primary()])
     }
 
     /// The ids of the replicas.
-    pub fn replica_ids(&self) -> Vec<ServerId> {
+    pub(super) fn replica_ids(&self) -> Vec<ServerId> {
         self.replicas().map(|(id, _)| id).collect()
     }
 
@@ -307,7 +252,7 @@ impl Group {
     }
 
     /// Merges two entries of one server, whose host name has just been looked up.
-    pub fn merge(&mut self, common: &mut Common, id: ServerId) {
+    pub(super) fn merge(&mut self, context: &mut Context, id: ServerId) {
         let Some(address) = self.servers.get(&id).map(|server| server.address.clone()) else { return };
         let is_other =
             |(other, server): &(&ServerId, &Server)| **other != id && server.address.is_same(&address);
@@ -321,35 +266,35 @@ impl Group {
             server.address.host = address.host;
         }
         self.claim = self.claim.take().filter(|claim| claim.id != removed);
-        self.remove(common, removed);
-        common.changed();
+        self.remove(context, removed);
+        context.changed();
     }
 
     /// Adds a replica and returns its id.
-    pub fn add(&mut self, common: &mut Common, address: Address, now: Monotonic) -> ServerId {
-        let id = ServerId(common.out.number());
+    pub(super) fn add(&mut self, context: &mut Context, address: Address, now: Monotonic) -> ServerId {
+        let id = ServerId(context.out.number());
         self.servers.insert(id, Server::new(address, Role::Replica, now));
         id
     }
 
     /// Forgets a replica.
-    pub fn remove(&mut self, common: &mut Common, id: ServerId) {
+    pub(super) fn remove(&mut self, context: &mut Context, id: ServerId) {
         if let Some(mut server) = self.servers.remove(&id) {
-            server.contact.link.close(&mut common.out);
-            server.hellos.close(&mut common.out);
+            server.contact.link.close(&mut context.out);
+            server.hellos.close(&mut context.out);
         }
     }
 
     /// Closes all connections to servers. Call it when the group is removed.
-    pub fn close(&mut self, common: &mut Common) {
+    pub(super) fn close(&mut self, context: &mut Context) {
         for server in self.servers.values_mut() {
-            server.contact.link.close(&mut common.out);
-            server.hellos.close(&mut common.out);
+            server.contact.link.close(&mut context.out);
+            server.hellos.close(&mut context.out);
         }
     }
 
     /// Remembers the replication IDs of the primary.
-    pub fn remember_streams(&mut self, streams: &[String; 2]) {
+    pub(super) fn remember_streams(&mut self, streams: &[String; 2]) {
         for id in streams.iter().rev().filter(|id| id.bytes().any(|digit| digit != b'0')) {
             self.streams.retain(|known| known != id);
             self.streams.insert(0, id.clone());
@@ -358,7 +303,7 @@ impl Group {
     }
 
     /// Remembers the replication ID that a server has had as a primary while the group had another one.
-    pub fn remember_past(&mut self, stream: &String) {
+    pub(super) fn remember_past(&mut self, stream: &String) {
         if !stream.is_empty() && !self.past_streams.contains(stream) {
             self.past_streams.insert(0, stream.clone());
             self.past_streams.truncate(STREAMS_MAX);
@@ -366,24 +311,24 @@ impl Group {
     }
 
     /// The name of a command at this group's servers.
-    pub fn command(&self, name: &str) -> Vec<u8> {
+    pub(super) fn command(&self, name: &str) -> Vec<u8> {
         let renamed = self.options.renames.get(&name.to_ascii_lowercase());
         renamed.cloned().unwrap_or_else(|| name.as_bytes().to_vec())
     }
 
     /// The number of votes that a sentinel needs: a majority of all, and at least `quorum`.
-    pub fn votes_needed(&self) -> usize {
+    pub(super) fn votes_needed(&self) -> usize {
         let sentinels = self.members.len() + 1;
         (sentinels / 2 + 1).max(self.options.quorum as usize)
     }
 
     /// Whether this many sentinels are a majority of all that are known.
-    pub fn is_majority(&self, sentinels: usize) -> bool {
+    pub(super) fn is_majority(&self, sentinels: usize) -> bool {
         2 * sentinels > self.members.len() + 1
     }
 
     /// Whether there may be a replica that a failover can promote.
-    pub fn has_replica_to_promote(&self) -> bool {
+    pub(super) fn has_replica_to_promote(&self) -> bool {
         self.replicas().any(|(_, server)| server.is_reachable() && server.info.priority > 0)
     }
 
@@ -394,8 +339,8 @@ impl Group {
 
     /// Describes a subject as in Redis: `TYPE NAME IP PORT`, for all but primaries followed by `@` and the
     /// primary.
-    pub fn describe(&self, common: &Common, subject: Subject<'_>) -> String {
-        let by_name = common.settings.announce_hostnames;
+    pub(super) fn describe(&self, context: &Context, subject: Subject<'_>) -> String {
+        let by_name = context.settings.announce_hostnames;
         let place = |address: &Address| format!("{} {}", address.shown(by_name), address.port);
         let primary = place(&self.primary().address);
         let name = &self.name;
@@ -407,7 +352,7 @@ impl Group {
                 ("slave", server.address.with_port(by_name), place(&server.address))
             }
             Subject::Sentinel(id) => {
-                let address = common.peers.get(id).map(|peer| place(&peer.address)).unwrap_or_default();
+                let address = context.peers.get(id).map(|peer| place(&peer.address)).unwrap_or_default();
                 ("sentinel", id.to_owned(), address)
             }
         };
@@ -415,27 +360,27 @@ impl Group {
     }
 
     /// Publishes an event about a subject of this group, followed by details.
-    pub fn tell(
+    pub(super) fn tell(
         &self,
-        common: &mut Common,
+        context: &mut Context,
         level: Level,
         name: &'static str,
         subject: Subject<'_>,
         details: &str,
     ) {
-        let mut text = self.describe(common, subject);
+        let mut text = self.describe(context, subject);
         if !details.is_empty() {
             text = format!("{text} {details}");
         }
-        self.tell_text(common, level, name, text);
+        self.tell_text(context, level, name, text);
     }
 
     /// Publishes an event of this group with this text.
-    pub fn tell_text(&self, common: &mut Common, level: Level, name: &'static str, text: String) {
+    pub(super) fn tell_text(&self, context: &mut Context, level: Level, name: &'static str, text: String) {
         if level == Level::Warning && !self.options.notification_script.is_empty() {
-            common.scripts.add(vec![self.options.notification_script.clone(), name.into(), text.clone()]);
+            context.scripts.add(vec![self.options.notification_script.clone(), name.into(), text.clone()]);
         }
         let group = Some(self.name.clone());
-        common.out.effects.push(Effect::Tell(Event { level, name, text, group }));
+        context.out.effects.push(Effect::Tell(Event { level, name, text, group }));
     }
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use seawall_base::time::Monotonic;
 
 use super::choice::{Candidate, Standing};
-use super::common::Common;
 use super::contact::PENDING_MAX;
+use super::context::Context;
 use super::events::Level;
 use super::group::{Group, Subject};
 use super::info::Role;
@@ -21,18 +21,18 @@ const REPLY_AGE_MAX: Duration = Duration::from_secs(2);
 
 impl Group {
     /// Decides which servers and sentinels this sentinel considers down.
-    pub fn judge(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn judge(&mut self, context: &mut Context, now: Monotonic) {
         let ids: Vec<ServerId> = self.servers.keys().copied().collect();
         for id in ids {
-            self.judge_server(common, id, now);
+            self.judge_server(context, id, now);
         }
-        self.judge_sentinels(common, now);
-        self.judge_primary(common, now);
+        self.judge_sentinels(context, now);
+        self.judge_primary(context, now);
     }
 
     /// Decides whether this sentinel considers a server down.
-    pub fn judge_server(&mut self, common: &mut Common, id: ServerId, now: Monotonic) {
-        let is_down = self.is_down(common, id, now);
+    pub(super) fn judge_server(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
+        let is_down = self.is_down(context, id, now);
         let Some(server) = self.servers.get_mut(&id) else { return };
         let was_down = server.down_since.is_some();
         server.down_since = is_down.then(|| server.down_since.unwrap_or(now));
@@ -41,40 +41,40 @@ impl Group {
         }
         // A server that is only being examined does not belong to the group.
         if self.claim.as_ref().is_none_or(|claim| claim.id != id) {
-            self.tell_down(common, Subject::Server(id), was_down, is_down);
+            self.tell_down(context, Subject::Server(id), was_down, is_down);
         }
         if is_down {
-            self.end_script(common, id, now);
+            self.end_script(context, id, now);
         }
         if id == self.primary && was_down && !is_down {
-            self.explain_recovery(common, now);
+            self.explain_recovery(context, now);
         }
     }
 
-    fn tell_down(&self, common: &mut Common, subject: Subject<'_>, was_down: bool, is_down: bool) {
+    fn tell_down(&self, context: &mut Context, subject: Subject<'_>, was_down: bool, is_down: bool) {
         if was_down != is_down {
-            self.tell(common, Level::Warning, if is_down { "+sdown" } else { "-sdown" }, subject, "");
+            self.tell(context, Level::Warning, if is_down { "+sdown" } else { "-sdown" }, subject, "");
         }
     }
 
-    fn is_down(&self, common: &mut Common, id: ServerId, now: Monotonic) -> bool {
+    fn is_down(&self, context: &mut Context, id: ServerId, now: Monotonic) -> bool {
         let (server, down_after) = (&self.servers[&id], self.options.down_after);
-        let is_silent = is_silent(common, server.contact.pulse.silent_since(), down_after, now);
+        let is_silent = is_silent(context, server.contact.pulse.silent_since(), down_after, now);
         let is_primary = id == self.primary;
         // A primary that has become a replica, by hand or by its file, will not accept writes.
-        let demoted_after = down_after + 2 * common.periods.info;
+        let demoted_after = down_after + 2 * context.periods.info;
         let is_demoted =
             is_primary && server.info.role == Role::Replica && now - server.role_since > demoted_after;
         let reboot_after = self.options.reboot_down_after;
         let is_rebooting = is_primary
             && !reboot_after.is_zero()
             && server.rebooting_since.is_some_and(|since| now - since > reboot_after);
-        let is_outdated = is_primary && (self.has_lost_its_data(now) || self.needs_successor(common, now));
+        let is_outdated = is_primary && (self.has_lost_its_data(now) || self.needs_successor(context, now));
         is_silent || is_demoted || is_rebooting || is_outdated
     }
 
     /// Whether a replica refuses to follow the primary, because that has restarted without its data.
-    pub fn is_primary_refused(&self) -> bool {
+    pub(super) fn is_primary_refused(&self) -> bool {
         self.replicas().any(|(_, server)| self.refuses_primary(server))
     }
 
@@ -96,53 +96,53 @@ impl Group {
             && self.candidates(now).first().is_some_and(saves_data)
     }
 
-    fn judge_sentinels(&mut self, common: &mut Common, now: Monotonic) {
+    fn judge_sentinels(&mut self, context: &mut Context, now: Monotonic) {
         let ids: Vec<String> = self.members.keys().cloned().collect();
         for id in ids {
-            let silent = common.peers.get(&id).and_then(|peer| peer.contact.pulse.silent_since());
-            let is_down = is_silent(common, silent, self.options.down_after, now);
-            let answer_max = ANSWER_PERIODS * common.periods.ask;
+            let silent = context.peers.get(&id).and_then(|peer| peer.contact.pulse.silent_since());
+            let is_down = is_silent(context, silent, self.options.down_after, now);
+            let answer_max = ANSWER_PERIODS * context.periods.ask;
             let Some(member) = self.members.get_mut(&id) else { continue };
             let was_down = member.down_since.is_some();
             member.down_since = is_down.then(|| member.down_since.unwrap_or(now));
             if member.answer.as_ref().is_some_and(|answer| now - answer.at > answer_max) {
                 member.answer = None;
             }
-            self.tell_down(common, Subject::Sentinel(&id), was_down, is_down);
+            self.tell_down(context, Subject::Sentinel(&id), was_down, is_down);
         }
     }
 
     /// Decides whether enough sentinels consider the primary down.
-    pub fn judge_primary(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn judge_primary(&mut self, context: &mut Context, now: Monotonic) {
         let says_down = self.members.values().filter_map(|member| member.answer.as_ref());
         let agreeing = 1 + says_down.filter(|answer| answer.down_since.is_some()).count();
         let is_down = self.primary().down_since.is_some() && agreeing >= self.options.quorum as usize;
         let was_down = self.down_since.is_some();
         self.down_since = is_down.then(|| self.down_since.unwrap_or(now));
         if is_down && !was_down {
-            self.wait_for_turn(common, now);
+            self.wait_for_turn(context, now);
             let details = format!("#quorum {agreeing}/{}", self.options.quorum);
-            self.tell(common, Level::Warning, "+odown", Subject::Primary, &details);
-            self.explain_down(common, agreeing, now);
+            self.tell(context, Level::Warning, "+odown", Subject::Primary, &details);
+            self.explain_down(context, agreeing, now);
         } else if was_down && !is_down {
-            self.tell(common, Level::Warning, "-odown", Subject::Primary, "");
+            self.tell(context, Level::Warning, "-odown", Subject::Primary, "");
         }
     }
 
     /// Asks the other sentinels whether they consider the primary down too. With the epoch of an election, the
     /// question also asks for their votes.
-    pub fn ask_sentinels(&mut self, common: &mut Common, election: Option<u64>, now: Monotonic) {
+    pub(super) fn ask_sentinels(&mut self, context: &mut Context, election: Option<u64>, now: Monotonic) {
         let address = &self.primary().address;
-        let host = address.shown(common.settings.announce_hostnames);
-        let (port, epoch) = (address.port.to_string(), election.unwrap_or(common.epoch).to_string());
-        let id = election.map_or("*".to_owned(), |_| common.id.clone());
+        let host = address.shown(context.settings.announce_hostnames);
+        let (port, epoch) = (address.port.to_string(), election.unwrap_or(context.epoch).to_string());
+        let id = election.map_or("*".to_owned(), |_| context.id.clone());
         let request = ["SENTINEL", "is-master-down-by-addr", &host, &port, &epoch, &id];
         for (member_id, member) in &mut self.members {
-            let is_due = member.asked_at.is_none_or(|asked| now - asked >= common.periods.ask);
-            let Some(peer) = common.peers.get_mut(member_id) else { continue };
+            let is_due = member.asked_at.is_none_or(|asked| now - asked >= context.periods.ask);
+            let Some(peer) = context.peers.get_mut(member_id) else { continue };
             let link = &mut peer.contact.link;
             let question = Question::IsDown(self.name.clone());
-            if is_due && link.pending() < PENDING_MAX && link.ask(&mut common.out, &request, question) {
+            if is_due && link.pending() < PENDING_MAX && link.ask(&mut context.out, &request, question) {
                 member.asked_at = Some(now);
             }
         }
@@ -150,11 +150,11 @@ impl Group {
 }
 
 /// Whether a silence has lasted too long. If it will soon, the sentinel looks again at that moment.
-fn is_silent(common: &mut Common, since: Option<Monotonic>, limit: Duration, now: Monotonic) -> bool {
+fn is_silent(context: &mut Context, since: Option<Monotonic>, limit: Duration, now: Monotonic) -> bool {
     let Some(since) = since else { return false };
     let is_over = now - since > limit;
     if !is_over {
-        common.wake(since + limit + Duration::from_millis(1));
+        context.wake(since + limit + Duration::from_millis(1));
     }
     is_over
 }

@@ -3,7 +3,7 @@
 use super::address::Address;
 
 /// The channel on which servers pass hello messages on.
-pub const CHANNEL: &[u8] = b"__sentinel__:hello";
+pub const HELLO_CHANNEL: &[u8] = b"__sentinel__:hello";
 
 /// What a primary publishes there while it waits for a failover, before it shuts down.
 pub const SHUTDOWN: &[u8] = b"shutdown";

@@ -71,19 +71,19 @@ pub enum Step {
 #[derive(Debug, Default)]
 pub struct Outbox {
     /// In the order in which it must be done.
-    pub effects: Vec<Effect>,
+    pub(super) effects: Vec<Effect>,
     owners: BTreeMap<ConnectionId, Owner>,
     last: u64,
 }
 
 impl Outbox {
     /// The owner of a connection; `None` if it was closed.
-    pub fn owner(&self, connection: ConnectionId) -> Option<Owner> {
+    pub(super) fn owner(&self, connection: ConnectionId) -> Option<Owner> {
         self.owners.get(&connection).cloned()
     }
 
     /// A number that was never used before, for a connection or a server.
-    pub fn number(&mut self) -> u64 {
+    pub(super) fn number(&mut self) -> u64 {
         self.last += 1;
         self.last
     }
@@ -97,43 +97,43 @@ pub struct Link {
     opened_at: Option<Monotonic>,
     tried_at: Option<Monotonic>,
     /// This end's IP address, which the other end may be able to reach.
-    pub local_ip: Option<IpAddr>,
+    pub(super) local_ip: Option<IpAddr>,
     questions: VecDeque<Question>,
     /// Whether the last attempt was refused by the other machine. So it is up, and its server is not.
-    pub is_refused: bool,
+    pub(super) is_refused: bool,
     /// Why the other end does not answer, as far as that is known: an error of the network, or one about a
     /// password. Empty while all is well.
-    pub trouble: String,
+    pub(super) trouble: String,
 }
 
 impl Link {
     /// Whether requests can be sent.
-    pub fn is_open(&self) -> bool {
+    pub(super) fn is_open(&self) -> bool {
         self.opened_at.is_some()
     }
 
     /// Whether a connection is being opened, or will be at once.
-    pub fn is_opening(&self) -> bool {
+    pub(super) fn is_opening(&self) -> bool {
         !self.is_open() && (self.connection.is_some() || self.tried_at.is_none())
     }
 
     /// The request whose reply comes next.
-    pub fn next_question(&self) -> Option<&Question> {
+    pub(super) fn next_question(&self) -> Option<&Question> {
         self.questions.front()
     }
 
     /// How long the connection has been open.
-    pub fn age(&self, now: Monotonic) -> Option<Duration> {
+    pub(super) fn age(&self, now: Monotonic) -> Option<Duration> {
         self.opened_at.map(|opened| now - opened)
     }
 
     /// The number of requests without a reply.
-    pub fn pending(&self) -> usize {
+    pub(super) fn pending(&self) -> usize {
         self.questions.len()
     }
 
     /// Opens the connection if there is none, unless the last attempt was less than `pause` ago.
-    pub fn keep(
+    pub(super) fn keep(
         &mut self,
         out: &mut Outbox,
         address: &Address,
@@ -153,13 +153,13 @@ impl Link {
     }
 
     /// The connection is open.
-    pub fn opened(&mut self, local_ip: Option<IpAddr>, now: Monotonic) {
+    pub(super) fn opened(&mut self, local_ip: Option<IpAddr>, now: Monotonic) {
         (self.opened_at, self.local_ip, self.is_refused) = (Some(now), local_ip, false);
         self.trouble.clear();
     }
 
     /// The connection has ended by itself, or could not be opened.
-    pub fn ended(&mut self, out: &mut Outbox, reason: &io::Error) {
+    pub(super) fn ended(&mut self, out: &mut Outbox, reason: &io::Error) {
         self.forget(out);
         self.is_refused = reason.kind() == io::ErrorKind::ConnectionRefused;
         let reason = reason.to_string();
@@ -176,7 +176,7 @@ impl Link {
     }
 
     /// Closes the connection.
-    pub fn close(&mut self, out: &mut Outbox) {
+    pub(super) fn close(&mut self, out: &mut Outbox) {
         if let Some(connection) = self.connection {
             out.effects.push(Effect::Close(connection));
         }
@@ -184,13 +184,13 @@ impl Link {
     }
 
     /// Closes the connection. The next one may be opened at once.
-    pub fn restart(&mut self, out: &mut Outbox) {
+    pub(super) fn restart(&mut self, out: &mut Outbox) {
         self.close(out);
         self.tried_at = None;
     }
 
     /// Sends a request, if the connection is open.
-    pub fn ask<W: AsRef<[u8]>>(&mut self, out: &mut Outbox, words: &[W], question: Question) -> bool {
+    pub(super) fn ask<W: AsRef<[u8]>>(&mut self, out: &mut Outbox, words: &[W], question: Question) -> bool {
         let Some(connection) = self.connection.filter(|_| self.is_open()) else { return false };
         self.questions.push_back(question);
         let mut request = Vec::new();
@@ -204,7 +204,7 @@ impl Link {
     }
 
     /// The request to which the next reply belongs.
-    pub fn answered(&mut self) -> Option<Question> {
+    pub(super) fn answered(&mut self) -> Option<Question> {
         self.questions.pop_front()
     }
 }

@@ -7,13 +7,14 @@ use seawall_base::time::Monotonic;
 
 use super::Sentinel;
 use super::address::Address;
-use super::common::Common;
+use super::context::Context;
 use super::events::Level;
-use super::group::{Group, Options, Stage, Subject};
+use super::group::{Group, Options, Subject};
 use super::info::Role;
 use super::link::ServerId;
 use super::saves::Change;
 use super::server::Server;
+use super::stage::Stage;
 
 /// RESET forgets a former primary that has been down for longer.
 const RETURN_MAX: Duration = Duration::from_secs(60 * 60);
@@ -22,22 +23,27 @@ impl Sentinel {
     /// Begins to monitor a group. The caller has checked that there is none with this name.
     pub fn monitor(&mut self, name: &str, primary: Address, quorum: u32, now: Monotonic) -> Change {
         let now = self.time(now);
-        let common = &mut self.common;
-        let options = Options::new(&common.periods, quorum);
-        let group = Group::new(common, name, primary, options, now);
-        group.tell_monitored(common);
+        let context = &mut self.context;
+        let options = Options::new(&context.periods, quorum);
+        let group = Group::new(context, name, primary, options, now);
+        group.tell_monitored(context);
         self.groups.insert(group.name.clone(), group);
-        common.wake(now);
-        common.changed()
+        context.wake(now);
+        context.changed()
+    }
+
+    /// Asks for a save, although nothing may have changed.
+    pub fn request_save(&mut self) -> Change {
+        self.context.changed()
     }
 
     /// Ends the monitoring of a group. `None` if there is no such one.
     pub fn remove(&mut self, name: &str) -> Option<Change> {
         let mut group = self.groups.remove(name)?;
-        group.tell(&mut self.common, Level::Warning, "-monitor", Subject::Primary, "");
-        group.close(&mut self.common);
+        group.tell(&mut self.context, Level::Warning, "-monitor", Subject::Primary, "");
+        group.close(&mut self.context);
         self.drop_unused_peers();
-        Some(self.common.changed())
+        Some(self.context.changed())
     }
 
     /// Forgets what is known of the groups whose names match the pattern, except for their primaries and
@@ -48,26 +54,26 @@ impl Sentinel {
         let names: Vec<_> = names.cloned().collect();
         for name in &names {
             if let Some(group) = self.groups.get_mut(name) {
-                group.reset(&mut self.common, now);
+                group.reset(&mut self.context, now);
             }
         }
         self.drop_unused_peers();
-        self.common.wake(now);
-        self.common.changed();
+        self.context.wake(now);
+        self.context.changed();
         names.len()
     }
 }
 
 impl Group {
     /// Tells that this group is monitored from now on.
-    pub fn tell_monitored(&self, common: &mut Common) {
+    pub(super) fn tell_monitored(&self, context: &mut Context) {
         let quorum = format!("quorum {}", self.options.quorum);
-        self.tell(common, Level::Warning, "+monitor", Subject::Primary, &quorum);
+        self.tell(context, Level::Warning, "+monitor", Subject::Primary, &quorum);
     }
 
     /// While the primary is down or being replaced, no other server could name the replicas again. So those
     /// that can be reached stay, and so does a switch that has begun.
-    fn reset(&mut self, common: &mut Common, now: Monotonic) {
+    fn reset(&mut self, context: &mut Context, now: Monotonic) {
         let stays = self.failover.is_some() || !self.primary().is_reachable();
         let promoted = self.promoted();
         for id in self.replica_ids() {
@@ -77,25 +83,25 @@ impl Group {
             } else if server.may_stay_primary(now) {
                 (server.is_dropped, server.asked_at) = (true, None);
             } else {
-                self.remove(common, id);
+                self.remove(context, id);
             }
         }
         self.members.clear();
-        self.drop_claim(common);
+        self.drop_claim(context);
         // Until the other sentinels have said hello again, this one's own vote would be a majority.
-        (self.down_since, self.next_attempt) = (None, now + 3 * common.periods.publish);
+        (self.down_since, self.next_attempt) = (None, now + 3 * context.periods.publish);
         if promoted.is_none() {
-            self.failover = self.failover.take().filter(|failover| failover.stage == Stage::Turning);
-            self.begin_anew(common, now);
+            self.failover = self.failover.take().filter(|failover| failover.stage == Stage::Reconfiguring);
+            self.begin_anew(context, now);
         }
-        self.tell(common, Level::Warning, "+reset-master", Subject::Primary, "");
+        self.tell(context, Level::Warning, "+reset-master", Subject::Primary, "");
     }
 
     /// Forgets what the primary has said, and opens new connections to it.
-    fn begin_anew(&mut self, common: &mut Common, now: Monotonic) {
+    fn begin_anew(&mut self, context: &mut Context, now: Monotonic) {
         if let Some(primary) = self.servers.get_mut(&self.primary) {
-            primary.contact.link.close(&mut common.out);
-            primary.hellos.close(&mut common.out);
+            primary.contact.link.close(&mut context.out);
+            primary.hellos.close(&mut context.out);
             *primary = Server::new(primary.address.clone(), Role::Primary, now);
         }
     }

@@ -12,14 +12,16 @@ use std::time::Duration;
 use seawall_base::protocol::client::Value;
 use seawall_base::time::Monotonic;
 
+use super::Sentinel;
 use super::address::Address;
 use super::choice::Standing;
-use super::common::Common;
+use super::context::Context;
 use super::events::Level;
 use super::failover::INFO_WAIT;
-use super::group::{Failover, Group, Request, Stage, Subject};
+use super::group::{Group, Subject};
 use super::info::Role;
 use super::link::{Question, ServerId};
+use super::stage::{Failover, Request, Stage};
 
 /// How often the replica is asked for its role during a handover. Writes wait meanwhile.
 const POLL: Duration = Duration::from_millis(10);
@@ -32,11 +34,25 @@ const BLOCKED_AFTER: Duration = Duration::from_millis(200);
 /// Parts of the errors of a primary that already hands its role over, or has done so.
 const HANDED_OVER: [&str; 2] = ["already in progress", "is a replica"];
 
-impl Group {
+impl Sentinel {
     /// Begins a failover that an operator has requested. If that is impossible, returns the error reply.
+    /// `None` if there is no such group.
     pub fn request_failover(
         &mut self,
-        common: &mut Common,
+        name: &str,
+        request: Request,
+        now: Monotonic,
+    ) -> Option<Result<(), &'static str>> {
+        let now = self.time(now);
+        let group = self.groups.get_mut(name)?;
+        Some(group.request_failover(&mut self.context, request, now))
+    }
+}
+
+impl Group {
+    fn request_failover(
+        &mut self,
+        context: &mut Context,
         request: Request,
         now: Monotonic,
     ) -> Result<(), &'static str> {
@@ -49,33 +65,38 @@ impl Group {
         if self.choose(request, now).is_none() {
             return Err("NOGOODSLAVE No suitable replica to promote");
         }
-        self.begin_failover(common, Some(request), now);
+        self.begin_failover(context, Some(request), now);
         Ok(())
     }
 
     /// Begins a failover without loss if the primary waits for one, because it is about to shut down.
-    pub fn consider_shutdown(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn consider_shutdown(&mut self, context: &mut Context, now: Monotonic) {
         let primary = self.primary();
         let is_asked =
             primary.info.wants_failover && primary.info.role == Role::Primary && primary.is_reachable();
-        if !is_asked || common.saves.failure.is_some() || self.reachable_sentinels() < self.votes_needed() {
+        if !is_asked || context.saves.failure.is_some() || self.reachable_sentinels() < self.votes_needed() {
             return;
         }
         if now < self.next_attempt {
-            return common.wake(self.next_attempt);
+            return context.wake(self.next_attempt);
         }
         // If it is impossible, the primary shuts down after a while, and is replaced like any other.
-        let _ = self.request_failover(common, Request::Coordinated, now);
+        let _ = self.request_failover(context, Request::Coordinated, now);
     }
 
     /// Whether the selection that began at `since` has to wait for a connection to the primary. Scripts pause
     /// writes before they request a failover. A hello message then blocks the connection, so it is replaced.
-    pub fn waits_for_primary(&mut self, common: &mut Common, since: Monotonic, now: Monotonic) -> bool {
+    pub(super) fn waits_for_primary(
+        &mut self,
+        context: &mut Context,
+        since: Monotonic,
+        now: Monotonic,
+    ) -> bool {
         let Some(primary) = self.servers.get_mut(&self.primary) else { return false };
         if primary.contact.link.next_question() == Some(&Question::Hello) && now - since >= BLOCKED_AFTER {
-            primary.contact.restart(&mut common.out, now);
+            primary.contact.restart(&mut context.out, now);
             self.set_stage(Stage::Selection, now);
-            common.wake(now);
+            context.wake(now);
             return true;
         }
         primary.contact.link.is_opening() && primary.down_since.is_none() && now - since < INFO_WAIT
@@ -83,7 +104,7 @@ impl Group {
 
     /// The replica that a request promotes. While the primary works, one that lacks writes is promoted only
     /// if the operator names it.
-    pub fn choose(&self, request: Request, now: Monotonic) -> Option<ServerId> {
+    pub(super) fn choose(&self, request: Request, now: Monotonic) -> Option<ServerId> {
         if let Request::Given(id) = request {
             let is_replica = id != self.primary;
             return self.servers.get(&id).filter(|server| is_replica && server.is_reachable()).map(|_| id);
@@ -98,20 +119,20 @@ impl Group {
     }
 
     /// Promotes this replica with the primary's help, if that is possible.
-    pub fn select_for_operator(&mut self, common: &mut Common, id: ServerId, now: Monotonic) {
-        self.tell(common, Level::Warning, "+selected-slave", Subject::Server(id), "");
-        self.explain_choice(common, id, now);
+    pub(super) fn select_for_operator(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
+        self.tell(context, Level::Warning, "+selected-slave", Subject::Server(id), "");
+        self.explain_choice(context, id, now);
         self.set_stage(Stage::Handover { to: id }, now);
-        self.explain_handover(common, id, now);
-        if let Err(reason) = self.tell_to_hand_over(common, id, now) {
-            self.fail_handover(common, id, reason, now);
+        self.explain_handover(context, id, now);
+        if let Err(reason) = self.tell_to_hand_over(context, id, now) {
+            self.fail_handover(context, id, reason, now);
         }
     }
 
     /// Tells the primary to hand its role over to this replica. An error says why that is impossible.
     fn tell_to_hand_over(
         &mut self,
-        common: &mut Common,
+        context: &mut Context,
         to: ServerId,
         now: Monotonic,
     ) -> Result<(), &'static str> {
@@ -145,11 +166,11 @@ impl Group {
         let exec = self.command("EXEC");
         let Some(primary) = self.servers.get_mut(&self.primary) else { return Ok(()) };
         for request in &transaction {
-            primary.contact.link.ask(&mut common.out, request, Question::Anything);
+            primary.contact.link.ask(&mut context.out, request, Question::Anything);
         }
-        primary.contact.link.ask(&mut common.out, &[exec], Question::Handover);
+        primary.contact.link.ask(&mut context.out, &[exec], Question::Handover);
         primary.paused_until = Some(now + limit);
-        common.wake(now + POLL);
+        context.wake(now + POLL);
         Ok(())
     }
 
@@ -160,22 +181,22 @@ impl Group {
     }
 
     /// Asks the replica whether it has its new role, until it is too late.
-    pub fn continue_handover(&mut self, common: &mut Common, to: ServerId, now: Monotonic) {
+    pub(super) fn continue_handover(&mut self, context: &mut Context, to: ServerId, now: Monotonic) {
         let Some(since) = self.failover.as_ref().map(|failover| failover.since) else { return };
         if now - since > self.handover_limit() + GRACE {
-            self.fail_handover(common, to, "the replica did not take over in time", now);
+            self.fail_handover(context, to, "the replica did not take over in time", now);
             // Writes have waited long enough.
             if let Some(Failover { stage: Stage::CatchingUp { .. }, .. }) = self.failover {
-                self.begin_promotion(common, to, now);
+                self.begin_promotion(context, to, now);
             }
             return;
         }
         if self.has_given_up_handover(since) {
-            return self.fail_handover(common, to, "the primary has ended its FAILOVER; see its log", now);
+            return self.fail_handover(context, to, "the primary has ended its FAILOVER; see its log", now);
         }
-        self.ask_info(common, to, POLL, now);
-        self.ask_info(common, self.primary, POLL, now);
-        common.wake(now + POLL);
+        self.ask_info(context, to, POLL, now);
+        self.ask_info(context, self.primary, POLL, now);
+        context.wake(now + POLL);
     }
 
     /// Whether the primary has accepted FAILOVER since then, and is a plain primary again.
@@ -186,7 +207,7 @@ impl Group {
     }
 
     /// The primary has answered the transaction that asks for a handover.
-    pub fn take_handover_reply(&mut self, common: &mut Common, reply: &Value, now: Monotonic) {
+    pub(super) fn take_handover_reply(&mut self, context: &mut Context, reply: &Value, now: Monotonic) {
         let Some(Failover { stage: Stage::Handover { to }, .. }) = self.failover else { return };
         let refusal = match reply {
             Value::Array(replies) => replies.iter().find_map(Value::as_error),
@@ -202,39 +223,39 @@ impl Group {
         // Then another sentinel replaces this primary, or has just done so. To promote a second replica would
         // give two primaries the same epoch.
         if HANDED_OVER.iter().any(|text| refusal.contains(text)) {
-            self.abort(common, "-failover-abort-in-progress", now);
+            self.abort(context, "-failover-abort-in-progress", now);
         } else {
-            self.fail_handover(common, to, &refusal, now);
+            self.fail_handover(context, to, &refusal, now);
         }
     }
 
     /// The primary does not hand its role over.
-    fn fail_handover(&mut self, common: &mut Common, to: ServerId, reason: &str, now: Monotonic) {
-        self.tell(common, Level::Warning, "-coordinated-failover", Subject::Primary, &format!("#{reason}"));
-        self.explain_refusal(common, reason, now);
+    fn fail_handover(&mut self, context: &mut Context, to: ServerId, reason: &str, now: Monotonic) {
+        self.tell(context, Level::Warning, "-coordinated-failover", Subject::Primary, &format!("#{reason}"));
+        self.explain_refusal(context, reason, now);
         let is_coordinated = self.failover.as_ref().is_some_and(|f| f.request == Some(Request::Coordinated));
-        self.ask_primary(common, &["FAILOVER", "ABORT"]);
+        self.ask_primary(context, &["FAILOVER", "ABORT"]);
         if is_coordinated {
-            self.ask_primary(common, &["CLIENT", "UNPAUSE"]);
+            self.ask_primary(context, &["CLIENT", "UNPAUSE"]);
             self.set_pause(None);
-            self.abort(common, "-failover-abort-master-timeout", now);
+            self.abort(context, "-failover-abort-master-timeout", now);
         } else if self.primary().is_reachable() {
             let limit = self.handover_limit();
-            self.ask_primary(common, &["CLIENT", "PAUSE", &limit.as_millis().to_string(), "WRITE"]);
+            self.ask_primary(context, &["CLIENT", "PAUSE", &limit.as_millis().to_string(), "WRITE"]);
             self.set_pause(Some(now + limit));
             self.set_stage(Stage::CatchingUp { to }, now);
-            common.wake(now + POLL);
+            context.wake(now + POLL);
         } else {
-            self.begin_promotion(common, to, now);
+            self.begin_promotion(context, to, now);
         }
     }
 
     /// Sends a command to the primary whose reply does not matter.
-    fn ask_primary(&mut self, common: &mut Common, words: &[&str]) {
+    fn ask_primary(&mut self, context: &mut Context, words: &[&str]) {
         let mut request: Vec<Vec<u8>> = words.iter().map(|word| word.as_bytes().to_vec()).collect();
         request[0] = self.command(words[0]);
         if let Some(primary) = self.servers.get_mut(&self.primary) {
-            primary.contact.link.ask(&mut common.out, &request, Question::Anything);
+            primary.contact.link.ask(&mut context.out, &request, Question::Anything);
         }
     }
 
@@ -245,32 +266,32 @@ impl Group {
     }
 
     /// Promotes the replica once it has received all writes, or if it takes too long.
-    pub fn continue_catching_up(&mut self, common: &mut Common, to: ServerId, now: Monotonic) {
+    pub(super) fn continue_catching_up(&mut self, context: &mut Context, to: ServerId, now: Monotonic) {
         let Some(since) = self.failover.as_ref().map(|failover| failover.since) else { return };
         let (primary, replica) = (self.primary(), self.servers.get(&to));
         // An earlier reply of the primary does not contain the last writes.
         let is_final = primary.said_at.is_some_and(|said| said > since);
         let has_all = is_final && replica.is_some_and(|replica| replica.info.offset >= primary.info.offset);
         if has_all || now - since > self.handover_limit() {
-            return self.begin_promotion(common, to, now);
+            return self.begin_promotion(context, to, now);
         }
-        self.ask_info(common, self.primary, POLL, now);
-        self.ask_info(common, to, POLL, now);
-        common.wake(now + POLL);
+        self.ask_info(context, self.primary, POLL, now);
+        self.ask_info(context, to, POLL, now);
+        context.wake(now + POLL);
     }
 
     /// Tells the old primary to follow the new one. This closes its clients, so it waits until the other
     /// sentinels have been told where the new one is. False while it waits.
-    pub fn turn_replaced(&mut self, common: &mut Common, now: Monotonic) -> bool {
+    pub(super) fn turn_replaced(&mut self, context: &mut Context, now: Monotonic) -> bool {
         if self.announced_at.is_none() {
             return false;
         }
         let old = self.failover.as_mut().and_then(|failover| failover.replaced.take());
         let new = self.primary().address.clone();
         if let Some(old) = old
-            && self.tell_to_follow(common, old, Some(new), now)
+            && self.tell_to_follow(context, old, Some(new), now)
         {
-            self.tell(common, Level::Notice, "+slave-reconf-sent", Subject::Server(old), "");
+            self.tell(context, Level::Notice, "+slave-reconf-sent", Subject::Server(old), "");
         }
         true
     }

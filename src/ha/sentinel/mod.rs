@@ -1,20 +1,22 @@
 //! Sentinel: watches groups of servers, and replaces a primary that has failed.
 //!
 //! A [`Sentinel`] is a pure state machine. It gets ticks, replies, messages, and the outcome of saves. It
-//! returns [effects](effects::Effect): connections to open, bytes to send, events to publish, a state to save.
-//! The node does these things, and the commands of SENTINEL read and change the state.
+//! returns [effects](Effect): connections to open, bytes to send, events to publish, a state to save.
+//! The node does these things, and the commands of SENTINEL call its methods: the state itself is private.
 //!
 //! | file | what it does |
 //! |---|---|
 //! | `state` | the sentinel as a whole, and its inputs |
-//! | `group`, `server`, `common` | what it knows of a group, of a server, and for all groups |
+//! | `view`, `flags` | what other modules may read; the flags that clients get |
+//! | `group`, `server`, `context` | what it knows of a group, of a server, and for all groups |
 //! | `address`, `info`, `hello` | addresses; replies to INFO; hello messages |
 //! | `link`, `pulse`, `contact` | connections and their requests; PINGs |
 //! | `upkeep` | keeps connections, and sends PING, INFO and hello messages |
 //! | `busy` | ends scripts that keep servers from answering |
 //! | `discovery`, `configuration` | new servers and sentinels; which configuration is valid |
 //! | `health`, `tilt` | which instances are down; whether this sentinel can tell |
-//! | `election`, `choice`, `failover`, `turning`, `orders` | votes; the replica to promote; the steps of a failover |
+//! | `election`, `choice` | votes; the replica to promote |
+//! | `stage`, `failover`, `reconfiguring`, `orders` | the stages of a failover, and what is done in each |
 //! | `manual`, `fence` | failovers that an operator requests; delays writes that would be lost |
 //! | `risks`, `warnings` | reports what would prevent a failover |
 //! | `repair`, `confirmation` | corrects servers with the wrong role; asks the other sentinels first |
@@ -33,49 +35,74 @@
 //! - No vote, and no epoch that this sentinel has begun, is sent before it is on disk.
 //! - Nothing here reads a clock. The time in which the sentinel was stopped does not count.
 
-pub mod address;
-pub mod adjust;
+mod address;
+mod adjust;
 mod busy;
-pub mod choice;
-pub mod common;
+mod choice;
 mod conf;
 mod configuration;
 mod confirmation;
-pub mod contact;
-pub mod crash;
+mod contact;
+mod context;
+mod crash;
 mod demoted;
 mod discovery;
-pub mod effects;
+mod effects;
 mod election;
-pub mod events;
+mod events;
 mod explain;
 mod failover;
 pub mod faults;
 mod fence;
+mod flags;
 mod forget;
-pub mod group;
+mod group;
 mod health;
-pub mod hello;
-pub mod info;
-pub mod link;
+mod hello;
+mod info;
+mod link;
 mod manage;
 mod manual;
 mod orders;
-pub mod periods;
-pub mod pulse;
+mod periods;
+mod pulse;
+mod reconfiguring;
 mod repair;
-pub mod report;
-pub mod risks;
-pub mod scripts;
-pub mod server;
-pub mod settings;
+mod report;
+mod risks;
+mod scripts;
+mod server;
+mod settings;
+mod stage;
 mod state;
 #[cfg(test)]
 mod tests;
-pub mod tilt;
-mod turning;
+mod tilt;
 mod upkeep;
+mod view;
 mod warnings;
 
-pub use seawall_base::saves;
+use seawall_base::saves;
+
+pub use address::Address;
+pub use adjust::{Refusal, has_control_characters};
+pub use contact::Contact;
+pub use context::Peer;
+pub use crash::Moment;
+pub use effects::Effect;
+pub use election::{Ballot, Opinion};
+pub use events::{Event, Level};
+pub use faults::SentinelFaults;
+pub use group::{Answer, Group, Member, Options, Vote};
+pub use hello::HELLO_CHANNEL;
+pub use info::{Info, Role, Upstream};
+pub use link::{ConnectionId, ServerId};
+pub use periods::Periods;
+pub use report::{Detail, Details, REPORT_CHANNEL, Report};
+pub use saves::{Change, NO_CHANGE};
+pub use scripts::{CANNOT_RUN, Job, Script, Scripts};
+pub use server::Server;
+pub use settings::Settings;
+pub use stage::{Failover, Request, Stage};
 pub use state::Sentinel;
+pub use tilt::Tilt;

@@ -9,20 +9,21 @@ use seawall_base::protocol::client::Value;
 use seawall_base::time::Monotonic;
 
 use super::address::Address;
-use super::common::Common;
+use super::context::Context;
 use super::events::Level;
-use super::group::{Failover, Group, Stage, Subject};
+use super::group::{Group, Subject};
 use super::link::{Question, ServerId, Step};
 use super::server::Server;
+use super::stage::{Failover, Stage};
 
 /// After an order, a server gets this long to show the effect.
 pub const ORDER_LASTS: Duration = Duration::from_secs(5);
 
 impl Group {
     /// Tells a server to follow this primary, or to be one. False if there is no connection to it.
-    pub fn tell_to_follow(
+    pub(super) fn tell_to_follow(
         &mut self,
-        common: &mut Common,
+        context: &mut Context,
         id: ServerId,
         primary: Option<Address>,
         now: Monotonic,
@@ -32,7 +33,7 @@ impl Group {
         if self.servers.get(&id).is_none_or(|server| server.is_foreign(now) || is_own(server)) {
             return false;
         }
-        let slaveof = self.slaveof(common, primary.as_ref());
+        let slaveof = self.slaveof(context, primary.as_ref());
         let client = self.command("CLIENT");
         let kill =
             |kind: &str| vec![client.clone(), b"KILL".to_vec(), b"TYPE".to_vec(), kind.as_bytes().to_vec()];
@@ -54,32 +55,32 @@ impl Group {
         let exec = self.options.renames.get("exec").cloned().unwrap_or(b"EXEC".to_vec());
         let link = &mut server.contact.link;
         for words in &queued {
-            link.ask(&mut common.out, words, Question::Follow(Step::Queued));
+            link.ask(&mut context.out, words, Question::Follow(Step::Queued));
         }
-        link.ask(&mut common.out, &[exec], Question::Follow(Step::Exec));
+        link.ask(&mut context.out, &[exec], Question::Follow(Step::Exec));
         (server.told, server.told_at, server.asked_at) = (Some(primary), Some(now), None);
-        self.ask_info(common, id, common.periods.info, now);
+        self.ask_info(context, id, context.periods.info, now);
         true
     }
 
-    fn slaveof(&self, common: &Common, primary: Option<&Address>) -> Vec<Vec<u8>> {
+    fn slaveof(&self, context: &Context, primary: Option<&Address>) -> Vec<Vec<u8>> {
         let [host, port] = match primary {
             None => ["NO".to_owned(), "ONE".to_owned()],
-            Some(address) => [address.shown(common.settings.announce_hostnames), address.port.to_string()],
+            Some(address) => [address.shown(context.settings.announce_hostnames), address.port.to_string()],
         };
         vec![self.command("SLAVEOF"), host.into_bytes(), port.into_bytes()]
     }
 
     /// The reply to a step of [`Group::tell_to_follow`].
-    pub fn take_follow_reply(
+    pub(super) fn take_follow_reply(
         &mut self,
-        common: &mut Common,
+        context: &mut Context,
         id: ServerId,
         step: Step,
         reply: &Value,
         now: Monotonic,
     ) {
-        let Some(server) = self.servers.get_mut(&id).filter(|_| !common.faults.ignores_replies) else {
+        let Some(server) = self.servers.get_mut(&id).filter(|_| !context.faults.ignores_replies) else {
             return;
         };
         let refusal = match (step, reply) {
@@ -91,19 +92,19 @@ impl Group {
             let is_promotion = matches!(server.told.take(), Some(None));
             if is_promotion && matches!(&self.failover, Some(Failover { stage: Stage::Promotion { .. }, .. }))
             {
-                self.explain_answer(common, id, None, now);
+                self.explain_answer(context, id, None, now);
             }
             return;
         };
         let told = server.told.take();
-        self.tell(common, Level::Warning, "-slaveof-refused", Subject::Server(id), &refusal);
-        self.explain_answer(common, id, Some(&refusal), now);
+        self.tell(context, Level::Warning, "-slaveof-refused", Subject::Server(id), &refusal);
+        self.explain_answer(context, id, Some(&refusal), now);
         let (Step::Exec, Some(primary)) = (step, told) else { return };
-        let slaveof = self.slaveof(common, primary.as_ref());
+        let slaveof = self.slaveof(context, primary.as_ref());
         if let Some(server) = self.servers.get_mut(&id) {
-            server.contact.link.ask(&mut common.out, &slaveof, Question::Follow(Step::Alone));
+            server.contact.link.ask(&mut context.out, &slaveof, Question::Follow(Step::Alone));
             server.asked_at = None;
         }
-        self.ask_info(common, id, common.periods.info, now);
+        self.ask_info(context, id, context.periods.info, now);
     }
 }

@@ -11,18 +11,18 @@ pub struct Pulse {
     /// When the oldest PING was sent that has had no valid reply since.
     unanswered_since: Option<Monotonic>,
     /// When the last PING was sent.
-    pub pinged_at: Option<Monotonic>,
+    pub(super) pinged_at: Option<Monotonic>,
     /// When the last reply to a PING arrived, valid or not.
-    pub answered_at: Monotonic,
+    pub(super) answered_at: Monotonic,
     /// When the last valid reply to a PING arrived.
-    pub valid_at: Monotonic,
+    pub(super) valid_at: Monotonic,
     /// When the last PING was sent that has been answered. All that the instance had sent before is read.
-    pub read_until: Option<Monotonic>,
+    pub(super) read_until: Option<Monotonic>,
 }
 
 impl Pulse {
     /// An instance that has not been asked yet. If it can never be reached, it counts as silent from now on.
-    pub fn new(now: Monotonic) -> Pulse {
+    pub(super) fn new(now: Monotonic) -> Pulse {
         Pulse {
             unanswered_since: Some(now),
             pinged_at: None,
@@ -33,18 +33,18 @@ impl Pulse {
     }
 
     /// Whether it is time for the next PING.
-    pub fn is_due(&self, period: Duration, now: Monotonic) -> bool {
+    pub(super) fn is_due(&self, period: Duration, now: Monotonic) -> bool {
         self.pinged_at.is_none_or(|pinged| now - self.answered_at >= period && now - pinged >= period / 2)
     }
 
     /// A PING was sent.
-    pub fn pinged(&mut self, now: Monotonic) {
+    pub(super) fn pinged(&mut self, now: Monotonic) {
         self.pinged_at = Some(now);
         self.unanswered_since.get_or_insert(now);
     }
 
     /// A reply has arrived to the PING that was sent at that time.
-    pub fn answered(&mut self, sent: Monotonic, is_valid: bool, now: Monotonic) {
+    pub(super) fn answered(&mut self, sent: Monotonic, is_valid: bool, now: Monotonic) {
         (self.answered_at, self.read_until) = (now, Some(sent));
         if is_valid {
             (self.valid_at, self.unanswered_since) = (now, None);
@@ -52,24 +52,24 @@ impl Pulse {
     }
 
     /// The connection has ended. Until there is a valid reply on another one, the instance is silent.
-    pub fn disconnected(&mut self, now: Monotonic) {
+    pub(super) fn disconnected(&mut self, now: Monotonic) {
         self.unanswered_since.get_or_insert(now);
     }
 
     /// Since when there has been no valid reply although there should have been one.
-    pub fn silent_since(&self) -> Option<Monotonic> {
+    pub(super) fn silent_since(&self) -> Option<Monotonic> {
         self.unanswered_since
     }
 
     /// Whether no PING has been waiting for a valid reply for two seconds or more.
-    pub fn is_answering(&self) -> bool {
+    pub(super) fn is_answering(&self) -> bool {
         let waited = self.unanswered_since.zip(self.pinged_at).map(|(first, last)| last - first);
         waited.is_none_or(|waited| waited < Duration::from_secs(2))
     }
 
     /// Whether the connection itself seems dead: a PING is unanswered, and no reply at all has come for this
     /// long.
-    pub fn is_stuck(&self, limit: Duration, now: Monotonic) -> bool {
+    pub(super) fn is_stuck(&self, limit: Duration, now: Monotonic) -> bool {
         self.unanswered_since.is_some_and(|since| now - since > limit) && now - self.answered_at > limit
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 
-use super::common::Common;
+use super::context::Context;
 use super::events::Level;
 use super::group::{Group, Subject};
 use super::info::Role;
@@ -17,9 +17,9 @@ const INFO_AGE_MAX: Duration = Duration::from_secs(3);
 
 impl Group {
     /// Tells servers to follow the primary that do something else.
-    pub fn repair(&mut self, common: &mut Common, now: Monotonic) {
-        self.ask_if_in_doubt(common, now);
-        self.restore_primary(common, now);
+    pub(super) fn repair(&mut self, context: &mut Context, now: Monotonic) {
+        self.ask_if_in_doubt(context, now);
+        self.restore_primary(context, now);
         let primary = self.primary();
         let is_sound = primary.is_reachable()
             && primary.info.role == Role::Primary
@@ -29,60 +29,60 @@ impl Group {
             return;
         }
         for id in self.replica_ids() {
-            if let Some(event) = self.fault(common, id, now) {
+            if let Some(event) = self.fault(context, id, now) {
                 let address = self.primary().address.clone();
-                if self.tell_to_follow(common, id, Some(address), now) {
-                    self.tell(common, Level::Notice, event, Subject::Server(id), "");
+                if self.tell_to_follow(context, id, Some(address), now) {
+                    self.tell(context, Level::Notice, event, Subject::Server(id), "");
                 }
             }
         }
     }
 
     /// The event for what is wrong with a replica, if it has been wrong for long enough.
-    fn fault(&self, common: &Common, id: ServerId, now: Monotonic) -> Option<&'static str> {
+    fn fault(&self, context: &Context, id: ServerId, now: Monotonic) -> Option<&'static str> {
         let server = &self.servers[&id];
         let is_told = server.told_at.is_some_and(|told| now - told < ORDER_LASTS);
         if !server.is_reachable() || is_told || !server.has_reported(now) {
             return None;
         }
         match server.info.role {
-            Role::Primary => self.is_second_primary(common, server, now).then_some("+convert-to-slave"),
-            Role::Replica => self.is_stray(common, server, now).then_some("+fix-slave-config"),
+            Role::Primary => self.is_second_primary(context, server, now).then_some("+convert-to-slave"),
+            Role::Replica => self.is_stray(context, server, now).then_some("+fix-slave-config"),
         }
     }
 
     /// Another server may have been promoted by a failover of which this sentinel has not heard yet. That cannot
     /// be so for the primary that the last failover has replaced.
-    fn is_second_primary(&self, common: &Common, server: &Server, now: Monotonic) -> bool {
+    fn is_second_primary(&self, context: &Context, server: &Server, now: Monotonic) -> bool {
         let since = server.role_since;
-        let is_old = now - since > 4 * common.periods.publish;
+        let is_old = now - since > 4 * context.periods.publish;
         let is_wrong = match server.is_replaced {
             true => {
                 self.members.is_empty()
                     || self.is_confirmed_since(since)
                     || is_old && self.is_unopposed_since(since)
             }
-            false => is_old && self.is_certain_since(common, since),
+            false => is_old && self.is_certain_since(context, since),
         };
-        is_wrong || common.faults.demotes_at_once
+        is_wrong || context.faults.demotes_at_once
     }
 
-    fn is_stray(&self, common: &Common, server: &Server, now: Monotonic) -> bool {
+    fn is_stray(&self, context: &Context, server: &Server, now: Monotonic) -> bool {
         // One that was away during a failover still follows the old primary, and gets no data.
         let patience = match server.is_linked() || server.info.is_syncing {
             true => self.options.failover_timeout,
-            false => self.options.failover_timeout.min(4 * common.periods.publish),
+            false => self.options.failover_timeout.min(4 * context.periods.publish),
         };
         !server.follows(&self.primary().address)
             && now - server.follows_since > patience
-            && self.is_certain_since(common, server.follows_since)
+            && self.is_certain_since(context, server.follows_since)
     }
 
     /// Whether no other sentinel can know better. Those behind a partition can, if they are a majority.
-    fn is_certain_since(&self, common: &Common, since: Monotonic) -> bool {
+    fn is_certain_since(&self, context: &Context, since: Monotonic) -> bool {
         let is_silent = |id: &&String| {
             self.members[*id].down_since.is_some()
-                && common.peers.get(*id).is_some_and(|peer| peer.contact.may_run())
+                && context.peers.get(*id).is_some_and(|peer| peer.contact.may_run())
         };
         let silent = self.members.keys().filter(is_silent).count();
         self.is_confirmed_since(since) || self.is_unopposed_since(since) && !self.is_majority(silent)

@@ -2,7 +2,7 @@
 //!
 //! A report begins with the first decision about a failure, and ends when the group has a new primary, or when
 //! the old one is up again and nothing has been decided for a while. Each [`Decision`] is also logged, and
-//! published to [`CHANNEL`]. `explain` writes them.
+//! published to [`REPORT_CHANNEL`]. `explain` writes them.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use seawall_base::time::{Monotonic, UnixTime};
 use super::address::Address;
 
 /// Decisions are published to this channel, each as a JSON object. Redis has no such channel.
-pub const CHANNEL: &str = "+report";
+pub const REPORT_CHANNEL: &str = "+report";
 /// How many reports of a group are kept.
 const REPORTS_MAX: usize = 10;
 /// How many decisions of a report are kept.
@@ -81,20 +81,20 @@ impl Decision {
 #[derive(Clone, Debug)]
 pub struct Report {
     /// The primary that was to be replaced.
-    pub old: Address,
+    pub(super) old: Address,
     /// What clients get as its address.
-    pub old_shown: String,
+    pub(super) old_shown: String,
     /// The new primary, and since when.
-    pub new: Option<(String, UnixTime)>,
+    pub(super) new: Option<(String, UnixTime)>,
     /// The epoch of the new configuration.
-    pub epoch: u64,
+    pub(super) epoch: u64,
     /// The bytes of the old primary's replication stream that the new one never got. They are writes, and
     /// published messages. `None` if that is not known, or not yet.
-    pub lost: Option<u64>,
+    pub(super) lost: Option<u64>,
     /// Whether the old primary was seen as a replica since.
-    pub has_returned: bool,
+    pub(super) has_returned: bool,
     /// What was decided, the earliest first.
-    pub decisions: Vec<Decision>,
+    pub(super) decisions: Vec<Decision>,
     is_open: bool,
     changed_at: Monotonic,
 }
@@ -144,22 +144,22 @@ pub struct Reports(VecDeque<Report>);
 
 impl Reports {
     /// All reports, the latest first.
-    pub fn all(&self) -> impl ExactSizeIterator<Item = &Report> {
+    pub(super) fn all(&self) -> impl ExactSizeIterator<Item = &Report> {
         self.0.iter()
     }
 
     /// The latest report.
-    pub fn last(&mut self) -> Option<&mut Report> {
+    pub(super) fn last(&mut self) -> Option<&mut Report> {
         self.0.front_mut()
     }
 
     /// Whether a failure is being reported.
-    pub fn is_open(&self) -> bool {
+    pub(super) fn is_open(&self) -> bool {
         self.0.front().is_some_and(|report| report.is_open)
     }
 
     /// Begins a report if none is open. `old` is the present primary.
-    pub fn open(&mut self, old: &Address, old_shown: String) {
+    pub(super) fn open(&mut self, old: &Address, old_shown: String) {
         if self.is_open() {
             return;
         }
@@ -178,20 +178,20 @@ impl Reports {
     }
 
     /// Adds a decision to the latest report. False if the same was decided before.
-    pub fn add(&mut self, decision: Decision, now: Monotonic) -> bool {
+    pub(super) fn add(&mut self, decision: Decision, now: Monotonic) -> bool {
         let Some(report) = self.last() else { return false };
         report.changed_at = now;
         report.add(decision)
     }
 
     /// Whether this text is in the open report.
-    pub fn contains(&self, text: &str) -> bool {
+    pub(super) fn contains(&self, text: &str) -> bool {
         let open = self.0.front().filter(|report| report.is_open);
         open.is_some_and(|report| report.decisions.iter().any(|decision| decision.text == text))
     }
 
     /// Replaces a detail of the last decision of this kind.
-    pub fn amend(&mut self, kind: &str, (name, detail): (&str, Detail)) {
+    pub(super) fn amend(&mut self, kind: &str, (name, detail): (&str, Detail)) {
         let decisions = self.0.front_mut().map(|report| report.decisions.iter_mut());
         let decision = decisions.and_then(|mut all| all.rfind(|decision| decision.kind == kind));
         let details = decision.map(|decision| decision.details.iter_mut());
@@ -201,14 +201,14 @@ impl Reports {
     }
 
     /// The group has a new primary.
-    pub fn switched(&mut self, new: String, epoch: u64, at: UnixTime) {
+    pub(super) fn switched(&mut self, new: String, epoch: u64, at: UnixTime) {
         if let Some(report) = self.last() {
             (report.new, report.epoch, report.is_open) = (Some((new, at)), epoch, false);
         }
     }
 
     /// The primary is up, and no failover is in progress.
-    pub fn note_calm(&mut self, now: Monotonic) {
+    pub(super) fn note_calm(&mut self, now: Monotonic) {
         if let Some(report) = self.last() {
             report.is_open &= now - report.changed_at < QUIET;
         }

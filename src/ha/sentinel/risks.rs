@@ -50,15 +50,15 @@ impl Risk {
 pub struct Risks {
     found: BTreeMap<Risk, (Monotonic, bool)>,
     /// When they were last looked for.
-    pub examined_at: Option<Monotonic>,
+    pub(super) examined_at: Option<Monotonic>,
     /// When another sentinel was last heard that uses this one's id.
-    pub shared_id_at: Option<Monotonic>,
+    pub(super) shared_id_at: Option<Monotonic>,
 }
 
 impl Risks {
     /// Notes whether a risk exists. Returns the event to publish: at its end, or when it has lasted for
     /// `patience`.
-    pub fn note(
+    pub(super) fn note(
         &mut self,
         risk: Risk,
         exists: bool,

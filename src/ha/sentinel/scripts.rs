@@ -61,7 +61,7 @@ pub struct Scripts {
 
 impl Scripts {
     /// Adds a script to the queue.
-    pub fn add(&mut self, words: Vec<String>) {
+    pub(super) fn add(&mut self, words: Vec<String>) {
         self.last += 1;
         let script = Script { number: self.last, words };
         let job =
@@ -80,7 +80,7 @@ impl Scripts {
     }
 
     /// The script with this number: its path, and the ID of its process while it runs.
-    pub fn describe(&self, number: u64) -> (String, u32) {
+    pub(super) fn describe(&self, number: u64) -> (String, u32) {
         let job = self.jobs.iter().find(|job| job.script.number == number);
         let path = job.and_then(|job| job.script.words.first().cloned());
         (path.unwrap_or_default(), job.and_then(|job| job.process).unwrap_or(0))
@@ -92,7 +92,7 @@ impl Scripts {
     }
 
     /// Starts scripts that wait, and ends those that take too long.
-    pub fn tick(&mut self, periods: &Periods, now: Monotonic) -> Vec<Action> {
+    pub(super) fn tick(&mut self, periods: &Periods, now: Monotonic) -> Vec<Action> {
         let mut actions = Vec::new();
         let mut running = self.running();
         for job in &mut self.jobs {
@@ -113,7 +113,7 @@ impl Scripts {
     }
 
     /// A script has been started as this process.
-    pub fn started(&mut self, number: u64, process: u32) {
+    pub(super) fn started(&mut self, number: u64, process: u32) {
         if let Some(job) = self.jobs.iter_mut().find(|job| job.script.number == number) {
             job.process = Some(process);
         }
@@ -121,7 +121,7 @@ impl Scripts {
 
     /// A script has ended. It runs again later if it asks for that with status 1, or was ended by a signal.
     /// Returns whether it failed for good.
-    pub fn ended(&mut self, number: u64, how: Ended, retry_delay: Duration, now: Monotonic) -> bool {
+    pub(super) fn ended(&mut self, number: u64, how: Ended, retry_delay: Duration, now: Monotonic) -> bool {
         let Some(place) = self.jobs.iter().position(|job| job.script.number == number) else { return false };
         let wants_retry = matches!(how, Ended::Status(1) | Ended::Signal(_));
         let job = &mut self.jobs[place];

@@ -15,7 +15,7 @@ const FOREIGN_LASTS: Duration = Duration::from_secs(10);
 
 /// How far a replica has come in following a new primary.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Turning {
+pub enum Progress {
     /// It was told to.
     Sent,
     /// It names the new primary, and has no link to it yet.
@@ -24,58 +24,67 @@ pub enum Turning {
     Done,
 }
 
+/// The reconfiguration of a replica after a promotion.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Reconfiguration {
+    /// How far it has come.
+    pub progress: Progress,
+    /// When it came that far.
+    pub since: Monotonic,
+}
+
 /// A server of a group: its primary or a replica.
 #[derive(Debug)]
 pub struct Server {
     /// Its address.
-    pub address: Address,
+    pub(super) address: Address,
     /// The connection for commands.
-    pub contact: Contact,
+    pub(super) contact: Contact,
     /// The connection on which hello messages arrive.
-    pub hellos: Link,
+    pub(super) hellos: Link,
     /// When a hello message last arrived through it.
-    pub heard_at: Monotonic,
+    pub(super) heard_at: Monotonic,
     /// When a hello message was last sent through it. `None` if one is due at once.
-    pub published_at: Option<Monotonic>,
+    pub(super) published_at: Option<Monotonic>,
     /// The last reply to INFO, as it came.
-    pub text: Vec<u8>,
+    pub(super) text: Vec<u8>,
     /// The last reply to INFO. All fields have defaults until there is one.
-    pub info: Info,
+    pub(super) info: Info,
     /// When that reply arrived.
-    pub said_at: Option<Monotonic>,
+    pub(super) said_at: Option<Monotonic>,
     /// When the last INFO was sent. `None` if one is due at once.
-    pub asked_at: Option<Monotonic>,
+    pub(super) asked_at: Option<Monotonic>,
     /// Since when it has reported its role.
-    pub role_since: Monotonic,
+    pub(super) role_since: Monotonic,
     /// Since when it has reported the primary that it follows.
-    pub follows_since: Monotonic,
+    pub(super) follows_since: Monotonic,
     /// Since when it has been starting: it has a new process that has not answered PONG yet.
-    pub rebooting_since: Option<Monotonic>,
+    pub(super) rebooting_since: Option<Monotonic>,
     /// Whether a script keeps it from answering.
-    pub busy: Busy,
+    pub(super) busy: Busy,
     /// Since when it has been considered down.
-    pub down_since: Option<Monotonic>,
+    pub(super) down_since: Option<Monotonic>,
     /// When it last stopped being considered down.
-    pub back_at: Option<Monotonic>,
+    pub(super) back_at: Option<Monotonic>,
     /// When it was last heard that it is the primary of another group. Its address has a new owner then.
-    pub foreign_at: Option<Monotonic>,
+    pub(super) foreign_at: Option<Monotonic>,
     /// RESET has removed it, but it may come back as a primary. It is not shown until it does.
-    pub is_dropped: bool,
+    pub(super) is_dropped: bool,
     /// How far it has come in following a new primary, and since when.
-    pub turning: Option<(Turning, Monotonic)>,
+    pub(super) reconfiguration: Option<Reconfiguration>,
     /// The primary that it was last told to follow; `None` within for none. Kept until the outcome is known.
-    pub told: Option<Option<Address>>,
+    pub(super) told: Option<Option<Address>>,
     /// Whether it was the primary when the group got its present one, and has not been seen as a replica since.
-    pub is_replaced: bool,
+    pub(super) is_replaced: bool,
     /// When it was last told to follow another primary, or none.
-    pub told_at: Option<Monotonic>,
+    pub(super) told_at: Option<Monotonic>,
     /// Until then, it may delay writes because this sentinel has told it to.
-    pub paused_until: Option<Monotonic>,
+    pub(super) paused_until: Option<Monotonic>,
 }
 
 impl Server {
     /// A server that has not been asked yet.
-    pub fn new(address: Address, role: Role, now: Monotonic) -> Server {
+    pub(super) fn new(address: Address, role: Role, now: Monotonic) -> Server {
         Server {
             address,
             contact: Contact::new(now),
@@ -94,7 +103,7 @@ impl Server {
             back_at: None,
             foreign_at: None,
             is_dropped: false,
-            turning: None,
+            reconfiguration: None,
             told: None,
             is_replaced: false,
             told_at: None,
@@ -103,7 +112,7 @@ impl Server {
     }
 
     /// Whether it belongs to another group now. It must not get orders from this one.
-    pub fn is_foreign(&self, now: Monotonic) -> bool {
+    pub(super) fn is_foreign(&self, now: Monotonic) -> bool {
         self.foreign_at.is_some_and(|at| now - at < FOREIGN_LASTS)
     }
 
@@ -114,29 +123,29 @@ impl Server {
 
     /// Whether it may delay writes because this sentinel has told it to. PUBLISH would wait too, and with it
     /// all that is sent later on the same connection.
-    pub fn is_paused(&self, now: Monotonic) -> bool {
+    pub(super) fn is_paused(&self, now: Monotonic) -> bool {
         self.paused_until.is_some_and(|until| now < until)
     }
 
     /// Whether it has answered INFO on the present connection. An older reply may be from before a restart.
-    pub fn has_reported(&self, now: Monotonic) -> bool {
+    pub(super) fn has_reported(&self, now: Monotonic) -> bool {
         let age = self.contact.link.age(now);
         self.said_at.is_some_and(|said| age.is_some_and(|age| now - said <= age))
     }
 
     /// Whether its last reply to INFO is younger than this.
-    pub fn has_said_within(&self, age: Duration, now: Monotonic) -> bool {
+    pub(super) fn has_said_within(&self, age: Duration, now: Monotonic) -> bool {
         self.said_at.is_some_and(|said| now - said < age)
     }
 
     /// Whether it reports that it follows this primary.
-    pub fn follows(&self, primary: &Address) -> bool {
+    pub(super) fn follows(&self, primary: &Address) -> bool {
         let named = self.info.follows.as_ref().map(|(host, port)| Address::new(host, *port));
         self.info.role == Role::Replica && named.is_some_and(|named| named.is_same(primary))
     }
 
     /// Whether its link to its primary is up.
-    pub fn is_linked(&self) -> bool {
+    pub(super) fn is_linked(&self) -> bool {
         self.info.role == Role::Replica && self.info.upstream == Upstream::Up
     }
 }

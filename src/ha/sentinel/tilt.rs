@@ -48,11 +48,11 @@ pub struct Tilt {
     /// The node's time at the last tick.
     ticked_at: Option<Monotonic>,
     /// When the last late tick was, in the node's time. `None` outside of TILT mode.
-    pub since: Option<Monotonic>,
+    pub(super) since: Option<Monotonic>,
     /// When the last late tick was, in the time that was watched.
     late_at: Monotonic,
     /// How often TILT mode has begun.
-    pub total: u64,
+    pub(super) total: u64,
 }
 
 /// What a tick means for TILT mode.
@@ -73,7 +73,7 @@ impl Tilt {
     }
 
     /// A tick at this time of the node's clock, which is `watched` in the time that was watched.
-    pub fn tick(&mut self, now: Monotonic, watched: Monotonic, trigger: Duration) -> Turn {
+    pub(super) fn tick(&mut self, now: Monotonic, watched: Monotonic, trigger: Duration) -> Turn {
         let before = self.ticked_at.replace(now);
         if before.is_none_or(|before| now - before <= trigger) {
             return Turn::None;
@@ -88,7 +88,12 @@ impl Tilt {
 
     /// Ends TILT mode if it has lasted for `period`, or if everything is read that others had sent until the
     /// last late tick. Returns whether it has ended now.
-    pub fn end(&mut self, now: Monotonic, period: Duration, is_read: impl FnOnce(Monotonic) -> bool) -> bool {
+    pub(super) fn end(
+        &mut self,
+        now: Monotonic,
+        period: Duration,
+        is_read: impl FnOnce(Monotonic) -> bool,
+    ) -> bool {
         let Some(since) = self.since else { return false };
         let is_over = now - since > period || is_read(self.late_at);
         if is_over {

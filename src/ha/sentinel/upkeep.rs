@@ -4,45 +4,46 @@ use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 
-use super::common::Common;
 use super::contact::PENDING_MAX;
-use super::group::{Failover, Group, Stage};
-use super::hello::{CHANNEL, Hello};
+use super::context::Context;
+use super::group::Group;
+use super::hello::{HELLO_CHANNEL, Hello};
 use super::info::Role;
 use super::link::{Owner, Question, ServerId};
+use super::stage::{Failover, Stage};
 
 /// The time between two INFO requests while a server's state is about to change.
 const INFO_PERIOD_MIN: Duration = Duration::from_secs(1);
 
 impl Group {
     /// Whether nothing has to be done soon.
-    pub fn is_calm(&self) -> bool {
+    pub(super) fn is_calm(&self) -> bool {
         self.failover.is_none() && self.primary().down_since.is_none()
     }
 
     /// Keeps the connections to all servers, and sends what is due.
-    pub fn tend(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn tend(&mut self, context: &mut Context, now: Monotonic) {
         let ping = self.command("PING");
         let ids: Vec<ServerId> = self.servers.keys().copied().collect();
         for id in ids {
             let (owner, hellos) =
                 (Owner::Server(self.name.clone(), id), Owner::Hellos(self.name.clone(), id));
             let Some(server) = self.servers.get_mut(&id) else { continue };
-            let timing = (&common.periods, self.options.down_after);
-            server.contact.tend(&mut common.out, (&server.address, owner), timing, &ping, now);
-            let is_old = server.hellos.age(now).is_some_and(|age| age > common.periods.min_link_reconnect);
-            if is_old && now - server.heard_at > 3 * common.periods.publish {
+            let timing = (&context.periods, self.options.down_after);
+            server.contact.tend(&mut context.out, (&server.address, owner), timing, &ping, now);
+            let is_old = server.hellos.age(now).is_some_and(|age| age > context.periods.min_link_reconnect);
+            if is_old && now - server.heard_at > 3 * context.periods.publish {
                 // Our own messages should arrive here, too.
-                server.hellos.close(&mut common.out);
+                server.hellos.close(&mut context.out);
             }
-            server.hellos.keep(&mut common.out, &server.address, hellos, common.periods.ping, now);
-            self.ask_info(common, id, self.info_period(common, id), now);
-            self.publish(common, id, now);
+            server.hellos.keep(&mut context.out, &server.address, hellos, context.periods.ping, now);
+            self.ask_info(context, id, self.info_period(context, id), now);
+            self.publish(context, id, now);
         }
     }
 
     /// How often a server is asked for INFO. More often while its state is about to change.
-    fn info_period(&self, common: &Common, id: ServerId) -> Duration {
+    fn info_period(&self, context: &Context, id: ServerId) -> Duration {
         let is_replica = id != self.primary;
         let server = &self.servers[&id];
         let is_unsettled = self.down_since.is_some()
@@ -50,14 +51,14 @@ impl Group {
             || self.is_primary_refused()
             || is_replica && (!server.is_linked() || server.info.role == Role::Primary);
         if is_replica && is_unsettled {
-            INFO_PERIOD_MIN.min(common.periods.info)
+            INFO_PERIOD_MIN.min(context.periods.info)
         } else {
-            common.periods.info
+            context.periods.info
         }
     }
 
     /// Sends INFO if the last one was sent longer than `period` ago.
-    pub fn ask_info(&mut self, common: &mut Common, id: ServerId, period: Duration, now: Monotonic) {
+    pub(super) fn ask_info(&mut self, context: &mut Context, id: ServerId, period: Duration, now: Monotonic) {
         if self.servers.get(&id).and_then(|server| server.asked_at).is_some_and(|asked| now - asked < period)
         {
             return;
@@ -65,22 +66,22 @@ impl Group {
         let word = self.command("INFO");
         let Some(server) = self.servers.get_mut(&id) else { return };
         let link = &mut server.contact.link;
-        if link.pending() < PENDING_MAX && link.ask(&mut common.out, &[word], Question::Info) {
+        if link.pending() < PENDING_MAX && link.ask(&mut context.out, &[word], Question::Info) {
             server.asked_at = Some(now);
         }
     }
 
     /// Sends a hello message through a server if it is time. It waits while it would tell of a configuration
     /// that is not on disk.
-    fn publish(&mut self, common: &mut Common, id: ServerId, now: Monotonic) {
+    fn publish(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
         let Some(server) = self.servers.get(&id) else { return };
         // Together with a PING it costs both sides little. So it leaves earlier with one, or later.
-        let period = common.periods.publish;
-        let shift = period.min(common.periods.ping) / 2;
+        let period = context.periods.publish;
+        let shift = period.min(context.periods.ping) / 2;
         let is_pinged = server.contact.pulse.pinged_at == Some(now);
         let least = if is_pinged { period.saturating_sub(shift) } else { period + shift };
         let is_due = server.published_at.is_none_or(|at| now - at >= least);
-        if !is_due || !common.saves.is_settled(self.announced_after) {
+        if !is_due || !context.saves.is_settled(self.announced_after) {
             return;
         }
         let is_requested =
@@ -89,54 +90,54 @@ impl Group {
             return;
         }
         let Some(ip) = self.servers[&id].contact.link.local_ip else { return };
-        let words = [self.command("PUBLISH"), CHANNEL.to_vec(), self.hello(common, &ip.to_string())];
+        let words = [self.command("PUBLISH"), HELLO_CHANNEL.to_vec(), self.hello(context, &ip.to_string())];
         let Some(server) = self.servers.get_mut(&id) else { return };
         let link = &mut server.contact.link;
-        if link.pending() < PENDING_MAX && link.ask(&mut common.out, &words, Question::Hello) {
+        if link.pending() < PENDING_MAX && link.ask(&mut context.out, &words, Question::Hello) {
             server.published_at = Some(now);
         }
     }
 
     /// The hello message of this sentinel for this group. `ip` is its own address on the connection.
-    pub fn hello(&self, common: &Common, ip: &str) -> Vec<u8> {
+    pub(super) fn hello(&self, context: &Context, ip: &str) -> Vec<u8> {
         let hello = Hello {
-            address: common.own_address(ip),
-            id: common.id.clone(),
-            epoch: common.epoch,
+            address: context.own_address(ip),
+            id: context.id.clone(),
+            epoch: context.epoch,
             group: self.name.to_string(),
             primary: self.primary().address.clone(),
             config_epoch: self.config_epoch,
         };
-        hello.text(common.settings.announce_hostnames).into_bytes()
+        hello.text(context.settings.announce_hostnames).into_bytes()
     }
 
     /// Sends hello messages through all servers, and to all sentinels, as soon as possible.
-    pub fn publish_soon(&mut self, now: Monotonic, common: &mut Common) {
+    pub(super) fn publish_soon(&mut self, now: Monotonic, context: &mut Context) {
         self.servers.values_mut().for_each(|server| server.published_at = None);
         self.announced_at = None;
-        common.wake(now);
+        context.wake(now);
     }
 
     /// Sends hello messages to the other sentinels themselves if it is time.
-    pub fn publish_to_peers(&mut self, common: &mut Common, now: Monotonic) {
-        let is_due = self.announced_at.is_none_or(|at| now - at >= common.periods.publish);
-        if !is_due || !common.saves.is_settled(self.announced_after) {
+    pub(super) fn publish_to_peers(&mut self, context: &mut Context, now: Monotonic) {
+        let is_due = self.announced_at.is_none_or(|at| now - at >= context.periods.publish);
+        if !is_due || !context.saves.is_settled(self.announced_after) {
             return;
         }
         self.announced_at = Some(now);
         for id in self.members.keys() {
-            let ip = common.peers.get(id).and_then(|peer| peer.contact.link.local_ip);
+            let ip = context.peers.get(id).and_then(|peer| peer.contact.link.local_ip);
             let Some(ip) = ip else { continue };
-            let words = [b"PUBLISH".to_vec(), CHANNEL.to_vec(), self.hello(common, &ip.to_string())];
-            let Some(peer) = common.peers.get_mut(id) else { continue };
+            let words = [b"PUBLISH".to_vec(), HELLO_CHANNEL.to_vec(), self.hello(context, &ip.to_string())];
+            let Some(peer) = context.peers.get_mut(id) else { continue };
             if peer.contact.link.pending() < PENDING_MAX {
-                peer.contact.link.ask(&mut common.out, &words, Question::Anything);
+                peer.contact.link.ask(&mut context.out, &words, Question::Anything);
             }
         }
     }
 
     /// The first requests on a new connection to a server.
-    pub fn greet(&mut self, common: &mut Common, id: ServerId, is_for_hellos: bool, now: Monotonic) {
+    pub(super) fn greet(&mut self, context: &mut Context, id: ServerId, is_for_hellos: bool, now: Monotonic) {
         let (login, options) = (self.command("AUTH"), &self.options);
         let password = &options.auth_pass;
         let login = match (options.auth_user.as_str(), password.is_empty()) {
@@ -145,17 +146,17 @@ impl Group {
             (user, _) => Some(vec![login, user.as_bytes().to_vec(), password.clone()]),
         };
         let purpose = if is_for_hellos { "pubsub" } else { "cmd" };
-        let name = format!("sentinel-{}-{purpose}", &common.id[..8.min(common.id.len())]).into_bytes();
+        let name = format!("sentinel-{}-{purpose}", &context.id[..8.min(context.id.len())]).into_bytes();
         let name = [self.command("CLIENT"), b"SETNAME".to_vec(), name];
-        let subscribe = [self.command("SUBSCRIBE"), CHANNEL.to_vec()];
+        let subscribe = [self.command("SUBSCRIBE"), HELLO_CHANNEL.to_vec()];
         let Some(server) = self.servers.get_mut(&id) else { return };
         let link = if is_for_hellos { &mut server.hellos } else { &mut server.contact.link };
         if let Some(login) = login {
-            link.ask(&mut common.out, &login, Question::Login);
+            link.ask(&mut context.out, &login, Question::Login);
         }
-        link.ask(&mut common.out, &name, Question::Anything);
+        link.ask(&mut context.out, &name, Question::Anything);
         if is_for_hellos {
-            link.ask(&mut common.out, &subscribe, Question::Anything);
+            link.ask(&mut context.out, &subscribe, Question::Anything);
             server.heard_at = now;
         } else {
             // Its state may have changed while there was no connection.
@@ -164,10 +165,10 @@ impl Group {
     }
 }
 
-impl Common {
+impl Context {
     /// Keeps the connections to the other sentinels, and sends PINGs. `down_after` is the shortest one of all
     /// groups.
-    pub fn tend_peers(&mut self, down_after: Duration, now: Monotonic) {
+    pub(super) fn tend_peers(&mut self, down_after: Duration, now: Monotonic) {
         for (id, peer) in &mut self.peers {
             let timing = (&self.periods, down_after);
             let owner = Owner::Peer(id.clone());
@@ -176,7 +177,7 @@ impl Common {
     }
 
     /// The first requests on a new connection to another sentinel.
-    pub fn greet_peer(&mut self, id: &str) {
+    pub(super) fn greet_peer(&mut self, id: &str) {
         let Some(peer) = self.peers.get_mut(id) else { return };
         let settings = &self.settings;
         let link = &mut peer.contact.link;

@@ -6,7 +6,7 @@ use seawall_base::time::Monotonic;
 
 use super::address::Address;
 use super::choice::Standing;
-use super::common::Common;
+use super::context::Context;
 use super::discovery::SENTINELS_MAX;
 use super::events::Level;
 use super::group::{Group, Subject};
@@ -19,9 +19,9 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 impl Group {
     /// Reports conditions that have begun to threaten the next failover, or have ended.
-    pub fn warn(&mut self, common: &mut Common, now: Monotonic) {
+    pub(super) fn warn(&mut self, context: &mut Context, now: Monotonic) {
         let is_due = self.risks.examined_at.is_none_or(|at| now - at >= PERIOD);
-        if common.tilt.is_on() || !is_due {
+        if context.tilt.is_on() || !is_due {
             return;
         }
         self.risks.examined_at = Some(now);
@@ -30,31 +30,31 @@ impl Group {
         let needed = self.votes_needed();
         let counts = format!("#{reachable} of {sentinels} sentinels can be reached, {needed} are needed");
         let quorums = format!("#quorum {quorum} of {sentinels} sentinels");
-        self.report(common, Risk::LowQuorum, quorum <= sentinels / 2, &quorums, now);
-        self.report(common, Risk::HighQuorum, quorum > sentinels, &quorums, now);
+        self.report(context, Risk::LowQuorum, quorum <= sentinels / 2, &quorums, now);
+        self.report(context, Risk::HighQuorum, quorum > sentinels, &quorums, now);
         let is_sentinel = self.primary().info.is_sentinel;
-        self.report(common, Risk::NotAServer, is_sentinel, "#a sentinel listens at this port", now);
-        self.report(common, Risk::NoMajority, reachable < needed, &counts, now);
-        self.report(common, Risk::SharedId, self.shares_id(now), "#another sentinel has the same myid", now);
+        self.report(context, Risk::NotAServer, is_sentinel, "#a sentinel listens at this port", now);
+        self.report(context, Risk::NoMajority, reachable < needed, &counts, now);
+        self.report(context, Risk::SharedId, self.shares_id(now), "#another sentinel has the same myid", now);
         let is_full = sentinels >= SENTINELS_MAX;
         self.report(
-            common,
+            context,
             Risk::TooManySentinels,
             is_full,
             "#further ones are ignored. Use SENTINEL RESET",
             now,
         );
-        self.warn_of_primary(common, now);
+        self.warn_of_primary(context, now);
     }
 
-    fn warn_of_primary(&mut self, common: &mut Common, now: Monotonic) {
+    fn warn_of_primary(&mut self, context: &mut Context, now: Monotonic) {
         let (host, port) = self.primary().info.follows.clone().unwrap_or_default();
         let source =
             format!("#it follows {host} {port}, so no replica is promoted. Monitor that server instead");
-        self.report(common, Risk::Standby, self.is_standby(), &source, now);
+        self.report(context, Risk::Standby, self.is_standby(), &source, now);
         let refusal =
             "#a replica keeps data that the primary has lost. SENTINEL FAILOVER NAME TO promotes it";
-        self.report(common, Risk::RefusedResync, self.is_primary_refused(), refusal, now);
+        self.report(context, Risk::RefusedResync, self.is_primary_refused(), refusal, now);
         if self.primary().is_reachable() && self.failover.is_none() {
             let candidates = self.candidates(now);
             let is_missing = candidates.iter().all(|candidate| candidate.standing != Standing::Good);
@@ -62,30 +62,30 @@ impl Group {
                 Standing::Doubtful(reason) | Standing::Excluded(reason) => reason,
                 Standing::Good => "",
             });
-            self.report(common, Risk::NoReplica, is_missing, &format!("#{reason}"), now);
+            self.report(context, Risk::NoReplica, is_missing, &format!("#{reason}"), now);
         }
     }
 
-    fn report(&mut self, common: &mut Common, risk: Risk, exists: bool, details: &str, now: Monotonic) {
+    fn report(&mut self, context: &mut Context, risk: Risk, exists: bool, details: &str, now: Monotonic) {
         let patience = PATIENCE.max(self.options.down_after);
         if let Some(event) = self.risks.note(risk, exists, patience, now) {
             let details = if exists { details } else { "" };
-            self.tell(common, Level::Warning, event, Subject::Primary, details);
+            self.tell(context, Level::Warning, event, Subject::Primary, details);
         }
     }
 
     /// Whether another sentinel uses this one's id.
-    pub fn shares_id(&self, now: Monotonic) -> bool {
+    pub(super) fn shares_id(&self, now: Monotonic) -> bool {
         self.risks.shared_id_at.is_some_and(|at| now - at < PATIENCE)
     }
 
     /// A hello message with this sentinel's own id has arrived. It is its own, unless it names an address that
     /// this sentinel does not use.
-    pub fn hear_own_id(&mut self, common: &Common, from: &Address, now: Monotonic) {
-        let settings = &common.settings;
+    pub(super) fn hear_own_id(&mut self, context: &Context, from: &Address, now: Monotonic) {
+        let settings = &context.settings;
         let port = if settings.announce_port == 0 { settings.port } else { settings.announce_port };
         let is_own_ip = |host: &str| {
-            let peers = common.peers.values().map(|peer| &peer.contact);
+            let peers = context.peers.values().map(|peer| &peer.contact);
             let contacts = peers.chain(self.servers.values().map(|server| &server.contact));
             host == settings.announce_ip
                 || contacts.filter_map(|contact| contact.link.local_ip).any(|ip| ip.to_string() == host)

@@ -12,7 +12,7 @@ use crate::node::peer::link::{self, Destination, Ends, Protocol};
 use crate::node::shared::Shared;
 use crate::protocol::client::{DecodeLimits, Decoder};
 use crate::runtime::Runtime;
-use crate::sentinel::link::ConnectionId;
+use crate::sentinel::ConnectionId;
 
 /// No reply that a sentinel expects is larger.
 const LIMITS: DecodeLimits = DecodeLimits { depth_max: 8, bulk_bytes_max: 16 << 20, elements_max: 1 << 16 };

@@ -25,9 +25,7 @@ use super::saver::{self, StateFile};
 use super::shared::Shared;
 use crate::engine::{Engine, random_id};
 use crate::runtime::{Monotonic, Runtime};
-use crate::sentinel::Sentinel;
-use crate::sentinel::effects::Effect;
-use crate::sentinel::faults::SentinelFaults;
+use crate::sentinel::{Effect, Sentinel, SentinelFaults};
 
 /// Reads the sentinel's directives. It cannot start without a file that it can write, because it must
 /// remember its votes.
@@ -37,10 +35,10 @@ pub(super) fn load<R: Runtime>(engine: &mut Engine, faults: SentinelFaults) -> i
     let at = now::<R>();
     let mut sentinel =
         Sentinel::load(&engine.config, id, R::random(), at.mono).map_err(|e| invalid(e.to_string()))?;
-    sentinel.common.faults = faults;
-    sentinel.common.is_executable = R::is_executable;
-    info!("Sentinel ID is {}", sentinel.common.id);
-    sentinel.groups.values().for_each(|group| info!("{}", group.fence_notice()));
+    sentinel.set_faults(faults);
+    sentinel.set_executable_check(R::is_executable);
+    info!("Sentinel ID is {}", sentinel.id());
+    sentinel.groups().for_each(|group| info!("{}", group.fence_notice()));
     engine.sentinel = Some(Box::new(sentinel));
     remove_leftovers::<R>(&saving::file(engine));
     Ok(())
@@ -75,7 +73,7 @@ struct SentinelConf;
 
 impl StateFile for SentinelConf {
     fn saves(engine: &Engine) -> Option<&Saves> {
-        engine.sentinel.as_ref().map(|sentinel| &sentinel.common.saves)
+        engine.sentinel.as_ref().map(|sentinel| sentinel.saves())
     }
 
     async fn write<R: Runtime>(self, shared: &Shared<R>) -> Result<(), String> {
@@ -96,7 +94,7 @@ pub(super) async fn wait_until_saved<R: Runtime>(shared: &Rc<Shared<R>>, change:
 /// Gives the sentinel an input, and does what it asks for.
 fn with<R: Runtime>(shared: &Rc<Shared<R>>, input: impl FnOnce(&mut Sentinel, Monotonic)) {
     if let Some(sentinel) = &mut shared.engine.borrow_mut().sentinel {
-        sentinel.common.wall = R::wall_clock();
+        sentinel.set_wall_clock(R::wall_clock());
         input(sentinel, R::now());
     }
     flush_sentinel_effects(shared);

@@ -10,7 +10,7 @@ use crate::runtime::{File, OpenMode, Runtime, append_all};
 
 /// The file that holds the state.
 pub(super) fn file(engine: &Engine) -> PathBuf {
-    let own = engine.sentinel.as_ref().map(|sentinel| sentinel.common.settings.state_file.as_str());
+    let own = engine.sentinel.as_ref().map(|sentinel| sentinel.settings().state_file.as_str());
     own.filter(|own| !own.is_empty()).unwrap_or(&engine.identity.config_file).into()
 }
 

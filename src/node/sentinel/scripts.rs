@@ -9,13 +9,13 @@ use tracing::warn;
 use super::with;
 use crate::node::shared::Shared;
 use crate::runtime::{Ended, Program, Runtime};
-use crate::sentinel::scripts::{CANNOT_RUN, Script};
+use crate::sentinel::{CANNOT_RUN, Script};
 
 /// Runs a script, and tells the sentinel how it has ended.
 pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>, Script { number, words }: Script) {
     let ended = match R::start_program(&words) {
         Ok(program) => {
-            with(&shared, |sentinel, _| sentinel.common.scripts.started(number, program.id()));
+            with(&shared, |sentinel, _| sentinel.script_started(number, program.id()));
             let (sender, killed) = oneshot::channel();
             shared.sentinel.scripts.borrow_mut().insert(number, sender);
             let ended = end_of(program, killed).await;

@@ -7,7 +7,7 @@ use seawall_base::send_queue::SendQueue;
 use tokio::sync::{Notify, oneshot};
 
 use crate::node::peer::WakeUps;
-use crate::sentinel::link::ConnectionId;
+use crate::sentinel::ConnectionId;
 
 /// The limit on requests that a server does not take. Further ones are dropped.
 const UNSENT_BYTES_MAX: usize = 64 * 1024;

@@ -5,7 +5,7 @@
 use proptest::prelude::*;
 use seawall::config::{Config, ConfigError};
 use seawall::runtime::Monotonic;
-use seawall::sentinel::Sentinel;
+use seawall::sentinel::{Effect, Sentinel};
 
 const OWN_ID: &str = "0123456789012345678901234567890123456789";
 const RECORDED: [(&str, &str); 4] = [
@@ -209,9 +209,14 @@ fn errors_are_those_of_redis_and_name_the_line() {
 fn a_host_name_stays_in_the_file() {
     let old = b"sentinel resolve-hostnames yes\nsentinel monitor m primary.example 6379 2\n";
     let mut sentinel = loaded(old);
-    let group = sentinel.1.groups.get_mut("m").unwrap();
-    let primary = group.primary;
-    group.servers.get_mut(&primary).unwrap().address.resolved("10.0.0.1".parse().unwrap());
+    let ip = "10.0.0.1".parse().unwrap();
+    sentinel.1.tick(Monotonic(0));
+    for effect in sentinel.1.take_effects() {
+        if let Effect::Open { connection, .. } = effect {
+            sentinel.1.opened(connection, ip, ip, Monotonic(0));
+        }
+    }
+    assert_eq!(sentinel.1.group("m").unwrap().primary().address().ip, Some(ip));
     assert!(sentinel.page(old).starts_with(old));
 }
 
@@ -231,11 +236,13 @@ fn a_line_is_replaced_where_it_stands() {
         sentinel parallel-syncs cache 1\n\n# jobs\nsentinel monitor jobs 127.0.0.1 2 2\nsentinel auth-pass jobs old\n\
         sentinel known-replica jobs 127.0.0.1 3\nloglevel notice\n";
     let mut sentinel = loaded(old);
-    let jobs = sentinel.1.groups.get_mut("jobs").unwrap();
-    jobs.options.auth_pass.clear();
-    jobs.options.down_after = std::time::Duration::from_secs(1);
-    let replica = jobs.replica_ids()[0];
-    jobs.primary = replica;
+    // The state after a failover of `jobs`.
+    let switched = old
+        .replace("jobs 127.0.0.1 3\n", "jobs 127.0.0.1 2\n")
+        .replace("jobs 127.0.0.1 2 2", "jobs 127.0.0.1 3 2");
+    sentinel.1 = loaded(switched).1;
+    let options: [&[u8]; 4] = [b"auth-pass", b"", b"down-after-milliseconds", b"1000"];
+    sentinel.1.set("jobs", &options, Monotonic(0)).unwrap().unwrap();
     assert_eq!(
         String::from_utf8(sentinel.page(old.as_bytes())).unwrap(),
         "# the shop\nport 26380\n# its cache\nsentinel monitor cache 127.0.0.1 1 2\nsentinel down-after-milliseconds cache 5000\n\
@@ -254,9 +261,9 @@ fn a_group_in_an_included_file_is_not_repeated() {
     let mut sentinel = loaded(old);
     let new = String::from_utf8(sentinel.page(old)).unwrap();
     assert!(!new.contains("monitor m") && !new.contains("parallel-syncs"), "{new}");
-    sentinel.1.groups.get_mut("m").unwrap().options.parallel_syncs = 1;
+    sentinel.1.set("m", &[b"parallel-syncs", b"1"], Monotonic(0)).unwrap().unwrap();
     let new = sentinel.page(old);
-    assert_eq!(loaded(&new).1.groups["m"].options.parallel_syncs, 1);
+    assert_eq!(loaded(&new).1.group("m").unwrap().options().parallel_syncs, 1);
     assert_eq!(loaded(&new).page(&new), new);
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use seawall::replication::ReplicationId;
 use seawall::runtime::Monotonic;
-use seawall::sentinel::group::Stage;
+use seawall::sentinel::Stage;
 
 use super::View;
 use crate::deployment::{Look, Number};

@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use seawall::replication::{Link, ReplicationId, ReplicationStream};
 use seawall::runtime::Monotonic;
-use seawall::sentinel::group::{Failover, Stage, Vote};
-use seawall::sentinel::link::ServerId;
+use seawall::sentinel::{Failover, ServerId, Stage, Vote};
 
 use super::{Rules, Saved, View};
 use crate::deployment::{Answered, Look, Number};

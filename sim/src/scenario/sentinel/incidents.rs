@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use seawall::runtime::Runtime;
-use seawall::sentinel::group::Stage;
+use seawall::sentinel::Stage;
 use seawall_checker::loss::Kept;
 use seawall_scenario::Harm;
 

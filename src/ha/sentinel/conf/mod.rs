@@ -31,17 +31,17 @@ impl Sentinel {
             taken.map_err(|reason| directive.place.error(reason + advice(&directive.words)))?;
         }
         for group in sentinel.groups.values() {
-            group.tell_monitored(&mut sentinel.common);
+            group.tell_monitored(&mut sentinel.context);
         }
         // A new id is saved before others get it.
-        sentinel.common.changed();
+        sentinel.context.changed();
         Ok(sentinel)
     }
 
     /// The new text of the file that holds the state. Its present text is `old`.
     pub fn page(&self, config: &Config, old: &[u8]) -> Vec<u8> {
         let lines = self.lines();
-        if self.common.settings.state_file.is_empty() {
+        if self.context.settings.state_file.is_empty() {
             config.rewrite_sentinel(old, &lines)
         } else {
             config.rewrite_state(old, &lines)

@@ -11,8 +11,8 @@ use tracing::warn;
 use super::UNKNOWN;
 use crate::sentinel::Sentinel;
 use crate::sentinel::address::Address;
-use crate::sentinel::common::{Common, Peer};
 use crate::sentinel::contact::Contact;
+use crate::sentinel::context::{Context, Peer};
 use crate::sentinel::group::{Group, Member, Options, Vote};
 use crate::sentinel::hello::ID_DIGITS;
 
@@ -21,27 +21,27 @@ impl Sentinel {
         let (name, scope) = words.first().and_then(|name| directive(name)).ok_or(UNKNOWN)?;
         let args: Vec<&[u8]> = words[1..].iter().map(Vec::as_slice).collect();
         match (scope, args.as_slice()) {
-            (Scope::Sentinel, [value]) => self.common.set(name, value),
+            (Scope::Sentinel, [value]) => self.context.set(name, value),
             (Scope::Monitor, [group, host, port, quorum]) => {
                 let quorum = text(quorum)?.parse().ok().filter(|quorum| *quorum > 0);
                 let options =
-                    Options::new(&self.common.periods, quorum.ok_or("Quorum must be 1 or greater.")?);
-                let primary = self.common.place(host, port)?;
-                let group = Group::new(&mut self.common, text(group)?, primary, options, now);
+                    Options::new(&self.context.periods, quorum.ok_or("Quorum must be 1 or greater.")?);
+                let primary = self.context.place(host, port)?;
+                let group = Group::new(&mut self.context, text(group)?, primary, options, now);
                 self.groups.insert(group.name.clone(), group);
                 Ok(())
             }
             (Scope::Group, [group, values @ ..]) => {
                 let group = self.groups.get_mut(text(group)?);
                 let group = group.ok_or("No such master with specified name.")?;
-                group.set(&mut self.common, name, values, now)
+                group.set(&mut self.context, name, values, now)
             }
             _ => Err(UNKNOWN.to_owned()),
         }
     }
 }
 
-impl Common {
+impl Context {
     fn set(&mut self, name: &str, value: &[u8]) -> Result<(), String> {
         let settings = &mut self.settings;
         match name {
@@ -82,28 +82,28 @@ impl Common {
 impl Group {
     fn set(
         &mut self,
-        common: &mut Common,
+        context: &mut Context,
         name: &str,
         values: &[&[u8]],
         now: Monotonic,
     ) -> Result<(), String> {
         match (name, values) {
-            ("config-epoch", [value]) => self.config_epoch = common.learn_epoch(epoch(value)?),
+            ("config-epoch", [value]) => self.config_epoch = context.learn_epoch(epoch(value)?),
             ("leader-epoch", [value]) => {
-                self.vote = Vote { epoch: common.learn_epoch(epoch(value)?), leader: None };
+                self.vote = Vote { epoch: context.learn_epoch(epoch(value)?), leader: None };
             }
             ("known-replica", [host, port]) => {
-                let address = common.place(host, port)?;
+                let address = context.place(host, port)?;
                 // Redis and Valkey can write a line twice, or one for the primary.
                 if self.find(&address).is_none() {
-                    self.add(common, address, now);
+                    self.add(context, address, now);
                 }
             }
             // Sentinels before 2.8.4 had no ids in the file. The sentinel will be heard of again.
             ("known-sentinel", [_, _]) => {}
-            ("known-sentinel", [host, port, id]) if *id != common.id.as_bytes() => {
-                let peer = Peer { address: common.place(host, port)?, contact: Contact::new(now) };
-                common.peers.insert(text(id)?.to_owned(), peer);
+            ("known-sentinel", [host, port, id]) if *id != context.id.as_bytes() => {
+                let peer = Peer { address: context.place(host, port)?, contact: Contact::new(now) };
+                context.peers.insert(text(id)?.to_owned(), peer);
                 self.members.insert(text(id)?.to_owned(), Member::new(now));
             }
             ("known-sentinel", [_, _, _]) => {}
@@ -117,7 +117,7 @@ impl Group {
     }
 }
 
-impl Common {
+impl Context {
     /// Notes an epoch of a group. The sentinel's own epoch is never below it, even if the file was edited by hand.
     fn learn_epoch(&mut self, epoch: u64) -> u64 {
         self.epoch = self.epoch.max(epoch);

@@ -6,22 +6,22 @@ use seawall_config::SentinelLine;
 
 use crate::sentinel::Sentinel;
 use crate::sentinel::address::Address;
-use crate::sentinel::common::Common;
+use crate::sentinel::context::Context;
 use crate::sentinel::group::{Group, Options};
 use crate::sentinel::periods::Periods;
 
 impl Sentinel {
     pub(super) fn lines(&self) -> Vec<SentinelLine> {
-        let (common, settings) = (&self.common, &self.common.settings);
+        let (context, settings) = (&self.context, &self.context.settings);
         let mut lines = Lines::default();
-        lines.always(&["myid"], common.id.as_bytes());
+        lines.always(&["myid"], context.id.as_bytes());
         lines.flag(&["deny-scripts-reconfig"], settings.deny_scripts_reconfig, true);
         lines.flag(&["resolve-hostnames"], settings.resolve_hostnames, false);
         lines.flag(&["announce-hostnames"], settings.announce_hostnames, false);
         for group in self.groups.values() {
-            group.write(common, &mut lines);
+            group.write(context, &mut lines);
         }
-        lines.number(&["current-epoch"], common.epoch, None);
+        lines.number(&["current-epoch"], context.epoch, None);
         lines.text(&["announce-ip"], settings.announce_ip.as_bytes());
         lines.number(&["announce-port"], settings.announce_port.into(), Some(0));
         lines.text(&["sentinel-user"], settings.sentinel_user.as_bytes());
@@ -31,10 +31,10 @@ impl Sentinel {
 }
 
 impl Group {
-    fn write(&self, common: &Common, lines: &mut Lines) {
+    fn write(&self, context: &Context, lines: &mut Lines) {
         let name = &*self.name;
         // A host name outlives the address that it has today. Redis keeps it only with `announce-hostnames`.
-        let by_name = common.settings.resolve_hostnames;
+        let by_name = context.settings.resolve_hostnames;
         let place = |address: &Address| [address.shown(by_name), address.port.to_string()];
         let [host, port] = place(&self.primary().address);
         lines.always(&["monitor", name, &host, &port], self.options.quorum.to_string().as_bytes());
@@ -45,7 +45,7 @@ impl Group {
             let [host, port] = place(&server.address);
             lines.always(&["known-replica", name, &host], port.as_bytes());
         }
-        for (id, peer) in self.members.keys().filter_map(|id| Some((id, common.peers.get(id)?))) {
+        for (id, peer) in self.members.keys().filter_map(|id| Some((id, context.peers.get(id)?))) {
             let [host, port] = place(&peer.address);
             lines.always(&["known-sentinel", name, &host, &port], id.as_bytes());
         }

@@ -86,7 +86,7 @@ fn sentinels_do_not_go_back_to_the_address_that_a_host_name_had_before() {
 #[test]
 fn three_sentinels_that_name_three_primaries_in_one_epoch_come_to_agree() {
     let mut trial = Trial::new(2, "");
-    trial.sentinel.common.id = "f".repeat(40);
+    trial.sentinel.context.id = "f".repeat(40);
     (trial.named_elsewhere, trial.is_quiet) = (Some((7001, 0)), true);
     for port in [7001, 7002] {
         trial.server(port).follows = None;

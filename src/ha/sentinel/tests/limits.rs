@@ -4,7 +4,7 @@ use super::trial::Trial;
 
 fn say(trial: &mut Trial, host: &str, port: u16, id: &str, epoch: u64) {
     let message = format!("{host},{port},{id},{epoch},main,127.0.0.1,7000,0");
-    trial.change(|sentinel, now| sentinel.take_hello(message.as_bytes(), now));
+    trial.change(|sentinel, now| sentinel.on_hello(message.as_bytes(), now));
 }
 
 #[test]
@@ -18,7 +18,7 @@ fn a_message_with_an_impossible_id_host_or_epoch_is_ignored() {
         say(&mut trial, "127.0.0.1", 9, &id, epoch);
         trial.vote(epoch, &id);
     }
-    assert_eq!((trial.sentinel.groups["main"].members.len(), trial.sentinel.common.epoch), (2, 0));
+    assert_eq!((trial.sentinel.groups["main"].members.len(), trial.sentinel.context.epoch), (2, 0));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::trial::Trial;
-use crate::sentinel::group::Request;
+use crate::sentinel::stage::Request;
 
 /// All servers follow the one that the sentinel names.
 fn assert_one_primary(trial: &Trial, when: &str) {
@@ -53,9 +53,9 @@ fn a_reset_forgets_a_replica_that_is_gone() {
 #[test]
 fn sentinels_of_a_removed_group_are_forgotten() {
     let mut trial = Trial::new(1, "");
-    assert_eq!(trial.sentinel.common.peers.len(), 2);
+    assert_eq!(trial.sentinel.context.peers.len(), 2);
     assert!(trial.change(|sentinel, _| sentinel.remove("main")).is_some());
-    assert!(trial.sentinel.common.peers.is_empty() && trial.has_seen("-monitor master main 127.0.0.1 7000"));
+    assert!(trial.sentinel.context.peers.is_empty() && trial.has_seen("-monitor master main 127.0.0.1 7000"));
 }
 
 #[test]

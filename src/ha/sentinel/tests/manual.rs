@@ -1,7 +1,7 @@
 //! SENTINEL FAILOVER.
 
 use super::trial::Trial;
-use crate::sentinel::group::Request;
+use crate::sentinel::stage::Request;
 
 #[test]
 fn the_primary_hands_its_role_over_and_both_servers_are_ready_for_clients() {

@@ -32,6 +32,18 @@ fn a_new_primary_that_fails_before_all_follow_it_is_replaced_like_any_other() {
 }
 
 #[test]
+fn clients_may_use_a_new_primary_while_replicas_are_reconfigured() {
+    let mut trial = Trial::new(3, "");
+    trial.kill(7000);
+    while trial.primary() == 7000 {
+        trial.pass_tenths(1);
+    }
+    let group = trial.sentinel.group("main").unwrap();
+    assert!(group.failover().is_some());
+    assert_eq!(group.flags(group.primary_id(), group.primary()), ["master"]);
+}
+
+#[test]
 fn a_primary_that_answers_just_before_the_votes_arrive_is_not_replaced() {
     let mut trial = Trial::new(2, "");
     trial.change(|sentinel, _| sentinel.groups.get_mut("main").expect("the group").options.quorum = 1);
@@ -69,7 +81,7 @@ fn a_sentinel_votes_once_in_each_epoch_whatever_other_groups_do() {
     assert_eq!(trial.vote(5, "x"), Some("x".to_owned()));
     assert_eq!(trial.vote(5, "y"), Some("x".to_owned()));
     // An election of another group.
-    trial.sentinel.common.epoch = 9;
+    trial.sentinel.context.epoch = 9;
     assert_eq!(trial.vote(7, "y"), Some("y".to_owned()));
     assert_eq!(trial.vote(6, "z"), Some("y".to_owned()));
 }
@@ -78,7 +90,7 @@ fn a_sentinel_votes_once_in_each_epoch_whatever_other_groups_do() {
 fn groups_that_fail_together_soon_after_a_start_all_get_votes_in_the_same_epoch() {
     let mut trial = Trial::new(1, "");
     // Another group has had its election.
-    trial.sentinel.common.epoch = 5;
+    trial.sentinel.context.epoch = 5;
     assert_eq!(trial.vote(5, "x"), Some("x".to_owned()));
 }
 
@@ -88,7 +100,7 @@ fn a_sentinel_whose_failovers_fail_does_not_keep_others_from_trying() {
     trial.kill(7000);
     let mut ports = [0; 4];
     for port in &mut ports {
-        trial.vote(trial.sentinel.common.epoch + 1, "x");
+        trial.vote(trial.sentinel.context.epoch + 1, "x");
         trial.pass(4);
         *port = trial.primary();
     }
@@ -102,7 +114,7 @@ fn after_a_start_with_an_old_file_no_vote_is_given_twice() {
                 sentinel known-sentinel main 127.0.0.1 26002 02";
     let mut trial = Trial::starting(1, file);
     assert_eq!(trial.vote(4, "x"), None);
-    trial.sentinel.common.epoch = 5;
+    trial.sentinel.context.epoch = 5;
     trial.pass(6);
     assert_eq!([5, 6].map(|epoch| trial.vote(epoch, "y")), [None, Some("y".to_owned())]);
 }
@@ -111,7 +123,7 @@ fn after_a_start_with_an_old_file_no_vote_is_given_twice() {
 fn a_sentinel_whose_id_another_one_uses_leads_no_failover() {
     let mut trial = Trial::new(1, "");
     let other = format!("127.0.0.1,26005,{},0,main,127.0.0.1,7000,0", trial::ID);
-    trial.sentinel.take_hello(other.as_bytes(), trial.now);
+    trial.sentinel.on_hello(other.as_bytes(), trial.now);
     trial.kill(7000);
     trial.pass(8);
     assert_eq!(trial.primary(), 7000);
@@ -122,7 +134,7 @@ fn a_sentinel_whose_id_another_one_uses_leads_no_failover() {
 #[test]
 fn elections_of_other_groups_take_no_vote_after_the_careful_start() {
     let mut trial = Trial::new(1, "");
-    trial.sentinel.common.epoch = 7;
+    trial.sentinel.context.epoch = 7;
     assert_eq!(trial.vote(5, "x"), Some("x".to_owned()));
 }
 

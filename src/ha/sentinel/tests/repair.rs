@@ -1,7 +1,7 @@
 //! Servers that have the wrong role.
 
 use super::trial::{Server, Trial};
-use crate::sentinel::group::Request;
+use crate::sentinel::stage::Request;
 
 #[test]
 fn a_primary_that_returns_becomes_a_replica() {

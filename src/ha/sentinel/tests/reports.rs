@@ -2,8 +2,8 @@
 
 use super::trial::Trial;
 use crate::sentinel::address::Address;
-use crate::sentinel::group::Request;
 use crate::sentinel::report::{Detail, Details, Report};
+use crate::sentinel::stage::Request;
 
 /// The latest report.
 fn report(trial: &Trial) -> Details {

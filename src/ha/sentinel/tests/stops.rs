@@ -67,7 +67,7 @@ fn scripts_learn_of_events_and_switches_and_are_killed_if_they_hang() {
 fn a_sentinel_crashes_at_the_moment_for_which_it_was_told_to() {
     for (moment, before) in [(Moment::Election, "+elected-leader"), (Moment::Promotion, "+promoted-slave")] {
         let mut trial = Trial::new(1, "");
-        trial.sentinel.common.crashes = moment as u32;
+        trial.sentinel.crash_at(moment);
         trial.kill(7000);
         trial.pass(4);
         let crash = trial.events.iter().position(|event| event == "crash").expect("it crashes");

@@ -13,10 +13,10 @@ use seawall_config::Config;
 
 use crate::sentinel::Sentinel;
 use crate::sentinel::effects::Effect;
-use crate::sentinel::group::Request;
-use crate::sentinel::hello::CHANNEL;
+use crate::sentinel::hello::HELLO_CHANNEL;
 use crate::sentinel::link::ConnectionId;
 use crate::sentinel::scripts::Script;
+use crate::sentinel::stage::Request;
 
 /// All instances are on this machine, and differ by their ports.
 const HOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
@@ -141,7 +141,7 @@ impl Trial {
     pub fn vote(&mut self, epoch: u64, candidate: &str) -> Option<String> {
         let now = self.sentinel.time(self.now);
         let group = self.sentinel.groups.get_mut("main").expect("the only group");
-        group.vote(&mut self.sentinel.common, epoch, candidate, now).0.leader
+        group.on_vote_request(&mut self.sentinel.context, epoch, candidate, now).vote.leader
     }
 
     /// Lets seconds pass.
@@ -165,7 +165,7 @@ impl Trial {
 
     /// Lets hours pass in which instances are hardly ever asked.
     pub fn pass_hours(&mut self, hours: u64) {
-        let periods = &mut self.sentinel.common.periods;
+        let periods = &mut self.sentinel.context.periods;
         let rarely = Duration::from_secs(3600);
         (periods.ping, periods.info, periods.publish, periods.ask) = (rarely, rarely, rarely, rarely);
         for _ in 0..hours * 3600 * 2 {
@@ -195,9 +195,9 @@ impl Trial {
 
     /// Another sentinel names a primary.
     pub fn say(&mut self, port: u16, primary: u16, config_epoch: u64) {
-        let epoch = self.sentinel.common.epoch;
+        let epoch = self.sentinel.context.epoch;
         let message = format!("127.0.0.1,{port},{port:040},{epoch},main,127.0.0.1,{primary},{config_epoch}");
-        self.sentinel.take_hello(message.as_bytes(), self.now);
+        self.sentinel.on_hello(message.as_bytes(), self.now);
         self.settle();
     }
 
@@ -235,9 +235,7 @@ impl Trial {
 
     /// An operator requests a failover.
     pub fn request(&mut self, request: Request) -> Result<(), &'static str> {
-        let now = self.sentinel.time(self.now);
-        let group = self.sentinel.groups.get_mut("main").expect("the group");
-        let result = group.request_failover(&mut self.sentinel.common, request, now);
+        let result = self.sentinel.request_failover("main", request, self.now).expect("the group");
         self.settle();
         result
     }
@@ -334,7 +332,7 @@ impl Trial {
                 Value::Array(vec![Value::Integer(1), text(&request[5]), Value::Integer(epoch)])
             }
             "SUBSCRIBE" => {
-                Value::Array(vec![text("subscribe"), Value::Bulk(CHANNEL.to_vec()), Value::Integer(1)])
+                Value::Array(vec![text("subscribe"), Value::Bulk(HELLO_CHANNEL.to_vec()), Value::Integer(1)])
             }
             _ => {
                 let follows = |server: &Server| server.follows == Some(port) && server.link_down.is_none();

@@ -65,7 +65,7 @@ fn another_sentinel_with_the_same_id_is_reported() {
     for (port, reports) in [(26379, 0), (26005, 1)] {
         let message = format!("127.0.0.1,{port},{ID},0,main,127.0.0.1,7000,0");
         for _ in 0..15 {
-            trial.sentinel.take_hello(message.as_bytes(), trial.now);
+            trial.sentinel.on_hello(message.as_bytes(), trial.now);
             trial.pass(1);
         }
         assert_eq!(count(&trial, "+shared-id"), reports, "port {port}");

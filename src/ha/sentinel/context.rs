@@ -32,54 +32,54 @@ const EPOCH_STEP_MAX: u64 = 1 << 44;
 #[derive(Debug)]
 pub struct Peer {
     /// Its address.
-    pub address: Address,
+    pub(super) address: Address,
     /// The connection to it.
-    pub contact: Contact,
+    pub(super) contact: Contact,
 }
 
 /// What all groups of a sentinel share.
 #[derive(Debug)]
-pub struct Common {
+pub(super) struct Context {
     /// This sentinel's id: 40 hexadecimal digits.
-    pub id: String,
+    pub(super) id: String,
     /// The highest epoch that this sentinel knows.
-    pub epoch: u64,
+    pub(super) epoch: u64,
     /// An epoch that this sentinel has begun, and when. Groups that fail in the same tick share it.
     begun: Option<(Monotonic, u64)>,
     /// What the file or SENTINEL CONFIG SET have set for the whole sentinel.
-    pub settings: Settings,
+    pub(super) settings: Settings,
     /// The times by which it works.
-    pub periods: Periods,
+    pub(super) periods: Periods,
     /// The other sentinels, by id.
-    pub peers: BTreeMap<String, Peer>,
+    pub(super) peers: BTreeMap<String, Peer>,
     /// What has to be done outside, and the connections.
-    pub out: Outbox,
+    pub(super) out: Outbox,
     /// Which changes are on disk.
-    pub saves: Saves,
+    pub(super) saves: Saves,
     /// Whether the sentinel only watches.
-    pub tilt: Tilt,
+    pub(super) tilt: Tilt,
     /// Scripts that wait or run.
-    pub scripts: Scripts,
+    pub(super) scripts: Scripts,
     /// The wall clock at the present input. Only reports show it; no decision depends on it.
-    pub wall: UnixTime,
-    /// The moments at which it has to crash, as bits (see [`Moment`](super::crash::Moment)).
-    pub crashes: u32,
+    pub(super) wall: UnixTime,
+    /// The moments at which it has to crash, as bits (see `Moment`).
+    pub(super) crashes: u32,
     /// Whether there is a program at a path. The node sets it, since nothing here reads files.
-    pub is_executable: fn(&Path) -> bool,
+    pub(super) is_executable: fn(&Path) -> bool,
     /// When the sentinel started.
-    pub started: Monotonic,
+    pub(super) started: Monotonic,
     /// Injected bugs. Always empty in production.
-    pub faults: SentinelFaults,
+    pub(super) faults: SentinelFaults,
     /// Sentinels whose address another one has now. They are forgotten in all groups.
-    pub replaced: Vec<String>,
+    pub(super) replaced: Vec<String>,
     wake_at: Monotonic,
     random: ChaCha8Rng,
 }
 
-impl Common {
+impl Context {
     /// A sentinel that knows nothing yet.
-    pub fn new(id: String, settings: Settings, seed: u64, now: Monotonic) -> Common {
-        Common {
+    pub(super) fn new(id: String, settings: Settings, seed: u64, now: Monotonic) -> Context {
+        Context {
             id,
             epoch: 0,
             begun: None,
@@ -102,13 +102,13 @@ impl Common {
     }
 
     /// Notes that the state on disk is outdated. What depends on the change has to wait until `saves` has it.
-    pub fn changed(&mut self) -> Change {
+    pub(super) fn changed(&mut self) -> Change {
         self.saves.note()
     }
 
     /// Begins an epoch of this sentinel that is above `floor`. The caller must save it before others learn of
     /// it.
-    pub fn begin_epoch(&mut self, floor: u64, now: Monotonic) -> u64 {
+    pub(super) fn begin_epoch(&mut self, floor: u64, now: Monotonic) -> u64 {
         let shared = self.begun.filter(|(at, epoch)| *at == now && *epoch > floor && *epoch == self.epoch);
         if let Some((_, epoch)) = shared {
             return epoch;
@@ -119,12 +119,12 @@ impl Common {
     }
 
     /// Whether another sentinel can have reached this epoch.
-    pub fn is_plausible(&self, epoch: u64) -> bool {
+    pub(super) fn is_plausible(&self, epoch: u64) -> bool {
         epoch.saturating_sub(self.epoch) < EPOCH_STEP_MAX
     }
 
     /// The address that this sentinel tells others. `ip` is that of its end of a connection.
-    pub fn own_address(&self, ip: &str) -> Address {
+    pub(super) fn own_address(&self, ip: &str) -> Address {
         let settings = &self.settings;
         let host = if settings.announce_ip.is_empty() { ip } else { &settings.announce_ip };
         let port = if settings.announce_port == 0 { settings.port } else { settings.announce_port };
@@ -132,19 +132,19 @@ impl Common {
     }
 
     /// Publishes an event that concerns no group.
-    pub fn tell(&mut self, level: Level, name: &'static str, text: impl Into<String>) {
+    pub(super) fn tell(&mut self, level: Level, name: &'static str, text: impl Into<String>) {
         let event = Event { level, name, text: text.into(), group: None };
         self.out.effects.push(Effect::Tell(event));
     }
 
     /// A random time below `limit`.
-    pub fn random_below(&mut self, limit: Duration) -> Duration {
+    pub(super) fn random_below(&mut self, limit: Duration) -> Duration {
         let nanos = limit.as_nanos() as u64;
         Duration::from_nanos(if nanos == 0 { 0 } else { self.random.next_u64() % nanos })
     }
 
     /// Forgets another sentinel, and closes the connection to it.
-    pub fn drop_peer(&mut self, id: &str) {
+    pub(super) fn drop_peer(&mut self, id: &str) {
         if let Some(mut peer) = self.peers.remove(id) {
             peer.contact.link.close(&mut self.out);
             self.changed();
@@ -152,19 +152,19 @@ impl Common {
     }
 
     /// Asks for a tick at this time, if none comes before.
-    pub fn wake(&mut self, at: Monotonic) {
+    pub(super) fn wake(&mut self, at: Monotonic) {
         self.wake_at = self.wake_at.min(at);
     }
 
     /// Starts counting the time to the next tick. The time differs, so that sentinels do not act in step.
-    pub fn begin_tick(&mut self, is_calm: bool, now: Monotonic) {
+    pub(super) fn begin_tick(&mut self, is_calm: bool, now: Monotonic) {
         let longest = if is_calm { CALM_TICK_MAX } else { TICK_MAX };
         let spread = if self.faults.acts_in_step { Duration::ZERO } else { self.random_below(longest / 2) };
         self.wake_at = now + longest / 2 + spread;
     }
 
     /// When the next tick is due.
-    pub fn next_tick(&self) -> Monotonic {
+    pub(super) fn next_tick(&self) -> Monotonic {
         self.wake_at
     }
 }
