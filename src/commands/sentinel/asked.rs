@@ -84,9 +84,11 @@ fn get_primary(call: &mut Call<'_>) -> Result<(), Failure> {
 fn is_down(call: &mut Call<'_>) -> Result<(), Failure> {
     let port = parse_i64(call.arg(3)).ok_or(Failure::NOT_INTEGER)?;
     let epoch = parse_i64(call.arg(4)).ok_or(Failure::NOT_INTEGER)?;
-    let (port, epoch) = (port as u16, epoch.max(0) as u64);
+    let port = port as u16;
+    let epoch = epoch.max(0) as u64;
     let [host, candidate] = [2, 5].map(|i| String::from_utf8_lossy(call.arg(i)).into_owned());
-    let (at, version) = (call.now.mono, call.reply.version());
+    let at = call.now.mono;
+    let version = call.reply.version();
     let candidate = Some(candidate.as_str()).filter(|candidate| *candidate != "*");
     let Opinion { is_down, ballot } =
         sentinel(call)?.on_is_down(&Address::new(&host, port), epoch, candidate, at);
@@ -113,7 +115,8 @@ fn publish(call: &mut Call<'_>) -> Result<(), Failure> {
     if call.arg(1) != HELLO_CHANNEL {
         return Err(Failure::fixed("ERR Only HELLO messages are accepted by Sentinel instances."));
     }
-    let (message, at) = (call.arg(2), call.now.mono);
+    let message = call.arg(2);
+    let at = call.now.mono;
     sentinel(call)?.on_hello(message, at);
     // A new configuration must reach clients and servers at once.
     let reply = b":1\r\n".to_vec();

@@ -110,10 +110,12 @@ fn remove(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 fn reset(call: &mut Call<'_>) -> Result<(), Failure> {
-    let (pattern, at) = (call.arg(2), call.now.mono);
+    let pattern = call.arg(2);
+    let at = call.now.mono;
     let sentinel = sentinel(call)?;
     let count = sentinel.reset(pattern, at);
-    let (change, reply) = (sentinel.saves().last(), format!(":{count}\r\n").into_bytes());
+    let change = sentinel.saves().last();
+    let reply = format!(":{count}\r\n").into_bytes();
     // As in Redis, a file that cannot be written is no error here.
     call.then(Flow::Job(Job::SentinelSaved(change, [reply.clone(), reply])));
     Ok(())

@@ -1,5 +1,5 @@
-//! The fields with which SENTINEL describes primaries, replicas and other sentinels. Clients know their names,
-//! and some their order.
+//! The fields with which SENTINEL describes primaries, replicas and other sentinels. Clients know their
+//! names, and some their order.
 
 use std::time::Duration;
 
@@ -32,7 +32,8 @@ struct Instance<'a> {
 impl Fields {
     /// The primary of a group, and the group's options.
     pub fn of_primary(sentinel: &Sentinel, group: &Group, now: Monotonic) -> Fields {
-        let (primary, options) = (group.primary(), group.options());
+        let primary = group.primary();
+        let options = group.options();
         let mut fields = Fields::of_server(sentinel, group, group.primary_id(), primary, now);
         fields.add("config-epoch", group.config_epoch());
         fields.add("num-slaves", group.listed().count());

@@ -108,7 +108,8 @@ fn describe<T>(
     call: &mut Call<'_>,
     read: impl FnOnce(&Sentinel, &Group, Monotonic) -> T,
 ) -> Result<T, Failure> {
-    let (name, at) = (String::from_utf8_lossy(call.arg(2)).into_owned(), call.now.mono);
+    let name = String::from_utf8_lossy(call.arg(2)).into_owned();
+    let at = call.now.mono;
     let sentinel = sentinel(call)?;
     let now = sentinel.time(at);
     let group = sentinel.group(&name).ok_or(NO_SUCH_GROUP)?;

@@ -102,7 +102,8 @@ fn check_quorum(call: &mut Call<'_>) -> Result<(), Failure> {
 fn info_cache(call: &mut Call<'_>) -> Result<(), Failure> {
     let names: Vec<String> =
         call.request.iter_from(2).map(|name| String::from_utf8_lossy(name).into_owned()).collect();
-    let (at, version) = (call.now.mono, call.reply.version());
+    let at = call.now.mono;
+    let version = call.reply.version();
     let sentinel = sentinel(call)?;
     let now = sentinel.time(at);
     let groups: Vec<_> =

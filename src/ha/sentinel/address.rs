@@ -1,4 +1,5 @@
-//! The address of a server or a sentinel: the host as it was named, its IP address if that is known, and a port.
+//! The address of a server or a sentinel: the host as it was named, its IP address if that is known, and a
+//! port.
 
 use std::net::IpAddr;
 
@@ -55,7 +56,8 @@ impl Address {
 
     /// Host and port as one word. An IPv6 address is in brackets.
     pub fn with_port(&self, by_name: bool) -> String {
-        let (host, port) = (self.shown(by_name), self.port);
+        let host = self.shown(by_name);
+        let port = self.port;
         if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
     }
 }

@@ -1,5 +1,5 @@
-//! Options that operators change while a sentinel runs: those of a group (SENTINEL SET), of the whole sentinel
-//! (SENTINEL CONFIG SET), and its periods (SENTINEL DEBUG).
+//! Options that operators change while a sentinel runs: those of a group (SENTINEL SET), of the whole
+//! sentinel (SENTINEL CONFIG SET), and its periods (SENTINEL DEBUG).
 //!
 //! Either all options of a request are set, or none.
 
@@ -63,7 +63,9 @@ impl Sentinel {
 
 impl Group {
     fn adjust(&mut self, context: &mut Context, words: &[&[u8]], now: Monotonic) -> Result<Change, Refusal> {
-        let (mut options, mut rest, mut events) = (self.options.clone(), words, Vec::new());
+        let mut options = self.options.clone();
+        let mut rest = words;
+        let mut events = Vec::new();
         while let Some((option, more)) = rest.split_first() {
             let name = option.to_ascii_lowercase();
             let count = if name == b"rename-command" { 2 } else { 1 };

@@ -1,7 +1,7 @@
 //! Ends a script that keeps a server from answering.
 //!
-//! A server that runs a script or a function for too long answers only BUSY. When it counts as down because of
-//! that, it is told to end the script. It refuses if the script has written; then a failover is needed.
+//! A server that runs a script or a function for too long answers only BUSY. When it counts as down because
+//! of that, it is told to end the script. It refuses if the script has written; then a failover is needed.
 
 use std::time::Duration;
 
@@ -22,7 +22,8 @@ impl Group {
         let request = [self.command(kind), b"KILL".to_vec()];
         let Some(server) = self.servers.get_mut(&id) else { return };
         if server.contact.link.ask(&mut context.out, &request, Question::Anything) {
-            (server.busy, server.contact.pulse.pinged_at) = (Busy::Told, None);
+            server.busy = Busy::Told;
+            server.contact.pulse.pinged_at = None;
             context.wake(now);
             if id == self.primary {
                 self.next_attempt = self.next_attempt.max(now + RECOVERY);

@@ -57,8 +57,8 @@ impl Candidate {
     }
 }
 
-/// How long a replica has received nothing from its primary. `None` if it never has. It may notice late that the
-/// primary has failed or restarted, so the silence says more than the state of the link.
+/// How long a replica has received nothing from its primary. `None` if it never has. It may notice late that
+/// the primary has failed or restarted, so the silence says more than the state of the link.
 fn outage(server: &Server, now: Monotonic) -> Option<Duration> {
     let silence = match server.info.upstream {
         Upstream::Up => server.info.silence.unwrap_or_default(),
@@ -90,10 +90,11 @@ impl Group {
         all
     }
 
-    /// A replica that has been promoted already, with all that the others have. The sentinel that did it may have
-    /// stopped before it could tell. Promoting another one would lose what this one has accepted since.
+    /// A replica that has been promoted already, with all that the others have. The sentinel that did it may
+    /// have stopped before it could tell. Promoting another one would lose what this one has accepted since.
     pub(super) fn already_promoted(&self, now: Monotonic) -> Option<ServerId> {
-        let (stream, candidates) = (self.streams.first()?, self.candidates(now));
+        let stream = self.streams.first()?;
+        let candidates = self.candidates(now);
         let fit =
             || candidates.iter().filter(|candidate| !matches!(candidate.standing, Standing::Excluded(_)));
         let continues =
@@ -118,8 +119,8 @@ impl Group {
         outages.min_by_key(|(outage, stream)| self.age_of(stream, *outage, now)).map(|(_, stream)| stream)
     }
 
-    /// Orders the replication IDs of replicas, the latest first. How long a replica has been without the primary
-    /// decides only where the primary has said nothing: some notice late that it has failed.
+    /// Orders the replication IDs of replicas, the latest first. How long a replica has been without the
+    /// primary decides only where the primary has said nothing: some notice late that it has failed.
     fn age_of(&self, stream: &String, outage: Duration, now: Monotonic) -> impl Ord + use<> {
         let place = self.streams.iter().position(|known| known == stream);
         let said_at = self.primary().said_at;
@@ -187,13 +188,14 @@ impl Group {
         }
     }
 
-    /// Whether a replica has been in sync with the primary since its own start. It is a copy then, also without keys.
+    /// Whether a replica has been in sync with the primary since its own start. It is a copy then, also
+    /// without keys.
     fn was_in_sync(&self, server: &Server) -> bool {
         server.follows(&self.primary().address) && server.info.upstream != Upstream::Never
     }
 
-    /// Whether a replica's link to another primary is up, so that its promotion would make two. An unknown address
-    /// may be another name of the group's primary: then the replication ID is the group's.
+    /// Whether a replica's link to another primary is up, so that its promotion would make two. An unknown
+    /// address may be another name of the group's primary: then the replication ID is the group's.
     fn follows_other_primary(&self, id: ServerId) -> bool {
         let server = &self.servers[&id];
         let is_other_stream = !self.streams.is_empty() && !self.streams.contains(&server.info.streams[0]);
@@ -205,8 +207,8 @@ impl Group {
             }
     }
 
-    /// A server whose replication IDs are not the group's has nothing, or the data of another group. Or it has
-    /// restarted with this group's data, which gives it a new ID. That is assumed only as a last resort.
+    /// A server whose replication IDs are not the group's has nothing, or the data of another group. Or it
+    /// has restarted with this group's data, which gives it a new ID. That is assumed only as a last resort.
     fn standing_with_unknown_data(&self, server: &Server, now: Monotonic) -> Standing {
         let is_ours = |(host, port): &(String, u16)| self.find(&Address::new(host, *port)).is_some();
         let has_strangers = !server.info.replicas.iter().chain(&server.info.follows).all(is_ours);

@@ -25,8 +25,8 @@ const REFUSAL_LASTS: Duration = Duration::from_secs(60);
 const NAMED_MAX: Duration = Duration::from_secs(10);
 
 impl Group {
-    /// Whether a hello message speaks of this group, and not of another one with the same name. If that is not
-    /// known yet, the primary that it names is asked, and the next message decides.
+    /// Whether a hello message speaks of this group, and not of another one with the same name. If that is
+    /// not known yet, the primary that it names is asked, and the next message decides.
     pub(super) fn trusts(&mut self, context: &mut Context, hello: &Hello, now: Monotonic) -> bool {
         let is_known = self.replicas_and_primary().any(|server| server.address.is_same(&hello.primary));
         if context.faults.trusts_any_hello
@@ -66,7 +66,7 @@ impl Group {
     }
 
     /// The server that a claim is about has answered INFO. Returns the message if it can be trusted now.
-    pub(super) fn settle_claim(
+    pub(super) fn on_claim_info(
         &mut self,
         context: &mut Context,
         info: &Info,
@@ -126,8 +126,8 @@ impl Group {
             && (follows || !is_gone && (self.is_named_by_most(hello, now) || wins_tie()))
     }
 
-    /// If this sentinel's primary cannot have a majority, one that serves beats one that does not. Among those
-    /// that serve, the sentinel with the lower id decides.
+    /// If this sentinel's primary cannot have a majority, one that serves beats one that does not. Among
+    /// those that serve, the sentinel with the lower id decides.
     fn loses_tie(&self, context: &Context, hello: &Hello, named: &Server, now: Monotonic) -> bool {
         let serves = |server: &Server| {
             server.is_reachable() && server.has_reported(now) && server.info.role == Role::Primary

@@ -1,8 +1,8 @@
 //! Asks the other sentinels which primary they name.
 //!
-//! Hello messages say it, too, but may arrive late: a server passes them on, and it may be slow. Before a server
-//! gets another role, a majority has to name the primary in replies to questions that were asked since the
-//! server has had the wrong one.
+//! Hello messages say it, too, but may arrive late: a server passes them on, and it may be slow. Before a
+//! server gets another role, a majority has to name the primary in replies to questions that were asked since
+//! the server has had the wrong one.
 
 use std::time::Duration;
 
@@ -54,7 +54,7 @@ impl Group {
     }
 
     /// Another sentinel has named its primary of this group. It was asked at `asked`.
-    pub(super) fn take_named_primary(&mut self, id: &str, reply: &Value, asked: Monotonic) {
+    pub(super) fn on_primary_reply(&mut self, id: &str, reply: &Value, asked: Monotonic) {
         let text = |value: &Value| value.as_bytes().map(|text| String::from_utf8_lossy(text).into_owned());
         let Some([host, port]) = reply.as_values() else { return };
         let port = text(port).and_then(|port| port.parse().ok());
@@ -65,8 +65,8 @@ impl Group {
         }
     }
 
-    /// Whether a majority of sentinels has named this primary when asked since then. False if there is no other
-    /// sentinel.
+    /// Whether a majority of sentinels has named this primary when asked since then. False if there is no
+    /// other sentinel.
     pub(super) fn is_confirmed_since(&self, since: Monotonic) -> bool {
         self.most(|member| member.confirmed_at.is_some_and(|asked| asked >= since))
     }

@@ -16,8 +16,21 @@ pub const PENDING_MAX: usize = 100;
 
 /// After a stop of the sentinel, it waits this long for each instance to answer a new PING.
 const ANSWER_MAX: Duration = Duration::from_secs(1);
-/// How errors begin that say that a name or password is wrong or missing. The last one is from before Redis 6.
+/// How errors begin that say that a name or password is wrong or missing. The last one is from before Redis
+/// 6.
 const LOGIN_ERRORS: [&str; 4] = ["WRONGPASS", "NOAUTH", "NOPERM", "ERR invalid password"];
+
+/// The instance at the other end of a [`Contact`].
+pub(super) struct Target<'a> {
+    /// Where it can be reached.
+    pub address: &'a Address,
+    /// What the connection is for.
+    pub owner: Owner,
+    /// Its name for the command PING.
+    pub ping: &'a [u8],
+    /// The silence after which it is considered down.
+    pub down_after: Duration,
+}
 
 /// The command connection to an instance, and how long the instance has been silent.
 #[derive(Debug)]
@@ -95,15 +108,14 @@ impl Contact {
     }
 
     /// Opens the connection if there is none, replaces one that seems dead, and sends a PING if it is time.
-    /// `ping` is the command's name at the instance.
-    pub(super) fn tend(
+    pub(super) fn keep_alive(
         &mut self,
         out: &mut Outbox,
-        (address, owner): (&Address, Owner),
-        (periods, down_after): (&Periods, Duration),
-        ping: &[u8],
+        target: Target<'_>,
+        periods: &Periods,
         now: Monotonic,
     ) {
+        let Target { address, owner, ping, down_after } = target;
         // After a partition, TCP may take as long again to notice that packets pass.
         let old_after = periods.min_link_reconnect.min(down_after);
         let is_old = self.link.age(now).is_some_and(|age| age > old_after);

@@ -28,6 +28,13 @@ const CALM_TICK_MAX: Duration = Duration::from_millis(250);
 /// No other sentinel can be this many epochs ahead. Without a limit, one message could use up all epochs.
 const EPOCH_STEP_MAX: u64 = 1 << 44;
 
+/// An epoch that this sentinel has begun, and when.
+#[derive(PartialEq, Eq, Debug)]
+struct Begun {
+    epoch: u64,
+    at: Monotonic,
+}
+
 /// Another sentinel. All groups share the connection to it.
 #[derive(Debug)]
 pub struct Peer {
@@ -44,8 +51,8 @@ pub(super) struct Context {
     pub(super) id: String,
     /// The highest epoch that this sentinel knows.
     pub(super) epoch: u64,
-    /// An epoch that this sentinel has begun, and when. Groups that fail in the same tick share it.
-    begun: Option<(Monotonic, u64)>,
+    /// The last epoch that this sentinel has begun. Groups that fail in the same tick share it.
+    begun: Option<Begun>,
     /// What the file or SENTINEL CONFIG SET have set for the whole sentinel.
     pub(super) settings: Settings,
     /// The times by which it works.
@@ -109,12 +116,11 @@ impl Context {
     /// Begins an epoch of this sentinel that is above `floor`. The caller must save it before others learn of
     /// it.
     pub(super) fn begin_epoch(&mut self, floor: u64, now: Monotonic) -> u64 {
-        let shared = self.begun.filter(|(at, epoch)| *at == now && *epoch > floor && *epoch == self.epoch);
-        if let Some((_, epoch)) = shared {
-            return epoch;
+        if self.begun == Some(Begun { epoch: self.epoch, at: now }) && self.epoch > floor {
+            return self.epoch;
         }
         self.epoch = self.epoch.max(floor).saturating_add(1);
-        self.begun = Some((now, self.epoch));
+        self.begun = Some(Begun { epoch: self.epoch, at: now });
         self.epoch
     }
 

@@ -65,7 +65,8 @@ impl Group {
         Source::Nowhere
     }
 
-    /// The server of the group that this one follows. Pods often start as replicas of their own loopback address.
+    /// The server of the group that this one follows. Pods often start as replicas of their own loopback
+    /// address.
     fn followed_by(&self, id: ServerId) -> Option<ServerId> {
         let server = &self.servers[&id];
         let (host, port) = server.info.follows.as_ref()?;
@@ -75,8 +76,8 @@ impl Group {
         self.find(&named).or_else(|| self.primary_by_stream(server)).or(own)
     }
 
-    /// The server of the group that writes the stream which a replica receives. The replica may know it by a host
-    /// name or another address.
+    /// The server of the group that writes the stream which a replica receives. The replica may know it by a
+    /// host name or another address.
     fn primary_by_stream(&self, replica: &Server) -> Option<ServerId> {
         let stream =
             Some(&replica.info.streams[0]).filter(|stream| replica.is_linked() && !stream.is_empty())?;
@@ -137,7 +138,8 @@ impl Group {
         }
     }
 
-    /// A replica that is down may have more, unless the primary's process is still the one that took the writes.
+    /// A replica that is down may have more, unless the primary's process is still the one that took the
+    /// writes.
     fn has_lost_nothing(&self, now: Monotonic) -> bool {
         let primary = &self.primary().info;
         self.replicas().all(|(_, server)| match server.is_reachable() {

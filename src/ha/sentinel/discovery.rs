@@ -20,11 +20,11 @@ const SERVERS_MAX: usize = 1024;
 
 impl Group {
     /// A server has answered INFO.
-    pub(super) fn take_info(&mut self, context: &mut Context, id: ServerId, text: Vec<u8>, now: Monotonic) {
+    pub(super) fn on_info(&mut self, context: &mut Context, id: ServerId, text: Vec<u8>, now: Monotonic) {
         let mut info = Info::parse(&text);
         context.faults.misread(&mut info);
         if self.claim.as_ref().is_some_and(|claim| claim.id == id) {
-            if let Some(hello) = self.settle_claim(context, &info, now) {
+            if let Some(hello) = self.on_claim_info(context, &info, now) {
                 self.on_hello(context, &hello, now);
             }
             return;
@@ -36,21 +36,21 @@ impl Group {
         let is_first = server.said_at.replace(now).is_none();
         server.text = text;
         let has_restarted = !before.run_id.is_empty() && before.run_id != server.info.run_id;
-        let has_turned = before.role != server.info.role;
+        let has_new_role = before.role != server.info.role;
         let is_leaving = is_primary && server.info.wants_failover && !before.wants_failover;
         if has_restarted {
             server.rebooting_since = Some(now);
         }
-        // It may have been a replica meanwhile, and was promoted again. Then it has a new replication ID, but also
-        // after a restart. Its second one is the present primary's.
+        // It may have been a replica meanwhile, and was promoted again. Then it has a new replication ID, but
+        // also after a restart. Its second one is the present primary's.
         let has_new_id = !before.streams[0].is_empty() && before.streams[0] != server.info.streams[0];
         let had_latest = latest.as_ref().is_some_and(|id| *id == server.info.streams[1]);
         let has_followed = has_new_id && (!has_restarted || had_latest);
         let is_back = server.info.role == Role::Primary && has_followed;
-        if has_turned || has_restarted || is_first || is_back {
+        if has_new_role || has_restarted || is_first || is_back {
             server.role_since = now;
         }
-        // Another sentinel may have turned a former primary before this one has seen it return.
+        // Another sentinel may have reconfigured a former primary before this one has seen it return.
         let has_old_data = server.is_replaced && server.info.upstream == Upstream::Never;
         server.is_replaced &= server.info.role == Role::Primary && !has_followed;
         if before.follows != server.info.follows || is_first {
@@ -70,7 +70,7 @@ impl Group {
         if has_restarted {
             self.tell(context, Level::Notice, "+reboot", Subject::Server(id), "");
         }
-        if has_turned {
+        if has_new_role {
             let is_expected = is_primary == (role == Role::Primary);
             let details =
                 format!("new reported role is {}", if role == Role::Primary { "master" } else { "slave" });
@@ -93,9 +93,12 @@ impl Group {
     /// Adds replicas that the primary names, and remembers what data it has.
     fn learn_from_primary(&mut self, context: &mut Context, now: Monotonic) {
         let info = &self.primary().info;
-        let (replicas, streams) = (info.replicas.clone(), info.streams.clone());
-        let (run_id, keys) = (info.run_id.clone(), (!info.is_loading).then_some(info.keys));
-        (self.led_by, self.keys) = (run_id, keys.or(self.keys));
+        let replicas = info.replicas.clone();
+        let streams = info.streams.clone();
+        let run_id = info.run_id.clone();
+        let keys = (!info.is_loading).then_some(info.keys);
+        self.led_by = run_id;
+        self.keys = keys.or(self.keys);
         self.remember_streams(&streams);
         for (host, port) in replicas {
             let address = Address::new(&host, port);
@@ -114,7 +117,8 @@ impl Group {
             return;
         }
         if let Some(member) = self.members.get_mut(&hello.id) {
-            (member.heard_at, member.config_epoch) = (now, hello.config_epoch);
+            member.heard_at = now;
+            member.config_epoch = hello.config_epoch;
             member.primary = Some(hello.primary.clone());
         }
         if !self.has_room_for(hello) || !self.trusts(context, hello, now) {
@@ -158,7 +162,8 @@ impl Group {
         }
         let is_new = !self.members.contains_key(&hello.id);
         let member = self.members.entry(hello.id.clone()).or_insert_with(|| Member::new(now));
-        (member.heard_at, member.config_epoch) = (now, hello.config_epoch);
+        member.heard_at = now;
+        member.config_epoch = hello.config_epoch;
         member.primary = Some(hello.primary.clone());
         if is_new {
             context.changed();
@@ -184,7 +189,8 @@ impl Member {
 }
 
 impl Context {
-    /// Adds another sentinel. It replaces one that had the same address: that one has restarted with a new id.
+    /// Adds another sentinel. It replaces one that had the same address: that one has restarted with a new
+    /// id.
     pub(super) fn add_peer(&mut self, id: &str, address: Address, now: Monotonic) {
         self.replaced.extend(
             self.peers.iter().filter(|(_, peer)| peer.address.is_same(&address)).map(|(id, _)| id.clone()),

@@ -171,8 +171,8 @@ impl Group {
             |answer: &Answer| answer.vote.epoch == epoch && answer.vote.leader.as_ref() == Some(&context.id);
         let answers = || self.members.values().filter_map(|member| member.answer.as_ref());
         let won = 1 + answers().filter(|answer| given(answer)).count();
-        // The vote of a sentinel that is down will not come in time. One that has just started may have voted in
-        // this epoch without knowing for which sentinel.
+        // The vote of a sentinel that is down will not come in time. One that has just started may have voted
+        // in this epoch without knowing for which sentinel.
         let may_come = |member: &&Member| match &member.answer {
             Some(answer) => answer.vote.epoch < epoch && member.down_since.is_none(),
             None => member.down_since.is_none(),
@@ -190,7 +190,8 @@ impl Group {
     fn lose_election(&mut self, context: &mut Context, now: Monotonic) {
         self.explain_election(context, self.vote.epoch, false, now);
         self.tell(context, Level::Warning, "-failover-abort-not-elected", Subject::Primary, "");
-        // Votes were split, because requests took longer than a turn. So turns become longer with each failure.
+        // Votes were split, because requests took longer than a turn. So turns become longer with each
+        // failure.
         let turn = self.retry_pause();
         self.retry_later(context, now);
         self.next_attempt = self.next_attempt + turn * self.sentinels_before(context);
@@ -219,7 +220,7 @@ impl Group {
         candidate: &str,
         now: Monotonic,
     ) -> Ballot {
-        self.listen(context, now);
+        self.update_careful_start(context, now);
         if !context.is_plausible(epoch) {
             return Ballot { vote: self.vote.clone(), change: self.voted };
         }
@@ -242,8 +243,9 @@ impl Group {
         Ballot { vote: self.vote.clone(), change }
     }
 
-    /// How long a candidate that gets this sentinel's vote has time for its failover. If it has failed before, it
-    /// gets less: Redis's sentinels may try forever, since they find no good replica after a long TILT.
+    /// How long a candidate that gets this sentinel's vote has time for its failover. If it has failed
+    /// before, it gets less: Redis's sentinels may try forever, since they find no good replica after a long
+    /// TILT.
     fn pause_for(&self, context: &mut Context, candidate: &str, now: Monotonic) -> Duration {
         let is_same = self.vote.leader.as_deref() == Some(candidate);
         if is_same && self.vote.epoch > self.config_epoch && now < self.next_attempt {
@@ -252,9 +254,9 @@ impl Group {
         context.periods.election + context.random_below(RETRY)
     }
 
-    /// After a start, this sentinel may have an old file. So it listens before it votes, and counts every epoch that
-    /// it hears of meanwhile as one in which it has voted.
-    pub(super) fn listen(&mut self, context: &Context, now: Monotonic) {
+    /// After a start, this sentinel may have an old file. So it listens before it votes, and counts every
+    /// epoch that it hears of meanwhile as one in which it has voted.
+    pub(super) fn update_careful_start(&mut self, context: &Context, now: Monotonic) {
         if !self.is_careful {
             return;
         }

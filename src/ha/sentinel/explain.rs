@@ -26,25 +26,28 @@ impl Context {
 }
 
 impl Group {
-    /// Reports a decision, logs it and publishes it. One that is already in the present report is only counted.
-    pub(super) fn explain(
+    /// Reports a decision, logs it and publishes it. One that is already in the present report is only
+    /// counted.
+    fn explain(
         &mut self,
         context: &mut Context,
-        (level, kind): (Level, &'static str),
+        level: Level,
+        kind: &'static str,
         text: String,
         details: Details,
         now: Monotonic,
     ) {
         let primary = self.primary().address.clone();
         self.reports.open(&primary, primary.with_port(context.settings.announce_hostnames));
-        self.explain_more(context, (level, kind), text, details, now);
+        self.explain_more(context, level, kind, text, details, now);
     }
 
     /// Like [`Group::explain`], but about the latest report, even if the group has a new primary since.
     fn explain_more(
         &mut self,
         context: &mut Context,
-        (level, kind): (Level, &'static str),
+        level: Level,
+        kind: &'static str,
         text: String,
         details: Details,
         now: Monotonic,
@@ -77,14 +80,15 @@ impl Group {
         } else {
             "has restarted and does not answer yet".to_owned()
         };
-        let (place, quorum) = (self.place_of(context, self.primary), self.options.quorum);
+        let place = self.place_of(context, self.primary);
+        let quorum = self.options.quorum;
         let sentinels = self.members.len() + 1;
         let text = format!(
             "the primary {place} {reason}. {agreeing} of {sentinels} sentinels consider it down (quorum {quorum})"
         );
         let details =
             vec![("last-reply", shown(heard_at).into()), ("sentinels", self.opinions(context, None, now))];
-        self.explain(context, (Level::Warning, "down"), text, details, now);
+        self.explain(context, Level::Warning, "down", text, details, now);
     }
 
     /// The fence has begun or ended.
@@ -92,10 +96,10 @@ impl Group {
         if is_begun {
             let text = "writes wait at the primary, which is cut off from most sentinels and replicas";
             let details = vec![("sentinels", self.opinions(context, None, now))];
-            return self.explain(context, (Level::Warning, "fenced"), text.to_owned(), details, now);
+            return self.explain(context, Level::Warning, "fenced", text.to_owned(), details, now);
         }
         let text = "writes no longer wait because of the fence".to_owned();
-        self.explain_more(context, (Level::Warning, "unfenced"), text, Vec::new(), now);
+        self.explain_more(context, Level::Warning, "unfenced", text, Vec::new(), now);
     }
 
     /// This sentinel has voted for another one.
@@ -107,7 +111,7 @@ impl Group {
         now: Monotonic,
     ) {
         let text = format!("voted for sentinel {} in epoch {epoch}", self.sentinel(context, candidate));
-        self.explain(context, (Level::Notice, "voted"), text, vec![("epoch", Detail::Number(epoch))], now);
+        self.explain(context, Level::Notice, "voted", text, vec![("epoch", Detail::Number(epoch))], now);
     }
 
     /// An election of this sentinel has ended.
@@ -120,13 +124,14 @@ impl Group {
     ) {
         let (kind, level) = if is_won { ("elected", Level::Notice) } else { ("not-elected", Level::Warning) };
         let result = if is_won { "was elected to do the failover" } else { "was not elected" };
-        let (needed, sentinels) = (self.votes_needed(), self.members.len() + 1);
+        let needed = self.votes_needed();
+        let sentinels = self.members.len() + 1;
         let given = self.members.values().filter_map(|member| member.answer.as_ref());
         let won = 1 + given.filter(|answer| answer.vote == self.vote).count();
         let text = format!("this sentinel {result}: {won} of {sentinels} votes so far, {needed} needed");
         let votes = self.opinions(context, Some(epoch), now);
         let details = vec![("epoch", Detail::Number(epoch)), ("sentinels", votes)];
-        self.explain(context, (level, kind), text, details, now);
+        self.explain(context, level, kind, text, details, now);
     }
 
     /// Notes votes that have arrived after the election was won.
@@ -135,7 +140,7 @@ impl Group {
         let epoch = failover.epoch;
         if matches!(failover.stage, Stage::Selection | Stage::Promotion { .. }) {
             let votes = self.opinions(context, Some(epoch), now);
-            self.reports.amend("elected", ("sentinels", votes));
+            self.reports.amend("elected", "sentinels", votes);
         }
     }
 
@@ -153,7 +158,7 @@ impl Group {
         let text =
             format!("chose replica {}{doubt}{}", self.place_of(context, chosen), lacks.unwrap_or_default());
         let details = vec![("candidates", self.verdicts(context, &candidates, Some(best)))];
-        self.explain(context, (Level::Notice, "chosen"), text, details, now);
+        self.explain(context, Level::Notice, "chosen", text, details, now);
     }
 
     /// No replica can be promoted, or none yet.
@@ -165,7 +170,7 @@ impl Group {
         let text = format!("there is no good replica ({})", reasons.collect::<Vec<_>>().join("; "));
         if !self.reports.contains(&text) {
             let details = vec![("candidates", self.verdicts(context, &candidates, None))];
-            self.explain(context, (Level::Warning, "no-good-replica"), text, details, now);
+            self.explain(context, Level::Warning, "no-good-replica", text, details, now);
         }
     }
 
@@ -190,22 +195,23 @@ impl Group {
 
     /// The primary is about to be told to hand its role over to a replica.
     pub(super) fn explain_handover(&mut self, context: &mut Context, to: ServerId, now: Monotonic) {
-        let (old, new) = (self.place_of(context, self.primary), self.place_of(context, to));
+        let old = self.place_of(context, self.primary);
+        let new = self.place_of(context, to);
         let text = format!("an operator has requested a failover: {old} is to hand its role over to {new}");
-        self.explain(context, (Level::Notice, "sent"), text, Vec::new(), now);
+        self.explain(context, Level::Notice, "sent", text, Vec::new(), now);
     }
 
     /// The primary does not hand its role over.
     pub(super) fn explain_refusal(&mut self, context: &mut Context, reason: &str, now: Monotonic) {
         let old = self.place_of(context, self.primary);
         let text = format!("{old} did not hand its role over: {reason}");
-        self.explain(context, (Level::Warning, "not-handed-over"), text, Vec::new(), now);
+        self.explain(context, Level::Warning, "not-handed-over", text, Vec::new(), now);
     }
 
     /// A replica was told to become the primary.
     pub(super) fn explain_promotion(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
         let text = format!("told {} to become the primary", self.place_of(context, id));
-        self.explain(context, (Level::Notice, "sent"), text, Vec::new(), now);
+        self.explain(context, Level::Notice, "sent", text, Vec::new(), now);
     }
 
     /// A server has answered when it was told which primary to follow.
@@ -216,9 +222,10 @@ impl Group {
         refusal: Option<&str>,
         now: Monotonic,
     ) {
-        let (place, level) = (self.place_of(context, id), refusal.map_or(Level::Notice, |_| Level::Warning));
+        let place = self.place_of(context, id);
+        let level = refusal.map_or(Level::Notice, |_| Level::Warning);
         let text = format!("{place} answered: {}", refusal.unwrap_or("OK"));
-        self.explain_more(context, (level, "answered"), text, Vec::new(), now);
+        self.explain_more(context, level, "answered", text, Vec::new(), now);
     }
 
     /// A failover has ended without a new primary. `event` is Redis's name for the reason.
@@ -235,12 +242,13 @@ impl Group {
             other => other,
         };
         let text = format!("the failover was aborted: {reason}");
-        self.explain(context, (Level::Warning, "aborted"), text, Vec::new(), now);
+        self.explain(context, Level::Warning, "aborted", text, Vec::new(), now);
     }
 
     /// The group is about to get a new primary.
     pub(super) fn explain_switch(&mut self, context: &mut Context, to: ServerId, epoch: u64, now: Monotonic) {
-        let (new, old) = (self.place_of(context, to), self.place_of(context, self.primary));
+        let new = self.place_of(context, to);
+        let old = self.place_of(context, self.primary);
         let is_ours = self.failover.is_some();
         let primary = self.primary();
         let silence = now - primary.contact.pulse.valid_at;
@@ -249,7 +257,7 @@ impl Group {
         let by = if is_ours { "" } else { " (another sentinel has led the failover)" };
         let text = format!("{new} is the primary instead of {old}{}{by}", after.unwrap_or_default());
         let details = vec![("epoch", Detail::Number(epoch))];
-        self.explain(context, (Level::Warning, "new-primary"), text, details, now);
+        self.explain(context, Level::Warning, "new-primary", text, details, now);
         self.reports.switched(new, epoch, context.wall);
     }
 
@@ -264,7 +272,7 @@ impl Group {
             [] => ("all replicas follow the new primary".to_owned(), Level::Notice),
             missing => (format!("not following the new primary yet: {}", missing.join(", ")), Level::Warning),
         };
-        self.explain_more(context, (level, "finished"), text, Vec::new(), now);
+        self.explain_more(context, level, "finished", text, Vec::new(), now);
     }
 
     /// Reports once why nothing is done although the primary seems to be down.
@@ -280,12 +288,13 @@ impl Group {
         let text = format!("the primary seems to be down, but there is no failover: {reason}");
         if !self.reports.contains(&text) {
             let details = vec![("sentinels", self.opinions(context, None, now))];
-            self.explain(context, (Level::Warning, "not-started"), text, details, now);
+            self.explain(context, Level::Warning, "not-started", text, details, now);
         }
     }
 
     fn hindrance(&self, context: &Context) -> Option<String> {
-        let (reachable, needed) = (self.reachable_sentinels(), self.votes_needed());
+        let reachable = self.reachable_sentinels();
+        let needed = self.votes_needed();
         if !self.has_replica_to_promote() {
             Some("there is no replica that can be promoted".to_owned())
         } else if context.tilt.is_on() {
@@ -306,7 +315,8 @@ impl Group {
 
     /// A server has answered INFO. If it is the old primary, reports what it had that the new one never got.
     pub(super) fn explain_return(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
-        let (old, new) = (&self.servers[&id], &self.servers[&self.primary]);
+        let old = &self.servers[&id];
+        let new = &self.servers[&self.primary];
         let Some(report) = self.reports.last().filter(|report| {
             let is_waiting = report.new.is_some() && !report.has_returned;
             is_waiting && id != self.primary && report.old.is_same(&old.address)
@@ -333,14 +343,14 @@ impl Group {
         };
         let details = report.lost.map(|bytes| ("lost-bytes-max", Detail::Number(bytes)));
         let text = format!("the old primary {} is back as a replica. {what}", report.old_shown);
-        self.explain_more(context, (level, "returned"), text, details.into_iter().collect(), now);
+        self.explain_more(context, level, "returned", text, details.into_iter().collect(), now);
     }
 
     /// The primary answers again.
     pub(super) fn explain_recovery(&mut self, context: &mut Context, now: Monotonic) {
         if self.reports.is_open() {
             let text = format!("the primary {} answers again", self.place_of(context, self.primary));
-            self.explain(context, (Level::Notice, "up"), text, Vec::new(), now);
+            self.explain(context, Level::Notice, "up", text, Vec::new(), now);
         }
     }
 

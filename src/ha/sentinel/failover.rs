@@ -33,8 +33,17 @@ const HEALING: Duration = Duration::from_millis(1500);
 const PATIENCE: Duration = Duration::from_secs(10);
 
 impl Group {
-    /// Continues the failover in progress, if there is one.
-    pub(super) fn continue_failover(&mut self, context: &mut Context, now: Monotonic) {
+    /// Asks whether a failover is needed, begins one if it is, and continues the one in progress.
+    pub(super) fn advance_failover(&mut self, context: &mut Context, now: Monotonic) {
+        if self.primary().down_since.is_some() && !self.is_electing() {
+            self.ask_sentinels(context, None, now);
+        }
+        self.consider_failover(context, now);
+        self.consider_shutdown(context, now);
+        self.continue_failover(context, now);
+    }
+
+    fn continue_failover(&mut self, context: &mut Context, now: Monotonic) {
         match self.failover.as_ref().map(|failover| failover.stage) {
             None => {}
             Some(Stage::Election { .. }) => self.continue_election(context, now),
@@ -42,19 +51,20 @@ impl Group {
             Some(Stage::Handover { to }) => self.continue_handover(context, to, now),
             Some(Stage::CatchingUp { to }) => self.continue_catching_up(context, to, now),
             Some(Stage::Promotion { to, is_told }) => self.promote(context, to, is_told, now),
-            Some(Stage::Reconfiguring) => self.turn_replicas(context, now),
+            Some(Stage::Reconfiguring) => self.reconfigure_replicas(context, now),
         }
     }
 
     /// Whether votes are being collected.
-    pub(super) fn is_electing(&self) -> bool {
+    fn is_electing(&self) -> bool {
         matches!(self.failover, Some(Failover { stage: Stage::Election { .. }, .. }))
     }
 
     /// Changes the stage of the failover, which has begun at `since`.
     pub(super) fn set_stage(&mut self, stage: Stage, since: Monotonic) {
         if let Some(failover) = &mut self.failover {
-            (failover.stage, failover.since) = (stage, since);
+            failover.stage = stage;
+            failover.since = since;
         }
     }
 
@@ -92,7 +102,9 @@ impl Group {
         }
         if let Some(request) = request {
             return match self.choose(request, now) {
-                Some(id) if self.is_being_turned(id, now) => self.ask_info(context, id, ANSWER_WAIT, now),
+                Some(id) if self.awaits_reconfiguration(id, now) => {
+                    self.ask_info(context, id, ANSWER_WAIT, now)
+                }
                 Some(id) => self.select_for_operator(context, id, now),
                 None => self.abort(context, "-failover-abort-no-good-slave", now),
             };
@@ -116,10 +128,11 @@ impl Group {
         }
     }
 
-    /// Whether the leader of the last failover has yet to tell a replica of the primary. That order would undo a
-    /// promotion.
-    fn is_being_turned(&self, id: ServerId, now: Monotonic) -> bool {
-        let (primary, replica) = (self.primary(), &self.servers[&id]);
+    /// Whether the leader of the last failover has yet to tell a replica of the primary. That order would
+    /// undo a promotion.
+    fn awaits_reconfiguration(&self, id: ServerId, now: Monotonic) -> bool {
+        let primary = self.primary();
+        let replica = &self.servers[&id];
         let is_recent =
             self.config_epoch > 0 && primary.is_reachable() && now - primary.role_since < PATIENCE;
         is_recent && replica.info.role == Role::Replica && !replica.follows(&primary.address)
@@ -185,7 +198,8 @@ impl Group {
         }
     }
 
-    /// From now on this server is the group's primary, by a configuration of this epoch. All sentinels are told.
+    /// From now on this server is the group's primary, by a configuration of this epoch. All sentinels are
+    /// told.
     pub(super) fn switch(
         &mut self,
         context: &mut Context,
@@ -215,13 +229,18 @@ impl Group {
         let (host, port) = place(self);
         self.config_epoch = epoch;
         self.announced_after = context.changed();
-        (self.down_since, self.lost_elections, self.next_attempt) = (None, 0, now);
+        self.down_since = None;
+        self.lost_elections = 0;
+        self.next_attempt = now;
         for member in self.members.values_mut() {
-            (member.answer, member.confirmed_at) = (None, None);
+            member.answer = None;
+            member.confirmed_at = None;
         }
         for server in self.servers.values_mut() {
-            (server.reconfiguration, server.asked_at) = (None, None);
-            (server.role_since, server.follows_since) = (now, now);
+            server.reconfiguration = None;
+            server.asked_at = None;
+            server.role_since = now;
+            server.follows_since = now;
         }
         let text = format!("{} {old_host} {old_port} {host} {port}", self.name);
         self.tell_text(context, Level::Warning, "+switch-master", text);
@@ -238,6 +257,6 @@ impl Group {
             ];
             context.scripts.add(words.map(str::to_owned).to_vec());
         }
-        self.publish_soon(now, context);
+        self.publish_soon(context, now);
     }
 }

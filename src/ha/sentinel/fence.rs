@@ -1,8 +1,8 @@
 //! The fence: delays writes at a primary that is probably being replaced on the other side of a partition.
 //!
-//! If a majority of the sentinels is out of reach, and a majority of the replicas too, the others can promote a
-//! replica. The old primary would go on to accept writes, and these are lost when the partition ends. So the
-//! sentinel on its side delays them with CLIENT PAUSE, which ends by itself if the sentinel dies.
+//! If a majority of the sentinels is out of reach, and a majority of the replicas too, the others can promote
+//! a replica. The old primary would go on to accept writes, and these are lost when the partition ends. So
+//! the sentinel on its side delays them with CLIENT PAUSE, which ends by itself if the sentinel dies.
 //!
 //! - Only sentinels and replicas count that have answered this sentinel, and have all fallen silent just now.
 //!   Entries that are left from replaced machines are no sign of a partition.
@@ -78,7 +78,7 @@ impl Group {
     }
 
     /// Begins, renews or ends the fence.
-    pub(super) fn guard(&mut self, context: &mut Context, now: Monotonic) {
+    pub(super) fn update_fence(&mut self, context: &mut Context, now: Monotonic) {
         let Some(fence) = &self.fence else {
             if let Some(cut) = self.find_cut(context, now) {
                 self.begin_fence(context, cut, now);
@@ -101,7 +101,8 @@ impl Group {
         (self.options.down_after / 2).max(SILENCE_MIN)
     }
 
-    /// The partition, if the primary has just been cut off from a majority of the sentinels, and of the replicas.
+    /// The partition, if the primary has just been cut off from a majority of the sentinels, and of the
+    /// replicas.
     fn find_cut(&mut self, context: &mut Context, now: Monotonic) -> Option<Cut> {
         let primary = self.primary();
         let may_be = self.options.fence
@@ -131,12 +132,14 @@ impl Group {
 
     /// When a sentinel was last heard, if that is long ago and it may still be running.
     fn silent_since(&self, context: &Context, id: &str, now: Monotonic) -> Option<Monotonic> {
-        let (contact, member) = (&context.peers.get(id)?.contact, self.members.get(id)?);
+        let contact = &context.peers.get(id)?.contact;
+        let member = self.members.get(id)?;
         let heard_at = contact.pulse.answered_at.max(member.heard_at);
         (contact.may_run() && now - heard_at > self.silence_max()).then_some(heard_at)
     }
 
-    /// Whether this many silent sentinels are a majority. Each one that has joined since has replaced one of them.
+    /// Whether this many silent sentinels are a majority. Each one that has joined since has replaced one of
+    /// them.
     fn can_elect(&self, cut: &Cut, silent: usize) -> bool {
         let joined = self.members.values().filter(|member| member.met_at > cut.since).count();
         self.is_majority(silent.saturating_sub(joined))
@@ -168,7 +171,8 @@ impl Group {
     }
 
     fn begin_fence(&mut self, context: &mut Context, cut: Cut, now: Monotonic) {
-        let (server, details) = (self.primary, self.describe_cut(context, &cut, now));
+        let server = self.primary;
+        let details = self.describe_cut(context, &cut, now);
         self.fence = Some(Fence { server, cut, since: now, renewed_at: now, is_refused: false });
         self.tell(context, Level::Warning, "+fence", Subject::Server(server), &details);
         self.explain_fence(context, true, now);
@@ -187,7 +191,7 @@ impl Group {
     }
 
     /// The reply to CLIENT PAUSE.
-    pub(super) fn take_pause_reply(&mut self, context: &mut Context, reply: &Value) {
+    pub(super) fn on_pause_reply(&mut self, context: &mut Context, reply: &Value) {
         let Some(fence) = self.fence.as_mut().filter(|fence| !fence.is_refused) else { return };
         if let Some(refusal) = reply.as_error() {
             fence.is_refused = true;

@@ -9,12 +9,14 @@ use super::stage::{Request, Stage};
 impl Group {
     /// The flags of a server of this group, with Redis's names and in its order.
     pub fn flags(&self, id: ServerId, server: &Server) -> Vec<&'static str> {
-        let (is_primary, failover) = (id == self.primary_id(), self.failover());
+        let is_primary = id == self.primary_id();
+        let failover = self.failover();
         let is_chosen = failover.is_some_and(|failover| match failover.stage {
             Stage::Handover { to } | Stage::CatchingUp { to } | Stage::Promotion { to, .. } => to == id,
             _ => false,
         });
-        // Clients do not use a primary that is marked so. The new one serves them while replicas are reconfigured.
+        // Clients do not use a primary that is marked so. The new one serves them while replicas are
+        // reconfigured.
         let ending = failover.filter(|failover| is_primary && failover.stage != Stage::Reconfiguring);
         let request = ending.and_then(|failover| failover.request);
         let progress = server.progress().filter(|_| failover.is_some() && !is_primary);

@@ -1,7 +1,7 @@
 //! Forgets servers and sentinels that are gone for good.
 //!
-//! A replica is forgotten by itself after a day. A sentinel is not: if the number of known sentinels shrank by
-//! itself, a minority could become a majority.
+//! A replica is forgotten by itself after a day. A sentinel is not: if the number of known sentinels shrank
+//! by itself, a minority could become a majority.
 
 use std::time::Duration;
 
@@ -20,8 +20,8 @@ use super::server::Server;
 const GONE_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
 
 impl Group {
-    /// Forgets replicas that have been down for a day. One that was a primary when it last answered stays: if it
-    /// came back, it would accept writes.
+    /// Forgets replicas that have been down for a day. One that was a primary when it last answered stays: if
+    /// it came back, it would accept writes.
     pub(super) fn forget_gone(&mut self, context: &mut Context, now: Monotonic) {
         let is_gone = |server: &Server| {
             let was_replica = server.said_at.is_some() && server.info.role == Role::Replica;
@@ -32,8 +32,8 @@ impl Group {
         gone.into_iter().for_each(|id| self.forget_replica(context, id));
     }
 
-    /// Forgets a replica whose address belongs to another group now: the server there follows a primary that is not
-    /// of this group, and has other data. An order would overwrite them.
+    /// Forgets a replica whose address belongs to another group now: the server there follows a primary that
+    /// is not of this group, and has other data. An order would overwrite them.
     pub(super) fn forget_moved(&mut self, context: &mut Context, id: ServerId) -> bool {
         let Some(server) = self.servers.get(&id).filter(|_| id != self.primary) else { return false };
         let Info { keys, streams, .. } = &server.info;
@@ -71,10 +71,11 @@ impl Group {
 }
 
 impl Sentinel {
-    /// Forgets the replicas and sentinels of a group that have this address. Returns their number, or `None` if
-    /// there is no such group. Those that still run are found again.
+    /// Forgets the replicas and sentinels of a group that have this address. Returns their number, or `None`
+    /// if there is no such group. Those that still run are found again.
     pub fn forget(&mut self, group: &str, address: &Address) -> Option<usize> {
-        let (context, group) = (&mut self.context, self.groups.get_mut(group)?);
+        let context = &mut self.context;
+        let group = self.groups.get_mut(group)?;
         let replicas = group.replicas().filter(|(_, server)| server.address.is_same(address));
         let replicas: Vec<ServerId> = replicas.map(|(id, _)| id).collect();
         let is_there =

@@ -21,17 +21,17 @@ const REPLY_AGE_MAX: Duration = Duration::from_secs(2);
 
 impl Group {
     /// Decides which servers and sentinels this sentinel considers down.
-    pub(super) fn judge(&mut self, context: &mut Context, now: Monotonic) {
+    pub(super) fn check_down(&mut self, context: &mut Context, now: Monotonic) {
         let ids: Vec<ServerId> = self.servers.keys().copied().collect();
         for id in ids {
-            self.judge_server(context, id, now);
+            self.check_server_down(context, id, now);
         }
-        self.judge_sentinels(context, now);
-        self.judge_primary(context, now);
+        self.check_sentinels_down(context, now);
+        self.check_objectively_down(context, now);
     }
 
     /// Decides whether this sentinel considers a server down.
-    pub(super) fn judge_server(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
+    pub(super) fn check_server_down(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
         let is_down = self.is_down(context, id, now);
         let Some(server) = self.servers.get_mut(&id) else { return };
         let was_down = server.down_since.is_some();
@@ -58,7 +58,8 @@ impl Group {
     }
 
     fn is_down(&self, context: &mut Context, id: ServerId, now: Monotonic) -> bool {
-        let (server, down_after) = (&self.servers[&id], self.options.down_after);
+        let server = &self.servers[&id];
+        let down_after = self.options.down_after;
         let is_silent = is_silent(context, server.contact.pulse.silent_since(), down_after, now);
         let is_primary = id == self.primary;
         // A primary that has become a replica, by hand or by its file, will not accept writes.
@@ -82,8 +83,8 @@ impl Group {
         server.is_reachable() && server.info.is_refusing && server.follows(&self.primary().address)
     }
 
-    /// Whether a failover would save data that the primary has lost. The primary answers, so a failover to any
-    /// other replica would only lose writes.
+    /// Whether a failover would save data that the primary has lost. The primary answers, so a failover to
+    /// any other replica would only lose writes.
     fn has_lost_its_data(&self, now: Monotonic) -> bool {
         let saves_data = |best: &Candidate| {
             !matches!(best.standing, Standing::Excluded(_)) && self.refuses_primary(&self.servers[&best.id])
@@ -96,7 +97,7 @@ impl Group {
             && self.candidates(now).first().is_some_and(saves_data)
     }
 
-    fn judge_sentinels(&mut self, context: &mut Context, now: Monotonic) {
+    fn check_sentinels_down(&mut self, context: &mut Context, now: Monotonic) {
         let ids: Vec<String> = self.members.keys().cloned().collect();
         for id in ids {
             let silent = context.peers.get(&id).and_then(|peer| peer.contact.pulse.silent_since());
@@ -113,7 +114,7 @@ impl Group {
     }
 
     /// Decides whether enough sentinels consider the primary down.
-    pub(super) fn judge_primary(&mut self, context: &mut Context, now: Monotonic) {
+    pub(super) fn check_objectively_down(&mut self, context: &mut Context, now: Monotonic) {
         let says_down = self.members.values().filter_map(|member| member.answer.as_ref());
         let agreeing = 1 + says_down.filter(|answer| answer.down_since.is_some()).count();
         let is_down = self.primary().down_since.is_some() && agreeing >= self.options.quorum as usize;
@@ -129,12 +130,13 @@ impl Group {
         }
     }
 
-    /// Asks the other sentinels whether they consider the primary down too. With the epoch of an election, the
-    /// question also asks for their votes.
+    /// Asks the other sentinels whether they consider the primary down too. With the epoch of an election,
+    /// the question also asks for their votes.
     pub(super) fn ask_sentinels(&mut self, context: &mut Context, election: Option<u64>, now: Monotonic) {
         let address = &self.primary().address;
         let host = address.shown(context.settings.announce_hostnames);
-        let (port, epoch) = (address.port.to_string(), election.unwrap_or(context.epoch).to_string());
+        let port = address.port.to_string();
+        let epoch = election.unwrap_or(context.epoch).to_string();
         let id = election.map_or("*".to_owned(), |_| context.id.clone());
         let request = ["SENTINEL", "is-master-down-by-addr", &host, &port, &epoch, &id];
         for (member_id, member) in &mut self.members {

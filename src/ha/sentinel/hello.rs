@@ -57,7 +57,8 @@ impl Hello {
     /// The message, with host names if `by_name` is set.
     pub fn text(&self, by_name: bool) -> String {
         let Hello { address, id, epoch, group, primary, config_epoch } = self;
-        let (host, port) = (address.shown(by_name), address.port);
+        let host = address.shown(by_name);
+        let port = address.port;
         format!(
             "{host},{port},{id},{epoch},{group},{},{},{config_epoch}",
             primary.shown(by_name),

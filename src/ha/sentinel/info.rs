@@ -43,7 +43,8 @@ pub struct Info {
     pub follows: Option<(String, u16)>,
     /// The state of the link to that primary.
     pub upstream: Upstream,
-    /// How long it has received nothing from a primary. Only Seawall's replicas say it while the link is down.
+    /// How long it has received nothing from a primary. Only Seawall's replicas say it while the link is
+    /// down.
     pub silence: Option<Duration>,
     /// `replica-priority`
     pub priority: u32,
@@ -75,17 +76,18 @@ impl Info {
     /// Reads the reply to INFO. Unknown and malformed lines are ignored.
     pub fn parse(text: &[u8]) -> Info {
         let mut info = Info { priority: 100, is_announced: true, has_config_file: true, ..Info::default() };
-        let mut offsets = [0; 2];
+        let mut primary_offset = 0;
+        let mut replica_offset = 0;
         for line in text.split(|byte| *byte == b'\n') {
             let line = String::from_utf8_lossy(line.trim_ascii_end());
             let Some((name, value)) = line.split_once(':') else { continue };
             match name {
-                "master_repl_offset" => offsets[0] = value.parse().unwrap_or(0),
-                "slave_repl_offset" => offsets[1] = value.parse().unwrap_or(0),
+                "master_repl_offset" => primary_offset = value.parse().unwrap_or(0),
+                "slave_repl_offset" => replica_offset = value.parse().unwrap_or(0),
                 _ => info.field(name, value),
             }
         }
-        info.offset = offsets[usize::from(info.role == Role::Replica)];
+        info.offset = if info.role == Role::Replica { replica_offset } else { primary_offset };
         info
     }
 

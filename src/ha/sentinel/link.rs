@@ -154,7 +154,9 @@ impl Link {
 
     /// The connection is open.
     pub(super) fn opened(&mut self, local_ip: Option<IpAddr>, now: Monotonic) {
-        (self.opened_at, self.local_ip, self.is_refused) = (Some(now), local_ip, false);
+        self.opened_at = Some(now);
+        self.local_ip = local_ip;
+        self.is_refused = false;
         self.trouble.clear();
     }
 
@@ -171,7 +173,8 @@ impl Link {
         if let Some(connection) = self.connection.take() {
             out.owners.remove(&connection);
         }
-        (self.opened_at, self.is_refused) = (None, false);
+        self.opened_at = None;
+        self.is_refused = false;
         self.questions.clear();
     }
 

@@ -81,7 +81,8 @@ impl Group {
             if promoted == Some(id) || stays && server.is_reachable() {
                 continue;
             } else if server.may_stay_primary(now) {
-                (server.is_dropped, server.asked_at) = (true, None);
+                server.is_dropped = true;
+                server.asked_at = None;
             } else {
                 self.remove(context, id);
             }
@@ -89,16 +90,17 @@ impl Group {
         self.members.clear();
         self.drop_claim(context);
         // Until the other sentinels have said hello again, this one's own vote would be a majority.
-        (self.down_since, self.next_attempt) = (None, now + 3 * context.periods.publish);
+        self.down_since = None;
+        self.next_attempt = now + 3 * context.periods.publish;
         if promoted.is_none() {
             self.failover = self.failover.take().filter(|failover| failover.stage == Stage::Reconfiguring);
-            self.begin_anew(context, now);
+            self.reset_primary(context, now);
         }
         self.tell(context, Level::Warning, "+reset-master", Subject::Primary, "");
     }
 
     /// Forgets what the primary has said, and opens new connections to it.
-    fn begin_anew(&mut self, context: &mut Context, now: Monotonic) {
+    fn reset_primary(&mut self, context: &mut Context, now: Monotonic) {
         if let Some(primary) = self.servers.get_mut(&self.primary) {
             primary.contact.link.close(&mut context.out);
             primary.hellos.close(&mut context.out);
@@ -121,8 +123,8 @@ impl Group {
 }
 
 impl Server {
-    /// Whether it was the primary, and may still believe it when it comes back. If it were forgotten, it would
-    /// accept writes for ever.
+    /// Whether it was the primary, and may still believe it when it comes back. If it were forgotten, it
+    /// would accept writes for ever.
     fn may_stay_primary(&self, now: Monotonic) -> bool {
         let is_gone = self.down_since.is_some_and(|since| now - since > RETURN_MAX);
         self.info.role == Role::Primary && !is_gone

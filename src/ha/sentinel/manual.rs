@@ -1,11 +1,13 @@
-//! Failovers that an operator requests with SENTINEL FAILOVER while the primary works. They need not lose writes.
+//! Failovers that an operator requests with SENTINEL FAILOVER while the primary works. They need not lose
+//! writes.
 //!
 //! The primary hands its role over itself (its command FAILOVER): it delays writes until the replica has
 //! received all earlier ones, and then both change their roles. Clients are disconnected once all sentinels
 //! can name the new primary, so delayed writes reach it instead of being refused.
 //!
-//! If the primary refuses, an event says so. The sentinel then delays writes itself (CLIENT PAUSE), and promotes
-//! the replica as if the primary had failed. Users of Redis's sentinels often have no permission for FAILOVER.
+//! If the primary refuses, an event says so. The sentinel then delays writes itself (CLIENT PAUSE), and
+//! promotes the replica as if the primary had failed. Users of Redis's sentinels often have no permission for
+//! FAILOVER.
 
 use std::time::Duration;
 
@@ -207,7 +209,7 @@ impl Group {
     }
 
     /// The primary has answered the transaction that asks for a handover.
-    pub(super) fn take_handover_reply(&mut self, context: &mut Context, reply: &Value, now: Monotonic) {
+    pub(super) fn on_handover_reply(&mut self, context: &mut Context, reply: &Value, now: Monotonic) {
         let Some(Failover { stage: Stage::Handover { to }, .. }) = self.failover else { return };
         let refusal = match reply {
             Value::Array(replies) => replies.iter().find_map(Value::as_error),
@@ -268,7 +270,8 @@ impl Group {
     /// Promotes the replica once it has received all writes, or if it takes too long.
     pub(super) fn continue_catching_up(&mut self, context: &mut Context, to: ServerId, now: Monotonic) {
         let Some(since) = self.failover.as_ref().map(|failover| failover.since) else { return };
-        let (primary, replica) = (self.primary(), self.servers.get(&to));
+        let primary = self.primary();
+        let replica = self.servers.get(&to);
         // An earlier reply of the primary does not contain the last writes.
         let is_final = primary.said_at.is_some_and(|said| said > since);
         let has_all = is_final && replica.is_some_and(|replica| replica.info.offset >= primary.info.offset);
@@ -282,7 +285,7 @@ impl Group {
 
     /// Tells the old primary to follow the new one. This closes its clients, so it waits until the other
     /// sentinels have been told where the new one is. False while it waits.
-    pub(super) fn turn_replaced(&mut self, context: &mut Context, now: Monotonic) -> bool {
+    pub(super) fn reconfigure_replaced(&mut self, context: &mut Context, now: Monotonic) -> bool {
         if self.announced_at.is_none() {
             return false;
         }

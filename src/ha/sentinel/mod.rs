@@ -7,6 +7,7 @@
 //! | file | what it does |
 //! |---|---|
 //! | `state` | the sentinel as a whole, and its inputs |
+//! | `replies` | passes each reply to the handler of its request |
 //! | `view`, `flags` | what other modules may read; the flags that clients get |
 //! | `group`, `server`, `context` | what it knows of a group, of a server, and for all groups |
 //! | `address`, `info`, `hello` | addresses; replies to INFO; hello messages |
@@ -68,6 +69,7 @@ mod periods;
 mod pulse;
 mod reconfiguring;
 mod repair;
+mod replies;
 mod report;
 mod risks;
 mod scripts;

@@ -58,7 +58,9 @@ impl Group {
             link.ask(&mut context.out, words, Question::Follow(Step::Queued));
         }
         link.ask(&mut context.out, &[exec], Question::Follow(Step::Exec));
-        (server.told, server.told_at, server.asked_at) = (Some(primary), Some(now), None);
+        server.told = Some(primary);
+        server.told_at = Some(now);
+        server.asked_at = None;
         self.ask_info(context, id, context.periods.info, now);
         true
     }
@@ -72,7 +74,7 @@ impl Group {
     }
 
     /// The reply to a step of [`Group::tell_to_follow`].
-    pub(super) fn take_follow_reply(
+    pub(super) fn on_follow_reply(
         &mut self,
         context: &mut Context,
         id: ServerId,

@@ -45,9 +45,11 @@ impl Pulse {
 
     /// A reply has arrived to the PING that was sent at that time.
     pub(super) fn answered(&mut self, sent: Monotonic, is_valid: bool, now: Monotonic) {
-        (self.answered_at, self.read_until) = (now, Some(sent));
+        self.answered_at = now;
+        self.read_until = Some(sent);
         if is_valid {
-            (self.valid_at, self.unanswered_since) = (now, None);
+            self.valid_at = now;
+            self.unanswered_since = None;
         }
     }
 

@@ -11,15 +11,15 @@ use super::server::{Progress, Reconfiguration, Server};
 
 impl Group {
     /// Tells replicas to follow the new primary, and ends the failover when all have done so.
-    pub(super) fn turn_replicas(&mut self, context: &mut Context, now: Monotonic) {
+    pub(super) fn reconfigure_replicas(&mut self, context: &mut Context, now: Monotonic) {
         if self.failover.as_ref().is_some_and(|failover| failover.replaced.is_some())
-            && !self.turn_replaced(context, now)
+            && !self.reconfigure_replaced(context, now)
         {
             return;
         }
         let Some(since) = self.failover.as_ref().map(|failover| failover.since) else { return };
         let is_over = now - since > self.options.failover_timeout;
-        self.note_turned(context, now);
+        self.update_progress(context, now);
         let waiting = self.select_ids(|server| {
             let has_reported = server.said_at.is_some_and(|said| said >= since);
             server.info.role == Role::Replica && server.reconfiguration.is_none() && (has_reported || is_over)
@@ -28,7 +28,7 @@ impl Group {
             .select_ids(|server| matches!(server.progress(), Some(Progress::Sent | Progress::InProgress)));
         let free = (self.options.parallel_syncs as usize).saturating_sub(pending.len());
         let free = if is_over { waiting.len() } else { free };
-        waiting.iter().take(free).for_each(|id| self.turn(context, *id, is_over, now));
+        waiting.iter().take(free).for_each(|id| self.reconfigure(context, *id, is_over, now));
         let unheard = self.select_ids(|server| server.said_at.is_none_or(|said| said < since));
         let is_done = pending.is_empty() && waiting.is_empty() && unheard.is_empty();
         if is_done || is_over || self.down_since.is_some() {
@@ -42,7 +42,7 @@ impl Group {
         meant.map(|(id, _)| id).collect()
     }
 
-    fn turn(&mut self, context: &mut Context, id: ServerId, is_over: bool, now: Monotonic) {
+    fn reconfigure(&mut self, context: &mut Context, id: ServerId, is_over: bool, now: Monotonic) {
         let primary = self.primary().address.clone();
         if self.tell_to_follow(context, id, Some(primary), now) {
             let event = if is_over { "+slave-reconf-sent-be" } else { "+slave-reconf-sent" };
@@ -67,7 +67,7 @@ impl Group {
     }
 
     /// Notes how far each replica has come.
-    fn note_turned(&mut self, context: &mut Context, now: Monotonic) {
+    fn update_progress(&mut self, context: &mut Context, now: Monotonic) {
         let primary = self.primary().address.clone();
         for id in self.replica_ids() {
             let server = &self.servers[&id];

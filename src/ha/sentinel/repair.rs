@@ -29,7 +29,7 @@ impl Group {
             return;
         }
         for id in self.replica_ids() {
-            if let Some(event) = self.fault(context, id, now) {
+            if let Some(event) = self.needed_repair(context, id, now) {
                 let address = self.primary().address.clone();
                 if self.tell_to_follow(context, id, Some(address), now) {
                     self.tell(context, Level::Notice, event, Subject::Server(id), "");
@@ -39,7 +39,7 @@ impl Group {
     }
 
     /// The event for what is wrong with a replica, if it has been wrong for long enough.
-    fn fault(&self, context: &Context, id: ServerId, now: Monotonic) -> Option<&'static str> {
+    fn needed_repair(&self, context: &Context, id: ServerId, now: Monotonic) -> Option<&'static str> {
         let server = &self.servers[&id];
         let is_told = server.told_at.is_some_and(|told| now - told < ORDER_LASTS);
         if !server.is_reachable() || is_told || !server.has_reported(now) {
@@ -51,8 +51,8 @@ impl Group {
         }
     }
 
-    /// Another server may have been promoted by a failover of which this sentinel has not heard yet. That cannot
-    /// be so for the primary that the last failover has replaced.
+    /// Another server may have been promoted by a failover of which this sentinel has not heard yet. That
+    /// cannot be so for the primary that the last failover has replaced.
     fn is_second_primary(&self, context: &Context, server: &Server, now: Monotonic) -> bool {
         let since = server.role_since;
         let is_old = now - since > 4 * context.periods.publish;

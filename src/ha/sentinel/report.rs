@@ -1,8 +1,8 @@
 //! Reports: what this sentinel saw and decided when a primary failed or was replaced.
 //!
-//! A report begins with the first decision about a failure, and ends when the group has a new primary, or when
-//! the old one is up again and nothing has been decided for a while. Each [`Decision`] is also logged, and
-//! published to [`REPORT_CHANNEL`]. `explain` writes them.
+//! A report begins with the first decision about a failure, and ends when the group has a new primary, or
+//! when the old one is up again and nothing has been decided for a while. Each [`Decision`] is also logged,
+//! and published to [`REPORT_CHANNEL`]. `explain` writes them.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -57,8 +57,25 @@ pub struct Decision {
     pub text: String,
     /// The same in parts, and more.
     pub details: Details,
-    /// How often the same was decided again, and when last.
-    pub repeated: Option<(u64, UnixTime)>,
+    /// `None` if it was made only once.
+    pub repeated: Option<Repetition>,
+}
+
+/// How often a decision was made again, and when last.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Repetition {
+    times: u64,
+    last: UnixTime,
+}
+
+/// The primary that has replaced the old one.
+#[derive(Clone, Debug)]
+pub(super) struct NewPrimary {
+    /// What clients get as its address.
+    address: String,
+    since: UnixTime,
+    /// The epoch of its configuration.
+    epoch: u64,
 }
 
 impl Decision {
@@ -70,7 +87,7 @@ impl Decision {
             ("text", self.text.clone().into()),
         ];
         fields.extend(self.details.iter().cloned());
-        if let Some((times, last)) = self.repeated {
+        if let Some(Repetition { times, last }) = self.repeated {
             fields.extend([("repeated", Detail::Number(times)), ("last-time", shown(last).into())]);
         }
         fields
@@ -84,10 +101,8 @@ pub struct Report {
     pub(super) old: Address,
     /// What clients get as its address.
     pub(super) old_shown: String,
-    /// The new primary, and since when.
-    pub(super) new: Option<(String, UnixTime)>,
-    /// The epoch of the new configuration.
-    pub(super) epoch: u64,
+    /// `None` until the group has a new primary.
+    pub(super) new: Option<NewPrimary>,
     /// The bytes of the old primary's replication stream that the new one never got. They are writes, and
     /// published messages. `None` if that is not known, or not yet.
     pub(super) lost: Option<u64>,
@@ -108,11 +123,11 @@ impl Report {
             (None, false) => "no new primary",
         };
         let mut fields = vec![("result", result.into()), ("old-primary", self.old_shown.clone().into())];
-        if let Some((address, at)) = &self.new {
+        if let Some(new) = &self.new {
             fields.extend([
-                ("new-primary", address.clone().into()),
-                ("new-primary-since", shown(*at).into()),
-                ("config-epoch", Detail::Number(self.epoch)),
+                ("new-primary", new.address.clone().into()),
+                ("new-primary-since", shown(new.since).into()),
+                ("config-epoch", Detail::Number(new.epoch)),
             ]);
         }
         fields.extend(self.lost.map(|bytes| ("lost-bytes-max", Detail::Number(bytes))));
@@ -125,8 +140,9 @@ impl Report {
     fn add(&mut self, decision: Decision) -> bool {
         let is_same = |known: &&mut Decision| (known.kind, &known.text) == (decision.kind, &decision.text);
         if let Some(known) = self.decisions.iter_mut().find(is_same) {
-            let times = known.repeated.map_or(0, |(times, _)| times);
-            (known.repeated, known.details) = (Some((times + 1, decision.at)), decision.details);
+            let times = known.repeated.map_or(0, |repeated| repeated.times) + 1;
+            known.repeated = Some(Repetition { times, last: decision.at });
+            known.details = decision.details;
             return false;
         }
         if self.decisions.len() == DECISIONS_MAX {
@@ -168,7 +184,6 @@ impl Reports {
             old: old.clone(),
             old_shown,
             new: None,
-            epoch: 0,
             lost: None,
             has_returned: false,
             decisions: Vec::new(),
@@ -191,7 +206,7 @@ impl Reports {
     }
 
     /// Replaces a detail of the last decision of this kind.
-    pub(super) fn amend(&mut self, kind: &str, (name, detail): (&str, Detail)) {
+    pub(super) fn amend(&mut self, kind: &str, name: &str, detail: Detail) {
         let decisions = self.0.front_mut().map(|report| report.decisions.iter_mut());
         let decision = decisions.and_then(|mut all| all.rfind(|decision| decision.kind == kind));
         let details = decision.map(|decision| decision.details.iter_mut());
@@ -201,9 +216,10 @@ impl Reports {
     }
 
     /// The group has a new primary.
-    pub(super) fn switched(&mut self, new: String, epoch: u64, at: UnixTime) {
+    pub(super) fn switched(&mut self, address: String, epoch: u64, since: UnixTime) {
         if let Some(report) = self.last() {
-            (report.new, report.epoch, report.is_open) = (Some((new, at)), epoch, false);
+            report.new = Some(NewPrimary { address, since, epoch });
+            report.is_open = false;
         }
     }
 
@@ -252,7 +268,8 @@ mod tests {
     use super::*;
 
     fn decision(text: &str) -> Decision {
-        let (text, details) = (text.to_owned(), vec![("epoch", Detail::Number(2))]);
+        let text = text.to_owned();
+        let details = vec![("epoch", Detail::Number(2))];
         Decision { at: UnixTime(0), kind: "down", text, details, repeated: None }
     }
 

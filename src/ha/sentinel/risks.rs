@@ -45,10 +45,17 @@ impl Risk {
     }
 }
 
-/// The risks of a group, each with its begin, and whether it has been reported.
+/// A risk that exists.
+#[derive(Debug)]
+struct Finding {
+    since: Monotonic,
+    is_reported: bool,
+}
+
+/// The risks of a group.
 #[derive(Debug, Default)]
 pub struct Risks {
-    found: BTreeMap<Risk, (Monotonic, bool)>,
+    found: BTreeMap<Risk, Finding>,
     /// When they were last looked for.
     pub(super) examined_at: Option<Monotonic>,
     /// When another sentinel was last heard that uses this one's id.
@@ -67,13 +74,13 @@ impl Risks {
     ) -> Option<&'static str> {
         let [begin, end] = risk.events();
         if !exists {
-            return self.found.remove(&risk).filter(|(_, is_reported)| *is_reported).map(|_| end);
+            return self.found.remove(&risk).filter(|finding| finding.is_reported).map(|_| end);
         }
-        let (since, is_reported) = self.found.entry(risk).or_insert((now, false));
-        if *is_reported || now - *since < patience {
+        let finding = self.found.entry(risk).or_insert(Finding { since: now, is_reported: false });
+        if finding.is_reported || now - finding.since < patience {
             return None;
         }
-        *is_reported = true;
+        finding.is_reported = true;
         Some(begin)
     }
 }

@@ -79,11 +79,18 @@ impl Scripts {
         self.jobs.iter()
     }
 
-    /// The script with this number: its path, and the ID of its process while it runs.
-    pub(super) fn describe(&self, number: u64) -> (String, u32) {
-        let job = self.jobs.iter().find(|job| job.script.number == number);
-        let path = job.and_then(|job| job.script.words.first().cloned());
-        (path.unwrap_or_default(), job.and_then(|job| job.process).unwrap_or(0))
+    /// The path of the script with this number.
+    pub(super) fn path(&self, number: u64) -> String {
+        self.job(number).and_then(|job| job.script.words.first().cloned()).unwrap_or_default()
+    }
+
+    /// The process ID of the script with this number; 0 unless it runs.
+    pub(super) fn process(&self, number: u64) -> u32 {
+        self.job(number).and_then(|job| job.process).unwrap_or(0)
+    }
+
+    fn job(&self, number: u64) -> Option<&Job> {
+        self.jobs.iter().find(|job| job.script.number == number)
     }
 
     /// The number of scripts that run.
@@ -102,7 +109,9 @@ impl Scripts {
                     actions.push(Action::Kill(job.script.number));
                 }
                 None if running < RUNNING_MAX && job.not_before.is_none_or(|at| at <= now) => {
-                    (job.started, job.attempts, job.is_killed) = (Some(now), job.attempts + 1, false);
+                    job.started = Some(now);
+                    job.attempts += 1;
+                    job.is_killed = false;
                     running += 1;
                     actions.push(Action::Run(job.script.clone()));
                 }
@@ -126,7 +135,8 @@ impl Scripts {
         let wants_retry = matches!(how, Ended::Status(1) | Ended::Signal(_));
         let job = &mut self.jobs[place];
         if wants_retry && job.attempts < ATTEMPTS_MAX {
-            (job.process, job.started) = (None, None);
+            job.process = None;
+            job.started = None;
             job.not_before = Some(now + retry_delay * 2u32.pow(job.attempts - 1));
             return false;
         }
@@ -142,7 +152,8 @@ mod tests {
     #[test]
     fn a_script_that_asks_for_it_runs_again_later_and_one_that_hangs_is_killed() {
         let at = |seconds: u64| Monotonic(seconds * 1_000_000_000);
-        let (periods, delay) = (Periods::default(), Duration::from_secs(30));
+        let periods = Periods::default();
+        let delay = Duration::from_secs(30);
         let mut scripts = Scripts::default();
         scripts.add(vec!["/bin/notify".into()]);
         let run = |scripts: &mut Scripts, now| scripts.tick(&periods, at(now)).len();

@@ -74,7 +74,8 @@ pub struct Server {
     pub(super) reconfiguration: Option<Reconfiguration>,
     /// The primary that it was last told to follow; `None` within for none. Kept until the outcome is known.
     pub(super) told: Option<Option<Address>>,
-    /// Whether it was the primary when the group got its present one, and has not been seen as a replica since.
+    /// Whether it was the primary when the group got its present one, and has not been seen as a replica
+    /// since.
     pub(super) is_replaced: bool,
     /// When it was last told to follow another primary, or none.
     pub(super) told_at: Option<Monotonic>,

@@ -16,12 +16,12 @@ use super::context::Context;
 use super::effects::Effect;
 use super::events::Level;
 use super::faults::SentinelFaults;
-use super::group::{Answer, Group, Subject, Vote};
+use super::group::Group;
 use super::hello::{Hello, SHUTDOWN};
-use super::link::{ConnectionId, Owner, Question, ServerId};
+use super::link::{ConnectionId, Owner, ServerId};
 use super::scripts::Action;
 use super::settings::Settings;
-use super::tilt::{Clock, Turn};
+use super::tilt::{Clock, Transition};
 
 /// A sentinel. Inputs change it and leave [effects](Sentinel::take_effects) for the node.
 #[derive(Debug)]
@@ -76,23 +76,23 @@ impl Sentinel {
 
     /// Does what is due at this time.
     pub fn tick(&mut self, now: Monotonic) {
-        let now = self.note_stops(now);
+        let now = self.update_tilt(now);
         let context = &mut self.context;
         context.begin_tick(self.groups.values().all(Group::is_calm), now);
         for group in self.groups.values_mut() {
-            group.tend(context, now);
+            group.keep_connections(context, now);
             group.publish_to_peers(context, now);
-            group.listen(context, now);
-            group.judge(context, now);
-            group.guard(context, now);
-            group.warn(context, now);
+            group.update_careful_start(context, now);
+            group.check_down(context, now);
+            group.update_fence(context, now);
+            group.check_risks(context, now);
             group.forget_gone(context, now);
-            group.act(context, now);
+            group.reconcile(context, now);
             group.explain_inaction(context, now);
         }
         let down_after = self.groups.values().map(|group| group.options.down_after).min();
-        context.tend_peers(down_after.unwrap_or(Duration::MAX), now);
-        self.tend_scripts(now);
+        context.keep_peer_connections(down_after.unwrap_or(Duration::MAX), now);
+        self.run_scripts(now);
         self.drop_replaced();
         if self.context.saves.retry(now) {
             self.context.out.effects.push(Effect::Save);
@@ -100,14 +100,15 @@ impl Sentinel {
     }
 
     /// Begins or ends TILT mode. Returns the time that counts.
-    fn note_stops(&mut self, now: Monotonic) -> Monotonic {
+    fn update_tilt(&mut self, now: Monotonic) -> Monotonic {
         let watched = self.clock.read(now);
-        let (trigger, period) = (self.context.periods.tilt_trigger, self.context.periods.tilt);
-        let turn = self.context.tilt.tick(now, watched, trigger);
-        if turn == Turn::Begun {
+        let trigger = self.context.periods.tilt_trigger;
+        let period = self.context.periods.tilt;
+        let transition = self.context.tilt.tick(now, watched, trigger);
+        if transition == Transition::Begun {
             self.context.tell(Level::Warning, "+tilt", "#tilt mode entered");
         }
-        if turn != Turn::None {
+        if transition != Transition::None {
             self.contacts().for_each(|contact| contact.pulse.pinged_at = None);
         }
         let mut tilt = std::mem::take(&mut self.context.tilt);
@@ -126,13 +127,14 @@ impl Sentinel {
     }
 
     /// Starts scripts that wait, and ends those that take too long.
-    fn tend_scripts(&mut self, now: Monotonic) {
+    fn run_scripts(&mut self, now: Monotonic) {
         let context = &mut self.context;
         for action in context.scripts.tick(&context.periods, now) {
             match action {
                 Action::Run(script) => context.out.effects.push(Effect::Run(script)),
                 Action::Kill(number) => {
-                    let (path, process) = context.scripts.describe(number);
+                    let path = context.scripts.path(number);
+                    let process = context.scripts.process(number);
                     context.tell(Level::Warning, "-script-timeout", format!("{path} {process}"));
                     context.out.effects.push(Effect::Kill(number));
                 }
@@ -142,7 +144,8 @@ impl Sentinel {
 
     /// A connection is open. `local` is the address of this end, `remote` that of the other.
     pub fn opened(&mut self, connection: ConnectionId, local: IpAddr, remote: IpAddr, now: Monotonic) {
-        let (now, context) = (self.clock.read(now), &mut self.context);
+        let now = self.clock.read(now);
+        let context = &mut self.context;
         match context.out.owner(connection) {
             None => {}
             Some(Owner::Peer(id)) => {
@@ -171,7 +174,8 @@ impl Sentinel {
 
     /// A connection has ended or could not be opened.
     pub fn closed(&mut self, connection: ConnectionId, reason: &io::Error, now: Monotonic) {
-        let (now, context) = (self.clock.read(now), &mut self.context);
+        let now = self.clock.read(now);
+        let context = &mut self.context;
         match context.out.owner(connection) {
             None => {}
             Some(Owner::Peer(id)) => {
@@ -199,85 +203,62 @@ impl Sentinel {
         let now = self.clock.read(now);
         match self.context.out.owner(connection) {
             None => {}
-            Some(Owner::Peer(id)) => self.take_peer_reply(&id, value, now),
+            Some(Owner::Peer(id)) => self.on_peer_reply(&id, value, now),
             Some(Owner::Server(name, id)) => {
                 if let Some(group) = self.groups.get_mut(&name) {
-                    group.take_reply(&mut self.context, id, value, now);
+                    group.on_reply(&mut self.context, id, value, now);
                 }
             }
-            Some(Owner::Hellos(name, id)) => {
-                let server = self.groups.get_mut(&name).and_then(|group| group.servers.get_mut(&id));
-                if let (Some(server), Some([kind, _, message])) = (server, value.as_values())
-                    && kind.as_bytes() == Some(b"message")
-                {
-                    server.heard_at = now;
-                    let message = message.as_bytes().unwrap_or_default();
-                    let is_foreign = Hello::parse(message)
-                        .is_some_and(|hello| hello.group != *name && hello.primary.is_same(&server.address));
-                    if is_foreign {
-                        server.foreign_at = Some(now);
-                    }
-                    if message == SHUTDOWN {
-                        // Any client could have sent it. INFO shows whether it is true.
-                        server.asked_at = None;
-                    }
-                    self.hear(message, now);
-                }
-            }
+            Some(Owner::Hellos(name, id)) => self.on_subscription(&name, id, &value, now),
         }
         self.drop_replaced();
+    }
+
+    /// Something has arrived on the connection on which a server passes hello messages on.
+    fn on_subscription(&mut self, name: &str, id: ServerId, value: &Value, now: Monotonic) {
+        let server = self.groups.get_mut(name).and_then(|group| group.servers.get_mut(&id));
+        let (Some(server), Some([kind, _, message])) = (server, value.as_values()) else { return };
+        if kind.as_bytes() != Some(b"message") {
+            return;
+        }
+        server.heard_at = now;
+        let message = message.as_bytes().unwrap_or_default();
+        let is_foreign = Hello::parse(message)
+            .is_some_and(|hello| hello.group != name && hello.primary.is_same(&server.address));
+        if is_foreign {
+            server.foreign_at = Some(now);
+        }
+        if message == SHUTDOWN {
+            // Any client could have sent it. INFO shows whether it is true.
+            server.asked_at = None;
+        }
+        self.dispatch_hello(message, now);
     }
 
     /// A hello message has arrived, through a server or from a sentinel itself.
     pub fn on_hello(&mut self, message: &[u8], now: Monotonic) {
         let now = self.clock.read(now);
-        self.hear(message, now);
+        self.dispatch_hello(message, now);
         self.drop_replaced();
     }
 
-    fn hear(&mut self, message: &[u8], now: Monotonic) {
+    fn dispatch_hello(&mut self, message: &[u8], now: Monotonic) {
         let Some(hello) = Hello::parse(message) else { return };
         let Some(group) = self.groups.get_mut(hello.group.as_str()) else { return };
         if !self.context.is_plausible(hello.epoch.max(hello.config_epoch)) {
             return;
         }
         if hello.id == self.context.id {
-            group.hear_own_id(&self.context, &hello.address, now);
+            group.on_own_id(&self.context, &hello.address, now);
         } else {
             group.on_hello(&mut self.context, &hello, now);
         }
     }
 
-    fn take_peer_reply(&mut self, id: &str, value: Value, now: Monotonic) {
-        let Some(peer) = self.context.peers.get_mut(id) else { return };
-        let question = peer.contact.link.answered();
-        if let Some(Question::Login | Question::Ping(_)) = question
-            && let Some(error) = peer.contact.new_refusal(&value)
-            && let Some(group) = self.groups.values().find(|group| group.members.contains_key(id))
-        {
-            group.tell(&mut self.context, Level::Warning, "-auth-refused", Subject::Sentinel(id), &error);
-        }
-        let Some(peer) = self.context.peers.get_mut(id) else { return };
-        match question {
-            Some(Question::Ping(sent)) => peer.contact.on_pong(sent, &value, now),
-            Some(Question::IsDown(name)) => {
-                let answer = answer(&value, now);
-                if let (Some(group), Some(answer)) = (self.groups.get_mut(&name), answer) {
-                    group.take_answer(&mut self.context, id, answer, now);
-                }
-            }
-            Some(Question::Primary(name, asked)) => {
-                if let Some(group) = self.groups.get_mut(&name) {
-                    group.take_named_primary(id, &value, asked);
-                }
-            }
-            _ => {}
-        }
-    }
-
     /// The save that [`Effect::Save`] has asked for has ended. An error says why it failed.
     pub fn saved(&mut self, result: Result<(), String>, now: Monotonic) {
-        let (now, context) = (self.clock.read(now), &mut self.context);
+        let now = self.clock.read(now);
+        let context = &mut self.context;
         let before = context.saves.failure.clone();
         context.saves.end(result, now);
         match (&before, context.saves.failure.clone()) {
@@ -289,10 +270,11 @@ impl Sentinel {
         }
         for group in self.groups.values_mut() {
             if group.announced_at.is_none() {
-                // Scripts stop this sentinel as soon as it names the new primary, so this cannot wait for a tick.
+                // Scripts stop this sentinel as soon as it names the new primary, so this cannot wait for a
+                // tick.
                 group.publish_to_peers(context, now);
             }
-            group.act(context, now);
+            group.reconcile(context, now);
         }
     }
 
@@ -303,8 +285,9 @@ impl Sentinel {
 
     /// A script has ended.
     pub fn script_ended(&mut self, number: u64, how: Ended, now: Monotonic) {
-        let (now, context) = (self.clock.read(now), &mut self.context);
-        let (path, _) = context.scripts.describe(number);
+        let now = self.clock.read(now);
+        let context = &mut self.context;
+        let path = context.scripts.path(number);
         if context.scripts.ended(number, how, context.periods.script_retry_delay, now) {
             let (status, signal) = match how {
                 Ended::Status(status) => (status, 0),
@@ -325,77 +308,10 @@ impl Sentinel {
 
 impl Group {
     /// Does what the present state asks for, unless the sentinel does not trust what it sees.
-    pub(super) fn act(&mut self, context: &mut Context, now: Monotonic) {
-        if context.tilt.is_on() {
-            return;
-        }
-        if self.primary().down_since.is_some() && !self.is_electing() {
-            self.ask_sentinels(context, None, now);
-        }
-        self.consider_failover(context, now);
-        self.consider_shutdown(context, now);
-        self.continue_failover(context, now);
-        self.repair(context, now);
-    }
-
-    fn take_reply(&mut self, context: &mut Context, id: ServerId, value: Value, now: Monotonic) {
-        let Some(server) = self.servers.get_mut(&id) else { return };
-        let question = server.contact.link.answered();
-        if let Some(Question::Login | Question::Ping(_)) = question
-            && let Some(error) = server.contact.new_refusal(&value)
-        {
-            self.tell(context, Level::Warning, "-auth-refused", Subject::Server(id), &error);
-        }
-        let Some(server) = self.servers.get_mut(&id) else { return };
-        match question {
-            Some(Question::Ping(sent)) => {
-                server.contact.on_pong(sent, &value, now);
-                server.busy = server.busy.after(&value);
-                if value.as_bytes() == Some(b"PONG") {
-                    server.rebooting_since = None;
-                }
-                if server.down_since.is_some() {
-                    // It must not be replaced any more.
-                    self.judge_server(context, id, now);
-                    self.judge_primary(context, now);
-                }
-            }
-            Some(Question::Info) => {
-                if let Some(text) = value.as_bytes() {
-                    self.take_info(context, id, text.to_vec(), now);
-                    self.act(context, now);
-                }
-            }
-            Some(Question::Follow(step)) => self.take_follow_reply(context, id, step, &value, now),
-            Some(Question::Pause) => self.take_pause_reply(context, &value),
-            Some(Question::Handover) => self.take_handover_reply(context, &value, now),
-            _ => {}
+    pub(super) fn reconcile(&mut self, context: &mut Context, now: Monotonic) {
+        if !context.tilt.is_on() {
+            self.advance_failover(context, now);
+            self.repair(context, now);
         }
     }
-
-    fn take_answer(&mut self, context: &mut Context, id: &str, mut answer: Answer, now: Monotonic) {
-        if let Some(member) = self.members.get_mut(id) {
-            if let Some(before) = member.answer.take() {
-                answer.down_since = answer.down_since.map(|since| before.down_since.unwrap_or(since));
-                if answer.vote == Vote::default() {
-                    // The reply to a plain question does not repeat the vote.
-                    answer.vote = before.vote;
-                }
-            }
-            member.answer = Some(answer);
-            self.explain_late_votes(context, now);
-            self.judge_primary(context, now);
-            self.act(context, now);
-        }
-    }
-}
-
-/// Reads the reply to IS-MASTER-DOWN-BY-ADDR.
-fn answer(value: &Value, at: Monotonic) -> Option<Answer> {
-    let [says_down, leader, epoch] = value.as_values()? else { return None };
-    let leader = String::from_utf8_lossy(leader.as_bytes()?).into_owned();
-    let epoch = u64::try_from(epoch.as_integer()?).ok()?;
-    let down_since = (says_down.as_integer() == Some(1)).then_some(at);
-    let vote = Vote { epoch, leader: Some(leader).filter(|leader| leader != "*") };
-    Some(Answer { at, down_since, vote })
 }

@@ -4,8 +4,8 @@
 //! still meanwhile. So a stop of the sentinel does not make others look silent.
 //!
 //! What is outdated then is what the sentinel knows of the others. So TILT mode ends as soon as each has
-//! answered a PING that was sent after the stop: what it had sent before is read by then. A sentinel on a busy
-//! machine, which is stopped again and again, can do failovers in between.
+//! answered a PING that was sent after the stop: what it had sent before is read by then. A sentinel on a
+//! busy machine, which is stopped again and again, can do failovers in between.
 
 use std::time::Duration;
 
@@ -57,7 +57,7 @@ pub struct Tilt {
 
 /// What a tick means for TILT mode.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Turn {
+pub enum Transition {
     /// The sentinel was stopped, and TILT mode has begun.
     Begun,
     /// The sentinel was stopped again in TILT mode.
@@ -73,17 +73,17 @@ impl Tilt {
     }
 
     /// A tick at this time of the node's clock, which is `watched` in the time that was watched.
-    pub(super) fn tick(&mut self, now: Monotonic, watched: Monotonic, trigger: Duration) -> Turn {
+    pub(super) fn tick(&mut self, now: Monotonic, watched: Monotonic, trigger: Duration) -> Transition {
         let before = self.ticked_at.replace(now);
         if before.is_none_or(|before| now - before <= trigger) {
-            return Turn::None;
+            return Transition::None;
         }
         self.late_at = watched;
         if self.since.replace(now).is_some() {
-            return Turn::Prolonged;
+            return Transition::Prolonged;
         }
         self.total += 1;
-        Turn::Begun
+        Transition::Begun
     }
 
     /// Ends TILT mode if it has lasted for `period`, or if everything is read that others had sent until the

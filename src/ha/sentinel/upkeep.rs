@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 
-use super::contact::PENDING_MAX;
+use super::contact::{PENDING_MAX, Target};
 use super::context::Context;
 use super::group::Group;
 use super::hello::{HELLO_CHANNEL, Hello};
@@ -22,15 +22,16 @@ impl Group {
     }
 
     /// Keeps the connections to all servers, and sends what is due.
-    pub(super) fn tend(&mut self, context: &mut Context, now: Monotonic) {
+    pub(super) fn keep_connections(&mut self, context: &mut Context, now: Monotonic) {
         let ping = self.command("PING");
         let ids: Vec<ServerId> = self.servers.keys().copied().collect();
         for id in ids {
-            let (owner, hellos) =
-                (Owner::Server(self.name.clone(), id), Owner::Hellos(self.name.clone(), id));
+            let owner = Owner::Server(self.name.clone(), id);
+            let hellos = Owner::Hellos(self.name.clone(), id);
             let Some(server) = self.servers.get_mut(&id) else { continue };
-            let timing = (&context.periods, self.options.down_after);
-            server.contact.tend(&mut context.out, (&server.address, owner), timing, &ping, now);
+            let target =
+                Target { address: &server.address, owner, ping: &ping, down_after: self.options.down_after };
+            server.contact.keep_alive(&mut context.out, target, &context.periods, now);
             let is_old = server.hellos.age(now).is_some_and(|age| age > context.periods.min_link_reconnect);
             if is_old && now - server.heard_at > 3 * context.periods.publish {
                 // Our own messages should arrive here, too.
@@ -46,11 +47,11 @@ impl Group {
     fn info_period(&self, context: &Context, id: ServerId) -> Duration {
         let is_replica = id != self.primary;
         let server = &self.servers[&id];
-        let is_unsettled = self.down_since.is_some()
+        let is_changing = self.down_since.is_some()
             || self.failover.is_some()
             || self.is_primary_refused()
             || is_replica && (!server.is_linked() || server.info.role == Role::Primary);
-        if is_replica && is_unsettled {
+        if is_replica && is_changing {
             INFO_PERIOD_MIN.min(context.periods.info)
         } else {
             context.periods.info
@@ -112,7 +113,7 @@ impl Group {
     }
 
     /// Sends hello messages through all servers, and to all sentinels, as soon as possible.
-    pub(super) fn publish_soon(&mut self, now: Monotonic, context: &mut Context) {
+    pub(super) fn publish_soon(&mut self, context: &mut Context, now: Monotonic) {
         self.servers.values_mut().for_each(|server| server.published_at = None);
         self.announced_at = None;
         context.wake(now);
@@ -138,7 +139,8 @@ impl Group {
 
     /// The first requests on a new connection to a server.
     pub(super) fn greet(&mut self, context: &mut Context, id: ServerId, is_for_hellos: bool, now: Monotonic) {
-        let (login, options) = (self.command("AUTH"), &self.options);
+        let login = self.command("AUTH");
+        let options = &self.options;
         let password = &options.auth_pass;
         let login = match (options.auth_user.as_str(), password.is_empty()) {
             (_, true) => None,
@@ -160,7 +162,8 @@ impl Group {
             server.heard_at = now;
         } else {
             // Its state may have changed while there was no connection.
-            (server.asked_at, server.contact.pulse.pinged_at) = (None, None);
+            server.asked_at = None;
+            server.contact.pulse.pinged_at = None;
         }
     }
 }
@@ -168,11 +171,11 @@ impl Group {
 impl Context {
     /// Keeps the connections to the other sentinels, and sends PINGs. `down_after` is the shortest one of all
     /// groups.
-    pub(super) fn tend_peers(&mut self, down_after: Duration, now: Monotonic) {
+    pub(super) fn keep_peer_connections(&mut self, down_after: Duration, now: Monotonic) {
         for (id, peer) in &mut self.peers {
-            let timing = (&self.periods, down_after);
             let owner = Owner::Peer(id.clone());
-            peer.contact.tend(&mut self.out, (&peer.address, owner), timing, b"PING", now);
+            let target = Target { address: &peer.address, owner, ping: b"PING", down_after };
+            peer.contact.keep_alive(&mut self.out, target, &self.periods, now);
         }
     }
 

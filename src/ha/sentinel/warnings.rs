@@ -19,13 +19,14 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 impl Group {
     /// Reports conditions that have begun to threaten the next failover, or have ended.
-    pub(super) fn warn(&mut self, context: &mut Context, now: Monotonic) {
+    pub(super) fn check_risks(&mut self, context: &mut Context, now: Monotonic) {
         let is_due = self.risks.examined_at.is_none_or(|at| now - at >= PERIOD);
         if context.tilt.is_on() || !is_due {
             return;
         }
         self.risks.examined_at = Some(now);
-        let (sentinels, quorum) = (self.members.len() + 1, self.options.quorum as usize);
+        let sentinels = self.members.len() + 1;
+        let quorum = self.options.quorum as usize;
         let reachable = 1 + self.members.values().filter(|member| member.down_since.is_none()).count();
         let needed = self.votes_needed();
         let counts = format!("#{reachable} of {sentinels} sentinels can be reached, {needed} are needed");
@@ -44,10 +45,10 @@ impl Group {
             "#further ones are ignored. Use SENTINEL RESET",
             now,
         );
-        self.warn_of_primary(context, now);
+        self.check_risks_of_primary(context, now);
     }
 
-    fn warn_of_primary(&mut self, context: &mut Context, now: Monotonic) {
+    fn check_risks_of_primary(&mut self, context: &mut Context, now: Monotonic) {
         let (host, port) = self.primary().info.follows.clone().unwrap_or_default();
         let source =
             format!("#it follows {host} {port}, so no replica is promoted. Monitor that server instead");
@@ -79,9 +80,9 @@ impl Group {
         self.risks.shared_id_at.is_some_and(|at| now - at < PATIENCE)
     }
 
-    /// A hello message with this sentinel's own id has arrived. It is its own, unless it names an address that
-    /// this sentinel does not use.
-    pub(super) fn hear_own_id(&mut self, context: &Context, from: &Address, now: Monotonic) {
+    /// A hello message with this sentinel's own id has arrived. It is its own, unless it names an address
+    /// that this sentinel does not use.
+    pub(super) fn on_own_id(&mut self, context: &Context, from: &Address, now: Monotonic) {
         let settings = &context.settings;
         let port = if settings.announce_port == 0 { settings.port } else { settings.announce_port };
         let is_own_ip = |host: &str| {

@@ -27,8 +27,8 @@ impl Sentinel {
         };
         let mut sentinel = Sentinel::new(id, settings, seed, now);
         for directive in ordered(config)? {
-            let taken = sentinel.take(&directive.words, now);
-            taken.map_err(|reason| directive.place.error(reason + advice(&directive.words)))?;
+            let applied = sentinel.apply_directive(&directive.words, now);
+            applied.map_err(|reason| directive.place.error(reason + advice(&directive.words)))?;
         }
         for group in sentinel.groups.values() {
             group.tell_monitored(&mut sentinel.context);
@@ -97,7 +97,8 @@ fn advice(words: &[Vec<u8>]) -> &'static str {
     }
 }
 
-/// Whether a character is a space or a quote that a text editor or a web page has put in place of the plain one.
+/// Whether a character is a space or a quote that a text editor or a web page has put in place of the plain
+/// one.
 fn looks_like_ascii(letter: char) -> bool {
     matches!(letter, '\u{a0}' | '\u{2000}'..='\u{200f}' | '\u{2018}'..='\u{201f}' | '\u{202f}' | '\u{feff}')
 }

@@ -17,7 +17,7 @@ use crate::sentinel::group::{Group, Member, Options, Vote};
 use crate::sentinel::hello::ID_DIGITS;
 
 impl Sentinel {
-    pub(super) fn take(&mut self, words: &[Vec<u8>], now: Monotonic) -> Result<(), String> {
+    pub(super) fn apply_directive(&mut self, words: &[Vec<u8>], now: Monotonic) -> Result<(), String> {
         let (name, scope) = words.first().and_then(|name| directive(name)).ok_or(UNKNOWN)?;
         let args: Vec<&[u8]> = words[1..].iter().map(Vec::as_slice).collect();
         match (scope, args.as_slice()) {
@@ -118,7 +118,8 @@ impl Group {
 }
 
 impl Context {
-    /// Notes an epoch of a group. The sentinel's own epoch is never below it, even if the file was edited by hand.
+    /// Notes an epoch of a group. The sentinel's own epoch is never below it, even if the file was edited by
+    /// hand.
     fn learn_epoch(&mut self, epoch: u64) -> u64 {
         self.epoch = self.epoch.max(epoch);
         epoch

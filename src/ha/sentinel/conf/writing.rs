@@ -12,7 +12,8 @@ use crate::sentinel::periods::Periods;
 
 impl Sentinel {
     pub(super) fn lines(&self) -> Vec<SentinelLine> {
-        let (context, settings) = (&self.context, &self.context.settings);
+        let context = &self.context;
+        let settings = &self.context.settings;
         let mut lines = Lines::default();
         lines.always(&["myid"], context.id.as_bytes());
         lines.flag(&["deny-scripts-reconfig"], settings.deny_scripts_reconfig, true);

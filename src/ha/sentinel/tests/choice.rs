@@ -23,7 +23,8 @@ fn a_replica_that_has_not_noticed_the_restart_of_the_primary_is_not_promoted() {
     trial.kill(7000);
     // It has followed the primary after that restarted. The other one still waits on its old connection.
     let synced = trial.servers.get_mut(&7001).unwrap();
-    (synced.stream, synced.offset) = ("b".repeat(40), 5);
+    synced.stream = "b".repeat(40);
+    synced.offset = 5;
     trial.servers.get_mut(&7002).unwrap().silence = 3;
     trial.pass(8);
     assert_eq!(trial.primary(), 7001, "{:#?}", trial.events);
@@ -33,11 +34,14 @@ fn a_replica_that_has_not_noticed_the_restart_of_the_primary_is_not_promoted() {
 fn a_replica_that_noticed_the_failure_late_is_not_taken_for_the_one_with_the_last_data() {
     let mut trial = Trial::new(2, "");
     let restarted = trial.servers.get_mut(&7000).unwrap();
-    (restarted.stream, restarted.offset) = ("b".repeat(40), 5);
+    restarted.stream = "b".repeat(40);
+    restarted.offset = 5;
     trial.pass(12);
     trial.kill(7000);
     let synced = trial.servers.get_mut(&7001).unwrap();
-    (synced.stream, synced.offset, synced.link_down) = ("b".repeat(40), 5, Some(3));
+    synced.stream = "b".repeat(40);
+    synced.offset = 5;
+    synced.link_down = Some(3);
     trial.servers.get_mut(&7002).unwrap().link_down = Some(1);
     trial.pass(5);
     assert_eq!(trial.primary(), 7001, "{:#?}", trial.events);
@@ -50,10 +54,13 @@ fn a_replica_with_the_data_of_a_former_primary_is_not_taken_for_the_one_with_the
     trial.kill(7001);
     trial.named_elsewhere = Some((7001, 1));
     let synced = trial.servers.get_mut(&7002).unwrap();
-    (synced.follows, synced.stream, synced.offset, synced.link_down) =
-        (Some(7001), "b".repeat(40), 5, Some(1));
+    synced.follows = Some(7001);
+    synced.stream = "b".repeat(40);
+    synced.offset = 5;
+    synced.link_down = Some(1);
     let late = trial.servers.get_mut(&7003).unwrap();
-    (late.follows, late.link_down) = (Some(7001), Some(0));
+    late.follows = Some(7001);
+    late.link_down = Some(0);
     trial.pass(8);
     assert_eq!(trial.primary(), 7002, "{:#?}", trial.events);
 }
@@ -68,7 +75,7 @@ fn nor_is_it_if_another_sentinel_has_turned_that_primary_first() {
     fail_after_a_former_primary_was_followed(true);
 }
 
-fn fail_after_a_former_primary_was_followed(is_turned: bool) {
+fn fail_after_a_former_primary_was_followed(is_reconfigured: bool) {
     let mut trial = Trial::new(3, "");
     trial.kill(7000);
     trial.pass(5);
@@ -79,12 +86,18 @@ fn fail_after_a_former_primary_was_followed(is_turned: bool) {
     let server = Server { stream: data.0.clone(), offset: data.1, keys: 9, ..Default::default() };
     trial.servers.insert(
         7000,
-        Server { follows: is_turned.then_some(primary), link_down: is_turned.then_some(-1), ..server },
+        Server {
+            follows: is_reconfigured.then_some(primary),
+            link_down: is_reconfigured.then_some(-1),
+            ..server
+        },
     );
     trial.pass_tenths(12);
     trial.kill(primary);
     let server = trial.servers.get_mut(&late).unwrap();
-    (server.stream, server.offset, server.follows) = (data.0, data.1, Some(primary));
+    server.stream = data.0;
+    server.offset = data.1;
+    server.follows = Some(primary);
     server.link_down = Some(0);
     for (port, server) in &mut trial.servers {
         if *port != late {
@@ -100,7 +113,9 @@ fn a_replica_without_the_groups_data_is_never_promoted() {
     let mut trial = Trial::new(2, "");
     trial.kill(7000);
     let restarted = trial.servers.get_mut(&7001).unwrap();
-    (restarted.stream, restarted.keys, restarted.offset) = ("b".repeat(40), 0, 0);
+    restarted.stream = "b".repeat(40);
+    restarted.keys = 0;
+    restarted.offset = 0;
     restarted.link_down = Some(-1);
     trial.servers.get_mut(&7002).unwrap().offset = 50;
     trial.pass(4);
@@ -112,7 +127,9 @@ fn an_empty_replica_is_not_promoted_by_a_sentinel_that_has_never_heard_from_the_
     let mut trial = Trial::starting(1, "sentinel known-replica main 127.0.0.1 7001");
     trial.kill(7000);
     let restarted = trial.servers.get_mut(&7001).unwrap();
-    (restarted.stream, restarted.keys, restarted.link_down) = ("b".repeat(40), 0, Some(-1));
+    restarted.stream = "b".repeat(40);
+    restarted.keys = 0;
+    restarted.link_down = Some(-1);
     trial.pass(20);
     assert_eq!((trial.primary(), trial.servers[&7001].follows), (7000, Some(7000)));
 }
@@ -123,7 +140,8 @@ fn data_of_a_primary_that_was_replaced_long_ago_do_not_count() {
     trial.kill(7001);
     trial.named_elsewhere = Some((7001, 1));
     for server in trial.servers.values_mut() {
-        (server.keys, server.stream) = (0, "b".repeat(40));
+        server.keys = 0;
+        server.stream = "b".repeat(40);
     }
     trial.pass(30);
     assert_eq!(trial.primary(), 7001, "the others have restarted empty: {:#?}", trial.events);
@@ -133,10 +151,13 @@ fn data_of_a_primary_that_was_replaced_long_ago_do_not_count() {
 fn a_primary_that_has_lost_its_data_is_replaced_by_a_replica_that_has_them() {
     let mut trial = Trial::new(2, "");
     let primary = trial.servers.get_mut(&7000).unwrap();
-    (primary.stream, primary.keys, primary.offset) = ("b".repeat(40), 0, 0);
+    primary.stream = "b".repeat(40);
+    primary.keys = 0;
+    primary.offset = 0;
     for port in [7001, 7002] {
         let replica = trial.servers.get_mut(&port).unwrap();
-        (replica.link_down, replica.is_refusing) = (Some(1), true);
+        replica.link_down = Some(1);
+        replica.is_refusing = true;
     }
     trial.pass(15);
     assert_ne!(trial.primary(), 7000);
@@ -147,16 +168,22 @@ fn a_primary_that_has_lost_its_data_is_replaced_by_a_replica_that_has_them() {
 fn what_a_new_primary_has_said_before_it_was_known_as_one_counts() {
     let mut trial = Trial::new(3, "");
     let promoted = trial.servers.get_mut(&7001).unwrap();
-    (promoted.follows, promoted.stream, promoted.offset) = (None, "b".repeat(40), 5);
+    promoted.follows = None;
+    promoted.stream = "b".repeat(40);
+    promoted.offset = 5;
     while !trial.has_seen("-role-change slave 127.0.0.1:7001") {
         trial.pass_tenths(1);
     }
     trial.say(26001, 7001, 1);
     trial.kill(7001);
     let synced = trial.servers.get_mut(&7002).unwrap();
-    (synced.follows, synced.stream, synced.offset, synced.silence) = (Some(7001), "b".repeat(40), 5, 3);
+    synced.follows = Some(7001);
+    synced.stream = "b".repeat(40);
+    synced.offset = 5;
+    synced.silence = 3;
     let late = trial.servers.get_mut(&7003).unwrap();
-    (late.follows, late.link_down) = (Some(7001), Some(0));
+    late.follows = Some(7001);
+    late.link_down = Some(0);
     trial.pass(8);
     assert_eq!(trial.primary(), 7002, "{:#?}", trial.events);
 }

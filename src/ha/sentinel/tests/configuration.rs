@@ -44,7 +44,8 @@ fn a_sentinel_that_knows_no_replica_accepts_the_outcome_of_a_failover_for_which_
     for has_voted in [false, true] {
         let mut trial = Trial::starting(1, "");
         let replica = trial.servers.get_mut(&7001).unwrap();
-        (replica.follows, replica.stream) = (None, "b".repeat(40));
+        replica.follows = None;
+        replica.stream = "b".repeat(40);
         trial.others.clear();
         trial.pass(3);
         if has_voted {
@@ -87,7 +88,8 @@ fn sentinels_do_not_go_back_to_the_address_that_a_host_name_had_before() {
 fn three_sentinels_that_name_three_primaries_in_one_epoch_come_to_agree() {
     let mut trial = Trial::new(2, "");
     trial.sentinel.context.id = "f".repeat(40);
-    (trial.named_elsewhere, trial.is_quiet) = (Some((7001, 0)), true);
+    trial.named_elsewhere = Some((7001, 0));
+    trial.is_quiet = true;
     for port in [7001, 7002] {
         trial.server(port).follows = None;
     }

@@ -57,7 +57,8 @@ fn roles_that_were_swapped_by_hand_are_adopted() {
         let mut trial = Trial::new(2, "");
         trial.pass(phase);
         let promoted = trial.server(7002);
-        (promoted.follows, promoted.stream) = (None, "e".repeat(40));
+        promoted.follows = None;
+        promoted.stream = "e".repeat(40);
         promoted.followed = Some(("a".repeat(40), 100));
         trial.server(7000).follows = Some(7002);
         for _ in 0..25 {
@@ -74,7 +75,8 @@ fn refused(replicas: u16) -> Trial {
     let old = trial.kill(7000);
     trial.servers.insert(7000, Server { run: 1, stream: "b".repeat(40), keys: 1, ..old });
     let replica = trial.server(7001);
-    (replica.is_refusing, replica.link_down) = (true, Some(1));
+    replica.is_refusing = true;
+    replica.link_down = Some(1);
     trial
 }
 
@@ -95,7 +97,8 @@ fn a_group_without_keys_fails_over_after_its_sentinels_have_restarted() {
     let mut trial = Trial::starting(1, "sentinel known-replica main 127.0.0.1 7001");
     trial.kill(7000);
     let replica = trial.server(7001);
-    (replica.keys, replica.link_down) = (0, Some(1));
+    replica.keys = 0;
+    replica.link_down = Some(1);
     trial.pass(15);
     assert_eq!(trial.primaries(), [7001], "{:#?}", trial.events);
 }
@@ -105,7 +108,9 @@ fn a_replica_that_has_restarted_with_more_of_the_stream_is_promoted() {
     let mut trial = Trial::new(2, "");
     trial.kill(7000);
     let replica = trial.server(7002);
-    (replica.offset, replica.link_down, replica.run) = (150, Some(-1), 1);
+    replica.offset = 150;
+    replica.link_down = Some(-1);
+    replica.run = 1;
     trial.pass(5);
     assert_eq!(trial.primary(), 7002);
 }
@@ -114,9 +119,11 @@ fn a_replica_that_has_restarted_with_more_of_the_stream_is_promoted() {
 fn a_swap_by_hand_is_adopted_if_the_operator_has_used_another_address() {
     let mut trial = Trial::new(1, "");
     let promoted = trial.server(7001);
-    (promoted.follows, promoted.stream) = (None, "e".repeat(40));
+    promoted.follows = None;
+    promoted.stream = "e".repeat(40);
     let former = trial.server(7000);
-    (former.follows, former.stream) = (Some(17001), "e".repeat(40));
+    former.follows = Some(17001);
+    former.stream = "e".repeat(40);
     trial.pass(25);
     assert_eq!((trial.primary(), trial.primaries()), (7001, vec![7001]), "{:#?}", trial.events);
 }
@@ -126,7 +133,8 @@ fn a_silent_link_to_a_server_that_is_down_does_not_prevent_a_failover() {
     let mut trial = Trial::new(2, "");
     trial.cut_off.insert(7002);
     let former = trial.server(7000);
-    (former.follows, former.silence) = (Some(7002), 20);
+    former.follows = Some(7002);
+    former.silence = 20;
     trial.pass(40);
     assert_eq!(trial.primaries(), [7001], "{:#?}", trial.events);
 }
@@ -136,7 +144,9 @@ fn a_promotion_whose_sentinel_has_stopped_before_it_could_tell_is_kept() {
     let mut trial = Trial::new(2, "");
     trial.kill(7000);
     let promoted = trial.server(7002);
-    (promoted.follows, promoted.stream, promoted.offset) = (None, "e".repeat(40), 180);
+    promoted.follows = None;
+    promoted.stream = "e".repeat(40);
+    promoted.offset = 180;
     promoted.followed = Some(("a".repeat(40), 100));
     trial.pass(5);
     assert_eq!((trial.primary(), trial.primaries()), (7002, vec![7002]), "{:#?}", trial.events);

@@ -50,7 +50,9 @@ fn two_sentinels_do_not_promote_two_replicas_at_the_same_time() {
 fn a_replica_without_data_is_promoted_only_if_the_operator_names_it() {
     let mut trial = Trial::new(1, "");
     let replica = trial.servers.get_mut(&7001).unwrap();
-    (replica.stream, replica.keys, replica.link_down) = ("b".repeat(40), 0, Some(-1));
+    replica.stream = "b".repeat(40);
+    replica.keys = 0;
+    replica.link_down = Some(-1);
     trial.pass(11);
     assert_eq!(trial.request(Request::Best), Err("NOGOODSLAVE No suitable replica to promote"));
     let id = trial.sentinel.groups["main"].replica_ids()[0];
@@ -60,7 +62,7 @@ fn a_replica_without_data_is_promoted_only_if_the_operator_names_it() {
 }
 
 #[test]
-fn a_replica_that_the_last_leader_has_yet_to_turn_is_promoted_only_afterwards() {
+fn a_replica_that_the_last_leader_has_yet_to_reconfigure_is_promoted_only_afterwards() {
     let mut trial = Trial::new(2, "");
     trial.kill(7000);
     trial.servers.get_mut(&7001).unwrap().follows = None;

@@ -19,7 +19,8 @@ fn a_server_that_has_been_a_replica_unnoticed_is_a_new_primary() {
     trial.servers.get_mut(&7001).unwrap().follows = None;
     trial.pass(13);
     let again = trial.servers.get_mut(&7001).unwrap();
-    (again.stream, again.followed) = ("e".repeat(40), Some(("a".repeat(40), 100)));
+    again.stream = "e".repeat(40);
+    again.followed = Some(("a".repeat(40), 100));
     trial.pass(5);
     assert!(!trial.has_seen("+convert-to-slave"), "{:#?}", trial.events);
 }
@@ -55,7 +56,8 @@ fn a_primary_that_was_replaced_twice_within_a_second_keeps_its_role() {
     let mut trial = Trial::new(2, "");
     trial.servers.get_mut(&7001).expect("it runs").follows = None;
     let again = trial.servers.get_mut(&7000).expect("it runs");
-    (again.stream, again.followed) = ("e".repeat(40), Some(("a".repeat(40), 100)));
+    again.stream = "e".repeat(40);
+    again.followed = Some(("a".repeat(40), 100));
     trial.say(26001, 7001, 1);
     trial.pass_tenths(1);
     trial.say(26002, 7001, 1);
@@ -101,7 +103,8 @@ fn a_primary_that_has_become_a_replica_by_mistake_gets_its_role_back() {
 #[test]
 fn late_hello_messages_do_not_give_an_old_primary_its_role_back() {
     let mut trial = Trial::new(2, "");
-    (trial.named_elsewhere, trial.has_late_hellos) = (Some((7001, 1)), true);
+    trial.named_elsewhere = Some((7001, 1));
+    trial.has_late_hellos = true;
     for (port, follows) in [(7000, Some(7001)), (7001, None), (7002, Some(7001))] {
         trial.servers.get_mut(&port).unwrap().follows = follows;
     }
@@ -114,7 +117,9 @@ fn late_hello_messages_do_not_give_an_old_primary_its_role_back() {
 fn a_primary_that_has_lost_its_data_and_its_role_is_replaced() {
     let mut trial = Trial::new(2, "");
     let primary = trial.servers.get_mut(&7000).unwrap();
-    (primary.stream, primary.keys, primary.follows) = ("b".repeat(40), 0, Some(7001));
+    primary.stream = "b".repeat(40);
+    primary.keys = 0;
+    primary.follows = Some(7001);
     primary.link_down = Some(-1);
     for port in [7001, 7002] {
         trial.servers.get_mut(&port).unwrap().link_down = Some(1);

@@ -118,7 +118,9 @@ impl Trial {
             (port, Server { follows, offset: 100, stream: stream.clone(), keys: 9, ..Server::default() })
         };
         let servers = (7000..=7000 + replicas).map(server).collect();
-        let (scripts, events, connections) = (Vec::new(), Vec::new(), BTreeMap::new());
+        let scripts = Vec::new();
+        let events = Vec::new();
+        let connections = BTreeMap::new();
         Trial {
             sentinel,
             servers,
@@ -154,7 +156,7 @@ impl Trial {
         for _ in 0..tenths {
             self.now = self.now + Duration::from_millis(100);
             self.sentinel.tick(self.now);
-            self.settle();
+            self.flush_effects();
             if self.now.0 / 1_000_000_000 != (self.now.0 - 100_000_000) / 1_000_000_000 {
                 let mut near = self.others.clone();
                 near.retain(|port| !self.is_quiet && !self.cut_off.contains(port));
@@ -167,11 +169,14 @@ impl Trial {
     pub fn pass_hours(&mut self, hours: u64) {
         let periods = &mut self.sentinel.context.periods;
         let rarely = Duration::from_secs(3600);
-        (periods.ping, periods.info, periods.publish, periods.ask) = (rarely, rarely, rarely, rarely);
+        periods.ping = rarely;
+        periods.info = rarely;
+        periods.publish = rarely;
+        periods.ask = rarely;
         for _ in 0..hours * 3600 * 2 {
             self.now = self.now + Duration::from_millis(500);
             self.sentinel.tick(self.now);
-            self.settle();
+            self.flush_effects();
         }
     }
 
@@ -198,7 +203,7 @@ impl Trial {
         let epoch = self.sentinel.context.epoch;
         let message = format!("127.0.0.1,{port},{port:040},{epoch},main,127.0.0.1,{primary},{config_epoch}");
         self.sentinel.on_hello(message.as_bytes(), self.now);
-        self.settle();
+        self.flush_effects();
     }
 
     /// The server at this port.
@@ -230,20 +235,20 @@ impl Trial {
             self.connections.remove(&connection);
             self.sentinel.closed(connection, &ErrorKind::ConnectionReset.into(), self.now);
         }
-        self.settle();
+        self.flush_effects();
     }
 
     /// An operator requests a failover.
     pub fn request(&mut self, request: Request) -> Result<(), &'static str> {
         let result = self.sentinel.request_failover("main", request, self.now).expect("the group");
-        self.settle();
+        self.flush_effects();
         result
     }
 
     /// A client changes something by a command.
     pub fn change<T>(&mut self, change: impl FnOnce(&mut Sentinel, Monotonic) -> T) -> T {
         let result = change(&mut self.sentinel, self.now);
-        self.settle();
+        self.flush_effects();
         result
     }
 
@@ -251,10 +256,10 @@ impl Trial {
     pub fn heal(&mut self) {
         self.cut_off.clear();
         std::mem::take(&mut self.delayed).into_iter().for_each(|effect| self.carry_out(effect));
-        self.settle();
+        self.flush_effects();
     }
 
-    fn settle(&mut self) {
+    fn flush_effects(&mut self) {
         loop {
             let effects = self.sentinel.take_effects();
             if effects.is_empty() {
@@ -421,7 +426,8 @@ impl Server {
                 if before.is_some() && self.follows.is_none() {
                     self.followed = Some((std::mem::replace(&mut self.stream, "d".repeat(40)), self.offset));
                 }
-                (self.link_down, self.is_refusing) = (None, false);
+                self.link_down = None;
+                self.is_refusing = false;
             }
             ["CLIENT", "PAUSE", _, "WRITE"] => self.is_paused = true,
             ["CLIENT", "UNPAUSE"] => self.is_paused = false,

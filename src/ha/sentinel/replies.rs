@@ -1,0 +1,104 @@
+//! Replies of servers and other sentinels: each goes to the handler of the request that it answers.
+
+use seawall_base::protocol::client::Value;
+use seawall_base::time::Monotonic;
+
+use super::Sentinel;
+use super::context::Context;
+use super::events::Level;
+use super::group::{Answer, Group, Subject, Vote};
+use super::link::{Question, ServerId};
+
+impl Sentinel {
+    /// The sentinel with this id has answered a request.
+    pub(super) fn on_peer_reply(&mut self, id: &str, value: Value, now: Monotonic) {
+        let Some(peer) = self.context.peers.get_mut(id) else { return };
+        let question = peer.contact.link.answered();
+        if let Some(Question::Login | Question::Ping(_)) = question
+            && let Some(error) = peer.contact.new_refusal(&value)
+            && let Some(group) = self.groups.values().find(|group| group.members.contains_key(id))
+        {
+            group.tell(&mut self.context, Level::Warning, "-auth-refused", Subject::Sentinel(id), &error);
+        }
+        let Some(peer) = self.context.peers.get_mut(id) else { return };
+        match question {
+            Some(Question::Ping(sent)) => peer.contact.on_pong(sent, &value, now),
+            Some(Question::IsDown(name)) => {
+                let answer = parse_answer(&value, now);
+                if let (Some(group), Some(answer)) = (self.groups.get_mut(&name), answer) {
+                    group.on_is_down_reply(&mut self.context, id, answer, now);
+                }
+            }
+            Some(Question::Primary(name, asked)) => {
+                if let Some(group) = self.groups.get_mut(&name) {
+                    group.on_primary_reply(id, &value, asked);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Group {
+    /// A server has answered a request.
+    pub(super) fn on_reply(&mut self, context: &mut Context, id: ServerId, value: Value, now: Monotonic) {
+        let Some(server) = self.servers.get_mut(&id) else { return };
+        let question = server.contact.link.answered();
+        if let Some(Question::Login | Question::Ping(_)) = question
+            && let Some(error) = server.contact.new_refusal(&value)
+        {
+            self.tell(context, Level::Warning, "-auth-refused", Subject::Server(id), &error);
+        }
+        let Some(server) = self.servers.get_mut(&id) else { return };
+        match question {
+            Some(Question::Ping(sent)) => {
+                server.contact.on_pong(sent, &value, now);
+                server.busy = server.busy.after(&value);
+                if value.as_bytes() == Some(b"PONG") {
+                    server.rebooting_since = None;
+                }
+                if server.down_since.is_some() {
+                    // It must not be replaced any more.
+                    self.check_server_down(context, id, now);
+                    self.check_objectively_down(context, now);
+                }
+            }
+            Some(Question::Info) => {
+                if let Some(text) = value.as_bytes() {
+                    self.on_info(context, id, text.to_vec(), now);
+                    self.reconcile(context, now);
+                }
+            }
+            Some(Question::Follow(step)) => self.on_follow_reply(context, id, step, &value, now),
+            Some(Question::Pause) => self.on_pause_reply(context, &value),
+            Some(Question::Handover) => self.on_handover_reply(context, &value, now),
+            _ => {}
+        }
+    }
+
+    fn on_is_down_reply(&mut self, context: &mut Context, id: &str, mut answer: Answer, now: Monotonic) {
+        if let Some(member) = self.members.get_mut(id) {
+            if let Some(before) = member.answer.take() {
+                answer.down_since = answer.down_since.map(|since| before.down_since.unwrap_or(since));
+                if answer.vote == Vote::default() {
+                    // The reply to a plain question does not repeat the vote.
+                    answer.vote = before.vote;
+                }
+            }
+            member.answer = Some(answer);
+            self.explain_late_votes(context, now);
+            self.check_objectively_down(context, now);
+            self.reconcile(context, now);
+        }
+    }
+}
+
+/// Reads the reply to IS-MASTER-DOWN-BY-ADDR.
+fn parse_answer(value: &Value, at: Monotonic) -> Option<Answer> {
+    let [says_down, leader, epoch] = value.as_values()? else { return None };
+    let leader = String::from_utf8_lossy(leader.as_bytes()?).into_owned();
+    let epoch = u64::try_from(epoch.as_integer()?).ok()?;
+    let down_since = (says_down.as_integer() == Some(1)).then_some(at);
+    let vote = Vote { epoch, leader: Some(leader).filter(|leader| leader != "*") };
+    Some(Answer { at, down_since, vote })
+}
