@@ -10,8 +10,9 @@ use super::effects::Effect;
 use super::events::Level;
 use super::group::{Answer, Group};
 use super::info::{Info, Role};
+use super::json::json;
 use super::link::ServerId;
-use super::report::{Decision, Detail, Details, json, shown};
+use super::report::{Decision, Detail, Details, shown};
 use super::server::Server;
 use super::stage::Stage;
 

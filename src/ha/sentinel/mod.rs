@@ -28,7 +28,7 @@
 //! | `manage`, `adjust` | what operators change: groups; options |
 //! | `saves` | which changes are on disk |
 //! | `faults` | injected bugs |
-//! | `report`, `explain` | what was decided about a failure, and why |
+//! | `report`, `explain`, `json` | what was decided about a failure, and why; its form for subscribers |
 //! | `events`, `effects`, `scripts`, `periods`, `settings` | what their names say |
 //!
 //! Guarantees:
@@ -61,6 +61,7 @@ mod group;
 mod health;
 mod hello;
 mod info;
+mod json;
 mod link;
 mod manage;
 mod manual;

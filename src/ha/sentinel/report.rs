@@ -8,8 +8,10 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use seawall_base::time::{Monotonic, UnixTime};
+use serde::Serialize;
 
 use super::address::Address;
+use super::json::serialize_objects;
 
 /// Decisions are published to this channel, each as a JSON object. Redis has no such channel.
 pub const REPORT_CHANNEL: &str = "+report";
@@ -21,13 +23,15 @@ const DECISIONS_MAX: usize = 40;
 const QUIET: Duration = Duration::from_secs(10);
 
 /// A detail of a decision.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[serde(untagged)]
 pub enum Detail {
     /// A text or a time.
     Text(String),
     /// A number.
     Number(u64),
     /// What is known of several sentinels or servers.
+    #[serde(serialize_with = "serialize_objects")]
     List(Vec<Details>),
 }
 
@@ -237,32 +241,6 @@ pub fn shown(at: UnixTime) -> String {
     time.format("%Y-%m-%dT%H:%M:%S%.3fZ").to_string()
 }
 
-/// Details as a JSON object on one line.
-pub fn json(details: &Details) -> String {
-    let fields = details.iter().map(|(name, detail)| {
-        let value = match detail {
-            Detail::Text(text) => quoted(text),
-            Detail::Number(number) => number.to_string(),
-            Detail::List(list) => format!("[{}]", list.iter().map(json).collect::<Vec<_>>().join(",")),
-        };
-        format!("{}:{value}", quoted(name))
-    });
-    format!("{{{}}}", fields.collect::<Vec<_>>().join(","))
-}
-
-fn quoted(text: &str) -> String {
-    let mut quoted = String::from('"');
-    for letter in text.chars() {
-        match letter {
-            '"' | '\\' => quoted.extend(['\\', letter]),
-            letter if letter < ' ' => quoted.push_str(&format!("\\u{:04x}", u32::from(letter))),
-            letter => quoted.push(letter),
-        }
-    }
-    quoted.push('"');
-    quoted
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -289,14 +267,5 @@ mod tests {
         let decisions = &reports.last().unwrap().decisions;
         assert_eq!(decisions.len(), DECISIONS_MAX);
         assert_eq!([&decisions[0].text, &decisions[DECISIONS_MAX - 1].text], ["0", "99"]);
-    }
-
-    #[test]
-    fn a_decision_is_one_json_object() {
-        let text = json(&decision("a \"b\" \\ \n ü").fields());
-        let value: serde_json::Value = serde_json::from_str(&text).unwrap();
-        assert_eq!(value["text"], "a \"b\" \\ \n ü");
-        assert_eq!(value["time"], "1970-01-01T00:00:00.000Z");
-        assert_eq!(value["epoch"], 2);
     }
 }
