@@ -165,6 +165,8 @@ impl Group {
         }
         let id: ServerId =
             self.find(&hello.primary).unwrap_or_else(|| self.add(context, hello.primary.clone(), now));
+        // It may be the server that is being examined. The end of that claim would remove it.
+        self.claim.take_if(|claim| claim.id == id);
         self.switch(context, id, hello.config_epoch, "observer", now);
     }
 }

@@ -100,3 +100,14 @@ fn three_sentinels_that_name_three_primaries_in_one_epoch_come_to_agree() {
     }
     assert_eq!(trial.primary(), 7001, "{:#?}", trial.events);
 }
+
+#[test]
+fn a_primary_that_most_sentinels_name_while_it_is_being_examined_belongs_to_the_group() {
+    let mut trial = Trial::new(1, "");
+    // It does not answer, so it cannot show its data.
+    trial.say(26001, 7500, 1);
+    trial.say(26002, 7500, 1);
+    assert_eq!(trial.primary(), 7500);
+    trial.change(|sentinel, now| sentinel.reset(b"main", now));
+    assert_eq!(trial.primary(), 7500);
+}
