@@ -123,7 +123,8 @@ fn reset(call: &mut Call<'_>) -> Result<(), Failure> {
 
 fn set(call: &mut Call<'_>) -> Result<(), Failure> {
     let name = String::from_utf8_lossy(call.arg(2)).into_owned();
-    let (words, at): (Vec<&[u8]>, _) = (call.request.iter_from(3).collect(), call.now.mono);
+    let words: Vec<&[u8]> = call.request.iter_from(3).collect();
+    let at = call.now.mono;
     let result = sentinel(call)?.set(&name, &words, at).ok_or(NO_SUCH_GROUP)?;
     let change = result.map_err(|refusal| Failure::new(format!("ERR {refusal}")))?;
     confirm(call, change);

@@ -156,6 +156,7 @@ impl Group {
     }
 
     fn adopt(&mut self, context: &mut Context, hello: &Hello, now: Monotonic) {
+        debug_assert!(hello.config_epoch >= self.config_epoch, "an older configuration is never adopted");
         self.tell(context, Level::Warning, "+config-update-from", Subject::Sentinel(&hello.id), "");
         self.failover = None;
         if !self.is_told_since(self.primary().role_since) {

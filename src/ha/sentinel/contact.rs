@@ -16,8 +16,7 @@ pub const PENDING_MAX: usize = 100;
 
 /// After a stop of the sentinel, it waits this long for each instance to answer a new PING.
 const ANSWER_MAX: Duration = Duration::from_secs(1);
-/// How errors begin that say that a name or password is wrong or missing. The last one is from before Redis
-/// 6.
+/// How errors about a wrong or missing name or password begin. The last one is from before Redis 6.
 const LOGIN_ERRORS: [&str; 4] = ["WRONGPASS", "NOAUTH", "NOPERM", "ERR invalid password"];
 
 /// The instance at the other end of a [`Contact`].

@@ -49,8 +49,8 @@ pub struct Peer {
 pub(super) struct Context {
     /// This sentinel's id: 40 hexadecimal digits.
     pub(super) id: String,
-    /// The highest epoch that this sentinel knows.
-    pub(super) epoch: u64,
+    /// The highest epoch that this sentinel knows. It never falls, so only this file changes it.
+    epoch: u64,
     /// The last epoch that this sentinel has begun. Groups that fail in the same tick share it.
     begun: Option<Begun>,
     /// What the file or SENTINEL CONFIG SET have set for the whole sentinel.
@@ -111,6 +111,16 @@ impl Context {
     /// Notes that the state on disk is outdated. What depends on the change has to wait until `saves` has it.
     pub(super) fn changed(&mut self) -> Change {
         self.saves.note()
+    }
+
+    /// The highest epoch that this sentinel knows.
+    pub(super) fn epoch(&self) -> u64 {
+        self.epoch
+    }
+
+    /// Raises the sentinel's epoch to this one, unless it is higher already.
+    pub(super) fn raise_epoch(&mut self, epoch: u64) {
+        self.epoch = self.epoch.max(epoch);
     }
 
     /// Begins an epoch of this sentinel that is above `floor`. The caller must save it before others learn of

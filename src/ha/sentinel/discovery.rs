@@ -125,11 +125,7 @@ impl Group {
             return;
         }
         self.meet(context, hello, now);
-        if hello.epoch > context.epoch {
-            context.epoch = hello.epoch;
-            context.changed();
-            self.tell_text(context, Level::Warning, "+new-epoch", hello.epoch.to_string());
-        }
+        self.adopt_epoch(context, hello.epoch);
         self.compare(context, hello, now);
     }
 

@@ -75,6 +75,7 @@ impl Sentinel {
         let Some(group) = group else { return Opinion::default() };
         let is_down = group.primary().down_since.is_some() && !context.tilt.is_on();
         let ballot = candidate.map(|candidate| group.on_vote_request(context, epoch, candidate, now));
+        group.check_invariants(context);
         Opinion { is_down, ballot }
     }
 }
@@ -113,10 +114,9 @@ impl Group {
 
     /// Begins a failover in a new epoch. An operator's request needs votes only if it is `COORDINATED`.
     pub(super) fn begin_failover(&mut self, context: &mut Context, request: Option<Request>, now: Monotonic) {
+        debug_assert!(self.failover.is_none(), "a group has one failover at a time");
         let epoch = context.begin_epoch(self.vote.epoch, now);
-        self.vote = Vote { epoch, leader: Some(context.id.clone()) };
-        let change = context.changed();
-        self.voted = change;
+        let change = self.cast_vote(context, epoch, context.id.clone());
         let needs_votes = matches!(request, None | Some(Request::Coordinated));
         let stage = if needs_votes { Stage::Election { is_asked: false } } else { Stage::Selection };
         self.failover = Some(Failover { epoch, change, stage, since: now, request, replaced: None });
@@ -147,7 +147,7 @@ impl Group {
             self.members.values_mut().for_each(|member| member.asked_at = None);
             self.set_stage(Stage::Election { is_asked: true }, since);
         }
-        let epoch = if context.faults.takes_later_votes { context.epoch } else { epoch };
+        let epoch = if context.faults.takes_later_votes { context.epoch() } else { epoch };
         match self.tally(context, epoch) {
             Tally::Won => {
                 self.lost_elections = 0;
@@ -225,22 +225,35 @@ impl Group {
             return Ballot { vote: self.vote.clone(), change: self.voted };
         }
         let may_vote = !self.is_careful;
-        if epoch > context.epoch {
-            context.epoch = epoch;
-            context.changed();
-            self.tell_text(context, Level::Warning, "+new-epoch", epoch.to_string());
-        }
+        self.adopt_epoch(context, epoch);
         // Elections of other groups may have raised the current epoch meanwhile, so that does not matter.
         if may_vote && epoch > self.vote.epoch && epoch > self.config_epoch {
             let pause = self.pause_for(context, candidate, now);
             self.next_attempt = self.next_attempt.max(now + pause);
-            self.vote = Vote { epoch, leader: Some(candidate.to_owned()) };
-            self.voted = context.changed();
+            self.cast_vote(context, epoch, candidate.to_owned());
             self.tell_text(context, Level::Warning, "+vote-for-leader", format!("{candidate} {epoch}"));
             self.explain_vote(context, candidate, epoch, now);
         }
         let change = if context.faults.votes_before_save { NO_CHANGE } else { self.voted };
         Ballot { vote: self.vote.clone(), change }
+    }
+
+    /// Takes over the epoch of another sentinel, if it is higher.
+    pub(super) fn adopt_epoch(&self, context: &mut Context, epoch: u64) {
+        if epoch > context.epoch() {
+            context.raise_epoch(epoch);
+            context.changed();
+            self.tell_text(context, Level::Warning, "+new-epoch", epoch.to_string());
+        }
+    }
+
+    /// Votes for the sentinel with this id. Returns the change that saves the vote.
+    fn cast_vote(&mut self, context: &mut Context, epoch: u64, leader: String) -> Change {
+        // A file can name the last epoch, and no later one can begin then.
+        debug_assert!(epoch > self.vote.epoch || epoch == u64::MAX, "one vote in each epoch");
+        self.vote = Vote { epoch, leader: Some(leader) };
+        self.voted = context.changed();
+        self.voted
     }
 
     /// How long a candidate that gets this sentinel's vote has time for its failover. If it has failed
@@ -262,8 +275,8 @@ impl Group {
         }
         let heard = self.members.values().filter(|member| member.heard_at > context.started).count();
         self.is_careful = now - context.started < CAREFUL && 2 * (heard + 1) <= self.members.len() + 1;
-        if context.epoch > self.vote.epoch {
-            self.vote = Vote { epoch: context.epoch, leader: None };
+        if context.epoch() > self.vote.epoch {
+            self.vote = Vote { epoch: context.epoch(), leader: None };
         }
     }
 }

@@ -63,6 +63,7 @@ impl Group {
     /// Changes the stage of the failover, which has begun at `since`.
     pub(super) fn set_stage(&mut self, stage: Stage, since: Monotonic) {
         if let Some(failover) = &mut self.failover {
+            debug_assert!(failover.stage.leads_to(stage), "{stage:?} follows {:?}", failover.stage);
             failover.stage = stage;
             failover.since = since;
         }
@@ -151,6 +152,7 @@ impl Group {
 
     /// Promotes a replica without the primary's help.
     pub(super) fn begin_promotion(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
+        debug_assert!(self.is_failover_saved(context), "an epoch is on disk before a replica is promoted");
         self.tell(context, Level::Notice, "+failover-state-send-slaveof-noone", Subject::Server(id), "");
         self.set_stage(Stage::Promotion { to: id, is_told: false }, now);
         self.promote(context, id, false, now);
@@ -208,6 +210,7 @@ impl Group {
         role: &str,
         now: Monotonic,
     ) {
+        debug_assert_ne!(to, self.primary, "a switch is to another server");
         self.explain_switch(context, to, epoch, now);
         let by_name = context.settings.announce_hostnames;
         let place = |group: &Group| {

@@ -11,10 +11,7 @@ impl Group {
     pub fn flags(&self, id: ServerId, server: &Server) -> Vec<&'static str> {
         let is_primary = id == self.primary_id();
         let failover = self.failover();
-        let is_chosen = failover.is_some_and(|failover| match failover.stage {
-            Stage::Handover { to } | Stage::CatchingUp { to } | Stage::Promotion { to, .. } => to == id,
-            _ => false,
-        });
+        let is_chosen = failover.is_some_and(|failover| failover.stage.chosen() == Some(id));
         // Clients do not use a primary that is marked so. The new one serves them while replicas are
         // reconfigured.
         let ending = failover.filter(|failover| is_primary && failover.stage != Stage::Reconfiguring);

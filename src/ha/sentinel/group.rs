@@ -279,6 +279,7 @@ impl Group {
 
     /// Forgets a replica.
     pub(super) fn remove(&mut self, context: &mut Context, id: ServerId) {
+        debug_assert_ne!(id, self.primary, "the primary is never forgotten");
         if let Some(mut server) = self.servers.remove(&id) {
             server.contact.link.close(&mut context.out);
             server.hellos.close(&mut context.out);

@@ -133,10 +133,14 @@ impl Group {
     /// Asks the other sentinels whether they consider the primary down too. With the epoch of an election,
     /// the question also asks for their votes.
     pub(super) fn ask_sentinels(&mut self, context: &mut Context, election: Option<u64>, now: Monotonic) {
+        debug_assert!(
+            election.is_none() || self.is_failover_saved(context),
+            "an epoch is on disk before others are asked for votes"
+        );
         let address = &self.primary().address;
         let host = address.shown(context.settings.announce_hostnames);
         let port = address.port.to_string();
-        let epoch = election.unwrap_or(context.epoch).to_string();
+        let epoch = election.unwrap_or(context.epoch()).to_string();
         let id = election.map_or("*".to_owned(), |_| context.id.clone());
         let request = ["SENTINEL", "is-master-down-by-addr", &host, &port, &epoch, &id];
         for (member_id, member) in &mut self.members {

@@ -144,6 +144,7 @@ impl Link {
         if self.connection.is_some() || self.tried_at.is_some_and(|tried| now - tried < pause) {
             return;
         }
+        debug_assert!(self.questions.is_empty(), "replies would be matched to requests of an old connection");
         let connection = ConnectionId(out.number());
         self.connection = Some(connection);
         self.tried_at = Some(now);
@@ -154,6 +155,7 @@ impl Link {
 
     /// The connection is open.
     pub(super) fn opened(&mut self, local_ip: Option<IpAddr>, now: Monotonic) {
+        debug_assert!(self.connection.is_some(), "only a connection that was asked for is opened");
         self.opened_at = Some(now);
         self.local_ip = local_ip;
         self.is_refused = false;

@@ -24,6 +24,10 @@ impl Sentinel {
     pub fn monitor(&mut self, name: &str, primary: Address, quorum: u32, now: Monotonic) -> Change {
         let now = self.time(now);
         let context = &mut self.context;
+        debug_assert!(
+            !self.groups.contains_key(name),
+            "a second group would leave the first one's links open"
+        );
         let options = Options::new(&context.periods, quorum);
         let group = Group::new(context, name, primary, options, now);
         group.tell_monitored(context);
@@ -55,6 +59,7 @@ impl Sentinel {
         for name in &names {
             if let Some(group) = self.groups.get_mut(name) {
                 group.reset(&mut self.context, now);
+                group.check_invariants(&self.context);
             }
         }
         self.drop_unused_peers();

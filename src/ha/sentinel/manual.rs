@@ -47,7 +47,9 @@ impl Sentinel {
     ) -> Option<Result<(), &'static str>> {
         let now = self.time(now);
         let group = self.groups.get_mut(name)?;
-        Some(group.request_failover(&mut self.context, request, now))
+        let result = group.request_failover(&mut self.context, request, now);
+        group.check_invariants(&self.context);
+        Some(result)
     }
 }
 
@@ -124,6 +126,7 @@ impl Group {
     pub(super) fn select_for_operator(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
         self.tell(context, Level::Warning, "+selected-slave", Subject::Server(id), "");
         self.explain_choice(context, id, now);
+        debug_assert!(self.is_failover_saved(context), "an epoch is on disk before a handover");
         self.set_stage(Stage::Handover { to: id }, now);
         self.explain_handover(context, id, now);
         if let Err(reason) = self.tell_to_hand_over(context, id, now) {

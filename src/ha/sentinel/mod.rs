@@ -26,10 +26,14 @@
 //! | `crash` | crashes on request, for tests |
 //! | `conf` | sentinel.conf |
 //! | `manage`, `adjust` | what operators change: groups; options |
-//! | `saves` | which changes are on disk |
+//! | `invariants` | what holds after every input |
 //! | `faults` | injected bugs |
 //! | `report`, `explain`, `json` | what was decided about a failure, and why; its form for subscribers |
 //! | `events`, `effects`, `scripts`, `periods`, `settings` | what their names say |
+//!
+//! For each group, a tick runs these steps: `keep_connections`, `publish_to_peers`, `update_careful_start`,
+//! `check_down`, `update_fence`, `check_risks`, `forget_gone`, `reconcile` (which is `advance_failover`, then
+//! `repair`) and `explain_inaction`. Handlers are named for their message: `on_hello`, `on_info`.
 //!
 //! Guarantees:
 //!
@@ -61,6 +65,7 @@ mod group;
 mod health;
 mod hello;
 mod info;
+mod invariants;
 mod json;
 mod link;
 mod manage;

@@ -28,6 +28,7 @@ impl Group {
         primary: Option<Address>,
         now: Monotonic,
     ) -> bool {
+        debug_assert!(primary.is_none() || id != self.primary, "the primary is never told to follow");
         let is_own =
             |server: &Server| primary.as_ref().is_some_and(|primary| primary.is_same(&server.address));
         if self.servers.get(&id).is_none_or(|server| server.is_foreign(now) || is_own(server)) {

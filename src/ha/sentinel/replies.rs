@@ -27,6 +27,7 @@ impl Sentinel {
                 let answer = parse_answer(&value, now);
                 if let (Some(group), Some(answer)) = (self.groups.get_mut(&name), answer) {
                     group.on_is_down_reply(&mut self.context, id, answer, now);
+                    group.check_invariants(&self.context);
                 }
             }
             Some(Question::Primary(name, asked)) => {

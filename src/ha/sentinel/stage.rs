@@ -64,3 +64,30 @@ pub enum Stage {
     /// The other replicas are told to follow the new primary.
     Reconfiguring,
 }
+
+impl Stage {
+    /// The replica that is about to become the primary, from its selection until it is.
+    pub(super) fn chosen(self) -> Option<ServerId> {
+        match self {
+            Stage::Handover { to } | Stage::CatchingUp { to } | Stage::Promotion { to, .. } => Some(to),
+            Stage::Election { .. } | Stage::Selection | Stage::Reconfiguring => None,
+        }
+    }
+
+    /// Whether a failover may go from this stage to the next. It never changes its choice of a replica.
+    pub(super) fn leads_to(self, next: Stage) -> bool {
+        use Stage::{CatchingUp, Election, Handover, Promotion, Reconfiguring, Selection};
+        match (self, next) {
+            (Election { is_asked: false }, Election { is_asked: true })
+            | (Election { is_asked: true }, Selection)
+            | (Selection, Selection | Handover { .. } | Promotion { is_told: false, .. })
+            | (Handover { .. } | Promotion { is_told: true, .. }, Reconfiguring) => true,
+            (Handover { .. }, CatchingUp { .. })
+            | (Handover { .. } | CatchingUp { .. }, Promotion { is_told: false, .. })
+            | (Promotion { is_told: false, .. }, Promotion { is_told: true, .. }) => {
+                self.chosen() == next.chosen()
+            }
+            _ => false,
+        }
+    }
+}

@@ -97,6 +97,7 @@ impl Sentinel {
         if self.context.saves.retry(now) {
             self.context.out.effects.push(Effect::Save);
         }
+        self.check_invariants();
     }
 
     /// Begins or ends TILT mode. Returns the time that counts.
@@ -167,6 +168,7 @@ impl Sentinel {
                 link.opened(Some(local), now);
                 group.merge(context, id);
                 group.greet(context, id, is_for_hellos, now);
+                group.check_invariants(context);
             }
         }
         context.wake(now);
@@ -207,6 +209,7 @@ impl Sentinel {
             Some(Owner::Server(name, id)) => {
                 if let Some(group) = self.groups.get_mut(&name) {
                     group.on_reply(&mut self.context, id, value, now);
+                    group.check_invariants(&self.context);
                 }
             }
             Some(Owner::Hellos(name, id)) => self.on_subscription(&name, id, &value, now),
@@ -252,6 +255,7 @@ impl Sentinel {
             group.on_own_id(&self.context, &hello.address, now);
         } else {
             group.on_hello(&mut self.context, &hello, now);
+            group.check_invariants(&self.context);
         }
     }
 
@@ -275,6 +279,7 @@ impl Sentinel {
                 group.publish_to_peers(context, now);
             }
             group.reconcile(context, now);
+            group.check_invariants(context);
         }
     }
 

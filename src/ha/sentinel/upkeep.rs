@@ -104,7 +104,7 @@ impl Group {
         let hello = Hello {
             address: context.own_address(ip),
             id: context.id.clone(),
-            epoch: context.epoch,
+            epoch: context.epoch(),
             group: self.name.to_string(),
             primary: self.primary().address.clone(),
             config_epoch: self.config_epoch,

@@ -28,7 +28,7 @@ impl Sentinel {
 
     /// The highest epoch that it knows.
     pub fn epoch(&self) -> u64 {
-        self.context.epoch
+        self.context.epoch()
     }
 
     /// What the file or SENTINEL CONFIG SET have set for the whole sentinel.

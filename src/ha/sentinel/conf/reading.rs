@@ -49,7 +49,7 @@ impl Context {
                 return Err("Malformed Sentinel id in myid option.".to_owned());
             }
             "myid" => text(value)?.clone_into(&mut self.id),
-            "current-epoch" => self.epoch = self.epoch.max(epoch(value)?),
+            "current-epoch" => self.raise_epoch(epoch(value)?),
             "announce-ip" => text(value)?.clone_into(&mut settings.announce_ip),
             "announce-port" if value.is_empty() || value == b"-1" => {
                 settings.announce_port = read_as(value, 0)
@@ -121,7 +121,7 @@ impl Context {
     /// Notes an epoch of a group. The sentinel's own epoch is never below it, even if the file was edited by
     /// hand.
     fn learn_epoch(&mut self, epoch: u64) -> u64 {
-        self.epoch = self.epoch.max(epoch);
+        self.raise_epoch(epoch);
         epoch
     }
 }

@@ -22,7 +22,7 @@ impl Sentinel {
         for group in self.groups.values() {
             group.write(context, &mut lines);
         }
-        lines.number(&["current-epoch"], context.epoch, None);
+        lines.number(&["current-epoch"], context.epoch(), None);
         lines.text(&["announce-ip"], settings.announce_ip.as_bytes());
         lines.number(&["announce-port"], settings.announce_port.into(), Some(0));
         lines.text(&["sentinel-user"], settings.sentinel_user.as_bytes());

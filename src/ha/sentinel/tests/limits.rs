@@ -18,7 +18,7 @@ fn a_message_with_an_impossible_id_host_or_epoch_is_ignored() {
         say(&mut trial, "127.0.0.1", 9, &id, epoch);
         trial.vote(epoch, &id);
     }
-    assert_eq!((trial.sentinel.groups["main"].members.len(), trial.sentinel.context.epoch), (2, 0));
+    assert_eq!((trial.sentinel.groups["main"].members.len(), trial.sentinel.context.epoch()), (2, 0));
 }
 
 #[test]

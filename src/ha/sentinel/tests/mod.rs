@@ -7,6 +7,7 @@ mod fence;
 mod limits;
 mod manage;
 mod manual;
+mod mixed;
 mod repair;
 mod reports;
 mod stops;
@@ -81,7 +82,7 @@ fn a_sentinel_votes_once_in_each_epoch_whatever_other_groups_do() {
     assert_eq!(trial.vote(5, "x"), Some("x".to_owned()));
     assert_eq!(trial.vote(5, "y"), Some("x".to_owned()));
     // An election of another group.
-    trial.sentinel.context.epoch = 9;
+    trial.sentinel.context.raise_epoch(9);
     assert_eq!(trial.vote(7, "y"), Some("y".to_owned()));
     assert_eq!(trial.vote(6, "z"), Some("y".to_owned()));
 }
@@ -90,7 +91,7 @@ fn a_sentinel_votes_once_in_each_epoch_whatever_other_groups_do() {
 fn groups_that_fail_together_soon_after_a_start_all_get_votes_in_the_same_epoch() {
     let mut trial = Trial::new(1, "");
     // Another group has had its election.
-    trial.sentinel.context.epoch = 5;
+    trial.sentinel.context.raise_epoch(5);
     assert_eq!(trial.vote(5, "x"), Some("x".to_owned()));
 }
 
@@ -100,7 +101,7 @@ fn a_sentinel_whose_failovers_fail_does_not_keep_others_from_trying() {
     trial.kill(7000);
     let mut ports = [0; 4];
     for port in &mut ports {
-        trial.vote(trial.sentinel.context.epoch + 1, "x");
+        trial.vote(trial.sentinel.context.epoch() + 1, "x");
         trial.pass(4);
         *port = trial.primary();
     }
@@ -114,7 +115,7 @@ fn after_a_start_with_an_old_file_no_vote_is_given_twice() {
                 sentinel known-sentinel main 127.0.0.1 26002 02";
     let mut trial = Trial::starting(1, file);
     assert_eq!(trial.vote(4, "x"), None);
-    trial.sentinel.context.epoch = 5;
+    trial.sentinel.context.raise_epoch(5);
     trial.pass(6);
     assert_eq!([5, 6].map(|epoch| trial.vote(epoch, "y")), [None, Some("y".to_owned())]);
 }
@@ -134,7 +135,7 @@ fn a_sentinel_whose_id_another_one_uses_leads_no_failover() {
 #[test]
 fn elections_of_other_groups_take_no_vote_after_the_careful_start() {
     let mut trial = Trial::new(1, "");
-    trial.sentinel.context.epoch = 7;
+    trial.sentinel.context.raise_epoch(7);
     assert_eq!(trial.vote(5, "x"), Some("x".to_owned()));
 }
 

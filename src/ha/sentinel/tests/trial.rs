@@ -200,7 +200,7 @@ impl Trial {
 
     /// Another sentinel names a primary.
     pub fn say(&mut self, port: u16, primary: u16, config_epoch: u64) {
-        let epoch = self.sentinel.context.epoch;
+        let epoch = self.sentinel.context.epoch();
         let message = format!("127.0.0.1,{port},{port:040},{epoch},main,127.0.0.1,{primary},{config_epoch}");
         self.sentinel.on_hello(message.as_bytes(), self.now);
         self.flush_effects();
