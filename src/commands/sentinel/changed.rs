@@ -3,8 +3,7 @@
 use seawall_base::text::number::parse_i64;
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure, Flow, Job};
-use seawall_ha::sentinel::adjust::has_control_characters;
-use seawall_ha::sentinel::{Address, Change};
+use seawall_ha::sentinel::{Address, Change, has_control_characters};
 
 use super::asked::sentinel;
 use super::shared::{NO_SUCH_GROUP, SUBCOMMAND};

@@ -27,7 +27,7 @@ impl Group {
             (ending.is_some(), "failover_in_progress"),
             (is_chosen, "promoted"),
             (progress == Some(Progress::Sent), "reconf_sent"),
-            (progress == Some(Progress::InProgress), "reconf_inprog"),
+            (progress == Some(Progress::Syncing), "reconf_inprog"),
             (progress == Some(Progress::Done), "reconf_done"),
             (request.is_some_and(|request| request != Request::Coordinated), "force_failover"),
             (request == Some(Request::Coordinated), "coordinated_failover"),

@@ -24,8 +24,8 @@ impl Group {
             let has_reported = server.said_at.is_some_and(|said| said >= since);
             server.info.role == Role::Replica && server.reconfiguration.is_none() && (has_reported || is_over)
         });
-        let pending = self
-            .select_ids(|server| matches!(server.progress(), Some(Progress::Sent | Progress::InProgress)));
+        let pending =
+            self.select_ids(|server| matches!(server.progress(), Some(Progress::Sent | Progress::Syncing)));
         let free = (self.options.parallel_syncs as usize).saturating_sub(pending.len());
         let free = if is_over { waiting.len() } else { free };
         waiting.iter().take(free).for_each(|id| self.reconfigure(context, *id, is_over, now));
@@ -77,9 +77,9 @@ impl Group {
             let (progress, event) = match server.progress() {
                 None if follows && server.is_linked() => (Progress::Done, None),
                 // Another sentinel has told it.
-                None if follows => (Progress::InProgress, None),
-                Some(Progress::Sent) if follows => (Progress::InProgress, Some("+slave-reconf-inprog")),
-                Some(Progress::InProgress) if follows && server.is_linked() => {
+                None if follows => (Progress::Syncing, None),
+                Some(Progress::Sent) if follows => (Progress::Syncing, Some("+slave-reconf-inprog")),
+                Some(Progress::Syncing) if follows && server.is_linked() => {
                     (Progress::Done, Some("+slave-reconf-done"))
                 }
                 Some(Progress::Sent) if is_stuck => {

@@ -19,7 +19,7 @@ pub enum Progress {
     /// It was told to.
     Sent,
     /// It names the new primary, and has no link to it yet.
-    InProgress,
+    Syncing,
     /// It follows.
     Done,
 }
