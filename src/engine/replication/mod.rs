@@ -27,7 +27,7 @@ use super::session::SessionHandle;
 
 pub use serving::Serving;
 
-/// Injected bugs in replication (see [`crate::node::Faults`]). Production never sets one.
+/// Injected bugs in replication (see `seawall::node::Faults`). Production never sets one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct ReplicationFaults {
     /// WAIT counts replicas that have not acknowledged the write.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::info::{Info, Upstream};
 
-/// Injected bugs of a sentinel (see [`crate::node::Faults`]). Always empty in production.
+/// Injected bugs of a sentinel (see `seawall::node::Faults`). Always empty in production.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct SentinelFaults {
     /// A replica that has had no link since it started counts as one that has just lost its link.
