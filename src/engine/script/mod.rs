@@ -101,7 +101,7 @@ pub struct Scripts {
     machine_bytes: usize,
     /// The machine's memory in bytes after the last collection that [`Scripts::note_ended`] caused.
     collected_bytes: usize,
-    /// Set in simulations, see [`Faults::simulated_scripts`](crate::node::Faults).
+    /// Set in simulations, see `Faults::simulated_scripts`.
     pub is_simulated: bool,
 }
 

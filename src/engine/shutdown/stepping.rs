@@ -84,14 +84,15 @@ impl Engine {
     /// Notes the offset that replicas must reach, and asks them for an acknowledgement. This happens at the
     /// beginning, and again when a script that was running has ended.
     fn ask_replicas(&mut self) {
-        let offset = self.replication.stream.offset();
+        let offset = self.replication_offset();
         if self.shutdown.asked_at == Some(offset) {
             return;
         }
         self.shutdown.written = offset;
-        if self.is_script_suspended() {
-            // No command can be sent in the middle of a script. Replicas acknowledge by themselves once a
-            // second.
+        let is_handing_over = self.cluster.as_ref().is_some_and(|cluster| cluster.is_handing_over());
+        if self.is_script_suspended() || is_handing_over {
+            // No command can be sent in the middle of a script, and Redis takes over only at exactly the offset that
+            // it was told. Replicas acknowledge by themselves once a second.
             return;
         }
         self.tell_replicas(&[b"REPLCONF", b"GETACK", b"*"]);
