@@ -55,14 +55,15 @@ fn all_that_a_transaction_or_a_script_did_is_waited_for() {
 fn an_entry_that_is_there_already_is_waited_for() {
     let test_dir = TestDir::new("wait-again");
     let server = Server::start(OURS, &test_dir.0, OPTIONS);
-    let (mut fake, _, offset) = Fake::synced(&server);
+    let (mut fake, _, _) = Fake::synced(&server);
     let add = ["XADD", "s", "IDMP", "producer", "1", "*", "a", "b"];
     let id = server.client().ask(&add);
-    let (_, written) = fake.commands_until("exec");
+    fake.commands_until("exec");
     let mut again = server.client();
     assert_eq!(again.ask(&add), id);
     assert_eq!(again.ask(&["WAIT", "1", "50"]).as_integer(), Some(0), "no replica has said that it has it");
-    fake.ack(offset + written);
+    // The client waits for the end of the stream, to which a tick may have added REPLCONF GETACK.
+    fake.ack(again.info("master_repl_offset").parse().unwrap());
     server.wait_until("the copy is known", |_| again.ask(&["WAIT", "1", "50"]).as_integer() == Some(1));
 }
 
