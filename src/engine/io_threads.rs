@@ -29,7 +29,7 @@ pub struct IoThreads {
 pub struct IoThreadFaults {
     /// Connections are recalled by chance. In a simulation code takes no time, so load would move none.
     pub moves_by_chance: bool,
-    /// An I/O thread stops reading with so many bursts under way, each of one client. The real limits need
+    /// An I/O thread stops reading with this many bursts under way, each of one client. The real limits need
     /// thousands of clients.
     pub small_bursts_max: Option<usize>,
     /// The burst with which an I/O thread reaches its limit is lost.
