@@ -28,7 +28,7 @@ pub mod node;
 pub mod runtime;
 pub mod tls;
 
-pub use seawall_base::{protocol, text};
+pub use seawall_base::{probe, protocol, text};
 pub use seawall_commands as commands;
 pub use seawall_config as config;
 pub use seawall_config::acl;

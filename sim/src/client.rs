@@ -25,6 +25,11 @@ impl Client {
         Ok(Client { stream, decoder: Decoder::default(), patience })
     }
 
+    /// The connection, with another timeout for later operations.
+    pub fn with_patience(self, patience: Duration) -> Client {
+        Client { patience, ..self }
+    }
+
     /// Sends several commands at once.
     pub async fn send(&mut self, commands: &[Vec<Vec<u8>>]) -> io::Result<()> {
         let mut bytes = Vec::new();

@@ -13,6 +13,7 @@
 //! - `simulation`: what a scenario sees
 //! - `client`, `workload`, `nemesis`, `node_files`, `crashes`, `bugs`: building blocks of scenarios
 //! - `deployment`, `sentinels`, `invariant`, `failover`, `faults`: building blocks of scenarios with several nodes
+//! - `session`, `topology`, `run`: what is the same for single servers, replicas, Sentinel and Cluster
 //! - `scenario`: the scenarios themselves
 //!
 //! Guarantees:
@@ -57,6 +58,8 @@ pub mod programs;
 pub mod queue;
 #[cfg(madsim)]
 mod released;
+#[cfg(madsim)]
+mod run;
 pub mod runtime;
 #[cfg(madsim)]
 pub mod scenario;
@@ -65,9 +68,13 @@ pub mod sentinels;
 #[cfg(madsim)]
 pub mod server;
 #[cfg(madsim)]
+mod session;
+#[cfg(madsim)]
 mod simulation;
 pub mod tasks;
 pub mod timers;
+#[cfg(madsim)]
+mod topology;
 pub mod trace;
 #[cfg(madsim)]
 pub mod workload;

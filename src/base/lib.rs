@@ -2,6 +2,7 @@
 
 pub mod address;
 pub mod hash_slot;
+pub mod probe;
 pub mod process;
 pub mod protocol;
 pub mod saves;

@@ -1,10 +1,10 @@
-//! A simulated cluster: its nodes, its clients, and what became of their writes.
+//! A simulated cluster: its nodes and its clients.
 
-mod ledger;
+mod failovers;
 mod nodes;
 mod order;
 mod writer;
 
-pub(crate) use ledger::{Ledger, TAGS};
+pub(crate) use failovers::Failovers;
 pub(crate) use nodes::{Layout, Nodes, pass};
-pub(crate) use writer::Writer;
+pub(crate) use writer::{TAGS, Writer};

@@ -26,8 +26,6 @@ pub(crate) struct Layout {
     pub nodes: usize,
     /// `cluster-node-timeout`
     pub timeout: Duration,
-    /// Further lines of redis.conf.
-    pub config: &'static str,
 }
 
 /// The nodes of a cluster. Cheap to clone.
@@ -42,14 +40,10 @@ pub(crate) async fn pass(millis: u64) {
 }
 
 impl Nodes {
-    /// Starts nodes that do not know each other yet.
-    pub fn start(sim: &Simulation, bug: Option<Bug>, layout: Layout) -> Nodes {
-        let config = format!(
-            "cluster-enabled yes\ncluster-node-timeout {}\nsave ''\nappendfsync always\nrepl-diskless-sync-delay 0\n\
-             repl-timeout 5\nrepl-ping-replica-period 2\nlatency-tracking no\n{}",
-            layout.timeout.as_millis(),
-            layout.config
-        );
+    /// Starts nodes that do not know each other yet. Each has these further lines of redis.conf.
+    pub fn start(sim: &Simulation, bug: Option<Bug>, layout: Layout, lines: &str) -> Nodes {
+        let config =
+            format!("cluster-enabled yes\ncluster-node-timeout {}\n{lines}", layout.timeout.as_millis());
         Nodes { deployment: Deployment::start(sim, bug, &vec![(config, None); layout.nodes]), layout }
     }
 
@@ -148,17 +142,13 @@ impl Nodes {
         }
     }
 
-    /// Describes each node's replication, and its view of itself.
+    /// Describes each node's view of itself.
     pub fn describe(&self) -> String {
-        let own = |cluster: &Cluster| {
+        let own = |node: Number, cluster: &Cluster| {
             let (line, down) =
                 (cluster.describe(cluster.myself(), false), cluster.down().map_or("ok", |(why, _)| why));
-            format!("    {line}; {down}; {}\n", cluster.report.obstacle)
+            format!("  node {node}: {line}; {down}; {}\n", cluster.report.obstacle)
         };
-        self.all()
-            .map(|node| {
-                format!("  {}\n{}", self.deployment.describe(node), self.view(node, own).unwrap_or_default())
-            })
-            .collect()
+        self.all().filter_map(|node| self.view(node, |cluster| own(node, cluster))).collect()
     }
 }

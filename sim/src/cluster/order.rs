@@ -12,21 +12,25 @@ use crate::deployment::Number;
 const ANSWER_MAX: Duration = Duration::from_millis(500);
 
 impl Nodes {
-    /// Waits until all nodes agree about the cluster, and all replicas follow their primaries.
+    /// Waits until the nodes are [in order](Nodes::check_order).
     pub async fn wait_for_order(&self) -> Result<(), String> {
-        self.within(WAIT_MAX, async || self.all().try_for_each(|node| self.check_order(node))).await
+        self.within(WAIT_MAX, async || self.check_order()).await
     }
 
-    /// Waits until the order is also going to last. A request for votes may still be on its way after a partition.
-    pub async fn wait_for_calm(&self) -> Result<(), String> {
-        let check = |node| match self.sees(node, |cluster| cluster.is_calm(ANSWER_MAX)) {
-            true => self.check_order(node),
+    /// Checks that all nodes agree about the cluster, and all replicas follow their primaries.
+    pub fn check_order(&self) -> Result<(), String> {
+        self.all().try_for_each(|node| self.check_order_at(node))
+    }
+
+    /// Checks that the order is also going to last. A request for votes may still be on its way after a partition.
+    pub fn check_calm(&self) -> Result<(), String> {
+        self.all().try_for_each(|node| match self.sees(node, |cluster| cluster.is_calm(ANSWER_MAX)) {
+            true => self.check_order_at(node),
             false => Err(format!("node {node} wants to take over, or waits for an answer")),
-        };
-        self.within(WAIT_MAX, async || self.all().try_for_each(check)).await
+        })
     }
 
-    fn check_order(&self, node: Number) -> Result<(), String> {
+    fn check_order_at(&self, node: Number) -> Result<(), String> {
         let look = self.deployment.look(node).ok_or_else(|| format!("node {node} is down"))?;
         let is_detached = look.upstream.is_some() && !look.is_connected();
         let trouble = self.view(node, |cluster| self.disorder(cluster)).flatten();
@@ -53,15 +57,12 @@ impl Nodes {
         }
     }
 
-    /// Waits until each replica has the data of its primary. No client may write any more.
-    pub async fn wait_for_copies(&self) -> Result<(), String> {
-        self.within(WAIT_MAX, async || {
-            self.primaries().into_iter().try_for_each(|primary| self.check_copies(primary))
-        })
-        .await
+    /// Checks that each replica has the data of its primary.
+    pub fn check_copies(&self) -> Result<(), String> {
+        self.primaries().into_iter().try_for_each(|primary| self.check_copies_of(primary))
     }
 
-    fn check_copies(&self, primary: Number) -> Result<(), String> {
+    fn check_copies_of(&self, primary: Number) -> Result<(), String> {
         let deployment = &self.deployment;
         let differs = |replica: &Number| deployment.fingerprint(*replica) != deployment.fingerprint(primary);
         self.replicas(primary).into_iter().find(differs).map_or(Ok(()), |replica| {

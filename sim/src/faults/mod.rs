@@ -186,6 +186,17 @@ pub enum Persistence {
     Always,
 }
 
+impl Persistence {
+    /// What a process has after its restart.
+    pub(crate) fn kept(self, was_primary: bool) -> Kept {
+        match self {
+            Persistence::None => Kept::Nothing,
+            Persistence::Always if was_primary => Kept::All,
+            Persistence::Synced | Persistence::Always => Kept::Synced,
+        }
+    }
+}
+
 /// One fault injector. Several of them can run on the same deployment.
 #[derive(Clone, Debug)]
 pub struct FaultInjector {
@@ -408,12 +419,7 @@ impl FaultInjector {
 
     /// Starts a node again after its process has ended.
     pub fn come_back(&self, node: Number, was_primary: bool) {
-        let kept = match self.persistence {
-            Persistence::None => Kept::Nothing,
-            Persistence::Always if was_primary => Kept::All,
-            Persistence::Synced | Persistence::Always => Kept::Synced,
-        };
-        self.shared.restart(node, kept);
+        self.shared.restart(node, self.persistence.kept(was_primary));
     }
 
     async fn slow_disk(&self, lasting: Duration) {

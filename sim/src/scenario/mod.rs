@@ -6,7 +6,6 @@
 mod access;
 mod cluster;
 mod consumer_groups;
-mod convergence;
 mod data_types;
 mod durability;
 mod few_nodes;
@@ -14,6 +13,7 @@ mod flush;
 mod harness;
 mod io_threads;
 mod loading;
+mod metered;
 mod replication;
 mod sentinel;
 mod single_node;

@@ -5,7 +5,7 @@
 //! answers. So after a failover some writers still use the deposed primary. Every value is written only once.
 //! All writes are recorded in the loss meter's ledger, by true time.
 
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::io;
 use std::rc::Rc;
 use std::time::Duration;
@@ -13,15 +13,14 @@ use std::time::Duration;
 use seawall::protocol::client::Value;
 use seawall::runtime::Runtime;
 use seawall_checker::durability::{Effect, Reading};
-use seawall_checker::loss::{Durability, Kept, Ledger, WriteId};
+use seawall_checker::loss::{Durability, WriteId};
 
 use super::batch::{Answer, Batch, load_function};
 use super::durable::PATIENCE;
 use super::reading::{call, read_database};
+pub use super::shared::Shared;
 use crate::client::Client;
-use crate::deployment::{Deployment, Number, address};
-use crate::environment::Status;
-use crate::invariant::Onlooker;
+use crate::deployment::{Number, address};
 use crate::random::Random;
 #[allow(deprecated, reason = "programs of earlier versions use them")]
 pub use crate::released::{Office, glance};
@@ -41,8 +40,6 @@ const BALLAST_FROM: u64 = 1000;
 const BALLAST_BYTES: usize = 1000;
 /// Numbers of two lists to which elements are only ever appended together.
 const PAIR: [u64; 2] = [90, 91];
-/// The longest pause between pipelines, if a scenario sets no other.
-const THINK_MAX: Duration = Duration::from_millis(120);
 /// The most atomic batches that are sent at once.
 const PIPELINE_MAX: u64 = 3;
 /// The longest time between a reader's queued commands and EXEC.
@@ -64,78 +61,6 @@ pub enum Asks {
     Wait(u32),
     /// WAITAOF for this number of local copies and of replicas.
     WaitAof(u32, u32),
-}
-
-/// State shared by all clients of a run, the operator and the fault injectors. Cheap to clone.
-#[derive(Clone)]
-pub struct Shared {
-    /// The nodes.
-    pub deployment: Deployment,
-    /// Checks the invariants.
-    pub onlooker: Onlooker,
-    /// The node that the operator names as the primary.
-    pub primary: Rc<Cell<Number>>,
-    /// The loss meter's record of writes, failovers, restarts and faults.
-    pub ledger: Rc<RefCell<Ledger>>,
-    /// Set to make all clients stop.
-    pub stop: Rc<Cell<bool>>,
-    /// The longest pause of a client between its requests. Most of a run's cost is that of the requests.
-    pub think_max: Duration,
-    connections: Rc<Cell<u32>>,
-    values: Rc<Cell<u64>>,
-}
-
-impl std::fmt::Debug for Shared {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Shared").field("primary", &self.primary).finish_non_exhaustive()
-    }
-}
-
-impl Shared {
-    /// The state for this deployment. Its first node is the primary.
-    pub fn new(deployment: &Deployment, onlooker: &Onlooker) -> Shared {
-        Shared {
-            deployment: deployment.clone(),
-            onlooker: onlooker.clone(),
-            primary: Rc::default(),
-            ledger: Rc::new(RefCell::new(Ledger::new(deployment.len() as u32, 0))),
-            stop: Rc::default(),
-            think_max: THINK_MAX,
-            connections: Rc::default(),
-            values: Rc::default(),
-        }
-    }
-
-    /// True time since the run began.
-    pub fn now(&self) -> Duration {
-        self.deployment.now()
-    }
-
-    /// Starts a node whose process has ended, and records in the ledger which data it still has.
-    pub fn restart(&self, node: Number, kept: Kept) {
-        let (sim, id) = (self.deployment.sim(), self.deployment.id(node));
-        if matches!(sim.status(id), Status::Ended | Status::Off) {
-            self.ledger.borrow_mut().restarted(node as u32, kept, self.now());
-            sim.restart(id);
-        }
-    }
-
-    /// A random pause between two requests.
-    fn pause(&self, random: &mut Random) -> Duration {
-        Duration::from_micros(random.below(self.think_max.as_micros() as u64))
-    }
-
-    /// A new number for a connection that writes.
-    pub fn new_connection(&self) -> u32 {
-        self.connections.set(self.connections.get() + 1);
-        self.connections.get()
-    }
-
-    /// A value that no other write of this run has.
-    pub fn new_value(&self) -> String {
-        self.values.set(self.values.get() + 1);
-        format!("v{}", self.values.get())
-    }
 }
 
 /// A client that writes to the primary.
@@ -497,10 +422,12 @@ fn ballast_key(number: u64) -> String {
 pub async fn read_all(shared: &Shared, node: Number) -> io::Result<Reading> {
     let deployment = &shared.deployment;
     let mut client = Client::connect(address(node), PATIENCE).await?;
+    let databases =
+        deployment.inspect(node, |engine| engine.keyspace.databases.len()).unwrap_or(1).min(DATABASES);
     loop {
         let before = deployment.fingerprint(node);
         let mut reading = Reading::default();
-        for db in 0..DATABASES {
+        for db in 0..databases {
             call(&mut client, &["SELECT", &db.to_string()]).await?;
             read_database(&mut client, &mut reading).await?;
         }

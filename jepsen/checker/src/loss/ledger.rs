@@ -2,8 +2,10 @@
 //! data at the end.
 
 use std::fmt;
+use std::ops::Range;
 use std::time::Duration;
 
+use super::report::Cause;
 use crate::durability::{Effect, Fate, Reading};
 
 /// How far a write was replicated and synced, as confirmed to its client.
@@ -115,6 +117,37 @@ pub enum Kept {
     All,
 }
 
+/// Acknowledged writes that may be lost, although no recorded promotion or restart explains it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Allowance {
+    /// Those that a node has acknowledged in some time.
+    Acknowledged {
+        /// The node.
+        node: u32,
+        /// When the replies arrived.
+        time: Range<Duration>,
+        /// What the report gives as the cause.
+        cause: Cause,
+    },
+    /// Those to keys with this hash tag, whose slot another node has taken by force.
+    Tagged(String),
+}
+
+impl Allowance {
+    /// The cause of the loss, if this write is among those that may be lost.
+    pub(super) fn cause_for(&self, write: &Write) -> Option<Cause> {
+        match self {
+            Allowance::Acknowledged { node, time, cause } => {
+                (write.node == *node && time.contains(&write.acknowledged?)).then_some(*cause)
+            }
+            Allowance::Tagged(tag) => {
+                let key = String::from_utf8_lossy(write.effects.first()?.key());
+                key.contains(&format!("{{{tag}}}")).then_some(Cause::Deposed)
+            }
+        }
+    }
+}
+
 /// What happened to a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Event {
@@ -141,12 +174,30 @@ pub struct Ledger {
     pub(super) looks: Vec<Look>,
     pub(super) glances: Vec<Look>,
     pub(super) reads: Vec<Look>,
+    pub(super) allowances: Vec<Allowance>,
+    pub(super) is_cluster: bool,
 }
 
 impl Ledger {
     /// A ledger for this number of nodes with data, including the first primary, which has number `primary`.
     pub fn new(nodes: u32, primary: u32) -> Ledger {
         Ledger { nodes, first_primary: primary, ..Ledger::default() }
+    }
+
+    /// A ledger for a cluster. Several nodes are primaries, and slots move between them. So promotions and restarts
+    /// explain no loss: each must be [allowed](Ledger::allow).
+    pub fn of_cluster(nodes: u32) -> Ledger {
+        Ledger { nodes, is_cluster: true, ..Ledger::default() }
+    }
+
+    /// These writes may be lost.
+    pub fn allow(&mut self, allowance: Allowance) {
+        self.allowances.push(allowance);
+    }
+
+    /// A write has gone to another node than it began with.
+    pub fn redirect(&mut self, write: WriteId, node: u32) {
+        self.writes[write.0].node = node;
     }
 
     /// A client is about to send a write to a node. The rules are those of [`crate::durability`]: every value
@@ -294,6 +345,6 @@ impl Ledger {
         let begun = |at: Duration| {
             self.events.iter().filter(|event| event.node() == node && event.at() <= at).count()
         };
-        (begun(from) == begun(until)).then(|| (node, begun(from)))
+        (!self.is_cluster && begun(from) == begun(until)).then(|| (node, begun(from)))
     }
 }

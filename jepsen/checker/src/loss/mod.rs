@@ -24,6 +24,8 @@
 //! acknowledges while another one is being chosen, or later, are not covered: the node is *deposed* and does
 //! not know it. A loss without such an event after it is always a violation.
 //!
+//! In a cluster, a loss is a violation unless an [`Allowance`] covers it.
+//!
 //! For elements that were added to sets, [`elements`] gives the figures of Jepsen's set test for each fault.
 //!
 //! The checks never report a correct server. If evidence is missing, they report nothing. They are pure, as
@@ -36,7 +38,7 @@ mod report;
 mod trial;
 
 pub use elements::{Elements, Window, elements};
-pub use ledger::{Durability, FaultId, Kept, Ledger, Promotion, Write, WriteId};
+pub use ledger::{Allowance, Durability, FaultId, Kept, Ledger, Promotion, Write, WriteId};
 pub use report::{Cause, Fate, Loss, Report, Row, Tally};
 pub use trial::{Broken, Promise, Settings};
 

@@ -94,6 +94,9 @@ fn cover(ledger: &Ledger, write: &Write, seen: Duration) -> Cover {
     let (Some(acknowledged), Some(assured)) = (write.acknowledged, write.assured) else {
         return Cover::Whole;
     };
+    if ledger.is_cluster {
+        return Cover::Whole;
+    }
     if let Some(promotion) = deposed_by(ledger, write, acknowledged) {
         return Cover::Deposed(promotion);
     }
@@ -160,7 +163,7 @@ fn loss(ledger: &Ledger, write: &Write, acknowledged: Duration, seen: Duration) 
     let later = cover(ledger, write, seen);
     // If no later event explains the loss, the first event that removed the guarantee does.
     let (cause, event) = match if later == Cover::Whole { first } else { later } {
-        Cover::Whole => (Cause::Unexplained, None),
+        Cover::Whole => (allowed(ledger, write).unwrap_or(Cause::Unexplained), None),
         Cover::Deposed(event) => (Cause::Deposed, Some(event)),
         Cover::Gone(event) => match &ledger.events[event] {
             Event::Promoted(promotion) if promotion.is_furthest => (Cause::PromotedFurthest, Some(event)),
@@ -172,6 +175,10 @@ fn loss(ledger: &Ledger, write: &Write, acknowledged: Duration, seen: Duration) 
     let before = at.map(|at| at.saturating_sub(acknowledged)).unwrap_or_default();
     let after = at.map(|at| acknowledged.saturating_sub(at)).unwrap_or_default();
     Loss { cause, event, window: window(ledger, acknowledged, at), before, after }
+}
+
+fn allowed(ledger: &Ledger, write: &Write) -> Option<Cause> {
+    ledger.allowances.iter().find_map(|allowance| allowance.cause_for(write))
 }
 
 /// The name of the latest fault that was in effect between the acknowledgement of a write and the event that

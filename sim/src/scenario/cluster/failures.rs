@@ -9,7 +9,7 @@ use seawall::cluster::Cluster;
 use seawall::runtime::Runtime;
 use seawall_scenario::Harm;
 
-use super::run::Run;
+use super::run::ClusterRun;
 use crate::cluster::pass;
 use crate::deployment::Number;
 use crate::faults::apply::{self, SlowDisk};
@@ -67,7 +67,7 @@ impl Incident {
         }
     }
 
-    pub async fn happen(self, run: &Run) -> Result<(), String> {
+    pub async fn happen(self, run: &ClusterRun) -> Result<(), String> {
         run.sim.count(&format!("incident {self:?}"));
         match self {
             Incident::Paused => pause(run).await,
@@ -84,13 +84,13 @@ impl Incident {
     }
 }
 
-async fn pause(run: &Run) -> Result<(), String> {
+async fn pause(run: &ClusterRun) -> Result<(), String> {
     run.excuse(0, Duration::ZERO);
     run.sim.pause(run.machine(0));
     wait_for_successors(run, &[0]).await
 }
 
-async fn isolate(run: &Run) -> Result<(), String> {
+async fn isolate(run: &ClusterRun) -> Result<(), String> {
     // The fence needs a write that the replica does not acknowledge.
     run.isolate(&[0]);
     run.nodes.call(0, "SET b{b} 1").await?;
@@ -98,7 +98,7 @@ async fn isolate(run: &Run) -> Result<(), String> {
     wait_for_successors(run, &[0]).await
 }
 
-async fn bridge(run: &Run) -> Result<(), String> {
+async fn bridge(run: &ClusterRun) -> Result<(), String> {
     run.isolate(&[0, 3]);
     SimRuntime::sleep(run.timeout()).await;
     if run.nodes.call(0, "SET b{b} 1").await.is_ok() {
@@ -108,7 +108,7 @@ async fn bridge(run: &Run) -> Result<(), String> {
     wait_for_successors(run, &[0]).await
 }
 
-async fn empty(run: &Run) -> Result<(), String> {
+async fn empty(run: &ClusterRun) -> Result<(), String> {
     run.nodes.call(0, "SET b{b} 1").await?;
     pass(100).await;
     run.excuse(0, Duration::ZERO);
@@ -116,13 +116,13 @@ async fn empty(run: &Run) -> Result<(), String> {
     wait_for_successors(run, &[]).await
 }
 
-async fn leave_one_behind(run: &Run) -> Result<(), String> {
+async fn leave_one_behind(run: &ClusterRun) -> Result<(), String> {
     run.sim.partition(&[run.machine(0)], &[run.machine(run.pick(&[3, 6]))]);
     pass(1000).await;
     kill(run, &[0]).await
 }
 
-async fn leave_all_behind(run: &Run) -> Result<(), String> {
+async fn leave_all_behind(run: &ClusterRun) -> Result<(), String> {
     run.sim.partition(&[run.machine(0)], &[run.machine(3)]);
     run.nodes.call(0, "SET b{b} 1").await?;
     pass(1000).await;
@@ -136,15 +136,15 @@ async fn leave_all_behind(run: &Run) -> Result<(), String> {
     Ok(())
 }
 
-async fn kill_twice(run: &Run) -> Result<(), String> {
+async fn kill_twice(run: &ClusterRun) -> Result<(), String> {
     kill(run, &[0]).await?;
     let winner = run.nodes.owner(0)?;
     // The other replica may not have reached it yet.
-    run.ledger.borrow_mut().excuse(winner, Duration::ZERO..run.now());
+    run.allow_loss(winner, Duration::ZERO..run.now());
     kill(run, &[winner]).await
 }
 
-async fn slow_voters(run: &Run) -> Result<(), String> {
+async fn slow_voters(run: &ClusterRun) -> Result<(), String> {
     let slow = SlowDisk {
         sync: Duration::from_millis(50)..Duration::from_millis(200),
         block: Duration::ZERO..Duration::ZERO,
@@ -155,7 +155,7 @@ async fn slow_voters(run: &Run) -> Result<(), String> {
     kill(run, &[0]).await
 }
 
-async fn blackout(run: &Run) -> Result<(), String> {
+async fn blackout(run: &ClusterRun) -> Result<(), String> {
     run.nodes.all().for_each(|node| run.sim.power_loss(run.machine(node)));
     for _ in run.nodes.all() {
         pass(run.below(1000)).await;
@@ -164,7 +164,7 @@ async fn blackout(run: &Run) -> Result<(), String> {
     Ok(())
 }
 
-async fn kill(run: &Run, primaries: &[Number]) -> Result<(), String> {
+async fn kill(run: &ClusterRun, primaries: &[Number]) -> Result<(), String> {
     for primary in primaries {
         run.excuse(*primary, Duration::ZERO);
         apply::end_process(&run.sim, run.machine(*primary), run.pick(&[Harm::Kill, Harm::PowerLoss]));
@@ -172,7 +172,7 @@ async fn kill(run: &Run, primaries: &[Number]) -> Result<(), String> {
     wait_for_successors(run, primaries).await
 }
 
-async fn wait_for_successors(run: &Run, failed: &[Number]) -> Result<(), String> {
+async fn wait_for_successors(run: &ClusterRun, failed: &[Number]) -> Result<(), String> {
     let nodes = &run.nodes;
     let serves = |cluster: &Cluster| cluster.down().is_none() && !cluster.delays_writes();
     let are_replaced = async || {

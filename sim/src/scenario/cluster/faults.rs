@@ -5,7 +5,7 @@ use std::time::Duration;
 use seawall::runtime::Runtime;
 use seawall_scenario::{BadLink, Harm};
 
-use super::run::Run;
+use super::run::ClusterRun;
 use crate::cluster::pass;
 use crate::deployment::Number;
 use crate::disk::{Effect, Operation, Trap, When};
@@ -54,7 +54,7 @@ const OF_ANY_NODE: &[Fault] = &[
     Fault::Clock,
 ];
 
-pub(super) async fn inject(run: &Run) -> Result<(), String> {
+pub(super) async fn inject(run: &ClusterRun) -> Result<(), String> {
     let (start, other) = (run.now(), run.clone());
     let beside = run
         .sim
@@ -62,13 +62,11 @@ pub(super) async fn inject(run: &Run) -> Result<(), String> {
     strike_until(run, start + FAULTS_LAST, true).await;
     beside.await;
     run.restore().await?;
-    run.nodes
-        .all()
-        .for_each(|node| run.ledger.borrow_mut().excuse(node, start - Duration::from_millis(50)..run.now()));
+    run.nodes.all().for_each(|node| run.allow_loss(node, start - Duration::from_millis(50)..run.now()));
     Ok(())
 }
 
-async fn strike_until(run: &Run, end: Duration, aims_at_primaries: bool) {
+async fn strike_until(run: &ClusterRun, end: Duration, aims_at_primaries: bool) {
     while run.now() < end {
         let primaries = run.nodes.primaries();
         let (fault, node) = match aims_at_primaries && !primaries.is_empty() {
@@ -83,7 +81,7 @@ async fn strike_until(run: &Run, end: Duration, aims_at_primaries: bool) {
     }
 }
 
-async fn strike(run: &Run, fault: Fault, node: Number, lasting: Duration) {
+async fn strike(run: &ClusterRun, fault: Fault, node: Number, lasting: Duration) {
     let (sim, machine) = (&run.sim, run.machine(node));
     let [group, others] = run.sides(&[node, run.pick(&[node, run.any_node()])]);
     tracing::info!("{fault:?} strikes server-{node} for {lasting:?}");
@@ -100,7 +98,13 @@ async fn strike(run: &Run, fault: Fault, node: Number, lasting: Duration) {
     }
 }
 
-async fn break_links(run: &Run, machine: NodeId, others: &[NodeId], harm: Option<Harm>, lasting: Duration) {
+async fn break_links(
+    run: &ClusterRun,
+    machine: NodeId,
+    others: &[NodeId],
+    harm: Option<Harm>,
+    lasting: Duration,
+) {
     let links = others.iter().flat_map(|other| apply::directions(machine, *other, run.below(4))).collect();
     let fault = LinkFault { links, harm, bad: BadLink::default() };
     fault.begin(&run.sim);
@@ -108,7 +112,7 @@ async fn break_links(run: &Run, machine: NodeId, others: &[NodeId], harm: Option
     fault.end(&run.sim);
 }
 
-async fn break_machine(run: &Run, fault: Fault, node: Number, lasting: Duration) {
+async fn break_machine(run: &ClusterRun, fault: Fault, node: Number, lasting: Duration) {
     let (sim, machine) = (&run.sim, run.machine(node));
     match fault {
         Fault::End(harm) => apply::end_process(sim, machine, harm),
@@ -123,7 +127,7 @@ async fn break_machine(run: &Run, fault: Fault, node: Number, lasting: Duration)
     run.revive(node);
 }
 
-fn torn_save(run: &Run) -> Trap {
+fn torn_save(run: &ClusterRun) -> Trap {
     let effect = Effect::PowerLoss(run.pick(&[When::Before, When::Midway, When::After]));
     Trap { operations: Operation::CHANGES, path: "nodes.conf".into(), skip: run.below(12), times: 1, effect }
 }

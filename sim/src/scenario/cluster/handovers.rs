@@ -5,7 +5,7 @@ use std::time::Duration;
 use seawall::runtime::Runtime;
 use seawall_scenario::Harm;
 
-use super::run::Run;
+use super::run::ClusterRun;
 use crate::cluster::pass;
 use crate::deployment::Number;
 use crate::faults::apply::{self, SlowDisk};
@@ -21,7 +21,7 @@ const SLOW_DISK: SlowDisk = SlowDisk {
     block: Duration::ZERO..Duration::ZERO,
 };
 
-pub(super) async fn request(run: &Run) -> Result<(), String> {
+pub(super) async fn request(run: &ClusterRun) -> Result<(), String> {
     run.hurry(true);
     pass(150).await;
     one(run).await?;
@@ -32,13 +32,13 @@ pub(super) async fn request(run: &Run) -> Result<(), String> {
     }
 }
 
-fn any_replica(run: &Run) -> Number {
+fn any_replica(run: &ClusterRun) -> Number {
     let replicas: Vec<Number> =
         run.nodes.all().filter(|node| !run.nodes.primaries().contains(node)).collect();
     if replicas.is_empty() { run.any_node() } else { run.pick(&replicas) }
 }
 
-async fn one(run: &Run) -> Result<(), String> {
+async fn one(run: &ClusterRun) -> Result<(), String> {
     let (nodes, replica) = (&run.nodes, any_replica(run));
     nodes.call(replica, "CLUSTER FAILOVER").await?;
     let is_over = async || {
@@ -50,7 +50,7 @@ async fn one(run: &Run) -> Result<(), String> {
 }
 
 /// Requests cross each other, and a slow link delivers old messages after new ones.
-async fn many(run: &Run) -> Result<(), String> {
+async fn many(run: &ClusterRun) -> Result<(), String> {
     run.sim.count("incident ManyRequests");
     let latency = Duration::ZERO..Duration::from_millis(1 + run.below(200));
     run.sim
@@ -66,7 +66,7 @@ async fn many(run: &Run) -> Result<(), String> {
 }
 
 /// The replica is cut off between its election and its first message, and returns after its primary has resumed.
-async fn lose_winner(run: &Run) -> Result<(), String> {
+async fn lose_winner(run: &ClusterRun) -> Result<(), String> {
     run.hurry(false);
     run.restore().await?;
     // A lone primary has no other to ask whether it was replaced.
@@ -88,13 +88,13 @@ async fn lose_winner(run: &Run) -> Result<(), String> {
 }
 
 /// The replica takes over while it is cut off from its primary, which may raise its epoch too.
-async fn forced(run: &Run) -> Result<(), String> {
+async fn forced(run: &ClusterRun) -> Result<(), String> {
     run.hurry(false);
     run.restore().await?;
     let (primary, mode) = (run.pick(&run.nodes.primaries()), run.pick(&["FORCE", "TAKEOVER"]));
     let replica = run.pick(&run.nodes.replicas(primary));
     run.sim.count(&format!("incident {mode}"));
-    run.rules.borrow_mut().is_forced = true;
+    run.topology.rules.borrow_mut().is_forced = true;
     [primary, replica].into_iter().for_each(|node| run.excuse(node, Duration::from_secs(8)));
     run.isolate(&[run.pick(&[primary, replica])]);
     run.nodes.call(replica, &format!("CLUSTER FAILOVER {mode}")).await?;

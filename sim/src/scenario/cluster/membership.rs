@@ -5,13 +5,14 @@
 use std::time::Duration;
 
 use seawall::keyspace::hash_slot;
+use seawall_checker::loss::Allowance;
 
-use super::run::Run;
+use super::run::ClusterRun;
 use crate::cluster::pass;
 
 const CHANGE_MAX: Duration = Duration::from_secs(15);
 
-pub(super) async fn change(run: &Run) -> Result<(), String> {
+pub(super) async fn change(run: &ClusterRun) -> Result<(), String> {
     let incident = run.pick(&["Replaced", "Swapped", "Orphaned", "Reassigned", "Seized"]);
     run.sim.count(&format!("incident {incident}"));
     match incident {
@@ -25,7 +26,7 @@ pub(super) async fn change(run: &Run) -> Result<(), String> {
 
 /// A node is forgotten while another is cut off for longer than the ban lasts. A new node then joins at the same
 /// address, and the first connections of its handshake break.
-async fn replace(run: &Run) -> Result<(), String> {
+async fn replace(run: &ClusterRun) -> Result<(), String> {
     let (nodes, forget) = (&run.nodes, format!("CLUSTER FORGET {}", run.nodes.name(6)?));
     run.restart_with(6, b"");
     run.isolate(&[5]);
@@ -40,7 +41,7 @@ async fn replace(run: &Run) -> Result<(), String> {
     join(run).await
 }
 
-async fn join(run: &Run) -> Result<(), String> {
+async fn join(run: &ClusterRun) -> Result<(), String> {
     let (inviter, invited) = run.pick(&[(1, 6), (6, 1)]);
     run.nodes.meet(inviter, invited).await?;
     for _ in 0..3 {
@@ -51,7 +52,7 @@ async fn join(run: &Run) -> Result<(), String> {
 }
 
 /// Replicas of two shards come back, each at the address of the other.
-async fn swap_addresses(run: &Run) -> Result<(), String> {
+async fn swap_addresses(run: &ClusterRun) -> Result<(), String> {
     let [one, other] = [4, 5].map(|node| run.nodes_conf(node));
     run.sim.power_loss(run.machine(5));
     run.restart_with(4, &other);
@@ -61,7 +62,7 @@ async fn swap_addresses(run: &Run) -> Result<(), String> {
 }
 
 /// A primary loses its only replica, and gets one of the shard that has two.
-async fn orphan(run: &Run) -> Result<(), String> {
+async fn orphan(run: &ClusterRun) -> Result<(), String> {
     run.sim.crash(run.machine(4));
     let is_balanced = async || {
         let counts = [0, 1, 2].map(|primary| run.nodes.replicas(primary).len());
@@ -71,7 +72,7 @@ async fn orphan(run: &Run) -> Result<(), String> {
 }
 
 /// A replica moves to a shard whose primary dies before it has sent its data. The other replica must win.
-async fn reassign(run: &Run) -> Result<(), String> {
+async fn reassign(run: &ClusterRun) -> Result<(), String> {
     run.sim.partition(&[run.machine(6)], &[run.machine(1)]);
     run.nodes.replicate(6, 1).await?;
     run.excuse(1, Duration::ZERO);
@@ -80,8 +81,9 @@ async fn reassign(run: &Run) -> Result<(), String> {
 }
 
 /// A primary takes a slot without its keys. The former owner and its replicas must delete them.
-async fn seize_slot(run: &Run) -> Result<(), String> {
-    (run.rules.borrow_mut().is_forced, run.ledger.borrow_mut().abandoned) = (true, Some("b"));
+async fn seize_slot(run: &ClusterRun) -> Result<(), String> {
+    run.topology.rules.borrow_mut().is_forced = true;
+    run.shared.ledger.borrow_mut().allow(Allowance::Tagged("b".into()));
     run.nodes.call(1, "CLUSTER BUMPEPOCH").await?;
     run.nodes.insist(1, &format!("CLUSTER SETSLOT {} NODE {}", hash_slot(b"b"), run.nodes.name(1)?)).await
 }

@@ -8,12 +8,13 @@ mod membership;
 mod moves;
 mod run;
 
+use super::metered::{Seen, judge};
 use super::{Scenario, harness};
 use crate::bugs::Bug;
 use crate::simulation::Simulation;
-use run::{Run, Tally, judge};
+use run::ClusterRun;
 
-type Outcome = (Result<(), String>, Tally);
+type Outcome = (Result<(), String>, Seen);
 
 const DURABLE: &str = "appendonly yes\ncluster-allow-replica-migration no";
 
@@ -54,27 +55,27 @@ pub(super) const MEMBERSHIP: Scenario = Scenario {
 };
 
 async fn failover(sim: Simulation, bug: Option<Bug>) -> Outcome {
-    Run::new(&sim, bug, &[(3, 6), (3, 6), (3, 7), (3, 4), (5, 8)], "appendonly yes")
+    ClusterRun::new(&sim, bug, &[(3, 6), (3, 6), (3, 7), (3, 4), (5, 8)], "appendonly yes")
         .play(faults::inject)
         .await
 }
 
 async fn failures(sim: Simulation, bug: Option<Bug>) -> Outcome {
     let incident = sim.random("incident", 0).pick(&failures::ALL);
-    Run::new(&sim, bug, incident.sizes(), DURABLE).play(async |run| incident.happen(run).await).await
+    ClusterRun::new(&sim, bug, incident.sizes(), DURABLE).play(async |run| incident.happen(run).await).await
 }
 
 async fn handovers(sim: Simulation, bug: Option<Bug>) -> Outcome {
-    Run::new(&sim, bug, &[(3, 6), (3, 7), (1, 3)], "").play(handovers::request).await
+    ClusterRun::new(&sim, bug, &[(3, 6), (3, 7), (1, 3)], "").play(handovers::request).await
 }
 
 /// A failover after a crash may lose writes, which would hide those that a reshard loses. So there is none.
 async fn moves(sim: Simulation, bug: Option<Bug>) -> Outcome {
-    Run::new(&sim, bug, &[(3, 6), (2, 4)], "appendonly yes\ncluster-replica-no-failover yes")
+    ClusterRun::new(&sim, bug, &[(3, 6), (2, 4)], "appendonly yes\ncluster-replica-no-failover yes")
         .play(moves::reshard)
         .await
 }
 
 async fn membership(sim: Simulation, bug: Option<Bug>) -> Outcome {
-    Run::new(&sim, bug, &[(3, 7)], "cluster-blacklist-ttl 2").play(membership::change).await
+    ClusterRun::new(&sim, bug, &[(3, 7)], "cluster-blacklist-ttl 2").play(membership::change).await
 }

@@ -7,7 +7,7 @@ use seawall::keyspace::hash_slot;
 use seawall::protocol::client::Value;
 use seawall_scenario::Harm;
 
-use super::run::Run;
+use super::run::ClusterRun;
 use crate::cluster::{TAGS, pass};
 use crate::deployment::{Number, address};
 use crate::environment::NodeId;
@@ -15,7 +15,7 @@ use crate::faults::apply;
 
 const MOVE_MAX: Duration = Duration::from_secs(60);
 
-pub(super) async fn reshard(run: &Run) -> Result<(), String> {
+pub(super) async fn reshard(run: &ClusterRun) -> Result<(), String> {
     for _ in 0..2 {
         let (slot, shards) = (hash_slot(run.pick(&TAGS).as_bytes()), run.nodes.layout.shards);
         let from = run.nodes.owner(slot)? % shards;
@@ -34,7 +34,7 @@ pub(super) async fn reshard(run: &Run) -> Result<(), String> {
 }
 
 /// One fault at some moment of a move between these shards.
-async fn disturb(run: Run, shards: [usize; 2]) {
+async fn disturb(run: ClusterRun, shards: [usize; 2]) {
     let Ok([source, target]) = primaries(&run, shards) else { return };
     let victim = run.pick(&[source, target]);
     pass(run.below(150)).await;
@@ -53,7 +53,7 @@ async fn disturb(run: Run, shards: [usize; 2]) {
     }
 }
 
-fn primaries(run: &Run, shards: [usize; 2]) -> Result<[Number; 2], String> {
+fn primaries(run: &ClusterRun, shards: [usize; 2]) -> Result<[Number; 2], String> {
     let primary = |shard| {
         let found = run.nodes.primaries().into_iter().find(|node| node % run.nodes.layout.shards == shard);
         found.ok_or_else(|| format!("shard {shard} has no primary"))
@@ -63,7 +63,7 @@ fn primaries(run: &Run, shards: [usize; 2]) -> Result<[Number; 2], String> {
 
 /// The move of a slot from one shard to another.
 struct Move<'a> {
-    run: &'a Run,
+    run: &'a ClusterRun,
     slot: u16,
     from: usize,
     to: usize,

@@ -9,9 +9,9 @@ use seawall::runtime::Runtime;
 use seawall_checker::loss::Kept;
 use seawall_scenario::Harm;
 
+use super::SentinelRun;
 use super::circumstance::Circumstance;
 use super::incidents::pause;
-use super::{Run, conditions};
 use crate::client::Client;
 use crate::deployment::{address as server, name_of};
 use crate::faults::apply;
@@ -72,18 +72,18 @@ const ALL: [Change; 9] = [
 /// Changes that need sentinels which know the primary by its host name.
 const OF_NAMES: [Change; 2] = [Change::NameGone, Change::SlowLookups];
 
-impl Run {
+impl SentinelRun {
     /// Lets one change happen. Then everything has to be in order again.
-    pub(super) async fn change(&self) -> Result<(), String> {
+    pub(super) async fn change(&self, circumstance: Circumstance) -> Result<(), String> {
         let mut random = self.sim.random("changes", 0);
-        let all: &[Change] = if self.circumstance == Circumstance::Names { &OF_NAMES } else { &ALL };
+        let all: &[Change] = if circumstance == Circumstance::Names { &OF_NAMES } else { &ALL };
         let change = all[random.below(all.len() as u64) as usize];
         self.sim.count(&format!("change {change:?}"));
         let happened = self.let_happen(change, &mut random).await;
         self.heal();
         self.revive_sentinels();
         let recovered = match happened {
-            Ok(()) => conditions::recover(self).await,
+            Ok(()) => self.recover().await,
             Err(why) => Err(why),
         };
         recovered.map_err(|why| format!("{change:?}: {why}"))
@@ -106,7 +106,7 @@ impl Run {
     }
 
     fn any_sentinel(&self, random: &mut Random) -> usize {
-        random.below(self.sentinels.len() as u64) as usize
+        random.below(self.topology.sentinels.len() as u64) as usize
     }
 
     /// Sends a command to a sentinel. `None` if it does not answer.
@@ -123,16 +123,17 @@ impl Run {
 
     /// Changes a sentinel's file while it is down.
     fn rewrite(&self, number: usize, change: impl FnOnce(String) -> String) {
-        let (id, file) = (self.sentinels.ids()[number], self.sentinels.file(number).unwrap_or_default());
+        let (id, file) =
+            (self.topology.sentinels.ids()[number], self.topology.sentinels.file(number).unwrap_or_default());
         self.sim.crash(id);
         // It fails only if the disk does, and no disk fails here.
         let _ = self.sim.write_file(id, CONFIG_FILE.as_ref(), change(file).as_bytes());
     }
 
     async fn stay_quiet(&self) -> Result<(), String> {
-        let before = self.sentinels.look_at_all();
+        let before = self.topology.sentinels.look_at_all();
         let mut listeners = Vec::new();
-        for number in 0..self.sentinels.len() {
+        for number in 0..self.topology.sentinels.len() {
             let connected = Client::connect(sentinel(number), PATIENCE).await;
             let mut client = connected.map_err(|e| format!("sentinel {number}: {e}"))?;
             client.call(&["PSUBSCRIBE", "*"]).await.map_err(|e| format!("sentinel {number}: {e}"))?;
@@ -150,16 +151,16 @@ impl Run {
         let epochs = |sights: &[Option<crate::sentinels::Sight>]| -> Vec<Option<(u64, u64)>> {
             sights.iter().map(|sight| sight.as_ref().map(|sight| (sight.epoch, sight.config_epoch))).collect()
         };
-        match epochs(&before) == epochs(&self.sentinels.look_at_all()) {
+        match epochs(&before) == epochs(&self.topology.sentinels.look_at_all()) {
             true => Ok(()),
             false => Err("nothing has failed, and a sentinel has a new epoch".into()),
         }
     }
 
     async fn late_hellos(&self, random: &mut Random) -> Result<(), String> {
-        let victim = self.sentinels.ids()[self.any_sentinel(random)];
+        let victim = self.topology.sentinels.ids()[self.any_sentinel(random)];
         let delay = Duration::from_millis(2000 + random.below(8000));
-        let others: Vec<_> = self.sentinels.ids().into_iter().filter(|id| *id != victim).collect();
+        let others: Vec<_> = self.topology.sentinels.ids().into_iter().filter(|id| *id != victim).collect();
         for from in self.deployment.ids().into_iter().chain(others.clone()) {
             self.sim.change_link(from, victim, |link| link.late = Some((HELLOS, delay)));
         }
@@ -170,7 +171,7 @@ impl Run {
         // The sentinel that knows of no failover meets the old primary before the others can demote it.
         let returned = [self.deployment.id(old)];
         self.sim.partition(&returned, &others);
-        self.injector(0, &[], &Rc::default()).come_back(old, false);
+        self.shared.restart(old, self.persistence.kept(false));
         let until = self.shared.now() + delay;
         while self.shared.now() < until {
             if self.deployment.look(new).is_some_and(|look| look.upstream.is_some()) {
@@ -201,9 +202,10 @@ impl Run {
     }
 
     async fn few_sentinels(&self, random: &mut Random) -> Result<(), String> {
-        let gone = self.sentinels.len() / 2 + 1;
-        let (dead, alive): (Vec<usize>, Vec<usize>) = (0..self.sentinels.len()).partition(|one| *one < gone);
-        dead.iter().for_each(|one| self.sim.crash(self.sentinels.ids()[*one]));
+        let gone = self.topology.sentinels.len() / 2 + 1;
+        let (dead, alive): (Vec<usize>, Vec<usize>) =
+            (0..self.topology.sentinels.len()).partition(|one| *one < gone);
+        dead.iter().for_each(|one| self.sim.crash(self.topology.sentinels.ids()[*one]));
         SimRuntime::sleep(WARNING_MAX).await;
         for one in &alive {
             let reply = self.tell(*one, &["SENTINEL", "CKQUORUM", GROUP]).await;
@@ -226,10 +228,10 @@ impl Run {
     async fn late_sentinels(&self, random: &mut Random) -> Result<(), String> {
         // Their files must name the replicas, which they may have found just now.
         SimRuntime::sleep(Duration::from_secs(1)).await;
-        self.sentinels.ids().into_iter().for_each(|id| self.sim.crash(id));
+        self.topology.sentinels.ids().into_iter().for_each(|id| self.sim.crash(id));
         let old = self.kill_primary();
         pause(random, 40_000).await;
-        for id in self.sentinels.ids() {
+        for id in self.topology.sentinels.ids() {
             self.sim.restart(id);
             pause(random, 1000).await;
         }
@@ -237,11 +239,11 @@ impl Run {
     }
 
     async fn copied_file(&self, random: &mut Random) -> Result<(), String> {
-        let (one, other) = (0, 1 + random.below(self.sentinels.len() as u64 - 1) as usize);
-        let copy = self.sentinels.file(one).unwrap_or_default();
-        let own = self.sentinels.file(other).unwrap_or_default();
+        let (one, other) = (0, 1 + random.below(self.topology.sentinels.len() as u64 - 1) as usize);
+        let copy = self.topology.sentinels.file(one).unwrap_or_default();
+        let own = self.topology.sentinels.file(other).unwrap_or_default();
         self.rewrite(other, |_| copy);
-        self.sim.restart(self.sentinels.ids()[other]);
+        self.sim.restart(self.topology.sentinels.ids()[other]);
         // Both notice it by their hello messages.
         SimRuntime::sleep(SHARED_ID_MAX).await;
         pause(random, 3000).await;
@@ -255,7 +257,7 @@ impl Run {
         let (victim, replica) = (self.any_sentinel(random), server(1).ip().to_string());
         let primary = server(0).ip().to_string();
         self.rewrite(victim, |file| only_settings(&file, &[]).replace(&primary, &replica));
-        self.sim.restart(self.sentinels.ids()[victim]);
+        self.sim.restart(self.topology.sentinels.ids()[victim]);
         pause(random, 10_000).await;
         Ok(())
     }
@@ -264,12 +266,12 @@ impl Run {
         // The files must name the replicas, which the sentinels may have found just now.
         SimRuntime::sleep(Duration::from_secs(1)).await;
         // With a smaller quorum, two of them may lead in one epoch, as the event +low-quorum warns.
-        let quorum = self.sentinels.len() / 2 + 1;
-        for number in 0..self.sentinels.len() {
+        let quorum = self.topology.sentinels.len() / 2 + 1;
+        for number in 0..self.topology.sentinels.len() {
             self.rewrite(number, |file| with_quorum(&only_settings(&file, &["known-replica"]), quorum));
         }
         let old = self.kill_primary();
-        for id in self.sentinels.ids() {
+        for id in self.topology.sentinels.ids() {
             self.sim.restart(id);
             pause(random, 500).await;
         }
@@ -281,7 +283,7 @@ impl Run {
         self.sim.change_name(&name_of(primary), &[]);
         let old = self.kill_primary();
         if random.below(2) == 0 {
-            let id = self.sentinels.ids()[self.any_sentinel(random)];
+            let id = self.topology.sentinels.ids()[self.any_sentinel(random)];
             self.sim.restart(id);
         }
         let replaced = self.replaced(old).await;
@@ -293,11 +295,11 @@ impl Run {
     async fn slow_lookups(&self, random: &mut Random) -> Result<(), String> {
         let five = Duration::from_secs(5);
         self.sim.change_lookups(|lookups| lookups.latency = five..five + Duration::from_secs(1));
-        self.sim.restart(self.sentinels.ids()[self.any_sentinel(random)]);
+        self.sim.restart(self.topology.sentinels.ids()[self.any_sentinel(random)]);
         pause(random, 10_000).await;
         let replaced = self.replace_primary().await;
         self.sim.change_lookups(|lookups| *lookups = LookupSettings::default());
-        if self.sentinels.look_at_all().iter().flatten().any(|sight| sight.is_in_tilt) {
+        if self.topology.sentinels.look_at_all().iter().flatten().any(|sight| sight.is_in_tilt) {
             return Err("a sentinel is in TILT mode because lookups are slow".into());
         }
         replaced

@@ -10,7 +10,7 @@ use seawall::sentinel::Stage;
 use seawall_checker::loss::Kept;
 use seawall_scenario::Harm;
 
-use super::{Run, conditions};
+use super::SentinelRun;
 use crate::client::Client;
 use crate::deployment::{Number, address as server};
 use crate::environment::Status;
@@ -69,7 +69,7 @@ const ALL: [Incident; 12] = [
     Incident::EmptyReplica,
 ];
 
-impl Run {
+impl SentinelRun {
     /// Lets some incidents happen. After each, everything has to be in order again.
     pub(super) async fn incidents(&self) -> Result<(), String> {
         let mut random = self.sim.random("incidents", 0);
@@ -81,14 +81,14 @@ impl Run {
             happened.map_err(|why| format!("{incident:?}: {why}"))?;
             self.heal();
             self.revive_sentinels();
-            conditions::recover(self).await.map_err(|why| format!("{incident:?}: {why}"))?;
+            self.recover().await.map_err(|why| format!("{incident:?}: {why}"))?;
             self.shared.onlooker.broken().map_or(Ok(()), Err)?;
         }
         Ok(())
     }
 
     pub(super) fn revive_sentinels(&self) {
-        for id in self.sentinels.ids() {
+        for id in self.topology.sentinels.ids() {
             self.sim.resume_if_paused(id);
             if self.sim.status(id) != Status::Running {
                 self.sim.restart(id);
@@ -127,7 +127,11 @@ impl Run {
             matches!(stage, Some(Stage::Selection | Stage::Promotion { .. }))
         };
         self.await_step(|| {
-            self.sentinels.look_at_all().iter().position(|sight| sight.as_ref().is_some_and(is_elected))
+            self.topology
+                .sentinels
+                .look_at_all()
+                .iter()
+                .position(|sight| sight.as_ref().is_some_and(is_elected))
         })
         .await
     }
@@ -153,11 +157,11 @@ impl Run {
         let old = self.kill_primary();
         if let Some(leader) = self.elected().await {
             pause(random, 5).await;
-            fail(self.sentinels.ids()[leader]);
+            fail(self.topology.sentinels.ids()[leader]);
         }
         self.replaced(old).await?;
         pause(random, 3000).await;
-        self.sentinels.ids().into_iter().for_each(|id| self.sim.resume_if_paused(id));
+        self.topology.sentinels.ids().into_iter().for_each(|id| self.sim.resume_if_paused(id));
         Ok(())
     }
 
@@ -173,14 +177,15 @@ impl Run {
     async fn all_lose_power(&self, random: &mut Random) -> Result<(), String> {
         self.kill_primary();
         pause(random, 4000).await;
-        let machines: Vec<_> = self.deployment.ids().into_iter().chain(self.sentinels.ids()).collect();
+        let machines: Vec<_> =
+            self.deployment.ids().into_iter().chain(self.topology.sentinels.ids()).collect();
         machines.iter().for_each(|id| self.sim.power_loss(*id));
         pause(random, 2000).await;
         Ok(())
     }
 
     async fn halves_part(&self, random: &mut Random) -> Result<(), String> {
-        let (sentinels, servers) = (self.sentinels.ids(), self.deployment.ids());
+        let (sentinels, servers) = (self.topology.sentinels.ids(), self.deployment.ids());
         let (one, other) = sentinels.split_at(sentinels.len() / 2);
         let primary = [servers[self.shared.primary.get()]];
         let one: Vec<_> = one.iter().copied().chain(primary).collect();
@@ -196,7 +201,7 @@ impl Run {
     }
 
     async fn sentinels_stop(&self, random: &mut Random) -> Result<(), String> {
-        let sentinels = self.sentinels.ids();
+        let sentinels = self.topology.sentinels.ids();
         apply::pause(&self.sim, &sentinels, Duration::from_secs(3)).await;
         pause(random, 17_000).await;
         let old = self.kill_primary();
@@ -207,9 +212,9 @@ impl Run {
     }
 
     async fn old_file(&self, random: &mut Random) -> Result<(), String> {
-        let victim = random.below(self.sentinels.len() as u64) as usize;
-        let id = self.sentinels.ids()[victim];
-        let file = self.sentinels.file(victim).unwrap_or_default();
+        let victim = random.below(self.topology.sentinels.len() as u64) as usize;
+        let id = self.topology.sentinels.ids()[victim];
+        let file = self.topology.sentinels.file(victim).unwrap_or_default();
         let old = self.kill_primary();
         self.replaced(old).await?;
         self.heal();
@@ -225,9 +230,9 @@ impl Run {
     }
 
     async fn new_id(&self, random: &mut Random) -> Result<(), String> {
-        let victim = random.below(self.sentinels.len() as u64) as usize;
-        let id = self.sentinels.ids()[victim];
-        let file = self.sentinels.file(victim).unwrap_or_default();
+        let victim = random.below(self.topology.sentinels.len() as u64) as usize;
+        let id = self.topology.sentinels.ids()[victim];
+        let file = self.topology.sentinels.file(victim).unwrap_or_default();
         let without: String =
             file.lines().filter(|line| !line.contains("myid")).map(|line| format!("{line}\n")).collect();
         self.sim.crash(id);
@@ -240,7 +245,8 @@ impl Run {
     }
 
     async fn full_disk(&self, random: &mut Random) -> Result<(), String> {
-        let victim = self.sentinels.ids()[random.below(self.sentinels.len() as u64) as usize];
+        let victim =
+            self.topology.sentinels.ids()[random.below(self.topology.sentinels.len() as u64) as usize];
         let unused =
             apply::SlowDisk { sync: Duration::ZERO..Duration::ZERO, block: Duration::ZERO..Duration::ZERO };
         apply::break_disk(&self.sim, victim, Harm::FullDisk, &unused);
@@ -255,7 +261,7 @@ impl Run {
 
     async fn many_requests(&self, random: &mut Random) -> Result<(), String> {
         for _ in 0..3 {
-            let to = sentinel(random.below(self.sentinels.len() as u64) as usize);
+            let to = sentinel(random.below(self.topology.sentinels.len() as u64) as usize);
             if let Ok(mut client) = Client::connect(to, Duration::from_millis(500)).await {
                 // It may be refused, since another one is in progress.
                 let _ = client.call(&["SENTINEL", "FAILOVER", GROUP]).await;

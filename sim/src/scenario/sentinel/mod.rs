@@ -1,43 +1,36 @@
 //! One primary with replicas, watched by sentinels on machines of their own. Clients find the primary through
 //! the sentinels. The network, servers and sentinels, their clocks and disks fail.
 //!
-//! A run has these phases:
-//!
-//! 1. All replicas follow the primary, and the sentinels discover them and each other.
-//! 2. Faults occur. At least two strike the primary, for long enough to be noticed.
-//! 3. Everything works again. Within a time limit all sentinels have to name one primary, which all others
-//!    follow, and every client has to be served.
-//!
 //! The loss meter judges the promises of docs/promises.md by what the clients were told.
 
 mod changes;
 mod circumstance;
-mod conditions;
 pub(super) mod groups;
 mod incidents;
 
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
 use seawall::runtime::Runtime;
-use seawall_checker::History;
-use seawall_checker::loss::{self, Kept, Ledger};
+use seawall_checker::loss::Kept;
 use seawall_scenario::Harm;
 
-use super::harness::{self, Judged};
-use super::{Judgement, Scenario};
-use crate::NodeId;
+use super::metered::{Seen, judge};
+use super::{Scenario, harness};
 use crate::bugs::Bug;
 use crate::deployment::Deployment;
 use crate::faults::{Fault, FaultInjector, Persistence, SentinelInjector, apply};
-use crate::invariant::Onlooker;
 use crate::random::Random;
+use crate::run::Run;
 use crate::runtime::SimRuntime;
-use crate::sentinels::{Finder, Options, Sentinels, Watcher, stranger};
+use crate::sentinels::{Finder, Options, Sentinels, stranger};
 use crate::simulation::Simulation;
-use crate::workload::replicated::{Asks, Reader, Shared, Writer};
+use crate::topology::Sentinel;
+use crate::workload::replicated::{Asks, Reader, Shared, Writer, lay_ballast};
 use circumstance::Circumstance;
+
+type SentinelRun = Run<Sentinel>;
 
 /// Failovers by sentinels.
 pub(super) const FAILOVER: Scenario = Scenario {
@@ -77,99 +70,58 @@ const THINK_MAX: Duration = Duration::from_millis(400);
 /// A run in which fewer atomic batches were answered proves nothing.
 const ANSWERED_MIN: usize = 100;
 
-/// What is left of a run to be judged.
-#[derive(Default)]
-struct Seen {
-    ledger: Ledger,
-    failovers: u64,
-    /// Whether there was a failover, or a reason to do none.
-    has_met: bool,
-}
-
-fn judge(seen: Seen) -> Judged {
-    let report = loss::measure(&seen.ledger, &loss::Settings::default());
-    let total = report.total();
-    let judgement = match report.broken.first() {
-        Some(broken) => Judgement::Failed(format!("{broken}\n{} broken in all", report.broken.len())),
-        None if total.acknowledged < ANSWERED_MIN => {
-            Judgement::Inconclusive(format!("only {} batches were answered", total.acknowledged))
-        }
-        None if !seen.has_met => Judgement::Inconclusive("there was no failover".into()),
-        None => Judgement::Passed,
-    };
-    let summary = format!(
-        "{} failovers; {} batches acknowledged, {} lost ({:.2} %)",
-        seen.failovers,
-        total.acknowledged,
-        total.lost,
-        total.lost_percent()
-    );
-    Judged { judgement, summary, history: History::new(), loss: Some(report) }
-}
-
-/// The state of a run.
-struct Run {
-    sim: Simulation,
-    circumstance: Circumstance,
-    deployment: Deployment,
-    sentinels: Sentinels,
-    shared: Shared,
-    clients: Vec<NodeId>,
-    rounds: Vec<Rc<Cell<u64>>>,
-    persistence: Persistence,
-}
-
 async fn simulate(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, Seen) {
-    simulate_with(sim, bug, circumstance::ALL, async |run| run.fail().await).await
+    simulate_with(sim, bug, circumstance::ALL, async |run, circumstance| run.fail(circumstance).await).await
 }
 
 async fn simulate_incidents(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, Seen) {
-    simulate_with(sim, bug, &[Circumstance::None], async |run| run.incidents().await).await
+    simulate_with(sim, bug, &[Circumstance::None], async |run, _| run.incidents().await).await
 }
 
 async fn simulate_changes(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, Seen) {
     let circumstances = [Circumstance::None, Circumstance::None, Circumstance::None, Circumstance::Names];
-    let (outcome, seen) = simulate_with(sim, bug, &circumstances, async |run| run.change().await).await;
+    let change = async |run: &SentinelRun, circumstance| run.change(circumstance).await;
+    let (outcome, seen) = simulate_with(sim, bug, &circumstances, change).await;
     // Some changes must not lead to a failover.
-    (outcome, Seen { has_met: true, ..seen })
+    (outcome, Seen { missed: None, ..seen })
 }
 
-/// Runs all phases, in one of these circumstances. `trouble` is the phase with faults.
+/// Plays a run in one of these circumstances.
 async fn simulate_with(
     sim: Simulation,
     bug: Option<Bug>,
     circumstances: &[Circumstance],
-    trouble: impl AsyncFn(&Run) -> Result<(), String>,
+    faults: impl AsyncFnOnce(&SentinelRun, Circumstance) -> Result<(), String>,
 ) -> (Result<(), String>, Seen) {
     let mut random = sim.random("sentinel", 0);
-    let circumstance = circumstances[random.below(circumstances.len() as u64) as usize];
+    let circumstance = random.pick(circumstances);
     sim.count(&format!("circumstance {circumstance:?}").to_lowercase());
-    let (nodes, persistence) = servers(circumstance, &mut random);
-    let deployment = Deployment::start_with_files(&sim, bug, &nodes);
-    let count = [3, 3, 5][random.below(3) as usize];
-    let options = options(circumstance, count, &mut random);
-    let sentinels = Sentinels::start(&sim, bug, count, &options);
-    if circumstance == Circumstance::Stranger {
-        stranger::start(&sim, deployment.len());
-    }
-    let onlooker = Onlooker::new(&deployment);
-    let mut shared = Shared::new(&deployment, &onlooker);
-    shared.think_max = THINK_MAX;
-    SimRuntime::spawn(onlooker.watch());
-    let down_after = Duration::from_millis(options.down_after_ms);
-    SimRuntime::spawn(Watcher::new(&shared, &sentinels, down_after).watch());
-    let (clients, rounds) = Default::default();
-    let mut run = Run { sim, circumstance, deployment, sentinels, shared, clients, rounds, persistence };
+    let run = start(&sim, bug, circumstance, &mut random);
     run.add_clients();
-    let outcome = run.phases(trouble).await;
-    run.shared.stop.set(true);
-    let outcome = outcome.map_err(|why| format!("{}\n{}", why.trim_end(), run.sentinels.describe_all()));
-    let ledger = run.shared.ledger.borrow().clone();
-    let failovers = run.sim.counted_by_name("sentinel failover");
+    let outcome = match lay_ballast(&run.shared).await {
+        Ok(()) => run.play(async |run| faults(run, circumstance).await).await,
+        Err(e) => Err(format!("the first writes fail: {e}")),
+    };
     let has_met = ["sentinel failover", "replicas emptied", "incidents"]
-        .into_iter()
-        .any(|name| run.sim.counted_by_name(name) > 0);
-    (outcome, Seen { ledger, failovers, has_met })
+        .map(|name| sim.counted_by_name(name))
+        != [0; 3];
+    let missed = (!has_met).then_some("there was no failover");
+    (outcome, Seen { missed, ..Seen::of(&run.shared, ANSWERED_MIN) })
+}
+
+fn start(sim: &Simulation, bug: Option<Bug>, circumstance: Circumstance, random: &mut Random) -> SentinelRun {
+    let (nodes, persistence) = servers(circumstance, random);
+    let deployment = Deployment::start_with_files(sim, bug, &nodes);
+    let count = random.pick(&[3, 3, 5]);
+    let options = options(circumstance, count, random);
+    let sentinels = Sentinels::start(sim, bug, count, &options);
+    if circumstance == Circumstance::Stranger {
+        stranger::start(sim, deployment.len());
+    }
+    let topology = Sentinel::new(&deployment, sentinels, Duration::from_millis(options.down_after_ms));
+    let mut run = Run::new(Rc::new(topology), persistence);
+    run.shared.think_max = THINK_MAX;
+    run
 }
 
 /// The configuration of each server, and the one that it follows. They keep their data on disk, so a primary
@@ -241,93 +193,48 @@ async fn empty_replicas(shared: Shared) {
     }
 }
 
-impl Run {
-    fn add_clients(&mut self) {
+impl SentinelRun {
+    fn add_clients(&self) {
         for (number, asks) in (0..).zip(ASKS) {
-            let done = Rc::new(Cell::new(0));
-            self.rounds.push(done.clone());
-            let (world, shared, finder) =
-                (self.sim.clone(), self.shared.clone(), Finder::new(&self.sentinels));
-            let writer = self.sim.add_node(&format!("writer {number}"), [10, 0, 1, number + 1], move || {
-                let random = world.random("writer", number.into());
-                let (shared, rounds) = (shared.clone(), done.clone());
-                Writer { shared, random, asks, db: 0, only_scripts: false, rounds }.work_with(finder.clone())
+            let (run, answers) = (self.clone(), self.expect_answers());
+            self.add_client(&format!("writer {number}"), None, move || {
+                let (shared, random, rounds) =
+                    (run.shared.clone(), run.sim.random("writer", number), answers.clone());
+                Writer { shared, random, asks, db: 0, only_scripts: false, rounds }
+                    .work_with(Finder::new(&run.topology.sentinels))
             });
-            self.clients.push(writer);
         }
-        let (world, shared) = (self.sim.clone(), self.shared.clone());
-        let reader = self.sim.add_node("reader", [10, 0, 2, 1], move || {
-            Reader { shared: shared.clone(), random: world.random("reader", 0) }.work()
+        let run = self.clone();
+        self.add_client("reader", None, move || {
+            Reader { shared: run.shared.clone(), random: run.sim.random("reader", 0) }.work()
         });
-        self.clients.push(reader);
     }
 
-    async fn phases(&self, trouble: impl AsyncFn(&Run) -> Result<(), String>) -> Result<(), String> {
-        conditions::come_together(self).await?;
-        trouble(self).await?;
-        self.heal();
-        conditions::recover(self).await?;
-        self.shared.stop.set(true);
-        conditions::read(self).await
-    }
-
-    /// Injects faults, and waits until all have ended.
-    async fn fail(&self) -> Result<(), String> {
-        let (until, running) = (self.shared.now() + FAULTS_LAST, Rc::new(Cell::new(0)));
+    /// Injects faults, and waits until all have ended. At least two strike the primary, for long enough to be noticed.
+    async fn fail(&self, circumstance: Circumstance) -> Result<(), String> {
         let stop = Rc::new(Cell::new(false));
-        let striker = self.injector(1, &[], &stop);
-        if self.circumstance.is_calm() {
-            self.spawn(&running, strike_calmly(striker));
-        } else {
-            self.spawn(&running, strike(striker, self.circumstance));
-            self.spawn(&running, self.injector(0, Fault::ALL_BUT_FAILOVER, &stop).run());
-            let sentinels = SentinelInjector {
-                shared: self.shared.clone(),
-                machines: self.sentinels.ids(),
-                random: self.sim.random("sentinel faults", 0),
-                pause_max: Duration::from_secs(4),
-            };
-            self.spawn(&running, sentinels.run(until));
-        }
-        while self.shared.now() < until || running.get() > 0 {
-            self.shared.onlooker.broken().map_or(Ok(()), Err)?;
-            stop.set(self.shared.now() > until);
-            SimRuntime::sleep(Duration::from_millis(20)).await;
-        }
-        Ok(())
-    }
-
-    fn spawn(&self, running: &Rc<Cell<usize>>, faults: impl Future<Output = ()> + 'static) {
-        let running = running.clone();
-        running.set(running.get() + 1);
-        SimRuntime::spawn(async move {
-            faults.await;
-            running.set(running.get() - 1);
-        });
-    }
-
-    fn injector(&self, number: u64, faults: &'static [Fault], stop: &Rc<Cell<bool>>) -> FaultInjector {
-        FaultInjector {
-            shared: self.shared.clone(),
-            others: self.sentinels.ids().into_iter().chain(self.clients.iter().copied()).collect(),
-            faults,
-            random: Rc::new(RefCell::new(self.sim.random("faults", number))),
-            spared: Vec::new(),
-            persistence: self.persistence,
-            busy: Rc::default(),
-            stop: stop.clone(),
+        let injector = |number, faults| FaultInjector {
             pause_max: Duration::from_secs(3),
+            ..self.injector(number, faults, &stop)
+        };
+        if circumstance.is_calm() {
+            self.inject(strike_calmly(injector(1, &[])));
+        } else {
+            self.inject(strike(injector(1, &[]), circumstance));
+            self.inject(injector(0, Fault::ALL_BUT_FAILOVER).run());
+            self.inject(self.sentinel_injector().run(self.now() + FAULTS_LAST));
         }
+        self.pass(FAULTS_LAST).await?;
+        stop.set(true);
+        self.finish_faults(Duration::ZERO).await
     }
 
-    /// Repairs the network, and resumes or restarts all machines.
-    fn heal(&self) {
-        self.sim.set_short_io(0.0);
-        self.sim.heal();
-        let injector = self.injector(99, &[], &Rc::default());
-        for node in 0..self.deployment.len() {
-            self.sim.resume_if_paused(self.deployment.id(node));
-            injector.come_back(node, node == self.shared.primary.get());
+    fn sentinel_injector(&self) -> SentinelInjector {
+        SentinelInjector {
+            shared: self.shared.clone(),
+            machines: self.topology.sentinels.ids(),
+            random: self.sim.random("sentinel faults", 0),
+            pause_max: Duration::from_secs(4),
         }
     }
 }

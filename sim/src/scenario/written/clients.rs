@@ -1,22 +1,20 @@
-//! Clients that add distinct numbers to sets. Each write has its own time, as in the `jepsen` program.
+//! The clients of a written scenario. Each operation has its own time, as in the harness.
 
 use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
 use seawall::runtime::Runtime;
 use seawall_checker::durability::Effect;
-use seawall_checker::loss::Durability;
 use seawall_scenario::{Scenario, Seats};
 
-use crate::NodeId;
-use crate::client::Client;
-use crate::deployment::{Number, address};
+use crate::run::Run;
 use crate::runtime::SimRuntime;
-use crate::simulation::Simulation;
-use crate::workload::batch::{Answer, Batch};
+use crate::session::{Session, Way};
+use crate::topology::Topology;
+use crate::workload::batch::Batch;
+use crate::workload::recorded::write;
 use crate::workload::replicated::Shared;
 
 /// The most operations of one client at a time. Each uses a connection of its own.
@@ -26,117 +24,83 @@ const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The clients of a written scenario.
 pub(super) struct Clients {
-    /// Their machines, each with the node whose partitions it shares.
-    pub machines: Vec<(NodeId, Option<Number>)>,
     working: Rc<Cell<usize>>,
 }
 
 impl Clients {
     /// Starts all clients.
-    pub fn start(sim: &Simulation, scenario: &Arc<Scenario>, shared: &Shared) -> Clients {
+    pub fn start(run: &Run<dyn Topology>, scenario: &Arc<Scenario>) -> Clients {
         let working = Rc::new(Cell::new(scenario.clients * IN_FLIGHT));
-        let began = sim.true_time();
-        let start = |client: usize| {
-            let (scenario_there, shared, working) = (scenario.clone(), shared.clone(), working.clone());
-            let machine =
-                sim.add_node(&format!("client {client}"), [10, 0, 1, client as u8 + 1], move || {
-                    let next = Rc::new(Cell::new(0));
-                    for _ in 0..IN_FLIGHT {
-                        let worker = Worker {
-                            client,
-                            scenario: scenario_there.clone(),
-                            shared: shared.clone(),
-                            next: next.clone(),
-                            began,
-                            connection: None,
-                        };
-                        let working = working.clone();
-                        SimRuntime::spawn(async move {
-                            worker.work().await;
-                            working.set(working.get() - 1);
-                        });
-                    }
+        for client in 0..scenario.clients {
+            let own = client % scenario.node_count();
+            let worker = Worker {
+                client,
+                scenario: scenario.clone(),
+                shared: run.shared.clone(),
+                way: if scenario.own_node { Way::Fixed(own) } else { run.topology.way(client) },
+                next: Rc::default(),
+                began: run.now(),
+                working: working.clone(),
+            };
+            run.add_client(
+                &format!("client {client}"),
+                (scenario.clients_sit == Seats::Nodes).then_some(own),
+                move || {
+                    (0..IN_FLIGHT).for_each(|_| SimRuntime::spawn(worker.clone().work()));
                     std::future::pending()
-                });
-            (machine, (scenario.clients_sit == Seats::Nodes).then(|| client % scenario.node_count()))
-        };
-        Clients { machines: (0..scenario.clients).map(start).collect(), working }
+                },
+            );
+        }
+        Clients { working }
     }
 
-    /// Waits until all clients have done their operations.
-    pub async fn done(&self) {
-        while self.working.get() > 0 {
-            SimRuntime::sleep(Duration::from_millis(20)).await;
-        }
+    /// Checks that all clients have done their operations.
+    pub fn check_done(&self) -> Result<(), String> {
+        (self.working.get() == 0).then_some(()).ok_or_else(|| "the clients still work".into())
     }
 }
 
 /// One connection of a client.
+#[derive(Clone)]
 struct Worker {
     client: usize,
     scenario: Arc<Scenario>,
     shared: Shared,
+    way: Way,
     /// Counts the client's operations. All of its connections share it.
     next: Rc<Cell<u64>>,
     began: Duration,
-    connection: Option<(Number, Client)>,
+    working: Rc<Cell<usize>>,
 }
 
 impl Worker {
-    async fn work(mut self) {
-        loop {
-            let number = self.next.get() * self.scenario.clients as u64 + self.client as u64;
-            self.next.set(self.next.get() + 1);
-            if number >= self.scenario.operations {
-                return;
-            }
-            let due = self.began + Duration::from_secs_f64(number as f64 / self.scenario.rate);
-            SimRuntime::sleep(due.saturating_sub(self.shared.deployment.now())).await;
-            // Without an answer, the write stays recorded as one with an unknown result.
-            let _ = self.add(number).await;
+    async fn work(self) {
+        let waiting =
+            Duration::from_millis(self.scenario.copies().map_or(0, |copies| copies.timeout_ms.into()));
+        let mut session = Session::new(self.way.clone(), PATIENCE + waiting);
+        while let Some(number) = self.next_operation().await {
+            self.add(&mut session, number).await;
         }
+        self.working.set(self.working.get() - 1);
     }
 
-    /// Writes to the node that the operator names as the primary. The connection is kept as long as it works.
-    async fn add(&mut self, number: u64) -> std::io::Result<()> {
-        let primary = match self.scenario.own_node {
-            true => self.client % self.scenario.node_count(),
-            false => self.shared.primary.get(),
-        };
-        let copies = self.scenario.copies();
-        let patience = PATIENCE + Duration::from_millis(copies.map_or(0, |copies| copies.timeout_ms.into()));
-        let mut client = match self.connection.take().filter(|(node, _)| *node == primary) {
-            Some((_, client)) => client,
-            None => Client::connect(address(primary), patience).await?,
-        };
+    /// Waits until the client's next operation is due, and returns its number.
+    async fn next_operation(&self) -> Option<u64> {
+        let number =
+            self.next.replace(self.next.get() + 1) * self.scenario.clients as u64 + self.client as u64;
+        if number >= self.scenario.operations {
+            return None;
+        }
+        let due = self.began + Duration::from_secs_f64(number as f64 / self.scenario.rate);
+        SimRuntime::sleep(due.saturating_sub(self.shared.now())).await;
+        Some(number)
+    }
+
+    /// Adds a number to a set.
+    async fn add(&self, session: &mut Session, number: u64) {
         let key = format!("set:{}", number % self.scenario.keys.unwrap_or(1)).into_bytes();
         let batch = Batch::plain(Effect::Append { key, element: number.to_string().into_bytes() });
-        let (shared, node) = (self.shared.clone(), primary as u32);
-        let write =
-            shared.ledger.borrow_mut().begin(self.client as u32, node, batch.effects.clone(), shared.now());
-        client.send(&batch.commands()).await?;
-        match batch.receive(&mut client).await? {
-            Answer::Refused => shared.ledger.borrow_mut().refuse(write),
-            Answer::Unclear => {}
-            Answer::Done(_) => {
-                let durability = match copies {
-                    None => Some(Durability::Async),
-                    Some(copies) => {
-                        let words = copies.request();
-                        let reply: Value =
-                            client.call(&words.iter().map(String::as_str).collect::<Vec<_>>()).await?;
-                        copies.confirmed(&reply.integers())
-                    }
-                };
-                // If WAIT has counted too few replicas, the client does not rely on the write.
-                if let Some(durability) = durability {
-                    let (mut ledger, now) = (shared.ledger.borrow_mut(), shared.now());
-                    ledger.acknowledge(write, &[], now);
-                    ledger.assure(write, durability, now);
-                }
-            }
-        }
-        self.connection = Some((primary, client));
-        Ok(())
+        let (commands, copies) = (batch.commands(), self.scenario.copies());
+        write(&self.shared, session, self.client as u32, batch.effects, &commands, copies).await;
     }
 }

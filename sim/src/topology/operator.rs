@@ -10,12 +10,11 @@ use seawall::runtime::Runtime;
 use seawall_checker::loss::Promotion;
 use seawall_scenario::{Operator, Order, Rule, View, is_failing_over};
 
-use crate::NodeId;
+use super::Machine;
 use crate::client::Client;
 use crate::deployment::{Number, address};
 use crate::failover;
 use crate::runtime::SimRuntime;
-use crate::simulation::Simulation;
 use crate::workload::replicated::Shared;
 
 /// Time between two checks. A node that does not answer within this time counts as silent.
@@ -25,7 +24,7 @@ const HANDOVER_MAX: Duration = Duration::from_secs(3);
 
 /// The operator, with its decisions so far.
 #[derive(Clone)]
-pub(super) struct OperatorTask {
+pub(crate) struct OperatorTask {
     shared: Shared,
     operator: Rc<RefCell<Operator>>,
     /// Set while a FAILOVER is under way. The operator does nothing then.
@@ -39,10 +38,12 @@ impl OperatorTask {
     }
 
     /// Starts the operator, unless there is only one node. It shares the partitions of the last node.
-    pub fn start(&self, sim: &Simulation) -> Option<(NodeId, Option<Number>)> {
+    pub fn start(&self) -> Option<Machine> {
+        let sim = self.shared.deployment.sim();
         let (task, last) = (self.clone(), self.shared.deployment.len() - 1);
         let keep_watch = move || task.clone().keep_watch();
-        (last > 0).then(|| (sim.add_node("operator", [10, 0, 3, 1], keep_watch), Some(last)))
+        (last > 0)
+            .then(|| Machine { id: sim.add_node("operator", [10, 0, 3, 1], keep_watch), seat: Some(last) })
     }
 
     async fn keep_watch(self) {

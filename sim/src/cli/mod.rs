@@ -1,0 +1,69 @@
+//! The commands of `seawall-sim`, and what they share.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use seawall_sim::bugs::Bug;
+use seawall_sim::scenario::{self, Judgement, Report, Scenario};
+
+/// Prints a line. Exits if stdout is closed: the reader wants no more.
+macro_rules! print_line {
+    ($($part:tt)*) => {
+        if std::io::Write::write_fmt(&mut std::io::stdout(), format_args!("{}\n", format_args!($($part)*))).is_err() {
+            std::process::exit(0)
+        }
+    };
+}
+
+pub mod list;
+mod parallel;
+pub mod play;
+pub mod run;
+pub mod sweep;
+
+fn find_scenario(name: &str) -> Result<&'static Scenario, String> {
+    scenario::find(name).ok_or_else(|| format!("there is no scenario '{name}'; see `seawall-sim list`"))
+}
+
+fn find_bug(name: &Option<String>) -> Result<Option<Bug>, String> {
+    let find = |name: &String| {
+        Bug::find(name).ok_or(format!("there is no injected bug '{name}'; see `seawall-sim list`"))
+    };
+    name.as_ref().map(find).transpose()
+}
+
+#[allow(clippy::disallowed_methods, reason = "the command line tool itself is not simulated")]
+fn save(path: &PathBuf, text: &str) -> Result<(), String> {
+    std::fs::write(path, text).map_err(|e| format!("{}: {e}", path.display()))
+}
+
+#[allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "the tool measures real time")]
+fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
+    let start = std::time::Instant::now();
+    let result = work();
+    (result, start.elapsed().max(Duration::from_nanos(1)))
+}
+
+fn compare(one: &Report, other: &Report) -> Result<(), String> {
+    if (one.trace_hash, one.trace_entries) == (other.trace_hash, other.trace_entries) {
+        return Ok(());
+    }
+    Err(format!(
+        "seed {} is not deterministic: trace {:016x} ({} entries), then {:016x} ({} entries)\n{}",
+        one.settings.seed,
+        one.trace_hash,
+        one.trace_entries,
+        other.trace_hash,
+        other.trace_entries,
+        one.replay()
+    ))
+}
+
+fn exit_code(judgement: &Judgement) -> ExitCode {
+    match judgement {
+        Judgement::Passed => ExitCode::SUCCESS,
+        Judgement::Failed(_) => ExitCode::from(1),
+        Judgement::Inconclusive(_) => ExitCode::from(3),
+    }
+}

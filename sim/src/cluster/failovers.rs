@@ -1,0 +1,111 @@
+//! Tells the loss meter which writes the failovers and restarts of a cluster may lose.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::time::Duration;
+
+use seawall_checker::loss::{Allowance, Cause, Kept};
+
+use super::nodes::pass;
+use crate::deployment::{Look, Number};
+use crate::workload::replicated::Shared;
+
+const PERIOD_MS: u64 = 10;
+/// A reply of a primary that was replaced reaches its client within this time, or the client has given up.
+const REPLY_MAX: Duration = Duration::from_secs(5);
+
+/// What has been seen of one node.
+#[derive(Clone, Default)]
+struct Seen {
+    /// Its last state while it ran.
+    look: Option<Look>,
+    /// As a replica, it has all that its primary had written until this time.
+    complete_until: Duration,
+    /// It has been replaced at this time, and may still take itself for a primary.
+    deposed_at: Option<Duration>,
+}
+
+/// Watches the roles of a cluster's nodes.
+pub(crate) struct Failovers {
+    shared: Shared,
+    seen: Vec<Seen>,
+    /// Pairs of a replica and its primary, at any time. They connect the nodes of a shard.
+    links: BTreeSet<(Number, Number)>,
+    looked_at: Duration,
+}
+
+impl Failovers {
+    pub fn new(shared: &Shared) -> Failovers {
+        let seen = vec![Seen::default(); shared.deployment.len()];
+        Failovers { shared: shared.clone(), seen, links: BTreeSet::new(), looked_at: Duration::ZERO }
+    }
+
+    pub async fn watch(mut self) {
+        loop {
+            let looks: Vec<_> = (0..self.seen.len()).map(|node| self.shared.deployment.look(node)).collect();
+            let running = || looks.iter().enumerate().filter_map(|(node, look)| Some((node, look.as_ref()?)));
+            running().for_each(|(node, look)| self.compare(node, look));
+            running().for_each(|(node, look)| self.seen[node].look = Some(look.clone()));
+            self.looked_at = self.shared.now();
+            pass(PERIOD_MS).await;
+        }
+    }
+
+    fn compare(&mut self, node: Number, look: &Look) {
+        let Some(before) = self.seen[node].look.clone() else { return };
+        if look.life != before.life {
+            self.on_restart(node, &before);
+        }
+        match (before.upstream, look.upstream) {
+            (_, Some((primary, _))) => self.on_following(node, look, primary),
+            (Some((primary, _)), None) => self.on_promotion(node, primary),
+            (None, None) => {}
+        }
+    }
+
+    fn on_restart(&mut self, node: Number, before: &Look) {
+        if before.upstream.is_some() {
+            self.seen[node].complete_until = Duration::ZERO;
+        } else if self.shared.kept(node) != Kept::All {
+            self.allow(self.shard(node), Duration::ZERO..self.shared.now(), Cause::Restarted);
+        }
+    }
+
+    fn on_following(&mut self, node: Number, look: &Look, primary: Number) {
+        let Some(theirs) = self.seen.get(primary).and_then(|seen| seen.look.as_ref()) else { return };
+        if look.is_settled && look.id() == theirs.id() && look.offset >= theirs.offset {
+            self.seen[node].complete_until = self.looked_at;
+        }
+        self.links.insert((node, primary));
+        if let Some(deposed_at) = self.seen[node].deposed_at.take() {
+            self.allow([node], deposed_at..self.shared.now() + REPLY_MAX, Cause::Deposed);
+        }
+    }
+
+    fn on_promotion(&mut self, node: Number, old: Number) {
+        self.shared.deployment.sim().count("cluster failover");
+        let now = self.shared.now();
+        self.allow(self.shard(node), self.seen[node].complete_until..now, Cause::PromotedBehind);
+        if let Some(old) = self.seen.get_mut(old) {
+            old.deposed_at.get_or_insert(now);
+        }
+    }
+
+    /// The nodes that have ever been in one shard with this one.
+    fn shard(&self, node: Number) -> BTreeSet<Number> {
+        let mut shard = BTreeSet::from([node]);
+        while let Some((one, other)) =
+            self.links.iter().find(|(one, other)| shard.contains(one) != shard.contains(other))
+        {
+            shard.extend([one, other]);
+        }
+        shard
+    }
+
+    fn allow(&self, nodes: impl IntoIterator<Item = Number>, time: Range<Duration>, cause: Cause) {
+        let mut ledger = self.shared.ledger.borrow_mut();
+        nodes.into_iter().for_each(|node| {
+            ledger.allow(Allowance::Acknowledged { node: node as u32, time: time.clone(), cause })
+        });
+    }
+}

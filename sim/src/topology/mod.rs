@@ -1,0 +1,92 @@
+//! How the servers of a run belong together. A [`Topology`] knows how they are joined, when they are in order, and
+//! how a client finds the right one. [`Run`](crate::run::Run) has the steps that are the same for all.
+
+mod cluster;
+mod operator;
+mod replicated;
+mod sentinel;
+
+use std::pin::Pin;
+use std::time::Duration;
+
+pub(crate) use cluster::Cluster;
+pub(crate) use operator::OperatorTask;
+pub(crate) use replicated::{Replicated, check_followers};
+pub(crate) use sentinel::Sentinel;
+
+use crate::deployment::Number;
+use crate::environment::NodeId;
+use crate::session::Way;
+use crate::workload::replicated::Shared;
+
+/// A future that a method of a topology returns.
+pub(crate) type Pending<'a, T> = Pin<Box<dyn Future<Output = T> + 'a>>;
+
+/// A machine that runs no server: that of a client, a sentinel or an operator.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Machine {
+    pub id: NodeId,
+    /// The node whose partitions it shares, if any.
+    pub seat: Option<Number>,
+}
+
+/// A deployment of started servers. Its constructor also starts the watchers of its invariants.
+pub(crate) trait Topology {
+    /// The servers, the ledger and the observer of invariants.
+    fn shared(&self) -> &Shared;
+
+    /// Joins the servers, unless their configuration does that.
+    fn form(&self) -> Pending<'_, Result<(), String>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// The servers that belong to the deployment now.
+    fn members(&self) -> Vec<Number> {
+        (0..self.shared().deployment.len()).collect()
+    }
+
+    /// The servers that clients are meant to write to now.
+    fn primaries(&self) -> Vec<Number> {
+        vec![self.shared().primary.get()]
+    }
+
+    /// The machines of its sentinels or its operator.
+    fn machines(&self) -> Vec<Machine> {
+        Vec::new()
+    }
+
+    /// How the client with this number finds the server to write to.
+    fn way(&self, client: usize) -> Way;
+
+    /// Checks that no process waits on purpose, as a sentinel in TILT mode does. The time for the recovery begins
+    /// after that.
+    fn check_awake(&self) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Checks that every member runs and has its role, and that all agree about the roles.
+    fn check_order(&self) -> Result<(), String>;
+
+    /// The order must be back within this time after the last fault.
+    fn recovery_max(&self) -> Duration;
+
+    /// Checks that each replica has the data of its primary. No client may write any more.
+    fn check_copies(&self) -> Result<(), String> {
+        replicated::check_copies(&self.shared().deployment, &self.members())
+    }
+
+    /// Groups of servers that together have all keys. The last group decides which writes are lost.
+    fn copies(&self) -> Vec<Vec<Number>> {
+        let primary = self.shared().primary.get();
+        let replicas = self.members().into_iter().filter(|node| *node != primary);
+        replicas.chain([primary]).map(|node| vec![node]).collect()
+    }
+
+    /// Asks for an orderly failover to this replica. Returns the new primary, which may be another one.
+    fn hand_over(&self, to: Number) -> Pending<'_, Option<Number>>;
+
+    /// Describes what the processes know beyond their replication, for a verdict.
+    fn describe(&self) -> String {
+        String::new()
+    }
+}
