@@ -1,7 +1,6 @@
 //! What changes around sentinels while they watch: names and lookups, files, the sentinels themselves, and
 //! messages that arrive late. A run has one such change. Most meet a failure of the primary.
 
-use std::rc::Rc;
 use std::time::Duration;
 
 use seawall::protocol::client::Value;
