@@ -59,7 +59,7 @@ impl Engine {
             accepts_replica: session.accepts_replica,
         };
         // A key that is missing from a part of the data may not have been moved. Later gates refuse the request.
-        let presence = || match self.has_whole_data() {
+        let presence = || match self.has_whole_data() || cluster.faults.asks_while_loading {
             true => self.presence(first, self.all_keys(session, row, request), now),
             false => Presence::default(),
         };

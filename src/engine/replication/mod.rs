@@ -46,6 +46,14 @@ pub struct ReplicationFaults {
     pub forgets_select: bool,
     /// After a promotion, the earlier replication ID stays valid for one byte too many.
     pub second_offset_off_by_one: bool,
+    /// A replica without persistence protects the keys of an RDB file that was left over.
+    pub protects_leftover_keys: bool,
+    /// A replica refuses an empty primary although its keys were deleted there.
+    pub refuses_emptied_primary: bool,
+    /// A replica refuses a primary that has started empty, however long ago that was.
+    pub refuses_late: bool,
+    /// A replica refuses a primary that has loaded a file of another deployment.
+    pub refuses_restored_primary: bool,
 }
 
 /// The state of replication: this node's stream, its replicas, and its own primary.

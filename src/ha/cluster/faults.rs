@@ -20,4 +20,6 @@ pub struct ClusterFaults {
     pub hides_open_slots: bool,
     /// The keys of a lost slot are deleted, but not on the replicas.
     pub drops_keys_alone: bool,
+    /// A node that is loading its data answers ASK for the keys of an open slot that it has not loaded yet.
+    pub asks_while_loading: bool,
 }

@@ -89,6 +89,7 @@ impl Cluster {
             false => self.settings.allow_reads_when_down && self.ticks > 0,
         };
         match self.service.down.is_some() || self.has_lost_lease(now) {
+            true if self.faults.asks_while_loading && self.ticks == 0 => Ok(()),
             true if !is_allowed => Err(Redirect::Down),
             true if access.writes => Err(Redirect::DownForWrites),
             _ => Ok(()),

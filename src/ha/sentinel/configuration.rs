@@ -120,6 +120,7 @@ impl Group {
         // The others may not have looked the host name up again yet.
         let is_gone = primary.address.has_moved_from(&hello.primary)
             || named.is_some_and(|named| named.down_since.is_some());
+        let is_gone = is_gone && !context.faults.gives_way_to_old_address;
         let follows = primary.has_reported(now) && primary.follows(&hello.primary);
         let wins_tie = || named.is_some_and(|named| self.loses_tie(context, hello, named, now));
         hello.config_epoch == self.config_epoch

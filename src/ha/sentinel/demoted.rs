@@ -121,6 +121,7 @@ impl Group {
         let has_more =
             |server: &Server| server.is_reachable() && !has_all_of(&self.primary().info, &server.info);
         self.is_demoted(context, now)
+            && !self.restores_by_mistake(context)
             && match self.source_of(self.primary) {
                 Source::Listed(_) => self.successor().is_some(),
                 Source::Nowhere => self.replicas().any(|(_, server)| has_more(server)),
@@ -130,11 +131,21 @@ impl Group {
 
     /// Gives the primary its role back, if it follows no primary and has all that any replica has.
     pub(super) fn restore_primary(&mut self, context: &mut Context, now: Monotonic) {
-        let is_missing = self.failover.is_none()
-            && self.is_demoted(context, now)
-            && self.source_of(self.primary) == Source::Nowhere;
-        if is_missing && self.has_lost_nothing(now) && self.tell_to_follow(context, self.primary, None, now) {
+        let is_missing = self.failover.is_none() && self.is_demoted(context, now);
+        let is_best = || self.source_of(self.primary) == Source::Nowhere && self.has_lost_nothing(now);
+        let is_due = is_missing && (is_best() || self.restores_by_mistake(context));
+        if is_due && self.tell_to_follow(context, self.primary, None, now) {
             self.tell(context, Level::Warning, "+restore-master", Subject::Primary, "");
+        }
+    }
+
+    /// Whether an injected bug gives the primary its role back.
+    fn restores_by_mistake(&self, context: &Context) -> bool {
+        match self.source_of(self.primary) {
+            Source::Nowhere => context.faults.restores_stale_primary && self.primary().info.keys > 0,
+            Source::Outside => context.faults.restores_standby,
+            Source::Listed(_) => context.faults.undoes_role_swap,
+            Source::Unknown => false,
         }
     }
 

@@ -25,6 +25,20 @@ pub struct SentinelFaults {
     pub takes_later_votes: bool,
     /// A replica that says that it is a primary is told at once to follow the one that is known.
     pub demotes_at_once: bool,
+    /// A primary that has restarted as a replica gets its role back if it has any keys.
+    pub restores_stale_primary: bool,
+    /// A primary that follows a primary outside the group gets its role back.
+    pub restores_standby: bool,
+    /// A primary that follows another server of the group gets its role back.
+    pub undoes_role_swap: bool,
+    /// Sentinels and replicas that are gone for good count as a partition.
+    pub fences_for_gone: bool,
+    /// A second primary is demoted only if most of the known sentinels answer.
+    pub demotes_only_with_majority: bool,
+    /// The primary is down if any replica refuses it, even one that cannot be promoted.
+    pub believes_any_refusal: bool,
+    /// At equal epochs, a sentinel gives way to an address at which the primary no longer is.
+    pub gives_way_to_old_address: bool,
 }
 
 impl SentinelFaults {

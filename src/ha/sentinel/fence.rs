@@ -109,7 +109,10 @@ impl Group {
             && self.members.len() + 1 >= SENTINELS_MIN
             && primary.is_reachable()
             && primary.info.role == Role::Primary;
-        let cut = may_be.then(|| self.recent_silence(context, now))?;
+        let cut = may_be.then(|| match context.faults.fences_for_gone {
+            true => self.any_silence(context, now),
+            false => self.recent_silence(context, now),
+        })?;
         if !self.can_elect(&cut, cut.sentinels.len()) {
             return None;
         }
@@ -127,6 +130,17 @@ impl Group {
             sentinels: silent.iter().map(|(id, _)| (*id).clone()).collect(),
             replicas: replicas.map(|(id, _)| id).collect(),
             since: silent.iter().map(|(_, heard_at)| *heard_at).min().unwrap_or(now),
+        }
+    }
+
+    /// For an injected bug: all sentinels that are silent, and all replicas, however long ago they have left.
+    fn any_silence(&self, context: &Context, now: Monotonic) -> Cut {
+        let is_refused = |id: &str| context.peers.get(id).is_some_and(|peer| peer.contact.link.is_refused);
+        let silent = self.members.iter().filter(|(_, member)| member.down_since.is_some());
+        Cut {
+            sentinels: silent.map(|(id, _)| id.clone()).filter(|id| !is_refused(id)).collect(),
+            replicas: self.replica_ids(),
+            since: now,
         }
     }
 

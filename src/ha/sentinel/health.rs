@@ -71,7 +71,8 @@ impl Group {
             && !reboot_after.is_zero()
             && server.rebooting_since.is_some_and(|since| now - since > reboot_after);
         let is_outdated = is_primary && (self.has_lost_its_data(now) || self.needs_successor(context, now));
-        is_silent || is_demoted || is_rebooting || is_outdated
+        let is_misjudged = is_primary && context.faults.believes_any_refusal && self.is_primary_refused();
+        is_silent || is_demoted || is_rebooting || is_outdated || is_misjudged
     }
 
     /// Whether a replica refuses to follow the primary, because that has restarted without its data.

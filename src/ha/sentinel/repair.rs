@@ -64,7 +64,8 @@ impl Group {
             }
             false => is_old && self.is_certain_since(context, since),
         };
-        is_wrong || context.faults.demotes_at_once
+        let lacks_majority = context.faults.demotes_only_with_majority && !self.is_confirmed_since(since);
+        is_wrong && !lacks_majority || context.faults.demotes_at_once
     }
 
     fn is_stray(&self, context: &Context, server: &Server, now: Monotonic) -> bool {

@@ -30,8 +30,8 @@ impl Engine {
     pub fn protects_keys(&self) -> bool {
         let is_followed = self.replication.upstream.as_ref().is_some_and(|upstream| upstream.is_followed);
         let is_persistent = self.config.appendonly || !self.config.save.0.is_empty();
-        !self.config.replica_accept_empty_primary
-            && (self.following.was_linked || is_followed && is_persistent)
+        let trusts_files = is_followed && is_persistent || self.replication.faults.protects_leftover_keys;
+        !self.config.replica_accept_empty_primary && (self.following.was_linked || trusts_files)
     }
 
     /// Why a snapshot has to be refused: its primary has lost the data that this node still has. `None` if it is
@@ -39,7 +39,9 @@ impl Engine {
     pub fn refusal(&self, id: Option<ReplicationId>, glimpse: Glimpse) -> Option<&'static str> {
         let upstream = self.replication.upstream.as_ref()?;
         let is_known = id.is_some_and(|id| self.replication.stream.knows(id));
-        let is_protected = upstream.is_followed && !self.keyspace.is_empty() && self.protects_keys();
+        let is_followed =
+            upstream.is_followed || self.replication.faults.protects_leftover_keys && glimpse.is_empty;
+        let is_protected = is_followed && !self.keyspace.is_empty() && self.protects_keys();
         let is_refused = !is_known && is_protected && self.shows_loss(glimpse) && self.is_early(glimpse);
         is_refused.then_some(if glimpse.is_empty { "is empty" } else { "has restarted without its data" })
     }
@@ -47,7 +49,13 @@ impl Engine {
     fn shows_loss(&self, Glimpse { is_empty, origin, start }: Glimpse) -> bool {
         let stream = &self.replication.stream;
         let is_other = origin.is_some() && origin != self.replication.origin;
+        let faults = self.replication.faults;
         match start {
+            _ if faults.refuses_emptied_primary && is_empty
+                || faults.refuses_restored_primary && is_other =>
+            {
+                true
+            }
             // Keys from a file are a restore.
             Some(Start { has_loaded: true, .. }) => is_other && is_empty,
             // Its file had no keys. If that was saved after all that is here, these keys were deleted.
@@ -63,6 +71,7 @@ impl Engine {
         let Some(upstream) = &self.replication.upstream else { return false };
         let now = upstream.heard_at;
         match (glimpse.start, upstream.refused_since) {
+            _ if self.replication.faults.refuses_late => true,
             (Some(start), None) => start.age.saturating_sub(now - upstream.connected_at) < BEGINS_WITHIN,
             (Some(start), Some(since)) => start.age.max(now - since) < ENDS_AFTER,
             (None, since) => since.is_none_or(|since| now - since < ENDS_AFTER),
