@@ -10,6 +10,7 @@
 mod copies;
 mod fault;
 mod operator;
+mod outage;
 mod procedure;
 pub mod recipes;
 mod refusal;
@@ -23,6 +24,7 @@ mod succession;
 pub use copies::Copies;
 pub use fault::{Fault, Harm, Strike, Victim};
 pub use operator::{Operator, Order, Rule, View, is_failing_over};
+pub use outage::{Attempt, without_writes};
 pub use procedure::Procedure;
 pub use refusal::{Work, error_code, is_refusal};
 pub use scenario::{Arrangement, Kinds, Persistence, Preference, Scenario, Seats, Task};

@@ -95,13 +95,17 @@ pub struct Scenario {
     /// With Sentinel: the machine of the last node has a second sentinel.
     #[arg(long)]
     pub second_sentinel: bool,
+    /// Number of sentinels. Default: one for each node. Further ones share the partitions of the last node.
+    #[arg(long)]
+    pub sentinel_count: Option<usize>,
     /// Number of primaries of a cluster.
     #[arg(long, default_value_t = 3)]
     pub primaries: usize,
     /// Number of replicas of each primary of a cluster.
     #[arg(long, default_value_t = 1)]
     pub replicas: usize,
-    /// A line of redis.conf for all servers, such as 'min-replicas-to-write 2'. Can be repeated.
+    /// A line of redis.conf for all servers, such as 'min-replicas-to-write 2', or one of sentinel.conf that
+    /// begins with 'sentinel'. Can be repeated.
     #[arg(long = "set")]
     pub lines: Vec<String>,
     /// What servers persist.
@@ -223,6 +227,11 @@ impl Scenario {
         }
     }
 
+    /// Number of sentinels, if the deployment has any.
+    pub fn sentinels(&self) -> usize {
+        self.sentinel_count.unwrap_or(self.nodes + usize::from(self.second_sentinel))
+    }
+
     /// Number of replicas of each primary.
     pub fn replica_count(&self) -> usize {
         if self.topology == Arrangement::Cluster { self.replicas } else { self.node_count() - 1 }
@@ -261,7 +270,8 @@ impl Scenario {
             Persistence::Everysec => &["appendonly yes", "appendfsync everysec"],
             Persistence::Always => &["appendonly yes", "appendfsync always"],
         };
-        persistence.iter().map(|line| (*line).to_owned()).chain(self.lines.iter().cloned()).collect()
+        let lines = self.lines.iter().filter(|line| !line.starts_with("sentinel ")).cloned();
+        persistence.iter().map(|line| (*line).to_owned()).chain(lines).collect()
     }
 
     /// What a process still has after it was killed. Nothing is assumed about the server's defaults or a

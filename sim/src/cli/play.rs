@@ -25,6 +25,7 @@ pub fn play(arguments: &Play) -> Result<ExitCode, String> {
     let (mut worst, mut total) = (0, loss::Report::default());
     for seed in arguments.seed..arguments.seed + arguments.runs {
         let played = written::play(&scenario, seed);
+        played.mistake.clone().map_or(Ok(()), Err)?;
         print_line!("{played}\n");
         total.add(&played.loss);
         worst = worst.max(match played.judgement {

@@ -21,7 +21,7 @@ use crate::topology::{Cluster, OperatorTask, Replicated, Sentinel, Topology};
 const FAILOVER_TIMEOUT_MS: u64 = 20_000;
 
 /// Starts the servers, and the sentinels if there are any.
-pub(super) fn start(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Run<dyn Topology> {
+pub(crate) fn start(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Run<dyn Topology> {
     let topology: Rc<dyn Topology> = match scenario.topology {
         Arrangement::Single | Arrangement::Replicated => Rc::new(replicated(sim, scenario, bug)),
         Arrangement::Sentinel => Rc::new(sentinel(sim, scenario, bug)),
@@ -59,8 +59,7 @@ fn sentinel(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Sentinel
         parallel_syncs: 1,
         has_names: false,
     };
-    let sentinels =
-        Sentinels::start(sim, bug, scenario.nodes + usize::from(scenario.second_sentinel), &options);
+    let sentinels = Sentinels::start(sim, bug, scenario.sentinels(), &options);
     Sentinel::new(&deployment, sentinels, Duration::from_millis(scenario.down_after_ms))
 }
 

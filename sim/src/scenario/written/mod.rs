@@ -3,8 +3,9 @@
 //! time. The same meter measures lost writes.
 
 mod clients;
-mod deploy;
+pub(crate) mod deploy;
 mod faults;
+mod figures;
 
 use std::fmt;
 use std::rc::Rc;
@@ -23,6 +24,8 @@ use crate::simulation::{Outcome, Simulation};
 use crate::topology::Topology;
 use clients::Clients;
 use faults::FaultInjector;
+pub use figures::Figure;
+use figures::Outage;
 
 /// A run with fewer acknowledged writes proves nothing.
 const ACKNOWLEDGED_MIN: usize = 50;
@@ -38,6 +41,12 @@ pub struct Played {
     pub loss: loss::Report,
     /// The faults that were injected, with their times.
     pub faults: Vec<String>,
+    /// What was measured. All runs of a workload have the same figures.
+    pub figures: Vec<Figure>,
+    /// What else the run has found, each line with its label.
+    pub lines: Vec<(&'static str, String)>,
+    /// A mistake of the user's that only the run could show. The judgement says nothing then.
+    pub mistake: Option<String>,
     /// Equal for runs that did the same things at the same virtual times.
     pub trace_hash: u64,
     /// Virtual time that the run took.
@@ -60,8 +69,9 @@ pub fn play(scenario: &Arc<Scenario>, seed: u64) -> Played {
 
 /// Runs a scenario once, with an injected bug in all nodes or without.
 pub fn play_with_bug(scenario: &Arc<Scenario>, seed: u64, bug: Option<Bug>) -> Played {
-    let scenario = scenario.clone();
+    let given = scenario.clone();
     let report = Simulation::run(seed, Options::default(), move |sim| async move {
+        let scenario = given;
         let run = deploy::start(&sim, &scenario, bug);
         let injector = FaultInjector { run: run.clone(), scenario, told: Rc::default() };
         let outcome = run.play(async |run| act(run, &injector, seed).await).await;
@@ -71,10 +81,21 @@ pub fn play_with_bug(scenario: &Arc<Scenario>, seed: u64, bug: Option<Bug>) -> P
         Outcome::Finished(seen) => seen,
         Outcome::Panicked(why) => (Err(format!("panicked: {why}")), Seen::default(), Vec::new()),
     };
+    let outage = Outage::of(&seen.ledger, scenario);
     let judged = metered::judge(seen);
     let (judgement, loss) =
         (outcome.map_or_else(Judgement::Failed, |()| judged.judgement), judged.loss.unwrap_or_default());
-    Played { seed, judgement, loss, faults, trace_hash: report.trace_hash, virtual_time: report.virtual_time }
+    Played {
+        seed,
+        judgement,
+        figures: outage.map(|outage| outage.figures(&loss)).unwrap_or_default(),
+        lines: outage.map(Outage::line).into_iter().collect(),
+        mistake: None,
+        loss,
+        faults,
+        trace_hash: report.trace_hash,
+        virtual_time: report.virtual_time,
+    }
 }
 
 /// Lets the clients do all their operations, while the faults strike.
@@ -90,6 +111,7 @@ impl fmt::Display for Played {
         let seconds = self.virtual_time.as_secs_f64();
         writeln!(f, "seed {}, {seconds:.0} simulated seconds, trace {:016x}", self.seed, self.trace_hash)?;
         writeln!(f, "{}", self.loss.to_string().trim_end())?;
+        self.lines.iter().try_for_each(|(label, text)| writeln!(f, "{label:<14}{text}"))?;
         self.faults.iter().enumerate().try_for_each(|(place, fault)| {
             writeln!(f, "{:<14}{fault}", if place == 0 { "faults" } else { "" })
         })?;

@@ -1,0 +1,72 @@
+//! What is measured in a run of a written scenario.
+
+use std::fmt;
+use std::time::Duration;
+
+use seawall::keyspace::{SLOT_COUNT, hash_slot};
+use seawall_checker::loss::{self, Ledger, Write};
+use seawall_scenario::{Arrangement, Attempt, Scenario, without_writes};
+
+/// A number that a run has measured. More is worse.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Figure {
+    /// What it counts, with the unit: `seconds without writes`.
+    pub name: &'static str,
+    /// The number.
+    pub value: f64,
+    /// The number of digits that are shown behind the point.
+    pub decimals: usize,
+}
+
+/// Shows the value.
+impl fmt::Display for Figure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&format!("{:.*}", self.decimals, self.value))
+    }
+}
+
+/// The times in which no write was acknowledged.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Outage {
+    /// To any client, by the shard that fared worst.
+    of_shard: Duration,
+    /// To the client that fared worst.
+    of_client: Duration,
+}
+
+impl Outage {
+    /// `None` if the clients have recorded no writes.
+    pub fn of(ledger: &Ledger, scenario: &Scenario) -> Option<Outage> {
+        let shards = if scenario.topology == Arrangement::Cluster { scenario.primaries } else { 1 };
+        let worst = |group: &dyn Fn(&Write) -> usize| {
+            without_writes(ledger.writes().iter().map(|write| (group(write), attempt(write))))
+        };
+        (!ledger.writes().is_empty()).then(|| Outage {
+            of_shard: worst(&|write| shard(write, shards)),
+            of_client: worst(&|write| write.client as usize),
+        })
+    }
+
+    pub fn figures(self, loss: &loss::Report) -> Vec<Figure> {
+        vec![
+            Figure { name: "writes lost", value: loss.total().lost as f64, decimals: 0 },
+            Figure { name: "seconds without writes", value: self.of_shard.as_secs_f64(), decimals: 1 },
+        ]
+    }
+
+    pub fn line(self) -> (&'static str, String) {
+        let [shard, client] = [self.of_shard, self.of_client].map(|time| time.as_secs_f64());
+        ("no writes", format!("for {shard:.1} s; for {client:.1} s at the client that fared worst"))
+    }
+}
+
+fn attempt(write: &Write) -> Attempt {
+    let until = write.acknowledged.unwrap_or(write.invoked);
+    Attempt { from: write.invoked, until, is_acknowledged: write.acknowledged.is_some() }
+}
+
+/// The shards begin with equal ranges of the hash slots.
+fn shard(write: &Write, shards: usize) -> usize {
+    let slot = write.effects.first().map_or(0, |effect| usize::from(hash_slot(effect.key())));
+    (1..shards).filter(|shard| shard * usize::from(SLOT_COUNT) / shards <= slot).count()
+}
