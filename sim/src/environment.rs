@@ -66,6 +66,8 @@ pub struct Node {
     pub random: Random,
     /// The random stream for delays that the machine itself causes.
     pub delays: Random,
+    /// Why its last server did not start, or could not go on.
+    pub(crate) error: Option<String>,
     next_port: u16,
 }
 
@@ -147,6 +149,7 @@ impl Environment {
             polls: 0,
             random: self.seeds.stream("node", number),
             delays,
+            error: None,
             next_port: 32767,
         });
         node

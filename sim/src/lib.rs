@@ -7,6 +7,7 @@
 //!
 //! - `trace`, `coverage`, `clock`, `queue`, `options`, `programs`
 //! - `environment`: the state that all parts of the world share
+//! - `events`: what happened in a run, as data
 //! - `network`, `disk`, `tasks`, `timers`: independent of each other
 //! - `world`: ties these parts together
 //! - `runtime`: what a node sees; `host`: the executor below the world
@@ -40,6 +41,7 @@ pub mod crashes;
 pub mod deployment;
 pub mod disk;
 pub mod environment;
+pub mod events;
 #[cfg(madsim)]
 pub mod failover;
 #[cfg(madsim)]

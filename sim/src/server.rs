@@ -9,6 +9,7 @@ use seawall::engine::{Engine, Identity, Shutdown};
 use seawall::node::{Faults, Node, NodeOptions};
 
 use crate::bugs::{self, Bug};
+use crate::events::{self, FaultKind, What, faults};
 use crate::runtime::SimRuntime;
 use crate::world::World;
 
@@ -52,6 +53,14 @@ fn draw_io_threads(config: &mut Config, switches: &mut Faults) {
     }
 }
 
+/// Notes why the server of the running machine has ended.
+fn note_error(error: String) -> String {
+    let world = World::current();
+    world.on_env(|env| env.node_mut(world.life().node).error = Some(error.clone()));
+    events::note(|| What::Error(error.clone()));
+    error
+}
+
 /// A node's current process, if there is one, seen from outside the simulated world. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct Process(Rc<RefCell<Weak<Node<SimRuntime>>>>);
@@ -82,10 +91,23 @@ impl Process {
         config_file: &str,
         last_look: impl FnOnce(&Engine) -> T,
     ) -> Option<T> {
-        let node = Rc::new(start_with_file(bug, config, config_file).ok()?);
+        Some(self.serve(bug, config, config_file).await.ok()?.inspect(last_look))
+    }
+
+    /// Runs a node to its end. Returns why it did not start or could not go on, and notes that for verdicts.
+    pub(crate) async fn serve(
+        &self,
+        bug: Option<Bug>,
+        config: Config,
+        config_file: &str,
+    ) -> Result<Rc<Node<SimRuntime>>, String> {
+        let node = start_with_file(bug, config, config_file);
+        let node = Rc::new(node.map_err(|e| note_error(format!("does not start: {e}")))?);
         self.0.replace(Rc::downgrade(&node));
-        node.stopped().await.ok()?;
-        Some(node.inspect(last_look))
+        let weak = Rc::downgrade(&node);
+        events::servers::observe(move |look| weak.upgrade().map(|node| node.inspect(look)).is_some());
+        node.stopped().await.map_err(|e| note_error(format!("cannot go on: {e}")))?;
+        Ok(node)
     }
 
     /// Reads the engine, if the process runs.
@@ -98,6 +120,7 @@ impl Process {
         let node = self.0.borrow().upgrade();
         async move {
             if let Some(node) = node {
+                faults::instant(FaultKind::Terminate, &[World::current().life().node], String::new);
                 node.on_signal(false, Shutdown::default());
             }
         }

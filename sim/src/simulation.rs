@@ -17,6 +17,8 @@ use tokio::sync::oneshot;
 use crate::coverage::{Counter, Coverage};
 use crate::disk::{Strike, Trap, Trouble};
 use crate::environment::{NodeId, Status};
+use crate::events::sink::Handle;
+use crate::events::{self, FaultKind, What, faults};
 use crate::host::madsim;
 use crate::options::{DiskSettings, LinkSettings, LookupSettings, Options};
 use crate::random::Random;
@@ -93,15 +95,17 @@ impl Simulation {
         F: Future<Output = T> + 'static,
     {
         name_runs_in_panics();
+        let sink = Handle::current();
         // madsim makes std's hash maps repeatable only on a thread that has not used one before.
         #[allow(
             clippy::disallowed_methods,
             reason = "one thread hosts one run; nothing in the world can see it"
         )]
-        let thread = std::thread::Builder::new()
-            .name(format!("seed {seed}"))
-            .stack_size(32 << 20)
-            .spawn(move || run_here(seed, options, scenario));
+        let thread =
+            std::thread::Builder::new().name(format!("seed {seed}")).stack_size(32 << 20).spawn(move || {
+                let _lines = sink.map(|sink| sink.begin(World::moment));
+                run_here(seed, options, scenario)
+            });
         let joined = thread.map(std::thread::JoinHandle::join);
         match joined {
             Ok(Ok(report)) => report,
@@ -255,6 +259,11 @@ impl Simulation {
         self.world.status(node)
     }
 
+    /// Why the node's last server did not start, or could not go on.
+    pub(crate) fn error_of(&self, node: NodeId) -> Option<String> {
+        self.world.on_env(|env| env.node(node).error.clone())
+    }
+
     /// How often a task of a node was polled so far. While this number stays the same, the state of its
     /// process does too.
     pub fn polls_of(&self, node: NodeId) -> u64 {
@@ -282,6 +291,7 @@ impl Simulation {
     /// Counts an event under this name, for the report's coverage.
     pub fn count(&self, name: &str) {
         tracing::info!(at = ?self.true_time(), "{name}");
+        events::note(|| What::Counted(name.to_owned()));
         self.world.on_env(|env| env.coverage.count_named(name));
     }
 
@@ -317,12 +327,15 @@ impl Simulation {
     /// Steps a node's wall clock by this many microseconds.
     pub fn jump_wall_clock(&self, node: NodeId, micros: i64) {
         self.world.change_clock(node, Counter::ClockJumps, |clock, _| clock.jump_wall(micros));
+        faults::instant(FaultKind::ClockJump, &[node], || format!("{:+.3} s", micros as f64 / 1e6));
     }
 
     /// From now on both clocks of the node run fast by this many parts per billion of true time.
     pub fn set_clock_drift(&self, node: NodeId, parts_per_billion: i64) {
         self.world
             .change_clock(node, Counter::ClockDrifts, |clock, now| clock.set_drift(now, parts_per_billion));
+        let rate = || (parts_per_billion != 0).then(|| format!("{:+.3} %", parts_per_billion as f64 / 1e7));
+        faults::lasting(FaultKind::ClockDrift, &[node], rate);
     }
 
     /// A node's monotonic clock, for invariants about its leases.
@@ -342,6 +355,7 @@ impl Simulation {
     pub fn change_link(&self, from: NodeId, to: NodeId, change: impl FnOnce(&mut LinkSettings)) {
         self.world.on_network(|network, env| {
             network.links.change(from, to, change);
+            faults::link_changed(from, to, network.links.settings(from, to));
             env.record(Kind::Fault, u64::from(from.0) << 32 | u64::from(to.0), Counter::LinkChanges as u64);
             env.count(Counter::LinkChanges);
         });
@@ -350,7 +364,10 @@ impl Simulation {
     /// Changes the common settings, which hold for all links that were not changed individually.
     pub fn change_all_links(&self, change: impl FnOnce(&mut LinkSettings)) {
         self.world.on_network(|network, env| {
-            network.links.change_common(change);
+            network.links.change_common(|link| {
+                change(link);
+                faults::all_links_changed(link);
+            });
             env.record(Kind::Fault, u64::MAX, Counter::LinkChanges as u64);
             env.count(Counter::LinkChanges);
         });
@@ -363,6 +380,7 @@ impl Simulation {
 
     /// Cuts the links between the nodes of two groups, in both directions.
     pub fn partition(&self, group: &[NodeId], others: &[NodeId]) {
+        faults::partition(group, others);
         self.set_cut_between(group, others, true);
     }
 
@@ -375,6 +393,7 @@ impl Simulation {
     pub fn heal(&self) {
         self.world.on_network(|network, env| {
             network.links.forget_changes();
+            faults::links_healed();
             env.record(Kind::Fault, u64::MAX - 1, Counter::LinkChanges as u64);
             env.count(Counter::LinkChanges);
         });
@@ -388,11 +407,13 @@ impl Simulation {
     /// Resets every connection between two nodes. Both ends learn of it at once. Returns the number of
     /// connections.
     pub fn reset_connections(&self, one: NodeId, other: NodeId) -> usize {
+        faults::instant(FaultKind::Reset, &[one, other], String::new);
         self.world.on_network(|network, env| network.reset_between(env, one, other))
     }
 
     /// Sets the probability that a read or write on a stream transfers fewer bytes than it could.
     pub fn set_short_io(&self, probability: f64) {
+        faults::lasting(FaultKind::ShortIo, &[], || (probability > 0.0).then(String::new));
         self.world.on_network(|network, _| network.set_short_io(probability));
     }
 
@@ -418,6 +439,7 @@ impl Simulation {
     /// From now on this name leads to these nodes, in this order, as after a change in DNS. Without any it
     /// does not exist. Unless it is changed, the name of a node leads to that node.
     pub fn change_name(&self, name: &str, nodes: &[NodeId]) {
+        faults::instant(FaultKind::NameChange, nodes, || name.to_owned());
         self.world.on_network(|network, env| {
             let addresses = nodes.iter().map(|node| env.node(*node).ip).collect();
             network.names.change(env, name, addresses);
@@ -436,6 +458,7 @@ impl Simulation {
     pub fn change_disk(&self, node: NodeId, change: impl FnOnce(&mut DiskSettings)) {
         self.world.on_disk(node, |disk, env| {
             change(&mut disk.settings);
+            faults::disk_changed(node, &disk.settings);
             env.record(Kind::Fault, u64::from(node.0), 200);
         });
     }
@@ -470,16 +493,19 @@ impl Simulation {
 
     /// Flips one bit of the byte at this position of a file.
     pub fn rot_at(&self, node: NodeId, path: &Path, position: u64) -> io::Result<()> {
+        faults::instant(FaultKind::FlippedBit, &[node], || path.display().to_string());
         self.world.on_disk(node, |disk, env| disk.rot_at(env, path, position))
     }
 
     /// Flips one random bit of a file. Returns the position of its byte, or `None` for an empty file.
     pub fn rot(&self, node: NodeId, path: &Path) -> io::Result<Option<u64>> {
+        faults::instant(FaultKind::FlippedBit, &[node], || path.display().to_string());
         self.world.on_disk(node, |disk, env| disk.rot(env, path))
     }
 
     /// Replaces a node's disk by an empty one. The node should be down.
     pub fn erase_disk(&self, node: NodeId) {
+        faults::instant(FaultKind::ErasedDisk, &[node], String::new);
         self.world.on_disk(node, |disk, env| disk.erase(env));
     }
 
@@ -491,6 +517,9 @@ impl Simulation {
 
     /// Puts a durable file on a node's disk, as an operator might before a start.
     pub fn write_file(&self, node: NodeId, path: &Path, content: &[u8]) -> io::Result<()> {
+        if self.read_file(node, path).is_ok() {
+            faults::instant(FaultKind::ReplacedFile, &[node], || path.display().to_string());
+        }
         self.world.on_disk(node, |disk, env| disk.place(env, path, content))
     }
 

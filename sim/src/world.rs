@@ -9,11 +9,13 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::rc::Rc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use crate::clock::Nanos;
 use crate::coverage::Counter;
 use crate::disk::Disk;
 use crate::environment::{Environment, Event, Life, NodeId, SCENARIO_IP, Status};
+use crate::events::{self, FaultKind, faults};
 use crate::network::{End, Ending, Network};
 use crate::options::Options;
 use crate::programs::Programs;
@@ -96,6 +98,12 @@ impl World {
         let world = WORLD.with(|world| world.borrow().clone())?;
         let env = world.env.try_borrow().ok()?;
         Some(format!("{:8.4} {}", env.now as f64 / 1e9, env.node(world.life().node).name))
+    }
+
+    /// The true time, and the node whose code runs. It may be called while parts of the world are borrowed.
+    pub(crate) fn moment() -> Option<(Duration, NodeId)> {
+        let world = WORLD.with(|world| world.borrow().clone())?;
+        Some((Duration::from_nanos(world.host.now()), world.life().node))
     }
 
     /// Sets or clears the world of the current thread. Returns the one before.
@@ -188,6 +196,7 @@ impl World {
     }
 
     fn create_node(&self, name: &str, ip: IpAddr) -> NodeId {
+        events::sink::add_machine(name, ip);
         self.on_env(|env| {
             let node = env.add_node(name, ip);
             let random = env.seeds.stream("disk", u64::from(node.0));
@@ -225,6 +234,7 @@ impl World {
             env.node_mut(life.node).polls += 1;
         });
         let finished = self.as_life(life, || future.as_mut().poll(cx).is_ready());
+        events::servers::after_poll(life.node);
         let dead = self.tasks.borrow_mut().end_poll(index, future, finished);
         self.as_life(life, || drop(dead));
         let buried = self.dead.take();
@@ -306,6 +316,9 @@ impl World {
         self.on_env(|env| env.node_mut(node).stalled_until = None);
         self.change_status(node, Status::Running, Status::Paused);
         self.on_env(|env| env.count(Counter::NodePauses));
+        faults::lasting(FaultKind::Pause, &[node], || {
+            (self.status(node) == Status::Paused).then(String::new)
+        });
     }
 
     /// Continues a paused process.
@@ -313,6 +326,7 @@ impl World {
         self.on_env(|env| env.node_mut(node).stalled_until = None);
         self.change_status(node, Status::Paused, Status::Running);
         self.tasks.borrow_mut().resume(node);
+        faults::lasting(FaultKind::Pause, &[node], || None);
     }
 
     /// Changes a node's clock, and adjusts the timers that depend on it.
@@ -343,6 +357,7 @@ impl World {
 
     /// Ends all processes and drops all futures and wakers.
     pub fn end(&self) {
+        events::sink::end();
         let nodes: Vec<NodeId> = self.env.borrow().node_ids().collect();
         for node in nodes {
             self.end_process(node, Status::Off, Counter::NodeExits);
@@ -361,7 +376,9 @@ impl World {
         self.on_env(|env| {
             env.record(Kind::Fault, u64::from(node.0), Counter::NodeStarts as u64);
             env.count(Counter::NodeStarts);
+            env.node_mut(node).error = None;
         });
+        faults::process_started(node);
         let Some(start) = start else { return };
         let world = Rc::downgrade(self);
         let process = self.as_life(life, || start());
@@ -387,15 +404,22 @@ impl World {
             let life = env.node(node).life;
             network.on_process_end(env, life, ending);
         });
+        let before = self.unsynced_losses();
         self.on_disk(node, |disk, env| match ending {
             Ending::Process => disk.close_all(),
             Ending::Power => disk.lose_power(env),
         });
+        faults::process_ended(node, counter, before, self.unsynced_losses());
         let dead = self.tasks.borrow_mut().kill(node);
         if self.life().node == node {
             return self.dead.borrow_mut().extend(dead);
         }
         dead.into_iter().for_each(|(life, future)| self.as_life(life, || drop(future)));
+    }
+
+    /// The sectors and the changes of names that power losses have taken so far.
+    fn unsynced_losses(&self) -> [u64; 2] {
+        [Counter::SectorsLost, Counter::NamesLost].map(|counter| self.env.borrow().coverage.of(counter))
     }
 
     fn change_status(&self, node: NodeId, from: Status, to: Status) {

@@ -5,11 +5,8 @@ use std::process::ExitCode;
 
 use clap::Args;
 use seawall_checker::notation;
+use seawall_sim::events::{self, Request};
 use seawall_sim::scenario::Settings;
-use seawall_sim::world::World;
-use tracing_subscriber::filter::filter_fn;
-use tracing_subscriber::fmt::format::Writer;
-use tracing_subscriber::prelude::*;
 
 use super::{compare, exit_code, find_bug, find_scenario, save, timed};
 
@@ -27,7 +24,7 @@ pub struct Run {
     /// Run twice and compare the traces
     #[arg(long)]
     check_determinism: bool,
-    /// Print the log of the nodes and the counted events during the run
+    /// Print faults, roles, votes and the log of the nodes during the run
     #[arg(long)]
     log: bool,
     /// Write the operations of all clients into this file
@@ -38,14 +35,11 @@ pub struct Run {
 pub fn run(arguments: &Run) -> Result<ExitCode, String> {
     let scenario = find_scenario(&arguments.scenario)?;
     let settings = Settings { seed: arguments.seed, plant: find_bug(&arguments.bug)? };
-    if arguments.log {
-        let stamp: fn(&mut Writer<'_>) -> std::fmt::Result =
-            |out| out.write_str(&World::stamp().unwrap_or_default());
-        let lines = tracing_subscriber::fmt().with_timer(stamp).with_target(false).with_ansi(false).finish();
-        // The executor's spans would stand before every line.
-        lines.with(filter_fn(|about| about.is_event())).init();
-    }
-    let (report, cpu) = timed(|| (scenario.run)(settings));
+    let request = match arguments.log {
+        true => Request::everything().echo(|line| print_line!("{line}")),
+        false => Request::outline(),
+    };
+    let ((report, _), cpu) = timed(|| events::record(request, || (scenario.run)(settings)));
     print_line!("{report}");
     print_line!(
         "  speed     {:.0} simulated seconds a second",

@@ -7,7 +7,8 @@ use super::trap::{Effect, Operation, Strike, Trap, When};
 use super::{Disk, EIO};
 use crate::clock::Nanos;
 use crate::coverage::Counter;
-use crate::environment::Environment;
+use crate::environment::{Environment, NodeId};
+use crate::events::{FaultKind, faults};
 
 /// The effect of an operation on the calling process, besides its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,6 +92,8 @@ impl Disk {
         let at = Duration::from_nanos(env.now);
         self.strikes.push(Strike { at, effect, operation, path: path.to_owned() });
         env.count(Counter::TrapsSprung);
+        let how = || format!("{} of {path}", format!("{effect:?} at {operation:?}").to_lowercase());
+        faults::instant(FaultKind::Trap, &[NodeId(self.number as u32)], how);
         env.coverage.count_named(&format!("{effect:?} at {operation:?}").to_lowercase());
         if matches!(effect, Effect::Fail | Effect::Full) {
             self.note_error(env);

@@ -19,7 +19,7 @@ use crate::nemesis::{Fault, Nemesis};
 use crate::options::Options;
 use crate::random::Random;
 use crate::runtime::SimRuntime;
-use crate::server;
+use crate::server::Process;
 use crate::simulation::{Outcome, Simulation};
 use crate::workload::Recorder;
 
@@ -181,22 +181,15 @@ pub(super) fn in_memory() -> Config {
 
 /// Runs the node's process. It panics if the node does not start or fails.
 pub(super) async fn serve(bug: Option<Bug>, config: Config) {
-    let ended = match server::start(bug, config) {
-        Ok(node) => node.stopped().await,
-        Err(e) => panic!("the node does not start: {e}"),
-    };
-    if let Err(e) = ended {
-        panic!("the node cannot go on: {e}");
+    if let Err(error) = Process::default().serve(bug, config, "").await {
+        panic!("the node {error}");
     }
 }
 
 /// Runs the node's process. It may end before it serves clients, if its disk fails or if a fault ends it
 /// while it starts.
 pub(super) async fn serve_while_it_can(bug: Option<Bug>, config: Config) {
-    if let Ok(node) = server::start(bug, config) {
-        // The world sees only that the process has ended.
-        let _ = node.stopped().await;
-    }
+    Process::default().run(bug, config, |_| ()).await;
 }
 
 /// Injects these faults for this time. All of them are undone at the end.

@@ -257,7 +257,8 @@ impl Run {
             };
             if self.sim.status(self.node) == Status::Ended {
                 if !std::mem::take(&mut may_mend) || !node_files::mend_log(&self.sim, self.node) {
-                    return Err("the node has ended, and nothing stood in its way".into());
+                    let why = self.sim.error_of(self.node).unwrap_or("has stopped in order".into());
+                    return Err(format!("the node has ended, and no fault explains that. It {why}"));
                 }
                 self.sim.count("log mended by the operator");
                 self.sim.restart(self.node);

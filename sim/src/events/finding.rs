@@ -1,0 +1,130 @@
+//! How a checker reports a broken rule as data, although verdicts are passed on as text.
+//!
+//! ```text
+//! const ONE_WRITER: Rule = Rule::new("one-writer", "Each replication ID has one primary.").of("P4");
+//! return Err(ONE_WRITER.broken(format!("nodes {a} and {b} both write it")).servers([a, b]).into());
+//! ```
+//!
+//! Turning a finding into its text puts it into the record, if one is kept. Callers may wrap or drop that text.
+//! [`Record::finding`] finds the data again by the text that has reached the verdict.
+
+use std::time::Duration;
+
+use super::{Record, sink};
+
+/// A rule that a checker checks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Rule {
+    /// The name of the check. It is the same for all failures of that check, and stays so in later versions.
+    pub name: &'static str,
+    /// What must hold, in one sentence.
+    pub text: &'static str,
+    /// The promise of docs/promises.md that the rule belongs to, such as `P4`.
+    pub promise: Option<&'static str>,
+}
+
+impl Rule {
+    /// The rule of a failure whose checker has named none.
+    pub const EXPECTED: Rule =
+        Rule::new("expected", "Each step of the scenario has the result that it expects.");
+    /// The rule that a panic breaks.
+    pub const NO_PANIC: Rule =
+        Rule::new("no-panic", "No node panics, and the run ends within its time limit.");
+
+    /// A rule with its name, and the sentence that says what must hold.
+    pub const fn new(name: &'static str, text: &'static str) -> Rule {
+        Rule { name, text, promise: None }
+    }
+
+    /// The same rule, as a part of this promise.
+    pub const fn of(self, promise: &'static str) -> Rule {
+        Rule { promise: Some(promise), ..self }
+    }
+
+    /// The finding that this rule is broken now. `text` says how, and becomes the verdict.
+    pub fn broken(self, text: impl Into<String>) -> Finding {
+        let at = sink::moment().map(|(now, _)| now);
+        Finding { rule: self, text: text.into(), nodes: Vec::new(), keys: Vec::new(), since: None, at }
+    }
+}
+
+/// A broken rule with its witness.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Finding {
+    /// The rule.
+    pub rule: Rule,
+    /// What was seen.
+    pub text: String,
+    /// The names of the machines that show it. The one that is most likely at fault comes first.
+    pub nodes: Vec<String>,
+    /// The keys that show it.
+    pub keys: Vec<Vec<u8>>,
+    /// The first moment that matters, such as the one at which a lost write was sent.
+    pub since: Option<Duration>,
+    /// When it was seen. `None` if that was after the run.
+    pub at: Option<Duration>,
+}
+
+impl Finding {
+    /// Adds the machine with this name to the witness.
+    pub fn machine(mut self, name: impl Into<String>) -> Finding {
+        let name = name.into();
+        if !self.nodes.contains(&name) {
+            self.nodes.push(name);
+        }
+        self
+    }
+
+    /// Adds the servers with these numbers to the witness.
+    pub fn servers(self, numbers: impl IntoIterator<Item = usize>) -> Finding {
+        numbers.into_iter().fold(self, |finding, number| finding.machine(format!("server-{number}")))
+    }
+
+    /// Adds the sentinels with these numbers to the witness.
+    pub fn sentinels(self, numbers: impl IntoIterator<Item = usize>) -> Finding {
+        numbers.into_iter().fold(self, |finding, number| finding.machine(format!("sentinel-{number}")))
+    }
+
+    /// Adds a key to the witness.
+    pub fn key(mut self, key: impl AsRef<[u8]>) -> Finding {
+        if !self.keys.iter().any(|other| other == key.as_ref()) {
+            self.keys.push(key.as_ref().to_vec());
+        }
+        self
+    }
+
+    /// Sets the first moment that matters, by true time.
+    pub fn since(self, since: Duration) -> Finding {
+        Finding { since: Some(since), ..self }
+    }
+
+    /// Sets the moment at which it was seen, by true time.
+    pub fn at(self, at: Duration) -> Finding {
+        Finding { at: Some(at), ..self }
+    }
+}
+
+impl From<Finding> for String {
+    fn from(finding: Finding) -> String {
+        let text = finding.text.clone();
+        sink::with_any(|sink| sink.record.findings.push(finding));
+        text
+    }
+}
+
+impl Record {
+    /// The finding behind the text of a failed verdict. If several are in it, the one that begins first counts.
+    pub fn finding(&self, verdict: &str) -> Finding {
+        let place =
+            |finding: &Finding| verdict.find(finding.text.trim_end()).filter(|_| !finding.text.is_empty());
+        let placed = self.findings.iter().filter_map(|finding| Some((place(finding)?, finding)));
+        let first = placed.min_by_key(|(place, finding)| (*place, std::cmp::Reverse(finding.text.len())));
+        match first {
+            _ if verdict.starts_with("panicked") => Rule::NO_PANIC.broken(verdict),
+            Some((_, finding)) => finding.clone(),
+            None => Rule::EXPECTED.broken(verdict),
+        }
+    }
+}

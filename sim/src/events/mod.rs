@@ -1,0 +1,186 @@
+//! What happened in a run, as data: faults, roles, epochs, votes, resyncs, log lines, and what the checkers found.
+//!
+//! Nothing is collected unless [`record`] asks for it, and collecting never changes the trace. So a failed seed can
+//! be run again to learn more about it. Faults are noted where the world applies them, so no injector can forget one.
+//!
+//! | file | job |
+//! |---|---|
+//! | `sink` | the record of the run on this thread |
+//! | `faults` | turns changes of the world into faults with a begin and an end |
+//! | `finding` | how a checker reports a broken rule |
+//! | `log` | catches log lines |
+//! | `servers` | reads each engine after it was polled |
+//! | `text` | events as sentences |
+
+pub(crate) mod faults;
+mod finding;
+mod log;
+pub(crate) mod servers;
+pub(crate) mod sink;
+mod text;
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+pub use faults::{Fault, FaultKind};
+pub use finding::{Finding, Rule};
+pub(crate) use sink::{note, note_at_node};
+pub use text::seconds;
+
+use crate::environment::NodeId;
+
+/// What to collect.
+#[derive(Clone, Debug, Default)]
+pub struct Request {
+    is_detailed: bool,
+    echo: Option<fn(&str)>,
+}
+
+impl Request {
+    /// Faults, starts and ends of processes, counted names, and findings. That hardly slows a run down.
+    pub fn outline() -> Request {
+        Request::default()
+    }
+
+    /// The outline, and what happens within the servers.
+    pub fn everything() -> Request {
+        Request { is_detailed: true, ..Request::default() }
+    }
+
+    /// Also passes each event to this function as a line, while the run goes on.
+    pub fn echo(self, print: fn(&str)) -> Request {
+        Request { echo: Some(print), ..self }
+    }
+}
+
+/// Calls `run`, and returns the record of the last simulation that it ran.
+pub fn record<T>(request: Request, run: impl FnOnce() -> T) -> (T, Record) {
+    sink::collect(request, run)
+}
+
+/// All that was collected in a run.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Record {
+    /// The machines, in the order of their [`NodeId`].
+    pub machines: Vec<Machine>,
+    /// The events, in the order of time.
+    pub events: Vec<Event>,
+    /// The faults, in the order of their begin.
+    pub faults: Vec<Fault>,
+    /// When the run ended.
+    pub end: Duration,
+    /// All that checkers have reported, also while a scenario was only waiting for it to end.
+    findings: Vec<Finding>,
+}
+
+impl Record {
+    /// The name of a machine.
+    pub fn name(&self, node: NodeId) -> &str {
+        self.machines.get(node.0 as usize).map_or("an unknown machine", |machine| &machine.name)
+    }
+
+    /// The last machine that got this name.
+    pub fn node(&self, name: &str) -> Option<NodeId> {
+        self.machines.iter().rposition(|machine| machine.name == name).map(|index| NodeId(index as u32))
+    }
+}
+
+/// A machine of the simulated world.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Machine {
+    /// Its name, such as `server-0`.
+    pub name: String,
+    /// Its address.
+    pub ip: IpAddr,
+    /// Whether a server or a sentinel has run on it. Only a detailed record knows that.
+    pub is_server: bool,
+}
+
+/// Something that happened on one machine.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Event {
+    /// True time since the run began.
+    pub at: Duration,
+    /// The machine. For a fault it is the first one that the fault strikes.
+    pub node: NodeId,
+    /// What happened.
+    pub what: What,
+}
+
+/// The kinds of events. Other machines are named as the server knows them, by address or host name.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub enum What {
+    /// The fault with this index in [`Record::faults`] begins.
+    FaultBegins(usize),
+    /// The fault with this index ends. One that takes no time has no such event.
+    FaultEnds(usize),
+    /// A process starts.
+    Started,
+    /// The process ends by itself.
+    Exited,
+    /// The server does not start, or cannot go on, for this reason.
+    Error(String),
+    /// The server has a new role.
+    Role(Role),
+    /// The server's data belong to the replication stream with this ID from now on.
+    Stream {
+        /// The first digits of the ID.
+        id: String,
+        /// The server's offset.
+        offset: u64,
+    },
+    /// A replica's link to its primary has come up.
+    Resync {
+        /// Whether a snapshot has replaced its data.
+        is_full: bool,
+        /// Its offset afterwards.
+        offset: u64,
+    },
+    /// A sentinel or a node of a cluster has a new configuration.
+    Epoch {
+        /// The configuration epoch.
+        epoch: u64,
+        /// The primary that a sentinel names.
+        primary: Option<String>,
+    },
+    /// A sentinel or a node of a cluster has voted.
+    Vote {
+        /// The epoch of the election.
+        epoch: u64,
+        /// The first digits of the candidate's ID, if a sentinel has voted.
+        candidate: Option<String>,
+    },
+    /// A node of a cluster claims this number of slots.
+    Slots(usize),
+    /// A line of the log.
+    Log(String),
+    /// A name that the scenario has counted.
+    Counted(String),
+    /// The server has reached a `sometimes!` point. Repetitions in quick succession are left out.
+    Met(&'static str),
+}
+
+/// The role of a server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// It follows no other server.
+    Primary,
+    /// It follows another.
+    Replica {
+        /// The host of that server.
+        primary: String,
+        /// Whether it receives the replication stream.
+        is_linked: bool,
+    },
+    /// It is a sentinel.
+    Sentinel,
+}
+
+/// Notes that the running server has reached a `sometimes!` point.
+pub fn met(name: &'static str) {
+    sink::with_details(|sink| sink.meet(name));
+}

@@ -1,0 +1,152 @@
+//! Reads the engine of a server after each poll of its machine, and notes what has changed.
+//!
+//! That needs no task and no timer, so the trace stays the same, and each event has the time of the step that caused it.
+
+use std::cell::RefCell;
+
+use seawall::engine::Engine;
+use seawall::replication::{Link, ReplicationId};
+
+use super::{Role, What, note_at_node, sink};
+use crate::environment::NodeId;
+
+/// Calls a function with a server's engine. Returns `false` if the process is gone.
+type Inspect = Box<dyn Fn(&mut dyn FnMut(&Engine)) -> bool>;
+
+thread_local!(static SERVERS: RefCell<Vec<Server>> = const { RefCell::new(Vec::new()) });
+
+/// A running server, with what was last seen of it.
+struct Server {
+    node: NodeId,
+    inspect: Inspect,
+    seen: Seen,
+}
+
+#[derive(Default)]
+struct Seen {
+    role: Option<Role>,
+    stream: Option<ReplicationId>,
+    /// Whether a snapshot has been received since the link was last up.
+    has_snapshot: bool,
+    /// For each group of a sentinel, or for a node of a cluster: its configuration epoch, and the epoch of its vote.
+    epochs: Vec<(Option<u64>, Option<u64>)>,
+    slots: usize,
+}
+
+/// Observes a server that the running machine has just started.
+pub(crate) fn observe(inspect: impl Fn(&mut dyn FnMut(&Engine)) -> bool + 'static) {
+    let Some((_, node)) = sink::moment().filter(|_| sink::is_detailed()) else { return };
+    sink::with(|sink| sink.record.machines[node.0 as usize].is_server = true);
+    SERVERS
+        .with_borrow_mut(|all| all.push(Server { node, inspect: Box::new(inspect), seen: Seen::default() }));
+}
+
+/// Notes what a poll has changed in the servers of this machine.
+#[inline]
+pub(crate) fn after_poll(node: NodeId) {
+    if sink::is_detailed() {
+        SERVERS.with_borrow_mut(|all| all.retain_mut(|server| server.node != node || server.look()));
+    }
+}
+
+pub(super) fn forget_all() {
+    SERVERS.take();
+}
+
+impl Server {
+    fn look(&mut self) -> bool {
+        let mut changes = Vec::new();
+        let is_alive = (self.inspect)(&mut |engine| self.seen.update(engine, &mut changes));
+        changes.into_iter().for_each(|what| note_at_node(self.node, || what));
+        is_alive
+    }
+}
+
+impl Seen {
+    fn update(&mut self, engine: &Engine, changes: &mut Vec<What>) {
+        self.update_role(engine, changes);
+        if let Some(sentinel) = &engine.sentinel {
+            for (index, group) in sentinel.groups().enumerate() {
+                let primary = || Some(group.primary().address().host.clone());
+                let candidate = || group.vote().leader.as_deref().map(short);
+                self.update_epochs(
+                    index,
+                    (group.config_epoch(), group.vote().epoch),
+                    primary,
+                    candidate,
+                    changes,
+                );
+            }
+            return;
+        }
+        self.update_stream(engine, changes);
+        if let Some(cluster) = &engine.cluster {
+            self.update_epochs(
+                0,
+                (cluster.myself().config_epoch, cluster.vote_epoch),
+                || None,
+                || None,
+                changes,
+            );
+            let slots = cluster.myself().slots.len();
+            changes
+                .extend((std::mem::replace(&mut self.slots, slots) != slots).then_some(What::Slots(slots)));
+        }
+    }
+
+    fn update_role(&mut self, engine: &Engine, changes: &mut Vec<What>) {
+        let link = engine.replication.upstream.as_ref().map(|upstream| upstream.link);
+        self.has_snapshot |= matches!(link, Some(Link::Transfer { .. }));
+        let role = role_of(engine);
+        if self.role.as_ref() == Some(&role) {
+            return;
+        }
+        changes.push(What::Role(role.clone()));
+        self.role = Some(role);
+        if link == Some(Link::Connected) {
+            let is_full = std::mem::take(&mut self.has_snapshot);
+            changes.push(What::Resync { is_full, offset: engine.replication.stream.offset() });
+        }
+    }
+
+    fn update_stream(&mut self, engine: &Engine, changes: &mut Vec<What>) {
+        let stream = &engine.replication.stream;
+        if self.stream.replace(stream.id()).is_some_and(|before| before != stream.id()) {
+            changes.push(What::Stream { id: short(&stream.id().to_string()), offset: stream.offset() });
+        }
+    }
+
+    /// A vote that a process finds in its file is not a new one.
+    fn update_epochs(
+        &mut self,
+        index: usize,
+        (epoch, voted): (u64, u64),
+        primary: impl FnOnce() -> Option<String>,
+        candidate: impl FnOnce() -> Option<String>,
+        changes: &mut Vec<What>,
+    ) {
+        self.epochs.resize(self.epochs.len().max(index + 1), (None, None));
+        let (last_epoch, last_vote) = std::mem::replace(&mut self.epochs[index], (Some(epoch), Some(voted)));
+        if last_epoch != Some(epoch) {
+            changes.push(What::Epoch { epoch, primary: primary() });
+        }
+        if last_vote.is_some_and(|last| last < voted) {
+            changes.push(What::Vote { epoch: voted, candidate: candidate() });
+        }
+    }
+}
+
+fn role_of(engine: &Engine) -> Role {
+    match &engine.replication.upstream {
+        _ if engine.sentinel.is_some() => Role::Sentinel,
+        None => Role::Primary,
+        Some(upstream) => {
+            Role::Replica { primary: upstream.host.clone(), is_linked: upstream.link == Link::Connected }
+        }
+    }
+}
+
+/// The first digits of an ID.
+fn short(id: &str) -> String {
+    id.chars().take(6).collect()
+}

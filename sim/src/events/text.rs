@@ -1,0 +1,102 @@
+//! Events and faults as sentences.
+
+use std::time::Duration;
+
+use super::{Event, Fault, FaultKind, Record, Role, What};
+use crate::environment::NodeId;
+
+/// A moment or a length of time, such as `12.345 s`.
+pub fn seconds(time: Duration) -> String {
+    format!("{:.3} s", time.as_secs_f64())
+}
+
+impl Record {
+    /// An event as a line of the log, with its time and its machine. Control characters are escaped.
+    pub fn line(&self, event: &Event) -> String {
+        let mut line = format!("{:8.4} {}  ", event.at.as_secs_f64(), self.name(event.node));
+        for letter in self.describe(&event.what).chars() {
+            if letter.is_control() { line.extend(letter.escape_default()) } else { line.push(letter) }
+        }
+        line
+    }
+
+    /// What has happened, without the time and the machine.
+    pub fn describe(&self, what: &What) -> String {
+        match what {
+            What::FaultBegins(index) => {
+                format!("fault {}: {}", index + 1, self.describe_fault(&self.faults[*index]))
+            }
+            What::FaultEnds(index) => {
+                let fault = &self.faults[*index];
+                let lasted = seconds(fault.until.unwrap_or(self.end).saturating_sub(fault.from));
+                format!("fault {} ends after {lasted}: {}", index + 1, self.describe_fault(fault))
+            }
+            What::Started => "starts".into(),
+            What::Exited => "exits".into(),
+            What::Error(text) | What::Log(text) => text.clone(),
+            What::Role(role) => self.describe_role(role),
+            What::Stream { id, offset } => format!("takes replication ID {id} at offset {offset}"),
+            What::Resync { is_full: true, offset } => format!("completes a full resync at offset {offset}"),
+            What::Resync { is_full: false, offset } => format!("begins a partial resync at offset {offset}"),
+            What::Epoch { epoch, primary: None } => format!("has configuration epoch {epoch}"),
+            What::Epoch { epoch, primary: Some(host) } => {
+                format!("names {} in epoch {epoch}", self.host(host))
+            }
+            What::Vote { epoch, candidate: None } => format!("votes in epoch {epoch}"),
+            What::Vote { epoch, candidate: Some(id) } => format!("votes for {id} in epoch {epoch}"),
+            What::Slots(count) => format!("claims {count} slots"),
+            What::Counted(name) => format!("counted: {name}"),
+            What::Met(name) => format!("reached: {name}"),
+        }
+    }
+
+    fn describe_role(&self, role: &Role) -> String {
+        match role {
+            Role::Primary => "is a primary".into(),
+            Role::Sentinel => "is a sentinel".into(),
+            Role::Replica { primary, is_linked } => {
+                format!(
+                    "is a replica of {}, link {}",
+                    self.host(primary),
+                    if *is_linked { "up" } else { "down" }
+                )
+            }
+        }
+    }
+
+    /// A fault with its machines and details, without its times.
+    pub fn describe_fault(&self, fault: &Fault) -> String {
+        let detail = if fault.detail.is_empty() { String::new() } else { format!(" ({})", fault.detail) };
+        format!("{} {}{detail}", fault.kind.name(), self.victims(fault))
+    }
+
+    fn victims(&self, fault: &Fault) -> String {
+        match (fault.kind, &fault.nodes[..], &fault.links[..]) {
+            (FaultKind::Partition, group, links) => {
+                let mut others: Vec<NodeId> =
+                    links.iter().map(|link| link.1).filter(|to| !group.contains(to)).collect();
+                others.sort();
+                others.dedup();
+                format!("of {} from {}", self.names(group), self.names(&others))
+            }
+            (_, _, [(from, to)]) => format!("from {} to {}", self.name(*from), self.name(*to)),
+            (FaultKind::Reset, [one, other], _) | (_, [one, other], [_, ..]) => {
+                format!("between {} and {}", self.name(*one), self.name(*other))
+            }
+            (_, [], _) => "everywhere".into(),
+            (_, nodes, []) => format!("of {}", self.names(nodes)),
+            (_, nodes, _) => format!("among {}", self.names(nodes)),
+        }
+    }
+
+    /// The names of machines, as a list.
+    pub fn names(&self, nodes: &[NodeId]) -> String {
+        nodes.iter().map(|node| self.name(*node)).collect::<Vec<_>>().join(", ")
+    }
+
+    /// The name of the machine at an address. Any other host is returned as it is.
+    pub fn host<'a>(&'a self, host: &'a str) -> &'a str {
+        let found = self.machines.iter().rfind(|machine| host.parse() == Ok(machine.ip));
+        found.map_or(host, |machine| &machine.name)
+    }
+}
