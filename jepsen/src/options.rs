@@ -16,7 +16,7 @@ use crate::client::Passwords;
 use crate::deployment::{Clock, Cluster, Plan, Pods, Replicated, Sentinel, Single, Topology};
 use crate::run::Load;
 use crate::verdict::{Bound, Promise, promises};
-use crate::workload::{Append, Expiry, Queue, Set, Stream, Strings, Use, Workload};
+use crate::workload::{Append, Expiry, Queue, Requests, Set, Stream, Strings, Use, Workload};
 
 /// The server that is tested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -150,6 +150,9 @@ impl Options {
         if !self.sentinels.is_empty() && self.scenario.topology != Arrangement::Sentinel {
             return Err("--sentinels needs --topology sentinel".into());
         }
+        if let Some(fault) = self.scenario.plan.sim_faults.first() {
+            return Err(format!("sim-fault {fault}: only the simulator can inject it (seawall-sim play)"));
+        }
         if self.in_flight == 0 {
             return Err("--in-flight must be more than 0".into());
         }
@@ -254,7 +257,12 @@ impl Options {
     pub fn workload(&self) -> Box<dyn Workload> {
         let keys = self.scenario.keys.unwrap_or(if self.scenario.workload == Task::Set { 1 } else { 8 });
         match self.scenario.workload {
-            Task::Set => Box::new(Set { keys }),
+            Task::Set if !self.scenario.has_requests() => Box::new(Set { keys }),
+            Task::Set | Task::Requests => {
+                let conf = read(self.redis_conf.as_ref()).unwrap_or_default();
+                let lines = conf.lines().map(str::to_owned).chain(self.scenario.server_lines());
+                Box::new(Requests::of(&self.scenario, &lines.collect::<Vec<_>>()))
+            }
             Task::Append => Box::new(Append { groups: keys }),
             Task::Register => Box::new(Strings { usage: Use::Register, keys }),
             Task::Counter => Box::new(Strings { usage: Use::Counter, keys }),
@@ -273,10 +281,13 @@ impl Options {
             Seats::Nodes if !self.scenario.has_pods() => (0..self.scenario.node_count()).collect(),
             Seats::Nodes | Seats::Outside => vec![self.machine_count()],
         };
+        let is_spelt_out = self.scenario.has_requests();
+        let ends = self.scenario.faults.iter().map(|strike| strike.at + strike.lasting);
         Load {
-            clients: self.scenario.clients,
+            lasting_min: ends.max().filter(|_| is_spelt_out).unwrap_or_default(),
+            clients: if is_spelt_out { self.scenario.plan.client_count() } else { self.scenario.clients },
             seats,
-            in_flight: self.in_flight,
+            in_flight: if is_spelt_out { 1 } else { self.in_flight },
             operations: self.scenario.operations,
             rate: self.scenario.rate,
             patience: Duration::from_millis(self.patience_ms + wait_ms),
@@ -292,7 +303,9 @@ impl Options {
             (Arrangement::Single, Persistence::Everysec) if is_only_stopped => promises::STOPPED,
             (Arrangement::Single, _) if has(Harm::Wipe) => promises::NO_DISK,
             (Arrangement::Single, _) if has(Harm::Rot) => promises::SOUND,
-            (Arrangement::Single, Persistence::Always) if self.scenario.workload == Task::Set => {
+            (Arrangement::Single, Persistence::Always)
+                if matches!(self.scenario.workload, Task::Set | Task::Requests) =>
+            {
                 promises::ALWAYS
             }
             (Arrangement::Single, Persistence::Always) => promises::ONE_COPY,

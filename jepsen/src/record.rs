@@ -40,6 +40,8 @@ pub enum Kind {
     Pop,
     /// Reads an entry as a consumer of a group, and acknowledges it.
     Consume,
+    /// A given request that writes no key which the loss meter can judge.
+    Unmetered,
 }
 
 impl fmt::Display for Kind {
@@ -55,6 +57,7 @@ impl fmt::Display for Kind {
             Kind::Push => "push",
             Kind::Pop => "pop",
             Kind::Consume => "consume",
+            Kind::Unmetered => "unmetered",
         })
     }
 }
@@ -122,7 +125,9 @@ impl Record {
     /// second do not count.
     pub fn without_writes(&self) -> Duration {
         let mut clients: BTreeMap<usize, Vec<&Operation>> = BTreeMap::new();
-        for write in self.operations.iter().filter(|operation| operation.kind != Kind::Read) {
+        for write in
+            self.operations.iter().filter(|operation| !matches!(operation.kind, Kind::Read | Kind::Unmetered))
+        {
             clients.entry(write.client).or_default().push(write);
         }
         clients.into_values().map(unacknowledged).max().unwrap_or_default()

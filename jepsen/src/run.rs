@@ -38,6 +38,8 @@ pub struct Load {
     pub patience: Duration,
     /// The acknowledgements that clients wait for after each write.
     pub copies: Option<Copies>,
+    /// Faults go on for this time, even if the clients are done before.
+    pub lasting_min: Duration,
 }
 
 /// The results of a run.
@@ -190,6 +192,7 @@ impl Run<'_> {
             let beliefs = scope.spawn(|| watch_beliefs(deployment.nodes.len(), believes, began, &is_over));
             let report = scope.spawn(|| self.report(&operations, began, &is_over));
             self.serve_all(deployment, began, &operations);
+            std::thread::sleep(self.load.lasting_min.saturating_sub(began.elapsed()));
             is_over.store(true, Ordering::Relaxed);
             (beliefs.join().expect("it only looks"), report.join().expect("it only counts"))
         });
@@ -238,12 +241,15 @@ impl Run<'_> {
         let seat = self.load.seats[client % self.load.seats.len()];
         deployment.nodes.network.machines[seat].enter().expect("the machine is there as long as the run");
         let mut session = Session::new(deployment.topology.way(client), self.load.patience);
-        loop {
-            let number = next.fetch_add(1, Ordering::Relaxed) * self.load.clients as u64 + client as u64;
-            if number >= self.load.operations {
-                return;
-            }
-            let due = Duration::from_secs_f64(number as f64 / self.load.rate);
+        let timetable = self.workload.timetable(client);
+        let by_rate = |turn: u64| {
+            let number = turn * self.load.clients as u64 + client as u64;
+            (number < self.load.operations)
+                .then(|| (number, Duration::from_secs_f64(number as f64 / self.load.rate)))
+        };
+        let operation =
+            |turn| timetable.as_ref().map_or_else(|| by_rate(turn), |all| all.get(turn as usize).copied());
+        while let Some((number, due)) = operation(next.fetch_add(1, Ordering::Relaxed)) {
             std::thread::sleep(due.saturating_sub(began.elapsed()));
             let from = began.elapsed();
             let (mut answer, kind) =

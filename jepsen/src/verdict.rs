@@ -128,13 +128,15 @@ impl Verdict {
         }
         let mut gaps = Vec::new();
         let share = account.acknowledged as f64 / account.attempted.max(1) as f64;
-        if account.acknowledged < ACKNOWLEDGED_MIN || share < SHARE_MIN {
+        let is_too_few = account.acknowledged < ACKNOWLEDGED_MIN || share < SHARE_MIN;
+        if account.acknowledged == 0 || is_too_few && !account.is_spelt_out {
             gaps.push(format!(
                 "only {} of {} writes were acknowledged",
                 account.acknowledged, account.attempted
             ));
         }
-        if !faults.iter().any(|fault| fault.effect.is_ok()) {
+        let needs_fault = !(account.is_spelt_out && faults.is_empty());
+        if needs_fault && !faults.iter().any(|fault| fault.effect.is_ok()) {
             gaps.push("no fault took effect".into());
         }
         gaps.extend(account.consistency.iter().flat_map(|consistency| consistency.gaps.iter().cloned()));

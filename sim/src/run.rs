@@ -7,7 +7,7 @@
 //!
 //! Invariants are checked all the time, and the first broken one ends the run.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -51,6 +51,7 @@ struct State {
     /// The number of tasks that inject faults.
     injecting: Cell<usize>,
     is_failing_over: Rc<Cell<bool>>,
+    reader: OnceCell<Box<dyn Fn(Number) -> Reading>>,
 }
 
 impl<T: ?Sized> Clone for Run<T> {
@@ -77,6 +78,7 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
             answers: RefCell::default(),
             injecting: Cell::new(0),
             is_failing_over: Rc::default(),
+            reader: OnceCell::new(),
         });
         Run { sim, deployment, shared, topology, persistence, state }
     }
@@ -132,11 +134,19 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         self.shared.wait(self.topology.recovery_max(), when, is_done).await
     }
 
+    /// In the end the loss meter gets what this function reads of a node, instead of all its keys.
+    pub fn read_by(&self, read: impl Fn(Number) -> Reading + 'static) {
+        self.state.reader.get_or_init(|| Box::new(read));
+    }
+
     async fn read(&self) -> Result<(), String> {
         for group in self.topology.copies() {
             let (began, mut all) = (self.now(), Reading::default());
             for node in group {
-                let reading = read_all(&self.shared, node).await;
+                let reading = match self.state.reader.get() {
+                    Some(read) => Ok(read(node)),
+                    None => read_all(&self.shared, node).await,
+                };
                 let reading = reading.map_err(|e| format!("node {node} cannot be read in the end: {e}"))?;
                 all.ended_ms = reading.ended_ms;
                 all.keys.extend(reading.keys);

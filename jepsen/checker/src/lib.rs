@@ -43,7 +43,7 @@ pub mod linearizability;
 pub mod loss;
 pub mod model;
 pub mod notation;
-mod quote;
+pub mod quote;
 pub mod registers;
 mod released;
 mod search;

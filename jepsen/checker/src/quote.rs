@@ -5,28 +5,28 @@
 
 /// One word of a line.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Word {
+pub struct Word {
     /// Its bytes, with escapes resolved.
-    pub(crate) bytes: Vec<u8>,
+    pub bytes: Vec<u8>,
     /// Whether it was quoted: `"5"` is a string, `5` is a number.
-    pub(crate) quoted: bool,
+    pub quoted: bool,
 }
 
 impl Word {
     /// The word as a keyword or number. `None` if it was quoted or is not UTF-8.
-    pub(crate) fn bare(&self) -> Option<&str> {
+    pub fn bare(&self) -> Option<&str> {
         let text = std::str::from_utf8(&self.bytes).ok()?;
         (!self.quoted).then_some(text)
     }
 }
 
 /// The bytes in quotes. Everything except printable ASCII is escaped.
-pub(crate) fn quoted(bytes: &[u8]) -> String {
+pub fn quoted(bytes: &[u8]) -> String {
     format!("\"{}\"", bytes.escape_ascii())
 }
 
 /// The bytes as a bare word if that is unambiguous, otherwise in quotes.
-pub(crate) fn word(bytes: &[u8]) -> String {
+pub fn word(bytes: &[u8]) -> String {
     let plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"_-:.{}".contains(byte);
     if !bytes.is_empty() && bytes.iter().all(plain) {
         String::from_utf8_lossy(bytes).into_owned()
@@ -36,7 +36,7 @@ pub(crate) fn word(bytes: &[u8]) -> String {
 }
 
 /// Splits a line into words at white space. The error describes what is wrong with a quoted word.
-pub(crate) fn words(line: &str) -> Result<Vec<Word>, String> {
+pub fn words(line: &str) -> Result<Vec<Word>, String> {
     let mut words = Vec::new();
     let mut rest = line.trim_start();
     while !rest.is_empty() {

@@ -10,6 +10,7 @@ use seawall_checker::loss::{Durability, Kept};
 use crate::copies::Copies;
 use crate::fault::{Fault, Harm, Strike, Victim};
 use crate::operator::Rule;
+use crate::plan::Plan;
 use crate::procedure::Procedure;
 use crate::schedule;
 
@@ -56,6 +57,8 @@ pub enum Task {
     Expiry,
     /// Add entries to streams, and acknowledge them as consumers of a group.
     Stream,
+    /// Send the requests of `--request`.
+    Requests,
 }
 
 /// Where clients run.
@@ -163,6 +166,9 @@ pub struct Scenario {
     /// Average length of these faults, and of the pauses between them, in seconds.
     #[arg(long, default_value_t = 5.0)]
     pub every: f64,
+    /// Requests and faults, one by one.
+    #[command(flatten)]
+    pub plan: Plan,
 }
 
 impl Scenario {
@@ -184,6 +190,7 @@ impl Scenario {
         if self.second_sentinel && self.topology != Arrangement::Sentinel {
             return Err("--second-sentinel needs --topology sentinel".into());
         }
+        self.check_plan()?;
         schedule::check(&self.strikes(seed), self.machine_count(seed))
     }
 

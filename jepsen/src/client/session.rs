@@ -94,6 +94,14 @@ impl Session {
         self.ask(key, &|connection| connection.transact(requests))
     }
 
+    /// Sends the requests of `work` to this server, whatever its role.
+    pub fn at(&mut self, server: SocketAddr, work: impl FnOnce(&mut Session) -> Answer) -> Answer {
+        let way = std::mem::replace(&mut self.way, Way::Fixed(server));
+        let answer = work(self);
+        (self.way, self.last) = (way, None);
+        answer
+    }
+
     fn ask(&mut self, key: &[u8], question: &Question) -> Answer {
         if let Way::Cluster(entries) = &self.way {
             let entries = entries.clone();

@@ -77,6 +77,8 @@ pub struct Account {
     pub broken: Vec<String>,
     /// The result of the consistency check, for workloads in which clients observe each other.
     pub consistency: Option<Consistency>,
+    /// Whether the scenario spells out each request. Then it needs no fault, and no more writes than it has.
+    pub is_spelt_out: bool,
 }
 
 /// Whether a deployment behaved like one server that executes one operation after the other.

@@ -8,6 +8,7 @@ pub mod account;
 mod append;
 mod expiry;
 mod queue;
+mod requests;
 mod set;
 mod stream;
 mod strings;
@@ -15,9 +16,12 @@ mod strings;
 pub use append::Append;
 pub use expiry::Expiry;
 pub use queue::Queue;
+pub use requests::Requests;
 pub use set::Set;
 pub use stream::Stream;
 pub use strings::{Strings, Use};
+
+use std::time::Duration;
 
 use crate::client::{Answer, Session};
 use crate::record::{Kind, Record};
@@ -35,4 +39,9 @@ pub trait Workload: Sync {
 
     /// Reads the final state after the deployment has healed, and determines the fates of all writes.
     fn conclude(&self, reader: &mut Session, record: &Record) -> Result<Account, String>;
+
+    /// The numbers of a client's operations and their times, unless they follow from the rate.
+    fn timetable(&self, _client: usize) -> Option<Vec<(u64, Duration)>> {
+        None
+    }
 }

@@ -6,6 +6,7 @@ mod clients;
 pub(crate) mod deploy;
 mod faults;
 mod figures;
+mod plan;
 
 use std::fmt;
 use std::rc::Rc;
@@ -56,7 +57,7 @@ pub struct Played {
 /// Refuses scenarios that the simulator cannot run.
 pub fn check(scenario: &Scenario) -> Result<(), String> {
     scenario.strikes(0).iter().try_for_each(|strike| faults::check(&strike.fault))?;
-    if scenario.workload != Task::Set {
+    if scenario.workload != Task::Set && !scenario.has_requests() {
         return Err("only --workload set can be simulated".into());
     }
     scenario.check(0)
@@ -73,9 +74,11 @@ pub fn play_with_bug(scenario: &Arc<Scenario>, seed: u64, bug: Option<Bug>) -> P
     let report = Simulation::run(seed, Options::default(), move |sim| async move {
         let scenario = given;
         let run = deploy::start(&sim, &scenario, bug);
+        plan::inject_into_disks(&run, bug);
+        let acknowledged_min = if scenario.has_requests() { 0 } else { ACKNOWLEDGED_MIN };
         let injector = FaultInjector { run: run.clone(), scenario, told: Rc::default() };
         let outcome = run.play(async |run| act(run, &injector, seed).await).await;
-        (outcome, Seen::of(&run.shared, ACKNOWLEDGED_MIN), injector.told.take())
+        (outcome, Seen::of(&run.shared, acknowledged_min), injector.told.take())
     });
     let (outcome, seen, faults) = match report.outcome {
         Outcome::Finished(seen) => seen,
@@ -100,6 +103,11 @@ pub fn play_with_bug(scenario: &Arc<Scenario>, seed: u64, bug: Option<Bug>) -> P
 
 /// Lets the clients do all their operations, while the faults strike.
 async fn act(run: &Run<dyn Topology>, injector: &FaultInjector, seed: u64) -> Result<(), String> {
+    if injector.scenario.has_requests() {
+        let player = plan::Player::start(run, &injector.scenario, &injector.told);
+        injector.start(&injector.scenario.strikes(seed));
+        return player.finish().await;
+    }
     let (clients, strikes) = (Clients::start(run, &injector.scenario), injector.scenario.strikes(seed));
     injector.start(&strikes);
     run.shared.wait(Options::default().time_limit, "while the clients work", || clients.check_done()).await?;

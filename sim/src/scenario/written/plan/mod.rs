@@ -1,0 +1,98 @@
+//! Plays a scenario that spells out its requests. The checks follow from the requests and the configuration alone, so
+//! they hold for any such file, and for any part of one.
+//!
+//! | file | what it does |
+//! |---|---|
+//! | `client` | sends the requests of one client |
+//! | `answer` | what the replies to a request mean |
+//! | `writes` | records writes for the loss meter and checks WAIT, in all topologies |
+//! | `lives` | compares the data of a single node after each restart with what its configuration promises |
+//! | `order` | checks that the keys of a single node are linearizable |
+//! | `faults` | injects the faults of `sim-fault` lines |
+
+mod answer;
+mod client;
+mod faults;
+mod lives;
+mod order;
+mod writes;
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+use std::time::Duration;
+
+use seawall::runtime::Runtime;
+use seawall_scenario::{Arrangement, Metered, Scenario};
+
+use crate::bugs::Bug;
+use crate::run::Run;
+use crate::runtime::SimRuntime;
+use crate::topology::Topology;
+use lives::Lives;
+use order::Order;
+
+/// Clients have sent all their requests within this time, however many of them meet a timeout.
+const WORK_MAX: Duration = Duration::from_secs(12 * 3600);
+/// A single node has to serve within this time after the last fault.
+const RETURN_MAX: Duration = Duration::from_secs(20);
+
+/// What the clients and the faults of a run share.
+struct Shared {
+    run: Run<dyn Topology>,
+    scenario: Scenario,
+    metered: Metered,
+    /// When the clients started.
+    began: Duration,
+    /// The checks of a single node.
+    single: Option<(Lives, RefCell<Order>)>,
+    /// The number of clients that have requests left.
+    working: Cell<usize>,
+}
+
+/// A plan that is being played.
+pub(super) struct Player(Rc<Shared>);
+
+impl Player {
+    /// Starts the clients, and the faults of `sim-fault` lines. `told` gets a line for each fault that is over.
+    pub fn start(run: &Run<dyn Topology>, scenario: &Scenario, told: &Rc<RefCell<Vec<String>>>) -> Player {
+        let (requests, lines) = (&scenario.plan.requests, scenario.server_lines());
+        let single = (scenario.topology == Arrangement::Single)
+            .then(|| (Lives::new(run, scenario), RefCell::new(Order::of(requests, &lines))));
+        let (metered, working) = (Metered::of(requests, &lines), Cell::new(scenario.plan.client_count()));
+        let shared = Rc::new(Shared {
+            run: run.clone(),
+            scenario: scenario.clone(),
+            metered,
+            began: run.now(),
+            single,
+            working,
+        });
+        writes::read_metered_keys_only(&shared);
+        SimRuntime::spawn(lives::watch(shared.clone()));
+        faults::start(&shared, &client::start_all(&shared), told);
+        Player(shared)
+    }
+
+    /// Waits for the last request and the last fault. Then it judges what `Run` does not.
+    pub async fn finish(self) -> Result<(), String> {
+        let Shared { run, working, single, .. } = &*self.0;
+        let is_done = || (working.get() == 0).then_some(()).ok_or_else(|| "the clients still work".into());
+        run.shared.wait(WORK_MAX, "while the clients work", is_done).await?;
+        run.finish_faults(WORK_MAX).await?;
+        let Some((lives, order)) = single else { return Ok(()) };
+        run.heal();
+        let serves =
+            || lives.is_read().then_some(()).ok_or_else(|| "the node has ended, or still loads".into());
+        run.shared.wait(RETURN_MAX, "after the last fault", serves).await?;
+        order.borrow().check()?;
+        lives.check()
+    }
+}
+
+/// Gives the servers the disks that an injected bug needs. They must not have started yet.
+pub(super) fn inject_into_disks(run: &Run<dyn Topology>, bug: Option<Bug>) {
+    for (bug, machine) in bug.iter().flat_map(|bug| run.deployment.ids().into_iter().map(move |id| (bug, id)))
+    {
+        run.sim.change_disk(machine, |disk| disk.lies = bug.lies());
+    }
+}
