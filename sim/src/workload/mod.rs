@@ -5,6 +5,7 @@ pub mod data;
 pub mod durable;
 pub mod groups;
 pub mod keeper;
+mod pace;
 pub mod producer;
 pub mod reading;
 pub(crate) mod recorded;

@@ -9,7 +9,6 @@ use std::io;
 use std::time::Duration;
 
 use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
 use seawall_checker::durability::Effect;
 use seawall_checker::loss::{Durability, WriteId};
 
@@ -19,7 +18,6 @@ use super::replicated::Shared;
 use crate::client::Client;
 use crate::deployment::{Number, address};
 use crate::random::Random;
-use crate::runtime::SimRuntime;
 
 /// The longest pause between two entries, and before an entry is sent again.
 const PAUSE_MICROS_MAX: u64 = 100_000;
@@ -72,7 +70,7 @@ impl Producer {
     }
 
     async fn pause(&mut self) {
-        SimRuntime::sleep(Duration::from_micros(self.random.below(PAUSE_MICROS_MAX))).await;
+        self.shared.pace.pause(Duration::from_micros(self.random.below(PAUSE_MICROS_MAX))).await;
     }
 
     async fn use_connection(&mut self, entry: &mut Entry) -> io::Result<()> {

@@ -97,7 +97,7 @@ impl Writer {
                 // Any error just ends this connection.
                 let _ = self.use_connection(client, primary).await;
             }
-            SimRuntime::sleep(Duration::from_millis(1) + self.shared.pause(&mut self.random)).await;
+            self.shared.pace.pause(Duration::from_millis(1) + self.shared.pause(&mut self.random)).await;
         }
     }
 
@@ -109,7 +109,7 @@ impl Writer {
                 // Any error just ends this connection.
                 let _ = self.use_connection(client, primary).await;
             }
-            SimRuntime::sleep(Duration::from_millis(1) + self.shared.pause(&mut self.random)).await;
+            self.shared.pace.pause(Duration::from_millis(1) + self.shared.pause(&mut self.random)).await;
         }
     }
 
@@ -125,7 +125,7 @@ impl Writer {
                 return Ok(());
             }
             self.ask(&mut client, &sent, primary).await?;
-            SimRuntime::sleep(self.shared.pause(&mut self.random)).await;
+            self.shared.pace.pause(self.shared.pause(&mut self.random)).await;
         }
         Ok(())
     }
@@ -305,7 +305,7 @@ impl Reader {
                 self.count_ballast(&mut client, node).await?;
             }
             self.read_short(&mut client, node, db).await?;
-            SimRuntime::sleep(self.shared.pause(&mut self.random)).await;
+            self.shared.pace.pause(self.shared.pause(&mut self.random)).await;
         }
         Ok(())
     }

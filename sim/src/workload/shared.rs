@@ -7,6 +7,7 @@ use std::time::Duration;
 use seawall::runtime::Runtime;
 use seawall_checker::loss::{Kept, Ledger};
 
+use super::pace::Pace;
 use crate::deployment::{Deployment, Number};
 use crate::environment::Status;
 use crate::invariant::Onlooker;
@@ -15,6 +16,9 @@ use crate::runtime::SimRuntime;
 
 /// The longest pause between pipelines, if a scenario sets no other.
 const THINK_MAX: Duration = Duration::from_millis(120);
+/// How long slow clients hurry.
+const HURRY_AFTER_EVENT: Duration = Duration::from_millis(240);
+const HURRY_BEFORE_FAULT: Duration = Duration::from_millis(200);
 /// Time between two checks of a condition that is waited for.
 const PERIOD: Duration = Duration::from_millis(20);
 
@@ -33,6 +37,7 @@ pub struct Shared {
     pub stop: Rc<Cell<bool>>,
     /// The longest pause of a client between its requests. Most of a run's cost is that of the requests.
     pub think_max: Duration,
+    pub(crate) pace: Rc<Pace>,
     connections: Rc<Cell<u32>>,
     values: Rc<Cell<u64>>,
     /// For each node, what it had after its last restart.
@@ -55,6 +60,7 @@ impl Shared {
             ledger: Rc::new(RefCell::new(Ledger::new(deployment.len() as u32, 0))),
             stop: Rc::default(),
             think_max: THINK_MAX,
+            pace: Rc::new(Pace::new(deployment.sim())),
             connections: Rc::default(),
             values: Rc::default(),
             kept: Rc::new(vec![Cell::new(Kept::Nothing); deployment.len()]),
@@ -110,6 +116,28 @@ impl Shared {
                 Ok(()) => return Ok(()),
             }
         }
+    }
+
+    /// Lets clients be this many times slower, except after a promotion or a restart, and when they are told to hurry.
+    pub(crate) fn slow_clients_down(&self, factor: u32) {
+        self.pace.slow_down(factor);
+        SimRuntime::spawn(self.clone().hurry_after_events());
+    }
+
+    async fn hurry_after_events(self) {
+        loop {
+            let events = self.ledger.borrow().event_count();
+            SimRuntime::sleep(HURRY_AFTER_EVENT / 4).await;
+            if self.ledger.borrow().event_count() != events {
+                self.pace.hurry(HURRY_AFTER_EVENT);
+            }
+        }
+    }
+
+    /// Lets clients hurry around a fault that the caller injects next.
+    pub(crate) async fn hurry_before_fault(&self) {
+        self.pace.hurry(2 * HURRY_BEFORE_FAULT);
+        SimRuntime::sleep(HURRY_BEFORE_FAULT).await;
     }
 
     /// A random pause between two requests.

@@ -8,7 +8,6 @@ use std::io;
 use std::time::Duration;
 
 use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
 use seawall_checker::durability::Effect;
 
 use super::durable::PATIENCE;
@@ -17,7 +16,6 @@ use super::replicated::Shared;
 use crate::client::Client;
 use crate::deployment::{Number, address};
 use crate::random::Random;
-use crate::runtime::SimRuntime;
 
 /// The longest pause between two rounds, and between a blocking command and the data that it waits for.
 const PAUSE_MICROS_MAX: u64 = 150_000;
@@ -53,7 +51,7 @@ impl Waiter {
     }
 
     async fn pause(&mut self) {
-        SimRuntime::sleep(Duration::from_micros(self.random.below(PAUSE_MICROS_MAX))).await;
+        self.shared.pace.pause(Duration::from_micros(self.random.below(PAUSE_MICROS_MAX))).await;
     }
 
     async fn use_connections(&mut self) -> io::Result<()> {

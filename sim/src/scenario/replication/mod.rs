@@ -81,12 +81,15 @@ scenarios! {
 
 /// How long the phase with faults takes.
 const FAULTS_LAST: Duration = Duration::from_secs(25);
-/// The most faults that are aimed at the primary in one run, besides random ones.
-const STRIKES_MAX: u64 = 4;
+/// The shortest fault that is aimed at the primary, and the longest pause between two.
+const STRIKE_LASTS_MIN: Duration = Duration::from_secs(3);
+const STRIKE_PAUSE_MAX_MS: u64 = 2500;
+/// How much slower clients are between faults. The seed chooses one.
+const SLOWDOWNS: [u32; 8] = [2, 8, 8, 16, 16, 16, 16, 16];
 /// A run in which fewer atomic batches were answered proves nothing.
-const ANSWERED_MIN: usize = 100;
+const ANSWERED_MIN: usize = 40;
 /// The limit of [`ANSWERED_MIN`] for runs in which writes are refused unless all replicas keep up.
-const ANSWERED_MIN_BOUNDED: usize = 30;
+const ANSWERED_MIN_BOUNDED: usize = 10;
 
 /// Runs the scenario. Returns `Err` if an invariant is broken, or if the nodes do not converge.
 async fn simulate(sim: Simulation, bug: Option<Bug>, mode: &'static Mode) -> (Result<(), String>, Seen) {
@@ -109,6 +112,7 @@ fn start(sim: &Simulation, bug: Option<Bug>, mode: &'static Mode) -> Run<Replica
         sim.change_lookups(|lookups| lookups.failure = 0.1);
     }
     let run = Run::new(Rc::new(Replicated::new(&deployment)), persistence);
+    run.shared.slow_clients_down(random.pick(&SLOWDOWNS));
     clients::add_all(&run, mode, &mut random);
     run
 }
@@ -183,17 +187,13 @@ async fn record_primaries(shared: Shared) {
     }
 }
 
-/// Injects at least two faults into the primary. More follow until an event that the scenario is meant to test has
-/// occurred.
+/// Injects one fault after the other into the primary, until the phase with faults is over.
 async fn strike(run: Run<Replicated>, mode: &'static Mode) {
-    let (injector, until) = (run.injector(40, &[], &Rc::default()), run.now() + FAULTS_LAST);
-    for strike in 0..STRIKES_MAX {
-        // A fault that began later than this would not end before the recovery phase.
-        if strike >= 2 && (mode.has_met(&run.sim) || run.now() > until) {
-            break;
-        }
-        let wait_ms = if strike < 2 { run.below(8_000) + 1500 * strike } else { 1500 };
-        SimRuntime::sleep(Duration::from_millis(wait_ms)).await;
+    let (injector, until) =
+        (run.injector(40, &[], &Rc::default()), run.now() + FAULTS_LAST - STRIKE_LASTS_MIN);
+    while run.now() < until {
+        SimRuntime::sleep(Duration::from_millis(run.below(STRIKE_PAUSE_MAX_MS))).await;
+        run.shared.hurry_before_fault().await;
         injector.strike_primary(mode.strikes).await;
     }
 }

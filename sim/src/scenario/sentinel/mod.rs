@@ -62,13 +62,16 @@ pub(super) const CHANGES: Scenario = Scenario {
 const ASKS: [Asks; 3] = [Asks::Nothing, Asks::Wait(1), Asks::Wait(2)];
 /// How long the phase with faults takes.
 const FAULTS_LAST: Duration = Duration::from_secs(40);
-/// The number of faults that are aimed at the primary.
-const STRIKES: u64 = 3;
+/// The number of faults that are aimed at the primary: with other faults around them, and without.
+const STRIKES: u64 = 6;
+const CALM_STRIKES: u64 = 2;
+/// How much slower clients are between faults.
+const SLOWDOWN: u32 = 6;
 const STRIKE_WITH: &[Fault] = &[Fault::Crash, Fault::PowerLoss, Fault::Pause, Fault::Partition];
 /// The longest pause of a client between its requests.
 const THINK_MAX: Duration = Duration::from_millis(400);
 /// A run in which fewer atomic batches were answered proves nothing.
-const ANSWERED_MIN: usize = 100;
+const ANSWERED_MIN: usize = 50;
 
 async fn simulate(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, Seen) {
     simulate_with(sim, bug, circumstance::ALL, async |run, circumstance| run.fail(circumstance).await).await
@@ -151,8 +154,9 @@ fn options(circumstance: Circumstance, sentinels: usize, random: &mut Random) ->
 /// Strikes the primary several times, while other faults occur.
 async fn strike(striker: FaultInjector, circumstance: Circumstance) {
     for _ in 0..STRIKES {
-        let wait = striker.random.borrow_mut().below(8000);
-        SimRuntime::sleep(Duration::from_millis(2000 + wait)).await;
+        let wait = striker.random.borrow_mut().below(3000);
+        SimRuntime::sleep(Duration::from_millis(500 + wait)).await;
+        striker.shared.hurry_before_fault().await;
         if circumstance == Circumstance::EmptyReplicas {
             SimRuntime::spawn(empty_replicas(striker.shared.clone()));
         }
@@ -163,10 +167,11 @@ async fn strike(striker: FaultInjector, circumstance: Circumstance) {
 /// Ends or pauses the primary several times, for long enough to see how soon there is another one.
 async fn strike_calmly(striker: FaultInjector) {
     let (shared, sim) = (&striker.shared, striker.shared.deployment.sim().clone());
-    for _ in 0..STRIKES {
+    for _ in 0..CALM_STRIKES {
         let wait = striker.random.borrow_mut().below(5000);
         let kind = striker.random.borrow_mut().below(3);
         SimRuntime::sleep(Duration::from_millis(12_000 + wait)).await;
+        shared.hurry_before_fault().await;
         let (primary, lasting) = (shared.primary.get(), Duration::from_secs(14));
         let id = shared.deployment.id(primary);
         if kind == 0 {
@@ -212,6 +217,7 @@ impl SentinelRun {
 
     /// Injects faults, and waits until all have ended. At least two strike the primary, for long enough to be noticed.
     async fn fail(&self, circumstance: Circumstance) -> Result<(), String> {
+        self.shared.slow_clients_down(SLOWDOWN);
         let stop = Rc::new(Cell::new(false));
         let injector = |number, faults| FaultInjector {
             pause_max: Duration::from_secs(3),
