@@ -302,7 +302,8 @@ impl Deployment {
     /// Describes a node's state in one line.
     pub fn describe(&self, node: Number) -> String {
         let status = self.sim.status(self.id(node));
-        let Some(look) = self.look(node) else { return format!("node {node}: {status:?}") };
+        let error = self.sim.error_of(self.id(node)).map(|error| format!("; it {error}")).unwrap_or_default();
+        let Some(look) = self.look(node) else { return format!("node {node}: {status:?}{error}") };
         let role = match &look.upstream {
             None => "primary".to_owned(),
             Some((primary, link)) => format!("replica of node {primary}, {}", link.role_word()),

@@ -11,8 +11,15 @@ use seawall::runtime::Runtime;
 use crate::bugs::Bug;
 use crate::client::Client;
 use crate::deployment::{Deployment, Number, address};
+use crate::events::Rule;
 use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
+
+const IN_TIME: Rule = Rule::new(
+    "cluster-in-time",
+    "A failover, a move or a command of the operator completes within its time limit.",
+)
+.of("P9");
 
 const PATIENCE: Duration = Duration::from_secs(5);
 const RETRY: Duration = Duration::from_millis(50);
@@ -137,7 +144,10 @@ impl Nodes {
         loop {
             match attempt().await {
                 Err(_) if self.deployment.now() < end => SimRuntime::sleep(RETRY).await,
-                outcome => return outcome.map_err(|why| format!("after {limit:?}, {why}")),
+                Err(why) => {
+                    return Err(IN_TIME.broken(format!("after {limit:?}, {why}")).since(end - limit).into());
+                }
+                Ok(()) => return Ok(()),
             }
         }
     }

@@ -7,6 +7,10 @@ use seawall::cluster::{Cluster, Health, Member};
 
 use super::nodes::{Nodes, WAIT_MAX};
 use crate::deployment::Number;
+use crate::events::Rule;
+use crate::invariant::SAME_DATA;
+
+const OWN_KEYS: Rule = Rule::new("own-keys", "In the end no node has keys of another shard.").of("P11");
 
 /// A link that has recovered carries a PING and its answer within this time.
 const ANSWER_MAX: Duration = Duration::from_millis(500);
@@ -66,10 +70,10 @@ impl Nodes {
         let deployment = &self.deployment;
         let differs = |replica: &Number| deployment.fingerprint(*replica) != deployment.fingerprint(primary);
         self.replicas(primary).into_iter().find(differs).map_or(Ok(()), |replica| {
-            Err(format!(
-                "node {replica} holds other data than node {primary}: {}",
-                deployment.difference(replica, primary)
-            ))
+            let difference = deployment.difference(replica, primary);
+            let finding = SAME_DATA
+                .broken(format!("node {replica} holds other data than node {primary}: {difference}"));
+            Err(finding.servers([replica, primary]).compared(deployment.now()).into())
         })
     }
 
@@ -80,9 +84,8 @@ impl Nodes {
                 let own = &engine.cluster.as_ref()?.my_head().slots;
                 engine.keyspace.databases[0].slots_with_keys().find(|slot| !own.contains(*slot))
             });
-            stray
-                .flatten()
-                .map_or(Ok(()), |slot| Err(format!("keys of slot {slot} are doubled or lost at node {node}")))
+            let text = |slot| format!("keys of slot {slot} are doubled or lost at node {node}");
+            stray.flatten().map_or(Ok(()), |slot| Err(OWN_KEYS.broken(text(slot)).servers([node]).into()))
         })
     }
 }

@@ -22,6 +22,30 @@ pub struct Rule {
     pub text: &'static str,
     /// The promise of docs/promises.md that the rule belongs to, such as `P4`.
     pub promise: Option<&'static str>,
+    /// The kind of step that breaks it. The last such step of the first witness is named as the cause.
+    pub step: Option<Step>,
+}
+
+/// A kind of step that a server takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Step {
+    /// It starts.
+    Start,
+    /// Its process ends.
+    End,
+    /// It becomes a primary.
+    Promotion,
+    /// It becomes a replica.
+    Demotion,
+    /// Its link to its primary comes up.
+    Resync,
+    /// It takes another replication ID.
+    Stream,
+    /// It takes another configuration epoch.
+    Epoch,
+    /// It votes.
+    Vote,
 }
 
 impl Rule {
@@ -34,7 +58,7 @@ impl Rule {
 
     /// A rule with its name, and the sentence that says what must hold.
     pub const fn new(name: &'static str, text: &'static str) -> Rule {
-        Rule { name, text, promise: None }
+        Rule { name, text, promise: None, step: None }
     }
 
     /// The same rule, as a part of this promise.
@@ -42,10 +66,26 @@ impl Rule {
         Rule { promise: Some(promise), ..self }
     }
 
+    /// The same rule, which is broken by this kind of step. Otherwise it is broken by what the checker has seen.
+    pub const fn after(self, step: Step) -> Rule {
+        Rule { step: Some(step), ..self }
+    }
+
     /// The finding that this rule is broken now. `text` says how, and becomes the verdict.
     pub fn broken(self, text: impl Into<String>) -> Finding {
         let at = sink::moment().map(|(now, _)| now);
-        Finding { rule: self, text: text.into(), nodes: Vec::new(), keys: Vec::new(), since: None, at }
+        let (nodes, keys, lost) = Default::default();
+        Finding {
+            rule: self,
+            text: text.into(),
+            nodes,
+            keys,
+            lost,
+            since: None,
+            at,
+            step: None,
+            compared: None,
+        }
     }
 }
 
@@ -65,6 +105,12 @@ pub struct Finding {
     pub since: Option<Duration>,
     /// When it was seen. `None` if that was after the run.
     pub at: Option<Duration>,
+    /// The parts of a lost write: keys, each with the value or element that shows the write, if there is one.
+    pub(crate) lost: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+    /// What the first machine did wrong, if the first line of the text does not say that.
+    pub(crate) step: Option<String>,
+    /// If the data of the first two machines differ: when the second one had the other data.
+    pub(crate) compared: Option<Duration>,
 }
 
 impl Finding {
@@ -95,6 +141,23 @@ impl Finding {
         self
     }
 
+    /// Adds a part of a lost write. Its way is then followed through all servers.
+    pub fn lost(mut self, key: &[u8], element: Option<&[u8]>) -> Finding {
+        self.lost.push((key.to_vec(), element.map(<[u8]>::to_vec)));
+        self.key(key)
+    }
+
+    /// Says what the first machine did wrong, such as `answers GET with 5`.
+    pub fn step(self, step: impl Into<String>) -> Finding {
+        Finding { step: Some(step.into()), ..self }
+    }
+
+    /// Says that the first machine has other data now than the second one had at this time. The keys that differ
+    /// are then found by running the seed again.
+    pub fn compared(self, then: Duration) -> Finding {
+        Finding { compared: Some(then), ..self }
+    }
+
     /// Sets the first moment that matters, by true time.
     pub fn since(self, since: Duration) -> Finding {
         Finding { since: Some(since), ..self }
@@ -115,12 +178,13 @@ impl From<Finding> for String {
 }
 
 impl Record {
-    /// The finding behind the text of a failed verdict. If several are in it, the one that begins first counts.
+    /// The finding behind the text of a failed verdict. If one wraps another, the inner one counts.
     pub fn finding(&self, verdict: &str) -> Finding {
         let place =
             |finding: &Finding| verdict.find(finding.text.trim_end()).filter(|_| !finding.text.is_empty());
         let placed = self.findings.iter().filter_map(|finding| Some((place(finding)?, finding)));
-        let first = placed.min_by_key(|(place, finding)| (*place, std::cmp::Reverse(finding.text.len())));
+        let first =
+            placed.min_by_key(|(place, finding)| (place + finding.text.trim_end().len(), finding.text.len()));
         match first {
             _ if verdict.starts_with("panicked") => Rule::NO_PANIC.broken(verdict),
             Some((_, finding)) => finding.clone(),

@@ -23,7 +23,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 pub use faults::{Fault, FaultKind};
-pub use finding::{Finding, Rule};
+pub use finding::{Finding, Rule, Step};
 pub(crate) use sink::{note, note_at_node};
 pub use text::seconds;
 

@@ -12,6 +12,18 @@ use seawall::keyspace::hash_slot;
 
 use crate::cluster::{Nodes, TAGS};
 use crate::deployment::Number;
+use crate::events::{Rule, Step};
+
+const ONE_OWNER: Rule =
+    Rule::new("slot-owner", "A slot has one owner in an epoch.").of("P9").after(Step::Epoch);
+pub(crate) const LEASE: Rule =
+    Rule::new("lease", "No two nodes accept writes for a slot, and none without its lease.").of("P9");
+const VOTES: Rule = Rule::new(
+    "cluster-vote",
+    "Only owners of slots vote, once in an epoch, and after the vote is in their nodes.conf.",
+)
+.of("P9")
+.after(Step::Vote);
 
 /// What has been seen of a cluster so far.
 #[derive(Debug, Default)]
@@ -57,12 +69,23 @@ impl Rules {
             if let Some(other) =
                 self.owners.insert((slot, epoch), myself.id).filter(|other| *other != myself.id)
             {
-                return Err(format!("{other} and {} both own slot {slot} in epoch {epoch}", myself.id));
+                let text = format!("{other} and {} both own slot {slot} in epoch {epoch}", myself.id);
+                return Err(ONE_OWNER
+                    .broken(text)
+                    .servers([node])
+                    .servers(self.voters.get(&other).copied())
+                    .into());
             }
             if !cluster.is_handing_over()
                 && let Some(other) = writer.replace(node)
             {
-                return Err(format!("nodes {other} and {node} both accept writes for slot {slot}"));
+                let mut both = [other, node];
+                both.sort_by_key(|node| nodes.view(*node, |cluster| cluster.myself().config_epoch));
+                let finding =
+                    LEASE.broken(format!("nodes {other} and {node} both accept writes for slot {slot}"));
+                let step =
+                    format!("still accepts writes for slot {slot}, which node {} has taken over", both[1]);
+                return Err(finding.servers(both).step(step).into());
             }
         }
         Ok(())
@@ -90,7 +113,10 @@ impl Rules {
                 }
                 _ => return Ok(()),
             };
-            Err(format!("{voter} has voted in epoch {epoch} {wrong}"))
+            let node =
+                nodes.all().find(|node| nodes.name(*node) == Ok(*voter)).or(self.voters.get(voter).copied());
+            let name = node.map_or(voter.to_string(), |node| format!("node {node}"));
+            Err(VOTES.broken(format!("{name} has voted in epoch {epoch} {wrong}")).servers(node).into())
         })
     }
 }

@@ -7,6 +7,11 @@ use seawall::replication::ReplicationId;
 
 use super::View;
 use crate::deployment::{Look, Number};
+use crate::events::Rule;
+
+pub(crate) const SAME_DATA: Rule =
+    Rule::new("same-data", "Nodes at the same offset of the same replication stream hold the same data.")
+        .of("P4");
 
 /// The fingerprint that was first seen for each replication ID and offset, with the node and the time.
 #[derive(Debug, Default)]
@@ -50,10 +55,11 @@ impl Data {
             return Ok(());
         }
         let (id, offset) = (place.0.to_string(), place.1);
-        Err(format!(
+        let text = format!(
             "node {node} holds other data at {offset} of stream {} than node {other} at {at:?} ({data:016x}, {first:016x})",
             &id[..6]
-        ))
+        );
+        Err(SAME_DATA.broken(text).servers([node, other]).compared(at).into())
     }
 }
 

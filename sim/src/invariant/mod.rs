@@ -22,7 +22,9 @@ use seawall::runtime::Runtime;
 use seawall_checker::durability::Effect;
 
 use crate::deployment::{Deployment, Look, Number};
+use crate::events::Finding;
 use crate::runtime::SimRuntime;
+pub(crate) use data::SAME_DATA;
 
 /// The state of all nodes at one moment.
 pub(crate) struct View<'a> {
@@ -204,7 +206,11 @@ impl Onlooker {
             }
         });
         if let Err(what) = waited::check(&found.collect::<Vec<_>>(), counted) {
-            self.accuse(format!("{what}: {effects:?}, sent to node {primary} at {invoked:?}"));
+            let text = format!("{what}: {effects:?}, sent to node {primary} at {invoked:?}");
+            let finding =
+                waited::WAIT_COUNT.broken(text).servers([primary]).step(format!("replies too early: {what}"));
+            let keys = effects.iter().filter(|effect| matches!(effect, Effect::Append { .. })).take(1);
+            self.accuse(keys.map(Effect::key).fold(finding, Finding::key).since(invoked).into());
         }
     }
 

@@ -7,6 +7,14 @@ use seawall::replication::{Answer, Link, ReplicationId};
 
 use super::View;
 use crate::deployment::{Look, Number};
+use crate::events::{Rule, Step};
+
+const PARTIAL: Rule =
+    Rule::new("partial-resync", "A replica that the backlog still covers gets a partial resync.");
+const PROGRESS: Rule =
+    Rule::new("resync-progress", "After a resync a replica can follow the replication stream.")
+        .of("P4")
+        .after(Step::Resync);
 
 /// What is needed to judge each node's resyncs.
 #[derive(Debug)]
@@ -83,7 +91,8 @@ impl Resync {
         }
         for (node, look) in view.nodes() {
             if before[node].as_ref().is_some_and(|earlier| has_lost_its_place(earlier, look)) {
-                return Err(format!("node {node} cannot follow the stream from {} on", look.offset));
+                let text = format!("node {node} cannot follow the stream from {} on", look.offset);
+                return Err(PROGRESS.broken(text).servers([node]).into());
             }
             if look.is_connected() || !look.is_settled {
                 self.away_since[node] = view.now;
@@ -104,7 +113,8 @@ impl Resync {
         let times = self.began[node].filter(is_same).map_or(1, counts);
         self.began[node] = Some(Began { place, at: now, times });
         if times >= ATTEMPTS_MAX {
-            return Err(format!("node {node} goes on from {from} again and again, and gets nowhere"));
+            let text = format!("node {node} goes on from {from} again and again, and gets nowhere");
+            return Err(PROGRESS.broken(text).servers([node]).into());
         }
         Ok(())
     }
@@ -128,10 +138,10 @@ impl Resync {
         let answer =
             upstream.stream.answer(Some(earlier.id()), Some(earlier.offset), upstream.backlog.clone());
         match answer {
-            Answer::Continue { .. } => Err(format!(
+            Answer::Continue { .. } => Err(PARTIAL.broken(format!(
                 "node {node} gets a full resync although node {primary} keeps {:?} of its stream, and it was at {}",
                 upstream.backlog, earlier.offset
-            )),
+            )).servers([primary, node]).into()),
             Answer::Full(_) => Ok(()),
         }
     }

@@ -1,10 +1,14 @@
 //! Invariant: WAIT never counts a replica that does not have the write.
 
+use crate::events::Rule;
 use seawall::engine::Engine;
 use seawall::keyspace::{ObjectRef, Value};
 use seawall::types::list::End;
 use seawall::types::stream::StreamId;
 use seawall_checker::durability::Effect;
+
+pub(super) const WAIT_COUNT: Rule =
+    Rule::new("wait-count", "WAIT counts only replicas that have the write.").of("P6");
 
 /// Whether a node holds a write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

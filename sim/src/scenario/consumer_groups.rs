@@ -17,10 +17,17 @@ use seawall_checker::streams::{self, Log};
 use super::harness::{self, ADDRESS, ClientSetup, Judged, NODE_IP, Trial};
 use super::{Judgement, Report, Scenario, Settings};
 use crate::bugs::Bug;
+use crate::events::Rule;
 use crate::nemesis::Fault;
 use crate::simulation::Simulation;
 use crate::workload::Recorder;
 use crate::workload::groups::{self, Worker};
+
+const GROUP: Rule = Rule::new(
+    "consumer-group",
+    "A group gets each acknowledged entry once as new, and it is pending until XACK.",
+)
+.of("P0");
 
 const NAME: &str = "consumer-groups";
 /// The scenario `consumer-groups`.
@@ -32,6 +39,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
     run,
 };
 
+const STREAM: &[u8] = b"stream";
 const TRIAL: Trial = Trial { clients: 8, faults: &Fault::HARMLESS, faults_last: Duration::from_secs(15) };
 /// A run in which fewer entries were delivered proves nothing.
 const DELIVERED_MIN: usize = 100;
@@ -78,6 +86,11 @@ fn judge(log: &Log) -> Judgement {
     }
     match streams::check(log) {
         Ok(()) => Judgement::Passed,
-        Err(why) => Judgement::Failed(why),
+        Err(why) => {
+            let lost = log.added.iter().find(|entry| !log.entries.contains(entry));
+            let finding = GROUP.broken(why).key(STREAM);
+            let finding = lost.iter().fold(finding, |finding, (_, text)| finding.lost(STREAM, Some(text)));
+            Judgement::Failed(finding.into())
+        }
     }
 }

@@ -12,8 +12,12 @@ use super::harness::{self, Judged};
 use crate::NodeId;
 use crate::bugs::Bug;
 use crate::client::Client;
+use crate::events::Rule;
 use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
+
+const COPIED: Rule =
+    Rule::new("replica-converges", "In the end a replica holds the data of its primary.").of("P4");
 
 /// No fault of these scenarios lasts as long.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -44,7 +48,7 @@ pub(super) async fn compare(primary: &mut Client, replica: &mut Client) -> Resul
     let (digest, deadline) = (demand(primary, "DEBUG DIGEST").await?, SimRuntime::now() + PATIENCE);
     while demand(replica, "DEBUG DIGEST").await? != digest {
         if SimRuntime::now() > deadline {
-            return Err("the replica does not get the data of its primary".into());
+            return Err(COPIED.broken("the replica does not get the data of its primary").into());
         }
         SimRuntime::sleep(Duration::from_millis(100)).await;
     }

@@ -12,9 +12,14 @@ use super::{Judgement, Scenario};
 use crate::NodeId;
 use crate::bugs::Bug;
 use crate::client::Client;
+use crate::events::{Rule, Step};
 use crate::random::Random;
 use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
+
+const FLUSHED: Rule = Rule::new("flush-durable", "Keys do not come back after FLUSHALL was answered.")
+    .of("P3")
+    .after(Step::Start);
 
 /// The scenario `durability-flush`.
 pub(super) const SCENARIO: Scenario = Scenario {
@@ -107,7 +112,8 @@ async fn flush(sim: &Simulation, node: NodeId, random: &mut Random, round: u32) 
     let names = client.call(&["KEYS", "*:*"]).await.map_err(trouble)?;
     let left = names.as_values().map_or(0, <[Value]>::len);
     if waits && left > 0 {
-        return Err(format!("{left} flushed keys are back after {form:?}"));
+        let text = format!("{left} flushed keys are back after {form:?}");
+        return Err(FLUSHED.broken(text).key(format!("{round}:0")).into());
     }
     Ok(waits)
 }

@@ -12,9 +12,10 @@ use seawall::runtime::Runtime;
 use seawall_checker::timeline::Statistics;
 use seawall_checker::{History, Model, Verdict, linearizability, loss};
 
-use super::{Judgement, Report, Settings};
+use super::{Judgement, Report, Settings, witness};
 use crate::NodeId;
 use crate::bugs::Bug;
+use crate::events::Rule;
 use crate::nemesis::{Fault, Nemesis};
 use crate::options::Options;
 use crate::random::Random;
@@ -22,6 +23,9 @@ use crate::runtime::SimRuntime;
 use crate::server::Process;
 use crate::simulation::{Outcome, Simulation};
 use crate::workload::Recorder;
+
+const SERVED: Rule =
+    Rule::new("served", "When faults have ended, every client is served again within ten seconds.").of("P0");
 
 /// The node's IP address.
 pub(super) const NODE_IP: [u8; 4] = [10, 0, 0, 1];
@@ -96,7 +100,7 @@ pub(super) fn judge_order<M: Model>(
     }
     match linearizability::check(history, model, linearizability::STEPS_MAX) {
         Ok(Verdict::Linearizable { .. }) => Judgement::Passed,
-        Ok(Verdict::Violation(violation)) => Judgement::Failed(violation.to_string()),
+        Ok(Verdict::Violation(violation)) => Judgement::Failed(witness::of_violation(&violation).into()),
         Ok(Verdict::Inconclusive { key, steps }) => Judgement::Inconclusive(format!(
             "{of} {}: no order found and none excluded in {steps} steps",
             String::from_utf8_lossy(&key)
@@ -229,7 +233,8 @@ async fn recover(rounds: &[Rc<Cell<u64>>]) -> Result<(), String> {
             return Ok(());
         }
         if SimRuntime::now() > deadline {
-            return Err(format!("{RECOVERY_MAX:?} after the last fault, clients {stuck:?} are not served"));
+            let text = format!("{RECOVERY_MAX:?} after the last fault, clients {stuck:?} are not served");
+            return Err(SERVED.broken(text).into());
         }
         SimRuntime::sleep(Duration::from_millis(50)).await;
     }

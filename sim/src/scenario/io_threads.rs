@@ -13,8 +13,19 @@ use crate::NodeId;
 use crate::bugs::Bug;
 use crate::client::Client;
 use crate::cluster::pass;
+use crate::events::{Rule, Step};
 use crate::random::Random;
 use crate::simulation::Simulation;
+
+const ONCE: Rule =
+    Rule::new("request-once", "Each request runs once and gets its reply, on whichever I/O thread.").of("P0");
+const ORDER: Rule =
+    Rule::new("reply-order", "Replies and messages reach a client in the order in which they arose.")
+        .of("P0");
+const KILLED: Rule = Rule::new("killed-client", "Nothing runs for a client that was killed or has left.");
+const RELAYED: Rule =
+    Rule::new("shutdown-relays", "A shutdown sends all acknowledged writes to connected replicas.")
+        .after(Step::End);
 
 /// The scenario `lanes`.
 pub(super) const SCENARIO: Scenario = Scenario {
@@ -88,7 +99,13 @@ async fn shut_down_at_once(client: &mut Client) -> Result<(), String> {
     let is_acknowledged = receive(client).await.is_ok();
     pass(2000).await;
     let is_kept = !is_acknowledged || demand(&mut replica, "EXISTS last").await? == Value::Integer(1);
-    is_kept.then_some(()).ok_or("the replica has lost the last write before a shutdown".into())
+    is_kept.then_some(()).ok_or_else(|| {
+        RELAYED
+            .broken("the replica has lost the last write before a shutdown")
+            .servers([1, 2])
+            .key("last")
+            .into()
+    })
 }
 
 /// The end of a blocked client is noticed, although replies of its I/O thread wait for the AOF.
@@ -101,7 +118,9 @@ async fn leave_while_the_disk_is_slow(client: &mut Client) -> Result<(), String>
     demand(&mut pusher, "RPUSH jobs one").await?;
     demand(client, "DEBUG AOF-FLUSH-SLEEP 0").await?;
     let is_kept = demand(client, "LLEN jobs").await? == Value::Integer(1);
-    is_kept.then_some(()).ok_or("an element is lost to a client that had gone".into())
+    is_kept.then_some(()).ok_or_else(|| {
+        KILLED.broken("an element is lost to a client that had gone").servers([1]).key("jobs").into()
+    })
 }
 
 /// A client that only gets messages is not idle, nor is one whose request comes in pieces.
@@ -128,11 +147,14 @@ async fn outlast_the_timeout(client: &mut Client) -> Result<(), String> {
 async fn send(client: &mut Client, lines: &[impl AsRef<str>]) -> Result<(), String> {
     let requests: Vec<_> =
         lines.iter().map(|line| line.as_ref().split(' ').map(Vec::from).collect()).collect();
-    client.send(&requests).await.map_err(|e| format!("a request is lost: {e}"))
+    client
+        .send(&requests)
+        .await
+        .map_err(|e| ONCE.broken(format!("a request is lost: {e}")).servers([1]).into())
 }
 
 async fn receive(client: &mut Client) -> Result<Value, String> {
-    client.receive().await.map_err(|e| format!("a reply is lost: {e}"))
+    client.receive().await.map_err(|e| ONCE.broken(format!("a reply is lost: {e}")).servers([1]).into())
 }
 
 /// Sends a request that must succeed. The network has no faults here, so a missing reply is the node's.
@@ -154,9 +176,8 @@ async fn pipeline(number: u64, mut random: Random) -> Result<(), String> {
         pass(random.pick(&[0, 0, 0, 30])).await;
         for (line, expected) in lines.iter().zip(replies) {
             if receive(&mut client).await? != expected {
-                return Err(format!(
-                    "the reply to {line:.60} is wrong: a request or reply is lost or doubled"
-                ));
+                let text = format!("the reply to {line:.60} is wrong: a request or reply is lost or doubled");
+                return Err(ONCE.broken(text).servers([1]).into());
             }
         }
     }
@@ -205,7 +226,10 @@ async fn publish_and_read(
     send(client, &["LLEN news"]).await?;
     match reply_after_messages(client, messages).await? {
         reply if reply == Value::Integer(*messages) => Ok(()),
-        reply => Err(format!("after {messages} messages comes {reply:?}: one has overtaken another")),
+        reply => Err(ORDER
+            .broken(format!("after {messages} messages comes {reply:?}: one has overtaken another"))
+            .servers([1])
+            .into()),
     }
 }
 
@@ -231,7 +255,8 @@ async fn pop_and_listen() -> Result<(), String> {
         demand(&mut pusher, "RPUSH heard one").await?;
         let got = [receive(&mut client).await?, receive(&mut client).await?, receive(&mut client).await?];
         if !matches!(got, [Value::Push(_), Value::Array(_), Value::Push(_)]) {
-            return Err(format!("a blocked client gets {got:?}: one has overtaken another"));
+            let text = format!("a blocked client gets {got:?}: one has overtaken another");
+            return Err(ORDER.broken(text).servers([1]).into());
         }
     }
     Ok(())
@@ -250,7 +275,8 @@ async fn kill(mut random: Random) -> Result<(), String> {
         pass(random.below(2)).await;
         demand(&mut killer, "EXEC").await?;
         if demand(&mut killer, "GET trace").await? != Value::Null {
-            return Err("a client's request has run after it was killed".into());
+            let text = "a client's request has run after it was killed";
+            return Err(KILLED.broken(text).servers([1]).key("trace").into());
         }
     }
     Ok(())

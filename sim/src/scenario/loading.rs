@@ -9,6 +9,7 @@ use seawall::runtime::Runtime;
 use seawall_checker::History;
 
 use super::harness::{self, Judged};
+use super::witness::ATOMIC;
 use super::{Judgement, Scenario};
 use crate::bugs::Bug;
 use crate::client::Client;
@@ -87,7 +88,11 @@ async fn load_and_read(deployment: &Deployment, random: &mut Random) -> io::Resu
         match reader.call(&["EXEC"]).await? {
             Value::Error(_) => refused += 1,
             Value::Array(counts) if matches!(counts[..], [Value::Integer(0 | 30)]) => {}
-            part => return Ok(Err(format!("a reader has seen half a transaction: {part:?} of {KEYS} keys"))),
+            part => {
+                let text = format!("a reader has seen half a transaction: {part:?} of {KEYS} keys");
+                let step = "answers EXEC with a part of the snapshot that it loads";
+                return Ok(Err(ATOMIC.broken(text).servers([1]).step(step).into()));
+            }
         }
     }
     Ok(Ok(refused))

@@ -5,8 +5,8 @@ use std::time::Duration;
 use seawall_checker::History;
 use seawall_checker::loss::{self, Ledger};
 
-use super::Judgement;
 use super::harness::Judged;
+use super::{Judgement, witness};
 use crate::workload::replicated::Shared;
 
 /// What is left of a run to be judged.
@@ -31,7 +31,10 @@ pub(super) fn judge(seen: Seen) -> Judged {
     let report = loss::measure(&seen.ledger, &loss::Settings { window_max: seen.window_max });
     let loss::Tally { acknowledged, lost, .. } = report.total();
     let judgement = match (report.broken.first(), seen.missed) {
-        (Some(broken), _) => Judgement::Failed(format!("{broken}\n{} broken in all", report.broken.len())),
+        (Some(broken), _) => {
+            let text = format!("{broken}\n{} broken in all", report.broken.len());
+            Judgement::Failed(witness::of_loss(broken, &seen.ledger, text).into())
+        }
         _ if acknowledged < seen.acknowledged_min => {
             Judgement::Inconclusive(format!("only {acknowledged} writes were acknowledged"))
         }

@@ -18,6 +18,7 @@ mod replication;
 mod sentinel;
 mod single_node;
 mod tls;
+mod witness;
 pub mod written;
 
 use std::collections::BTreeMap;
@@ -135,8 +136,8 @@ pub fn find(name: &str) -> Option<&'static Scenario> {
 }
 
 impl Report {
-    /// The command line that repeats this run. It names this build's cargo profile, since a seed is valid for
-    /// one profile only.
+    /// The command line that repeats this run. A seed holds for a commit in every cargo profile. The command
+    /// names this build's, so that nothing has to be compiled again.
     pub fn replay(&self) -> String {
         let Settings { seed, plant } = self.settings;
         let bug = plant.map(|bug| format!(" --bug {}", bug.name())).unwrap_or_default();

@@ -13,9 +13,12 @@ use seawall_checker::{History, StringKey};
 use super::harness::{self, ADDRESS, ClientSetup, Judged, Trial};
 use super::{Judgement, Report, Scenario, Settings};
 use crate::bugs::Bug;
+use crate::events::Rule;
 use crate::nemesis::Fault;
 use crate::simulation::Simulation;
 use crate::workload::strings::{self, Worker};
+
+const TOTALS: Rule = Rule::new("totals", "The final value of each key fits the operations on it.").of("P0");
 
 const NAME: &str = "single-node";
 /// The scenario `single-node`.
@@ -54,7 +57,7 @@ fn judge_totals(history: &History) -> Judgement {
         let found = totals::check_keys(history, check).unwrap_or_default();
         for (_, finding) in found {
             if let Finding::Failed(mismatch) = finding {
-                return Judgement::Failed(mismatch.to_string());
+                return Judgement::Failed(TOTALS.broken(mismatch.to_string()).key(&mismatch.key).into());
             }
         }
     }

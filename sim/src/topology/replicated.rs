@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::{Machine, OperatorTask, Pending, Topology};
 use crate::deployment::{Deployment, Number};
+use crate::invariant::SAME_DATA;
 use crate::session::Way;
 use crate::workload::replicated::Shared;
 
@@ -96,6 +97,7 @@ pub(super) fn check_copies(deployment: &Deployment, nodes: &[Number]) -> Result<
     let first = deployment.fingerprint(nodes[0]);
     nodes[1..].iter().find(|node| deployment.fingerprint(**node) != first).map_or(Ok(()), |other| {
         let difference = deployment.difference(nodes[0], *other);
-        Err(format!("the nodes hold different data. Nodes {} and {other}: {difference}", nodes[0]))
+        let text = format!("the nodes hold different data. Nodes {} and {other}: {difference}", nodes[0]);
+        Err(SAME_DATA.broken(text).servers([*other, nodes[0]]).compared(deployment.now()).into())
     })
 }

@@ -131,10 +131,7 @@ impl Batch {
         let number = |number: usize| number.to_string().into_bytes();
         let mut call = words(name);
         call.push(number(self.effects.len()));
-        call.extend(self.effects.iter().map(|effect| match effect.key() {
-            field if is_field(field) => HASH.to_vec(),
-            key => key.to_vec(),
-        }));
+        call.extend(self.effects.iter().map(|effect| stored_key(effect.key()).to_vec()));
         call.push(rounds.to_string().into_bytes());
         for part in self.effects.iter().map(command) {
             call.push(number(part.len()));
@@ -195,6 +192,11 @@ pub(super) const HASH: &[u8] = b"hash";
 
 fn is_field(key: &[u8]) -> bool {
     key.starts_with(b"field:")
+}
+
+/// The key in the server for the key of an effect, which may stand for a field.
+pub(crate) fn stored_key(key: &[u8]) -> &[u8] {
+    if is_field(key) { HASH } else { key }
 }
 
 fn words(words: &[&[u8]]) -> Words {

@@ -2,7 +2,7 @@
 //! reading.
 
 use super::evidence::{short, shows};
-use super::log::{Effect, Fate, Log, Promise};
+use super::log::{Batch, Effect, Fate, Log, Promise};
 use super::solve::{Bounds, Demand, Reason, Solution};
 use super::{Broken, Conflict, Kind};
 use crate::quote::word;
@@ -24,6 +24,22 @@ pub(super) fn broken(log: &Log, number: usize, conflict: &Conflict) -> Broken {
     let restart = &log.restarts()[number];
     let (crashed, what) = (restart.crashed.at, title(kind, restart.promise));
     Broken { restart: number, kind, text: format!("After the crash at {crashed:?}: {what}\n{proof}") }
+}
+
+impl Broken {
+    /// The batch that the proof is about, if there is one. `log` is the one that was checked.
+    pub fn batch<'a>(&self, log: &'a Log) -> Option<&'a Batch> {
+        let (position, _) = self.text.lines().nth(1)?.strip_prefix("  batch ")?.split_once(':')?;
+        log.batches().get(position.parse::<usize>().ok()?)
+    }
+
+    /// The first key whose reading the proof names.
+    pub fn key<'a>(&self, log: &'a Log) -> Option<&'a [u8]> {
+        let keys = log.batches().iter().flat_map(|batch| &batch.effects).map(Effect::key);
+        keys.filter_map(|key| Some((self.text.find(&format!("key {} ", word(key)))?, key)))
+            .min()
+            .map(|(_, key)| key)
+    }
 }
 
 fn kind(log: &Log, position: usize, solution: &Solution) -> Kind {

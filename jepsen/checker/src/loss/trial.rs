@@ -43,6 +43,35 @@ pub struct Broken {
     pub text: String,
 }
 
+impl Broken {
+    /// The number of the promise in docs/promises.md. `ledger` is the one that was measured.
+    pub fn number(&self, ledger: &Ledger) -> &'static str {
+        match self.promise {
+            Promise::P4 if ledger.is_cluster => "P9",
+            Promise::P4 => "P4",
+            Promise::P5 => "P5",
+            Promise::P6 => "P6",
+            Promise::P7 => "P7",
+            Promise::P12 => "P12",
+        }
+    }
+
+    /// The first write that the proof names.
+    pub fn write<'a>(&self, ledger: &'a Ledger) -> Option<&'a Write> {
+        let named = ledger.writes.iter().filter_map(|write| Some((self.text.find(&describe(write))?, write)));
+        named.min_by_key(|(place, _)| *place).map(|(_, write)| write)
+    }
+
+    /// The key that the proof is about, if it holds what it cannot hold.
+    pub fn key<'a>(&self, ledger: &'a Ledger) -> Option<&'a [u8]> {
+        let (_, rest) = self.text.split_once(' ')?;
+        let mut keys = ledger.writes.iter().flat_map(|write| &write.effects).map(durability::Effect::key);
+        keys.find(|key| {
+            rest.strip_prefix(&*String::from_utf8_lossy(key)).is_some_and(|rest| rest.starts_with(" holds"))
+        })
+    }
+}
+
 impl fmt::Display for Broken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?}: {}", self.promise, self.text)

@@ -10,7 +10,12 @@ use seawall::sentinel::Stage;
 
 use super::View;
 use crate::deployment::{Look, Number};
+use crate::events::Rule;
 use crate::sentinels::Sight;
+
+const BEST_REPLICA: Rule =
+    Rule::new("best-replica", "No replica that could have been promoted had more of the primary's data.")
+        .of("P8");
 
 /// How often a sentinel asks a primary for INFO.
 const INFO_PERIOD: Duration = Duration::from_secs(10);
@@ -51,7 +56,9 @@ impl Choice {
                 Some((Stage::Promotion { to, .. }, _)) => {
                     let before = self.before.remove(&number).zip(self.selecting.remove(&number));
                     if let (Some((before, since)), Some(chosen)) = (before, sight.number_of(to)) {
-                        self.judge(view, sight, chosen, &before, since)?;
+                        let step = || format!("chooses node {chosen} for promotion");
+                        let judged = self.judge(view, sight, chosen, &before, since);
+                        judged.map_err(|text| BEST_REPLICA.broken(text).sentinels([number]).step(step()))?;
                     }
                 }
                 Some(_) => {}

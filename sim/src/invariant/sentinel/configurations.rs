@@ -5,7 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::View;
 use crate::deployment::Number;
+use crate::events::{Rule, Step};
 use crate::sentinels::short;
+
+const CONFIGURATIONS: Rule = Rule::new(
+    "configuration-epochs",
+    "Configuration epochs never decrease, and equal ones name the same primary.",
+)
+.of("P8")
+.after(Step::Epoch);
 
 /// What was seen of each configuration.
 #[derive(Debug, Default)]
@@ -25,10 +33,11 @@ impl Configurations {
             let before = self.last.insert(number, (life, epoch));
             if let Some((_, earlier)) = before.filter(|(before, earlier)| *before == life && *earlier > epoch)
             {
-                return Err(format!(
+                let text = format!(
                     "the configuration epoch of {} goes back from {earlier} to {epoch}",
                     short(&sight.id)
-                ));
+                );
+                return Err(CONFIGURATIONS.broken(text).sentinels([number]).into());
             }
             let failover = sight.failover.as_ref().filter(|failover| failover.request.is_some());
             self.requested.extend(failover.map(|failover| failover.epoch));
@@ -37,9 +46,10 @@ impl Configurations {
             let Some(primary) = sight.primary.filter(|_| is_elected) else { continue };
             let first = *self.primaries.entry(epoch).or_insert(primary);
             if first != primary {
-                return Err(format!(
+                let text = format!(
                     "nodes {first} and {primary} are both the primary by configurations of epoch {epoch}"
-                ));
+                );
+                return Err(CONFIGURATIONS.broken(text).sentinels([number]).into());
             }
         }
         Ok(())

@@ -6,7 +6,11 @@ use seawall::sentinel::Stage;
 
 use super::View;
 use crate::deployment::Number;
+use crate::events::Rule;
 use crate::sentinels::{Sight, short};
+
+const ONE_LEADER: Rule =
+    Rule::new("one-leader", "An epoch has at most one leader and one promotion.").of("P8");
 
 /// What was seen in each epoch.
 #[derive(Debug, Default)]
@@ -17,10 +21,10 @@ pub(super) struct Leaders {
 
 impl Leaders {
     pub fn check(&mut self, view: &View<'_>) -> Result<(), String> {
-        view.sentinels().try_for_each(|(_, sight)| self.judge(sight))
+        view.sentinels().try_for_each(|(number, sight)| self.judge(view, number, sight))
     }
 
-    fn judge(&mut self, sight: &Sight) -> Result<(), String> {
+    fn judge(&mut self, view: &View<'_>, number: usize, sight: &Sight) -> Result<(), String> {
         // An operator's request needs no votes, so two of them may share an epoch.
         let elected = sight.failover.as_ref().filter(|failover| failover.request.is_none());
         let Some(failover) = elected else { return Ok(()) };
@@ -30,7 +34,10 @@ impl Leaders {
         }
         let leader = self.leaders.entry(epoch).or_insert_with(|| sight.id.clone());
         if *leader != sight.id {
-            return Err(format!("{} and {} both lead in epoch {epoch}", short(leader), short(&sight.id)));
+            let text = format!("{} and {} both lead in epoch {epoch}", short(leader), short(&sight.id));
+            let first = view.sentinels().find(|(_, other)| other.id == *leader).map(|(first, _)| first);
+            let step = format!("becomes the second leader of epoch {epoch}");
+            return Err(ONE_LEADER.broken(text).sentinels([number]).sentinels(first).step(step).into());
         }
         let promoted = match failover.stage {
             Stage::Promotion { to, is_told: true } => sight.number_of(to),
@@ -39,7 +46,8 @@ impl Leaders {
         let Some(promoted) = promoted else { return Ok(()) };
         let first = *self.promoted.entry(epoch).or_insert(promoted);
         if first != promoted {
-            return Err(format!("nodes {first} and {promoted} are both promoted in epoch {epoch}"));
+            let text = format!("nodes {first} and {promoted} are both promoted in epoch {epoch}");
+            return Err(ONE_LEADER.broken(text).sentinels([number]).into());
         }
         Ok(())
     }

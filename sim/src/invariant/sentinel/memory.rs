@@ -4,7 +4,13 @@
 use std::collections::BTreeSet;
 
 use super::View;
+use crate::events::{Rule, Step};
 use crate::sentinels::{GROUP, Sight, short};
+
+const SAVED_VOTE: Rule =
+    Rule::new("saved-vote", "A sentinel has its vote on disk before another one learns of it.")
+        .of("P8")
+        .after(Step::Vote);
 
 /// What the file of a sentinel says about epochs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -50,10 +56,9 @@ impl Memory {
                 let number = view.sentinels().find(|(_, sight)| remembers(sight)).map(|(number, _)| number);
                 let on_disk = number.and_then(&saved);
                 if let Some(on_disk) = on_disk.filter(|saved| saved.vote < *epoch || saved.epoch < *epoch) {
-                    return Err(format!(
-                        "{} has voted in epoch {epoch}, and has {on_disk:?} on disk",
-                        short(voter)
-                    ));
+                    let text =
+                        format!("{} has voted in epoch {epoch}, and has {on_disk:?} on disk", short(voter));
+                    return Err(SAVED_VOTE.broken(text).sentinels(number).into());
                 }
             }
         }

@@ -8,6 +8,15 @@ use seawall::sentinel::Stage;
 
 use super::View;
 use crate::deployment::Number;
+use crate::events::Rule;
+
+const FAILOVER_TIME: Rule = Rule::new(
+    "failover-time",
+    "A majority of sentinels and one good replica lead to a writable primary in time.",
+)
+.of("P8");
+const NAMING: Rule =
+    Rule::new("primary-named", "Soon after a promotion all sentinels name the new primary.").of("P8");
 
 /// Connections need this time after other faults until all work as usual.
 const CALM_MIN: Duration = Duration::from_secs(15);
@@ -74,10 +83,15 @@ impl Service {
         let lost = self.elections.len().saturating_sub(1).min(LOST_MAX) as u32;
         let lasts = view.now - self.served.0;
         if lasts > self.down_after + FAILOVER_MAX + lost * ELECTION_MAX {
-            return Err(format!(
+            let text = format!(
                 "no sentinel has named a writable primary for {lasts:?}, with elections in epochs {:?}",
                 self.elections
-            ));
+            );
+            return Err(FAILOVER_TIME
+                .broken(text)
+                .sentinels(leaders_first(view))
+                .since(self.served.0)
+                .into());
         }
         Ok(())
     }
@@ -99,10 +113,19 @@ impl Service {
             None => self.promoted = None,
             _ if !is_calm || !view.is_writable(node) => self.promoted = None,
             Some((number, _)) if view.now - at > NAMING_MAX => {
-                return Err(format!("sentinel {number} does not name node {node}, promoted at {at:?}"));
+                let text = format!("sentinel {number} does not name node {node}, promoted at {at:?}");
+                return Err(NAMING.broken(text).sentinels([number]).since(at).into());
             }
             Some(_) => {}
         }
         Ok(())
     }
+}
+
+/// The sentinels that work. Those that try a failover come first.
+fn leaders_first(view: &View<'_>) -> Vec<usize> {
+    let mut working: Vec<_> = view.working().collect();
+    working
+        .sort_by_key(|(_, sight)| (sight.failover.is_none(), sight.vote.leader.as_ref() != Some(&sight.id)));
+    working.into_iter().map(|(number, _)| number).collect()
 }

@@ -9,9 +9,13 @@ use super::administrator;
 use super::rules::{AREAS, Grants, Versions};
 use crate::client::Client;
 use crate::cluster::pass;
+use crate::events::Rule;
 use crate::random::Random;
 use crate::scenario::few_nodes::{connect, demand};
 use crate::simulation::Simulation;
+
+const ALLOWED: Rule =
+    Rule::new("access-rules", "Each outcome fits rules that were in force while its request was under way.");
 
 const CONNECTIONS: usize = 20;
 /// The longest time between the two steps of a transaction, or of a wait.
@@ -145,7 +149,13 @@ impl Worker {
     async fn check_key(&mut self, exists: bool) -> Result<(), End> {
         match demand(&mut self.admin, &format!("EXISTS {}", self.name)).await.map_err(End::Broken)? {
             Value::Integer(count) if count == i64::from(exists) => Ok(()),
-            _ => Err(End::Broken(format!("the key {} contradicts the reply to the client", self.name))),
+            _ => Err(End::Broken(
+                ALLOWED
+                    .broken(format!("the key {} contradicts the reply to the client", self.name))
+                    .servers([1])
+                    .key(&self.name)
+                    .into(),
+            )),
         }
     }
 
@@ -184,7 +194,10 @@ impl Worker {
         match versions.iter().any(|grants| may(grants) == is_allowed) {
             true => Ok(()),
             false => {
-                Err(End::Broken(format!("{what} was {outcome}, and {} had {versions:?}", self.user.name)))
+                let user = &self.user.name;
+                let finding = ALLOWED.broken(format!("{what} was {outcome}, and {user} had {versions:?}"));
+                let step = format!("has {outcome} {what} for {user}, against the rules in force");
+                Err(End::Broken(finding.servers([1]).key(&self.name).step(step).into()))
             }
         }
     }

@@ -13,6 +13,7 @@ use super::run::ClusterRun;
 use crate::cluster::pass;
 use crate::deployment::Number;
 use crate::faults::apply::{self, SlowDisk};
+use crate::invariant::cluster::LEASE;
 use crate::runtime::SimRuntime;
 
 /// The fence stops the writes of a primary without replicas within this time of the cut.
@@ -102,7 +103,7 @@ async fn bridge(run: &ClusterRun) -> Result<(), String> {
     run.isolate(&[0, 3]);
     SimRuntime::sleep(run.timeout()).await;
     if run.nodes.call(0, "SET b{b} 1").await.is_ok() {
-        return Err("node 0 accepts writes after its lease".into());
+        return Err(LEASE.broken("node 0 accepts writes after its lease").servers([0]).key("b{b}").into());
     }
     run.sim.join(&[run.machine(3)], &[run.machine(1), run.machine(2)]);
     wait_for_successors(run, &[0]).await

@@ -21,11 +21,12 @@ use seawall_checker::History;
 use seawall_checker::durability::{self, Log, Promise, Reading};
 
 use super::harness::{self, ADDRESS, Judged, NODE_IP};
-use super::{Judgement, Report, Scenario, Settings};
+use super::{Judgement, Report, Scenario, Settings, witness};
 use crate::NodeId;
 use crate::bugs::Bug;
 use crate::crashes::{Asked, CrashInjector, DiskFault, End};
 use crate::environment::Status;
+use crate::events::{Rule, Step};
 use crate::node_files;
 use crate::runtime::SimRuntime;
 use crate::server::Process;
@@ -33,6 +34,10 @@ use crate::simulation::Simulation;
 use crate::workload::durable::{self, Journal, Worker};
 use crate::workload::keeper::{Keeper, Weakening};
 use modes::Mode;
+
+const STARTS: Rule =
+    Rule::new("starts-again", "What a crash leaves on the disk always loads, and the node serves again.")
+        .after(Step::Start);
 
 macro_rules! scenarios {
     ($($(#[$doc:meta])* $name:ident, $mode:ident: $about:literal;)*) => {
@@ -106,7 +111,10 @@ fn judge(log: Log) -> Judged {
             (Judgement::Inconclusive(why), statistics.to_string())
         }
         Ok(statistics) => (Judgement::Passed, statistics.to_string()),
-        Err(broken) => (Judgement::Failed(broken.text), format!("{} batches", log.batches().len())),
+        Err(broken) => (
+            Judgement::Failed(witness::of_restart(&broken, &log).into()),
+            format!("{} batches", log.batches().len()),
+        ),
     };
     Judged { judgement, summary, history: History::new(), loss: None }
 }
@@ -258,13 +266,15 @@ impl Run {
             if self.sim.status(self.node) == Status::Ended {
                 if !std::mem::take(&mut may_mend) || !node_files::mend_log(&self.sim, self.node) {
                     let why = self.sim.error_of(self.node).unwrap_or("has stopped in order".into());
-                    return Err(format!("the node has ended, and no fault explains that. It {why}"));
+                    let text = format!("the node has ended, and no fault explains that. It {why}");
+                    return Err(STARTS.broken(text).into());
                 }
                 self.sim.count("log mended by the operator");
                 self.sim.restart(self.node);
             }
             if SimRuntime::now() > deadline {
-                return Err(format!("the node does not serve within {RETURN_MAX:?}: {trouble}"));
+                let text = format!("the node does not serve within {RETURN_MAX:?}: {trouble}");
+                return Err(STARTS.broken(text).into());
             }
             SimRuntime::sleep(Duration::from_millis(50)).await;
         }

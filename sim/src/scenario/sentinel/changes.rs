@@ -13,11 +13,20 @@ use super::circumstance::Circumstance;
 use super::incidents::pause;
 use crate::client::Client;
 use crate::deployment::{address as server, name_of};
+use crate::events::{Rule, Step};
 use crate::faults::apply;
 use crate::options::LookupSettings;
 use crate::random::Random;
 use crate::runtime::SimRuntime;
 use crate::sentinels::{CONFIG_FILE, GROUP, address as sentinel};
+
+const NO_ALARM: Rule =
+    Rule::new("no-false-alarm", "While nothing fails, sentinels report nothing and hold no election.")
+        .of("P8");
+const LAST_FAILOVER: Rule =
+    Rule::new("last-failover-wins", "A sentinel that has missed a failover does not undo it.")
+        .of("P8")
+        .after(Step::Demotion);
 
 /// The channel on which servers pass hello messages on.
 const HELLOS: &str = "__sentinel__:hello";
@@ -143,7 +152,8 @@ impl SentinelRun {
             while let Ok(event) = listener.receive().await {
                 let channel = event.as_values().and_then(|fields| fields.get(2)?.as_bytes());
                 if channel != Some(b"+low-quorum") {
-                    return Err(format!("nothing has failed, and sentinel {number} reports {event:?}"));
+                    let text = format!("nothing has failed, and sentinel {number} reports {event:?}");
+                    return Err(NO_ALARM.broken(text).sentinels([number]).into());
                 }
             }
         }
@@ -152,12 +162,13 @@ impl SentinelRun {
         };
         match epochs(&before) == epochs(&self.topology.sentinels.look_at_all()) {
             true => Ok(()),
-            false => Err("nothing has failed, and a sentinel has a new epoch".into()),
+            false => Err(NO_ALARM.broken("nothing has failed, and a sentinel has a new epoch").into()),
         }
     }
 
     async fn late_hellos(&self, random: &mut Random) -> Result<(), String> {
-        let victim = self.topology.sentinels.ids()[self.any_sentinel(random)];
+        let late = self.any_sentinel(random);
+        let victim = self.topology.sentinels.ids()[late];
         let delay = Duration::from_millis(2000 + random.below(8000));
         let others: Vec<_> = self.topology.sentinels.ids().into_iter().filter(|id| *id != victim).collect();
         for from in self.deployment.ids().into_iter().chain(others.clone()) {
@@ -174,7 +185,8 @@ impl SentinelRun {
         let until = self.shared.now() + delay;
         while self.shared.now() < until {
             if self.deployment.look(new).is_some_and(|look| look.upstream.is_some()) {
-                return Err(format!("node {new} was promoted, has not failed, and is a replica again"));
+                let text = format!("node {new} was promoted, has not failed, and is a replica again");
+                return Err(LAST_FAILOVER.broken(text).servers([new]).sentinels([late]).into());
             }
             SimRuntime::sleep(Duration::from_millis(20)).await;
         }

@@ -15,6 +15,7 @@ use super::incidents::pause;
 use crate::bugs::Bug;
 use crate::client::Client;
 use crate::environment::{NodeId, Status};
+use crate::events::Rule;
 use crate::invariant::sentinel::{Rules, View};
 use crate::random::Random;
 use crate::runtime::SimRuntime;
@@ -22,6 +23,15 @@ use crate::scenario::harness::{self, Judged};
 use crate::scenario::{Judgement, Scenario};
 use crate::sentinels::{Fleet, Place, Sentinels, Server, Sight};
 use crate::simulation::Simulation;
+
+const SEPARATE: Rule =
+    Rule::new("separate-groups", "A server has its own group's data, and follows only servers of its group.")
+        .of("P8");
+const GROUPS_SERVED: Rule = Rule::new(
+    "groups-served",
+    "Each group gets a primary in time, and its servers and sentinels agree on it.",
+)
+.of("P8");
 
 /// Several groups.
 pub(crate) const SCENARIO: Scenario = Scenario {
@@ -176,9 +186,10 @@ impl Run {
                 let elections = self.groups[*group].elections.borrow();
                 let lost = elections.len().saturating_sub(1).min(LOST_MAX) as u32;
                 if lasts > self.down_after + FAILOVER_MAX + lost * ELECTION_MAX {
-                    return Err(format!(
+                    let text = format!(
                         "group {group} has had no primary for {lasts:?}, elections in epochs {elections:?}"
-                    ));
+                    );
+                    return Err(GROUPS_SERVED.broken(text).since(began).into());
                 }
             }
         }
@@ -248,14 +259,18 @@ impl Run {
     /// A server has its own group's data, and follows only servers of its group.
     fn judge_server(&self, group: usize, place: Place) -> Result<(), String> {
         let Some(role) = self.fleet.look(place) else { return Ok(()) };
+        let machine = || format!("machine-{}", self.fleet.servers[place].machine);
         if role.data != 0 && self.groups[group].data.get() != 0 && role.data != self.groups[group].data.get()
         {
-            return Err(format!("server {place} of group {group} has the data of another group"));
+            let text = format!("server {place} of group {group} has the data of another group");
+            return Err(SEPARATE.broken(text).machine(machine()).into());
         }
         let upstream = role.follows.as_ref().and_then(|(host, port)| self.fleet.at(host, *port));
         match upstream.map(|upstream| self.fleet.servers[upstream].group) {
             Some(other) if other != group => {
-                Err(format!("server {place} of group {group} is told to follow a server of group {other}"))
+                let text =
+                    format!("server {place} of group {group} is told to follow a server of group {other}");
+                Err(SEPARATE.broken(text).machine(machine()).into())
             }
             _ => Ok(()),
         }
@@ -269,7 +284,8 @@ impl Run {
                 return Ok(());
             };
             if self.sim.true_time() > until {
-                return Err(format!("no order {when} within {ORDER_MAX:?}: {why}"));
+                let text = format!("no order {when} within {ORDER_MAX:?}: {why}");
+                return Err(GROUPS_SERVED.broken(text).into());
             }
             SimRuntime::sleep(4 * PERIOD).await;
         }

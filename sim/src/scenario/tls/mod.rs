@@ -16,9 +16,16 @@ use crate::NodeId;
 use crate::bugs::Bug;
 use crate::client::Client;
 use crate::cluster::pass;
+use crate::events::Rule;
 use crate::random::Random;
 use crate::simulation::Simulation;
 use proxy::{Cut, Harm, Proxy};
+
+const WHOLE: Rule = Rule::new(
+    "migrate-whole",
+    "A key that MIGRATE sends arrives whole, or MIGRATE reports a broken connection.",
+)
+.of("P11");
 
 /// The scenario `tls-streams`.
 pub(super) const SCENARIO: Scenario = Scenario {
@@ -91,11 +98,14 @@ impl Ends {
             demand(&mut self.sender, &format!("MIGRATE 10.0.0.9 6380 {} 0 {}", cut.at, 500 + cut.at)).await;
         match (demand(&mut self.receiver, &format!("GET {}", cut.at)).await?, sent) {
             (_, Err(why)) if cut.harm == Harm::Delay || !why.contains("IOERR") => {
-                Err(format!("with {cut:?}: {why}"))
+                Err(WHOLE.broken(format!("with {cut:?}: {why}")).key(cut.at.to_string()).into())
             }
             (Value::Null, Err(_)) => Ok(false),
             (found, sent) if found.as_bytes() == Some(value.as_bytes()) => Ok(sent.is_ok()),
-            _ => Err(format!("with {cut:?}, the key is missing or has another value")),
+            _ => Err(WHOLE
+                .broken(format!("with {cut:?}, the key is missing or has another value"))
+                .key(cut.at.to_string())
+                .into()),
         }
     }
 }
