@@ -8,6 +8,7 @@ use std::time::Duration;
 use clap::{Parser, ValueEnum};
 use seawall_base::text::lines;
 use seawall_disk::Settings;
+use seawall_scenario::work;
 use seawall_scenario::{
     Arrangement, Harm, Operator, Persistence, Rule, Scenario, Seats, Strike, Task, recipes,
 };
@@ -16,7 +17,7 @@ use crate::client::Passwords;
 use crate::deployment::{Clock, Cluster, Plan, Pods, Replicated, Sentinel, Single, Topology};
 use crate::run::Load;
 use crate::verdict::{Bound, Promise, promises};
-use crate::workload::{Append, Expiry, Queue, Requests, Set, Stream, Strings, Use, Workload};
+use crate::workload::{Append, Expiry, Jobs, Lock, Queue, Requests, Set, Stream, Strings, Use, Workload};
 
 /// The server that is tested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -153,6 +154,9 @@ impl Options {
         if let Some(fault) = self.scenario.plan.sim_faults.first() {
             return Err(format!("sim-fault {fault}: only the simulator can inject it (seawall-sim play)"));
         }
+        if self.scenario.work.client.is_some() || self.scenario.workload == Task::Redlock {
+            return Err("only the simulator runs --client and --workload redlock (seawall-sim play)".into());
+        }
         if self.in_flight == 0 {
             return Err("--in-flight must be more than 0".into());
         }
@@ -269,6 +273,8 @@ impl Options {
             // Enough keys for each to be read over several seconds.
             Task::Expiry => Box::new(Expiry { keys: self.scenario.keys.unwrap_or(100) }),
             Task::Queue => Box::new(Queue { keys }),
+            Task::Lock | Task::Redlock => Box::new(Lock::new(work::Settings::of(&self.scenario))),
+            Task::Jobs => Box::new(Jobs::new(work::Settings::of(&self.scenario))),
             Task::Stream => Box::new(Stream { keys }),
         }
     }
@@ -332,7 +338,7 @@ impl Options {
     fn has_to_keep_copies(&self) -> bool {
         self.scenario.topology == Arrangement::Replicated
             && self.scenario.rule() == Rule::Last
-            && !matches!(self.scenario.workload, Task::Queue | Task::Expiry)
+            && !matches!(self.scenario.workload, Task::Queue | Task::Expiry | Task::Lock | Task::Jobs)
     }
 }
 

@@ -256,7 +256,7 @@ impl Run<'_> {
                 (self.workload.operate(&mut session, number), self.workload.kind(number));
             // WAIT covers only writes of its own connection, so it says nothing about data that was only
             // read.
-            let copies = self.load.copies.filter(|_| kind != Kind::Read);
+            let copies = self.load.copies.filter(|_| kind != Kind::Read && !self.workload.waits_itself());
             let durability = copies.map_or(Durability::Async, |copies| session.assure(&mut answer, copies));
             let until = began.elapsed();
             let operation = Operation { client, number, kind, from, until, answer, durability };

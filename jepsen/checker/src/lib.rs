@@ -12,6 +12,7 @@
 //! - [`streams`]: what consumers of a stream received, compared with what was added.
 //! - [`durability`]: the data after crashes, compared with what was acknowledged and promised.
 //! - [`loss`]: how many acknowledged writes failovers lose, why, and whether that is allowed.
+//! - [`locks`]: for how long a lock had two holders. [`jobs`]: which jobs were lost or done twice.
 //!
 //! [`timeline`] prints a violation for a reader. [`notation`] saves and loads histories as text. [`edn`]
 //! writes them for Jepsen's own checkers.
@@ -39,7 +40,9 @@ pub mod call;
 pub mod durability;
 pub mod edn;
 pub mod history;
+pub mod jobs;
 pub mod linearizability;
+pub mod locks;
 pub mod loss;
 pub mod model;
 pub mod notation;

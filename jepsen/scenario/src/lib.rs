@@ -24,6 +24,7 @@ mod shape;
 mod sim_fault;
 mod state;
 mod succession;
+pub mod work;
 
 pub use copies::Copies;
 pub use fault::{Fault, Harm, Strike, Victim};

@@ -13,6 +13,7 @@ use crate::operator::Rule;
 use crate::plan::Plan;
 use crate::procedure::Procedure;
 use crate::schedule;
+use crate::work::WorkOptions;
 
 /// How nodes are deployed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -59,6 +60,12 @@ pub enum Task {
     Stream,
     /// Send the requests of `--request`.
     Requests,
+    /// Take locks with SET NX PX and fencing tokens, work, and release them.
+    Lock,
+    /// Take locks by Redlock. With `--topology single` there are `--nodes` independent servers.
+    Redlock,
+    /// Queue jobs, take them with BLMOVE, acknowledge them, and queue overdue ones again.
+    Jobs,
 }
 
 /// Where clients run.
@@ -169,6 +176,9 @@ pub struct Scenario {
     /// Requests and faults, one by one.
     #[command(flatten)]
     pub plan: Plan,
+    /// Locks, jobs, and a user's own client.
+    #[command(flatten)]
+    pub work: WorkOptions,
 }
 
 impl Scenario {
@@ -191,6 +201,7 @@ impl Scenario {
             return Err("--second-sentinel needs --topology sentinel".into());
         }
         self.check_plan()?;
+        self.check_work()?;
         schedule::check(&self.strikes(seed), self.machine_count(seed))
     }
 
@@ -228,6 +239,7 @@ impl Scenario {
     /// Number of nodes, whatever the deployment.
     pub fn node_count(&self) -> usize {
         match self.topology {
+            Arrangement::Single if self.workload == Task::Redlock => self.nodes,
             Arrangement::Single => 1,
             Arrangement::Replicated | Arrangement::Sentinel => self.nodes,
             Arrangement::Cluster => self.primaries * (1 + self.replicas),
@@ -241,7 +253,11 @@ impl Scenario {
 
     /// Number of replicas of each primary.
     pub fn replica_count(&self) -> usize {
-        if self.topology == Arrangement::Cluster { self.replicas } else { self.node_count() - 1 }
+        match self.topology {
+            Arrangement::Single => 0,
+            Arrangement::Replicated | Arrangement::Sentinel => self.nodes - 1,
+            Arrangement::Cluster => self.replicas,
+        }
     }
 
     /// The operator's rule that corresponds to `operator`.

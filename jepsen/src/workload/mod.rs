@@ -6,7 +6,10 @@
 
 pub mod account;
 mod append;
+mod blocking;
 mod expiry;
+mod jobs;
+mod lock;
 mod queue;
 mod requests;
 mod set;
@@ -15,6 +18,8 @@ mod strings;
 
 pub use append::Append;
 pub use expiry::Expiry;
+pub(crate) use jobs::Jobs;
+pub(crate) use lock::Lock;
 pub use queue::Queue;
 pub use requests::Requests;
 pub use set::Set;
@@ -36,6 +41,11 @@ pub trait Workload: Sync {
     /// [`Outcome::Done`](crate::client::Outcome::Done) only if a client would rely on the result. If clients
     /// are to wait for acknowledgements, the run does that afterwards.
     fn operate(&self, session: &mut Session, number: u64) -> Answer;
+
+    /// Whether its operations wait for acknowledgements themselves, because they act on the result.
+    fn waits_itself(&self) -> bool {
+        false
+    }
 
     /// Reads the final state after the deployment has healed, and determines the fates of all writes.
     fn conclude(&self, reader: &mut Session, record: &Record) -> Result<Account, String>;

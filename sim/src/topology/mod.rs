@@ -2,6 +2,7 @@
 //! how a client finds the right one. [`Run`](crate::run::Run) has the steps that are the same for all.
 
 mod cluster;
+mod independent;
 mod operator;
 mod replicated;
 mod sentinel;
@@ -10,6 +11,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 pub(crate) use cluster::Cluster;
+pub(crate) use independent::Independent;
 pub(crate) use operator::OperatorTask;
 pub(crate) use replicated::{Replicated, check_followers};
 pub(crate) use sentinel::Sentinel;

@@ -1,10 +1,12 @@
 //! The simulated clients: what they do, and how they record it for the checkers.
 
 pub(crate) mod batch;
+pub(crate) mod caller;
 pub mod data;
 pub mod durable;
 pub mod groups;
 pub mod keeper;
+pub(crate) mod lua;
 mod pace;
 pub mod producer;
 pub mod reading;

@@ -309,6 +309,11 @@ impl Ledger {
     pub fn writes(&self) -> &[Write] {
         &self.writes
     }
+
+    /// The name and the beginning of each fault.
+    pub fn faults(&self) -> impl Iterator<Item = (&str, Duration)> {
+        self.windows.iter().map(|window| (window.name.as_str(), window.from))
+    }
 }
 
 impl Event {

@@ -7,6 +7,7 @@ mod edn;
 mod failovers;
 mod histories;
 mod isolation;
+mod locks_and_jobs;
 mod loss;
 mod properties;
 mod registers;

@@ -1,19 +1,26 @@
 //! The clients of a written scenario. Each operation has its own time, as in the harness.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use seawall::runtime::Runtime;
-use seawall_checker::durability::Effect;
-use seawall_scenario::{Scenario, Seats};
+use seawall_checker::durability::{Effect, Reading};
+use seawall_checker::jobs::Event;
+use seawall_checker::locks::Hold;
+use seawall_scenario::work::{self, Settings, jobs, lock};
+use seawall_scenario::{Scenario, Seats, Task};
 
+use super::findings::Findings;
 use crate::run::Run;
 use crate::runtime::SimRuntime;
+use crate::scenario::Judgement;
 use crate::session::{Session, Way};
 use crate::topology::Topology;
 use crate::workload::batch::Batch;
+use crate::workload::caller::Caller;
+use crate::workload::lua::{Scripts, Stop};
 use crate::workload::recorded::write;
 use crate::workload::replicated::Shared;
 
@@ -21,86 +28,171 @@ use crate::workload::replicated::Shared;
 const IN_FLIGHT: usize = 8;
 /// The timeout for a connection and for each reply. The time that WAIT may take is added.
 const PATIENCE: Duration = Duration::from_secs(1);
+/// Redlock must not spend its lease on a server that does not answer.
+const REDLOCK_PATIENCE: Duration = Duration::from_millis(50);
+/// The timeout for reading the healed deployment.
+const READING_MAX: Duration = Duration::from_secs(20);
 
-/// The clients of a written scenario.
+/// The clients of a written scenario. Cheap to clone.
+#[derive(Clone)]
 pub(super) struct Clients {
-    working: Rc<Cell<usize>>,
+    scenario: Arc<Scenario>,
+    shared: Shared,
+    began: Duration,
+    /// The user's script, which takes the place of a workload.
+    scripts: Option<Scripts>,
+    record: Rc<Record>,
+}
+
+#[derive(Default)]
+struct Record {
+    /// The number of tasks that have not ended.
+    working: Cell<usize>,
+    holds: RefCell<Vec<Hold>>,
+    jobs: RefCell<Vec<Event>>,
 }
 
 impl Clients {
     /// Starts all clients.
     pub fn start(run: &Run<dyn Topology>, scenario: &Arc<Scenario>) -> Clients {
-        let working = Rc::new(Cell::new(scenario.clients * IN_FLIGHT));
-        for client in 0..scenario.clients {
-            let own = client % scenario.node_count();
-            let worker = Worker {
-                client,
-                scenario: scenario.clone(),
-                shared: run.shared.clone(),
-                way: if scenario.own_node { Way::Fixed(own) } else { run.topology.way(client) },
-                next: Rc::default(),
-                began: run.now(),
-                working: working.clone(),
-            };
-            run.add_client(
-                &format!("client {client}"),
-                (scenario.clients_sit == Seats::Nodes).then_some(own),
-                move || {
-                    (0..IN_FLIGHT).for_each(|_| SimRuntime::spawn(worker.clone().work()));
-                    std::future::pending()
-                },
-            );
+        let (shared, scripts) = (run.shared.clone(), Scripts::of(scenario, &run.shared));
+        let clients =
+            Clients { scenario: scenario.clone(), shared, began: run.now(), scripts, record: Rc::default() };
+        if scenario.has_own_checker() {
+            run.read_by(|_| Reading::default());
         }
-        Clients { working }
+        (0..scenario.clients).for_each(|client| clients.add(run, client));
+        clients
+    }
+
+    fn add(&self, run: &Run<dyn Topology>, client: usize) {
+        let own = client % self.scenario.node_count();
+        let way = if self.scenario.own_node { Way::Fixed(own) } else { run.topology.way(client) };
+        let worker = Worker { clients: self.clone(), client, way, next: Rc::default() };
+        let tasks = if self.scripts.is_some() { 1 } else { IN_FLIGHT };
+        self.record.working.update(|working| working + tasks);
+        let seat = (self.scenario.clients_sit == Seats::Nodes).then_some(own);
+        run.add_client(&format!("client {client}"), seat, move || {
+            (0..tasks).for_each(|_| SimRuntime::spawn(worker.clone().work()));
+            std::future::pending()
+        });
     }
 
     /// Checks that all clients have done their operations.
     pub fn check_done(&self) -> Result<(), String> {
-        (self.working.get() == 0).then_some(()).ok_or_else(|| "the clients still work".into())
+        (self.record.working.get() == 0).then_some(()).ok_or_else(|| "the clients still work".into())
+    }
+
+    /// Judges a run that has this outcome. `None` if the loss meter does that, or the outcome says it all. A mistake in
+    /// a script counts even if the deployment has not healed, since it may be the reason.
+    pub async fn findings(
+        clients: Option<&Clients>,
+        run: &Run<dyn Topology>,
+        outcome: &Result<(), String>,
+    ) -> Option<Findings> {
+        let is_wrong = |scripts: &Scripts| matches!(scripts.journal.borrow().stop, Some(Stop::Mistake(_)));
+        clients
+            .filter(|clients| outcome.is_ok() || clients.scripts.as_ref().is_some_and(is_wrong))?
+            .conclude(run)
+            .await
+    }
+
+    async fn conclude(&self, run: &Run<dyn Topology>) -> Option<Findings> {
+        let (way, workload) = (run.topology.way(0), self.scenario.workload);
+        match (&self.scripts, workload) {
+            (Some(scripts), _) => {
+                let checked = scripts.check(way).await;
+                Some(Findings::of_script(&scripts.journal.borrow(), checked))
+            }
+            (None, Task::Lock | Task::Redlock) => Some(Findings::of_locks(
+                &self.record.holds.borrow(),
+                workload == Task::Lock,
+                self.lossy_from(),
+            )),
+            (None, Task::Jobs) => Some(self.conclude_jobs(way).await),
+            (None, _) => None,
+        }
+    }
+
+    async fn conclude_jobs(&self, way: Way) -> Findings {
+        let mut reader = Caller::new(Session::new(way, READING_MAX), &self.shared, self.began);
+        match jobs::read_left(&Settings::of(&self.scenario), &mut reader, self.scenario.operations).await {
+            Ok(left) => Findings::of_jobs(&self.record.jobs.borrow(), &left, self.lossy_from()),
+            Err(why) => Findings::of(Judgement::Failed(why)),
+        }
+    }
+
+    fn lossy_from(&self) -> Option<Duration> {
+        let ledger = self.shared.ledger.borrow();
+        let faults = ledger.faults().map(|(name, from)| (name, from.saturating_sub(self.began)));
+        work::lossy_from(faults, 1 + self.scenario.replica_count(), self.scenario.kept())
     }
 }
 
 /// One connection of a client.
 #[derive(Clone)]
 struct Worker {
+    clients: Clients,
     client: usize,
-    scenario: Arc<Scenario>,
-    shared: Shared,
     way: Way,
     /// Counts the client's operations. All of its connections share it.
     next: Rc<Cell<u64>>,
-    began: Duration,
-    working: Rc<Cell<usize>>,
 }
 
 impl Worker {
     async fn work(self) {
-        let waiting =
-            Duration::from_millis(self.scenario.copies().map_or(0, |copies| copies.timeout_ms.into()));
-        let mut session = Session::new(self.way.clone(), PATIENCE + waiting);
-        while let Some(number) = self.next_operation().await {
-            self.add(&mut session, number).await;
+        match &self.clients.scripts {
+            Some(scripts) => scripts.run(self.client + 1, self.way.clone()).await,
+            None => self.operate_all().await,
         }
-        self.working.set(self.working.get() - 1);
+        self.clients.record.working.update(|working| working - 1);
+    }
+
+    async fn operate_all(&self) {
+        let session = Session::new(self.way.clone(), self.patience());
+        let mut caller = Caller::new(session, &self.clients.shared, self.clients.began);
+        while let Some(number) = self.next_operation().await {
+            self.operate(&mut caller, number).await;
+        }
+    }
+
+    fn patience(&self) -> Duration {
+        let scenario = &self.clients.scenario;
+        let waiting = Duration::from_millis(scenario.copies().map_or(0, |copies| copies.timeout_ms.into()));
+        if scenario.workload == Task::Redlock { REDLOCK_PATIENCE } else { PATIENCE + waiting }
     }
 
     /// Waits until the client's next operation is due, and returns its number.
     async fn next_operation(&self) -> Option<u64> {
-        let number =
-            self.next.replace(self.next.get() + 1) * self.scenario.clients as u64 + self.client as u64;
-        if number >= self.scenario.operations {
+        let Clients { scenario, shared, began, .. } = &self.clients;
+        let number = self.next.replace(self.next.get() + 1) * scenario.clients as u64 + self.client as u64;
+        if number >= scenario.operations {
             return None;
         }
-        let due = self.began + Duration::from_secs_f64(number as f64 / self.scenario.rate);
-        SimRuntime::sleep(due.saturating_sub(self.shared.now())).await;
+        let due = *began + Duration::from_secs_f64(number as f64 / scenario.rate);
+        SimRuntime::sleep(due.saturating_sub(shared.now())).await;
         Some(number)
+    }
+
+    async fn operate(&self, caller: &mut Caller, number: u64) {
+        let Clients { scenario, record, .. } = &self.clients;
+        let settings = &Settings::of(scenario);
+        let (hold, events) = match scenario.workload {
+            Task::Lock => (lock::operate(settings, caller, number).await, Vec::new()),
+            Task::Redlock => (lock::operate_redlock(settings, caller, number).await, Vec::new()),
+            Task::Jobs => (None, jobs::operate(settings, caller, number).await),
+            _ => return self.add(&mut caller.session, number).await,
+        };
+        record.holds.borrow_mut().extend(hold);
+        record.jobs.borrow_mut().extend(events);
     }
 
     /// Adds a number to a set.
     async fn add(&self, session: &mut Session, number: u64) {
-        let key = format!("set:{}", number % self.scenario.keys.unwrap_or(1)).into_bytes();
+        let Clients { scenario, shared, .. } = &self.clients;
+        let key = format!("set:{}", number % scenario.keys.unwrap_or(1)).into_bytes();
         let batch = Batch::plain(Effect::Append { key, element: number.to_string().into_bytes() });
-        let (commands, copies) = (batch.commands(), self.scenario.copies());
-        write(&self.shared, session, self.client as u32, batch.effects, &commands, copies).await;
+        let (commands, copies) = (batch.commands(), scenario.copies());
+        write(shared, session, self.client as u32, batch.effects, &commands, copies).await;
     }
 }

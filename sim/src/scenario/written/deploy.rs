@@ -15,7 +15,7 @@ use crate::run::Run;
 use crate::runtime::SimRuntime;
 use crate::sentinels::{Options, Sentinels};
 use crate::simulation::Simulation;
-use crate::topology::{Cluster, OperatorTask, Replicated, Sentinel, Topology};
+use crate::topology::{Cluster, Independent, OperatorTask, Replicated, Sentinel, Topology};
 
 /// Sentinel's `failover-timeout`, as in the harness.
 const FAILOVER_TIMEOUT_MS: u64 = 20_000;
@@ -23,6 +23,10 @@ const FAILOVER_TIMEOUT_MS: u64 = 20_000;
 /// Starts the servers, and the sentinels if there are any.
 pub(crate) fn start(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Run<dyn Topology> {
     let topology: Rc<dyn Topology> = match scenario.topology {
+        Arrangement::Single if scenario.node_count() > 1 => {
+            let nodes = vec![(config(scenario), None); scenario.node_count()];
+            Rc::new(Independent::new(&Deployment::start(sim, bug, &nodes)))
+        }
         Arrangement::Single | Arrangement::Replicated => Rc::new(replicated(sim, scenario, bug)),
         Arrangement::Sentinel => Rc::new(sentinel(sim, scenario, bug)),
         Arrangement::Cluster => Rc::new(cluster(sim, scenario, bug)),

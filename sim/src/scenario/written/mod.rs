@@ -6,8 +6,10 @@ mod clients;
 pub(crate) mod deploy;
 mod faults;
 mod figures;
+mod findings;
 mod plan;
 
+use std::cell::OnceCell;
 use std::fmt;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -27,6 +29,7 @@ use clients::Clients;
 use faults::FaultInjector;
 pub use figures::Figure;
 use figures::Outage;
+use findings::{CHECK_FAILED, Findings};
 
 /// A run with fewer acknowledged writes proves nothing.
 const ACKNOWLEDGED_MIN: usize = 50;
@@ -50,6 +53,8 @@ pub struct Played {
     pub mistake: Option<String>,
     /// Equal for runs that did the same things at the same virtual times.
     pub trace_hash: u64,
+    /// Number of entries in the trace.
+    pub trace_entries: u64,
     /// Virtual time that the run took.
     pub virtual_time: Duration,
 }
@@ -57,8 +62,8 @@ pub struct Played {
 /// Refuses scenarios that the simulator cannot run.
 pub fn check(scenario: &Scenario) -> Result<(), String> {
     scenario.strikes(0).iter().try_for_each(|strike| faults::check(&strike.fault))?;
-    if scenario.workload != Task::Set && !scenario.has_requests() {
-        return Err("only --workload set can be simulated".into());
+    if scenario.workload != Task::Set && !scenario.has_requests() && !scenario.has_own_checker() {
+        return Err("the simulator has the workloads set, lock, redlock, jobs and requests".into());
     }
     scenario.check(0)
 }
@@ -77,18 +82,20 @@ pub fn play_with_bug(scenario: &Arc<Scenario>, seed: u64, bug: Option<Bug>) -> P
         plan::inject_into_disks(&run, bug);
         let acknowledged_min = if scenario.has_requests() { 0 } else { ACKNOWLEDGED_MIN };
         let injector = FaultInjector { run: run.clone(), scenario, told: Rc::default() };
-        let outcome = run.play(async |run| act(run, &injector, seed).await).await;
-        (outcome, Seen::of(&run.shared, acknowledged_min), injector.told.take())
+        let clients = OnceCell::new();
+        let outcome = run.play(async |run| act(run, &injector, seed, &clients).await).await;
+        let findings = Clients::findings(clients.get(), &run, &outcome).await;
+        (outcome, Seen::of(&run.shared, acknowledged_min), injector.told.take(), findings)
     });
-    let (outcome, seen, faults) = match report.outcome {
+    let (outcome, seen, faults, findings) = match report.outcome {
         Outcome::Finished(seen) => seen,
-        Outcome::Panicked(why) => (Err(format!("panicked: {why}")), Seen::default(), Vec::new()),
+        Outcome::Panicked(why) => (Err(format!("panicked: {why}")), Seen::default(), Vec::new(), None),
     };
     let outage = Outage::of(&seen.ledger, scenario);
     let judged = metered::judge(seen);
     let (judgement, loss) =
         (outcome.map_or_else(Judgement::Failed, |()| judged.judgement), judged.loss.unwrap_or_default());
-    Played {
+    let played = Played {
         seed,
         judgement,
         figures: outage.map(|outage| outage.figures(&loss)).unwrap_or_default(),
@@ -97,18 +104,31 @@ pub fn play_with_bug(scenario: &Arc<Scenario>, seed: u64, bug: Option<Bug>) -> P
         loss,
         faults,
         trace_hash: report.trace_hash,
+        trace_entries: report.trace_entries,
         virtual_time: report.virtual_time,
+    };
+    match findings {
+        Some(Findings { figures, lines, judgement, mistake }) => {
+            Played { figures, lines, judgement, mistake, ..played }
+        }
+        None => played,
     }
 }
 
 /// Lets the clients do all their operations, while the faults strike.
-async fn act(run: &Run<dyn Topology>, injector: &FaultInjector, seed: u64) -> Result<(), String> {
+async fn act(
+    run: &Run<dyn Topology>,
+    injector: &FaultInjector,
+    seed: u64,
+    clients: &OnceCell<Clients>,
+) -> Result<(), String> {
     if injector.scenario.has_requests() {
         let player = plan::Player::start(run, &injector.scenario, &injector.told);
         injector.start(&injector.scenario.strikes(seed));
         return player.finish().await;
     }
-    let (clients, strikes) = (Clients::start(run, &injector.scenario), injector.scenario.strikes(seed));
+    let clients = clients.get_or_init(|| Clients::start(run, &injector.scenario));
+    let strikes = injector.scenario.strikes(seed);
     injector.start(&strikes);
     run.shared.wait(Options::default().time_limit, "while the clients work", || clients.check_done()).await?;
     run.finish_faults(strikes.iter().map(|strike| strike.at + strike.lasting).max().unwrap_or_default()).await
@@ -118,13 +138,21 @@ impl fmt::Display for Played {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let seconds = self.virtual_time.as_secs_f64();
         writeln!(f, "seed {}, {seconds:.0} simulated seconds, trace {:016x}", self.seed, self.trace_hash)?;
-        writeln!(f, "{}", self.loss.to_string().trim_end())?;
-        self.lines.iter().try_for_each(|(label, text)| writeln!(f, "{label:<14}{text}"))?;
+        if self.loss.total() != loss::Tally::default() {
+            writeln!(f, "{}", self.loss.to_string().trim_end())?;
+        }
+        self.lines
+            .iter()
+            .filter(|(label, _)| *label != CHECK_FAILED.0)
+            .try_for_each(|(label, text)| writeln!(f, "{label:<14}{text}"))?;
         self.faults.iter().enumerate().try_for_each(|(place, fault)| {
             writeln!(f, "{:<14}{fault}", if place == 0 { "faults" } else { "" })
         })?;
         match &self.judgement {
             Judgement::Passed => write!(f, "the promise   kept"),
+            Judgement::Failed(why) if self.lines.iter().any(|(label, _)| *label == CHECK_FAILED.0) => {
+                write!(f, "your check    FAILED with --seed {}\n{why}", self.seed)
+            }
             Judgement::Failed(why) => write!(f, "the promise   BROKEN\n{}", why.trim_end()),
             Judgement::Inconclusive(why) => write!(f, "the promise   INCONCLUSIVE: {why}"),
         }
