@@ -15,6 +15,7 @@
 //! those (`keyspace/field_expiries.rs`). While no field is due, a lookup costs one comparison.
 
 use seawall_base::time::Now;
+use seawall_base::tuned;
 use seawall_data::keyspace::{DueFields, Entry, Hash, Key, Kind, ObjectRef, Value};
 
 use super::Engine;
@@ -114,7 +115,7 @@ impl Engine {
     /// One step of the expiry cycle for fields. Returns how many were removed.
     pub(super) fn expire_fields_step(&mut self, db: usize, now: Now) -> usize {
         let mut taken = 0;
-        for _ in 0..STEP_KEYS_MAX {
+        for _ in 0..tuned!(STEP_KEYS_MAX, 1..=2) {
             match self.keyspace.databases[db].next_due_fields(now.wall.millis()) {
                 DueFields::None => break,
                 DueFields::Stale => continue,

@@ -20,6 +20,7 @@ mod stepping;
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 use seawall_config::Config;
 
@@ -271,16 +272,20 @@ impl ShutdownState {
         if saves && situation.is_script_running {
             // Clients will get replies for what the script writes, so replicas get the full time for it, too.
             self.deadline = situation.now + self.patience;
+            sometimes!("shutdown: waits for a script");
             return ShutdownStep::Wait;
         }
         if situation.is_replica_behind && self.may_wait(situation.now) {
             ShutdownStep::Wait
         } else if situation.is_loading {
             // The files being written belong to the load. The next start removes them.
+            sometimes!("shutdown: while data are loaded");
             ShutdownStep::CloseAof
         } else if situation.is_aof_incomplete && !self.how.force {
+            sometimes!("shutdown: fails because the AOF is incomplete");
             ShutdownStep::Fail
         } else if situation.is_saving && (self.clears(situation.now) || saves) {
+            sometimes!("shutdown: aborts a save");
             ShutdownStep::AbortSave
         } else if saves {
             ShutdownStep::Save

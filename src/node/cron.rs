@@ -3,6 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::{sometimes, tuned};
 use tracing::info;
 
 use super::clock::{TICK_MAX, now};
@@ -19,7 +20,7 @@ const EXPIRE_PERCENT: u32 = 25;
 /// Active expiry continues while more than this percentage of the examined keys had expired. Each further
 /// level of effort subtracts one.
 const STALE_PERCENT: usize = 10;
-/// Maximum number of steps in a tick. Needed in simulations, where the clock stands still during a tick.
+/// Maximum number of steps in a tick. Needed in simulations in which code takes no time.
 const EXPIRE_STEPS_MAX: usize = 1000;
 /// Percentage of a tick that eviction may use, in addition to eviction before commands.
 const EVICT_PERCENT: u32 = 10;
@@ -75,7 +76,7 @@ fn expire<R: Runtime>(shared: &Shared<R>, tick: Duration) {
     let budget = tick * (EXPIRE_PERCENT + 2 * effort) / 100;
     let stale_percent = STALE_PERCENT.saturating_sub(effort as usize).max(1);
     let (mut quiet_databases, mut examined, mut expired) = (0, 0, 0);
-    for _ in 0..EXPIRE_STEPS_MAX {
+    for _ in 0..tuned!(EXPIRE_STEPS_MAX, 20..=40) {
         let found = engine.expire_step(now::<R>());
         examined += found.examined;
         expired += found.expired;
@@ -87,6 +88,7 @@ fn expire<R: Runtime>(shared: &Shared<R>, tick: Duration) {
         }
         if R::now() - start > budget {
             engine.stats.expired_time_cap_reached_count += 1;
+            sometimes!("expiry: cycle ends by time");
             break;
         }
     }
@@ -100,7 +102,7 @@ fn expire<R: Runtime>(shared: &Shared<R>, tick: Duration) {
 fn evict<R: Runtime>(shared: &Shared<R>, tick: Duration) {
     let start = R::now();
     let mut engine = shared.engine.borrow_mut();
-    for _ in 0..EVICT_STEPS_MAX {
+    for _ in 0..tuned!(EVICT_STEPS_MAX, 1..=4) {
         if !engine.evict_step(now::<R>()) || R::now() - start > tick * EVICT_PERCENT / 100 {
             return;
         }
@@ -145,6 +147,7 @@ fn housekeeping<R: Runtime>(shared: &Shared<R>, ticks: u64, at: Now) {
     engine.evict_clients();
     engine.migrations.cached_sockets = shared.targets.borrow_mut().close_idle(at.mono);
     if engine.pause.take_ended(at.mono) {
+        sometimes!("client: pause ends by time");
         engine.wake_held_back();
     }
     engine.retry_waiting(at);

@@ -6,6 +6,7 @@
 use std::rc::Rc;
 
 use seawall_base::saves::{Change, Saves};
+use seawall_base::sometimes;
 
 use super::shared::Shared;
 use crate::engine::Engine;
@@ -28,6 +29,8 @@ pub(super) fn begin<R: Runtime, F: StateFile>(shared: &Rc<Shared<R>>, file: F) {
     let shared = shared.clone();
     R::spawn(async move {
         let result = file.write(&shared).await;
+        sometimes!("state: file cannot be saved", result.is_err());
+        sometimes!("state: file is saved", result.is_ok());
         F::on_saved(&shared, result);
         shared.state_saved.notify_waiters();
     });

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use tokio::sync::oneshot;
 use tracing::{info, warn};
 
@@ -31,6 +32,7 @@ pub(super) fn begin<R: Runtime>(shared: &Rc<Shared<R>>, how: Shutdown, safeguard
         }
         if is_first && !how.now && !safeguards.failover && engine.replicas_behind().next().is_some() {
             info!("Waiting for replicas before shutting down.");
+            sometimes!("shutdown: waits for replicas");
         }
         needs_task
     };
@@ -77,11 +79,13 @@ async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>) {
             ShutdownStep::Save => {
                 tell_of_replicas(&shared.engine.borrow(), now::<R>());
                 let is_durable = persistence::save_at_end(&shared).await;
+                sometimes!("shutdown: last save has ended");
                 shared.engine.borrow_mut().shutdown.on_saved(is_durable);
             }
             ShutdownStep::CloseAof => {
                 let is_incomplete = shared.engine.borrow().is_aof_incomplete();
                 let is_durable = persistence::close_aof(&shared).await;
+                sometimes!("shutdown: AOF is closed");
                 tell_of_aof(&shared.engine.borrow(), is_incomplete, is_durable);
                 shared.engine.borrow_mut().shutdown.on_closed(is_durable);
             }
@@ -95,6 +99,7 @@ async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>) {
                 }
                 warn!("Errors trying to shut down the server. Check the logs for more information.");
                 shared.engine.borrow_mut().end_shutdown();
+                sometimes!("shutdown: fails");
                 return serve_on(&shared);
             }
             ShutdownStep::Nothing => return,
@@ -139,6 +144,7 @@ fn tell_of_replicas(engine: &Engine, now: Now) {
     let mut behind = 0;
     for replica in engine.replicas_behind() {
         behind += 1;
+        sometimes!("shutdown: leaves a replica behind");
         let (state, lag) = (replica.stage().word(), replica.lag_seconds(now.mono));
         info!(
             "Lagging replica {}:{} reported offset {} behind master, lag={lag}, state={state}.",

@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use seawall_base::tuned;
+
 use super::footer::{self, Checksum};
 use super::form::{Form, Version};
 use super::limits::Limits;
@@ -37,7 +39,8 @@ impl Dumping {
 
     /// Does one slice of the work. After the last one, returns the payload in pieces.
     pub fn step(&mut self) -> Option<Vec<Vec<u8>>> {
-        let is_shown = self.value.show(SLICE_ELEMENTS, |part| self.parts.part(&mut self.writer, part));
+        let is_shown =
+            self.value.show(tuned!(SLICE_ELEMENTS, 1..=4), |part| self.parts.part(&mut self.writer, part));
         self.checksum.add(&self.writer.out);
         self.pieces.push(std::mem::take(&mut self.writer.out));
         (is_shown && self.value.free(SLICE_ELEMENTS)).then(|| {
@@ -115,7 +118,7 @@ impl Restoring {
     }
 
     fn build(&mut self, mut building: Building, rest: &[u8], limits: &Limits) -> Option<Stage> {
-        let (slice, later) = rest.split_at(rest.len().min(DECODED_BYTES + self.extra));
+        let (slice, later) = rest.split_at(rest.len().min(tuned!(DECODED_BYTES, 16..=256) + self.extra));
         let mut reader = Reader::of_part(slice, later.len() as u64);
         if let Some(object) = building.go_on(&mut reader, limits) {
             return Some(Stage::Ended(

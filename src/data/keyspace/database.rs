@@ -1,5 +1,7 @@
 //! One database: its tables, and the operations on them.
 
+use seawall_base::tuned;
+
 use super::cleared::Cleared;
 use super::entry::Entry;
 use super::field_expiries::{Element, FieldExpiries};
@@ -383,7 +385,7 @@ impl Database {
     /// not done. [`snapshot_label`](Self::snapshot_label) returns `label` later, even if SWAPDB has given the
     /// database another number.
     pub fn snapshot_begin(&mut self, label: usize) -> bool {
-        self.snapshot_begin_parting(label, WHOLE_BYTES_MAX)
+        self.snapshot_begin_parting(label, tuned!(WHOLE_BYTES_MAX, 0..=512))
     }
 
     /// Begins an iteration like [`snapshot_begin`](Self::snapshot_begin), in which values that take more than

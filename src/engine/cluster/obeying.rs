@@ -2,6 +2,7 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::time::Now;
+use seawall_base::{sometimes, tuned};
 use seawall_data::keyspace::hash_slot;
 
 use super::observing::{is_primary_of, primary_of};
@@ -50,6 +51,7 @@ impl Engine {
             self.end_failover();
         } else if !self.pause.is_for(PausePurpose::Failover) {
             self.tell_open_slots();
+            sometimes!("cluster: writes pause for a handover");
             self.replication.serving.holds_pings = true;
             self.pause.start(PausePurpose::Failover, PauseScope::Writes, None, now.mono);
             // The replica can be told the final offset now.
@@ -66,6 +68,7 @@ impl Engine {
             ))
         });
         for (client, failure) in redirected.collect::<Vec<_>>() {
+            sometimes!("cluster: blocked client is redirected");
             self.release(client, Some(failure), now);
         }
     }
@@ -99,8 +102,10 @@ impl Engine {
             && self.pause.active(now.mono).is_none();
         let Some(slot) = self.next_lost_slot().filter(|_| may_write) else { return false };
         let is_propagated = !self.cluster.as_ref().is_some_and(|cluster| cluster.faults.drops_keys_alone);
+        sometimes!("cluster: keys of a lost slot are deleted");
         let mut keys = Vec::new();
-        self.keyspace.databases[0].slot_keys(slot, DROPPED_KEYS_MAX, |entry| keys.push(entry.key().to_vec()));
+        self.keyspace.databases[0]
+            .slot_keys(slot, tuned!(DROPPED_KEYS_MAX, 1..=2), |entry| keys.push(entry.key().to_vec()));
         for key in &keys {
             if self.remove_departed(0, key) && is_propagated {
                 self.propagate_deletion(0, key);

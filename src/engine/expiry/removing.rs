@@ -1,6 +1,7 @@
 //! Removes expired keys.
 
 use seawall_base::time::Now;
+use seawall_base::tuned;
 use seawall_data::keyspace::{ExpireLimits, Key};
 
 use super::ExpiryProgress;
@@ -79,7 +80,7 @@ impl Engine {
         let db = self.expiry.db;
         let database = &self.keyspace.databases[db];
         let mut due: Vec<Vec<u8>> = Vec::new();
-        let limits = ExpireLimits { buckets: STEP_BUCKETS_MAX, entries: STEP_KEYS_MAX };
+        let limits = ExpireLimits { buckets: STEP_BUCKETS_MAX, entries: tuned!(STEP_KEYS_MAX, 1..=3) };
         let step = database.expire_step(self.expiry.cursor, now.wall.millis(), limits, |entry| {
             due.push(entry.key().to_vec());
         });

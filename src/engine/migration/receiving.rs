@@ -2,6 +2,7 @@
 //! decoded each time that it tries to pass. So the command itself is short, and atomic as ever.
 
 use seawall_base::protocol::request::Request;
+use seawall_base::tuned;
 use seawall_data::dump::{Limits, Loaded};
 
 use crate::session::SessionHandle;
@@ -18,7 +19,7 @@ impl Engine {
     pub(crate) fn prepare_restore(&mut self, client: SessionHandle, request: Request<'_>) -> bool {
         let payload = request.arg(PAYLOAD);
         let limits = Limits::of(&self.config, self.keyspace.hasher().hash_key());
-        payload.len() <= WHOLE_BYTES_MAX
+        payload.len() <= tuned!(WHOLE_BYTES_MAX, 0..=256)
             || self.sessions[client].restoring.get_or_insert_default().step(payload, &limits)
     }
 }

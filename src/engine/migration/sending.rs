@@ -2,6 +2,7 @@
 
 use seawall_base::protocol::request::Request;
 use seawall_base::time::Now;
+use seawall_base::{sometimes, tuned};
 use seawall_data::dump::{self, Dumping};
 use seawall_data::keyspace::Value;
 
@@ -45,6 +46,7 @@ impl Engine {
                 .or_default()
                 .extend(keys.iter().map(|key| (key.clone(), Locked::Unchanged)));
         }
+        sometimes!("migrate: waits for its keys", !is_free);
         is_free
     }
 
@@ -76,7 +78,9 @@ impl Engine {
         let Some(entry) = database.get(&key).filter(|_| !is_expired) else { return Cargo::Missing };
         let (version, compress) = (self.config.rdb_compatibility.version(), self.config.rdbcompression);
         let may_be_frozen = database.snapshot_label().is_some() && matches!(entry.value(), Value::Object(_));
-        match (entry.memory_bytes() > WHOLE_BYTES_MAX).then(|| Dumping::begin(entry, version, compress)) {
+        match (entry.memory_bytes() > tuned!(WHOLE_BYTES_MAX, 0..=256))
+            .then(|| Dumping::begin(entry, version, compress))
+        {
             Some(Some(dumping)) => Cargo::Large(Box::new(dumping), entry.expiry()),
             Some(None) if may_be_frozen && may_wait => Cargo::Busy,
             _ => Cargo::Whole(dump::payload(entry.value(), version, compress), entry.expiry()),
@@ -91,12 +95,14 @@ impl Engine {
     /// The target has a key, so it is deleted here. False if it has changed, and must be sent again.
     pub fn note_migrated(&mut self, client: SessionHandle, db: usize, key: &[u8], now: Now) -> bool {
         if self.migrations.mark(db, key, Locked::Unchanged) == Some(Locked::Changed) {
+            sometimes!("migrate: key has changed meanwhile");
             return false;
         }
         if self.remove_departed(db, key) {
             self.key_event(db, Class::Generic, "del", &self.keyspace.hasher().key(key));
             self.propagate_deletion(db, key);
             self.note_write(client);
+            sometimes!("migrate: key is deleted at the source");
         }
         self.migrations.mark(db, key, Locked::Gone);
         self.serve_waiting(now);

@@ -1,6 +1,7 @@
 //! FAILOVER in the engine: writes wait, a replica catches up, and the role is handed to it (see
 //! [`Failover`]).
 
+use seawall_base::sometimes;
 use seawall_base::time::Now;
 use seawall_ha::replication::{Failover, Step};
 use tracing::{info, warn};
@@ -21,6 +22,7 @@ impl Engine {
         let offset = self.replication_offset();
         let replication = &mut self.replication;
         replication.failover = failover;
+        sometimes!("failover: writes begin to wait");
         replication.serving.holds_pings = true;
         // Replicas acknowledge once a second, which is long for a failover. GETACK makes them answer at once,
         // but adds to the offset that they have to reach. So it is sent only if no replica can take over yet.
@@ -46,10 +48,13 @@ impl Engine {
                 } else {
                     "is synced, failing over"
                 };
+                sometimes!("failover: role is handed over");
+                sometimes!("failover: is forced after its timeout", is_forced);
                 info!("Failover target {host}:{port} {why}.");
                 self.follow(&host, port, now);
             }
             Step::GiveUp => {
+                sometimes!("failover: times out");
                 warn!("Failover attempt aborted: the replica never caught up before the timeout");
                 self.end_failover();
             }
@@ -60,6 +65,7 @@ impl Engine {
     pub fn abort_failover(&mut self, why: &str, now: Now) {
         warn!("Failover attempt aborted: {why}");
         if self.replication.failover == Failover::InProgress && self.replication.is_replica() {
+            sometimes!("failover: is aborted after the demotion");
             self.promote(now);
         }
         self.end_failover();

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::{Monotonic, Now};
 use seawall_ha::replication::Replica;
 use tracing::warn;
@@ -24,6 +25,7 @@ impl Engine {
         let needs_task = self.shutdown.ask(how, patience, is_script_running, now.mono);
         if is_first {
             self.shutdown.is_safe = safeguards.safe;
+            sometimes!("shutdown: begins");
         }
         if is_first && safeguards.failover {
             self.shutdown.phase = self.failover_phase();
@@ -73,7 +75,9 @@ impl Engine {
         let is_saving = self.shutdown.phase == Phase::Saving;
         let aborts = self.shutdown.abort();
         if aborts {
+            sometimes!("shutdown: is aborted");
             if is_saving {
+                sometimes!("shutdown: is aborted during its save");
                 self.abort_save();
             }
             self.end_shutdown();

@@ -5,6 +5,7 @@
 
 use std::cmp::Reverse;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 use tracing::{info, warn};
 
@@ -43,6 +44,7 @@ impl Cluster {
             return self.resolve_collision(id, claim);
         }
         if !is_answer && claim.epoch <= member.config_epoch {
+            sometimes!("cluster: claim may be outdated");
             return self.ask_again(id);
         }
         match claim.primary {
@@ -64,6 +66,7 @@ impl Cluster {
 
     fn note_replica(&mut self, id: NodeId, primary: NodeId, claim: &Claim) {
         if self.member(id).is_some_and(|member| member.slots.overlaps(&claim.slots)) {
+            sometimes!("cluster: replaced primary names its successor");
             // It has been replaced. Its slots must not be without an owner until the successor is heard.
             self.on_update(primary, claim.epoch, &claim.slots);
         }
@@ -171,11 +174,15 @@ impl Cluster {
             }
             self.follow(to, is_successor);
             self.is_drained = was_primary && !is_successor;
+            sometimes!("cluster: primary has lost its last slot", self.is_drained);
+            sometimes!("cluster: replica follows a new primary", !was_primary);
+            sometimes!("cluster: primary follows its successor", was_primary && is_successor);
             return;
         }
         self.open.retain(|slot, _| !lost.contains(*slot));
         if self.myself().is_primary() {
             self.lost = self.lost.or(lost);
+            sometimes!("cluster: primary loses some slots");
         }
     }
 
@@ -212,6 +219,7 @@ impl Cluster {
         if let Some(id) = head.filter(|head| head.is_primary()).map(|head| head.id) {
             warn!("I'm a sub-replica! Reconfiguring myself as a replica of {id}");
             self.follow(id, false);
+            sometimes!("cluster: replica leaves a chain");
         }
     }
 
@@ -227,6 +235,7 @@ impl Cluster {
         let is_third = |owner: &&Member| owner.id != self.id && owner.id != header.sender;
         if let Some(owner) = self.newer_owner(&header.claim).filter(is_third) {
             let slots = Box::new(claimed_by(owner));
+            sometimes!("cluster: outdated claim is corrected");
             self.send_on(
                 link,
                 &self.message(Body::Update { owner: owner.id, epoch: owner.config_epoch, slots }),
@@ -249,6 +258,7 @@ impl Cluster {
             is_contested => (has_lease || is_contested) && self.id < id,
         };
         if prevails {
+            sometimes!("cluster: epoch collision is resolved");
             self.raise_config_epoch();
             info!("configEpoch collision with node {id}. configEpoch set to {}", self.current_epoch);
         }

@@ -10,6 +10,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 use tracing::{info, warn};
 
@@ -61,6 +62,7 @@ impl Cluster {
         let candidacy = self.candidacy.take();
         let Some(cause) = cause else { return self.report.obstacle.clear() };
         if let Some(reason) = self.disqualification(cause) {
+            sometimes!("cluster: replica may not stand");
             return self.note_obstacle(reason.into());
         }
         let mut candidacy = candidacy.unwrap_or_else(|| self.stand(cause, 0));
@@ -69,6 +71,7 @@ impl Cluster {
             Some(election) if self.now.mono >= election.ends_at => {
                 self.note_obstacle(self.explain_defeat(election));
                 candidacy = self.stand(cause, candidacy.lost_elections + 1);
+                sometimes!("cluster: loses an election");
             }
             Some(election) if election.votes.len() >= self.quorum() => return self.win(cause, election),
             Some(election) => self.ask_for_votes(cause, election),
@@ -156,6 +159,9 @@ impl Cluster {
         self.begin_epoch();
         let epoch = self.current_epoch;
         let change = self.saves.last();
+        sometimes!("cluster: replica stands because its primary is empty", cause == Cause::LostData);
+        sometimes!("cluster: replica of a lower rank stands", rank > 0);
+        sometimes!("cluster: election begins");
         let ends_at = self.now.mono + self.election_time();
         info!(
             "Starting a failover election for epoch {epoch} (rank #{rank}, offset {}): {}",
@@ -177,6 +183,7 @@ impl Cluster {
         message.header.current_epoch = election.epoch;
         message.header.flags |= if cause == Cause::Failure { 0 } else { flag::FORCED };
         self.send(&receivers, &message);
+        sometimes!("cluster: asks for votes", is_first);
     }
 
     /// The votes of all epochs up to this one may have gone to another node. Then it is no use to wait for long.
@@ -186,6 +193,7 @@ impl Cluster {
             && epoch >= election.epoch
             && !std::mem::replace(&mut election.is_contested, true)
         {
+            sometimes!("cluster: election has a rival");
             election.ends_at = election.ends_at.min(self.now.mono + step * 2 * (1 + *lost_elections));
         }
     }
@@ -209,6 +217,7 @@ impl Cluster {
     fn win(&mut self, cause: Cause, Election { epoch, votes, .. }: &Election) {
         warn!("Failover election won: I'm the new master, with configEpoch {epoch}");
         self.report.elected = Some((*epoch, votes.clone()));
+        sometimes!("cluster: wins an election");
         self.replace_primary(*epoch, &format!("{} (votes of {})", cause.text(), list(votes)));
     }
 

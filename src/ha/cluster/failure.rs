@@ -1,5 +1,6 @@
 //! Which nodes have failed: in this node's own view (PFAIL), and by agreement of the voters (FAIL).
 
+use seawall_base::sometimes;
 use tracing::{debug, info};
 
 use super::id::NodeId;
@@ -12,6 +13,7 @@ impl Cluster {
         for id in self.others(|member| member.health == Health::Up && self.is_silent(member)) {
             debug!("NODE {id} possibly failing.");
             self.set_health(id, Health::Suspected);
+            sometimes!("cluster: node is suspected");
             // Gossip that is stuck on this link would be outdated, and could bring forgotten nodes back.
             self.members[&id].contact.inbound.into_iter().for_each(|link| self.close(link));
             self.due.announcement |= self.myself().is_voter();
@@ -38,6 +40,8 @@ impl Cluster {
         let is_useless = self.myself().primary() == Some(id) && member.says(Status::LACKS_LEASE);
         if (is_suspected || is_useless) && agreeing >= self.quorum() {
             info!("Marking node {id} as failing (quorum reached).");
+            sometimes!("cluster: replica fails a primary that it can reach", !is_suspected);
+            sometimes!("cluster: node is marked as failed");
             self.set_health(id, Health::Failed(self.now.mono));
             self.broadcast(Body::Fail(id));
         }
@@ -46,6 +50,7 @@ impl Cluster {
     pub(super) fn on_fail(&mut self, sender: NodeId, id: NodeId) {
         if id != self.id && self.member(id).is_some_and(|member| !member.has_failed()) {
             info!("FAIL message received from {sender} about {id}");
+            sometimes!("cluster: learns of a failure");
             self.set_health(id, Health::Failed(self.now.mono));
         }
     }
@@ -64,6 +69,7 @@ impl Cluster {
         if is_back {
             if member.has_failed() {
                 info!("Clear FAIL state for node {id}: is reachable again.");
+                sometimes!("cluster: failed node is back");
             }
             self.set_health(id, Health::Up);
         }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use tracing::{info, warn};
 
 use super::address::Address;
@@ -61,6 +62,7 @@ impl Cluster {
                 "Handshake with {} timed out: its cluster bus port does not answer",
                 self.members[&id].address
             );
+            sometimes!("cluster: handshake times out");
             self.remove(id);
         }
     }
@@ -90,6 +92,7 @@ impl Cluster {
         }
         if dialled == member.address && !std::mem::replace(&mut member.is_displaced, true) {
             warn!("Node {} answers at {dialled} instead of {expected}", header.sender);
+            sometimes!("cluster: another node answers at an address");
         }
         self.close(link);
         false
@@ -99,6 +102,7 @@ impl Cluster {
         let id = header.sender;
         if self.members.contains_key(&id) {
             self.remove(made_up);
+            sometimes!("cluster: handshake meets a known node");
             self.members.entry(id).and_modify(|known| known.gossiped_address = Some(dialled));
             return false;
         }
@@ -128,6 +132,7 @@ impl Cluster {
         if member.contact.inbound == Some(link) && address != member.address {
             member.contact.outbound.into_iter().for_each(|outdated| self.close(outdated));
             self.set_address(header.sender, address);
+            sometimes!("cluster: node has a new address");
         }
     }
 
@@ -156,6 +161,7 @@ impl Cluster {
         for Ban { id, seconds } in &gossip.forgotten {
             if ![self.id, self.my_head().id, sender].contains(id) && self.members.contains_key(id) {
                 self.ban(*id, Duration::from_secs(*seconds));
+                sometimes!("cluster: node is forgotten by gossip");
             }
         }
         let entries = &gossip.entries[..gossip.entries.len().min(GOSSIP_ENTRIES_MAX)];
@@ -200,6 +206,7 @@ impl Cluster {
         member.reports.remove(&sender);
         if member.contact.awaited_since.is_some() && entry.address != member.address {
             member.gossiped_address = Some(entry.address.clone());
+            sometimes!("cluster: gossip names another address");
         }
     }
 

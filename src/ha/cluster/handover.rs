@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 use tracing::{info, warn};
 
@@ -34,6 +35,7 @@ impl Cluster {
         if mode == FailoverMode::Takeover {
             self.raise_config_epoch();
             self.replace_primary(self.current_epoch, "CLUSTER FAILOVER TAKEOVER");
+            sometimes!("cluster: takeover");
         } else if !self.request.is_some_and(|request| request.is_ready) {
             let is_ready = mode == FailoverMode::Force;
             self.request = Some(Request { since: self.now.mono, final_offset: None, is_ready });
@@ -94,6 +96,7 @@ impl Cluster {
         // Two replicas could win one after the other, and the writes between would be lost.
         if let Some(other) = self.handover.filter(|handover| handover.to != header.sender) {
             warn!("Manual failover of {} refused: {} is taking over", header.sender, other.to);
+            sometimes!("cluster: second handover is refused");
         } else if header.claim.primary == Some(self.id) && self.myself().is_primary() {
             info!("Manual failover requested by replica {}.", header.sender);
             let ends_at = self.now.mono + self.handover_time() + PAUSE_MARGIN;
@@ -123,8 +126,10 @@ impl Cluster {
         };
         if asked_at.is_some_and(|at| at >= request.since) {
             request.final_offset = Some(header.offset);
+            sometimes!("cluster: replica learns the final offset");
         } else {
             self.ping(header.sender);
+            sometimes!("cluster: final offset may be outdated");
         }
     }
 
@@ -138,6 +143,7 @@ impl Cluster {
         match self.handover {
             Some(handover) if self.now.mono >= handover.ends_at => {
                 warn!("Manual failover timed out: replica {} has not taken over", handover.to);
+                sometimes!("cluster: handover times out at the primary");
                 self.handover = None;
                 self.service.expired_handover =
                     Some(ExpiredHandover { handover, confirmed_at: None, change: None });
@@ -162,6 +168,7 @@ impl Cluster {
         {
             info!("All master replication stream processed, manual failover can start.");
             self.request = Some(Request { is_ready: true, ..request });
+            sometimes!("cluster: replica has reached the final offset");
         }
     }
 
@@ -174,6 +181,7 @@ impl Cluster {
             _ => "the primary did not pause its writes",
         };
         warn!("Manual failover timed out: {reason}");
+        sometimes!("cluster: handover times out at the replica");
         self.report.last_failover = format!("CLUSTER FAILOVER timed out because {reason}");
         self.request = None;
         self.candidacy = None;

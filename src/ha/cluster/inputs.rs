@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Now;
 use seawall_config::Config;
 use tracing::{info, warn};
@@ -161,6 +162,7 @@ impl Cluster {
         self.saved_claim = self.saving_claim.clone();
         if is_promoted {
             self.service.lease_from = self.now.mono;
+            sometimes!("cluster: promotion is on disk");
         }
         self.due.announcement = true;
         if is_urgent {

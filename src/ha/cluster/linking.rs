@@ -3,6 +3,8 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+use seawall_base::buggify;
+
 use super::effect::Effect;
 use super::id::NodeId;
 use super::link::{Ends, Link, LinkId};
@@ -64,7 +66,8 @@ impl Cluster {
     }
 
     pub(super) fn keep_links(&mut self) {
-        let stuck = self.links.iter().filter(|(_, link)| self.is_stuck(link));
+        let stuck =
+            self.links.iter().filter(|(_, link)| self.is_stuck(link) || buggify!("cluster: drops a link"));
         for id in stuck.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.close(id);
         }

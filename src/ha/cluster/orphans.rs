@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use tracing::warn;
 
 use super::id::NodeId;
@@ -35,6 +36,7 @@ impl Cluster {
             .find(|member| member.orphaned_since.is_some_and(|since| now - since > ORPHAN_DELAY));
         if let Some(orphan) = orphan.map(|orphan| orphan.id).filter(|_| self.is_spare(&working)) {
             warn!("Migrating to orphaned master {orphan}");
+            sometimes!("cluster: replica migrates to an orphaned primary");
             self.follow(orphan, false);
         }
     }

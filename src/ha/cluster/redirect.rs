@@ -1,5 +1,6 @@
 //! Where a request is served. The checks are in Redis's order.
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 use seawall_config::EndpointType;
 
@@ -142,6 +143,8 @@ impl Cluster {
 }
 
 fn at_source(presence: Presence, slot: u16, target: NodeId) -> Result<(), Redirect> {
+    sometimes!("cluster: request meets a slot that is half moved", presence.has_some && presence.lacks_some);
+    sometimes!("cluster: request is sent on with ASK", !presence.has_some && presence.lacks_some);
     match presence {
         Presence { lacks_some: false, .. } => Ok(()),
         Presence { has_some: true, .. } => Err(Redirect::TryAgain),

@@ -1,5 +1,6 @@
 //! CLUSTER SETSLOT: a slot is opened at both ends, its keys are moved, and then it gets its new owner.
 
+use seawall_base::sometimes;
 use tracing::warn;
 
 use super::id::NodeId;
@@ -37,6 +38,7 @@ impl Cluster {
             SlotChange::Stable => _ = self.open.remove(&slot),
             SlotChange::Node(id) => return self.set_owner(slot, self.as_primary(self.named(id)?)?, has_keys),
         }
+        sometimes!("cluster: slot is opened", !matches!(change, SlotChange::Stable));
         self.imported.remove(&slot);
         self.changed();
         Ok(())
@@ -92,10 +94,12 @@ impl Cluster {
         match self.open.get(&slot).copied() {
             // With a new epoch, a primary that has been replaced would take all its slots back.
             Some(OpenSlot::Importing(_)) if !self.has_lease(self.now.mono) => {
+                sometimes!("cluster: import cannot end without a lease");
                 return Err("CLUSTERDOWN The cluster is down".into());
             }
             Some(OpenSlot::Importing(source)) => {
                 self.imported.insert(slot, Import { source, ended_at: self.now.mono });
+                sometimes!("cluster: import of a slot ends");
                 if self.myself().is_primary() {
                     self.bump_epoch();
                 }
@@ -121,6 +125,7 @@ impl Cluster {
         {
             warn!("Node {claimant} still claims a slot that was imported from it. Taking a new epoch");
             self.raise_config_epoch();
+            sometimes!("cluster: imported slot is defended");
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use tracing::warn;
 
 use super::member::{Health, Member};
@@ -31,6 +32,7 @@ impl Cluster {
         }
         let is_empty = with_keys.is_empty() && self.myself().offset == 0 && self.myself().is_voter();
         self.service.empty_since = is_empty.then_some(now);
+        sometimes!("cluster: primary starts without data", is_empty);
         self.keep_strays(&with_keys.without(&self.myself().slots));
     }
 
@@ -51,6 +53,7 @@ impl Cluster {
                 "I have keys for slot {slot}, but the slot is assigned to another node. Setting it to importing state."
             );
             self.open.insert(slot, OpenSlot::Importing(owner));
+            sometimes!("cluster: has keys of another node at its start");
         }
         if !unowned.is_empty() {
             warn!("I have keys for {} unassigned slots. Taking responsibility for them.", unowned.len());
@@ -84,6 +87,7 @@ impl Cluster {
         };
         if !self.myself().is_voter() || !self.replicas_of(self.id).any(may_succeed) {
             if self.replicas_of(self.id).next().is_some() {
+                sometimes!("cluster: primary serves its slots empty");
                 warn!(
                     "This primary has started without data, and no replica has taken over. It serves its slots empty"
                 );

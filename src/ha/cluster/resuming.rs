@@ -14,6 +14,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 use tracing::{info, warn};
 
@@ -43,6 +44,7 @@ impl Cluster {
         }
         if self.current_epoch <= expired.handover.epoch {
             info!("Writes continue: a majority knows of no election");
+            sometimes!("cluster: writes resume without an election");
             return true;
         }
         self.overrule_election(expired)
@@ -64,6 +66,7 @@ impl Cluster {
             || !self.leave_no_majority(|voter| !voter.has_failed())
         {
             warn!("Writes continue. They are lost if replica {replica} was elected, and returns");
+            sometimes!("cluster: writes resume in doubt");
             return true;
         }
         if self.leave_no_majority(is_recent) {
@@ -73,6 +76,7 @@ impl Cluster {
                 self.current_epoch
             );
             expired.change = Some(self.saves.last());
+            sometimes!("cluster: election of a handover is overruled");
         }
         false
     }

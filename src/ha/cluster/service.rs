@@ -10,6 +10,7 @@
 use std::time::Duration;
 
 use seawall_base::hash_slot::SLOT_COUNT;
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 use tracing::{info, warn};
 
@@ -136,6 +137,8 @@ impl Cluster {
                 Some(reason) => warn!("Cluster state changed: fail ({reason})"),
                 None => info!("Cluster state changed: ok"),
             }
+            sometimes!("cluster: lease ends", self.service.down.is_none() && self.has_lost_lease(now));
+            sometimes!("cluster: state is ok", reason.is_none());
             let since = self.service.down.map_or(now, |outage| outage.since);
             self.service.down = reason.map(|reason| Outage { reason, since });
             self.due.rerouting = true;
@@ -183,6 +186,7 @@ impl Cluster {
         let is_fenced = is_cut_off && self.service.lease_until.is_some() && self.service.down.is_none();
         if is_fenced && !self.service.is_fenced {
             warn!("Writes wait: a replica and a majority of the primaries are late with their answers");
+            sometimes!("cluster: fence begins");
         }
         let is_unsure = self.service.expired_handover.is_some() && self.service.down.is_none();
         self.service.is_fenced = is_fenced || is_unsure;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use tracing::{info, warn};
 
 use super::attempt::Vote;
@@ -25,6 +26,7 @@ impl Cluster {
             |vote: &&mut Vote| vote.candidate == header.sender && self.vote_epoch == header.current_epoch;
         if let Some(vote) = self.vote.as_mut().filter(is_repeated) {
             vote.is_sent = false;
+            sometimes!("cluster: vote is repeated");
         } else if let Some(reason) = self.objection(header) {
             self.note_refusal(format!(
                 "{} in epoch {} because {reason}",
@@ -42,15 +44,19 @@ impl Cluster {
             return Some("it is not known as a replica of that primary");
         };
         if header.current_epoch < self.current_epoch {
+            sometimes!("cluster: no vote in a past epoch");
             Some("that epoch is over")
         } else if self.vote_epoch >= header.current_epoch && !self.faults.votes_twice {
+            sometimes!("cluster: no second vote in an epoch");
             Some("this node has voted in that epoch")
         } else if self.newer_owner(&header.claim).is_some() {
+            sometimes!("cluster: no vote for an outdated claim");
             Some("its slots have an owner with a higher epoch")
         } else if primary
             .voted_out
             .is_some_and(|vote| vote.candidate != header.sender && self.now.mono < vote.until)
         {
+            sometimes!("cluster: no vote for a second replica");
             Some("this node has just voted for another replica of that primary")
         } else if header.flags & flag::FORCED != 0 || self.is_resigning(primary) {
             None
@@ -63,6 +69,7 @@ impl Cluster {
         let Health::Failed(since) = primary.health else { return Some("its primary is up") };
 
         if self.age(primary.contact.heard_at) < self.timeout() {
+            sometimes!("cluster: no vote while the primary is heard");
             Some("its primary was heard within the node timeout")
         } else {
             // A primary at whose address another node answers has been replaced, and is not waited for.
@@ -97,6 +104,7 @@ impl Cluster {
         );
         self.vote_epoch = header.current_epoch;
         self.vote = Some(Vote { candidate, change: self.saves.note(), is_sent: false });
+        sometimes!("cluster: votes");
         let until = self.now.mono + self.election_time();
         let is_forced = header.flags & flag::FORCED != 0;
         if let Some(primary) = header.claim.primary.and_then(|id| self.members.get_mut(&id)) {
@@ -116,5 +124,6 @@ impl Cluster {
         let mut message = self.message(Body::Vote);
         message.header.current_epoch = self.vote_epoch;
         self.send(&[vote.candidate], &message);
+        sometimes!("cluster: vote is sent");
     }
 }

@@ -13,7 +13,7 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use super::blocks::{BLOCK_BYTES, Blocks};
+use super::blocks::{BLOCK_BYTES, Blocks, block_bytes};
 
 /// The last part of the replication stream.
 #[derive(Debug)]
@@ -92,12 +92,12 @@ impl Backlog {
 
     /// Makes sure that the last block has free space, and returns how much.
     fn room(&mut self) -> usize {
-        let left = |block: &Block| BLOCK_BYTES - block.bytes.len();
+        let left = |block: &Block| block_bytes().saturating_sub(block.bytes.len());
         match self.blocks.back().map(left) {
             Some(room) if room > 0 => room,
             _ => {
-                self.blocks.push_back(Block { start: self.end, bytes: Vec::with_capacity(BLOCK_BYTES) });
-                BLOCK_BYTES
+                self.blocks.push_back(Block { start: self.end, bytes: Vec::with_capacity(block_bytes()) });
+                block_bytes()
             }
         }
     }

@@ -5,9 +5,16 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use crc_fast::{CrcAlgorithm::Crc64Redis, Digest};
+use seawall_base::tuned;
 
 /// The size of a block in bytes.
 pub(super) const BLOCK_BYTES: usize = 64 * 1024;
+
+/// The most bytes in a block.
+#[inline]
+pub(super) fn block_bytes() -> usize {
+    tuned!(BLOCK_BYTES, 200..=4096)
+}
 
 /// A growing sequence of bytes in blocks.
 #[derive(Default, Debug)]
@@ -79,7 +86,7 @@ impl Blocks {
         }
         while !bytes.is_empty() {
             let mut last = self.with_room();
-            let (now, later) = bytes.split_at(bytes.len().min(BLOCK_BYTES - last.len()));
+            let (now, later) = bytes.split_at(bytes.len().min(block_bytes() - last.len()));
             last.extend_from_slice(now);
             self.blocks.push(last);
             bytes = later;
@@ -88,7 +95,7 @@ impl Blocks {
 
     /// Takes out the last block if it has free space, or else makes a new one.
     fn with_room(&mut self) -> Vec<u8> {
-        let last = self.blocks.pop_if(|last| last.len() < BLOCK_BYTES);
+        let last = self.blocks.pop_if(|last| last.len() < block_bytes());
         last.unwrap_or_else(|| {
             self.share.iter_mut().for_each(|share| share.add(BLOCK_BYTES));
             Vec::with_capacity(BLOCK_BYTES)

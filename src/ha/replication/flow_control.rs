@@ -23,6 +23,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 use seawall_config::OutputLimit;
 
@@ -68,6 +69,7 @@ impl Pace {
         if has_all || self.taken >= WINDOW_BYTES_MIN {
             self.begin_window(true, now);
         } else if now - self.since >= WINDOW {
+            sometimes!("primary: replica makes no progress");
             self.begin_window(false, now);
         }
     }
@@ -106,6 +108,7 @@ impl Excess {
             self.since = None;
             return false;
         }
+        sometimes!("primary: replica exceeds its soft limit");
         let since = *self.since.get_or_insert(now);
         now > since && (now - since).as_secs() >= limit.soft_seconds
     }

@@ -15,6 +15,8 @@
 
 use std::ops::Range;
 
+use seawall_base::sometimes;
+
 use super::ReplicationId;
 
 /// The replication stream that this node writes or follows: its ID and offset, and the ID before.
@@ -144,15 +146,21 @@ impl ReplicationStream {
         match self.second {
             _ if asked == self.id => {}
             Some((second, end)) if asked == second => {
+                sometimes!("primary: PSYNC with the earlier replication ID", from <= end);
                 if from > end {
+                    sometimes!("primary: replica is beyond the end of the earlier stream");
                     return Answer::Full(Refusal::BeyondEnd { end });
                 }
             }
-            _ => return Answer::Full(Refusal::UnknownId),
+            _ => {
+                sometimes!("primary: PSYNC with an unknown replication ID");
+                return Answer::Full(Refusal::UnknownId);
+            }
         }
         match kept {
             Some(kept) if kept.start <= from && from <= kept.end => Answer::Continue { from },
             kept => {
+                sometimes!("primary: offset is not in the backlog");
                 let kept = kept.unwrap_or(self.offset..self.offset);
                 Answer::Full(Refusal::NotKept { kept_from: kept.start, kept_to: kept.end })
             }

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::address::Address;
@@ -84,6 +85,7 @@ impl Group {
                 |(stream, offset): &(&String, u64)| **stream == info.streams[0] && *offset < info.offset;
             if info.role == Role::Replica && !info.streams[0].is_empty() && good.iter().any(has_more) {
                 candidate.standing = Standing::Good;
+                sometimes!("sentinel: doubtful replica has more than a good one");
             }
         }
         all.sort_by_key(|candidate| (matches!(candidate.standing, Standing::Excluded(_)), candidate.rank()));

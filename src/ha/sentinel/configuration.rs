@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::address::Address;
@@ -47,6 +48,7 @@ impl Group {
         }
         if self.claim.is_none() {
             let id = self.add(context, hello.primary.clone(), now);
+            sometimes!("sentinel: examines an unknown primary");
             self.claim =
                 Some(Claim { id, hello: hello.clone(), until: now + CLAIM_LASTS, is_refused: false });
             context.wake(now);
@@ -75,11 +77,13 @@ impl Group {
         let has_our_data =
             info.streams.iter().any(|stream| self.known_streams().any(|known| known == stream));
         if has_our_data {
+            sometimes!("sentinel: unknown primary has the data");
             return self.claim.take().map(|claim| claim.hello);
         }
         let claim = self.claim.as_mut()?;
         if !std::mem::replace(&mut claim.is_refused, true) {
             claim.until = now + REFUSAL_LASTS;
+            sometimes!("sentinel: unknown primary is foreign");
             let Address { host, port, .. } = &claim.hello.primary;
             let details = format!("{host} {port} does not have this group's data");
             self.tell(context, Level::Warning, "-foreign-hello", Subject::Primary, &details);
@@ -106,6 +110,7 @@ impl Group {
         let is_same = hello.primary.is_same(&self.primary().address);
         if hello.config_epoch > self.config_epoch && is_same {
             self.config_epoch = hello.config_epoch;
+            sometimes!("sentinel: same primary in a higher epoch");
             context.changed();
         } else if hello.config_epoch > self.config_epoch || !is_same && self.gives_way(context, hello, now) {
             self.adopt(context, hello, now);
@@ -159,10 +164,13 @@ impl Group {
     fn adopt(&mut self, context: &mut Context, hello: &Hello, now: Monotonic) {
         debug_assert!(hello.config_epoch >= self.config_epoch, "an older configuration is never adopted");
         self.tell(context, Level::Warning, "+config-update-from", Subject::Sentinel(&hello.id), "");
+        sometimes!("sentinel: adopts a configuration");
+        sometimes!("sentinel: adopts a configuration during its own failover", self.failover.is_some());
         self.failover = None;
         if !self.is_told_since(self.primary().role_since) {
             // It was replaced before it told of this data, so these are not the group's.
             self.keys = None;
+            sometimes!("sentinel: primary was replaced before it told of its data");
             std::mem::take(&mut self.streams).iter().for_each(|stream| self.remember_past(stream));
         }
         let id: ServerId =

@@ -1,5 +1,6 @@
 //! What a sentinel learns of others: servers from INFO, sentinels and configurations from hello messages.
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::address::Address;
@@ -40,6 +41,7 @@ impl Group {
         let is_leaving = is_primary && server.info.wants_failover && !before.wants_failover;
         if has_restarted {
             server.rebooting_since = Some(now);
+            sometimes!("sentinel: server has restarted");
         }
         // It may have been a replica meanwhile, and was promoted again. Then it has a new replication ID, but
         // also after a restart. Its second one is the present primary's.
@@ -47,6 +49,7 @@ impl Group {
         let had_latest = latest.as_ref().is_some_and(|id| *id == server.info.streams[1]);
         let has_followed = has_new_id && (!has_restarted || had_latest);
         let is_back = server.info.role == Role::Primary && has_followed;
+        sometimes!("sentinel: server was a replica unseen", is_back && !has_new_role);
         if has_new_role || has_restarted || is_first || is_back {
             server.role_since = now;
         }
@@ -150,6 +153,7 @@ impl Group {
         {
             peer.contact.link.close(&mut context.out);
             peer.address = hello.address.clone();
+            sometimes!("sentinel: other sentinel has a new address");
             context.changed();
             self.tell(context, Level::Notice, "+sentinel-address-switch", Subject::Sentinel(&hello.id), "");
         }

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::Sentinel;
@@ -95,6 +96,7 @@ impl Group {
         }
         if self.reachable_sentinels() < self.votes_needed() {
             self.next_attempt = now + REUNION;
+            sometimes!("sentinel: too few sentinels for an election");
         } else if self.has_replica_to_promote() && !self.is_standby() || self.successor().is_some() {
             self.begin_failover(context, None, now);
         }
@@ -117,6 +119,7 @@ impl Group {
         debug_assert!(self.failover.is_none(), "a group has one failover at a time");
         let epoch = context.begin_epoch(self.vote.epoch, now);
         let change = self.cast_vote(context, epoch, context.id.clone());
+        sometimes!("sentinel: failover begins");
         let needs_votes = matches!(request, None | Some(Request::Coordinated));
         let stage = if needs_votes { Stage::Election { is_asked: false } } else { Stage::Selection };
         self.failover = Some(Failover { epoch, change, stage, since: now, request, replaced: None });
@@ -146,6 +149,7 @@ impl Group {
         if !is_asked {
             self.members.values_mut().for_each(|member| member.asked_at = None);
             self.set_stage(Stage::Election { is_asked: true }, since);
+            sometimes!("sentinel: asks for votes");
         }
         let epoch = if context.faults.takes_later_votes { context.epoch() } else { epoch };
         match self.tally(context, epoch) {
@@ -154,10 +158,12 @@ impl Group {
                 self.explain_election(context, epoch, true, now);
                 self.tell(context, Level::Warning, "+elected-leader", Subject::Primary, "");
                 context.crash_if_told(Moment::Election);
+                sometimes!("sentinel: wins an election");
                 self.begin_selection(context, now);
             }
             Tally::Lost => self.lose_election(context, now),
             Tally::Open if now - since > context.periods.election.min(self.options.failover_timeout) => {
+                sometimes!("sentinel: election times out");
                 self.lose_election(context, now);
             }
             Tally::Open => self.ask_sentinels(context, Some(epoch), now),
@@ -189,6 +195,7 @@ impl Group {
 
     fn lose_election(&mut self, context: &mut Context, now: Monotonic) {
         self.explain_election(context, self.vote.epoch, false, now);
+        sometimes!("sentinel: loses an election");
         self.tell(context, Level::Warning, "-failover-abort-not-elected", Subject::Primary, "");
         // Votes were split, because requests took longer than a turn. So turns become longer with each
         // failure.
@@ -225,6 +232,7 @@ impl Group {
             return Ballot { vote: self.vote.clone(), change: self.voted };
         }
         let may_vote = !self.is_careful;
+        sometimes!("sentinel: does not vote after its start", !may_vote);
         self.adopt_epoch(context, epoch);
         // Elections of other groups may have raised the current epoch meanwhile, so that does not matter.
         if may_vote && epoch > self.vote.epoch && epoch > self.config_epoch {
@@ -233,6 +241,7 @@ impl Group {
             self.cast_vote(context, epoch, candidate.to_owned());
             self.tell_text(context, Level::Warning, "+vote-for-leader", format!("{candidate} {epoch}"));
             self.explain_vote(context, candidate, epoch, now);
+            sometimes!("sentinel: votes");
         }
         let change = if context.faults.votes_before_save { NO_CHANGE } else { self.voted };
         Ballot { vote: self.vote.clone(), change }
@@ -262,6 +271,7 @@ impl Group {
     fn pause_for(&self, context: &mut Context, candidate: &str, now: Monotonic) -> Duration {
         let is_same = self.vote.leader.as_deref() == Some(candidate);
         if is_same && self.vote.epoch > self.config_epoch && now < self.next_attempt {
+            sometimes!("sentinel: votes for a candidate that has failed");
             return SECOND_TRY;
         }
         context.periods.election + context.random_below(RETRY)

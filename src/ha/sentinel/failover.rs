@@ -12,6 +12,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::choice::Standing;
@@ -83,6 +84,7 @@ impl Group {
     fn select(&mut self, context: &mut Context, now: Monotonic) {
         let Some(Failover { change, since, request, .. }) = self.failover else { return };
         if request.is_none() && self.primary().down_since.is_none() {
+            sometimes!("sentinel: primary is back after the election");
             return self.abort(context, "-failover-abort-master-is-back", now);
         }
         if context.saves.has_refused(change) {
@@ -111,6 +113,7 @@ impl Group {
             };
         }
         if let Some(id) = self.successor().or_else(|| self.already_promoted(now)) {
+            sometimes!("sentinel: adopts a server that is promoted already");
             return self.select_replica(context, id, now);
         }
         if self.is_standby() {
@@ -120,6 +123,15 @@ impl Group {
         // Another one may come back only if there is one that is not here.
         let is_complete = self.replicas().all(|(_, server)| server.is_reachable());
         let is_patient = now - since < PATIENCE && !is_complete;
+        sometimes!(
+            "sentinel: best replica is doubtful",
+            best.as_ref().is_some_and(|best| matches!(best.standing, Standing::Doubtful(_)))
+        );
+        sometimes!(
+            "sentinel: no replica may be promoted",
+            best.as_ref().is_none_or(|best| matches!(best.standing, Standing::Excluded(_)))
+        );
+        sometimes!("sentinel: selection waits for returning replicas", !is_complete && self.is_healing(now));
         match best.map(|best| (best.id, best.standing)) {
             _ if now - since < PATIENCE && (is_missing || !is_complete) && self.is_healing(now) => {}
             Some((id, Standing::Good)) => self.select_replica(context, id, now),
@@ -162,11 +174,13 @@ impl Group {
         let Some(since) = self.failover.as_ref().map(|failover| failover.since) else { return };
         let is_lost = self.servers.get(&to).is_none_or(|server| server.down_since.is_some());
         if is_lost || now - since > self.options.failover_timeout {
+            sometimes!("sentinel: promotion times out");
             return self.abort(context, "-failover-abort-slave-timeout", now);
         }
         if !is_told && self.tell_to_follow(context, to, None, now) {
             self.tell(context, Level::Notice, "+failover-state-wait-promotion", Subject::Server(to), "");
             self.explain_promotion(context, to, now);
+            sometimes!("sentinel: replica is told to be the primary");
             self.set_stage(Stage::Promotion { to, is_told: true }, since);
         }
     }
@@ -192,6 +206,7 @@ impl Group {
         let old = self.primary;
         self.tell(context, Level::Warning, "+promoted-slave", Subject::Server(id), "");
         context.crash_if_told(Moment::Promotion);
+        sometimes!("sentinel: replica is promoted");
         self.tell(context, Level::Warning, "+failover-state-reconf-slaves", Subject::Primary, "");
         self.switch(context, id, epoch, "leader", now);
         self.set_stage(Stage::Reconfiguring, now);

@@ -15,6 +15,7 @@
 use std::time::Duration;
 
 use seawall_base::protocol::client::Value;
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::contact::Contact;
@@ -190,6 +191,7 @@ impl Group {
         self.fence = Some(Fence { server, cut, since: now, renewed_at: now, is_refused: false });
         self.tell(context, Level::Warning, "+fence", Subject::Server(server), &details);
         self.explain_fence(context, true, now);
+        sometimes!("sentinel: fence begins");
         self.delay_writes(context, now);
     }
 
@@ -256,6 +258,8 @@ impl Group {
             let details = if is_primary { "#writes continue" } else { "#it has been replaced" };
             self.tell(context, Level::Warning, "-fence", Subject::Server(fence.server), details);
             self.explain_fence(context, false, now);
+            sometimes!("sentinel: fence ends with another primary", !is_primary);
+            sometimes!("sentinel: fence ends with the same primary", is_primary);
         }
     }
 }

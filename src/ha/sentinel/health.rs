@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::choice::{Candidate, Standing};
@@ -43,11 +44,13 @@ impl Group {
         if self.claim.as_ref().is_none_or(|claim| claim.id != id) {
             self.tell_down(context, Subject::Server(id), was_down, is_down);
         }
+        sometimes!("sentinel: primary is subjectively down", id == self.primary && is_down && !was_down);
         if is_down {
             self.end_script(context, id, now);
         }
         if id == self.primary && was_down && !is_down {
             self.explain_recovery(context, now);
+            sometimes!("sentinel: primary is back");
         }
     }
 
@@ -109,6 +112,7 @@ impl Group {
             member.down_since = is_down.then(|| member.down_since.unwrap_or(now));
             if member.answer.as_ref().is_some_and(|answer| now - answer.at > answer_max) {
                 member.answer = None;
+                sometimes!("sentinel: answer of another sentinel expires");
             }
             self.tell_down(context, Subject::Sentinel(&id), was_down, is_down);
         }
@@ -126,7 +130,9 @@ impl Group {
             let details = format!("#quorum {agreeing}/{}", self.options.quorum);
             self.tell(context, Level::Warning, "+odown", Subject::Primary, &details);
             self.explain_down(context, agreeing, now);
+            sometimes!("sentinel: primary is objectively down");
         } else if was_down && !is_down {
+            sometimes!("sentinel: primary is no longer objectively down");
             self.tell(context, Level::Warning, "-odown", Subject::Primary, "");
         }
     }

@@ -12,6 +12,7 @@
 use std::time::Duration;
 
 use seawall_base::protocol::client::Value;
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::Sentinel;
@@ -129,6 +130,7 @@ impl Group {
         debug_assert!(self.is_failover_saved(context), "an epoch is on disk before a handover");
         self.set_stage(Stage::Handover { to: id }, now);
         self.explain_handover(context, id, now);
+        sometimes!("sentinel: handover begins");
         if let Err(reason) = self.tell_to_hand_over(context, id, now) {
             self.fail_handover(context, id, reason, now);
         }
@@ -238,6 +240,7 @@ impl Group {
     fn fail_handover(&mut self, context: &mut Context, to: ServerId, reason: &str, now: Monotonic) {
         self.tell(context, Level::Warning, "-coordinated-failover", Subject::Primary, &format!("#{reason}"));
         self.explain_refusal(context, reason, now);
+        sometimes!("sentinel: handover fails");
         let is_coordinated = self.failover.as_ref().is_some_and(|f| f.request == Some(Request::Coordinated));
         self.ask_primary(context, &["FAILOVER", "ABORT"]);
         if is_coordinated {
@@ -249,6 +252,7 @@ impl Group {
             self.ask_primary(context, &["CLIENT", "PAUSE", &limit.as_millis().to_string(), "WRITE"]);
             self.set_pause(Some(now + limit));
             self.set_stage(Stage::CatchingUp { to }, now);
+            sometimes!("sentinel: pauses writes in place of a handover");
             context.wake(now + POLL);
         } else {
             self.begin_promotion(context, to, now);

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use seawall_base::protocol::client::Value;
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::address::Address;
@@ -102,6 +103,7 @@ impl Group {
         let told = server.told.take();
         self.tell(context, Level::Warning, "-slaveof-refused", Subject::Server(id), &refusal);
         self.explain_answer(context, id, Some(&refusal), now);
+        sometimes!("sentinel: server refuses a new role");
         let (Step::Exec, Some(primary)) = (step, told) else { return };
         let slaveof = self.slaveof(context, primary.as_ref());
         if let Some(server) = self.servers.get_mut(&id) {

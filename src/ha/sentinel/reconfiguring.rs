@@ -1,5 +1,6 @@
 //! After a promotion: the other replicas are told to follow the new primary, `parallel-syncs` at a time.
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::context::Context;
@@ -48,15 +49,18 @@ impl Group {
             let event = if is_over { "+slave-reconf-sent-be" } else { "+slave-reconf-sent" };
             self.tell(context, Level::Notice, event, Subject::Server(id), "");
             self.set_progress(id, Progress::Sent, now);
+            sometimes!("sentinel: replica is told of the new primary");
         }
     }
 
     fn end_failover(&mut self, context: &mut Context, is_over: bool, now: Monotonic) {
         if is_over {
+            sometimes!("sentinel: failover ends by its timeout");
             self.tell(context, Level::Warning, "+failover-end-for-timeout", Subject::Primary, "");
         }
         self.tell(context, Level::Warning, "+failover-end", Subject::Primary, "");
         self.explain_end(context, now);
+        sometimes!("sentinel: failover ends");
         self.failover = None;
     }
 

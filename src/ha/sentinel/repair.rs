@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::context::Context;
@@ -32,6 +33,8 @@ impl Group {
             if let Some(event) = self.needed_repair(context, id, now) {
                 let address = self.primary().address.clone();
                 if self.tell_to_follow(context, id, Some(address), now) {
+                    sometimes!("sentinel: second primary is told to follow", event == "+convert-to-slave");
+                    sometimes!("sentinel: stray replica is told to follow", event == "+fix-slave-config");
                     self.tell(context, Level::Notice, event, Subject::Server(id), "");
                 }
             }

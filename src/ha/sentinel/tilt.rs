@@ -9,6 +9,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 /// Of a longer time between two inputs, only this much counts.
@@ -80,9 +81,11 @@ impl Tilt {
         }
         self.late_at = watched;
         if self.since.replace(now).is_some() {
+            sometimes!("sentinel: TILT is prolonged");
             return Transition::Prolonged;
         }
         self.total += 1;
+        sometimes!("sentinel: TILT begins");
         Transition::Begun
     }
 
@@ -98,6 +101,7 @@ impl Tilt {
         let is_over = now - since > period || is_read(self.late_at);
         if is_over {
             self.since = None;
+            sometimes!("sentinel: TILT ends");
         }
         is_over
     }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall_base::buggify;
 use seawall_base::time::Monotonic;
 
 use super::contact::{PENDING_MAX, Target};
@@ -33,7 +34,9 @@ impl Group {
                 Target { address: &server.address, owner, ping: &ping, down_after: self.options.down_after };
             server.contact.keep_alive(&mut context.out, target, &context.periods, now);
             let is_old = server.hellos.age(now).is_some_and(|age| age > context.periods.min_link_reconnect);
-            if is_old && now - server.heard_at > 3 * context.periods.publish {
+            if is_old && now - server.heard_at > 3 * context.periods.publish
+                || buggify!("sentinel: drops a link for hello messages")
+            {
                 // Our own messages should arrive here, too.
                 server.hellos.close(&mut context.out);
             }

@@ -5,6 +5,7 @@ use std::io;
 use std::rc::Rc;
 
 use seawall_base::send_queue::SendQueue;
+use seawall_base::tuned;
 use tracing::{debug, warn};
 
 use super::{flush_cluster_effects, wait_while_frozen, with};
@@ -105,7 +106,7 @@ impl<R: Runtime> Protocol<R> for BusLink {
         wait_while_frozen(shared).await;
         self.pass_messages(shared)?;
         self.note_input(shared);
-        if fed_bytes > TURN_BYTES {
+        if fed_bytes > tuned!(TURN_BYTES, 0..=4096) {
             R::yield_now().await;
         }
         Ok(())

@@ -8,6 +8,7 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
+use seawall_base::sometimes;
 use tokio::io::{AsyncRead, ReadBuf};
 
 use super::Connection;
@@ -71,6 +72,7 @@ impl<R: Runtime> Connection<R> {
             if matches!(self.poll_flush(cx), Poll::Ready(Err(_)))
                 || !is_frozen && self.poll_gone(cx).is_ready()
             {
+                sometimes!("client: leaves during a pause");
                 return Poll::Ready(Wake::Gone);
             }
             sleep.as_mut().poll(cx).map(|()| Wake::Answered)
@@ -88,6 +90,7 @@ impl<R: Runtime> Connection<R> {
             return Some(frozen);
         }
         self.shared.engine.borrow_mut().unblock(self.client, Unblocked::TimedOut, now::<R>());
+        sometimes!("client: blocked command times out");
         self.shared.deliver();
         None
     }

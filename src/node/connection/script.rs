@@ -5,26 +5,30 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
+
 use super::Connection;
 use crate::engine::Flow;
 use crate::node::clock::now;
 use crate::runtime::Runtime;
 
-/// Duration of a slice in simulations, where the clock does not advance while code runs.
+/// Duration of a slice in simulations, where the instructions of a script take no time.
 const SLICE: Duration = Duration::from_millis(10);
 
 impl<R: Runtime> Connection<R> {
     /// Runs the client's script until it ends. Returns its reply, and how the request ended.
     pub async fn run_script(&mut self) -> (Vec<u8>, Flow) {
         let (mut begun, mut reply) = (R::now(), Vec::new());
+        sometimes!("script: is suspended");
         loop {
-            if R::now() == begun {
+            if self.shared.faults.simulated_scripts || R::now() == begun {
                 R::sleep(SLICE).await;
             } else {
                 R::yield_now().await;
             }
             begun = R::now();
             if self.shared.engine.borrow().shutdown.holds_scripts() {
+                sometimes!("script: is held by a shutdown");
                 R::sleep(SLICE).await;
                 continue;
             }

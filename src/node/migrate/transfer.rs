@@ -4,6 +4,8 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::{sometimes, tuned};
+
 use crate::dump::Dumping;
 use crate::engine::session::SessionHandle;
 use crate::engine::{Cargo, Failure, Migration};
@@ -36,6 +38,7 @@ pub(in crate::node) async fn run<R: Runtime>(
         R::sleep(POLL).await;
     }
     let result = connect_and_move(shared, migration, client).await;
+    sometimes!("migrate: fails", result.is_err());
     shared.engine.borrow_mut().end_migration(migration);
     shared.engine.borrow_mut().migrations.cached_sockets = shared.targets.borrow_mut().close_idle(R::now());
     shared.deliver();
@@ -120,6 +123,7 @@ impl<'a, R: Runtime> Transfer<'a, R> {
         let mut keys: Vec<&[u8]> = self.migration.keys.iter().map(Vec::as_slice).collect();
         for round in 0..ROUNDS_MAX {
             let sent = self.send_all(keys, round > 0).await?;
+            sometimes!("migrate: keys are sent");
             keys = self.read_replies(sent).await?;
             if keys.is_empty() {
                 return Ok(());
@@ -188,6 +192,7 @@ impl<'a, R: Runtime> Transfer<'a, R> {
                     return Ok(Some(Payload { pieces: vec![payload], expiry_ms }));
                 }
                 Cargo::Large(dumping, expiry_ms) => {
+                    sometimes!("migrate: value is dumped in slices");
                     return Ok(Some(Payload { pieces: finish::<R>(*dumping).await, expiry_ms }));
                 }
             }
@@ -216,7 +221,7 @@ impl<'a, R: Runtime> Transfer<'a, R> {
         begin_argument(&mut self.unsent, pieces.iter().map(Vec::len).sum());
         for piece in pieces {
             self.unsent.extend_from_slice(&piece);
-            if self.unsent.len() >= PORTION_BYTES {
+            if self.unsent.len() >= tuned!(PORTION_BYTES, 1..=512) {
                 self.flush().await?;
                 R::yield_now().await;
             }

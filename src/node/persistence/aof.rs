@@ -4,6 +4,7 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::{buggify, sometimes};
 use tracing::{error, info, warn};
 
 use super::aof_writer::{AofWriter, Task};
@@ -28,7 +29,7 @@ pub(in crate::node) fn tick<R: Runtime>(shared: &Rc<Shared<R>>) {
     hand_over_effects(shared);
     let (mut engine, mut log) = (shared.engine.borrow_mut(), shared.aof.borrow_mut());
     let now = R::now();
-    if now - log.sealed_at >= SEAL_INTERVAL {
+    if now - log.sealed_at >= SEAL_INTERVAL || buggify!("aof: checksum is written early") {
         log.sealed_at = now;
         seal(&mut engine, &mut log);
         execute(shared, &mut engine, &mut log);
@@ -183,6 +184,7 @@ async fn write_on_pool<R: Runtime>(shared: Rc<Shared<R>>, file: Rc<R::File>, eff
     execute(&shared, &mut engine, &mut log);
     if engine.aof.policy.delegated_write() == Some(ticket) {
         let written = log.note_appended(wanted, appended);
+        sometimes!("aof: write on another thread fails", matches!(written, Written::Part { .. }));
         engine.note_latency("aof-write", R::now() - begun, now::<R>());
         engine.aof.decide(|policy, out| policy.on_delegated_write(R::now(), wanted as u64, written, out));
         execute(&shared, &mut engine, &mut log);
@@ -217,20 +219,24 @@ fn act<R: Runtime>(shared: &Rc<Shared<R>>, engine: &mut Engine, log: &mut AofWri
         Action::StartRewrite(kind) => {
             if kind == Rewrite::Beside {
                 info!("Starting automatic rewriting of AOF");
+                sometimes!("aof: automatic rewrite");
             }
             want(shared, engine, log, Task::Log(kind));
         }
         Action::AbandonRewrite => {
+            sometimes!("aof: rewrite is abandoned");
             (log.is_abandoned, log.wanted) = (true, None);
             if engine.persistence.saving_for() == Some(Purpose::Base) {
                 engine.abort_save();
             }
         }
         Action::Refuse { error } => {
+            sometimes!("aof: writes are refused");
             warn!("Error writing to the AOF file: {error}. Write commands are refused until this is solved.");
         }
         Action::Accept => info!("AOF write error looks solved. The server can write again."),
         Action::Exit { error } => {
+            sometimes!("aof: error ends the process");
             let text = format!(
                 "Can't recover from AOF write error when the AOF fsync policy is 'always': {error}. Exiting..."
             );

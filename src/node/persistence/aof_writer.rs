@@ -6,6 +6,7 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::{sometimes, tuned};
 use tracing::warn;
 
 use super::files::error_text;
@@ -100,7 +101,7 @@ impl<R: Runtime> AofWriter<R> {
         let mut arrivals = self.arrivals.take().unwrap_or_default();
         let portion = arrivals.next_portion();
         while done < bytes {
-            let piece = self.held.first(PIECE_BYTES.min(bytes - done));
+            let piece = self.held.first(tuned!(PIECE_BYTES, 32..=1024).min(bytes - done));
             let length = piece.len();
             let appended = match &self.file {
                 Some(file) => append_counted(piece, |rest| file.append(rest)),
@@ -129,6 +130,7 @@ impl<R: Runtime> AofWriter<R> {
 
     /// Truncates the file by `bytes`.
     pub(super) fn cut_back(&self, bytes: u64) {
+        sometimes!("aof: is truncated after a failed sync");
         let Some(file) = &self.file else { return };
         let cut = file.length().and_then(|length| file.set_length(length.saturating_sub(bytes)));
         if let Err(e) = cut {
@@ -140,6 +142,7 @@ impl<R: Runtime> AofWriter<R> {
     pub(super) fn go_on_in_next(&mut self) {
         if let Some(next) = self.next.take() {
             self.file = Some(next);
+            sometimes!("aof: next increment is in use");
         }
     }
 }

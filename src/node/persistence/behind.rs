@@ -6,6 +6,8 @@ use std::io;
 use std::pin::Pin;
 use std::task::Poll;
 
+use seawall_base::{sometimes, tuned};
+
 use crate::runtime::{File, Runtime};
 
 /// With incremental syncs, the file is synced after this many bytes. So little is left to sync at its end.
@@ -40,8 +42,9 @@ impl<R: Runtime> Behind<R> {
     pub async fn write(&mut self, bytes: Vec<u8>) -> io::Result<()> {
         self.wait().await?;
         self.unsynced_bytes += bytes.len();
-        let sync = self.incremental && self.unsynced_bytes >= SYNC_BYTES;
+        let sync = self.incremental && self.unsynced_bytes >= tuned!(SYNC_BYTES, 1..=4096);
         if sync {
+            sometimes!("rdb: incremental sync");
             self.unsynced_bytes = 0;
         }
         self.piece = Some(Box::pin(self.file.append_aside(bytes, sync)));

@@ -3,6 +3,8 @@
 
 use std::collections::VecDeque;
 
+use seawall_base::tuned;
+
 use crate::engine::effects::Piece;
 
 /// When a chunk has reached this size, further effects go to a new one.
@@ -37,7 +39,7 @@ impl Held {
 
     /// Lets `append` add bytes, and returns their number. [`Held::end_batch`] must follow.
     pub fn extend(&mut self, append: impl FnOnce(&mut Vec<u8>)) -> usize {
-        if self.chunks.back().is_none_or(|last| last.bytes.len() >= CHUNK_BYTES) {
+        if self.chunks.back().is_none_or(|last| last.bytes.len() >= tuned!(CHUNK_BYTES, 1..=512)) {
             self.chunks.push_back(Chunk::default());
         }
         // There is always one now.

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::{sometimes, tuned};
 use tracing::{info, warn};
 
 use super::pace::Pace;
@@ -53,14 +54,15 @@ pub(super) fn find<R: Runtime>(engine: &Engine) -> io::Result<Option<Found<R>>> 
 pub(super) async fn load<R: Runtime>(shared: &Rc<Shared<R>>, found: &Found<R>) -> io::Result<()> {
     let started = R::now();
     if let Err(e) = read(shared, found, 0).await {
+        sometimes!("load: RDB file cannot be read");
         let text =
             format!("Fatal error loading the DB from {}: {e}. Exiting. The file is unchanged.", found.name);
         return Err(io::Error::new(e.kind(), text));
     }
-    let figures = shared.engine.borrow().persistence.loaded;
+    let (figures, lasted) = (shared.engine.borrow().persistence.loaded, R::now() - started);
     info!(
         "DB loaded from disk: {:.3} seconds, {} keys, {} expired",
-        (R::now() - started).as_secs_f64(),
+        lasted.as_secs_f64(),
         figures.keys,
         figures.expired
     );
@@ -76,7 +78,7 @@ pub(super) async fn read<R: Runtime>(
 ) -> io::Result<Intake> {
     let file = &found.file;
     let mut intake = Intake::new(&shared.engine.borrow(), found.bytes);
-    let mut buffer = vec![0; CHUNK_BYTES];
+    let mut buffer = vec![0; tuned!(CHUNK_BYTES, 16..=4096)];
     let (mut offset, mut slice, mut said) = (0, R::now(), R::now());
     let mut pace = Pace::Load(shared.engine.borrow().persistence.loaded.keys);
     loop {
@@ -96,6 +98,7 @@ pub(super) async fn read<R: Runtime>(
             info!("Loading {}: {offset} of {} bytes", found.name, found.bytes);
         }
         if R::now() - slice > SLICE {
+            sometimes!("load: slice of an RDB file ends by time");
             R::yield_now().await;
             slice = R::now();
         }

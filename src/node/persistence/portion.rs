@@ -1,6 +1,8 @@
 //! Decides how much of the pending effects is written in one turn. Other tasks must run in between, but the
 //! write must also end at some time.
 
+use seawall_base::tuned;
+
 use super::held::Held;
 
 /// Minimum size of a portion. Writing this much to the page cache takes a quarter of a millisecond.
@@ -31,7 +33,9 @@ impl Arrivals {
     /// Returns the size of the next portion. It contains as much as has arrived since the last one, and a
     /// growing share of large effects. So the write ends, however fast more arrives.
     pub fn next_portion(&mut self) -> Portion {
-        Portion(PORTION_BYTES + std::mem::take(&mut self.fresh_bytes) + self.large_bytes / TURNS)
+        Portion(
+            tuned!(PORTION_BYTES, 1..=512) + std::mem::take(&mut self.fresh_bytes) + self.large_bytes / TURNS,
+        )
     }
 }
 

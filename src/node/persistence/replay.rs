@@ -7,6 +7,7 @@ use std::io;
 use std::path::Path;
 use std::rc::Rc;
 
+use seawall_base::{sometimes, tuned};
 use tracing::{info, warn};
 
 use super::load::{self, CHUNK_BYTES, Found, PROGRESS, SLICE};
@@ -86,6 +87,7 @@ async fn load_all<R: Runtime>(
         // all later files are empty.
         let is_whole = index == 0 && *has_whole_base;
         let is_last = !is_whole && files[index + 1..].iter().all(|file| file.bytes == 0);
+        sometimes!("load: AOF has several increments", index > 1);
         let mut loading = Loading { shared, found, client, before };
         loading.load(is_last).await.map_err(|e| {
             let text = format!("Bad file format reading the append only file {}: {e}.", found.name);
@@ -93,7 +95,8 @@ async fn load_all<R: Runtime>(
         })?;
         before += found.bytes;
     }
-    info!("DB loaded from append only file: {:.3} seconds", (R::now() - started).as_secs_f64());
+    let lasted = R::now() - started;
+    info!("DB loaded from append only file: {:.3} seconds", lasted.as_secs_f64());
     Ok(())
 }
 
@@ -138,7 +141,7 @@ impl<R: Runtime> Loading<'_, R> {
     /// Applies all complete batches. Returns the incomplete end, if there is one.
     async fn load_batches(&mut self, origin: u64) -> io::Result<Option<Torn>> {
         let mut reader = Reader::new(origin, self.found.bytes);
-        let mut buffer = vec![0; CHUNK_BYTES];
+        let mut buffer = vec![0; tuned!(CHUNK_BYTES, 16..=4096)];
         let (mut offset, mut slice, mut said) = (origin, R::now(), R::now());
         loop {
             match self.found.file.read_at(&mut buffer, offset)? {
@@ -173,6 +176,7 @@ impl<R: Runtime> Loading<'_, R> {
                     Next::Later { .. } => return Ok(None),
                 }
                 if R::now() - slice > SLICE {
+                    sometimes!("load: slice of an AOF ends by time");
                     R::yield_now().await;
                     slice = R::now();
                 }
@@ -228,6 +232,7 @@ impl<R: Runtime> Loading<'_, R> {
             )));
         }
         if !self.shared.engine.borrow().config.aof_load_truncated {
+            sometimes!("load: incomplete end is refused");
             return Err(invalid(format!(
                 "it {torn}. You can: 1) make a backup of the file, then use seawall --check-aof --fix. 2) Set the \
                  'aof-load-truncated' configuration option to yes and start again"
@@ -238,6 +243,7 @@ impl<R: Runtime> Loading<'_, R> {
             self.found.name
         );
         self.found.file.set_length(torn.cut_at)?;
+        sometimes!("load: incomplete end is cut off");
         self.found.file.sync().await.map(drop)
     }
 }

@@ -6,6 +6,7 @@ use std::io;
 use std::path::Path;
 use std::rc::Rc;
 
+use seawall_base::sometimes;
 use tracing::{info, warn};
 
 use super::aof::{execute, hand_in, seal};
@@ -31,6 +32,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
             Err(_) if was_abandoned => info!("Background AOF rewrite cancelled"),
             Err(e) => warn!("Background AOF rewrite terminated with error: {e}"),
         }
+        sometimes!("aof: rewrite fails", ended.is_err() && !was_abandoned);
         tell(&shared, task, ended.ok(), was_abandoned);
         collect(&shared).await;
         leave_if_off(&shared);
@@ -90,10 +92,13 @@ async fn rewrite<R: Runtime>(shared: &Rc<Shared<R>>, task: Task) -> io::Result<u
         Task::WhileOff => R::create_directory(&directory)?,
     }
     let head = begin(shared, task, &files).await?;
+    sometimes!("aof: rewrite while the AOF is off", task == Task::WhileOff);
+    sometimes!("aof: rewrite begins");
     let temporary = names.temporary_base();
     let file = save::save_base(shared, &head, &files.path(&temporary), form).await?;
     let bytes = file.length()?;
     files.put(&temporary, Rc::new(file));
+    sometimes!("aof: new base is written");
     let manifest = self::manifest(shared, &directory)?;
     let change = match task {
         Task::Log(Rewrite::Beside) => manifest.end_rewrite(form),
@@ -106,6 +111,7 @@ async fn rewrite<R: Runtime>(shared: &Rc<Shared<R>>, task: Task) -> io::Result<u
         Task::WhileOff => manifest.end_rewrite_while_off(form),
     };
     perform(shared, &mut files, change).await?;
+    sometimes!("aof: new manifest is in force");
     if task != Task::Log(Rewrite::Beside) {
         shared.aof.borrow().owned.note_aof_begun();
     }
@@ -125,6 +131,7 @@ async fn wait_for_turn<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<()> {
         if !is_busy {
             return Ok(());
         }
+        sometimes!("aof: rewrite waits for a save or script");
         R::sleep(TICK_MAX).await;
     }
 }

@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use seawall_base::{sometimes, tuned};
 use tracing::{info, warn};
 
 use super::behind::Behind;
@@ -39,9 +40,11 @@ pub(in crate::node) fn keeps_from_saving<R: Runtime>(shared: &Shared<R>) -> bool
 pub(in crate::node) async fn save<R: Runtime>(shared: &Rc<Shared<R>>, head: SaveHead) -> bool {
     let started = R::now();
     let written = write(shared, &head).await;
-    let aborted = shared.engine.borrow().persistence.is_aborted();
+    let (aborted, lasted) = (shared.engine.borrow().persistence.is_aborted(), R::now() - started);
+    sometimes!("rdb: save is aborted", written.is_err() && aborted);
+    sometimes!("rdb: save fails", written.is_err() && !aborted);
     match &written {
-        Ok(()) => info!("DB saved on disk in {:.3} seconds", (R::now() - started).as_secs_f64()),
+        Ok(()) => info!("DB saved on disk in {:.3} seconds", lasted.as_secs_f64()),
         Err(_) if aborted => info!("Saving cancelled"),
         Err(e) => warn!("Error saving DB on disk: {e}"),
     }
@@ -102,6 +105,7 @@ async fn write<R: Runtime>(shared: &Rc<Shared<R>>, head: &SaveHead) -> io::Resul
         let _ = R::remove(&temporary);
         return Err(e);
     }
+    sometimes!("rdb: file is renamed, and its name not synced yet");
     R::sync_directory(directory_of(&path)).await
 }
 
@@ -113,6 +117,7 @@ async fn replace<R: Runtime>(
     path: &Path,
 ) -> io::Result<()> {
     let file = write_to(shared, head, temporary, BaseForm::Dump).await?;
+    sometimes!("rdb: temporary file is synced");
     let new = claim(shared, &file, path).await.inspect_err(|e| {
         warn!("Not saved: {e}");
         // This is no disk error, so the save counts as aborted and not as failed.
@@ -173,10 +178,11 @@ pub(in crate::node) async fn write_parts<R: Runtime>(
         if shared.engine.borrow().persistence.is_aborted() {
             return Err(io::ErrorKind::Interrupted.into());
         }
-        writing.flush(CHUNK_BYTES).await?;
+        writing.flush(tuned!(CHUNK_BYTES, 1..=2048)).await?;
         if step == SnapshotStep::Done {
             return writing.end().await;
         }
+        sometimes!("rdb: save takes several slices");
         R::yield_now().await;
     }
 }

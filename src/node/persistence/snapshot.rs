@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use seawall_base::tuned;
+
 use super::form::Form;
 use crate::dump::Version;
 use crate::engine::Engine;
@@ -16,7 +18,7 @@ use crate::runtime::Runtime;
 const BUCKETS: usize = 16;
 /// Maximum duration of a slice, during which clients wait.
 const SLICE: Duration = Duration::from_micros(300);
-/// Maximum number of steps in a slice. Needed in simulations, where the clock stands still during a slice.
+/// Maximum number of steps in a slice. Needed in simulations in which code takes no time.
 pub(super) const STEPS_MAX: usize = 64;
 /// A slice ends when this many bytes have collected.
 pub(super) const WAITING_BYTES_MAX: usize = 1 << 20;
@@ -50,8 +52,8 @@ impl Snapshot {
     pub fn slice<R: Runtime>(&mut self, engine: &mut Engine) -> SnapshotStep {
         let started = R::now();
         let access = engine.saves_use().then(|| engine.access());
-        for _ in 0..STEPS_MAX {
-            let step = engine.save_step(BUCKETS, |database, shown| {
+        for _ in 0..tuned!(STEPS_MAX, 1..=4) {
+            let step = engine.save_step(tuned!(BUCKETS, 1..=4), |database, shown| {
                 if self.parts.data {
                     self.form.show(&self.head, database, shown, access, self.faults.forget_expiry);
                 }

@@ -15,6 +15,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use seawall_base::sometimes;
 use tracing::info;
 
 use super::files::{aof_directory, directory_of, read_manifest};
@@ -110,6 +111,7 @@ pub(in crate::node) async fn bring_up<R: Runtime>(shared: &Rc<Shared<R>>, plan: 
         let (mut engine, at) = (shared.engine.borrow_mut(), now::<R>());
         engine.end_load(at);
         engine.adopt_loaded_position();
+        sometimes!("load: is complete");
         // CONFIG SET may have changed them during loading.
         engine.log_settings_changed(at.mono);
     }
@@ -131,6 +133,7 @@ async fn open_log<R: Runtime>(shared: &Rc<Shared<R>>, found: FoundLog<R>) -> io:
     let mut files = Files::new(&directory);
     let (names, is_new) = (manifest.names.clone(), manifest.is_empty() && !upgrades);
     for name in names.leftovers(&listing) {
+        sometimes!("load: leftover file is removed");
         R::remove(&directory.join(name)).map_err(about)?;
     }
     shared.aof.borrow_mut().manifest = Some(manifest.clone());
@@ -140,6 +143,7 @@ async fn open_log<R: Runtime>(shared: &Rc<Shared<R>>, found: FoundLog<R>) -> io:
     }
     if is_new {
         if let Some(dump) = &dump {
+            sometimes!("load: RDB file becomes the base of the AOF");
             load_dump(shared, dump).await?;
         }
         let has_preamble = shared.engine.borrow().config.aof_use_rdb_preamble;
@@ -167,6 +171,7 @@ async fn load_log<R: Runtime>(shared: &Rc<Shared<R>>, directory: &Path) -> io::R
     }
     let loaded = replay::load(shared, &logs).await;
     loaded.map_err(|e| io::Error::new(e.kind(), format!("{e} Exiting. The AOF is unchanged.")))?;
+    sometimes!("load: AOF is loaded, and not synced yet");
     logs.sync().await?;
     R::sync_directory(directory).await?;
     R::sync_directory(directory_of(directory)).await

@@ -5,6 +5,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use seawall_base::sometimes;
+
 use super::files::directory_of;
 use super::save;
 use crate::engine::persistence::Purpose;
@@ -45,6 +47,7 @@ impl<R: Runtime> Files<R> {
             // A crash has left this file, and no manifest names it. Its content must not reappear when one
             // does.
             file.set_length(0)?;
+            sometimes!("aof: file of a crash is emptied");
             file.sync().await?;
         }
         self.put(name, file.clone());
@@ -86,6 +89,7 @@ pub(super) async fn perform<R: Runtime>(
     for (at, step) in change.steps.iter().enumerate() {
         let Err(e) = perform_step(shared, files, step).await else { continue };
         let (manifest, tidy) = change.failed(at);
+        sometimes!("aof: change of the manifest fails");
         shared.aof.borrow_mut().manifest = Some(manifest);
         for step in &tidy {
             // What cannot be removed now is removed at the next start.

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use tracing::warn;
 
 use super::aof::{append, execute, seal, want};
@@ -52,6 +53,7 @@ pub(in crate::node) async fn close_aof<R: Runtime>(shared: &Rc<Shared<R>>) -> bo
         execute(shared, &mut engine, &mut log);
     }
     if was_in_force && !is_durable(shared).await {
+        sometimes!("aof: cannot be completed at a shutdown");
         if !shared.engine.borrow().shutdown.is_forced() {
             warn!(
                 "The AOF can't be completed, so exiting would lose acknowledged writes. SHUTDOWN FORCE exits anyway."
@@ -103,6 +105,7 @@ fn note_place<R: Runtime>(engine: &mut Engine, log: &mut AofWriter<R>) {
     let Some(words) = engine.place_words().filter(|_| engine.aof.policy.is_in_force()) else { return };
     let mut line = Vec::new();
     annotate_place(&words, &mut line);
+    sometimes!("aof: ends with the replication offset");
     log.sums.add(&line);
     append(engine, log, &line);
 }

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use tracing::{info, warn};
 
 use super::save::{keeps_from_saving, save};
@@ -18,6 +19,7 @@ const CLEARING_POLL: Duration = Duration::from_millis(1);
 pub(in crate::node) fn save_in_background<R: Runtime>(shared: &Rc<Shared<R>>, head: SaveHead) {
     let shared = shared.clone();
     info!("Background saving started");
+    sometimes!("rdb: background save begins");
     R::spawn(async move {
         if save(&shared, head).await {
             info!("Background saving terminated with success");
@@ -82,6 +84,7 @@ pub(in crate::node) async fn save_flushed<R: Runtime>(shared: &Rc<Shared<R>>) {
             Ok(head) => {
                 if !save(shared, head).await {
                     shared.engine.borrow_mut().persistence.schedule();
+                    sometimes!("rdb: save of FLUSHALL is tried again");
                 }
                 return;
             }

@@ -1,6 +1,7 @@
 //! The replication ID and offset after a restart. An RDB file has them in AUX fields, and an AOF in its last
 //! line if the node ended cleanly. RDB files and AOF bases in RDB format also name the data's origin.
 
+use seawall_base::sometimes;
 use seawall_ha::replication::{Backlog, ReplicationId, Upstream};
 
 use super::Said;
@@ -87,10 +88,12 @@ impl Engine {
                 replication.stream.follow(id, offset);
                 upstream.has_position = true;
                 upstream.db = db;
+                sometimes!("replica: has its offset after a restart");
                 replication.backlog = Some(Backlog::new(offset));
             }
             None => {
                 replication.stream.resume_under(new, id, offset);
+                sometimes!("primary: has its offset after a restart");
                 self.open_backlog();
             }
         }

@@ -1,5 +1,6 @@
 //! REPLICAOF, promotion, the state of the link, and what a replica must not do.
 
+use seawall_base::sometimes;
 use seawall_base::time::{Monotonic, Now};
 use seawall_ha::replication::{Backlog, Link, ReplicationId, Upstream};
 use tracing::info;
@@ -28,10 +29,12 @@ impl Engine {
             None => self.effects.selected().unwrap_or_default(),
         };
         if let Some(before) = &self.replication.upstream {
+            sometimes!("replica: follows another primary");
             // Sentinels compare how long replicas have been without a primary.
             upstream.down_since = before.down_since.or(upstream.down_since);
             upstream.left_at = before.left_at.or(before.is_connected().then_some(before.heard_at));
         } else {
+            sometimes!("primary: becomes a replica");
             self.disconnect_waiting(now);
             if upstream.has_position {
                 info!(
@@ -51,6 +54,11 @@ impl Engine {
     pub fn promote(&mut self, now: Now) -> bool {
         let Some(upstream) = self.replication.upstream.take() else { return false };
         self.following.was_linked = false;
+        sometimes!(
+            "replica: is promoted during a full resync",
+            matches!(upstream.link, Link::Transfer { .. })
+        );
+        sometimes!("replica: is promoted");
         let ReplicationFaults { keeps_old_id, second_offset_off_by_one, .. } = self.replication.faults;
         let id = self.new_replication_id();
         let stream = &mut self.replication.stream;
@@ -84,6 +92,7 @@ impl Engine {
         let waiting: Vec<SessionHandle> =
             self.sessions.iter().filter(|(_, s)| s.blocked.is_some()).map(|(client, _)| client).collect();
         for client in waiting {
+            sometimes!("primary: unblocks a client as it is demoted");
             self.unblock(client, Unblocked::Demoted, now);
             self.close_session(client, Closing::AfterReply);
         }
@@ -107,6 +116,7 @@ impl Engine {
             }
             false if was_connected => {
                 upstream.down_since = Some(now);
+                sometimes!("replica: link goes down");
                 upstream.left_at = Some(upstream.heard_at);
             }
             false => {}
@@ -151,6 +161,7 @@ impl Engine {
                 info!("Master replication ID changed to {id}");
             }
             replication.stream.renamed(id);
+            sometimes!("replica: partial resync with a new replication ID");
             self.drop_replicas();
         }
         let replication = &mut self.replication;

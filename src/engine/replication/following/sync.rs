@@ -3,6 +3,7 @@
 //! From the moment at which the old data is dropped until the snapshot is complete, the node has no valid
 //! replication ID and offset.
 
+use seawall_base::sometimes;
 use seawall_base::time::Now;
 use seawall_data::keyspace::Keyspace;
 use seawall_ha::replication::{Backlog, ReplicationId, Start};
@@ -38,6 +39,7 @@ impl Engine {
         self.forget_loaded_position();
         if instead != Instead::OfAll {
             self.following.serves_meanwhile = instead == Instead::Shown;
+            sometimes!("replica: serves old data while it loads", instead == Instead::Shown);
             let databases = self.keyspace.databases.len();
             self.following.incoming = Some(Keyspace::new(databases, *self.keyspace.hasher()));
         } else {
@@ -130,6 +132,7 @@ impl Engine {
     pub fn fail_full_sync(&mut self, now: Now) {
         if let Some(incoming) = self.following.incoming.take() {
             for mut database in incoming.databases {
+                sometimes!("replica: keeps old data after a failed load");
                 let cleared = database.clear();
                 self.discard_later(cleared);
             }

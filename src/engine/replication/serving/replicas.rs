@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use seawall_base::address::Address;
 use seawall_base::time::{Monotonic, Now};
+use seawall_base::{buggify, sometimes, tuned};
 use seawall_config::OutputLimit;
 use seawall_ha::replication::{Answer, Parts, Replica, ReplicationId, Stage, flow_control, good};
 
@@ -37,7 +38,12 @@ impl Engine {
         from: Option<u64>,
         now: Now,
     ) -> Answer {
-        let answer = self.replication.answer(asked, from);
+        let answer = match self.replication.answer(asked, from) {
+            Answer::Continue { .. } if buggify!("primary: refuses a partial resync") => {
+                self.replication.answer(None, None)
+            }
+            answer => answer,
+        };
         self.sessions[client].role = ClientRole::Replica;
         self.replication.serving.alone_since = None;
         self.note_other_links(client, now);
@@ -57,6 +63,7 @@ impl Engine {
         for (other, replica) in &mut self.replication.replicas {
             if *other != client && replica.is_at(&address, port) {
                 replica.note_other_link();
+                sometimes!("primary: replica has a second link");
                 self.replication.serving.pinged_at = Monotonic::default();
             }
         }
@@ -64,6 +71,7 @@ impl Engine {
 
     fn begin_partial_resync(&mut self, client: SessionHandle, from: u64, now: Now) {
         self.stats.sync_partial_ok += 1;
+        sometimes!("primary: partial resync");
         let skipped =
             u64::from(self.replication.faults.skips_byte && from < self.replication.stream.offset());
         let written = self.replication_offset();
@@ -84,6 +92,8 @@ impl Engine {
 
     fn begin_full_resync(&mut self, client: SessionHandle, now: Now) {
         self.stats.sync_full += 1;
+        sometimes!("primary: full resync is served by a replica", self.replication.is_replica());
+        sometimes!("primary: full resync");
         self.replica_mut(client, now).begin_full_resync(now.mono);
         if self.replication.backlog.is_none() && !self.replication.is_replica() {
             // Writes were not counted while there was no backlog, so the old replication ID and offset mean
@@ -108,6 +118,7 @@ impl Engine {
         }
         self.note_copies();
         if is_online && !was_online {
+            sometimes!("primary: replica is online");
             self.look_at_replicas(now.mono);
             // It may now be sent what was written meanwhile.
             self.replication.has_news = true;
@@ -138,6 +149,7 @@ impl Engine {
         self.note_unread(&replica, now);
         if replica.is_online() && !replica.only_snapshot && !replica.is_old {
             self.replication.serving.lost.push(Lost { from: replica.has_at_least(), at: now });
+            sometimes!("primary: replica is lost");
         }
         self.look_at_replicas(now);
     }
@@ -184,6 +196,7 @@ impl Engine {
             return None;
         }
         self.stats.writes_held_for_replicas += 1;
+        sometimes!("primary: writer waits for a slow replica");
         Some(now.mono + WRITERS_WAIT)
     }
 
@@ -195,7 +208,7 @@ impl Engine {
             .replication
             .backlog
             .as_ref()
-            .is_some_and(|backlog| backlog.len() > size.saturating_add(TRIM_BYTES))
+            .is_some_and(|backlog| backlog.len() > size.saturating_add(tuned!(TRIM_BYTES, 0..=1024)))
         {
             self.trim_backlog_to(size);
         }
@@ -272,6 +285,7 @@ impl Engine {
             self.replication.stream.forget(id);
             debug_assert!(self.replication.served().next().is_none(), "a replica still needs the backlog");
             self.replication.backlog = None;
+            sometimes!("primary: backlog is freed");
             self.replication.serving.alone_since = None;
             self.update_readers();
             tracing::info!(

@@ -9,6 +9,7 @@ use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use seawall_base::{buggify, sometimes, tuned};
 use tracing::error;
 
 use super::link;
@@ -108,6 +109,7 @@ impl<R: Runtime> Following<'_, R> {
         let is_silent = |since| R::now() - since > patience;
         match &engine.replication.upstream {
             Some(upstream) if is_silent(upstream.heard_at) => {
+                sometimes!("replica: primary timed out");
                 Err(io::Error::new(io::ErrorKind::TimedOut, "MASTER timeout: no data nor PING received..."))
             }
             _ => Ok(()),
@@ -118,7 +120,7 @@ impl<R: Runtime> Following<'_, R> {
     async fn work(&mut self) -> io::Result<()> {
         let mut reported = R::now();
         loop {
-            if let Err(malformed) = self.batches.read(self.connection.bytes(), BATCH_MAX) {
+            if let Err(malformed) = self.batches.read(self.connection.bytes(), tuned!(BATCH_MAX, 1..=4)) {
                 // The start of the next batch is unknown, so a partial resync is not possible.
                 let mut engine = self.shared.engine.borrow_mut();
                 if let Some(upstream) = &mut engine.replication.upstream {
@@ -131,6 +133,7 @@ impl<R: Runtime> Following<'_, R> {
                 return Ok(());
             }
             while self.shared.engine.borrow().holds_stream(now::<R>()) {
+                sometimes!("replica: stream is held");
                 R::sleep(HELD_POLL).await;
                 if R::now() - reported > REPORT {
                     reported = R::now();
@@ -146,8 +149,11 @@ impl<R: Runtime> Following<'_, R> {
             if applied? {
                 self.report();
             }
+            if buggify!("replica: drops its link") {
+                return Err(io::ErrorKind::ConnectionAborted.into());
+            }
             let at = R::now();
-            if at - *self.slice.get_or_insert(at) > SLICE {
+            if at - *self.slice.get_or_insert(at) > SLICE || buggify!("replica: yields early") {
                 R::yield_now().await;
                 self.slice = None;
             }
@@ -193,6 +199,7 @@ impl<R: Runtime> Following<'_, R> {
             done += 1;
             end = span.end;
             if at.mono - begun.mono > SLICE {
+                sometimes!("replica: slice of the stream ends by time");
                 break;
             }
         }

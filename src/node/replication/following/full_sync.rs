@@ -21,6 +21,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::{buggify, sometimes, tuned};
 use tracing::info;
 
 use super::checksum::Seal;
@@ -57,6 +58,7 @@ pub(super) async fn receive<R: Runtime>(
 ) -> io::Result<()> {
     let form = header(connection).await?;
     let mut body = Body::new(form);
+    sometimes!("replica: snapshot begins to arrive");
     let (from_socket, instead) = {
         let mut engine = shared.engine.borrow_mut();
         let link = Link::Transfer { total: body.total(), received: 0, last: R::now() };
@@ -87,6 +89,7 @@ pub(super) async fn receive<R: Runtime>(
         taken?;
     }
     info!("MASTER <-> REPLICA sync: Finished with success");
+    sometimes!("replica: full resync done");
     Ok(())
 }
 
@@ -137,6 +140,7 @@ impl<'a, R: Runtime> Loading<'a, R> {
         if instead == Instead::OfAll {
             persistence::leave_log(shared);
             info!("MASTER <-> REPLICA sync: Flushing old data");
+            sometimes!("replica: old data are dropped");
         }
         let mut engine = shared.engine.borrow_mut();
         engine.begin_full_sync(bytes.unwrap_or(0), instead, now::<R>());
@@ -152,6 +156,7 @@ impl<'a, R: Runtime> Loading<'a, R> {
         if beside {
             persistence::leave_log(self.shared);
         }
+        sometimes!("replica: snapshot is swapped in", beside);
         let ended = self.shared.engine.borrow_mut().end_full_sync(place, libraries, now::<R>());
         ended.map_err(|failure| {
             let text = String::from_utf8_lossy(failure.text()).into_owned();
@@ -168,6 +173,7 @@ impl<R: Runtime> Drop for Loading<'_, R> {
     fn drop(&mut self) {
         if !self.has_ended {
             // The AOF on disk stays unchanged, since it holds the last complete data.
+            sometimes!("replica: load of a snapshot fails midway");
             self.shared.engine.borrow_mut().fail_full_sync(now::<R>());
         }
     }
@@ -260,7 +266,8 @@ impl<R: Runtime> Sync<'_, R> {
             }
             seal.add(piece);
             gathered.extend_from_slice(piece);
-            if gathered.len() >= WRITE_BYTES {
+            if gathered.len() >= tuned!(WRITE_BYTES, 1..=8192) {
+                sometimes!("replica: snapshot is written in pieces");
                 behind.write(std::mem::take(&mut gathered)).await.map_err(about_file)?;
             }
         }
@@ -268,6 +275,7 @@ impl<R: Runtime> Sync<'_, R> {
         let file = behind.end().await.map_err(about_file)?;
         let verifies = self.shared.engine.borrow().config.rdbchecksum;
         seal.check(peek.version(), verifies)?;
+        sometimes!("replica: snapshot is in its file");
         self.load(&file, connection).await
     }
 
@@ -277,7 +285,7 @@ impl<R: Runtime> Sync<'_, R> {
         turns.wait_for_data(self.shared, connection).await;
         let loading = Loading::begin(self.shared, Some(bytes), Instead::OfAll);
         let mut intake = Intake::new(&self.shared.engine.borrow(), bytes);
-        let (mut buffer, mut offset) = (vec![0; CHUNK_BYTES], 0);
+        let (mut buffer, mut offset) = (vec![0; tuned!(CHUNK_BYTES, 100..=8192)], 0);
         let applies_early = self.shared.engine.borrow().replication.faults.applies_early;
         loop {
             let length = file.read_at(&mut buffer, offset)?;
@@ -307,6 +315,7 @@ impl<R: Runtime> Sync<'_, R> {
              prevent data loss. To accept it and lose these keys, set replica-accept-empty-primary to yes.",
             engine.keyspace.len()
         );
+        sometimes!("replica: refuses an empty primary");
         engine.note_refused(&why);
         Err(io::Error::other(why))
     }
@@ -328,6 +337,7 @@ impl Turns {
     async fn wait_for_data<R: Runtime>(&mut self, shared: &Shared<R>, connection: &mut Connection<R>) {
         if shared.engine.borrow().is_data_in_use() {
             info!("MASTER <-> REPLICA sync: Waiting for a running script to end before replacing the data");
+            sometimes!("replica: snapshot waits for a script");
         }
         while shared.engine.borrow().is_data_in_use() {
             self.pass(connection).await;
@@ -340,8 +350,9 @@ impl Turns {
         if at - self.alive > ALIVE {
             self.alive = at;
             connection.report(b"\n");
+            sometimes!("replica: sends a newline while it loads");
         }
-        if at - self.slice > SLICE {
+        if at - self.slice > SLICE || buggify!("replica: yields while it loads") {
             R::yield_now().await;
             self.slice = R::now();
         }

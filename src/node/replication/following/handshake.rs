@@ -3,6 +3,7 @@
 use std::io;
 use std::rc::Rc;
 
+use seawall_base::sometimes;
 use tracing::{info, warn};
 
 use crate::engine::Engine;
@@ -51,6 +52,7 @@ pub(super) async fn greet<R: Runtime>(
         return Err(refused(format!("Error reply to PING from master: '{}'", text(&answer))));
     }
     info!("Master replied to PING, replication can continue...");
+    sometimes!("replica: primary has answered PING");
     let introduction = introduction(&shared.engine.borrow());
     introduce(connection, &introduction).await?;
     ask(shared, connection).await
@@ -104,6 +106,7 @@ async fn ask<R: Runtime>(shared: &Rc<Shared<R>>, connection: &mut Connection<R>)
     loop {
         let answer = request_stream(connection, known, hands_over).await?;
         if hands_over && answer.starts_with(NO_REPLICA) {
+            sometimes!("failover: target has taken over already");
             // It has taken over already, and its answer was lost. So it is asked like any other primary.
             hands_over = false;
             continue;
@@ -125,6 +128,7 @@ fn check_handover<R: Runtime>(shared: &Shared<R>, answer: &[u8]) -> io::Result<(
         return Ok(());
     }
     let why = format!("Failover target rejected psync request: {}", text(answer));
+    sometimes!("failover: target refuses");
     shared.engine.borrow_mut().abort_failover(&why, now::<R>());
     Err(refused(why))
 }
@@ -152,6 +156,7 @@ async fn request_stream<R: Runtime>(
     };
     // Empty lines only show that the primary is alive.
     while answer.is_empty() {
+        sometimes!("replica: gets a newline while it waits");
         answer = connection.line().await?;
     }
     Ok(answer)
@@ -162,6 +167,7 @@ async fn understand<R: Runtime>(
     answer: &[u8],
     was_known: bool,
 ) -> io::Result<Agreed> {
+    sometimes!("replica: primary cannot serve PSYNC yet", matches!(Resync::parse(answer), Resync::Later));
     match Resync::parse(answer) {
         Resync::Full { id, offset } => {
             info!("Full resync from master: {id}:{offset}");
@@ -169,6 +175,7 @@ async fn understand<R: Runtime>(
         }
         Resync::Continue { id } if was_known => {
             info!("Successful partial resynchronization with master.");
+            sometimes!("replica: partial resync");
             Ok(Agreed::Continue(id))
         }
         Resync::Later => Err(refused(format!(

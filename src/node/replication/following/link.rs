@@ -9,6 +9,7 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use tracing::{info, warn};
 
 use super::handshake::{self, Agreed};
@@ -89,6 +90,7 @@ async fn keep_up<R: Runtime>(shared: &Rc<Shared<R>>) {
     }
     // Data on disk is loaded first, because a partial resync may be possible from it.
     while shared.engine.borrow().persistence.loading().is_some() {
+        sometimes!("replica: loads its files before it connects");
         R::sleep(crate::node::clock::TICK_MAX).await;
     }
     let mut retry = Retry::default();

@@ -3,6 +3,7 @@
 use std::io;
 
 use memchr::memmem;
+use seawall_base::buggify;
 
 use crate::node::peer::Connection;
 use crate::replication::Form;
@@ -62,6 +63,9 @@ impl Body {
                 return Ok(None);
             }
             heard(connection.fill().await?);
+            if buggify!("replica: gives up a snapshot") {
+                return Err(io::ErrorKind::ConnectionAborted.into());
+            }
         }
     }
 

@@ -14,6 +14,7 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::{buggify, sometimes, tuned};
 use tracing::{info, warn};
 
 use super::transfer::Transfer;
@@ -69,6 +70,7 @@ fn join<R: Runtime>(shared: &Rc<Shared<R>>, client: SessionHandle) -> bool {
         return false;
     }
     transfer.join(client);
+    sometimes!("primary: replica joins a snapshot file");
     announce::<R>(&mut engine, client, transfer.offset);
     if let Some(length) = transfer.length() {
         announce_length(&mut engine, client, length);
@@ -99,6 +101,7 @@ fn next_is_due<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Duration> {
         || engine.is_script_suspended()
         || engine.persistence.loading().is_some();
     if is_busy {
+        sometimes!("primary: snapshot waits for a save or script");
         return Some(TICK_MAX);
     }
     let config = &engine.config;
@@ -135,6 +138,7 @@ fn begin<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Begun<R>> {
         if is_streamed { "replicas sockets" } else { "disk" },
         replicas.len()
     );
+    sometimes!("primary: one snapshot for several replicas", replicas.len() > 1);
     let transfer = Rc::new(RefCell::new(Transfer::new(offset, parts, is_streamed, &replicas)));
     let mut syncs = shared.syncs.borrow_mut();
     for client in replicas {
@@ -148,6 +152,7 @@ fn begin<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Begun<R>> {
         engine.note_must_read(&transfer.borrow().takers(), &needs);
     }
     engine.look_at_replicas(R::now());
+    sometimes!("primary: snapshot begins");
     Some(Begun { head, transfer, header: is_streamed.then_some(version) })
 }
 
@@ -191,6 +196,7 @@ async fn make<R: Runtime>(shared: &Rc<Shared<R>>, begun: Begun<R>) {
             _ => warn!("Error making a snapshot for replicas: {e}"),
         }
         transfer.borrow_mut().has_failed = true;
+        sometimes!("primary: snapshot is cancelled");
         let mut engine = shared.engine.borrow_mut();
         for client in transfer.borrow().takers() {
             engine.close_session(client, Closing::Now);
@@ -202,7 +208,7 @@ async fn make<R: Runtime>(shared: &Rc<Shared<R>>, begun: Begun<R>) {
 
 fn given_up<R: Runtime>(shared: &Rc<Shared<R>>, transfer: &RefCell<Transfer<R>>) -> io::Result<()> {
     let is_aborted = shared.engine.borrow().persistence.is_aborted();
-    if is_aborted || transfer.borrow().takers().is_empty() {
+    if is_aborted || transfer.borrow().takers().is_empty() || buggify!("primary: gives up a snapshot") {
         return Err(io::ErrorKind::Interrupted.into());
     }
     Ok(())
@@ -247,7 +253,7 @@ async fn stream<R: Runtime>(
         if step == SnapshotStep::Done {
             break;
         }
-        if snapshot.buffered() >= PIECE_BYTES {
+        if snapshot.buffered() >= tuned!(PIECE_BYTES, 1..=4096) {
             transfer.borrow_mut().push(snapshot.take());
             wake_takers(shared, transfer);
         }
@@ -256,6 +262,7 @@ async fn stream<R: Runtime>(
     }
     snapshot.end();
     transfer.borrow_mut().end_with(snapshot.take(), mark);
+    sometimes!("primary: diskless snapshot is made");
     wake_takers(shared, transfer);
     given_up(shared, transfer)
 }
@@ -297,6 +304,7 @@ async fn write<R: Runtime>(
         shared.engine.borrow_mut().note_must_read(&takers, &needs);
     }
     transfer.borrow_mut().end_in_file(file, length);
+    sometimes!("primary: snapshot file is made");
     let mut engine = shared.engine.borrow_mut();
     takers.iter().for_each(|client| announce_length(&mut engine, *client, length));
     drop(engine);

@@ -10,6 +10,8 @@ use std::io;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
+use seawall_base::{sometimes, tuned};
+
 use crate::engine::session::SessionHandle;
 use crate::replication::{Needs, Parts};
 use crate::runtime::{File, Runtime};
@@ -179,7 +181,7 @@ impl<R: Runtime> Transfer<R> {
                 Ok(&[])
             }
             Source::File { file, length } => {
-                buffer.resize(READ_BYTES.min((length - from) as usize), 0);
+                buffer.resize(tuned!(READ_BYTES, 100..=4096).min((length - from) as usize), 0);
                 let read = file.read_at(buffer, from)?;
                 if read == 0 && from < *length {
                     return Err(io::ErrorKind::UnexpectedEof.into());
@@ -219,9 +221,10 @@ impl<R: Runtime> Transfer<R> {
             Source::Pieces { start, end, .. } => end - start,
             _ => 0,
         };
-        if kept < WINDOW_BYTES || self.takers.is_empty() {
+        if kept < tuned!(WINDOW_BYTES, 1..=8192) || self.takers.is_empty() {
             return Poll::Ready(());
         }
+        sometimes!("primary: snapshot waits for the slowest replica");
         self.maker = Some(cx.waker().clone());
         Poll::Pending
     }

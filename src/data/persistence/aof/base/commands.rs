@@ -1,6 +1,7 @@
 //! Writes commands whose arguments become available one at a time.
 
 use seawall_base::protocol::client::{encode, encode_argument, encode_count};
+use seawall_base::tuned;
 
 use crate::types::Item;
 use crate::types::stream::{IdText, StreamId};
@@ -78,7 +79,7 @@ impl Row {
     /// necessary.
     pub fn element<'c>(&mut self, commands: &'c mut Commands, key: &[u8]) -> &'c mut Commands {
         if self.here == 0 {
-            self.here = self.later.min(ELEMENTS_MAX);
+            self.here = self.later.min(tuned!(ELEMENTS_MAX, 1..=3));
             self.later -= self.here;
             commands.begin(self.name, 1 + self.here * self.words).word(key);
         }

@@ -6,6 +6,8 @@
 
 use std::io::Write;
 
+use seawall_base::tuned;
+
 use crate::dump::footer::Checksum;
 
 /// The beginning of the line.
@@ -31,7 +33,7 @@ impl Sums {
 
     /// Whether a checksum line should follow now.
     pub fn is_due(&self) -> bool {
-        self.0.bytes() >= EACH_BYTES
+        self.0.bytes() >= tuned!(EACH_BYTES, 1..=512)
     }
 
     /// Whether nothing was added since the last line.

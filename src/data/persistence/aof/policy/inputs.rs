@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::actions::{Action, Fsync, Rewrite, Settings, Written};
@@ -45,6 +46,7 @@ impl AofPolicy {
     fn on_portion(&mut self, now: Monotonic, bytes: u64, out: &mut Vec<Action>) {
         if self.portions == Portions::None {
             self.is_prompt = self.acknowledged <= self.written;
+            sometimes!("aof: write in portions");
         }
         self.written += bytes;
         self.log_bytes += bytes;
@@ -68,6 +70,7 @@ impl AofPolicy {
             State::Closing { reopen } => self.close(reopen, out),
             _ => {
                 self.write_retry = Some(now + WRITE_RETRY);
+                sometimes!("aof: failed write is tried again");
                 self.refuse(error, out);
             }
         }
@@ -116,6 +119,7 @@ impl AofPolicy {
         };
         if let Some(at) = self.gather.on_synced(now, ended) {
             out.push(Action::TickAt(at));
+            sometimes!("aof: sync waits for more writers");
         }
     }
 
@@ -129,11 +133,13 @@ impl AofPolicy {
                 // The new base will contain what this file may have lost. Later effects stay pending until
                 // then.
                 self.state = State::Switching { is_sound: false };
+                sometimes!("aof: sync fails while a rewrite switches files");
                 self.refuse(error, out);
             }
             State::On | State::Switching { .. } => {
                 self.refuse(error, out);
                 self.start_over(out);
+                sometimes!("aof: failed sync needs a rewrite");
             }
             State::Off | State::Waiting { .. } => {}
         }
@@ -193,6 +199,7 @@ impl AofPolicy {
         if self.rewriting || self.asked || matches!(self.state, State::Fresh { .. }) {
             out.push(Action::AbandonRewrite);
         }
+        sometimes!("aof: is turned off during a rewrite", self.rewriting);
         self.rewriting = false;
         self.asked = false;
         self.rewrite_retry = None;

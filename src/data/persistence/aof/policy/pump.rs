@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::actions::{Action, Fsync, Rewrite};
@@ -84,6 +85,7 @@ impl AofPolicy {
             return true;
         }
         self.delayed_syncs += 1;
+        sometimes!("aof: write stops waiting for a slow sync");
         false
     }
 
@@ -153,6 +155,7 @@ impl AofPolicy {
                 _ if self.portions != Portions::None && self.is_prompt => {
                     // A crash of the process must not lose what was acknowledged.
                     self.spares_readers = true;
+                    sometimes!("aof: only writers wait for a write in portions");
                     return;
                 }
                 Fsync::EverySecond | Fsync::No => self.accepted,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::actions::{Action, Rewrite, Settings};
@@ -69,6 +70,7 @@ impl AofPolicy {
             // The new base replaces the old file, so it does not matter whether that became durable.
             self.running = None;
             self.discard(self.boundary.saturating_sub(self.written), out);
+            sometimes!("aof: rewrite ends before the old file is durable");
             self.next_file(out);
         }
         self.synced = self.synced.max(self.boundary);
@@ -77,6 +79,8 @@ impl AofPolicy {
 
     fn come_into_force(&mut self, now: Monotonic, promised: bool, base_bytes: u64, out: &mut Vec<Action>) {
         self.state = State::On;
+        sometimes!("aof: comes into force again after an error", promised);
+        sometimes!("aof: comes into force");
         self.synced = self.synced.max(self.fresh_synced);
         // If the AOF was not in force before, durability is promised only from now on.
         let since = self.exposed.filter(|_| promised).unwrap_or(now);
@@ -127,6 +131,7 @@ impl AofPolicy {
         out.push(Action::AbandonRewrite);
         self.leave_file(out);
         self.state = State::Waiting { promised };
+        sometimes!("aof: first rewrite fails");
     }
 
     /// Abandons a file that cannot be trusted. A fresh rewrite from memory will replace it.

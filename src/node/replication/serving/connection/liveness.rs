@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall_base::{buggify, sometimes};
 use tracing::warn;
 
 use super::{Link, name};
@@ -12,7 +13,7 @@ impl<R: Runtime> Link<R> {
     /// Runs once a second. Returns false if the replica must be disconnected.
     pub(super) fn tick(&mut self) -> bool {
         self.note_traffic(0, 0);
-        if self.is_silent() {
+        if self.is_silent() || buggify!("primary: drops a replica") {
             return false;
         }
         if self.waits_for_bytes() {
@@ -27,6 +28,7 @@ impl<R: Runtime> Link<R> {
         let Some(replica) = engine.replication.replicas.get(&self.client) else { return true };
         let is_silent = replica.silent_for(R::now()) > patience;
         if is_silent {
+            sometimes!("primary: replica timed out");
             warn!("Disconnecting timedout replica ({}): {}", name(&engine, self.client), replica.stage());
         }
         is_silent
@@ -53,6 +55,7 @@ impl<R: Runtime> Link<R> {
         let (limit, kept) = (engine.output_limit_of_replicas(), replica.is_moving(R::now()));
         let is_over = self.excess.is_over(lag, kept, &limit, R::now());
         if is_over {
+            sometimes!("primary: replica exceeds its output limit");
             engine.close_over_limit(self.client, lag as usize);
         }
         is_over

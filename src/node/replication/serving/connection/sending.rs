@@ -3,6 +3,7 @@
 use std::io;
 use std::task::{Context, Poll, ready};
 
+use seawall_base::{sometimes, tuned};
 use tracing::info;
 
 use super::{Link, name};
@@ -15,7 +16,7 @@ const BURST_BYTES: usize = 1 << 20;
 impl<R: Runtime> Link<R> {
     /// Writes what is available. Ready when everything is sent.
     pub(super) fn poll_write(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let mut left = BURST_BYTES;
+        let mut left = tuned!(BURST_BYTES, 1..=2048);
         ready!(self.poll_unsent(cx))?;
         ready!(self.poll_snapshot(&mut left, cx))?;
         self.poll_stream(&mut left, cx)
@@ -105,6 +106,7 @@ impl<R: Runtime> Link<R> {
             return Err(io::ErrorKind::ConnectionAborted.into());
         }
         info!("Synchronization with replica {name} succeeded");
+        sometimes!("primary: snapshot is sent");
         engine.look_at_replicas(R::now());
         Ok(())
     }
@@ -151,6 +153,7 @@ impl<R: Runtime> Link<R> {
 fn spend<R: Runtime>(left: &mut usize, bytes: usize, cx: &mut Context<'_>) -> bool {
     *left = left.saturating_sub(bytes);
     if *left == 0 {
+        sometimes!("primary: burst to a replica ends");
         R::come_back(cx);
     }
     *left == 0
