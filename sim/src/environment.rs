@@ -4,8 +4,11 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
+use seawall::runtime::Monotonic;
+
 use crate::clock::{Clock, Nanos};
 use crate::coverage::{Counter, Coverage};
+use crate::cpu::{Cpu, POLL_WORK_MAX, Work};
 use crate::queue::Queue;
 use crate::random::{Random, Seeds};
 use crate::trace::{Kind, Trace};
@@ -68,10 +71,19 @@ pub struct Node {
     pub delays: Random,
     /// Why its last server did not start, or could not go on.
     pub(crate) error: Option<String>,
+    /// The time that its code takes.
+    pub(crate) cpu: Cpu,
+    /// The last reading of the monotonic clock by the current process.
+    pub(crate) last_reading: Monotonic,
     next_port: u16,
 }
 
 impl Node {
+    /// Whether its tasks have to wait.
+    pub(crate) fn is_stopped(&self) -> bool {
+        self.status == Status::Paused || self.cpu.is_stopped()
+    }
+
     /// A port for an outgoing connection. Ports are given out in turn from 32768 up. None is in use long
     /// enough to meet its reuse.
     pub fn take_port(&mut self) -> u16 {
@@ -94,7 +106,7 @@ pub enum Event {
     Connect(u64),
     /// An idle end of a connection sends a keep-alive probe.
     Keepalive(u64, usize),
-    /// A node's disk has caught up: the process continues unless it has been stopped again.
+    /// A node's disk or processor has caught up: the process continues unless it has been stopped again.
     StallOver(NodeId),
 }
 
@@ -150,6 +162,8 @@ impl Environment {
             random: self.seeds.stream("node", number),
             delays,
             error: None,
+            cpu: Cpu::new(),
+            last_reading: Monotonic(0),
             next_port: 32767,
         });
         node
@@ -185,6 +199,32 @@ impl Environment {
     /// Whether the machine has power, and so answers at all.
     pub fn has_power(&self, node: NodeId) -> bool {
         self.node(node).status != Status::Off
+    }
+
+    /// Lets work of a living process take time.
+    ///
+    /// # Panics If its poll has done too much. Nothing else could end a poll that never returns.
+    pub(crate) fn charge(&mut self, life: Life, work: Work) {
+        let now = self.now;
+        if self.is_alive(life) && !self.node_mut(life.node).cpu.charge(now, work) {
+            self.node_mut(life.node).cpu.reset();
+            let (name, limit_ms) = (&self.node(life.node).name, POLL_WORK_MAX / 1_000_000);
+            panic!("a task of {name} has worked for more than {limit_ms} ms without letting other tasks run");
+        }
+    }
+
+    /// Lets other nodes' tasks that are ready run before the next poll of this node.
+    pub(crate) fn hold(&mut self, node: NodeId) {
+        let now = self.now;
+        self.node_mut(node).cpu.hold(now);
+    }
+
+    /// A node's monotonic clock as its code sees it. That is ahead of true time, so a new drift could set it back.
+    pub(crate) fn read_monotonic(&mut self, node: NodeId) -> Monotonic {
+        let now = self.now;
+        let node = self.node_mut(node);
+        node.last_reading = node.last_reading.max(node.clock.monotonic(node.cpu.time(now)));
+        node.last_reading
     }
 
     /// Adds an entry to the trace at the current time.

@@ -5,13 +5,14 @@
 //!
 //! Modules are layered. From the bottom to the top:
 //!
-//! - `trace`, `coverage`, `clock`, `queue`, `options`, `programs`
+//! - `trace`, `coverage`, `clock`, `cpu`, `queue`, `options`, `programs`
 //! - `environment`: the state that all parts of the world share
 //! - `events`: what happened in a run, as data
 //! - `network`, `disk`, `tasks`, `timers`: independent of each other
 //! - `world`: ties these parts together
+//! - `probe`: what the server's named points do
 //! - `runtime`: what a node sees; `host`: the executor below the world
-//! - `simulation`: what a scenario sees
+//! - `simulation`, `stress`: what a scenario sees
 //! - `client`, `workload`, `nemesis`, `node_files`, `crashes`, `bugs`: building blocks of scenarios
 //! - `deployment`, `sentinels`, `invariant`, `failover`, `faults`: building blocks of scenarios with several nodes
 //! - `session`, `topology`, `run`: what is the same for single servers, replicas, Sentinel and Cluster
@@ -35,6 +36,7 @@ pub mod clock;
 #[cfg(madsim)]
 mod cluster;
 pub mod coverage;
+mod cpu;
 #[cfg(madsim)]
 pub mod crashes;
 #[cfg(madsim)]
@@ -56,6 +58,7 @@ pub mod network;
 #[cfg(madsim)]
 pub mod node_files;
 pub mod options;
+pub mod probe;
 pub mod programs;
 pub mod queue;
 #[cfg(madsim)]
@@ -73,6 +76,8 @@ pub mod server;
 mod session;
 #[cfg(madsim)]
 mod simulation;
+#[cfg(madsim)]
+mod stress;
 pub mod tasks;
 pub mod timers;
 #[cfg(madsim)]

@@ -6,17 +6,19 @@
 
 use std::cell::Cell;
 use std::rc::Rc;
-use std::time::Duration;
 
 use seawall::runtime::Runtime;
-use seawall_scenario::{BadLink, Harm};
+use seawall_scenario::Harm;
 
 use crate::environment::NodeId;
-use crate::faults::apply::{self, LinkFault};
+use crate::faults::strike::{Kind, Severity, Striker, Target};
 use crate::random::Random;
 use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
 use crate::workload::Recorder;
+
+/// A client sends little, so its link can be much thinner than a replica's.
+const SEVERITY: Severity = Severity { thin_bytes_per_second: (200, 5200), short_io: 0.5, ..Severity::USUAL };
 
 /// A kind of fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -55,6 +57,19 @@ impl Fault {
     /// The faults that the node's process survives.
     pub const HARMLESS: [Fault; 7] =
         [Fault::Reset, Fault::Slow, Fault::Loss, Fault::Thin, Fault::Cut, Fault::ShortIo, Fault::Pause];
+
+    fn kind(self) -> Kind {
+        match self {
+            Fault::Reset => Kind::Reset,
+            Fault::Slow => Kind::Links(Some(Harm::Slow)),
+            Fault::Loss => Kind::Links(Some(Harm::Lossy)),
+            Fault::Thin => Kind::Links(Some(Harm::Thin)),
+            Fault::Cut => Kind::Links(None),
+            Fault::ShortIo => Kind::ShortIo,
+            Fault::Pause => Kind::Pause,
+            Fault::Crash => Kind::End(Harm::Kill),
+        }
+    }
 }
 
 /// The fault injector for one node without persistence and its clients.
@@ -79,79 +94,40 @@ pub struct Nemesis {
 impl Nemesis {
     /// Injects faults until `stop` is set. No fault is left then.
     pub async fn run(mut self) {
+        let striker = Striker::new(&self.simulation, self.random.clone(), SEVERITY);
         while !self.stop.get() {
-            let pause = self.millis(100, 1500);
-            SimRuntime::sleep(pause).await;
-            let fault = self.faults[self.random.below(self.faults.len() as u64) as usize];
+            SimRuntime::sleep(striker.millis(100, 1500)).await;
+            let fault = striker.pick(self.faults);
             self.simulation.count(&format!("fault {fault:?}").to_lowercase());
-            self.inflict(fault).await;
+            self.inflict(&striker, fault).await;
+            self.heal();
         }
     }
 
-    async fn inflict(&mut self, fault: Fault) {
-        let client = self.clients[self.random.below(self.clients.len() as u64) as usize];
-        let lasting = self.millis(50, 2500);
-        match fault {
-            Fault::Reset => {
-                self.simulation.reset_connections(self.node, client);
-            }
-            Fault::Pause => self.pause(lasting).await,
-            Fault::Crash => self.crash().await,
-            Fault::ShortIo => {
-                self.simulation.set_short_io(0.5);
-                SimRuntime::sleep(lasting).await;
-            }
-            Fault::Slow | Fault::Loss | Fault::Thin | Fault::Cut => {
-                self.worsen(fault, client);
-                SimRuntime::sleep(lasting).await;
-            }
+    async fn inflict(&self, striker: &Striker, fault: Fault) {
+        let target = Target { peers: vec![striker.pick(&self.clients)], ..Target::of(self.node) };
+        let wipe = (fault == Fault::Crash).then(|| self.recorder.crash());
+        let lasting = if wipe.is_some() { striker.millis(1, 1000) } else { striker.millis(50, 2500) };
+        striker.strike(fault.kind(), &target, lasting, &|_| ()).await;
+        if let Some(wipe) = wipe {
+            self.recorder.restart_empty(wipe);
+            self.simulation.restart(self.node);
+        } else if fault == Fault::Pause {
+            self.reset_some(striker);
         }
-        self.heal();
     }
 
-    /// Degrades one or both directions of a client's link.
-    fn worsen(&mut self, fault: Fault, client: NodeId) {
-        let links = apply::directions(client, self.node, 1 + self.random.below(3));
-        let latency = self.millis(20, 200)..self.millis(200, 700);
-        let rate = 200 + self.random.below(5000);
-        let harm = match fault {
-            Fault::Slow => Some(Harm::Slow),
-            Fault::Loss => Some(Harm::Lossy),
-            Fault::Thin => Some(Harm::Thin),
-            _ => None,
-        };
-        LinkFault { links, harm, bad: BadLink { latency, rate } }.begin(&self.simulation);
-    }
-
-    /// Requests pile up while the node is paused. Some clients are gone when it resumes, so it reads requests
-    /// whose replies it cannot send any more.
-    async fn pause(&mut self, lasting: Duration) {
-        self.simulation.pause(self.node);
-        SimRuntime::sleep(lasting).await;
-        for client in self.clients.clone() {
-            if self.random.below(4) == 0 {
-                self.simulation.reset_connections(self.node, client);
-            }
+    /// Requests have piled up while the node was paused. Some clients are gone before its next task runs, so it reads
+    /// requests whose replies it cannot send any more.
+    fn reset_some(&self, striker: &Striker) {
+        for client in self.clients.iter().filter(|_| striker.below(4) == 0) {
+            self.simulation.reset_connections(self.node, *client);
         }
-        self.simulation.resume(self.node);
-    }
-
-    async fn crash(&mut self) {
-        let wipe = self.recorder.crash();
-        apply::end_process(&self.simulation, self.node, Harm::Kill);
-        let down = self.millis(1, 1000);
-        SimRuntime::sleep(down).await;
-        self.recorder.restart_empty(wipe);
-        self.simulation.restart(self.node);
     }
 
     /// Undoes all faults that last.
     pub fn heal(&mut self) {
         self.simulation.set_short_io(0.0);
         self.simulation.heal();
-    }
-
-    fn millis(&mut self, least: u64, most: u64) -> Duration {
-        Duration::from_micros(least * 1000 + self.random.below((most - least) * 1000))
     }
 }

@@ -25,6 +25,7 @@ pub fn start_with_file(
     mut config: Config,
     config_file: &str,
 ) -> std::io::Result<Node<SimRuntime>> {
+    crate::probe::add_server();
     config.protected_mode = false;
     if let Some(bug) = bug {
         bug.configure(&mut config);

@@ -141,6 +141,7 @@ fn run_here<T: 'static, F: Future<Output = T> + 'static>(
     scenario: impl FnOnce(Simulation) -> F + 'static,
 ) -> RunReport<T> {
     SEED.set(Some(seed));
+    crate::probe::begin(seed);
     let time_limit = options.time_limit;
     let ended = catch_unwind(AssertUnwindSafe(|| {
         madsim::run(seed, time_limit, |host| {
@@ -150,12 +151,13 @@ fn run_here<T: 'static, F: Future<Output = T> + 'static>(
         })
     }));
     let world = World::current();
-    let report = match ended {
+    let mut report = match ended {
         Ok((value, facts)) => facts.report(seed, Outcome::Finished(value)),
         Err(panic) => Facts::of(&world).report(seed, Outcome::Panicked(message_of(&*panic))),
     };
     world.end();
     World::enter(None);
+    report.coverage.append(&mut crate::probe::end());
     report
 }
 

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use crate::clock::Nanos;
 use crate::coverage::Counter;
+use crate::cpu::Work;
 use crate::disk::Disk;
 use crate::environment::{Environment, Event, Life, NodeId, SCENARIO_IP, Status};
 use crate::events::{self, FaultKind, faults};
@@ -104,6 +105,12 @@ impl World {
     pub(crate) fn moment() -> Option<(Duration, NodeId)> {
         let world = WORLD.with(|world| world.borrow().clone())?;
         Some((Duration::from_nanos(world.host.now()), world.life().node))
+    }
+
+    /// The node whose code runs on the current thread, and whether its process is alive. `None` outside a simulation.
+    pub(crate) fn running_node() -> Option<(NodeId, bool)> {
+        let of = |world: &Rc<World>| (world.life().node, world.is_alive(world.life()));
+        WORLD.try_with(|world| world.borrow().as_ref().map(of)).ok()?
     }
 
     /// Sets or clears the world of the current thread. Returns the one before.
@@ -225,21 +232,33 @@ impl World {
         if self.ended.get() {
             return Poll::Ready(());
         }
-        let is_paused = |node| self.env.borrow().node(node).status == Status::Paused;
+        let is_paused = |node| self.env.borrow().node(node).is_stopped();
         let taken = self.tasks.borrow_mut().begin_poll(index, cx.waker(), is_paused);
         let Some((mut future, life, number)) = taken else { return Poll::Pending };
         self.on_env(|env| {
             env.record(Kind::Poll, number, u64::from(life.node.0));
             env.count(Counter::Polls);
             env.node_mut(life.node).polls += 1;
+            env.charge(life, Work::Call(0));
         });
         let finished = self.as_life(life, || future.as_mut().poll(cx).is_ready());
         events::servers::after_poll(life.node);
         let dead = self.tasks.borrow_mut().end_poll(index, future, finished);
         self.as_life(life, || drop(dead));
+        self.pay_debt(life.node);
         let buried = self.dead.take();
         buried.into_iter().for_each(|(life, future)| self.as_life(life, || drop(future)));
         Poll::Pending
+    }
+
+    /// Stops a node after a poll, if its code has taken more time than has passed.
+    fn pay_debt(&self, node: NodeId) {
+        let mut env = self.env.borrow_mut();
+        let now = env.now;
+        if let Some(until) = env.node_mut(node).cpu.end_poll(now) {
+            env.queue.schedule(until, Event::StallOver(node));
+            self.announce(&env);
+        }
     }
 
     fn as_life<T>(&self, life: Life, action: impl FnOnce() -> T) -> T {
@@ -276,6 +295,8 @@ impl World {
             state.life.number += 1;
             state.status = Status::Running;
             state.stalled_until = None;
+            state.cpu.reset();
+            state.last_reading = Default::default();
         });
         self.start(node);
     }
@@ -306,8 +327,14 @@ impl World {
     fn on_stall_over(&self, node: NodeId) {
         let until = |env: &mut Environment| env.node(node).stalled_until.filter(|until| *until <= env.now);
         let is_last = self.on_env(|env| until(env).is_some());
+        let has_caught_up = self.on_env(|env| {
+            let now = env.now;
+            env.node_mut(node).cpu.catch_up(now)
+        });
         if is_last {
             self.resume(node);
+        } else if has_caught_up {
+            self.tasks.borrow_mut().resume(node);
         }
     }
 

@@ -19,6 +19,7 @@ macro_rules! print_line {
 pub mod list;
 mod parallel;
 pub mod play;
+mod points;
 pub mod run;
 pub mod sweep;
 

@@ -8,9 +8,11 @@ use std::time::Duration;
 use clap::Args;
 use seawall_checker::loss;
 use seawall_sim::bugs::Bug;
+use seawall_sim::probe;
 use seawall_sim::scenario::{self, Judgement, Report, Scenario, Settings};
 
 use super::parallel::run_all;
+use super::points::Points;
 use super::{compare, find_bug, find_scenario, timed};
 
 #[derive(Debug, Args)]
@@ -33,6 +35,9 @@ pub struct Sweep {
     /// Stop after this number of runs that did not pass
     #[arg(long, default_value_t = 3)]
     failures: u64,
+    /// Fail if no run meets one of the server's named points, and list those
+    #[arg(long)]
+    every_point: bool,
 }
 
 fn seeds(text: &str) -> Result<Range<u64>, String> {
@@ -54,6 +59,7 @@ struct Tally {
     /// For each durability and cause, the run that lost the most writes: their number, and its seed.
     worst: std::collections::BTreeMap<(loss::Durability, loss::Cause), (usize, u64)>,
     coverage: std::collections::BTreeMap<String, u64>,
+    points: Points,
 }
 
 impl Tally {
@@ -67,6 +73,7 @@ impl Tally {
         if let Some(loss) = &report.loss {
             self.add_loss(loss, report.settings.seed);
         }
+        self.points.add_run(&report.coverage);
         for (name, count) in &report.coverage {
             *self.coverage.entry(name.clone()).or_default() += count;
         }
@@ -90,16 +97,17 @@ pub fn sweep(arguments: &Sweep) -> Result<ExitCode, String> {
         (None, Some(bug)) => vec![find_scenario(bug.scenario())?],
         (None, None) => scenario::ALL.iter().collect(),
     };
-    let mut worst = ExitCode::SUCCESS;
+    let (mut worst, mut points) = (ExitCode::SUCCESS, Points::default());
     for scenario in scenarios {
         let (tally, spent) = timed(|| sweep_one(scenario, arguments, bug));
         let tally = tally?;
         print_tally(scenario, &tally, spent);
+        points.add(&tally.points);
         if (tally.failed > 0) != bug.is_some() || tally.inconclusive > 0 {
             worst = ExitCode::from(1);
         }
     }
-    Ok(worst)
+    Ok(if arguments.every_point && !points.print() { ExitCode::from(1) } else { worst })
 }
 
 /// Runs the seeds of one scenario, several at a time. The reports are handled in the order of the seeds.
@@ -149,9 +157,7 @@ fn print_tally(scenario: &Scenario, tally: &Tally, spent: Duration) {
         tally.inconclusive,
         spent.as_secs_f64()
     );
-    let met: Vec<String> =
-        tally.coverage.iter().filter(|(_, n)| **n > 0).map(|(name, n)| format!("{name} {n}")).collect();
-    print_line!("  met: {}", met.join(", "));
+    print_line!("  met: {}", probe::summary(&tally.coverage));
     if !tally.loss.tallies.is_empty() {
         tally.loss.to_string().lines().for_each(|line| print_line!("  {line}"));
     }

@@ -52,11 +52,6 @@ impl LinkFault {
         });
     }
 
-    /// Undoes all faults of these links.
-    pub fn end_all(&self, sim: &Simulation) {
-        self.change(sim, |link| *link = LinkSettings::default());
-    }
-
     fn change(&self, sim: &Simulation, change: impl Fn(&mut LinkSettings)) {
         self.links.iter().for_each(|(from, to)| sim.change_link(*from, *to, &change));
     }

@@ -6,16 +6,22 @@ use std::time::Duration;
 use seawall::runtime::Runtime;
 use seawall_scenario::Harm;
 
-use super::Fault;
-use super::apply::{self, SlowDisk};
+use super::strike::{Kind, Severity, Striker, Target};
 use crate::environment::{NodeId, Status};
 use crate::random::Random;
 use crate::runtime::SimRuntime;
 use crate::workload::replicated::Shared;
 
 /// The faults that it injects.
-const FAULTS: [Fault; 7] =
-    [Fault::Pause, Fault::Crash, Fault::Crash, Fault::PowerLoss, Fault::Jump, Fault::Drift, Fault::SlowDisk];
+const KINDS: [Kind; 7] = [
+    Kind::Pause,
+    Kind::End(Harm::Kill),
+    Kind::End(Harm::Kill),
+    Kind::End(Harm::PowerLoss),
+    Kind::Jump,
+    Kind::Drift,
+    Kind::Disk(Harm::SlowDisk),
+];
 
 /// Breaks one sentinel after the other.
 #[derive(Debug)]
@@ -32,44 +38,22 @@ pub struct SentinelInjector {
 
 impl SentinelInjector {
     /// Injects faults until this time. The last one is undone before this returns.
-    pub async fn run(mut self, until: Duration) {
+    pub async fn run(self, until: Duration) {
+        let striker = Striker::new(self.shared.deployment.sim(), self.random, Severity::USUAL);
         loop {
-            let pause = self.random.below(self.pause_max.as_micros() as u64);
-            SimRuntime::sleep(Duration::from_micros(pause)).await;
+            SimRuntime::sleep(Duration::from_micros(striker.below(self.pause_max.as_micros() as u64))).await;
             if self.shared.now() > until {
                 return;
             }
-            let fault = FAULTS[self.random.below(FAULTS.len() as u64) as usize];
-            let machine = self.machines[self.random.below(self.machines.len() as u64) as usize];
-            self.inflict(fault, machine).await;
+            inflict(&striker, striker.pick(&KINDS), striker.pick(&self.machines)).await;
         }
     }
+}
 
-    async fn inflict(&mut self, fault: Fault, machine: NodeId) {
-        let sim = self.shared.deployment.sim().clone();
-        let lasting = Duration::from_millis(100 + self.random.below(5000));
-        if sim.status(machine) != Status::Running {
-            return;
-        }
-        sim.count(&format!("sentinel struck by {}", fault.name()));
-        match fault {
-            Fault::Pause => apply::pause(&sim, &[machine], lasting).await,
-            Fault::Jump => sim.jump_wall_clock(machine, self.random.below(20_000_000) as i64 - 10_000_000),
-            Fault::Drift => sim.set_clock_drift(machine, self.random.below(20_000_000) as i64 - 10_000_000),
-            Fault::SlowDisk => {
-                let latency = Duration::from_millis(5 + self.random.below(300));
-                let slow =
-                    SlowDisk { sync: Duration::from_millis(1)..latency, block: Duration::ZERO..latency / 4 };
-                apply::break_disk(&sim, machine, Harm::SlowDisk, &slow);
-                SimRuntime::sleep(lasting).await;
-                apply::mend_disk(&sim, machine, Harm::SlowDisk);
-            }
-            _ => {
-                let harm = if fault == Fault::PowerLoss { Harm::PowerLoss } else { Harm::Kill };
-                apply::end_process(&sim, machine, harm);
-                SimRuntime::sleep(lasting).await;
-                sim.restart(machine);
-            }
-        }
+async fn inflict(striker: &Striker, kind: Kind, machine: NodeId) {
+    if striker.sim.status(machine) == Status::Running {
+        striker.sim.count(&format!("sentinel struck by {}", kind.name()));
+        let restart = |machine| striker.restart_if_down(machine);
+        striker.strike(kind, &Target::of(machine), striker.millis(100, 5100), &restart).await;
     }
 }

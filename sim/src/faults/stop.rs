@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use seawall::runtime::Runtime;
 use seawall_checker::loss::{Kept, Promotion};
+use seawall_scenario::Harm;
 
-use super::FaultInjector;
+use super::{FaultInjector, apply};
 use crate::client::Client;
 use crate::deployment::{Look, Number, Stopped, address};
 use crate::environment::Status;
@@ -67,11 +68,11 @@ impl FaultInjector {
         // writes in that time would be lost.
         let is_slow = self.below(2) == 0;
         if is_slow {
-            self.slow_down_disk(victim);
+            self.striker().break_disk(self.shared.deployment.id(victim), Harm::SlowDisk);
         }
         self.stop_and_go_on(victim, is_primary).await;
         if is_slow {
-            self.speed_up_disk(victim);
+            apply::mend_disk(self.sim(), self.shared.deployment.id(victim), Harm::SlowDisk);
         }
         if is_primary {
             self.busy.set(false);

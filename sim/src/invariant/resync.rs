@@ -8,6 +8,7 @@ use seawall::replication::{Answer, Link, ReplicationId};
 use super::View;
 use crate::deployment::{Look, Number};
 use crate::events::{Rule, Step};
+use crate::probe;
 
 const PARTIAL: Rule =
     Rule::new("partial-resync", "A replica that the backlog still covers gets a partial resync.");
@@ -133,6 +134,9 @@ impl Resync {
         let asks_since = self.away_since[node].max(self.changed[node]);
         let is_steady = self.changed[primary] < asks_since && earlier.is_settled;
         if !is_steady || earlier.life != look.life || !upstream.is_settled || look.upstream.is_none() {
+            return Ok(());
+        }
+        if probe::is_taken_since("primary: refuses a partial resync", asks_since.saturating_sub(SUCCESSION)) {
             return Ok(());
         }
         let answer =

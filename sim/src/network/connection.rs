@@ -84,6 +84,8 @@ pub(super) struct Pipe {
     pub acknowledge: Option<Retry>,
     /// Set while the first segment does not get through.
     pub retry: Option<Retry>,
+    /// A segment that is sent before this time arrives no earlier.
+    pub delayed_until: Nanos,
     /// Whether a `Deliver` event is scheduled.
     pub armed: bool,
     /// Whether the sending side will write no more.

@@ -18,11 +18,13 @@ impl Network {
         let Some(state) = self.connections.get_mut(&end.connection) else { return };
         let nodes = state.nodes();
         let (from, to) = (nodes[end.side], nodes[1 - end.side]);
-        let (leaves, due) = self.links.transmit(env.now, from, to, payload.data());
+        // Data leave when the code that has made them is done.
+        let sent = if payload.length() > 0 { env.node(from).cpu.time(env.now) } else { env.now };
+        let (leaves, due) = self.links.transmit(sent, from, to, payload.data());
         let pipe = &mut state.pipes[end.side];
         // A link that was slow a moment ago may still be busy with earlier segments.
         let (last_leaves, last_due) = pipe.segments.back().map_or((0, 0), |last| (last.leaves, last.due));
-        let (leaves, due) = (leaves.max(last_leaves), due.max(last_due));
+        let (leaves, due) = (leaves.max(last_leaves), due.max(last_due).max(pipe.delayed_until));
         pipe.in_flight += payload.length();
         pipe.segments.push_back(Segment { leaves, due, payload });
         let first_due = pipe.segments[0].due;

@@ -29,8 +29,9 @@ pub use connection::{End, Ending};
 pub use link::{Fate, Links};
 pub use state::Network;
 
+use crate::clock::Nanos;
 use crate::environment::{Environment, Life, NodeId};
-use connection::Connection;
+use connection::{Connection, State};
 
 impl Network {
     /// Handles the end of a process. The kernel closes its sockets, unless the machine has lost its power.
@@ -61,6 +62,24 @@ impl Network {
             self.reset_both(env, connection);
         }
         numbers.len()
+    }
+
+    /// Delays one direction of one open connection between these pairs of nodes. Returns its sender and receiver.
+    pub(crate) fn delay_one(
+        &mut self,
+        pairs: &[(NodeId, NodeId)],
+        choice: u64,
+        until: Nanos,
+    ) -> Option<[NodeId; 2]> {
+        let is_meant = |connection: &&mut Connection| {
+            let [one, other] = connection.nodes();
+            connection.ends.iter().all(|end| end.state == State::Open)
+                && (pairs.contains(&(one, other)) || pairs.contains(&(other, one)))
+        };
+        let mut all: Vec<&mut Connection> = self.connections.values_mut().filter(is_meant).collect();
+        let (index, side) = ((choice / 2).checked_rem(all.len() as u64)? as usize, (choice % 2) as usize);
+        all[index].pipes[side].delayed_until = until;
+        Some([side, 1 - side].map(|side| all[index].nodes()[side]))
     }
 
     fn ends_of(&self, belongs: impl Fn(Life) -> bool) -> Vec<End> {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use crate::clock::Nanos;
+use crate::cpu::Work;
 use crate::disk::{Consequence, Disk, Inode, SyncTicket};
 use crate::environment::{Environment, Life};
 use crate::runtime::sleep::Sleep;
@@ -35,6 +36,16 @@ impl SimFile {
         on_disk_of(&self.world, self.life, action)
     }
 
+    /// Reads or writes, which takes time.
+    fn transfer(
+        &self,
+        call: impl FnOnce(&mut Disk, &mut Environment) -> io::Result<usize>,
+    ) -> io::Result<usize> {
+        self.on_disk(|disk, env| {
+            call(disk, env).inspect(|bytes| super::charge(env, self.life, Work::Call(*bytes)))
+        })
+    }
+
     fn check_writable(&self) -> io::Result<()> {
         if self.writable { Ok(()) } else { Err(io::ErrorKind::PermissionDenied.into()) }
     }
@@ -43,18 +54,18 @@ impl SimFile {
 impl File for SimFile {
     fn append(&self, bytes: &[u8]) -> io::Result<usize> {
         self.check_writable()?;
-        let appended = self.on_disk(|disk, env| disk.write_at(env, self.inode, bytes, None))?;
+        let appended = self.transfer(|disk, env| disk.write_at(env, self.inode, bytes, None))?;
         self.appended.update(|before| before + appended as u64);
         Ok(appended)
     }
 
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-        self.on_disk(|disk, env| disk.read_at(env, self.inode, buffer, offset))
+        self.transfer(|disk, env| disk.read_at(env, self.inode, buffer, offset))
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<usize> {
         self.check_writable()?;
-        self.on_disk(|disk, env| disk.write_at(env, self.inode, bytes, Some(offset)))
+        self.transfer(|disk, env| disk.write_at(env, self.inode, bytes, Some(offset)))
     }
 
     fn length(&self) -> io::Result<u64> {

@@ -17,6 +17,9 @@ pub use listener::SimListener;
 pub use sleep::Sleep;
 pub use stream::SimStream;
 
+use crate::cpu::Work;
+use crate::environment::{Environment, Life};
+use crate::probe;
 use crate::world::World;
 use seawall::runtime::{
     Detached, Monotonic, OpenMode, ProcessCpu, ProcessMemory, Program, Runtime, UnixTime,
@@ -33,6 +36,13 @@ const BLOCKING: std::ops::Range<u64> = 10_000..2_000_000;
 /// The longest times for which a thread stands still, in nanoseconds. One is drawn each time.
 const PREEMPTED: [u64; 4] = [20_000, 200_000, 1_000_000, 5_000_000];
 
+/// Lets the work of a process take time, unless an observer does it.
+fn charge(env: &mut Environment, life: Life, work: Work) {
+    if !probe::is_observing() {
+        env.charge(life, work);
+    }
+}
+
 impl Runtime for SimRuntime {
     type Stream = SimStream;
     type Listener = SimListener;
@@ -40,12 +50,18 @@ impl Runtime for SimRuntime {
 
     fn now() -> Monotonic {
         let world = World::current();
-        world.on_env(|env| env.node(world.life().node).clock.monotonic(env.now))
+        world.on_env(|env| {
+            charge(env, world.life(), Work::Reading);
+            env.read_monotonic(world.life().node)
+        })
     }
 
     fn wall_clock() -> UnixTime {
         let world = World::current();
-        world.on_env(|env| env.node(world.life().node).clock.wall(env.now))
+        world.on_env(|env| {
+            let node = env.node(world.life().node);
+            node.clock.wall(node.cpu.time(env.now))
+        })
     }
 
     fn random() -> u64 {

@@ -10,8 +10,9 @@ use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use crate::environment::Life;
-use crate::network::End;
+use crate::cpu::Work;
+use crate::environment::{Environment, Life};
+use crate::network::{End, Network};
 use crate::world::World;
 use seawall::runtime::{Address, Stream};
 
@@ -27,6 +28,18 @@ impl SimStream {
         SimStream { world, life, end }
     }
 
+    /// Reads or writes, which takes time.
+    fn transfer(
+        &self,
+        call: impl FnOnce(&mut Network, &mut Environment) -> io::Result<usize>,
+    ) -> io::Result<usize> {
+        self.world.on_network(|network, env| {
+            let moved = call(network, env);
+            super::charge(env, self.life, Work::Call(*moved.as_ref().unwrap_or(&0)));
+            moved
+        })
+    }
+
     fn address(&self, of: impl Fn((SocketAddr, SocketAddr)) -> SocketAddr) -> io::Result<Address> {
         self.world.on_network(|network, _| network.addresses(self.end)).map(|pair| Address::Ip(of(pair)))
     }
@@ -34,11 +47,11 @@ impl SimStream {
 
 impl Stream for SimStream {
     fn try_read(&self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.world.on_network(|network, env| network.read(env, self.end, buffer))
+        self.transfer(|network, env| network.read(env, self.end, buffer))
     }
 
     fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
-        self.world.on_network(|network, env| network.write(env, self.end, bytes))
+        self.transfer(|network, env| network.write(env, self.end, bytes))
     }
 
     fn poll_readable(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {

@@ -165,9 +165,7 @@ impl fmt::Display for Report {
         let (hash, entries) = (self.trace_hash, self.trace_entries);
         writeln!(f, "  trace     {hash:016x} ({entries} entries, {seconds:.1} simulated seconds)")?;
         writeln!(f, "  history   {}", self.summary)?;
-        let met: Vec<String> =
-            self.coverage.iter().filter(|(_, n)| **n > 0).map(|(name, n)| format!("{name} {n}")).collect();
-        writeln!(f, "  coverage  {}", met.join(", "))?;
+        writeln!(f, "  coverage  {}", crate::probe::summary(&self.coverage))?;
         if let Some(loss) = &self.loss {
             loss.to_string().lines().try_for_each(|line| writeln!(f, "  {line}"))?;
         }

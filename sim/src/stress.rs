@@ -1,0 +1,56 @@
+//! What a scenario can do with the server's named points, and with the time that its code takes.
+
+use std::time::Duration;
+
+use crate::coverage::Counter;
+use crate::environment::NodeId;
+use crate::events::{FaultKind, faults};
+use crate::probe::{self, Met};
+use crate::simulation::Simulation;
+use crate::trace::Kind;
+use crate::world::World;
+
+impl Simulation {
+    /// Makes this run harder for the servers that start from now on. Their code takes time, and a poll that does too
+    /// much work ends the run. With a quarter of the seeds some of their limits are small. While a fault injector that
+    /// resets connections runs, they take rare branches.
+    pub fn stress(&self) {
+        probe::stress();
+    }
+
+    /// Waits until a server reaches a named point that `wants` accepts. The server's current poll runs to its end, and
+    /// the waiting task runs before the server's next one. `wants` is called within the server's poll, and must not
+    /// use the simulation.
+    pub fn next_event<F: FnMut(&Met) -> bool + 'static>(
+        &self,
+        wants: F,
+    ) -> impl Future<Output = Met> + use<F> {
+        probe::next_event(wants)
+    }
+
+    /// Makes a node's code take so many times its usual time. `None` ends that. It also works in a run in which code
+    /// otherwise takes no time.
+    pub fn set_cpu_slowdown(&self, node: NodeId, factor: Option<u64>) {
+        faults::lasting(FaultKind::Other("slow CPU"), &[node], || {
+            factor.map(|factor| format!("{factor} times"))
+        });
+        World::current().on_env(|env| {
+            env.node_mut(node).cpu.set_slowdown(factor);
+            env.record(Kind::Fault, node.0.into(), 300 + factor.unwrap_or(0));
+        });
+    }
+
+    /// Delays one direction of one connection between one of these pairs of nodes: what is sent there within `lasting`
+    /// arrives after that time. `choice` selects it. Returns false if there is no connection.
+    pub fn delay_one_connection(&self, pairs: &[(NodeId, NodeId)], choice: u64, lasting: Duration) -> bool {
+        let delayed = World::current().on_network(|network, env| {
+            env.record(Kind::Fault, choice, 299);
+            env.count(Counter::LinkChanges);
+            network.delay_one(pairs, choice, env.now + lasting.as_nanos() as u64)
+        });
+        let detail = || format!("from the first to the second, for {:.3} s", lasting.as_secs_f64());
+        delayed
+            .inspect(|nodes| faults::instant(FaultKind::Other("delayed connection"), nodes, detail))
+            .is_some()
+    }
+}
