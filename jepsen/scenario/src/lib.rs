@@ -7,6 +7,7 @@
 //! A new fault needs a variant of [`Harm`], its name in the table there, and code in the simulator and the
 //! harness that applies it.
 
+pub mod conf;
 mod copies;
 mod fault;
 mod metered;

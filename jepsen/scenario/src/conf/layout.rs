@@ -1,0 +1,166 @@
+//! The topology, the timeouts, and the numbers of servers and sentinels that a user's files show.
+
+use std::collections::BTreeSet;
+
+use super::Program;
+use super::fold::Fold;
+use super::line::{Line, last};
+use super::settings::Settings;
+use crate::{Arrangement, Task};
+
+/// The number of servers and of sentinels if nothing shows it.
+const USUAL: usize = 3;
+
+/// Sets those options of the scenario that were not given.
+pub(super) struct Layout<'a, 'b> {
+    pub fold: &'a mut Fold<'b>,
+    pub settings: &'a Settings,
+}
+
+impl Layout<'_, '_> {
+    pub fn arrange(mut self) -> Result<(), String> {
+        let topology = self.topology();
+        self.check_mode(topology)?;
+        self.fold.setup.scenario.topology = topology;
+        match topology {
+            Arrangement::Single => {}
+            Arrangement::Replicated => self.assume_nodes(USUAL),
+            Arrangement::Sentinel => self.arrange_sentinels(),
+            Arrangement::Cluster => self.arrange_cluster(),
+        }
+        Ok(())
+    }
+
+    fn has(&self, option: &str) -> bool {
+        self.fold.command.has(option)
+    }
+
+    fn topology(&self) -> Arrangement {
+        let (fold, server) = (&self.fold, &self.settings.server);
+        let has_replicas =
+            !server.replicaof.is_empty() || server.min_replicas_to_write > 0 || self.has("nodes");
+        let has_sentinels = !fold.sentinel.is_empty() || self.has("quorum") || self.has("sentinel-count");
+        match () {
+            () if self.has("topology") => fold.setup.scenario.topology,
+            () if fold.files.sentinel.is_some() => Arrangement::Sentinel,
+            () if fold.files.nodes.is_some() || server.cluster.enabled => Arrangement::Cluster,
+            () if fold.files.is_empty() || fold.program == Program::Harness => fold.setup.scenario.topology,
+            () if fold.setup.scenario.workload == Task::Redlock => Arrangement::Single,
+            () if has_sentinels => Arrangement::Sentinel,
+            () if has_replicas => Arrangement::Replicated,
+            () => Arrangement::Single,
+        }
+    }
+
+    fn check_mode(&self, topology: Arrangement) -> Result<(), String> {
+        let Some(line) = last(&self.fold.server, "cluster-enabled") else { return Ok(()) };
+        match (self.settings.server.cluster.enabled, topology == Arrangement::Cluster) {
+            (true, false) => Err(line.remark("it is on, but the other files or options describe no cluster")),
+            (false, true) => Err(line.remark("it is off, but the other files or options describe a cluster")),
+            _ => Ok(()),
+        }
+    }
+
+    fn arrange_sentinels(&mut self) {
+        let (has_file, group) = (self.fold.files.sentinel.is_some(), &self.settings.group);
+        let has_line = |name| last(&self.fold.sentinel, name).is_some();
+        let takes_quorum = has_line("sentinel monitor");
+        let takes_time =
+            has_line("sentinel down-after-milliseconds") || has_file && !self.has("down-after-ms");
+        let scenario = &mut self.fold.setup.scenario;
+        if takes_quorum {
+            scenario.quorum = group.quorum as usize;
+        }
+        if takes_time {
+            scenario.down_after_ms = group.down_after.as_millis().try_into().unwrap_or(u64::MAX);
+        }
+        if has_file {
+            self.count_sentinels();
+        }
+    }
+
+    fn count_sentinels(&mut self) {
+        // A quorum of three is the majority of five. A larger one is more likely a mistake than a sign of seven.
+        let usual = if self.fold.setup.scenario.quorum == 3 { 5 } else { USUAL };
+        let (servers, sentinels) =
+            (self.known("sentinel known-replica"), self.known("sentinel known-sentinel"));
+        match servers {
+            Some(servers) if !self.has("nodes") => self.fold.setup.scenario.nodes = servers,
+            _ => self.assume_nodes(sentinels.unwrap_or(usual)),
+        }
+        if !self.has("sentinel-count") && !self.has("second-sentinel") {
+            self.set_sentinels(sentinels, usual);
+        }
+    }
+
+    fn set_sentinels(&mut self, shown: Option<usize>, usual: usize) {
+        let (has_nodes, setup) = (self.has("nodes"), &mut self.fold.setup);
+        let nodes = setup.scenario.nodes;
+        match (self.fold.program, shown) {
+            (Program::Harness, Some(shown)) if shown != nodes => setup.warnings.push(format!(
+                "the file shows {shown} sentinels, but the harness runs one on each of {nodes} nodes"
+            )),
+            (Program::Harness, _) => {}
+            (Program::Simulator, Some(_)) => setup.scenario.sentinel_count = shown,
+            (Program::Simulator, None) => {
+                let count = if has_nodes { nodes.max(USUAL) } else { usual };
+                setup.scenario.sentinel_count = Some(count);
+                setup.assumed.push(format!("{count} sentinels; --sentinel-count gives their number"));
+            }
+        }
+    }
+
+    /// How many servers or sentinels a file that a sentinel has rewritten shows: those that it lists, and one more.
+    fn known(&self, name: &str) -> Option<usize> {
+        let address = |line: &Line| (line.word(3), line.word(4));
+        let listed = self.fold.sentinel.iter().filter(|line| line.name() == name).map(address);
+        let mut listed: BTreeSet<_> = listed.collect();
+        // Redis can list the primary among the replicas.
+        last(&self.fold.sentinel, "sentinel monitor").map(|line| listed.remove(&address(line)));
+        (!listed.is_empty()).then(|| listed.len() + 1)
+    }
+
+    fn assume_nodes(&mut self, nodes: usize) {
+        if !self.has("nodes") && !self.fold.files.is_empty() {
+            self.fold.setup.scenario.nodes = nodes;
+            self.fold.setup.assumed.push(format!("{nodes} servers; --nodes gives their number"));
+        }
+    }
+
+    fn arrange_cluster(&mut self) {
+        let has_files = !self.fold.files.is_empty();
+        if last(&self.fold.server, "cluster-node-timeout").is_some()
+            || has_files && !self.has("node-timeout-ms")
+        {
+            self.fold.setup.scenario.node_timeout_ms = self.settings.server.cluster.node_timeout_ms;
+        }
+        match &self.fold.files.nodes {
+            Some(shards) => self.count_shards(&shards.name, &shards.replicas),
+            None if has_files && !self.has("primaries") => {
+                let setup = &mut self.fold.setup;
+                let nodes = setup.scenario.node_count();
+                setup
+                    .assumed
+                    .push(format!("{nodes} nodes; --nodes-conf, or --primaries and --replicas, give others"));
+            }
+            None => {}
+        }
+    }
+
+    fn count_shards(&mut self, name: &str, replicas: &[usize]) {
+        let fewest = replicas.iter().copied().min().unwrap_or_default();
+        if !self.has("primaries") {
+            self.fold.setup.scenario.primaries = replicas.len();
+        }
+        if self.has("replicas") {
+            return;
+        }
+        self.fold.setup.scenario.replicas = fewest;
+        if replicas.iter().any(|count| *count != fewest) {
+            let text = format!(
+                "{name}: the primaries differ in their numbers of replicas. Each gets the lowest, {fewest}"
+            );
+            self.fold.setup.warnings.push(text);
+        }
+    }
+}
