@@ -157,6 +157,7 @@ impl Options {
         if self.scenario.work.client.is_some() || self.scenario.workload == Task::Redlock {
             return Err("only the simulator runs --client and --workload redlock (seawall-sim play)".into());
         }
+        self.scenario.check_real_procedures(self.seed)?;
         if self.in_flight == 0 {
             return Err("--in-flight must be more than 0".into());
         }

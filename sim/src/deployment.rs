@@ -36,6 +36,8 @@ struct Member {
     /// The primary that it was last told to follow. This stands for what CONFIG REWRITE has saved in its
     /// configuration.
     follows: Cell<Option<Number>>,
+    /// False for a spare machine, and for one that the operator has removed or switched off.
+    is_member: Cell<bool>,
     process: Process,
     /// The number of processes that the node has had.
     life: Cell<u32>,
@@ -176,6 +178,7 @@ impl Deployment {
                     config: config.clone(),
                     has_file,
                     follows: Cell::new(*follows),
+                    is_member: Cell::new(true),
                     process: Process::default(),
                     life: Cell::new(0),
                     seen: RefCell::default(),
@@ -198,6 +201,28 @@ impl Deployment {
     /// The host that a replica of this node is told to follow.
     pub fn host(&self, node: Number) -> String {
         self.members[node].host.borrow().clone()
+    }
+
+    /// Gives a node's host name to another machine, if replicas are given names.
+    pub(crate) fn pass_name(&self, from: Number, to: Number) {
+        let host = self.host(from);
+        if host.parse::<IpAddr>().is_err() {
+            self.sim.change_name(&host, &[self.id(to)]);
+            self.members[to].host.replace(host);
+        }
+    }
+
+    /// The nodes that belong to the deployment now.
+    pub(crate) fn members(&self) -> Vec<Number> {
+        (0..self.len()).filter(|node| self.is_member(*node)).collect()
+    }
+
+    pub(crate) fn is_member(&self, node: Number) -> bool {
+        self.members.get(node).is_some_and(|member| member.is_member.get())
+    }
+
+    pub(crate) fn set_member(&self, node: Number, is_member: bool) {
+        self.members[node].is_member.set(is_member);
     }
 
     /// The number of nodes.

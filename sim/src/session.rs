@@ -1,7 +1,7 @@
 //! A client as applications have it: it finds the server for a key in any topology, keeps its connections, and says
 //! what it knows about the outcome. The harness's `Session` does the same with real servers.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::rc::Rc;
@@ -34,6 +34,14 @@ pub(crate) enum Way {
     Told(Rc<Cell<Number>>),
     /// Before each request it asks this sentinel.
     Sentinel(SocketAddr),
+    /// It asks one of the sentinels that are in service now, and the next if that does not answer. With
+    /// `keeps_primary` it asks again only after an error or a closed connection.
+    Service {
+        sentinels: Rc<RefCell<Vec<SocketAddr>>>,
+        next: usize,
+        keeps_primary: bool,
+        kept: Option<Number>,
+    },
     /// It follows redirections. About an unknown slot it asks `entry`, and the next node if that does not answer.
     Cluster { nodes: usize, entry: Number },
 }
@@ -81,6 +89,7 @@ impl Session {
             Way::Fixed(node) => Some(node),
             Way::Told(primary) => Some(primary.get()),
             Way::Sentinel(sentinel) => self.ask_sentinel(sentinel).await,
+            Way::Service { .. } => return self.request_by_service(commands).await,
             Way::Cluster { .. } => return self.follow_redirections(hash_slot(key), commands).await,
         };
         match node {
@@ -94,6 +103,25 @@ impl Session {
         let Some(client) = self.connection(address(node)).await else { return Outcome::NotSent };
         let replies = self.exchange(address(node), client, commands).await;
         replies.map_or(Outcome::Unknown(node), |replies| Outcome::Answered { node, replies })
+    }
+
+    async fn request_by_service(&mut self, commands: &[Words]) -> Outcome {
+        let Way::Service { sentinels, next, keeps_primary, kept } = self.way.clone() else {
+            return Outcome::NotSent;
+        };
+        let sentinel = sentinels.borrow().get(next % sentinels.borrow().len().max(1)).copied();
+        let node = match (kept, sentinel) {
+            (None, Some(sentinel)) => self.ask_sentinel(sentinel).await,
+            _ => kept,
+        };
+        let outcome = match node {
+            Some(node) => self.request_at(node, commands).await,
+            None => Outcome::NotSent,
+        };
+        let is_served = matches!(&outcome, Outcome::Answered { replies, .. } if replies.iter().all(|it| it.as_error().is_none()));
+        let (next, kept) = (next + usize::from(node.is_none()), node.filter(|_| keeps_primary && is_served));
+        self.way = Way::Service { sentinels, next, keeps_primary, kept };
+        outcome
     }
 
     async fn ask_sentinel(&mut self, sentinel: SocketAddr) -> Option<Number> {

@@ -59,7 +59,7 @@ pub enum Harm {
     Failover,
     /// The node is removed from the deployment in the documented way, and comes back as a new node.
     Leave,
-    /// An operator does something to a deployment with Sentinel.
+    /// An operator does something to a deployment with Sentinel, or to a cluster.
     Operator(Procedure),
 }
 
@@ -89,6 +89,10 @@ const NAMES: &[(&str, Harm)] = &[
     ("restore", Harm::Operator(Procedure::Restore)),
     ("rolling-restart", Harm::Operator(Procedure::RollingRestart)),
     ("switch-off", Harm::Operator(Procedure::SwitchOff)),
+    ("leftover-files", Harm::Operator(Procedure::LeftoverFiles)),
+    ("change-address", Harm::Operator(Procedure::ChangeAddress)),
+    ("flush", Harm::Operator(Procedure::Flush)),
+    ("restart-in-move", Harm::Operator(Procedure::RestartInMove)),
 ];
 
 impl Harm {

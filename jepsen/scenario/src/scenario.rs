@@ -207,8 +207,18 @@ impl Scenario {
 
     fn check_for_pods(&self, fault: &Fault) -> Result<(), String> {
         let has_aof = matches!(self.persistence, Persistence::Everysec | Persistence::Always);
+        let [is_sentinel, is_cluster] =
+            [Arrangement::Sentinel, Arrangement::Cluster].map(|it| self.topology == it);
         let why = match (fault, fault.procedure()) {
-            (_, Some(_)) if self.topology != Arrangement::Sentinel => "needs --topology sentinel",
+            (_, Some(procedure)) if !procedure.is_for_sentinel() && !is_cluster => "needs --topology cluster",
+            (_, Some(procedure)) if !(is_sentinel || is_cluster && procedure.is_for_cluster()) => {
+                "needs --topology sentinel"
+            }
+            (_, Some(_))
+                if is_sentinel && self.sentinels() != self.nodes + usize::from(self.second_sentinel) =>
+            {
+                "needs one sentinel for each node"
+            }
             (_, Some(Procedure::Restore)) if has_aof || self.workload != Task::Set => {
                 "needs --workload set, and servers without an AOF"
             }
@@ -226,6 +236,15 @@ impl Scenario {
         let given = self.faults.iter().map(|strike| &strike.fault);
         let mut faults = given.chain(self.nemesis.iter().flat_map(|kinds| kinds.iter()));
         self.second_sentinel || faults.any(|fault| fault.procedure().is_some())
+    }
+
+    /// Refuses the procedures that the harness for real servers lacks.
+    pub fn check_real_procedures(&self, seed: u64) -> Result<(), String> {
+        let is_lacking = |it: Procedure| it.is_only_simulated() || self.topology == Arrangement::Cluster;
+        match self.strikes(seed).iter().find(|strike| strike.fault.procedure().is_some_and(is_lacking)) {
+            Some(strike) => Err(format!("{strike}: only the simulator does that here (seawall-sim play)")),
+            None => Ok(()),
+        }
     }
 
     /// Number of addresses that servers and sentinels use in a run: those of the nodes, of a second sentinel,

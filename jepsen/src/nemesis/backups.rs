@@ -1,6 +1,7 @@
-//! Backups, and their restore.
+//! Backups, their restore, and files that are left over.
 
 use std::io;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use seawall_base::protocol::client::Value;
@@ -29,6 +30,32 @@ pub fn restore(deployment: &Deployment, pods: &Pods, node: MachineId, after: Dur
     copy_files(nodes, other, node).map_err(|e| format!("copying the backup: {e}"))?;
     pods.expect_backup();
     nodes.start(node, &nodes.all[node].server)
+}
+
+/// Puts the files of a replica aside, and restarts it with them after `after`. Later files with other names stay.
+pub fn leave_files(deployment: &Deployment, node: MachineId, after: Duration) -> Result<(), String> {
+    let (nodes, home) = (&deployment.nodes, &deployment.nodes.all[node].home);
+    save(nodes, node)?;
+    let old = read_files(&data(home)).map_err(|e| format!("reading its files: {e}"))?;
+    std::thread::sleep(after);
+    // The loss meter would take the older data of a primary for a broken promise.
+    if deployment.primaries().contains(&node) {
+        return Err(format!("n{} is a primary: only the simulator gives that earlier files", node + 1));
+    }
+    nodes.end(node, Process::end)?;
+    let temporary = (data(home).join("temp-1.rdb"), b"REDIS00".to_vec());
+    let written =
+        old.into_iter().chain([temporary]).try_for_each(|(path, content)| std::fs::write(path, content));
+    written.map_err(|e| format!("putting its files back: {e}"))?;
+    nodes.start(node, &nodes.all[node].server)
+}
+
+/// All files below a directory, with their contents.
+fn read_files(directory: &Path) -> io::Result<Vec<(PathBuf, Vec<u8>)>> {
+    super::disks::files(directory)
+        .into_iter()
+        .map(|path| std::fs::read(&path).map(|content| (path, content)))
+        .collect()
 }
 
 /// Makes a server write its RDB file.

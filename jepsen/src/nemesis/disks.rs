@@ -119,7 +119,7 @@ pub fn rot<'a>(
 }
 
 /// All files that are not empty, in sorted order.
-fn files(directory: &Path) -> Vec<PathBuf> {
+pub(super) fn files(directory: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
     for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
         match entry.metadata() {

@@ -88,6 +88,13 @@ impl<'a> Operator<'a> {
                 "started with the backup",
             ),
             Procedure::RollingRestart => each(&|node| self.restart_with_hooks(node), "restarted in turn"),
+            Procedure::LeftoverFiles => each(
+                &|node| backups::leave_files(self.deployment, node, lasting),
+                "started with its earlier files",
+            ),
+            Procedure::ChangeAddress | Procedure::Flush | Procedure::RestartInMove => {
+                Err("only the simulator does that".into())
+            }
         }
     }
 

@@ -1,6 +1,5 @@
 //! The nodes of a cluster. They are changed by commands, as an operator would. Their state is read directly.
 
-use std::ops::Range;
 use std::time::Duration;
 
 use seawall::cluster::{Cluster, NodeId};
@@ -35,6 +34,13 @@ pub(crate) struct Layout {
     pub timeout: Duration,
 }
 
+impl Layout {
+    /// The redis.conf of a node, with these further lines.
+    pub fn config(&self, lines: &str) -> String {
+        format!("cluster-enabled yes\ncluster-node-timeout {}\n{lines}", self.timeout.as_millis())
+    }
+}
+
 /// The nodes of a cluster. Cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct Nodes {
@@ -49,9 +55,8 @@ pub(crate) async fn pass(millis: u64) {
 impl Nodes {
     /// Starts nodes that do not know each other yet. Each has these further lines of redis.conf.
     pub fn start(sim: &Simulation, bug: Option<Bug>, layout: Layout, lines: &str) -> Nodes {
-        let config =
-            format!("cluster-enabled yes\ncluster-node-timeout {}\n{lines}", layout.timeout.as_millis());
-        Nodes { deployment: Deployment::start(sim, bug, &vec![(config, None); layout.nodes]), layout }
+        let nodes = vec![(layout.config(lines), None); layout.nodes];
+        Nodes { deployment: Deployment::start(sim, bug, &nodes), layout }
     }
 
     /// Makes a cluster of them. All primaries begin in the same epoch, so they have collisions to resolve.
@@ -78,8 +83,9 @@ impl Nodes {
         self.insist(node, &format!("CLUSTER REPLICATE {}", self.name(primary)?)).await
     }
 
-    pub fn all(&self) -> Range<Number> {
-        0..self.layout.nodes
+    /// The nodes that belong to the cluster now.
+    pub fn all(&self) -> std::vec::IntoIter<Number> {
+        self.deployment.members().into_iter()
     }
 
     /// Reads what a node knows about the cluster, if its process runs.

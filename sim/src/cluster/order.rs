@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use seawall::cluster::{Cluster, Health, Member};
+use seawall::cluster::{Cluster, Health, Member, SlotSet};
+use seawall::keyspace::SLOT_COUNT;
 
 use super::nodes::{Nodes, WAIT_MAX};
 use crate::deployment::Number;
@@ -47,7 +48,7 @@ impl Nodes {
         let is_misjudged = |other: &Number| !self.sees(*other, |own| is_known_to(cluster, own.myself()));
         if let Some((why, _)) = cluster.down() {
             Some(why.into())
-        } else if cluster.members().count() != self.layout.nodes {
+        } else if cluster.members().count() != self.all().len() {
             Some(format!("it knows {} nodes", cluster.members().count()))
         } else if epochs.len() < cluster.voters().count() {
             Some("two primaries have the same epoch".into())
@@ -58,6 +59,18 @@ impl Nodes {
             Some("its role is not settled".into())
         } else {
             self.all().find(is_misjudged).map(|other| format!("it is wrong about node {other}"))
+        }
+    }
+
+    /// Checks that the primaries, each by its own view, own every slot once.
+    pub fn check_owners(&self) -> Result<(), String> {
+        let own: Vec<SlotSet> =
+            self.all().filter_map(|node| self.view(node, |it| SlotSet::clone(&it.myself().slots))).collect();
+        let claims: usize = own.iter().map(SlotSet::len).sum();
+        let owned = own.iter().fold(SlotSet::default(), |all, slots| all.or(slots)).len();
+        match claims == owned && owned == usize::from(SLOT_COUNT) {
+            true => Ok(()),
+            false => Err(format!("the primaries make {claims} claims to {owned} slots")),
         }
     }
 

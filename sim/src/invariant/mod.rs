@@ -7,6 +7,7 @@
 pub(crate) mod cluster;
 mod data;
 mod offsets;
+pub(crate) mod operated;
 mod prefix;
 mod resync;
 pub(crate) mod sentinel;

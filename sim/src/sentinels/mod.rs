@@ -74,6 +74,8 @@ impl Options {
 
 struct Member {
     id: NodeId,
+    /// The text that a disk without sentinel.conf gets.
+    first_file: RefCell<String>,
     process: Process,
     /// The number of processes that the machine has had.
     life: Cell<u32>,
@@ -114,11 +116,17 @@ impl Sentinels {
     ) -> Sentinels {
         let members = Rc::new_cyclic(|all: &Weak<Vec<Member>>| {
             let add = |(number, place): (usize, usize)| {
-                let (world, all, text) = (sim.clone(), all.clone(), text.to_owned());
+                let (world, all, first_file) = (sim.clone(), all.clone(), RefCell::new(text.to_owned()));
                 let id = sim.add_node(&format!("sentinel-{place}"), address(place).ip(), move || {
-                    serve(world.clone(), all.clone(), number, bug, text.clone())
+                    serve(world.clone(), all.clone(), number, bug)
                 });
-                Member { id, process: Process::default(), life: Cell::new(0), seen: RefCell::default() }
+                Member {
+                    id,
+                    first_file,
+                    process: Process::default(),
+                    life: Cell::new(0),
+                    seen: RefCell::default(),
+                }
             };
             addresses.enumerate().map(add).collect()
         });
@@ -144,6 +152,23 @@ impl Sentinels {
     pub fn file(&self, number: usize) -> Option<String> {
         let text = self.sim.read_file(self.members[number].id, CONFIG_FILE.as_ref()).ok()?;
         Some(String::from_utf8_lossy(&text).into_owned())
+    }
+
+    /// From now on a sentinel's first file names this server as the primary.
+    pub(crate) fn monitor(&self, number: usize, primary: crate::deployment::Number) {
+        let rewrite = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
+            ["sentinel", "monitor", group, _, port, quorum] => {
+                format!("sentinel monitor {group} {} {port} {quorum}\n", server_address(primary).ip())
+            }
+            _ => format!("{line}\n"),
+        };
+        self.members[number].first_file.replace_with(|text| text.lines().map(rewrite).collect());
+    }
+
+    /// Sends SIGTERM to a sentinel.
+    pub(crate) fn terminate(&self, number: usize) {
+        let member = &self.members[number];
+        drop(self.sim.run_on(member.id, member.process.terminate()));
     }
 
     /// Whether the process of a sentinel runs or is paused.
@@ -172,6 +197,16 @@ impl Sentinels {
         self.is_up(number).then(|| member.process.inspect(look)).flatten().flatten()
     }
 
+    /// Reads a sentinel's state, if its process runs.
+    pub(crate) fn inspect<T>(
+        &self,
+        number: usize,
+        look: impl FnOnce(&seawall::sentinel::Sentinel) -> T,
+    ) -> Option<T> {
+        let look = |engine: &Engine| engine.sentinel.as_ref().map(|sentinel| look(sentinel));
+        self.is_up(number).then(|| self.members[number].process.inspect(look)).flatten().flatten()
+    }
+
     /// The current state of all sentinels.
     pub fn look_at_all(&self) -> Vec<Option<Sight>> {
         (0..self.len()).map(|number| self.look(number)).collect()
@@ -188,11 +223,11 @@ impl Sentinels {
 }
 
 /// Runs the process of a sentinel. It may end at once, if its disk fails.
-async fn serve(sim: Simulation, weak: Weak<Vec<Member>>, number: usize, bug: Option<Bug>, text: String) {
+async fn serve(sim: Simulation, weak: Weak<Vec<Member>>, number: usize, bug: Option<Bug>) {
     let all = weak.upgrade().expect("the sentinels live as long as the world");
     let member = &all[number];
     member.life.set(member.life.get() + 1);
-    let text = file_or(&sim, member.id, CONFIG_FILE, text.into_bytes());
+    let text = file_or(&sim, member.id, CONFIG_FILE, member.first_file.borrow().clone().into_bytes());
     let process = member.process.clone();
     drop(all);
     process.run_with_file(bug, config_of(Config::of_sentinel(), &text), CONFIG_FILE, |_| ()).await;

@@ -4,6 +4,7 @@
 mod cluster;
 mod independent;
 mod operator;
+pub(crate) mod pods;
 mod replicated;
 mod sentinel;
 
@@ -13,6 +14,7 @@ use std::time::Duration;
 pub(crate) use cluster::Cluster;
 pub(crate) use independent::Independent;
 pub(crate) use operator::OperatorTask;
+pub(crate) use pods::Operated;
 pub(crate) use replicated::{Replicated, check_followers};
 pub(crate) use sentinel::Sentinel;
 
@@ -44,7 +46,12 @@ pub(crate) trait Topology {
 
     /// The servers that belong to the deployment now.
     fn members(&self) -> Vec<Number> {
-        (0..self.shared().deployment.len()).collect()
+        self.shared().deployment.members()
+    }
+
+    /// Its operator's side, if it consists of pods.
+    fn operated(&self) -> Option<&dyn Operated> {
+        None
     }
 
     /// The servers that clients are meant to write to now.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use seawall::runtime::Runtime;
 use seawall_checker::loss::Kept;
-use seawall_scenario::{Arrangement, Scenario};
+use seawall_scenario::{Arrangement, Harm, Procedure, Scenario};
 
 use crate::bugs::Bug;
 use crate::cluster::{Failovers, Layout, Nodes};
@@ -15,10 +15,15 @@ use crate::run::Run;
 use crate::runtime::SimRuntime;
 use crate::sentinels::{Options, Sentinels};
 use crate::simulation::Simulation;
+use crate::topology::pods::{ClusterPods, SentinelPods};
 use crate::topology::{Cluster, Independent, OperatorTask, Replicated, Sentinel, Topology};
+use crate::world::World;
 
 /// Sentinel's `failover-timeout`, as in the harness.
 const FAILOVER_TIMEOUT_MS: u64 = 20_000;
+
+/// An address has one byte for the number of a machine.
+const MACHINES_MAX: usize = 200;
 
 /// Starts the servers, and the sentinels if there are any.
 pub(crate) fn start(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Run<dyn Topology> {
@@ -28,8 +33,8 @@ pub(crate) fn start(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> 
             Rc::new(Independent::new(&Deployment::start(sim, bug, &nodes)))
         }
         Arrangement::Single | Arrangement::Replicated => Rc::new(replicated(sim, scenario, bug)),
-        Arrangement::Sentinel => Rc::new(sentinel(sim, scenario, bug)),
-        Arrangement::Cluster => Rc::new(cluster(sim, scenario, bug)),
+        Arrangement::Sentinel => sentinel(sim, scenario, bug),
+        Arrangement::Cluster => cluster(sim, scenario, bug),
     };
     let persistence = match scenario.kept() {
         Kept::Nothing => Persistence::None,
@@ -39,38 +44,69 @@ pub(crate) fn start(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> 
     Run::new(topology, persistence)
 }
 
+/// The seed of this run.
+pub(super) fn seed() -> u64 {
+    World::current().on_env(|env| env.seeds.0)
+}
+
+fn has_fault(scenario: &Scenario, harm: Harm) -> bool {
+    scenario.strikes(seed()).iter().any(|strike| strike.fault.harm() == Some(harm))
+}
+
+/// The number of machines, with the spare ones, if members come and go.
+fn pod_count(scenario: &Scenario) -> Option<usize> {
+    let has_pods = scenario.has_pods() || has_fault(scenario, Harm::Leave);
+    let first = scenario.node_count() + usize::from(scenario.second_sentinel);
+    has_pods.then(|| scenario.machine_count(seed()).min(MACHINES_MAX).max(first))
+}
+
 fn config(scenario: &Scenario) -> String {
     format!("repl-diskless-sync-delay 0\n{}\n", scenario.server_lines().join("\n"))
 }
 
 /// The first node is the primary of all others.
-fn star(scenario: &Scenario) -> Vec<(String, Option<Number>)> {
-    (0..scenario.node_count()).map(|node| (config(scenario), (node > 0).then_some(0))).collect()
+fn star(scenario: &Scenario, nodes: usize) -> Vec<(String, Option<Number>)> {
+    (0..nodes).map(|node| (config(scenario), (node > 0).then_some(0))).collect()
 }
 
 fn replicated(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Replicated {
     let down_after = Duration::from_millis(scenario.down_after_ms);
-    let topology = Replicated::new(&Deployment::start(sim, bug, &star(scenario)));
+    let topology = Replicated::new(&Deployment::start(sim, bug, &star(scenario, scenario.node_count())));
     topology.with_operator(|shared| OperatorTask::new(shared, scenario.rule(), down_after))
 }
 
-fn sentinel(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Sentinel {
-    let deployment = Deployment::start_with_files(sim, bug, &star(scenario));
+fn sentinel(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Rc<dyn Topology> {
+    let (pods, has_names) =
+        (pod_count(scenario), has_fault(scenario, Harm::Operator(Procedure::ChangeAddress)));
+    let deployment =
+        Deployment::start_with_files(sim, bug, &star(scenario, pods.unwrap_or(scenario.node_count())));
+    if has_names {
+        deployment.follow_by_name();
+    }
     let options = Options {
         quorum: scenario.quorum,
         down_after_ms: scenario.down_after_ms,
         failover_timeout_ms: FAILOVER_TIMEOUT_MS,
         parallel_syncs: 1,
-        has_names: false,
+        has_names,
     };
-    let sentinels = Sentinels::start(sim, bug, scenario.sentinels(), &options);
-    Sentinel::new(&deployment, sentinels, Duration::from_millis(scenario.down_after_ms))
+    let sentinels = Sentinels::start(sim, bug, pods.unwrap_or(scenario.sentinels()), &options);
+    match pods {
+        Some(_) => SentinelPods::start(&deployment, sentinels, scenario),
+        None => Rc::new(Sentinel::new(&deployment, sentinels, Duration::from_millis(scenario.down_after_ms))),
+    }
 }
 
-fn cluster(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Cluster {
+fn cluster(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Rc<dyn Topology> {
     let timeout = Duration::from_millis(scenario.node_timeout_ms);
     let layout = Layout { shards: scenario.primaries, nodes: scenario.node_count(), timeout };
-    let topology = Cluster::new(Nodes::start(sim, bug, layout, &config(scenario)));
+    let topology = Cluster::new(match pod_count(scenario) {
+        Some(pods) => {
+            let nodes = vec![(layout.config(&config(scenario)), None); pods];
+            Nodes { deployment: Deployment::start_with_files(sim, bug, &nodes), layout }
+        }
+        None => Nodes::start(sim, bug, layout, &config(scenario)),
+    });
     SimRuntime::spawn(Failovers::new(topology.shared()).watch());
-    topology
+    if pod_count(scenario).is_some() { ClusterPods::start(topology, scenario) } else { Rc::new(topology) }
 }

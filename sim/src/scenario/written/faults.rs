@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use seawall::runtime::Runtime;
 use seawall_checker::loss::Kept;
-use seawall_scenario::{BadLink, Fault, Harm, SLOW_SYNC, Scenario, Shape, Strike, Victim, clock_error};
+use seawall_scenario::{
+    BadLink, Fault, Harm, Procedure, SLOW_SYNC, Scenario, Shape, Strike, Victim, clock_error,
+};
 
 use crate::NodeId;
 use crate::deployment::Number;
@@ -16,21 +18,7 @@ use crate::faults::apply::{self, LinkFault, SlowDisk};
 use crate::random::Random;
 use crate::run::Run;
 use crate::runtime::SimRuntime;
-use crate::topology::Topology;
-
-/// Faults that only the `jepsen` program can inject.
-const REAL_ONLY: &[Harm] = &[Harm::Rot, Harm::Leave];
-
-/// Refuses a fault that cannot be simulated.
-pub(super) fn check(fault: &Fault) -> Result<(), String> {
-    match fault.harm() {
-        Some(harm) if REAL_ONLY.contains(&harm) => Err(format!("{:?} cannot be simulated yet", harm.name())),
-        Some(harm @ Harm::Operator(_)) => {
-            Err(format!("{:?} cannot be simulated: ci/jepsen plays it", harm.name()))
-        }
-        _ => Ok(()),
-    }
-}
+use crate::topology::{Topology, pods};
 
 /// The files that a node still has when it has lost its data.
 const NO_DATA: [&str; 2] = ["/redis.conf", "nodes.conf"];
@@ -61,10 +49,16 @@ impl FaultInjector {
         let from = self.run.shared.now();
         let window = self.run.shared.ledger.borrow_mut().fault_begins(&strike.fault.to_string(), from);
         let whom = match &strike.fault {
-            Fault::Partition(shape) => self.part(shape, strike.lasting, random).await,
+            Fault::Partition(shape) => self.in_effect(true, self.part(shape, strike.lasting, random)).await,
+            Fault::To(victim, harm @ (Harm::Operator(_) | Harm::Leave)) => {
+                self.operate(*harm, victim, strike.lasting, random).await
+            }
             Fault::To(victim, harm) => match self.victims(victim, *harm, random) {
                 victims if victims.is_empty() => "nobody to strike".into(),
-                victims => self.harm(*harm, &victims, strike.lasting, random).await,
+                victims => {
+                    self.in_effect(delays_messages(*harm), self.harm(*harm, &victims, strike.lasting, random))
+                        .await
+                }
             },
         };
         let until = self.run.shared.now();
@@ -75,12 +69,17 @@ impl FaultInjector {
     }
 
     /// The nodes that a fault is aimed at. Where the scenario leaves a choice, a running one is picked.
-    fn victims(&self, victim: &Victim, harm: Harm, random: &mut Random) -> Vec<Number> {
+    pub(super) fn victims(&self, victim: &Victim, harm: Harm, random: &mut Random) -> Vec<Number> {
         let (primaries, mut all) = (self.run.topology.primaries(), self.run.topology.members());
+        let is_for_replicas =
+            matches!(harm, Harm::Failover | Harm::Leave | Harm::Operator(Procedure::SwapRoles));
+        let is_for_primaries = matches!(harm, Harm::Operator(Procedure::Flush | Procedure::RestartInMove));
         match victim {
+            Victim::All if is_for_primaries => return primaries,
             Victim::All => return all,
-            Victim::Node(node) => return vec![*node],
-            Victim::Any if harm != Harm::Failover => {}
+            Victim::Node(node) => return all.into_iter().filter(|member| member == node).collect(),
+            Victim::Any if is_for_primaries => all.retain(|node| primaries.contains(node)),
+            Victim::Any if !is_for_replicas => {}
             _ => all.retain(|node| primaries.contains(node) == (*victim == Victim::Primary)),
         }
         random.shuffle(&mut all);
@@ -91,18 +90,35 @@ impl FaultInjector {
 
     /// A node's machine, and those of the clients, sentinels and the operator that share its partitions.
     fn machines(&self, node: Number) -> Vec<NodeId> {
-        let there = self
-            .run
-            .machines()
-            .into_iter()
-            .filter(|machine| machine.seat == Some(node))
-            .map(|machine| machine.id);
+        // The clients of pods are outside, as in the harness.
+        let others =
+            if self.scenario.has_pods() { self.run.topology.machines() } else { self.run.machines() };
+        let there = others.into_iter().filter(|machine| machine.seat == Some(node)).map(|machine| machine.id);
         there.chain([self.run.machine(node)]).collect()
+    }
+
+    /// A named shape is laid over the members. Nodes that join later are not cut off.
+    fn cuts(&self, shape: &Shape, random: &mut Random) -> Vec<(Number, Number)> {
+        let (members, primaries) = (self.run.topology.members(), self.run.topology.primaries());
+        if members.is_empty() || matches!(shape, Shape::Group(_)) {
+            return if members.is_empty() {
+                Vec::new()
+            } else {
+                shape.cuts(self.run.deployment.len(), &[], random)
+            };
+        }
+        let places: Vec<usize> =
+            primaries.iter().filter_map(|node| members.binary_search(node).ok()).collect();
+        shape
+            .cuts(members.len(), &places, random)
+            .into_iter()
+            .map(|(from, to)| (members[from], members[to]))
+            .collect()
     }
 
     async fn part(&self, shape: &Shape, lasting: Duration, random: &mut Random) -> String {
         let count = self.run.shared.deployment.len();
-        let cuts = shape.cuts(count, &self.run.topology.primaries(), random);
+        let cuts = self.cuts(shape, random);
         let between = |(from, to): &(Number, Number)| {
             let (from, to) = (self.machines(*from), self.machines(*to));
             from.into_iter().flat_map(move |from| to.clone().into_iter().map(move |to| (from, to)))
@@ -131,17 +147,23 @@ impl FaultInjector {
                 let new = self.run.topology.hand_over(nodes[0]).await;
                 return new.map_or("given up".into(), |new| format!("n{} took over", new + 1));
             }
+            Harm::Rot => return self.rot(nodes[0], lasting, random).await,
             Harm::Pause => {
                 let all: Vec<NodeId> = nodes.iter().map(|node| self.run.machine(*node)).collect();
                 apply::pause(&self.run.sim, &all, lasting).await;
             }
             _ => {
                 nodes.iter().for_each(|node| self.end(harm, *node));
+                let lives: Vec<_> =
+                    nodes.iter().map(|node| pods::life(&self.run.deployment, *node)).collect();
                 SimRuntime::sleep(lasting).await;
-                nodes.iter().for_each(|node| self.restart(*node, harm == Harm::Wipe));
+                for (node, life) in nodes.iter().zip(lives) {
+                    pods::await_end(&self.run.deployment, *node, life).await;
+                    self.restart(*node, harm == Harm::Wipe);
+                }
             }
         }
-        nodes.iter().map(|node| format!("n{}", node + 1)).collect::<Vec<_>>().join(" ")
+        names(nodes)
     }
 
     fn end(&self, harm: Harm, node: Number) {
@@ -162,8 +184,11 @@ impl FaultInjector {
         }
     }
 
-    fn restart(&self, node: Number, is_empty: bool) {
-        self.run.shared.restart(node, if is_empty { Kept::Nothing } else { self.scenario.kept() });
+    /// Starts a server again, unless the operator has removed it meanwhile.
+    pub(super) fn restart(&self, node: Number, is_empty: bool) {
+        if self.run.deployment.is_member(node) {
+            self.run.shared.restart(node, if is_empty { Kept::Nothing } else { self.scenario.kept() });
+        }
     }
 
     /// Degrades a node's links for some time.
@@ -189,4 +214,14 @@ impl FaultInjector {
             self.restart(*node, false);
         }
     }
+}
+
+/// Nodes as scenario files count them.
+pub(super) fn names(nodes: &[Number]) -> String {
+    nodes.iter().map(|node| format!("n{}", node + 1)).collect::<Vec<_>>().join(" ")
+}
+
+/// Whether a fault can keep a server that runs from sending or receiving in time.
+fn delays_messages(harm: Harm) -> bool {
+    !matches!(harm, Harm::Kill | Harm::Restart | Harm::Wipe | Harm::PowerLoss | Harm::Rot | Harm::Failover)
 }

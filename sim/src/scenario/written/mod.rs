@@ -7,7 +7,9 @@ pub(crate) mod deploy;
 mod faults;
 mod figures;
 mod findings;
+pub(super) mod operators;
 mod plan;
+mod procedures;
 
 use std::cell::OnceCell;
 use std::fmt;
@@ -30,6 +32,7 @@ use faults::FaultInjector;
 pub use figures::Figure;
 use figures::Outage;
 use findings::{CHECK_FAILED, Findings};
+pub use operators::drawn_file;
 
 /// A run with fewer acknowledged writes proves nothing.
 const ACKNOWLEDGED_MIN: usize = 50;
@@ -61,7 +64,6 @@ pub struct Played {
 
 /// Refuses scenarios that the simulator cannot run.
 pub fn check(scenario: &Scenario) -> Result<(), String> {
-    scenario.strikes(0).iter().try_for_each(|strike| faults::check(&strike.fault))?;
     if scenario.workload != Task::Set && !scenario.has_requests() && !scenario.has_own_checker() {
         return Err("the simulator has the workloads set, lock, redlock, jobs and requests".into());
     }
