@@ -9,6 +9,7 @@ use seawall::protocol::client::{Decoder, Value, encode};
 use seawall::runtime::Runtime;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use crate::events::traffic::Tap;
 use crate::runtime::{SimRuntime, SimStream};
 
 /// One connection to a node.
@@ -16,13 +17,14 @@ pub struct Client {
     stream: SimStream,
     decoder: Decoder,
     patience: Duration,
+    tap: Tap,
 }
 
 impl Client {
     /// Connects to a node. `patience` is the timeout for this and for each later operation.
     pub async fn connect(address: SocketAddr, patience: Duration) -> io::Result<Client> {
         let stream = SimRuntime::timeout(patience, SimRuntime::connect(address)).await??;
-        Ok(Client { stream, decoder: Decoder::default(), patience })
+        Ok(Client { stream, decoder: Decoder::default(), patience, tap: Tap::new(address) })
     }
 
     /// The connection, with another timeout for later operations.
@@ -41,6 +43,7 @@ impl Client {
 
     /// Sends any bytes, such as a part of a command.
     pub async fn send_bytes(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.tap.on_send(bytes);
         SimRuntime::timeout(self.patience, self.stream.write_all(bytes)).await?
     }
 
@@ -53,6 +56,7 @@ impl Client {
         let mut buffer = [0; 4096];
         loop {
             if let Some(value) = self.decoder.next().map_err(io::Error::other)? {
+                self.tap.on_reply(&value);
                 return Ok(value);
             }
             match self.stream.read(&mut buffer).await? {

@@ -17,6 +17,7 @@
 //! - `deployment`, `sentinels`, `invariant`, `failover`, `faults`: building blocks of scenarios with several nodes
 //! - `session`, `topology`, `run`: what is the same for single servers, replicas, Sentinel and Cluster
 //! - `scenario`: the scenarios themselves
+//! - `shrink`: turns a failing run into a small scenario file
 //!
 //! Guarantees:
 //!
@@ -74,6 +75,8 @@ pub mod sentinels;
 pub mod server;
 #[cfg(madsim)]
 mod session;
+#[cfg(madsim)]
+pub mod shrink;
 #[cfg(madsim)]
 mod simulation;
 #[cfg(madsim)]

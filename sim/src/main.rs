@@ -11,6 +11,7 @@ use seawall_scenario::recipes;
 use cli::list::list;
 use cli::play::{Play, play};
 use cli::run::{Run, run};
+use cli::shrink::{Shrink, shrink};
 use cli::sweep::{Sweep, sweep};
 
 #[global_allocator]
@@ -32,7 +33,9 @@ enum Task {
     Sweep(Sweep),
     /// Run a scenario that can also be run against real servers (see ci/jepsen)
     #[command(args_override_self = true, after_help = recipes::list())]
-    Play(Play),
+    Play(Box<Play>),
+    /// Turn a failing seed into a small scenario file for `play`
+    Shrink(Shrink),
     /// List the scenarios with what they check, and the injected bugs with the scenarios that find them
     List,
 }
@@ -54,6 +57,7 @@ fn main() -> ExitCode {
         Task::Play(arguments) => play(&arguments),
         Task::Run(arguments) => run(&arguments),
         Task::Sweep(arguments) => sweep(&arguments),
+        Task::Shrink(arguments) => shrink(&arguments),
         Task::List => list(),
     };
     outcome.unwrap_or_else(|text| {

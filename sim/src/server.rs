@@ -26,6 +26,7 @@ pub fn start_with_file(
     config_file: &str,
 ) -> std::io::Result<Node<SimRuntime>> {
     crate::probe::add_server();
+    events::traffic::note_config(&config, crate::probe::is_stressed());
     config.protected_mode = false;
     if let Some(bug) = bug {
         bug.configure(&mut config);

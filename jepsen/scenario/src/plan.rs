@@ -19,6 +19,9 @@ pub struct Plan {
     /// A fault that only the simulator has, such as 'cut 1 to s2 at 5 for 2'. Can be repeated.
     #[arg(long = "sim-fault")]
     pub sim_faults: Vec<SimFault>,
+    /// In the simulator, code takes time, and some seeds make the servers' limits small. Real servers ignore it.
+    #[arg(long)]
+    pub stress: bool,
 }
 
 impl Plan {

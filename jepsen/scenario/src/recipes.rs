@@ -57,7 +57,7 @@ pub fn list() -> String {
 }
 
 /// The options in a file, as words of a command line.
-fn options(text: &str) -> Vec<String> {
+pub fn options(text: &str) -> Vec<String> {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
     let option = |line: &str| match line.split_once(' ') {
         Some((name, value)) => format!("--{name}={}", value.trim()),

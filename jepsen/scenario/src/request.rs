@@ -79,6 +79,9 @@ pub struct Request {
 }
 
 impl Request {
+    /// The text of the script that [`Form::Script`] sends.
+    pub const SCRIPT: &str = SCRIPT;
+
     /// Why a request cannot have a command of this name, which is in upper case.
     pub fn refusal(name: &[u8]) -> Option<&'static str> {
         REFUSED.iter().find(|(names, _)| is_among(name, names)).map(|(_, why)| *why)

@@ -90,6 +90,8 @@ pub struct SimFault {
     pub at: Duration,
     /// How long it lasts.
     pub lasting: Duration,
+    /// From `at` on, it waits until a server reaches the `sometimes!` point with this name.
+    pub point: Option<String>,
 }
 
 impl SimHarm {
@@ -143,6 +145,8 @@ impl FromStr for SimFault {
     type Err = String;
 
     fn from_str(text: &str) -> Result<SimFault, String> {
+        let (text, point) =
+            text.split_once(" on ").map_or((text, None), |(text, name)| (text, Some(name.trim().into())));
         let words: Vec<&str> = text.split_whitespace().collect();
         let [name, middle @ .., "at", at, "for", lasting] = &words[..] else {
             return Err("a fault has the form \"cut 1 to 2 at 10 for 5\"".into());
@@ -166,7 +170,7 @@ impl FromStr for SimFault {
                 ));
             }
         };
-        Ok(SimFault { harm, hosts, peers, is_two_way, by, at: time(at)?, lasting: time(lasting)? })
+        Ok(SimFault { harm, hosts, peers, is_two_way, by, at: time(at)?, lasting: time(lasting)?, point })
     }
 }
 
@@ -187,7 +191,8 @@ impl SimFault {
 impl fmt::Display for SimFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [at, lasting] = [self.at, self.lasting].map(|time| time.as_nanos() as f64 / 1e9);
-        write!(f, "{} at {at} for {lasting}", self.what())
+        write!(f, "{} at {at} for {lasting}", self.what())?;
+        self.point.iter().try_for_each(|point| write!(f, " on {point}"))
     }
 }
 
@@ -202,6 +207,7 @@ mod tests {
             "slow 1 to 2 by 0.1..0.4 at 0 for 1",
             "jump s2 by -3.5 at 1 for 0",
             "short-io by 0.3 at 1 for 1",
+            "kill 1 at 0 for 2 on a named point",
         ] {
             assert_eq!(text.parse::<SimFault>().map(|fault| fault.to_string()), Ok(text.into()));
         }

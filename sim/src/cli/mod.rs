@@ -21,6 +21,7 @@ mod parallel;
 pub mod play;
 mod points;
 pub mod run;
+pub mod shrink;
 pub mod sweep;
 
 fn find_scenario(name: &str) -> Result<&'static Scenario, String> {

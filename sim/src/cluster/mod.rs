@@ -7,4 +7,4 @@ mod writer;
 
 pub(crate) use failovers::Failovers;
 pub(crate) use nodes::{Layout, Nodes, pass};
-pub(crate) use writer::{TAGS, Writer};
+pub(crate) use writer::{SCRIPT, TAGS, Writer};

@@ -17,7 +17,8 @@ use crate::workload::replicated::Shared;
 pub(crate) const TAGS: [&str; 6] = ["a", "b", "c", "d", "f", "g"];
 const KEYS_PER_TAG: u64 = 4;
 const PATIENCE: Duration = Duration::from_secs(5);
-const SCRIPT: &str = "for _, key in ipairs(KEYS) do redis.call('RPUSH', key, ARGV[1]) end return 1";
+pub(crate) const SCRIPT: &str =
+    "for _, key in ipairs(KEYS) do redis.call('RPUSH', key, ARGV[1]) end return 1";
 
 /// A client that writes with plain commands, transactions and scripts.
 pub(crate) struct Writer {

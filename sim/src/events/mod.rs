@@ -11,6 +11,7 @@
 //! | `log` | catches log lines |
 //! | `servers` | reads each engine after it was polled |
 //! | `text` | events as sentences |
+//! | `traffic` | what clients send, and how servers are configured |
 
 pub(crate) mod faults;
 mod finding;
@@ -18,6 +19,7 @@ mod log;
 pub(crate) mod servers;
 pub(crate) mod sink;
 mod text;
+pub(crate) mod traffic;
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -33,6 +35,7 @@ use crate::environment::NodeId;
 #[derive(Clone, Debug, Default)]
 pub struct Request {
     is_detailed: bool,
+    has_traffic: bool,
     echo: Option<fn(&str)>,
 }
 
@@ -45,6 +48,11 @@ impl Request {
     /// The outline, and what happens within the servers.
     pub fn everything() -> Request {
         Request { is_detailed: true, ..Request::default() }
+    }
+
+    /// Also what clients send, and how servers are configured.
+    pub(crate) fn with_traffic(self) -> Request {
+        Request { has_traffic: true, ..self }
     }
 
     /// Also passes each event to this function as a line, while the run goes on.
@@ -72,6 +80,7 @@ pub struct Record {
     pub end: Duration,
     /// All that checkers have reported, also while a scenario was only waiting for it to end.
     findings: Vec<Finding>,
+    pub(crate) traffic: traffic::Traffic,
 }
 
 impl Record {

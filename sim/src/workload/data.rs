@@ -25,7 +25,7 @@ const NAMES: [&str; 6] = ["a", "b", "c", "d", "e", "a name that is too long for 
 
 /// A script that runs several requests as one. Its arguments are, for each request, its number of words and
 /// its words. It returns all replies.
-const SCRIPT: &str = "local replies, at = {}, 1 \
+pub(crate) const SCRIPT: &str = "local replies, at = {}, 1 \
     while at <= #ARGV do \
       local count, words = tonumber(ARGV[at]), {} \
       for i = 1, count do words[i] = ARGV[at + i] end \

@@ -15,6 +15,9 @@ use crate::faults::apply;
 use crate::options::{DiskSettings, LinkSettings};
 use crate::runtime::SimRuntime;
 
+/// An aimed fault waits for its point for this time.
+const POINT_MAX: Duration = Duration::from_secs(30);
+
 /// Starts all faults. `clients` are the clients' machines.
 pub(super) fn start(shared: &Rc<Shared>, clients: &[NodeId], told: &Rc<RefCell<Vec<String>>>) {
     for fault in &shared.scenario.plan.sim_faults {
@@ -38,6 +41,9 @@ impl Injector {
     async fn strike(&self) -> String {
         let (Shared { run, began, .. }, fault) = (&*self.shared, &self.fault);
         SimRuntime::sleep((*began + fault.at).saturating_sub(run.now())).await;
+        if !self.wait_for_point().await {
+            return format!("{}: not injected, since no server has reached its point", fault.what());
+        }
         let from = run.now();
         let window = run.shared.ledger.borrow_mut().fault_begins(&fault.what(), from);
         self.set(true);
@@ -46,6 +52,13 @@ impl Injector {
         run.shared.ledger.borrow_mut().fault_ends(window, run.now());
         let seconds = |at: Duration| (at - *began).as_secs_f64();
         format!("{} from {:.1} to {:.1} s", fault.what(), seconds(from), seconds(run.now()))
+    }
+
+    /// False if the fault is aimed at a point that no server reaches in time.
+    async fn wait_for_point(&self) -> bool {
+        let Some(point) = self.fault.point.clone() else { return true };
+        let met = self.shared.run.sim.next_event(move |met| met.name == point);
+        SimRuntime::timeout(POINT_MAX, met).await.is_ok()
     }
 
     /// Applies the fault, or undoes it.

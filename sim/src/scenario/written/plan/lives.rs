@@ -18,6 +18,7 @@ use crate::disk::Trouble;
 use crate::node_files;
 use crate::run::Run;
 use crate::runtime::SimRuntime;
+use crate::scenario::witness;
 use crate::topology::Topology;
 
 const PERIOD: Duration = Duration::from_millis(1);
@@ -97,7 +98,10 @@ impl Lives {
     /// Judges all restarts.
     pub fn check(&self) -> Result<(), String> {
         let checked = self.is_sound.get().then(|| durability::check(&self.log.borrow()));
-        checked.transpose().map(drop).map_err(|broken| broken.text)
+        checked
+            .transpose()
+            .map(drop)
+            .map_err(|broken| witness::of_restart(&broken, &self.log.borrow()).into())
     }
 
     fn life(&self) -> Option<u32> {

@@ -89,10 +89,28 @@ impl Player {
     }
 }
 
-/// Gives the servers the disks that an injected bug needs. They must not have started yet.
+/// Refuses a fault that is aimed at a point which the server does not have.
+#[expect(dead_code)]
+pub(super) fn check(scenario: &Scenario) -> Result<(), String> {
+    let mut points = scenario.plan.sim_faults.iter().filter_map(|fault| fault.point.as_ref());
+    let unknown = points.find(|point| !crate::probe::names().any(|name| name == *point));
+    unknown.map_or(Ok(()), |point| Err(format!("the server has no `sometimes!` point {point:?}")))
+}
+
+/// Sets the stress, and the disks that an injected bug needs. The servers must not have been polled yet.
+#[expect(dead_code)]
+pub(super) fn prepare(run: &Run<dyn Topology>, scenario: &Scenario, bug: Option<Bug>) {
+    if scenario.plan.stress {
+        run.sim.stress();
+    }
+    inject_into_disks(run, bug);
+}
+
 pub(super) fn inject_into_disks(run: &Run<dyn Topology>, bug: Option<Bug>) {
-    for (bug, machine) in bug.iter().flat_map(|bug| run.deployment.ids().into_iter().map(move |id| (bug, id)))
-    {
-        run.sim.change_disk(machine, |disk| disk.lies = bug.lies());
+    if let Some(bug) = bug {
+        run.deployment
+            .ids()
+            .into_iter()
+            .for_each(|id| run.sim.change_disk(id, |disk| disk.lies = bug.lies()));
     }
 }

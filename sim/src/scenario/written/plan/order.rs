@@ -13,6 +13,7 @@ use seawall_checker::{
 use seawall_scenario::{Command, Form, Request, can_change_any_key, limits_memory};
 
 use super::answer::Answer;
+use crate::scenario::witness;
 
 type Key = Vec<u8>;
 
@@ -86,7 +87,7 @@ impl Order {
 
 fn check<M: Model>(history: &History, model: &M) -> Result<(), String> {
     match linearizability::check(history, model, linearizability::STEPS_MAX) {
-        Ok(Verdict::Violation(violation)) => Err(violation.to_string()),
+        Ok(Verdict::Violation(violation)) => Err(witness::of_violation(&violation).into()),
         Ok(Verdict::Linearizable { .. } | Verdict::Inconclusive { .. }) => Ok(()),
         Err(malformed) => Err(format!("the history is malformed: {malformed}")),
     }

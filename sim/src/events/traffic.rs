@@ -1,0 +1,94 @@
+//! What clients send, and how servers are configured. With the faults, that is enough to write a run as a scenario.
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use seawall::config::Config;
+use seawall::protocol::client::Value;
+
+use super::sink::{self, Sink};
+use crate::environment::NodeId;
+use crate::world::World;
+
+/// The connections of all clients, and the first configuration of each server and sentinel.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Traffic {
+    pub connections: Vec<Connection>,
+    pub configs: BTreeMap<NodeId, Config>,
+    /// Whether the run has called `Simulation::stress`.
+    pub is_stressed: bool,
+}
+
+/// A connection of a client.
+#[derive(Clone, Debug)]
+pub(crate) struct Connection {
+    pub from: NodeId,
+    pub to: SocketAddr,
+    pub sends: Vec<Send>,
+}
+
+/// Bytes that were sent at once.
+#[derive(Clone, Debug)]
+pub(crate) struct Send {
+    pub at: Duration,
+    /// The server's wall clock then, in Unix milliseconds.
+    pub clock_ms: i64,
+    pub bytes: Vec<u8>,
+    /// Whether a reply has sent the client to another node of a cluster.
+    pub is_redirected: bool,
+}
+
+/// Notes what passes over one connection, if the record is to have traffic.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Tap(Option<(usize, SocketAddr)>);
+
+impl Tap {
+    /// Notes a new connection of the running machine.
+    pub fn new(to: SocketAddr) -> Tap {
+        let index = Cell::new(None);
+        with(|sink| {
+            let (from, connections) =
+                (sink.running.unwrap_or(NodeId::SCENARIO), &mut sink.record.traffic.connections);
+            index.set(Some((connections.len(), to)));
+            connections.push(Connection { from, to, sends: Vec::new() });
+        });
+        Tap(index.get())
+    }
+
+    pub fn on_send(self, bytes: &[u8]) {
+        let Some((index, to)) = self.0 else { return };
+        let clock_ms = World::current().on_env(|env| {
+            let server = env.node_at(NodeId::SCENARIO, to.ip()).unwrap_or(NodeId::SCENARIO);
+            env.node(server).clock.wall(env.now).millis()
+        });
+        with(|sink| {
+            let send = Send { at: sink.now, clock_ms, bytes: bytes.to_vec(), is_redirected: false };
+            sink.record.traffic.connections[index].sends.push(send);
+        });
+    }
+
+    pub fn on_reply(self, reply: &Value) {
+        let (Some((index, _)), Some(error)) = (self.0, reply.as_error()) else { return };
+        if error.starts_with(b"MOVED ") || error.starts_with(b"ASK ") {
+            with(|sink| {
+                let last = sink.record.traffic.connections[index].sends.last_mut();
+                last.into_iter().for_each(|send| send.is_redirected = true);
+            });
+        }
+    }
+}
+
+/// Notes the configuration with which the running machine starts a server.
+pub(crate) fn note_config(config: &Config, is_stressed: bool) {
+    with(|sink| {
+        sink.record.traffic.is_stressed = is_stressed;
+        let machine = sink.running.unwrap_or(NodeId::SCENARIO);
+        sink.record.traffic.configs.entry(machine).or_insert_with(|| config.clone());
+    });
+}
+
+fn with(action: impl FnOnce(&mut Sink)) {
+    sink::with(|sink| sink.request.has_traffic.then(|| action(sink)).unwrap_or_default());
+}
