@@ -57,7 +57,7 @@ pub struct Options {
 
 impl Options {
     /// The file of a new sentinel. The first node of the deployment is the primary.
-    fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let Options { quorum, down_after_ms, failover_timeout_ms, parallel_syncs, has_names } = self;
         let (primary, names) = (server_address(0), if *has_names { "yes" } else { "no" });
         let host = if *has_names { name_of(0) } else { primary.ip().to_string() };

@@ -13,4 +13,5 @@ mod programs;
 mod released;
 mod scenarios;
 mod traps;
+mod what_if;
 mod written;

@@ -7,13 +7,14 @@ use seawall::runtime::Runtime;
 use seawall_checker::loss::Kept;
 use seawall_scenario::{Arrangement, Harm, Procedure, Scenario};
 
+use super::leeway::Leeway;
 use crate::bugs::Bug;
 use crate::cluster::{Failovers, Layout, Nodes};
 use crate::deployment::{Deployment, Number};
 use crate::faults::Persistence;
 use crate::run::Run;
 use crate::runtime::SimRuntime;
-use crate::sentinels::{Options, Sentinels};
+use crate::sentinels::{GROUP, Options, Sentinels};
 use crate::simulation::Simulation;
 use crate::topology::pods::{ClusterPods, SentinelPods};
 use crate::topology::{Cluster, Independent, OperatorTask, Replicated, Sentinel, Topology};
@@ -24,6 +25,19 @@ const FAILOVER_TIMEOUT_MS: u64 = 20_000;
 
 /// An address has one byte for the number of a machine.
 const MACHINES_MAX: usize = 200;
+
+/// Refuses a deployment that cannot be started.
+pub(super) fn check(scenario: &Scenario) -> Result<(), String> {
+    if scenario.node_count() > MACHINES_MAX {
+        return Err(format!("the simulator runs at most {MACHINES_MAX} servers"));
+    }
+    if scenario.has_pods() && scenario.sentinels() != scenario.nodes + usize::from(scenario.second_sentinel) {
+        return Err(
+            "with the faults of operators each node has one sentinel, so --sentinel-count must fit".into()
+        );
+    }
+    Ok(())
+}
 
 /// Starts the servers, and the sentinels if there are any.
 pub(crate) fn start(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Run<dyn Topology> {
@@ -90,10 +104,11 @@ fn sentinel(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Rc<dyn T
         parallel_syncs: 1,
         has_names,
     };
-    let sentinels = Sentinels::start(sim, bug, pods.unwrap_or(scenario.sentinels()), &options);
+    let text = options.text() + &scenario.sentinel_lines(GROUP).join("\n");
+    let sentinels = Sentinels::start_with_file(sim, bug, 0..pods.unwrap_or(scenario.sentinels()), &text);
     match pods {
         Some(_) => SentinelPods::start(&deployment, sentinels, scenario),
-        None => Rc::new(Sentinel::new(&deployment, sentinels, Duration::from_millis(scenario.down_after_ms))),
+        None => Rc::new(Sentinel::new(&deployment, sentinels, Leeway::of(scenario).down_after(scenario))),
     }
 }
 

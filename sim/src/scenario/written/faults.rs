@@ -20,6 +20,9 @@ use crate::run::Run;
 use crate::runtime::SimRuntime;
 use crate::topology::{Topology, pods};
 
+/// A part of the line about a fault that has found no node.
+pub(super) const NO_VICTIM: &str = "nobody to strike";
+
 /// The files that a node still has when it has lost its data.
 const NO_DATA: [&str; 2] = ["/redis.conf", "nodes.conf"];
 
@@ -54,7 +57,7 @@ impl FaultInjector {
                 self.operate(*harm, victim, strike.lasting, random).await
             }
             Fault::To(victim, harm) => match self.victims(victim, *harm, random) {
-                victims if victims.is_empty() => "nobody to strike".into(),
+                victims if victims.is_empty() => NO_VICTIM.into(),
                 victims => {
                     self.in_effect(delays_messages(*harm), self.harm(*harm, &victims, strike.lasting, random))
                         .await

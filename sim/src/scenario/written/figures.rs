@@ -4,8 +4,13 @@ use std::fmt;
 use std::time::Duration;
 
 use seawall::keyspace::{SLOT_COUNT, hash_slot};
-use seawall_checker::loss::{self, Ledger, Write};
+use seawall_checker::loss::{self, Fate, Ledger, Write};
 use seawall_scenario::{Arrangement, Attempt, Scenario, without_writes};
+
+/// If one of so many writes at the start of a run is lost, earlier ones would be too.
+const FIRST_WRITES: usize = 20;
+const LOST: &str = "writes lost";
+const WITHOUT_WRITES: &str = "seconds without writes";
 
 /// A number that a run has measured. More is worse.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -32,6 +37,8 @@ pub(super) struct Outage {
     of_shard: Duration,
     /// To the client that fared worst.
     of_client: Duration,
+    /// Whether the last write to some shard was not acknowledged.
+    is_open: bool,
 }
 
 impl Outage {
@@ -44,14 +51,29 @@ impl Outage {
         (!ledger.writes().is_empty()).then(|| Outage {
             of_shard: worst(&|write| shard(write, shards)),
             of_client: worst(&|write| write.client as usize),
+            is_open: (0..shards).any(|number| {
+                let last = ledger.writes().iter().rfind(|write| shard(write, shards) == number);
+                last.is_some_and(|write| write.acknowledged.is_none())
+            }),
         })
     }
 
     pub fn figures(self, loss: &loss::Report) -> Vec<Figure> {
         vec![
-            Figure { name: "writes lost", value: loss.total().lost as f64, decimals: 0 },
-            Figure { name: "seconds without writes", value: self.of_shard.as_secs_f64(), decimals: 1 },
+            Figure { name: LOST, value: loss.total().lost as f64, decimals: 0 },
+            Figure { name: WITHOUT_WRITES, value: self.of_shard.as_secs_f64(), decimals: 1 },
         ]
+    }
+
+    /// The names of the figures that a longer run would make larger.
+    pub fn cut_short(self, loss: &loss::Report) -> Vec<&'static str> {
+        // In a cluster the first writes go to different shards.
+        let has_lost_all =
+            loss.fates.iter().flatten().take(FIRST_WRITES).any(|fate| matches!(fate, Fate::Lost(_)));
+        [(has_lost_all, LOST), (self.is_open, WITHOUT_WRITES)]
+            .into_iter()
+            .filter_map(|(is, name)| is.then_some(name))
+            .collect()
     }
 
     pub fn line(self) -> (&'static str, String) {

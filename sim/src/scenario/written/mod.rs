@@ -2,11 +2,14 @@
 //! runs with real servers. Nodes, clients, operator and the times of faults are the same, but in virtual
 //! time. The same meter measures lost writes.
 
+mod cases;
 mod clients;
 pub(crate) mod deploy;
 mod faults;
 mod figures;
 mod findings;
+mod impact;
+mod leeway;
 pub(super) mod operators;
 mod plan;
 mod procedures;
@@ -18,6 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seawall_checker::loss;
+use seawall_scenario::conf::{Settings, check_ranges};
 use seawall_scenario::{Scenario, Task};
 
 use super::Judgement;
@@ -27,11 +31,15 @@ use crate::options::Options;
 use crate::run::Run;
 use crate::simulation::{Outcome, Simulation};
 use crate::topology::Topology;
+pub use cases::Case;
 use clients::Clients;
 use faults::FaultInjector;
 pub use figures::Figure;
 use figures::Outage;
 use findings::{CHECK_FAILED, Findings};
+pub use impact::Impact;
+use impact::Primaries;
+use leeway::Leeway;
 pub use operators::drawn_file;
 
 /// A run with fewer acknowledged writes proves nothing.
@@ -50,6 +58,10 @@ pub struct Played {
     pub faults: Vec<String>,
     /// What was measured. All runs of a workload have the same figures.
     pub figures: Vec<Figure>,
+    /// The names of the figures that a longer run would make larger.
+    pub cut_short: Vec<&'static str>,
+    /// What the faults have brought about.
+    pub impact: Impact,
     /// What else the run has found, each line with its label.
     pub lines: Vec<(&'static str, String)>,
     /// A mistake of the user's that only the run could show. The judgement says nothing then.
@@ -64,6 +76,9 @@ pub struct Played {
 
 /// Refuses scenarios that the simulator cannot run.
 pub fn check(scenario: &Scenario) -> Result<(), String> {
+    check_ranges(scenario)?;
+    Settings::of(scenario)?;
+    deploy::check(scenario)?;
     if scenario.workload != Task::Set && !scenario.has_requests() && !scenario.has_own_checker() {
         return Err("the simulator has the workloads set, lock, redlock, jobs and requests".into());
     }
@@ -77,31 +92,49 @@ pub fn play(scenario: &Arc<Scenario>, seed: u64) -> Played {
 
 /// Runs a scenario once, with an injected bug in all nodes or without.
 pub fn play_with_bug(scenario: &Arc<Scenario>, seed: u64, bug: Option<Bug>) -> Played {
-    let given = scenario.clone();
+    let (given, leeway) = (scenario.clone(), Leeway::of(scenario));
     let report = Simulation::run(seed, Options::default(), move |sim| async move {
         let scenario = given;
         let run = deploy::start(&sim, &scenario, bug);
         plan::inject_into_disks(&run, bug);
         let acknowledged_min = if scenario.has_requests() { 0 } else { ACKNOWLEDGED_MIN };
         let injector = FaultInjector { run: run.clone(), scenario, told: Rc::default() };
-        let clients = OnceCell::new();
-        let outcome = run.play(async |run| act(run, &injector, seed, &clients).await).await;
+        let (clients, primaries) = (OnceCell::new(), Rc::new(Primaries::default()));
+        let faults = async |run: &Run<dyn Topology>| {
+            primaries.watch(run.topology.clone());
+            act(run, &injector, seed, &clients).await?;
+            leeway.wait(run).await;
+            Ok(())
+        };
+        let outcome = run.play(faults).await;
         let findings = Clients::findings(clients.get(), &run, &outcome).await;
-        (outcome, Seen::of(&run.shared, acknowledged_min), injector.told.take(), findings)
+        (
+            outcome,
+            Seen::of(&run.shared, acknowledged_min),
+            injector.told.take(),
+            findings,
+            Primaries::clone(&primaries),
+        )
     });
-    let (outcome, seen, faults, findings) = match report.outcome {
+    let (outcome, seen, faults, findings, primaries) = match report.outcome {
         Outcome::Finished(seen) => seen,
-        Outcome::Panicked(why) => (Err(format!("panicked: {why}")), Seen::default(), Vec::new(), None),
+        Outcome::Panicked(why) => {
+            (Err(format!("panicked: {why}")), Seen::default(), Vec::new(), None, Primaries::default())
+        }
     };
     let outage = Outage::of(&seen.ledger, scenario);
     let judged = metered::judge(seen);
-    let (judgement, loss) =
-        (outcome.map_or_else(Judgement::Failed, |()| judged.judgement), judged.loss.unwrap_or_default());
+    let (judgement, loss) = (
+        outcome.map_or_else(|why| leeway.judge(why, primaries.has_begun()), |()| judged.judgement),
+        judged.loss.unwrap_or_default(),
+    );
     let played = Played {
         seed,
         judgement,
         figures: outage.map(|outage| outage.figures(&loss)).unwrap_or_default(),
         lines: outage.map(Outage::line).into_iter().collect(),
+        cut_short: outage.map(|outage| outage.cut_short(&loss)).unwrap_or_default(),
+        impact: primaries.impact(scenario, &faults),
         mistake: None,
         loss,
         faults,
@@ -138,6 +171,9 @@ async fn act(
 
 impl fmt::Display for Played {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(warning) = self.impact.warning().filter(|_| self.judgement == Judgement::Passed) {
+            writeln!(f, "{warning}")?;
+        }
         let seconds = self.virtual_time.as_secs_f64();
         writeln!(f, "seed {}, {seconds:.0} simulated seconds, trace {:016x}", self.seed, self.trace_hash)?;
         if self.loss.total() != loss::Tally::default() {

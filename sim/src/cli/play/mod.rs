@@ -1,0 +1,201 @@
+//! `seawall-sim play`: runs a written scenario, or a user's own deployment.
+//!
+//! | file | what it does |
+//! |---|---|
+//! | `grid` | plays each fault with each configuration and several seeds |
+//! | `table` | prints the figures of those runs |
+//! | `replay` | the command that repeats one of them |
+
+mod grid;
+mod replay;
+mod table;
+
+use std::process::ExitCode;
+use std::sync::Arc;
+
+use clap::{Args, Command, value_parser};
+use seawall_checker::loss;
+use seawall_scenario::conf::{CommandLine, Files, Paths, Program, Setup};
+use seawall_scenario::{Arrangement, Scenario, Task};
+use seawall_sim::scenario::Judgement;
+use seawall_sim::scenario::written::{self, Case};
+
+use grid::{Column, Grid, Row};
+use replay::Replay;
+
+/// The keys of a cluster's clients under the standard faults. A prime, so that each client uses all of them.
+const CLUSTER_KEYS: u64 = 101;
+/// Operations a second under the standard faults. Most of the work of a run is for them.
+const RATE: f64 = 20.0;
+
+#[derive(Debug, Args)]
+pub struct Play {
+    #[command(flatten)]
+    scenario: Scenario,
+    #[command(flatten)]
+    paths: Paths,
+    /// Compare with the deployment that has this line of redis.conf or sentinel.conf too. Separate several lines by
+    /// '; '. Each --versus adds columns
+    #[arg(long, value_name = "LINE")]
+    versus: Vec<String>,
+    /// Play only this one of the standard faults, and print all about each run
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["faults", "nemesis"])]
+    case: Option<String>,
+    /// The seed, which decides everything that is random
+    #[arg(long, default_value_t = 1, value_parser = value_parser!(u64).range(..=u64::MAX - RUNS_MAX))]
+    seed: u64,
+    /// Number of runs, each with the next seed. Default: 1; for a table 3 to 20, the fewer the longer they are
+    #[arg(long, value_parser = value_parser!(u64).range(1..=RUNS_MAX))]
+    runs: Option<u64>,
+    /// Number of runs of a table at a time. Default: the number of processors
+    #[arg(long, value_parser = value_parser!(u64).range(..=1024))]
+    jobs: Option<u64>,
+}
+
+const RUNS_MAX: u64 = 1_000_000;
+
+/// Reads the words after `play`, and the scenario file that the first may name.
+pub fn command_line(typed: Vec<String>) -> Result<CommandLine, String> {
+    CommandLine::read(typed, &Play::augment_args(Command::new("play")))
+}
+
+pub fn play(arguments: &Play) -> Result<ExitCode, String> {
+    let command = &command_line(std::env::args().skip(2).collect())?;
+    let files = Files::read(&arguments.paths)?;
+    if arguments.scenario.has_requests() && files.is_empty() && arguments.versus.is_empty() {
+        // `shrink` has written this file, and each of its lines is meant as it stands.
+        return arguments.play_each(command, |_| Ok(arguments.scenario.clone()));
+    }
+    let setup = arguments.setup(&files, command, &[])?;
+    let rows = arguments.rows(&files, &setup.scenario)?;
+    match rows[..] {
+        [row] if arguments.versus.is_empty() => {
+            check(&row.scenario(&setup.scenario, arguments.seed)?, command)?;
+            print_setup(&setup);
+            arguments.play_each(command, |seed| row.scenario(&setup.scenario, seed))
+        }
+        _ => arguments.compare(&files, command, setup, rows),
+    }
+}
+
+impl Play {
+    fn has_faults(&self) -> bool {
+        !self.scenario.faults.is_empty() || self.scenario.nemesis.is_some() || self.scenario.has_requests()
+    }
+
+    fn wants_cases(&self, files: &Files) -> bool {
+        self.case.is_some() || !self.has_faults() && (!files.is_empty() || !self.versus.is_empty())
+    }
+
+    fn setup(&self, files: &Files, command: &CommandLine, versus: &[String]) -> Result<Setup, String> {
+        let mut setup = files.apply(&self.scenario, command, versus, Program::Simulator)?;
+        if self.wants_cases(files) {
+            fit_clients(&mut setup.scenario, command);
+        }
+        setup.unused_versus().map_or(Ok(setup), Err)
+    }
+
+    fn rows(&self, files: &Files, scenario: &Scenario) -> Result<Vec<Row>, String> {
+        let all = Case::all(scenario);
+        let names = || all.iter().map(|case| case.name).collect::<Vec<_>>().join(", ");
+        match &self.case {
+            Some(name) => match all.iter().find(|case| case.name == name) {
+                Some(case) => Ok(vec![Row::Case(case)]),
+                None => Err(format!("--case: this deployment has {}", names())),
+            },
+            None if self.wants_cases(files) => Ok(all.into_iter().map(Row::Case).collect()),
+            None => Ok(vec![Row::Given]),
+        }
+    }
+
+    /// Prints all about each run.
+    fn play_each(
+        &self,
+        command: &CommandLine,
+        scenario: impl Fn(u64) -> Result<Scenario, String>,
+    ) -> Result<ExitCode, String> {
+        let (runs, mut judgements, mut total) = (self.runs.unwrap_or(1), Vec::new(), loss::Report::default());
+        for seed in self.seed..self.seed + runs {
+            let scenario = scenario(seed)?;
+            check(&scenario, command)?;
+            let played = written::play(&Arc::new(scenario), seed);
+            played.mistake.clone().map_or(Ok(()), Err)?;
+            print_line!("{played}\n");
+            total.add(&played.loss);
+            judgements.push(played.judgement);
+        }
+        if runs > 1 && !total.tallies.is_empty() {
+            print_line!("all {runs} runs\n{total}");
+        }
+        Ok(exit_code(judgements.iter()))
+    }
+
+    /// Prints one table of all runs.
+    fn compare(
+        &self,
+        files: &Files,
+        command: &CommandLine,
+        setup: Setup,
+        rows: Vec<Row>,
+    ) -> Result<ExitCode, String> {
+        let mut columns = vec![self.column(files, command, None)?];
+        for versus in &self.versus {
+            columns.push(self.column(files, command, Some(versus))?);
+        }
+        let mut grid = Grid::new(rows, columns, self.seed, self.runs);
+        grid.scenarios().try_for_each(|scenario| check(&scenario?, command))?;
+        print_setup(&setup);
+        grid.play(self.jobs)?;
+        print_line!("{}", table::text(&grid).trim_end());
+        Ok(exit_code(grid.all().map(|played| &played.judgement)))
+    }
+
+    fn column(&self, files: &Files, command: &CommandLine, versus: Option<&str>) -> Result<Column, String> {
+        let lines: Vec<String> = versus.iter().flat_map(|text| text.split("; ")).map(str::to_owned).collect();
+        let setup = self.setup(files, command, &lines)?;
+        Ok(Column {
+            title: versus
+                .map_or("as given".into(), |text| format!("with {}", text.replace(char::is_control, " "))),
+            replay: Replay::new(command, &setup, &lines),
+            warnings: setup.warnings,
+            scenario: setup.scenario,
+        })
+    }
+}
+
+/// Under the standard faults each node has a client, each shard has keys, and a run is as short as it can be.
+fn fit_clients(scenario: &mut Scenario, command: &CommandLine) {
+    if !command.has("clients") {
+        scenario.clients = scenario.node_count().max(3);
+    }
+    if !command.has("rate") {
+        scenario.rate = RATE;
+    }
+    if !command.has("operations") {
+        scenario.operations = 0;
+    }
+    if scenario.topology == Arrangement::Cluster && scenario.workload == Task::Set {
+        scenario.keys.get_or_insert(CLUSTER_KEYS);
+    }
+}
+
+fn check(scenario: &Scenario, command: &CommandLine) -> Result<(), String> {
+    written::check(scenario).map_err(|why| command.locate(why))
+}
+
+fn print_setup(setup: &Setup) {
+    let text = setup.to_string();
+    if !text.is_empty() {
+        print_line!("{text}");
+    }
+}
+
+/// The exit status of the worst run. Broken is worse than inconclusive.
+fn exit_code<'a>(judgements: impl Iterator<Item = &'a Judgement>) -> ExitCode {
+    let rank = |judgement: &&Judgement| match judgement {
+        Judgement::Passed => 0,
+        Judgement::Inconclusive(_) => 1,
+        Judgement::Failed(_) => 2,
+    };
+    judgements.max_by_key(rank).map_or(ExitCode::SUCCESS, super::exit_code)
+}

@@ -1,0 +1,55 @@
+//! The command that repeats one run of a table.
+
+use seawall_scenario::conf::{CommandLine, Setup};
+
+use super::grid::Row;
+
+/// Options that are about the table, and not about one of its runs. Each has a value.
+const OF_TABLE: [&str; 8] =
+    ["--case", "--jobs", "--json", "--junit", "--report", "--runs", "--seed", "--versus"];
+
+/// The words that give one configuration of the deployment.
+pub struct Replay(Vec<String>);
+
+impl Replay {
+    /// Lines of `--set` that the run ignores are left out, since they may have passwords.
+    pub fn new(command: &CommandLine, setup: &Setup, versus: &[String]) -> Replay {
+        // A `--set` beside the name of a scenario would replace those in its file.
+        let words = if versus.is_empty() { &command.typed } else { &command.words };
+        let is_needed = |option: &Vec<String>| {
+            let text = option.join("=");
+            let (name, value) = text.split_once('=').unwrap_or((&text, ""));
+            !(OF_TABLE.contains(&name) || name == "--set" && setup.ignores(value))
+        };
+        let program = [std::env::args().next().unwrap_or_default(), "play".into()];
+        let versus = versus.iter().flat_map(|line| ["--set".to_owned(), line.clone()]);
+        Replay(
+            program
+                .into_iter()
+                .chain(options(words).into_iter().filter(is_needed).flatten())
+                .chain(versus)
+                .collect(),
+        )
+    }
+
+    pub fn command(&self, row: Row, seed: u64) -> String {
+        let words: Vec<String> = self.0.iter().map(|word| quoted(word)).collect();
+        let case = row.case().map(|case| format!(" --case {}", case.name)).unwrap_or_default();
+        format!("{}{case} --seed {seed}", words.join(" "))
+    }
+}
+
+/// Each option with its value.
+fn options(words: &[String]) -> Vec<Vec<String>> {
+    words.chunk_by(|_, next| !next.starts_with("--")).map(<[String]>::to_vec).collect()
+}
+
+/// The word as a shell takes it.
+fn quoted(word: &str) -> String {
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_=.,:/+%@".contains(letter);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word.into()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}
