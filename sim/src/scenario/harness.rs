@@ -66,7 +66,10 @@ where
     F: Future<Output = (Result<(), String>, T)> + 'static,
 {
     let bug = settings.plant;
-    let report = Simulation::run(settings.seed, Options::default(), move |sim| simulate(sim, bug));
+    let report = Simulation::run(settings.seed, Options::default(), move |sim| {
+        sim.stress();
+        simulate(sim, bug)
+    });
     let (trouble, seen) = match report.outcome {
         Outcome::Finished((outcome, seen)) => (outcome.err(), seen),
         Outcome::Panicked(message) => (Some(format!("panicked: {message}")), T::default()),

@@ -156,7 +156,10 @@ async fn fail(run: &Run<Replicated>, mode: &'static Mode) -> Result<(), String> 
     let stop = Rc::new(Cell::new(false));
     for (number, faults) in (0..).zip(mode.injectors) {
         let spared = if mode.spares_primary && number > 0 { vec![0] } else { Vec::new() };
-        run.inject(FaultInjector { spared, ..run.injector(number, faults, &stop) }.run());
+        let injector =
+            |number| FaultInjector { spared: spared.clone(), ..run.injector(number, faults, &stop) };
+        run.inject(injector(number).run());
+        run.inject(injector(60 + number).run_aimed());
     }
     if !mode.strikes.is_empty() {
         run.inject(strike(run.clone(), mode));

@@ -228,6 +228,7 @@ impl SentinelRun {
         } else {
             self.inject(strike(injector(1, &[]), circumstance));
             self.inject(injector(0, Fault::ALL_BUT_FAILOVER).run());
+            self.inject(injector(2, Fault::ALL_BUT_FAILOVER).run_aimed());
             self.inject(self.sentinel_injector().run(self.now() + FAULTS_LAST));
         }
         self.pass(FAULTS_LAST).await?;
