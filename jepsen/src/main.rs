@@ -1,9 +1,9 @@
 //! The program behind `ci/jepsen`: tests real servers under faults. The library describes how.
-#![allow(clippy::disallowed_methods, reason = "a tool that writes files")]
+#![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "a tool with files and a clock")]
 
 use std::io::{self, IsTerminal, Write};
 use std::process::{Command, ExitCode};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::Parser;
 use serde_json::{Value, json};
@@ -18,10 +18,33 @@ use seawall_jepsen::page::{self, About, Section};
 use seawall_jepsen::run::Run;
 use seawall_jepsen::verdict::Verdict;
 use seawall_jepsen::{namespaces, report};
+use seawall_report::files::Files;
+use seawall_report::page::command;
+use seawall_report::results::{Failure, Problem, Results, Suite};
 use seawall_scenario::recipes;
 
 /// Exit status if a requirement is missing or an option makes no sense.
 const LACKING: u8 = 2;
+
+#[derive(Parser)]
+#[command(name = "jepsen")]
+struct Arguments {
+    #[command(flatten)]
+    options: Options,
+    #[command(flatten)]
+    files: Files,
+}
+
+/// All that is kept of a run.
+struct Finished {
+    verdict: Verdict,
+    /// The promise that it was judged by, if it came so far.
+    promise: Option<&'static str>,
+    /// The explanation of its loss or its broken promise.
+    explained: Option<Failure>,
+    result: Value,
+    section: Section,
+}
 
 fn main() -> ExitCode {
     if std::env::args().nth(1).is_some_and(|first| first == "--compare") {
@@ -29,15 +52,15 @@ fn main() -> ExitCode {
         let lacking = comparison.lacking();
         return if lacking.is_empty() { ExitCode::from(comparison.run()) } else { refuse(&lacking) };
     }
-    let options = options();
+    let Arguments { options, files } = arguments();
     let mut lacking = namespaces::lacking(&options.programs(), &options.devices());
-    lacking.extend(options.check().err());
+    lacking.extend(options.check().and_then(|()| files.prepare()).err());
     if !lacking.is_empty() {
         return refuse(&lacking);
     }
     match namespaces::enter() {
         Ok(Some(status)) => status,
-        Ok(None) => run_all(&options),
+        Ok(None) => run_all(&options, &files),
         Err(e) => {
             eprintln!("error: can't create namespaces: {e}");
             ExitCode::from(LACKING)
@@ -51,39 +74,63 @@ fn refuse(lacking: &[String]) -> ExitCode {
 }
 
 /// Parses the command line. Its first word may name a scenario or a file that holds one.
-fn options() -> Options {
+fn arguments() -> Arguments {
     let mut words = std::env::args();
     let program = words.next().into_iter();
     let words = recipes::expand(words.collect(), |path| lines::plain(&std::fs::read(path).ok()?));
-    Options::parse_from(program.chain(words))
+    Arguments::parse_from(program.chain(words))
 }
 
 /// Runs all seeds. The exit status is that of the worst run: broken is worse than inconclusive.
-fn run_all(options: &Options) -> ExitCode {
+fn run_all(options: &Options, files: &Files) -> ExitCode {
     log_in(options);
     let about = about(options);
     let (mut results, mut sections, mut statuses) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut suite, began) = (Suite { name: about.topology.clone(), ..Suite::default() }, Instant::now());
     for seed in options.seed..options.seed + options.runs {
-        let (status, result, section) = run_seed(options, seed).unwrap_or_else(|why| {
-            println!("INCONCLUSIVE: {why}");
-            (
-                Verdict::Inconclusive(Vec::new()).exit_status(),
-                json!({ "seed": seed, "verdict": "inconclusive", "why": [&why] }),
-                page::failed(seed, &why),
-            )
-        });
-        statuses.push(status);
-        results.push(result);
-        sections.push(section);
-        if let Err(e) = save(options, &about, &results, &sections) {
-            eprintln!("{}: {e}", options.out.display());
-            return ExitCode::from(LACKING);
+        let run = run_seed(options, seed).unwrap_or_else(|why| not_judged(seed, why));
+        add_run(&mut suite, seed, &run, &about);
+        suite.took = began.elapsed();
+        statuses.push(run.verdict.exit_status());
+        results.push(run.result);
+        sections.push(run.section);
+        let saved =
+            save(options, &about, &results, &sections).map_err(|e| format!("{}: {e}", options.out.display()));
+        if let Err(why) = saved.and_then(|()| save_files(files, &about, &suite, &sections)) {
+            return refuse(&[why]);
         }
     }
     if results.len() > 1 {
         summarize(&results);
     }
     ExitCode::from(if statuses.contains(&1) { 1 } else { statuses.into_iter().max().unwrap_or_default() })
+}
+
+fn not_judged(seed: u64, why: String) -> Finished {
+    println!("INCONCLUSIVE: {why}");
+    let (result, section) =
+        (json!({ "seed": seed, "verdict": "inconclusive", "why": [&why] }), page::failed(seed, &why));
+    Finished { verdict: Verdict::Inconclusive(vec![why]), promise: None, explained: None, result, section }
+}
+
+fn add_run(suite: &mut Suite, seed: u64, run: &Finished, about: &About) {
+    suite.promises.extend(run.promise.filter(|id| id.starts_with('P')).map(str::to_owned));
+    let (Verdict::Broken(why) | Verdict::Inconclusive(why)) = &run.verdict else { return suite.passed += 1 };
+    let words = Files::without_options(about.command.clone());
+    let replay = format!("{} --seed {seed} --runs 1", command("ci/jepsen", &words));
+    let failure =
+        matches!(run.verdict, Verdict::Broken(_)).then(|| run.explained.clone().unwrap_or_default());
+    suite.problems.push(Problem { seed, text: why.join("\n"), replay, failure });
+}
+
+/// Writes the files that options have named.
+fn save_files(files: &Files, about: &About, suite: &Suite, sections: &[Section]) -> Result<(), String> {
+    files.save_page(|| page::page(about, sections))?;
+    files.save_results(|| Results {
+        program: "seawall-jepsen".into(),
+        commit: Some(about.server.clone()),
+        suites: vec![suite.clone()],
+    })
 }
 
 /// Sets the passwords with which clients and the harness log in to servers and sentinels.
@@ -96,7 +143,7 @@ fn log_in(options: &Options) {
     }
 }
 
-fn run_seed(options: &Options, seed: u64) -> Result<(u8, Value, Section), String> {
+fn run_seed(options: &Options, seed: u64) -> Result<Finished, String> {
     let plan = options.plan(seed)?;
     if plan.home.exists() {
         std::fs::remove_dir_all(&plan.home).map_err(|e| format!("{}: {e}", plan.home.display()))?;
@@ -134,8 +181,13 @@ fn run_seed(options: &Options, seed: u64) -> Result<(u8, Value, Section), String
         let path = options.out.join("history.edn");
         std::fs::write(&path, history).map_err(|e| format!("{}: {e}", path.display()))?;
     }
-    let result = report::json(seed, &promise, &outcomes, &verdict);
-    Ok((verdict.exit_status(), result, page::section(seed, &promise, &outcomes, &verdict)))
+    Ok(Finished {
+        promise: Some(promise.id),
+        explained: page::explain(&promise, &outcomes, &verdict),
+        result: report::json(seed, &promise, &outcomes, &verdict),
+        section: page::section(seed, &promise, &outcomes, &verdict),
+        verdict,
+    })
 }
 
 /// Shows progress on one line that is overwritten. If the output is not a terminal, prints one line in ten.

@@ -17,6 +17,7 @@
 //! - `deployment`, `sentinels`, `invariant`, `failover`, `faults`: building blocks of scenarios with several nodes
 //! - `session`, `topology`, `run`: what is the same for single servers, replicas, Sentinel and Cluster
 //! - `scenario`: the scenarios themselves
+//! - `explain`: why a run has failed, in sentences and as a page
 //! - `shrink`: turns a failing run into a small scenario file
 //!
 //! Guarantees:
@@ -45,6 +46,8 @@ pub mod deployment;
 pub mod disk;
 pub mod environment;
 pub mod events;
+#[cfg(madsim)]
+pub mod explain;
 #[cfg(madsim)]
 pub mod failover;
 #[cfg(madsim)]

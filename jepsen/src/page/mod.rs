@@ -4,17 +4,20 @@
 //! sections. This is pure: data in, text out. Each colour has one meaning on the whole page, and nothing is
 //! shown by colour alone.
 
-mod markup;
+mod faults;
 mod nodes;
-mod plot;
-mod span;
+mod story;
 mod tables;
 mod traffic;
 
 use std::fmt::Write as _;
 
-use markup::{count, counted, escape, part, percent, table};
-use span::Span;
+use seawall_report::markup::{count, counted, escape, part, percent, table};
+use seawall_report::page::{Ending, command, document, legend, preformatted as proof};
+use seawall_report::plot;
+use seawall_report::span::Span;
+
+pub use story::explain;
 
 use crate::deployment::Role;
 use crate::run::Outcomes;
@@ -59,6 +62,7 @@ pub fn section(seed: u64, promise: &Promise, outcomes: &Outcomes, verdict: &Verd
     ];
     let html = [
         headline(promise, outcomes, verdict),
+        explain(promise, outcomes, verdict).map(|failure| failure.story.html()).unwrap_or_default(),
         part("What happened when", &timeline(outcomes)),
         part("Acknowledged writes", &tables::losses(outcomes)),
         part("What clients saw of each other", &consistency(outcomes, verdict)),
@@ -90,55 +94,30 @@ pub fn page(about: &About, sections: &[Section]) -> String {
             if sections.len() > 1 { format!("<h2>Run with seed {seed}</h2>\n") } else { String::new() };
         let _ = writeln!(body, "<section id=\"seed-{seed}\">\n{heading}{html}</section>");
     }
-    format!(
-        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>{title}</title>\n\
-         <style>\n{style}</style>\n</head>\n<body>\n<h1>{title}</h1>\n{body}{foot}</body>\n</html>\n",
-        title = title(about),
-        style = include_str!("style.css"),
-        foot = foot(about),
-    )
+    document(&title(about), &body, &foot(about))
 }
 
 /// The page's title: the server's name and version, and the topology.
 fn title(about: &About) -> String {
     let server: Vec<&str> = about.server.split_whitespace().take(3).collect();
-    escape(&format!(
-        "{}, {}: what became of acknowledged writes",
-        server.join(" "),
-        about.topology.to_lowercase()
-    ))
+    format!("{}, {}: what became of acknowledged writes", server.join(" "), about.topology.to_lowercase())
 }
 
-fn foot(about: &About) -> String {
-    let rows = [
-        ("command", command(&about.command)),
+fn foot(about: &About) -> [(&'static str, String); 4] {
+    [
+        ("command", command("ci/jepsen", &about.command)),
         ("server", about.server.clone()),
         ("its program's SHA-256", about.sha256.clone()),
         ("harness", format!("seawall-jepsen {}", env!("CARGO_PKG_VERSION"))),
-    ];
-    let row =
-        |(name, value): (&str, String)| format!("<dt>{name}</dt><dd><code>{}</code></dd>\n", escape(&value));
-    format!("<footer>\n<h2>How to repeat it</h2>\n<dl>\n{}</dl>\n</footer>\n", rows.map(row).concat())
-}
-
-/// The command line, quoted so that it can be pasted into a shell.
-fn command(words: &[String]) -> String {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_=.,:/+%@".contains(letter);
-    let quote = |word: &String| match !word.is_empty() && word.chars().all(is_plain) {
-        true => format!(" {word}"),
-        false => format!(" '{}'", word.replace('\'', r"'\''")),
-    };
-    format!("ci/jepsen{}", words.iter().map(quote).collect::<String>())
+    ]
 }
 
 fn badge(verdict: &Verdict) -> String {
-    let (class, word) = match verdict {
-        Verdict::Held => ("held", "✓ kept"),
-        Verdict::Broken(_) => ("broken", "✗ broken"),
-        Verdict::Inconclusive(_) => ("open", "? proves nothing"),
-    };
-    format!("<span class=\"badge {class}\">{word}</span>")
+    match verdict {
+        Verdict::Held => Ending::Held.badge(),
+        Verdict::Broken(_) => Ending::Broken.badge(),
+        Verdict::Inconclusive(_) => Ending::Inconclusive.badge(),
+    }
 }
 
 /// What was lost, what was promised, and why. It can be understood without the rest of the page.
@@ -178,11 +157,6 @@ fn reasons(verdict: &Verdict) -> String {
     why.iter().map(|text| proof(text)).collect()
 }
 
-/// A checker's finding, unchanged. A counterexample may have several lines.
-fn proof(text: &str) -> String {
-    format!("<pre>{}</pre>\n", escape(text))
-}
-
 /// The result of the consistency check, counterexamples that break no promise, and open questions.
 /// Counterexamples that break the promise are in the headline.
 fn consistency(outcomes: &Outcomes, verdict: &Verdict) -> String {
@@ -218,7 +192,7 @@ fn shares(outcomes: &Outcomes) -> String {
 fn timeline(outcomes: &Outcomes) -> String {
     let span = Span::new(outcomes.worked);
     let rows = [
-        plot::faults(&outcomes.record.faults, &span),
+        faults::faults(&outcomes.record.faults, &span),
         traffic::charts(outcomes, &span),
         nodes::rows(outcomes, &span),
         plot::axis(&span),
@@ -246,14 +220,10 @@ fn key(outcomes: &Outcomes) -> String {
         ("replica", "replica", record.nodes > 1),
         ("silent", "no answer", is_silent),
         ("lost", "what the node acknowledged then is lost", outcomes.account.lost > 0),
-        ("", "that of the node's sentinel, and where it sends clients", has_sentinels),
-        ("", "that of the node's configuration", !outcomes.beliefs.is_empty() && !has_sentinels),
+        ("", "epoch: that of the node's sentinel, and where it sends clients", has_sentinels),
+        ("", "epoch: that of the node's configuration", !outcomes.beliefs.is_empty() && !has_sentinels),
     ];
-    let mark = |(class, name, _): &(&str, &str, bool)| match *class {
-        "" => format!("<li>epoch: {name}</li>\n"),
-        class => format!("<li><i class=\"{class}\"></i>{name}</li>\n"),
-    };
-    format!("<ul class=\"key\">\n{}</ul>\n", marks.iter().filter(|mark| mark.2).map(mark).collect::<String>())
+    legend(marks.into_iter().filter(|mark| mark.2).map(|(class, name, _)| (class, name)))
 }
 
 #[cfg(test)]
@@ -318,13 +288,6 @@ mod tests {
     fn a_counterexample_is_shown_line_by_line_as_text() {
         let broken = Verdict::Broken(vec!["T1 < T2\n  T2 < T1".into()]);
         assert!(of(&calm(10), &broken).contains("<pre>T1 &lt; T2\n  T2 &lt; T1</pre>"));
-    }
-
-    #[test]
-    fn the_command_can_be_typed_again() {
-        let words = ["single", "--fault=kill 1 at 5 for 2", "--out=it's;$HOME", ""].map(str::to_owned);
-        let expected = r"ci/jepsen single '--fault=kill 1 at 5 for 2' '--out=it'\''s;$HOME' ''";
-        assert_eq!(command(&words), expected);
     }
 
     #[test]

@@ -1,9 +1,11 @@
 //! A chart of each node: its role over time, the primary to which its sentinel sent clients, and the lost
 //! writes that it had acknowledged.
 
-use super::markup::counted;
-use super::plot::{bar, row, shades, text};
-use super::span::{Span, WIDTH};
+use seawall_report::markup::counted;
+use seawall_report::plot::{bar, row, text};
+use seawall_report::span::{Span, WIDTH};
+
+use super::faults::shades;
 use crate::deployment::{Belief, Role, Turn};
 use crate::network::MachineId;
 use crate::run::Outcomes;

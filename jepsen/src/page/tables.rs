@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use seawall_checker::loss::{Cause, Durability, Report, Tally};
+use seawall_report::markup::{count, escape, percent, table};
 
-use super::markup::{count, escape, percent, table};
 use crate::nemesis::Window;
 use crate::run::Outcomes;
 use crate::tally::{Counts, by_kind, millis};

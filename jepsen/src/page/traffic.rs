@@ -2,9 +2,11 @@
 
 use std::fmt::Write as _;
 
-use super::markup::count;
-use super::plot::{bar, row, scale, shades};
-use super::span::{Span, round_step};
+use seawall_report::markup::count;
+use seawall_report::plot::{bar, row, scale};
+use seawall_report::span::{Span, round_step};
+
+use super::faults::shades;
 use crate::client::Outcome;
 use crate::run::Outcomes;
 use crate::tally::{Latencies, millis};

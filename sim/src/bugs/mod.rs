@@ -20,6 +20,7 @@ use seawall::engine::command::{Command, Flag, Handler};
 use seawall::engine::table::CommandTable;
 use seawall::node::Faults;
 
+use crate::events::Finding;
 use crate::options::Lies;
 pub use rows::Bug;
 use rows::ROWS;
@@ -29,7 +30,7 @@ struct Row {
     name: &'static str,
     about: &'static str,
     scenario: &'static str,
-    /// Parts of the failure messages that it causes.
+    /// The checks that it breaks: their names, or parts of their messages.
     symptoms: &'static [&'static str],
     injection: Injection,
 }
@@ -61,6 +62,14 @@ impl Bug {
     pub fn explains(why: &str) -> bool {
         let mut symptoms = ROWS.iter().flat_map(|row| row.symptoms);
         !why.starts_with("panicked") && symptoms.any(|symptom| why.contains(symptom))
+    }
+
+    /// Whether this finding comes from a check that the bug's row names, by its name or by a part of its message.
+    pub fn is_shown_by(self, finding: &Finding) -> bool {
+        self.row()
+            .symptoms
+            .iter()
+            .any(|symptom| *symptom == finding.rule.name || finding.text.contains(symptom))
     }
 
     /// The scenario that can find it.

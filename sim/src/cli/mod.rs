@@ -16,12 +16,15 @@ macro_rules! print_line {
     };
 }
 
+mod commit;
 pub mod list;
 mod parallel;
 pub mod play;
 mod points;
+mod reporter;
 pub mod run;
 pub mod shrink;
+mod summary;
 pub mod sweep;
 
 fn find_scenario(name: &str) -> Result<&'static Scenario, String> {
@@ -40,11 +43,16 @@ fn save(path: &PathBuf, text: &str) -> Result<(), String> {
     std::fs::write(path, text).map_err(|e| format!("{}: {e}", path.display()))
 }
 
+/// A function that tells the real time since this call.
 #[allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "the tool measures real time")]
-fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
+fn stopwatch() -> impl Fn() -> Duration {
     let start = std::time::Instant::now();
-    let result = work();
-    (result, start.elapsed().max(Duration::from_nanos(1)))
+    move || start.elapsed().max(Duration::from_nanos(1))
+}
+
+fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
+    let spent = stopwatch();
+    (work(), spent())
 }
 
 fn compare(one: &Report, other: &Report) -> Result<(), String> {

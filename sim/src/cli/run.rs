@@ -5,9 +5,12 @@ use std::process::ExitCode;
 
 use clap::Args;
 use seawall_checker::notation;
+use seawall_report::files::Files;
 use seawall_sim::events::{self, Request};
+use seawall_sim::explain::promises_of;
 use seawall_sim::scenario::Settings;
 
+use super::reporter::Reporter;
 use super::{compare, exit_code, find_bug, find_scenario, save, timed};
 
 #[derive(Debug, Args)]
@@ -30,21 +33,24 @@ pub struct Run {
     /// Write the operations of all clients into this file
     #[arg(long)]
     history: Option<PathBuf>,
+    #[command(flatten)]
+    files: Files,
 }
 
 pub fn run(arguments: &Run) -> Result<ExitCode, String> {
     let scenario = find_scenario(&arguments.scenario)?;
     let settings = Settings { seed: arguments.seed, plant: find_bug(&arguments.bug)? };
+    let mut reporter = Reporter::new(&arguments.files)?;
     let request = match arguments.log {
         true => Request::everything().echo(|line| print_line!("{line}")),
         false => Request::outline(),
     };
-    let ((report, _), cpu) = timed(|| events::record(request, || (scenario.run)(settings)));
-    print_line!("{report}");
-    print_line!(
-        "  speed     {:.0} simulated seconds a second",
-        report.virtual_time.as_secs_f64() / cpu.as_secs_f64()
-    );
+    let ((report, record), cpu) = timed(|| events::record(request, || (scenario.run)(settings)));
+    reporter.begin(scenario.name, promises_of(scenario.name));
+    let speed = report.virtual_time.as_secs_f64() / cpu.as_secs_f64();
+    print_line!("{report}{}", reporter.add_report(scenario, &report, &record)?);
+    print_line!("  speed     {speed:.0} simulated seconds a second");
+    reporter.end(cpu)?;
     if let Some(path) = &arguments.history {
         save(path, &notation::write(&report.history))?;
     }

@@ -7,22 +7,33 @@ use std::time::Duration;
 
 use clap::Args;
 use seawall_checker::loss;
+use seawall_report::files::Files;
 use seawall_sim::bugs::Bug;
+use seawall_sim::events::{self, Record, Request, Rule};
+use seawall_sim::explain::promises_of;
 use seawall_sim::probe;
 use seawall_sim::scenario::{self, Judgement, Report, Scenario, Settings};
 
 use super::parallel::run_all;
 use super::points::Points;
-use super::{compare, find_bug, find_scenario, timed};
+use super::reporter::Reporter;
+use super::summary::summary;
+use super::{compare, find_bug, find_scenario, stopwatch};
+
+/// The end of a range of seeds that has none. Counting beyond it cannot overflow.
+const ENDLESS: u64 = u64::MAX / 2;
 
 #[derive(Debug, Args)]
 pub struct Sweep {
     /// The scenario's name (default: all scenarios)
     #[arg(long)]
     scenario: Option<String>,
-    /// The seeds, as A..B (B is excluded)
-    #[arg(long, value_parser = seeds)]
-    seeds: Range<u64>,
+    /// The seeds, as A..B (B is excluded). With --for also A.., and 0.. by default
+    #[arg(long, value_parser = seeds, required_unless_present = "lasting")]
+    seeds: Option<Range<u64>>,
+    /// Stop after this real time, such as 90s, 10m or 2h. The scenarios get equal shares of it
+    #[arg(long = "for", value_name = "TIME", value_parser = time)]
+    lasting: Option<Duration>,
     /// Inject this bug into the node, and expect it to be found
     #[arg(long, alias = "plant")]
     bug: Option<String>,
@@ -38,13 +49,23 @@ pub struct Sweep {
     /// Fail if no run meets one of the server's named points, and list those
     #[arg(long)]
     every_point: bool,
+    #[command(flatten)]
+    files: Files,
 }
 
 fn seeds(text: &str) -> Result<Range<u64>, String> {
     let parse = |part: &str| part.trim().parse::<u64>().map_err(|e| format!("'{part}': {e}"));
     let (first, end) = text.split_once("..").ok_or("write the seeds as A..B")?;
-    let range = parse(first)?..parse(end)?;
+    let range = parse(first)?..if end.is_empty() { ENDLESS } else { parse(end)? };
     if range.is_empty() { Err("the range of seeds is empty".into()) } else { Ok(range) }
+}
+
+fn time(text: &str) -> Result<Duration, String> {
+    let with_unit =
+        |(unit, seconds): (char, f64)| Some(text.strip_suffix(unit)?.parse::<f64>().ok()? * seconds);
+    let seconds = [('s', 1.0), ('m', 60.0), ('h', 3600.0)].into_iter().find_map(with_unit);
+    let time = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+    time.filter(|time| !time.is_zero()).ok_or("write a time above zero, such as 90s, 10m or 2h".into())
 }
 
 /// The sums over all runs of a sweep.
@@ -53,6 +74,8 @@ struct Tally {
     passed: u64,
     failed: u64,
     inconclusive: u64,
+    /// Whether a failure has shown the injected bug.
+    has_found: bool,
     simulated: Duration,
     /// The lost writes of all runs together.
     loss: loss::Report,
@@ -63,6 +86,10 @@ struct Tally {
 }
 
 impl Tally {
+    fn runs(&self) -> u64 {
+        self.passed + self.failed + self.inconclusive
+    }
+
     fn add(&mut self, report: &Report) {
         match report.judgement {
             Judgement::Passed => self.passed += 1,
@@ -91,60 +118,108 @@ impl Tally {
 }
 
 pub fn sweep(arguments: &Sweep) -> Result<ExitCode, String> {
-    let bug = find_bug(&arguments.bug)?;
+    let (bug, seeds) = (find_bug(&arguments.bug)?, arguments.seeds.clone().unwrap_or(0..ENDLESS));
+    if seeds.end == ENDLESS && arguments.lasting.is_none() {
+        return Err("--seeds has no end; write it as A..B, or add --for".into());
+    }
     let scenarios = match (&arguments.scenario, bug) {
         (Some(name), _) => vec![find_scenario(name)?],
         (None, Some(bug)) => vec![find_scenario(bug.scenario())?],
         (None, None) => scenario::ALL.iter().collect(),
     };
-    let (mut worst, mut points) = (ExitCode::SUCCESS, Points::default());
-    for scenario in scenarios {
-        let (tally, spent) = timed(|| sweep_one(scenario, arguments, bug));
-        let tally = tally?;
-        print_tally(scenario, &tally, spent);
-        points.add(&tally.points);
-        if (tally.failed > 0) != bug.is_some() || tally.inconclusive > 0 {
-            worst = ExitCode::from(1);
-        }
+    let mut sweeper = Sweeper { arguments, bug, seeds, reporter: Reporter::new(&arguments.files)? };
+    let tallies = sweeper.sweep_all(&scenarios)?;
+    let mut points = Points::default();
+    tallies.iter().for_each(|tally| points.add(&tally.points));
+    let has_all_points = !arguments.every_point || points.print();
+    let next = sweeper.seeds.start + tallies.iter().map(Tally::runs).max().unwrap_or_default();
+    print_line!("{}", summary(sweeper.reporter.suites(), next));
+    let is_good = |tally: &Tally| {
+        tally.inconclusive == 0 && if bug.is_some() { tally.has_found } else { tally.failed == 0 }
+    };
+    Ok(if has_all_points && tallies.iter().all(is_good) { ExitCode::SUCCESS } else { ExitCode::from(1) })
+}
+
+struct Sweeper<'a> {
+    arguments: &'a Sweep,
+    bug: Option<Bug>,
+    seeds: Range<u64>,
+    reporter: Reporter<'a>,
+}
+
+impl Sweeper<'_> {
+    /// Each scenario gets an equal share of the time that is left, and at least one run.
+    fn sweep_all(&mut self, scenarios: &[&Scenario]) -> Result<Vec<Tally>, String> {
+        let (spent, lasting) = (stopwatch(), self.arguments.lasting);
+        let share = |done: usize| Some(lasting?.saturating_sub(spent()) / (scenarios.len() - done) as u32);
+        scenarios.iter().enumerate().map(|(done, scenario)| self.sweep_one(scenario, share(done))).collect()
     }
-    Ok(if arguments.every_point && !points.print() { ExitCode::from(1) } else { worst })
+
+    /// Runs the seeds of one scenario, several at a time. The reports are handled in the order of the seeds.
+    fn sweep_one(&mut self, scenario: &Scenario, share: Option<Duration>) -> Result<Tally, String> {
+        let (arguments, bug, seeds) = (self.arguments, self.bug, self.seeds.clone());
+        let (spent, mut tally) = (stopwatch(), Tally::default());
+        self.reporter.begin(scenario.name, promises_of(scenario.name));
+        let run = |seed| run_seed(scenario, arguments, Settings { seed, plant: bug });
+        run_all(&seeds, arguments.jobs, run, |_, result| {
+            let (report, outline) = result?;
+            let goes_on = self.take(scenario, &report, &outline, &mut tally)?;
+            show_progress(scenario.name, &seeds, &tally);
+            Ok(goes_on && share.is_none_or(|share| spent() < share))
+        })?;
+        clear_progress();
+        print_tally(scenario, &tally, spent());
+        self.reporter.end(spent())?;
+        Ok(tally)
+    }
+
+    /// Counts a run, and prints it unless it has passed. Returns whether more runs are wanted.
+    fn take(
+        &mut self,
+        scenario: &Scenario,
+        report: &Report,
+        outline: &Record,
+        tally: &mut Tally,
+    ) -> Result<bool, String> {
+        tally.add(report);
+        let more = self.reporter.add_report(scenario, report, outline)?;
+        if report.judgement == Judgement::Passed {
+            return Ok(true);
+        }
+        clear_progress();
+        print_line!("{report}{more}\n");
+        match (self.bug, &report.judgement) {
+            (Some(bug), Judgement::Failed(why)) => tally.has_found = shows(bug, outline, why)?,
+            (Some(_), _) => return Ok(false),
+            (None, _) => {}
+        }
+        Ok(!tally.has_found
+            && (self.bug.is_some() || tally.failed + tally.inconclusive < self.arguments.failures))
+    }
 }
 
-/// Runs the seeds of one scenario, several at a time. The reports are handled in the order of the seeds.
-fn sweep_one(scenario: &Scenario, arguments: &Sweep, bug: Option<Bug>) -> Result<Tally, String> {
-    let mut tally = Tally::default();
-    let total = arguments.seeds.end - arguments.seeds.start;
-    run_all(
-        &arguments.seeds,
-        arguments.jobs,
-        |seed| run_seed(scenario, arguments, Settings { seed, plant: bug }),
-        |done, report| {
-            show_progress(scenario.name, done, total, &tally);
-            let report = report?;
-            tally.add(&report);
-            if report.judgement != Judgement::Passed {
-                clear_progress();
-                print_line!("{report}\n");
-                if let (Some(bug), Judgement::Failed(why)) = (bug, &report.judgement)
-                    && !Bug::explains(why)
-                {
-                    return Err(format!("{} does not cause such a failure", bug.name()));
-                }
-                return Ok(bug.is_none() && tally.failed + tally.inconclusive < arguments.failures);
-            }
-            Ok(true)
-        },
-    )?;
-    clear_progress();
-    Ok(tally)
+/// Whether a failure proves that the check for this bug works.
+fn shows(bug: Bug, outline: &Record, verdict: &str) -> Result<bool, String> {
+    let (finding, name) = (outline.finding(verdict), bug.name());
+    if finding.rule == Rule::NO_PANIC {
+        return Err(format!("{name} does not cause such a failure"));
+    }
+    let is_shown = bug.is_shown_by(&finding) || Bug::explains(verdict);
+    if !is_shown {
+        print_line!(
+            "the row of {name} does not name the check {}, so this failure does not count\n",
+            finding.rule.name
+        );
+    }
+    Ok(is_shown)
 }
 
-fn run_seed(scenario: &Scenario, arguments: &Sweep, settings: Settings) -> Result<Report, String> {
-    let report = (scenario.run)(settings);
+fn run_seed(scenario: &Scenario, arguments: &Sweep, settings: Settings) -> Result<(Report, Record), String> {
+    let (report, outline) = events::record(Request::outline(), || (scenario.run)(settings));
     if arguments.check_determinism {
         compare(&report, &(scenario.run)(settings))?;
     }
-    Ok(report)
+    Ok((report, outline))
 }
 
 fn print_tally(scenario: &Scenario, tally: &Tally, spent: Duration) {
@@ -166,11 +241,13 @@ fn print_tally(scenario: &Scenario, tally: &Tally, spent: Duration) {
     }
 }
 
-fn show_progress(name: &str, done: u64, total: u64, tally: &Tally) {
+fn show_progress(name: &str, seeds: &Range<u64>, tally: &Tally) {
     let mut terminal = std::io::stderr();
     if terminal.is_terminal() {
+        let total =
+            if seeds.end == ENDLESS { String::new() } else { format!(" of {}", seeds.end - seeds.start) };
         // Progress is optional, so errors of the terminal are ignored.
-        let _ = write!(terminal, "\r{name}: {done} of {total} seeds, {} failed ", tally.failed);
+        let _ = write!(terminal, "\r{name}: {}{total} seeds, {} failed ", tally.runs(), tally.failed);
         let _ = terminal.flush();
     }
 }

@@ -175,6 +175,7 @@ pub(crate) fn lasting(kind: FaultKind, nodes: &[NodeId], detail: impl FnOnce() -
 
 /// Notes that a process has started, which ends the kill or power loss before it.
 pub(crate) fn process_started(node: NodeId) {
+    super::servers::on_start(node);
     sink::with(|sink| {
         [FaultKind::Kill, FaultKind::PowerLoss]
             .into_iter()

@@ -9,7 +9,10 @@ use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata, Subscriber};
 
-use super::{What, note};
+use super::{What, note, servers};
+
+/// The line of a server that has loaded its files.
+const READY: &str = "Ready to accept connections";
 
 /// With only one dispatcher alive, `tracing` lets the first thread that reaches a line decide for all whether that
 /// line is wanted. A run that is not recorded would then switch lines off for one that is.
@@ -41,6 +44,9 @@ impl Subscriber for Lines {
                 name => write!(line, " {name}={value:?}"),
             };
         });
+        if line.trim() == READY {
+            servers::on_ready();
+        }
         note(|| What::Log(line.trim().to_owned()));
     }
 

@@ -10,24 +10,29 @@
 //! | `finding` | how a checker reports a broken rule |
 //! | `log` | catches log lines |
 //! | `servers` | reads each engine after it was polled |
+//! | `keys` | follows single keys through the servers |
 //! | `text` | events as sentences |
 //! | `traffic` | what clients send, and how servers are configured |
 
 pub(crate) mod faults;
 mod finding;
+pub(crate) mod keys;
 mod log;
 pub(crate) mod servers;
 pub(crate) mod sink;
 mod text;
 pub(crate) mod traffic;
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
 pub use faults::{Fault, FaultKind};
 pub use finding::{Finding, Rule, Step};
+pub use keys::{KeyChange, Source};
 pub(crate) use sink::{note, note_at_node};
 pub use text::seconds;
+pub(crate) use text::{printable, quoted};
 
 use crate::environment::NodeId;
 
@@ -37,6 +42,8 @@ pub struct Request {
     is_detailed: bool,
     has_traffic: bool,
     echo: Option<fn(&str)>,
+    followed: Vec<keys::Followed>,
+    copies: Vec<(NodeId, Duration)>,
 }
 
 impl Request {
@@ -59,6 +66,16 @@ impl Request {
     pub fn echo(self, print: fn(&str)) -> Request {
         Request { echo: Some(print), ..self }
     }
+
+    /// Also notes each change of these keys.
+    pub(crate) fn follow(self, followed: Vec<keys::Followed>) -> Request {
+        Request { followed, ..self }
+    }
+
+    /// Also copies the data of these servers, each at its moment.
+    pub(crate) fn copy(self, copies: Vec<(NodeId, Duration)>) -> Request {
+        Request { copies, ..self }
+    }
 }
 
 /// Calls `run`, and returns the record of the last simulation that it ran.
@@ -80,6 +97,10 @@ pub struct Record {
     pub end: Duration,
     /// All that checkers have reported, also while a scenario was only waiting for it to end.
     findings: Vec<Finding>,
+    /// The copies of data that were asked for.
+    pub(crate) copies: BTreeMap<(NodeId, Duration), keys::Data>,
+    /// The machine whose code ran when the run ended. After a panic it is the one that panicked.
+    pub(crate) last_running: Option<NodeId>,
     pub(crate) traffic: traffic::Traffic,
 }
 
@@ -165,6 +186,8 @@ pub enum What {
     },
     /// A node of a cluster claims this number of slots.
     Slots(usize),
+    /// A key that is followed has changed.
+    Key(KeyChange),
     /// A line of the log.
     Log(String),
     /// A name that the scenario has counted.

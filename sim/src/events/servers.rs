@@ -3,17 +3,30 @@
 //! That needs no task and no timer, so the trace stays the same, and each event has the time of the step that caused it.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::time::Duration;
 
 use seawall::engine::Engine;
 use seawall::replication::{Link, ReplicationId};
 
+use super::keys::{self, Followed, Keys};
 use super::{Role, What, note_at_node, sink};
 use crate::environment::NodeId;
 
 /// Calls a function with a server's engine. Returns `false` if the process is gone.
 type Inspect = Box<dyn Fn(&mut dyn FnMut(&Engine)) -> bool>;
 
-thread_local!(static SERVERS: RefCell<Vec<Server>> = const { RefCell::new(Vec::new()) });
+thread_local!(static OBSERVER: RefCell<Observer> = RefCell::default());
+
+#[derive(Default)]
+struct Observer {
+    servers: Vec<Server>,
+    /// The machines whose server has loaded its files. Its role and its data mean nothing before.
+    ready: BTreeSet<NodeId>,
+    followed: Vec<Followed>,
+    /// The copies of data that are still to be made.
+    copies: Vec<(NodeId, Duration)>,
+}
 
 /// A running server, with what was last seen of it.
 struct Server {
@@ -31,34 +44,72 @@ struct Seen {
     /// For each group of a sentinel, or for a node of a cluster: its configuration epoch, and the epoch of its vote.
     epochs: Vec<(Option<u64>, Option<u64>)>,
     slots: usize,
+    keys: Keys,
 }
 
 /// Observes a server that the running machine has just started.
 pub(crate) fn observe(inspect: impl Fn(&mut dyn FnMut(&Engine)) -> bool + 'static) {
     let Some((_, node)) = sink::moment().filter(|_| sink::is_detailed()) else { return };
     sink::with(|sink| sink.record.machines[node.0 as usize].is_server = true);
-    SERVERS
-        .with_borrow_mut(|all| all.push(Server { node, inspect: Box::new(inspect), seen: Seen::default() }));
+    let server = Server { node, inspect: Box::new(inspect), seen: Seen::default() };
+    OBSERVER.with_borrow_mut(|observer| observer.servers.push(server));
 }
 
 /// Notes what a poll has changed in the servers of this machine.
 #[inline]
 pub(crate) fn after_poll(node: NodeId) {
     if sink::is_detailed() {
-        SERVERS.with_borrow_mut(|all| all.retain_mut(|server| server.node != node || server.look()));
+        OBSERVER.with_borrow_mut(|observer| observer.after_poll(node));
     }
 }
 
+pub(super) fn begin(followed: Vec<Followed>, copies: Vec<(NodeId, Duration)>) {
+    OBSERVER.set(Observer { followed, copies, ..Observer::default() });
+}
+
+pub(super) fn on_start(node: NodeId) {
+    OBSERVER.with_borrow_mut(|observer| observer.ready.remove(&node));
+}
+
+pub(super) fn on_ready() {
+    OBSERVER.with_borrow_mut(|observer| observer.ready.extend(sink::moment().map(|(_, node)| node)));
+}
+
 pub(super) fn forget_all() {
-    SERVERS.take();
+    OBSERVER.take();
+}
+
+impl Observer {
+    fn after_poll(&mut self, node: NodeId) {
+        if self.ready.contains(&node) {
+            self.servers.retain_mut(|server| server.node != node || server.look(&self.followed));
+        }
+        let is_due = |(_, at): &mut (NodeId, Duration)| sink::moment().is_some_and(|(now, _)| now >= *at);
+        for (node, at) in self.copies.extract_if(.., is_due) {
+            self.servers.iter().filter(|server| server.node == node).for_each(|server| server.copy(at));
+        }
+    }
 }
 
 impl Server {
-    fn look(&mut self) -> bool {
+    fn look(&mut self, followed: &[Followed]) -> bool {
         let mut changes = Vec::new();
-        let is_alive = (self.inspect)(&mut |engine| self.seen.update(engine, &mut changes));
+        let is_alive = (self.inspect)(&mut |engine| {
+            self.seen.update(engine, &mut changes);
+            if !followed.is_empty() && engine.sentinel.is_none() {
+                let is_replacing = is_receiving(engine) || engine.persistence.loading().is_some();
+                self.seen.keys.update(engine, followed, is_replacing, &mut changes);
+            }
+        });
         changes.into_iter().for_each(|what| note_at_node(self.node, || what));
         is_alive
+    }
+
+    fn copy(&self, at: Duration) {
+        (self.inspect)(&mut |engine| {
+            let data = keys::copy(engine);
+            sink::with(|sink| drop(sink.record.copies.insert((self.node, at), data)));
+        });
     }
 }
 
@@ -96,11 +147,8 @@ impl Seen {
 
     fn update_role(&mut self, engine: &Engine, changes: &mut Vec<What>) {
         let link = engine.replication.upstream.as_ref().map(|upstream| upstream.link);
-        self.has_snapshot |= matches!(link, Some(Link::Transfer { .. }));
-        let role = role_of(engine);
-        if self.role.as_ref() == Some(&role) {
-            return;
-        }
+        self.has_snapshot |= is_receiving(engine);
+        let Some(role) = role_of(engine).filter(|role| self.role.as_ref() != Some(role)) else { return };
         changes.push(What::Role(role.clone()));
         self.role = Some(role);
         if link == Some(Link::Connected) {
@@ -136,14 +184,26 @@ impl Seen {
     }
 }
 
-fn role_of(engine: &Engine) -> Role {
-    match &engine.replication.upstream {
-        _ if engine.sentinel.is_some() => Role::Sentinel,
-        None => Role::Primary,
-        Some(upstream) => {
-            Role::Replica { primary: upstream.host.clone(), is_linked: upstream.link == Link::Connected }
-        }
-    }
+/// `None` for a replica of a cluster that has not begun to follow its primary.
+fn role_of(engine: &Engine) -> Option<Role> {
+    let Some(upstream) = &engine.replication.upstream else {
+        let is_primary = engine.cluster.as_ref().is_none_or(|cluster| cluster.myself().is_primary());
+        return if engine.sentinel.is_some() {
+            Some(Role::Sentinel)
+        } else {
+            is_primary.then_some(Role::Primary)
+        };
+    };
+    Some(Role::Replica { primary: upstream.host.clone(), is_linked: upstream.link == Link::Connected })
+}
+
+/// Whether a replica receives a snapshot.
+fn is_receiving(engine: &Engine) -> bool {
+    engine
+        .replication
+        .upstream
+        .as_ref()
+        .is_some_and(|upstream| matches!(upstream.link, Link::Transfer { .. }))
 }
 
 /// The first digits of an ID.

@@ -81,6 +81,7 @@ impl Handle {
     pub fn begin(self, clock: impl Fn() -> Option<(Duration, NodeId)> + 'static) -> Option<DefaultGuard> {
         let request = self.lock(|sink| std::mem::take(sink).request);
         let is_detailed = request.is_detailed;
+        servers::begin(request.followed.clone(), request.copies.clone());
         self.lock(|sink| sink.request = request);
         SINK.set(Some(self));
         CLOCK.set(Some(Box::new(clock)));
@@ -105,6 +106,7 @@ pub(super) fn collect<T>(request: Request, run: impl FnOnce() -> T) -> (T, Recor
 pub(crate) fn end() {
     with(|sink| {
         sink.record.end = sink.now;
+        sink.record.last_running = sink.running;
         sink.echo(sink.record.events.len());
     });
     CLOCK.set(None);

@@ -2,22 +2,58 @@
 
 use std::time::Duration;
 
-use super::{Event, Fault, FaultKind, Record, Role, What};
+use super::{Event, Fault, FaultKind, Record, Role, Source, What};
 use crate::environment::NodeId;
+
+/// Most bytes of a key or a value that are shown.
+const QUOTED_BYTES_MAX: usize = 40;
+/// Most commands of one step that are named.
+const COMMANDS_MAX: usize = 4;
 
 /// A moment or a length of time, such as `12.345 s`.
 pub fn seconds(time: Duration) -> String {
     format!("{:.3} s", time.as_secs_f64())
 }
 
+/// Text for one line of a terminal: control characters are escaped.
+pub(crate) fn printable(text: &str) -> String {
+    let escape =
+        |letter: char| if letter.is_control() { letter.escape_default().to_string() } else { letter.into() };
+    text.chars().map(escape).collect()
+}
+
+/// A key or a value in quotes. A long one is cut off.
+pub(crate) fn quoted(bytes: &[u8]) -> String {
+    let shown = &bytes[..bytes.len().min(QUOTED_BYTES_MAX)];
+    format!("\"{}\"{}", shown.escape_ascii(), if shown.len() < bytes.len() { "..." } else { "" })
+}
+
+impl Source {
+    /// How the key was changed, such as `by a full resync`.
+    pub(crate) fn describe(&self) -> String {
+        match self {
+            Source::Start => "after its start".into(),
+            Source::FullResync => "by a full resync".into(),
+            Source::Eviction => "by eviction".into(),
+            Source::Expiry => "by its own expiry".into(),
+            Source::Commands(names) if names.is_empty() => "without a write command".into(),
+            Source::Commands(names) if names.len() > COMMANDS_MAX => "by a batch of commands".into(),
+            Source::Commands(names) => {
+                format!("by {}", names.join(" or ").to_uppercase().replace(" OR ", " or "))
+            }
+        }
+    }
+}
+
 impl Record {
     /// An event as a line of the log, with its time and its machine. Control characters are escaped.
     pub fn line(&self, event: &Event) -> String {
-        let mut line = format!("{:8.4} {}  ", event.at.as_secs_f64(), self.name(event.node));
-        for letter in self.describe(&event.what).chars() {
-            if letter.is_control() { line.extend(letter.escape_default()) } else { line.push(letter) }
-        }
-        line
+        printable(&format!(
+            "{:8.4} {}  {}",
+            event.at.as_secs_f64(),
+            self.name(event.node),
+            self.describe(&event.what)
+        ))
     }
 
     /// What has happened, without the time and the machine.
@@ -45,6 +81,9 @@ impl Record {
             What::Vote { epoch, candidate: None } => format!("votes in epoch {epoch}"),
             What::Vote { epoch, candidate: Some(id) } => format!("votes for {id} in epoch {epoch}"),
             What::Slots(count) => format!("claims {count} slots"),
+            What::Key(change) => {
+                format!("holds {} in {} {}", change.value, quoted(&change.key), change.source.describe())
+            }
             What::Counted(name) => format!("counted: {name}"),
             What::Met(name) => format!("reached: {name}"),
         }

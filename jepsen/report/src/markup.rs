@@ -1,4 +1,4 @@
-//! Text for HTML and SVG. Everything that comes from servers must go through [`escape`].
+//! Text for HTML, SVG and XML. Everything that comes from servers must go through [`escape`].
 
 use std::fmt::Display;
 
@@ -13,7 +13,8 @@ pub fn escape(text: &str) -> String {
             '"' => escaped.push_str("&quot;"),
             '\'' => escaped.push_str("&#39;"),
             '\n' | '\t' => escaped.push(character),
-            // HTML cannot represent these characters.
+            // HTML and XML cannot represent these characters.
+            '\u{fffe}' | '\u{ffff}' => escaped.push('\u{fffd}'),
             control if control.is_control() => escaped.push('\u{fffd}'),
             other => escaped.push(other),
         }

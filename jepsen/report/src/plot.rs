@@ -6,9 +6,8 @@
 
 use std::fmt::Write as _;
 
-use super::markup::escape;
-use super::span::{Span, WIDTH};
-use crate::nemesis::Window;
+use crate::markup::escape;
+use crate::span::{Span, WIDTH};
 
 /// Width of a drawing in letters: on a large screen or paper, and on a phone.
 const LETTERS: (u32, u32) = (100, 38);
@@ -58,51 +57,12 @@ fn percent(x: u32) -> f64 {
     f64::from(x) * 100.0 / f64::from(WIDTH)
 }
 
-/// Grey boxes behind a row, for the times when faults were in effect.
-pub fn shades(faults: &[Window], span: &Span, height: u32) -> String {
-    let struck = faults.iter().filter(|fault| fault.effect.is_ok());
-    struck.map(|fault| bar("shade", (span.x(fault.from), span.x(fault.until)), (0, height), "")).collect()
-}
-
-/// One row for each kind of fault.
-pub fn faults(faults: &[Window], span: &Span) -> String {
-    let mut kinds: Vec<&str> = Vec::new();
-    for fault in faults {
-        if !kinds.contains(&fault.kind) {
-            kinds.push(fault.kind);
-        }
-    }
-    kinds.into_iter().map(|kind| faults_of(kind, faults, span)).collect()
-}
-
-fn faults_of(kind: &str, faults: &[Window], span: &Span) -> String {
-    let (mut shapes, mut texts) = (String::new(), String::new());
-    for fault in faults.iter().filter(|fault| fault.kind == kind) {
-        let (from, until) = (span.x(fault.from), span.x(fault.until));
-        let (class, effect) = match &fault.effect {
-            Ok(effect) => ("fault", effect.clone()),
-            Err(why) => ("fault none", format!("NO EFFECT: {why}")),
-        };
-        let (from_s, until_s) = (fault.from.as_secs_f64(), fault.until.as_secs_f64());
-        let title = format!("{}, {from_s:.1} to {until_s:.1} s: {effect}", fault.name);
-        shapes += &bar(class, (from, until), (2, 18), &title);
-        texts += &text(from, until, 15, label(fault));
-    }
-    row(kind, "faults", 22, &shapes, &texts)
-}
-
-/// The part of a fault's name that says which nodes it affected, such as `n1 | n2 n3`.
-fn label(fault: &Window) -> &str {
-    let parted = fault.name.split_once('(').and_then(|(_, parts)| parts.strip_suffix(')'));
-    parted.unwrap_or_else(|| fault.name.strip_prefix(fault.kind).unwrap_or(&fault.name).trim())
-}
-
 /// The time axis.
 pub fn axis(span: &Span) -> String {
     let (mut shapes, mut texts) = (String::new(), String::new());
     for (x, label) in span.ticks() {
         let anchor = match x {
-            0 => "start",
+            x if x < WIDTH / 20 => "start",
             x if x > WIDTH - WIDTH / 20 => "end",
             _ => "middle",
         };
@@ -115,32 +75,7 @@ pub fn axis(span: &Span) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
-
-    const S: Duration = Duration::from_secs(1);
-
-    fn fault(kind: &'static str, name: &str, seconds: (u32, u32), effect: Result<&str, &str>) -> Window {
-        let effect = effect.map(str::to_owned).map_err(str::to_owned);
-        Window { name: name.into(), kind, nodes: vec![0], from: seconds.0 * S, until: seconds.1 * S, effect }
-    }
-
-    #[test]
-    fn each_kind_of_fault_has_a_row_and_only_those_that_struck_cast_a_shade() {
-        let all = [
-            fault("kill", "kill n1", (0, 10), Ok("gone")),
-            fault("partition", "partition 1", (10, 20), Err("<nothing> stopped")),
-            fault("kill", "kill n2", (20, 40), Ok("gone")),
-        ];
-        let span = Span::new(40 * S);
-        let rows = faults(&all, &span);
-        assert_eq!(rows.matches("<div class=\"name\">").count(), 2);
-        assert_eq!(rows.matches("class=\"fault\"").count(), 2);
-        assert!(rows.contains("NO EFFECT: &lt;nothing&gt; stopped"));
-        assert_eq!(shades(&all, &span, 50).matches("<rect").count(), 2);
-        assert!(shades(&all, &span, 50).contains("x=\"5000\" y=\"0\" width=\"5000\" height=\"50\""));
-    }
 
     #[test]
     fn text_without_room_is_left_out() {

@@ -9,9 +9,11 @@ const BINS_MAX: f64 = 160.0;
 /// Most labels on the time axis.
 const TICKS_MAX: f64 = 6.0;
 
-/// The time from 0 to the end of a run.
+/// The time that a chart shows.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Span {
+    /// The first moment. All other times count from it.
+    start: Duration,
     end_s: f64,
     /// The length of a bin, in seconds.
     pub bin_s: f64,
@@ -20,13 +22,18 @@ pub struct Span {
 impl Span {
     /// A span from 0 to `end`; at least one millisecond.
     pub fn new(end: Duration) -> Span {
-        let end_s = end.as_secs_f64().max(0.001);
-        Span { end_s, bin_s: round_step(end_s / BINS_MAX) }
+        Span::between(Duration::ZERO, end)
+    }
+
+    /// A span between two moments; at least one millisecond.
+    pub fn between(start: Duration, end: Duration) -> Span {
+        let end_s = end.saturating_sub(start).as_secs_f64().max(0.001);
+        Span { start, end_s, bin_s: round_step(end_s / BINS_MAX) }
     }
 
     /// The horizontal position of a moment, in units of [`WIDTH`].
     pub fn x(&self, at: Duration) -> u32 {
-        self.x_s(at.as_secs_f64())
+        self.x_s(at.saturating_sub(self.start).as_secs_f64())
     }
 
     fn x_s(&self, at_s: f64) -> u32 {
@@ -40,7 +47,7 @@ impl Span {
 
     /// The bin that contains a moment.
     pub fn bin(&self, at: Duration) -> usize {
-        ((at.as_secs_f64() / self.bin_s) as usize).min(self.bins() - 1)
+        ((at.saturating_sub(self.start).as_secs_f64() / self.bin_s) as usize).min(self.bins() - 1)
     }
 
     /// The horizontal positions where a bin begins and ends.
@@ -56,14 +63,14 @@ impl Span {
 
     /// The time when a bin begins, as text.
     pub fn name(&self, bin: usize) -> String {
-        seconds(bin as f64 * self.bin_s)
+        seconds(self.start.as_secs_f64() + bin as f64 * self.bin_s)
     }
 
     /// Positions and labels for the time axis.
     pub fn ticks(&self) -> Vec<(u32, String)> {
-        let step = round_step(self.end_s / TICKS_MAX);
-        let count = (self.end_s / step) as u32;
-        (0..=count).map(|tick| f64::from(tick) * step).map(|at_s| (self.x_s(at_s), seconds(at_s))).collect()
+        let (step, start_s) = (round_step(self.end_s / TICKS_MAX).max(0.001), self.start.as_secs_f64());
+        let ticks = (start_s / step).ceil() as u64..=((start_s + self.end_s) / step) as u64;
+        ticks.map(|tick| tick as f64 * step).map(|at_s| (self.x_s(at_s - start_s), seconds(at_s))).collect()
     }
 }
 
@@ -90,6 +97,13 @@ mod tests {
         assert_eq!([0, 10, 40, 50].map(|at| span.x(at * S)), [0, WIDTH / 4, WIDTH, WIDTH]);
         assert_eq!((span.bin_s, span.bins(), span.bin(41 * S)), (0.5, 80, 79));
         assert_eq!(span.edges(20), (WIDTH / 4, WIDTH / 4 + WIDTH / 80));
+    }
+
+    #[test]
+    fn a_later_span_has_labels_at_round_times() {
+        let span = Span::between(15 * S, 55 * S);
+        assert_eq!([0, 25, 60].map(|at| span.x(at * S)), [0, WIDTH / 4, WIDTH]);
+        assert_eq!(span.ticks()[0], (WIDTH / 8, "20 s".to_owned()));
     }
 
     #[test]

@@ -1,0 +1,143 @@
+//! Explains the runs that fail, and gathers the results of all runs for `--report`, `--junit` and `--json`.
+
+use std::time::Duration;
+
+use seawall_report::files::Files;
+use seawall_report::page::Ending;
+use seawall_report::results::{Failure, Problem, Results, Suite};
+use seawall_sim::events::{self, Record, Request};
+use seawall_sim::explain::{self, Explanation, Page};
+use seawall_sim::scenario::{Judgement, Report, Scenario};
+
+use super::commit::commit;
+
+/// A run that is over.
+pub struct Finished<'a> {
+    pub seed: u64,
+    pub judgement: &'a Judgement,
+    /// All that there is to print about it.
+    pub printed: &'a dyn std::fmt::Display,
+    /// The command that repeats it.
+    pub replay: String,
+    /// The command that shrinks it, if there is one.
+    pub shrink: Option<String>,
+    /// Its record, if one was kept.
+    pub outline: Option<&'a Record>,
+    /// Repeats it.
+    pub rerun: &'a dyn Fn(),
+}
+
+/// The results of one call of the program.
+pub struct Reporter<'a> {
+    files: &'a Files,
+    suites: Vec<Suite>,
+    /// How bad the run is whose page was written: the page shows the first of the worst runs.
+    shown: Option<u8>,
+}
+
+impl<'a> Reporter<'a> {
+    /// Fails if a file cannot be written.
+    pub fn new(files: &'a Files) -> Result<Reporter<'a>, String> {
+        files.prepare()?;
+        Ok(Reporter { files, suites: Vec::new(), shown: None })
+    }
+
+    /// The following runs are of this scenario, which checks these promises.
+    pub fn begin(&mut self, name: &str, promises: &[&str]) {
+        let promises = promises.iter().map(|promise| (*promise).to_owned()).collect();
+        self.suites.push(Suite { name: name.to_owned(), promises, ..Suite::default() });
+    }
+
+    /// The results of the scenario that has begun last.
+    pub fn suite(&mut self) -> &mut Suite {
+        self.suites.last_mut().expect("each run belongs to a scenario that has begun")
+    }
+
+    pub fn suites(&self) -> &[Suite] {
+        &self.suites
+    }
+
+    /// Adds a run of a named scenario. Returns the lines that follow its report.
+    pub fn add_report(
+        &mut self,
+        scenario: &Scenario,
+        report: &Report,
+        outline: &Record,
+    ) -> Result<String, String> {
+        let replay = report.replay();
+        self.add(&Finished {
+            seed: report.settings.seed,
+            judgement: &report.judgement,
+            printed: report,
+            shrink: Some(replay.replacen(" -- run ", " -- shrink ", 1)),
+            replay,
+            outline: Some(outline),
+            rerun: &|| drop((scenario.run)(report.settings)),
+        })
+    }
+
+    /// Adds a run. Returns the lines to print about it: the commit, and why it has failed. None if it has passed.
+    pub fn add(&mut self, run: &Finished<'_>) -> Result<String, String> {
+        let explanation = explain_failure(run);
+        self.show(run, explanation.as_ref())?;
+        let (Judgement::Failed(text) | Judgement::Inconclusive(text)) = run.judgement else {
+            self.suite().passed += 1;
+            return Ok(String::new());
+        };
+        let failure = explanation
+            .as_ref()
+            .map(|explanation| Failure { shrink: run.shrink.clone(), ..explanation.failure() });
+        self.suite().problems.push(Problem {
+            seed: run.seed,
+            text: text.clone(),
+            replay: run.replay.clone(),
+            failure,
+        });
+        let lines = footer(run).into_iter().skip(1).map(|(label, text)| format!("\n  {label:<10}{text}"));
+        Ok(lines.chain(explanation.map(|explanation| format!("\n\n{explanation}"))).collect())
+    }
+
+    /// Writes the page of a run, unless one as bad has been shown.
+    fn show(&mut self, run: &Finished<'_>, explanation: Option<&Explanation>) -> Result<(), String> {
+        let (rank, ending) = match run.judgement {
+            Judgement::Passed => (0, Ending::Held),
+            Judgement::Inconclusive(_) => (1, Ending::Inconclusive),
+            Judgement::Failed(_) => (2, Ending::Broken),
+        };
+        if !self.files.wants_page() || self.shown >= Some(rank) {
+            return Ok(());
+        }
+        self.shown = Some(rank);
+        let title = format!("{}, seed {}", self.suite().name, run.seed);
+        let page = Page { title, printed: run.printed.to_string(), footer: footer(run) };
+        self.files.save_page(|| match explanation {
+            Some(explanation) => page.of_failure(explanation),
+            None => page.of_run(ending, &events::record(Request::everything(), run.rerun).1),
+        })
+    }
+
+    /// Ends the scenario that has begun last, and writes the results so far. A sweep that is killed leaves these.
+    pub fn end(&mut self, took: Duration) -> Result<(), String> {
+        self.suite().took = took;
+        self.files.save_results(|| Results {
+            program: "seawall-sim".into(),
+            commit: commit(),
+            suites: self.suites.clone(),
+        })
+    }
+}
+
+fn explain_failure(run: &Finished<'_>) -> Option<Explanation> {
+    let Judgement::Failed(verdict) = run.judgement else { return None };
+    Some(match run.outline {
+        Some(outline) => explain::explain(outline, verdict, run.rerun),
+        None => explain::explain(&events::record(Request::outline(), run.rerun).1, verdict, run.rerun),
+    })
+}
+
+/// How to repeat a run. The replay command comes first.
+fn footer(run: &Finished<'_>) -> Vec<(&'static str, String)> {
+    let shrink = run.shrink.clone().filter(|_| matches!(run.judgement, Judgement::Failed(_)));
+    let rows = [("replay", Some(run.replay.clone())), ("commit", commit()), ("shrink", shrink)];
+    rows.into_iter().filter_map(|(label, text)| Some((label, text?))).collect()
+}
