@@ -90,5 +90,9 @@ pub(crate) fn note_config(config: &Config, is_stressed: bool) {
 }
 
 fn with(action: impl FnOnce(&mut Sink)) {
-    sink::with(|sink| sink.request.has_traffic.then(|| action(sink)).unwrap_or_default());
+    sink::with(|sink| {
+        if sink.request.has_traffic {
+            action(sink);
+        }
+    });
 }

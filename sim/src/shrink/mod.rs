@@ -29,7 +29,7 @@ pub use trial::Rate;
 use trial::{Check, Trials};
 
 /// The default limit of the search, in entries of the traces of all its runs.
-pub const WORK_MAX: u64 = 10_000_000;
+pub const WORK_MAX: u64 = 2_000_000;
 
 /// The result of shrinking.
 #[derive(Debug)]
