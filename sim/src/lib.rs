@@ -17,6 +17,7 @@
 //! - `deployment`, `sentinels`, `invariant`, `failover`, `faults`: building blocks of scenarios with several nodes
 //! - `session`, `topology`, `run`: what is the same for single servers, replicas, Sentinel and Cluster
 //! - `scenario`: the scenarios themselves
+//! - `serve`: a simulated deployment on local ports
 //! - `explain`: why a run has failed, in sentences and as a page
 //! - `shrink`: turns a failing run into a small scenario file
 //!
@@ -74,6 +75,8 @@ pub mod runtime;
 pub mod scenario;
 #[cfg(madsim)]
 pub mod sentinels;
+#[cfg(madsim)]
+pub mod serve;
 #[cfg(madsim)]
 pub mod server;
 #[cfg(madsim)]

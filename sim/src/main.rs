@@ -11,6 +11,7 @@ use seawall_scenario::recipes;
 use cli::list::list;
 use cli::play::{Play, play};
 use cli::run::{Run, run};
+use cli::serve::{Serve, serve};
 use cli::shrink::{Shrink, shrink};
 use cli::sweep::{Sweep, sweep};
 
@@ -34,17 +35,20 @@ enum Task {
     /// Run a scenario that can also be run against real servers (see ci/jepsen)
     #[command(args_override_self = true, after_help = recipes::list())]
     Play(Box<Play>),
+    /// Offer a simulated deployment on local ports, for a program in any language
+    #[command(args_override_self = true)]
+    Serve(Box<Serve>),
     /// Turn a failing seed into a small scenario file for `play`
     Shrink(Shrink),
     /// List the scenarios with what they check, and the injected bugs with the scenarios that find them
     List,
 }
 
-/// Parses the arguments. After `play` there may be the name of a scenario, or a file that contains one.
+/// Parses the arguments. After `play` and `serve` there may be the name of a scenario, or a file that contains one.
 #[allow(clippy::disallowed_methods, reason = "the command line tool itself is not simulated")]
 fn arguments() -> Arguments {
     let mut words: Vec<String> = std::env::args().collect();
-    if words.get(1).is_some_and(|task| task == "play") {
+    if words.get(1).is_some_and(|task| task == "play" || task == "serve") {
         let read = |path: &str| lines::plain(&std::fs::read(path).ok()?);
         let rest = recipes::expand(words.split_off(2), read);
         words.extend(rest);
@@ -55,6 +59,7 @@ fn arguments() -> Arguments {
 fn main() -> ExitCode {
     let outcome = match arguments().task {
         Task::Play(arguments) => play(&arguments),
+        Task::Serve(arguments) => serve(&arguments),
         Task::Run(arguments) => run(&arguments),
         Task::Sweep(arguments) => sweep(&arguments),
         Task::Shrink(arguments) => shrink(&arguments),

@@ -23,6 +23,7 @@ pub mod play;
 mod points;
 mod reporter;
 pub mod run;
+pub mod serve;
 pub mod shrink;
 mod summary;
 pub mod sweep;

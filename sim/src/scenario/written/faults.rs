@@ -28,7 +28,7 @@ const NO_DATA: [&str; 2] = ["/redis.conf", "nodes.conf"];
 
 /// The fault injector for written scenarios.
 #[derive(Clone)]
-pub(super) struct FaultInjector {
+pub(crate) struct FaultInjector {
     pub run: Run<dyn Topology>,
     pub scenario: Arc<Scenario>,
     /// A line for each fault that is over.
@@ -48,7 +48,8 @@ impl FaultInjector {
         }
     }
 
-    async fn strike(&self, strike: &Strike, began: Duration, random: &mut Random) {
+    /// Injects one fault now, and returns when it is over. Its line in `told` counts times from `began`.
+    pub async fn strike(&self, strike: &Strike, began: Duration, random: &mut Random) {
         let from = self.run.shared.now();
         let window = self.run.shared.ledger.borrow_mut().fault_begins(&strike.fault.to_string(), from);
         let whom = match &strike.fault {
@@ -72,7 +73,7 @@ impl FaultInjector {
     }
 
     /// The nodes that a fault is aimed at. Where the scenario leaves a choice, a running one is picked.
-    pub(super) fn victims(&self, victim: &Victim, harm: Harm, random: &mut Random) -> Vec<Number> {
+    pub fn victims(&self, victim: &Victim, harm: Harm, random: &mut Random) -> Vec<Number> {
         let (primaries, mut all) = (self.run.topology.primaries(), self.run.topology.members());
         let is_for_replicas =
             matches!(harm, Harm::Failover | Harm::Leave | Harm::Operator(Procedure::SwapRoles));

@@ -5,7 +5,7 @@
 mod cases;
 mod clients;
 pub(crate) mod deploy;
-mod faults;
+pub(crate) mod faults;
 mod figures;
 mod findings;
 mod impact;
