@@ -380,6 +380,44 @@ proptest! {
     }
 }
 
+/// Runs requests on a server with the default encodings, whose follower uses the large ones only.
+fn other_encodings_get_the_same_data(requests: &[&str]) {
+    let mut leader = new_engine(1, START_MS, false);
+    let mut follower = Follower { machine: new_engine(2, 1, false), db: 0 };
+    let config = &mut follower.machine.engine.config;
+    (config.zset_max_listpack_entries, config.set_max_listpack_entries) = (0, 0);
+    for request in requests {
+        leader.run(request);
+        follower.apply(&leader.engine.effects.take().for_reader(Reader::Replicas));
+        let [one, other] = [&leader, &follower.machine].map(|machine| machine.engine.keyspace.fingerprints());
+        assert_eq!(one, other, "after {request}");
+    }
+}
+
+#[test]
+fn a_range_by_member_of_different_scores_is_the_same_on_replicas() {
+    for range in ["[a (c", "[b +", "- [b", "(c [e", "[z +"] {
+        other_encodings_get_the_same_data(&[
+            "ZADD z 1 e 2 a 3 d 4 b 5 f 6 c 7 0",
+            "SET stored before",
+            &format!("ZRANGESTORE stored z {range} BYLEX"),
+            &format!("ZREMRANGEBYLEX z {range}"),
+        ]);
+    }
+}
+
+#[test]
+fn a_set_that_is_sorted_by_equal_texts_is_the_same_on_replicas() {
+    other_encodings_get_the_same_data(&["SADD s a b c d e f g h", "SORT s BY missing* ALPHA STORE list"]);
+}
+
+#[test]
+fn an_approximate_trimming_with_references_is_the_same_on_replicas() {
+    let adds = ["XADD s 1-1 f v", "XADD s 2-1 f v", "XADD s 3-1 f v"];
+    let trims = ["XTRIM s MINID ~ 2 DELREF", "XADD s DELREF MINID ~ 3 4-1 f v"];
+    other_encodings_get_the_same_data(&[&adds[..], &trims].concat());
+}
+
 /// Blocking commands that do not need to wait.
 #[test]
 fn what_might_have_waited_leaves_what_it_did() {

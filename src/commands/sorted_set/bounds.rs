@@ -58,6 +58,15 @@ impl<'a> Bounds<'a> {
         }
     }
 
+    /// Whether each server finds the same elements. A range by member is defined only if all scores are equal.
+    /// Otherwise it depends on how the set is stored.
+    pub(super) fn is_defined(self, set: SortedSetRef<'_>) -> bool {
+        let is_by_member = |cut| matches!(cut, Cut::Member { .. });
+        let score = |reverse| set.elements(0..set.len(), reverse).next().map(|element| element.score);
+        !matches!(self, Bounds::Cuts(low, high) if is_by_member(low) || is_by_member(high))
+            || score(false) == score(true)
+    }
+
     /// The ranks of the elements in the range. With `reverse`, ranks in the request are counted from the last
     /// element.
     pub(super) fn ranks_directed(self, set: SortedSetRef<'_>, reverse: bool) -> Range<usize> {

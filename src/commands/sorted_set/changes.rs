@@ -1,5 +1,7 @@
 //! Stores sorted sets, and reports their changes.
 
+use std::ops::Range;
+
 use seawall_base::text::DoubleText;
 use seawall_data::keyspace::{Key, SortedSet, View};
 use seawall_data::types::Payload;
@@ -30,6 +32,13 @@ pub(crate) fn store(call: &mut Call<'_>, key: &Key<'_>, set: SortedSet, event: &
         call.changed(Class::Generic, "del", key);
     }
     call.reply.integer(len as i64);
+}
+
+/// Propagates a command that ends with these ranks, instead of a request whose range is not defined.
+pub(super) fn propagate_ranks(call: &mut Call<'_>, begin: &[&[u8]], ranks: Range<usize>) {
+    let (first, last) = if ranks.is_empty() { (1, 0) } else { (ranks.start, ranks.end - 1) };
+    let (mut one, mut other) = (itoa::Buffer::new(), itoa::Buffer::new());
+    call.propagate(&[begin, &[one.format(first).as_bytes(), other.format(last).as_bytes()]].concat());
 }
 
 /// The maximum number of elements in one propagated ZADD.

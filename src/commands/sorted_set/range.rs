@@ -8,7 +8,7 @@ use seawall_engine::key_flags::{ACCESS, DELETE, OW, RO, RW, UPDATE};
 use seawall_engine::{Call, Failure};
 
 use super::bounds::{Bounds, By};
-use super::changes::{removed, store};
+use super::changes::{propagate_ranks, removed, store};
 use super::limits::limits_of;
 use super::reply::answer_elements;
 
@@ -208,6 +208,7 @@ fn zrangestore(call: &mut Call<'_>) -> Result<(), Failure> {
     let selection = Selection::parse(call, Query { from: 2, ..Query::ANY })?;
     let (key, limits) = (call.key(2), limits_of(call));
     let (set, _) = call.read_as::<SortedSet>(&key)?;
+    let undefined = set.filter(|set| !selection.bounds.is_defined(*set)).map(|set| selection.ranks(set));
     let mut stored = SortedSet::default();
     if let Some(set) = set {
         let elements = set.elements(selection.ranks(set), selection.reverse);
@@ -217,8 +218,11 @@ fn zrangestore(call: &mut Call<'_>) -> Result<(), Failure> {
             stored.set(element.member.text(&mut digits), element.score, &limits);
         }
     }
-    let key = call.key(1);
-    store(call, &key, stored, "zrangestore");
+    let (destination, changes) = (call.key(1), call.engine.changes);
+    store(call, &destination, stored, "zrangestore");
+    if let Some(ranks) = undefined.filter(|_| call.engine.changes != changes) {
+        propagate_ranks(call, &[b"ZRANGESTORE", destination.bytes, key.bytes], ranks);
+    }
     Ok(())
 }
 
@@ -290,14 +294,20 @@ pub(super) const ZREMRANGEBYLEX: Command = Command {
 
 fn remove(call: &mut Call<'_>, by: By, event: &'static str) -> Result<(), Failure> {
     let (bounds, key) = (Bounds::parse(call, by, 2, 3)?, call.key(1));
+    let mut undefined = None;
     let edited = call.edit::<SortedSet, _>(&key, |set, _| {
-        let ranks = bounds.ranks(seawall_data::types::Payload::view(set));
+        let view = seawall_data::types::Payload::view(set);
+        let ranks = bounds.ranks(view);
         let count = ranks.len();
+        undefined = (count > 0 && !bounds.is_defined(view)).then(|| ranks.clone());
         set.remove_ranks(ranks);
         count
     })?;
     let count = edited.map_or(0, |edited| edited.result);
     removed(call, &key, event, edited);
+    if let Some(ranks) = undefined {
+        propagate_ranks(call, &[b"ZREMRANGEBYRANK", key.bytes], ranks);
+    }
     call.reply.integer(count as i64);
     Ok(())
 }

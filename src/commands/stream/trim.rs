@@ -97,7 +97,7 @@ impl Trim {
             Keep::Newest(_) if references != References::Respect => Keep::Newest(log.len() as u64),
             // Whole nodes were removed. Entries that are marked as deleted in the remaining nodes must stay
             // there elsewhere too.
-            _ if whole_nodes && references != References::Respect || log.is_empty() => {
+            _ if whole_nodes && references == References::Keep || log.is_empty() => {
                 Keep::From(log.first_kept_id())
             }
             _ => Keep::From(log.figures().first_id),

@@ -12,6 +12,8 @@ pub(super) struct Loaded {
     pub texts: Vec<Vec<u8>>,
     /// Whether LIMIT has already been applied.
     pub cut: bool,
+    /// Whether another server may have them in another order.
+    pub is_unordered: bool,
 }
 
 /// Reads the elements of the key. If they need no sorting, only those within LIMIT are read.
@@ -21,7 +23,7 @@ pub(super) fn load(call: &mut Call<'_>, options: &mut Options<'_>) -> Result<Loa
     let (key, repeatable) = (call.key(1), options.store.is_some() || !call.may_block());
     let entry = call.read(&key).0;
     match entry.map(|entry| entry.value()) {
-        None => Ok(Loaded { texts: Vec::new(), cut: true }),
+        None => Ok(Loaded { texts: Vec::new(), cut: true, is_unordered: false }),
         Some(Value::Object(ObjectRef::List(list))) => Ok(elements(list, options)),
         Some(Value::Object(ObjectRef::Set(set))) => {
             if options.unsorted && repeatable {
@@ -42,13 +44,13 @@ fn elements(list: ListRef<'_>, options: &Options<'_>) -> Loaded {
     let end = if options.unsorted && options.descending { End::Back } else { End::Front };
     let mut texts = Vec::with_capacity(window.len());
     list.take(end, window.start, window.len(), |item| texts.push(item.to_vec()));
-    Loaded { texts, cut: options.unsorted }
+    Loaded { texts, cut: options.unsorted, is_unordered: false }
 }
 
 fn members(set: SetRef<'_>) -> Loaded {
     let mut texts = Vec::with_capacity(set.len());
     set.for_each(|item: Item<'_>| texts.push(item.to_vec()));
-    Loaded { texts, cut: false }
+    Loaded { texts, cut: false, is_unordered: true }
 }
 
 /// The members by score, which is the final order if no other sorting is wanted.
@@ -58,5 +60,5 @@ fn ranked(set: SortedSetRef<'_>, options: &Options<'_>) -> Loaded {
     let reverse = options.unsorted && options.descending;
     let ranks = if reverse { len - window.end..len - window.start } else { window };
     let texts = set.elements(ranks, reverse).map(|element| element.member.to_vec()).collect();
-    Loaded { texts, cut: options.unsorted }
+    Loaded { texts, cut: options.unsorted, is_unordered: false }
 }

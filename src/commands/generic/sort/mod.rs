@@ -20,6 +20,9 @@ use seawall_engine::{Call, Class, Failure};
 const HIDDEN: KeySpec =
     KeySpec { flags: KeyFlags::of(&[RO, ACCESS]), begin: Begin::Unknown, find: Find::Unknown, notes: "" };
 
+/// The maximum number of elements in one propagated RPUSH.
+const PUSHED_MAX: usize = 1000;
+
 const BASE: Command = Command {
     arity: -2,
     group: Group::Generic,
@@ -61,8 +64,14 @@ pub(super) const SORT_RO: Command = Command {
 fn sort(call: &mut Call<'_>, may_store: bool) -> Result<(), Failure> {
     let mut options = Options::parse(call, may_store)?;
     let loaded = load::load(call, &mut options)?;
+    // Elements whose texts are equal keep the order in which they were read.
+    let is_repeatable = !(loaded.is_unordered && options.alpha && options.by.is_some());
     let sorted = order::sorted(call, loaded, &options)?;
-    if options.store.is_some() { store(call, &sorted, &options) } else { answer(call, &sorted, &options) }
+    if options.store.is_some() {
+        store(call, &sorted, &options, is_repeatable)
+    } else {
+        answer(call, &sorted, &options)
+    }
 }
 
 fn answer(call: &mut Call<'_>, sorted: &[Vec<u8>], options: &Options<'_>) -> Result<(), Failure> {
@@ -82,7 +91,12 @@ fn answer(call: &mut Call<'_>, sorted: &[Vec<u8>], options: &Options<'_>) -> Res
     Ok(())
 }
 
-fn store(call: &mut Call<'_>, sorted: &[Vec<u8>], options: &Options<'_>) -> Result<(), Failure> {
+fn store(
+    call: &mut Call<'_>,
+    sorted: &[Vec<u8>],
+    options: &Options<'_>,
+    is_repeatable: bool,
+) -> Result<(), Failure> {
     let Some(at) = options.store else { return Ok(()) };
     let mut texts: Vec<Vec<u8>> = Vec::new();
     for element in sorted {
@@ -103,9 +117,21 @@ fn store(call: &mut Call<'_>, sorted: &[Vec<u8>], options: &Options<'_>) -> Resu
     if !texts.is_empty() {
         call.changed(Class::List, "sortstore", &key);
         call.count_elements(texts.len());
+        if !is_repeatable {
+            propagate_list(call, key.bytes, &texts);
+        }
     } else if existed {
         call.changed(Class::Generic, "del", &key);
     }
     call.reply.integer(texts.len() as i64);
     Ok(())
+}
+
+/// Propagates the stored list instead of the request.
+fn propagate_list(call: &mut Call<'_>, key: &[u8], texts: &[Vec<u8>]) {
+    call.propagate(&[b"DEL", key]);
+    for texts in texts.chunks(PUSHED_MAX) {
+        let words: Vec<&[u8]> = [b"RPUSH", key].into_iter().chain(texts.iter().map(Vec::as_slice)).collect();
+        call.propagate(&words);
+    }
 }
