@@ -2,11 +2,11 @@
 //! data.
 
 use seawall_base::protocol::client::Value;
+use seawall_differential::random::Random;
 
 use crate::compare::{agree, lower, transactions_agree};
 use crate::generate::Generator;
 use crate::known;
-use crate::random::Random;
 use crate::server::{Server, Words};
 
 /// A request in a case.

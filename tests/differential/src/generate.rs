@@ -1,9 +1,10 @@
-//! Makes random requests from the grammar.
+//! Chooses the commands that are tested, and counts what was made of them.
 
-use crate::grammar::{Argument, Form, Grammar};
-use crate::random::Random;
-use crate::server::Words;
-use crate::values::{self, Context};
+use seawall_differential::grammar::{Argument, Form, Grammar};
+use seawall_differential::random::Random;
+use seawall_differential::request::{self, Context, Vocabulary, Words};
+
+use crate::values;
 
 /// Groups of commands that are tested.
 pub const GROUPS: &[&str] = &[
@@ -77,84 +78,25 @@ impl Generator {
     pub fn request(&mut self, random: &mut Random) -> Words {
         let index = random.below(self.forms.len());
         self.made[index] += 1;
-        let form = self.forms[index].clone();
-        let mut words: Words = form.name.iter().map(|word| word.clone().into_bytes()).collect();
-        let name = form.name.join("|");
-        let context = Context { group: &form.group, command: &name };
-        self.all(&form.arguments, &context, &mut words, random);
-        if random.percent(1) {
-            words.truncate(1 + random.below(words.len()));
-        }
-        words
+        request::make(&self.forms[index], &mut Provoking { given: &mut self.given }, random)
+    }
+}
+
+/// The vocabulary whose requests are often wrong, so that the errors of both servers are compared too.
+struct Provoking<'a> {
+    given: &'a mut [u64],
+}
+
+impl Vocabulary for Provoking<'_> {
+    fn word(&mut self, argument: &Argument, context: &Context<'_>, random: &mut Random) -> Vec<u8> {
+        values::word(argument, context, random)
     }
 
-    /// Adds a list of arguments. An argument such as `numkeys` is filled in once the arguments after it are
-    /// known.
-    fn all(&mut self, arguments: &[Argument], context: &Context<'_>, words: &mut Words, random: &mut Random) {
-        let mut number_at = None;
-        for argument in arguments {
-            if argument.kind == "integer" && argument.name.starts_with("num") && !argument.optional {
-                self.given[argument.id] += 1;
-                words.extend(argument.token.clone().map(String::into_bytes));
-                number_at = Some(words.len());
-                words.push(b"1".to_vec());
-                continue;
-            }
-            let count = self.one(argument, context, words, random);
-            if argument.multiple
-                && let Some(at) = number_at.take()
-                && !random.percent(3)
-            {
-                words[at] = count.to_string().into_bytes();
-            }
-        }
+    fn repetitions(&mut self, _: &Argument, random: &mut Random) -> usize {
+        1 + random.below(4)
     }
 
-    /// Adds an argument, unless it is optional and left out. Returns how often it was added.
-    fn one(
-        &mut self,
-        argument: &Argument,
-        context: &Context<'_>,
-        words: &mut Words,
-        random: &mut Random,
-    ) -> usize {
-        if argument.optional && random.percent(60) {
-            return 0;
-        }
+    fn note(&mut self, argument: &Argument) {
         self.given[argument.id] += 1;
-        let count = if argument.multiple { 1 + random.below(4) } else { 1 };
-        for i in 0..count {
-            if let Some(token) = &argument.token
-                && (i == 0 || argument.multiple_token)
-            {
-                words.push(token.clone().into_bytes());
-            }
-            match argument.kind.as_str() {
-                "pure-token" => {}
-                "oneof" => {
-                    let part = random.pick(&argument.parts).clone();
-                    self.one(&Argument { optional: false, ..part }, context, words, random);
-                }
-                "block" if argument.name == "streams" => self.streams(argument, context, words, random),
-                "block" => self.all(&argument.parts, context, words, random),
-                _ => words.push(values::word(argument, context, random)),
-            }
-        }
-        count
-    }
-
-    /// Adds the keys and IDs of XREAD or XREADGROUP, which must be equal in number.
-    fn streams(
-        &mut self,
-        argument: &Argument,
-        context: &Context<'_>,
-        words: &mut Words,
-        random: &mut Random,
-    ) {
-        let count = 1 + random.below(2);
-        for part in &argument.parts {
-            self.given[part.id] += 1;
-            (0..count).for_each(|_| words.push(values::word(part, context, random)));
-        }
     }
 }

@@ -1,4 +1,4 @@
-//! The grammar of requests, read from COMMAND DOCS of the reference server.
+//! The grammar of requests, read from COMMAND DOCS of a server.
 //!
 //! Each argument of each command has a number, so that the report can list what was not tested.
 

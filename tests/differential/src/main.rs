@@ -12,11 +12,9 @@
 mod case;
 mod compare;
 mod generate;
-mod grammar;
 mod known;
 #[path = "../../support/ports.rs"]
 mod ports;
-mod random;
 mod report;
 mod server;
 mod shrink;
@@ -27,11 +25,11 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
+use seawall_differential::grammar::{self, Grammar};
+use seawall_differential::random::Random;
 
 use case::{Case, Pair};
 use generate::Generator;
-use grammar::Grammar;
-use random::Random;
 use server::{Server, Words};
 
 /// Reference servers. The first one that is installed is used.

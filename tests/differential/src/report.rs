@@ -1,10 +1,11 @@
 //! Reports what was tested and what was found.
 
+use seawall_differential::grammar::{Argument, Grammar};
+
 use seawall_base::protocol::client::Value;
 
 use crate::case::{Case, Difference};
 use crate::generate::Generator;
-use crate::grammar::{Argument, Grammar};
 use crate::server::Words;
 
 /// A difference as a transcript, in the notation of `tests/transcripts`.

@@ -7,11 +7,9 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use seawall_base::protocol::client::{DecodeLimits, Decoder, Value, encode};
+pub use seawall_differential::request::Words;
 
 use crate::ports::free_port;
-
-/// The words of a request.
-pub type Words = Vec<Vec<u8>>;
 
 /// Timeout for a reply.
 const PATIENCE: Duration = Duration::from_secs(20);

@@ -1,8 +1,9 @@
 //! Values for arguments. There are few keys and elements, so that commands use the same ones. Extreme values
 //! provoke errors.
 
-use crate::grammar::Argument;
-use crate::random::Random;
+use seawall_differential::grammar::Argument;
+use seawall_differential::random::Random;
+use seawall_differential::request::Context;
 
 /// Types of keys, which are the first part of a key's name.
 const KINDS: &[&str] = &["str", "list", "set", "hash", "zset", "stream", "geo", "hll", "bits"];
@@ -54,14 +55,6 @@ const IDS: &[&str] = &[
 /// digest.
 const DIGESTS: &[&str] = &["e6c632b61e964e1f", "65cd25028f98f158", "ab6e5f64077e7d8a", "2d06800538d394c2"];
 const RANGE_IDS: &[&str] = &["-", "+", "1-1", "2-1", "2", "(2-1", "(1", "5", "0", "x", "(-"];
-
-/// The command for which arguments are made.
-pub struct Context<'a> {
-    /// Its group.
-    pub group: &'a str,
-    /// Its name.
-    pub command: &'a str,
-}
 
 /// A key of a type that the command expects. Sometimes a key of another type.
 pub fn key(context: &Context<'_>, random: &mut Random) -> Vec<u8> {
