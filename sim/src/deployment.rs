@@ -4,6 +4,7 @@
 //! that. Nothing is changed by it.
 
 use std::cell::{Cell, RefCell};
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::ops::Range;
 use std::rc::{Rc, Weak};
@@ -290,9 +291,9 @@ impl Deployment {
         seen.as_ref().map(|(_, look)| look.clone())
     }
 
-    /// A fingerprint of a node's data. Equal data have equal fingerprints.
+    /// A fingerprint of a node's keys and function libraries. Equal data have equal fingerprints.
     pub fn fingerprint(&self, node: Number) -> Option<u64> {
-        self.inspect(node, |engine| engine.keyspace.fingerprint())
+        self.inspect(node, fingerprint_of)
     }
 
     /// Describes the keys that differ between two nodes.
@@ -359,6 +360,12 @@ fn name((db, key): &(usize, Vec<u8>)) -> String {
     format!("{} of database {db}", String::from_utf8_lossy(key))
 }
 
+fn fingerprint_of(engine: &Engine) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    engine.scripts.libraries().iter().for_each(|(_, library)| library.text.hash(&mut hasher));
+    engine.keyspace.fingerprint() ^ hasher.finish()
+}
+
 /// Describes a node's replicas.
 fn replicas_of(engine: &Engine) -> String {
     let replicas = engine.replication.replicas.values().map(|replica| {
@@ -415,7 +422,7 @@ async fn serve(sim: Simulation, weak: Weak<Vec<Member>>, number: Number, bug: Op
     member.stopped.replace(None);
     drop(all);
     let last_look =
-        |engine: &Engine| Stopped { look: look_at(engine, life), fingerprint: engine.keyspace.fingerprint() };
+        |engine: &Engine| Stopped { look: look_at(engine, life), fingerprint: fingerprint_of(engine) };
     let stopped = process.run_with_file(bug, config, path, last_look).await;
     if let Some(all) = weak.upgrade() {
         all[number].stopped.replace(stopped);

@@ -17,6 +17,7 @@ use seawall_checker::durability::Reading;
 use crate::deployment::{Deployment, Number};
 use crate::environment::NodeId;
 use crate::faults::{Fault, FaultInjector, Persistence};
+use crate::probe::write_counts;
 use crate::random::Random;
 use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
@@ -94,7 +95,7 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
     async fn phases(&self, faults: impl AsyncFnOnce(&Self) -> Result<(), String>) -> Result<(), String> {
         self.topology.form().await?;
         self.shared.wait(START_MAX, "at the start", || self.topology.check_order()).await?;
-        faults(self).await?;
+        write_counts::during(faults(self)).await?;
         self.heal();
         self.recover().await?;
         self.shared.stop.set(true);

@@ -186,8 +186,9 @@ impl Session {
     ) -> Option<Vec<Value>> {
         client.send(commands).await.ok()?;
         let mut replies = Vec::with_capacity(commands.len());
-        for _ in commands {
-            replies.push(client.receive().await.ok()?);
+        while replies.len() < commands.len() {
+            replies
+                .extend(Some(client.receive().await.ok()?).filter(|reply| !matches!(reply, Value::Push(_))));
         }
         self.connections.insert(server, client);
         Some(replies)

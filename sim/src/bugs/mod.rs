@@ -9,6 +9,7 @@
 mod data;
 mod gates;
 mod log;
+mod propagation;
 mod rows;
 mod strings;
 
@@ -22,6 +23,7 @@ use seawall::node::Faults;
 
 use crate::events::Finding;
 use crate::options::Lies;
+use crate::probe::write_counts;
 pub use rows::Bug;
 use rows::ROWS;
 
@@ -121,7 +123,7 @@ impl Bug {
 
 /// The command table of a node with this injected bug, or of a correct node.
 pub fn table(bug: Option<Bug>) -> CommandTable {
-    let Some(bug) = bug else { return commands::table() };
+    let Some(bug) = bug else { return CommandTable::new(&[write_counts::commands()]) };
     // A command table needs entries that live for ever, so those of each injected bug are made only once.
     static WITH_BUGS: [OnceLock<Vec<Command>>; Bug::ALL.len()] = [const { OnceLock::new() }; Bug::ALL.len()];
     CommandTable::new(&[WITH_BUGS[bug as usize].get_or_init(|| with_bug(bug))])

@@ -7,7 +7,7 @@
 //! ```
 
 use super::Injection::{Disk, Handlers, Setting, Switch, WithoutFlags};
-use super::{Row, data, gates, log, strings};
+use super::{Row, data, gates, log, propagation, strings};
 
 macro_rules! bugs {
     ($(
@@ -206,4 +206,13 @@ bugs! {
     /// A shutdown does not wait for what I/O threads have to send to replicas.
     ForgottenRelay("forgotten-relay", "lanes", ["lost"])
         => Switch(|s| s.lanes.forgets_relays = true);
+    /// SPOP is replicated as it came, so each replica removes other members.
+    VerbatimSpop("verbatim-spop", "replication-wild", ["holds other data"])
+        => Handlers(propagation::VERBATIM_SPOP);
+    /// HINCRBY is replicated, but not written to the AOF.
+    UnloggedHincrby("unlogged-hincrby", "replication-wild", ["holds other data"])
+        => Handlers(propagation::UNLOGGED_HINCRBY);
+    /// A key loses its TTL when its slot moves to another shard.
+    MovedWithoutTtl("moved-without-ttl", "cluster-wild", ["holds other data"])
+        => Handlers(propagation::MOVED_WITHOUT_TTL);
 }

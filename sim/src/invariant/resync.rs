@@ -76,6 +76,8 @@ impl Resync {
             if look.as_ref().map(face) != before[node].as_ref().map(face) {
                 self.changed[node] = view.now;
             }
+            // A replica that restarts from an older file begins at that offset again.
+            self.began[node].take_if(|_| look.is_none());
         }
         for (primary, upstream) in view.nodes() {
             let earlier = before[primary].as_ref().filter(|earlier| earlier.life == upstream.life);

@@ -4,6 +4,7 @@
 //! second one, neither adds to the coverage nor changes the run.
 
 mod points;
+pub mod write_counts;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -192,6 +193,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 
 /// Describes a coverage in one line. The server's points and its small constants are only counted, since they are many.
 pub fn summary(coverage: &BTreeMap<String, u64>) -> String {
+    let coverage = write_counts::folded(coverage);
     let count = |prefix| coverage.keys().filter(|name| name.starts_with(prefix)).count();
     let is_shown = |name: &str| !name.starts_with(PREFIX) && !name.starts_with(TUNED_PREFIX);
     let shown = coverage.iter().filter(|(name, times)| **times > 0 && is_shown(name));

@@ -18,6 +18,7 @@ mod replication;
 mod sentinel;
 mod single_node;
 mod tls;
+mod wild;
 mod witness;
 pub mod written;
 
@@ -116,6 +117,7 @@ pub const ALL: &[Scenario] = &[
     replication::STOP,
     replication::CHAIN,
     replication::BOUNDED,
+    replication::wild::SCENARIO,
     sentinel::FAILOVER,
     sentinel::INCIDENTS,
     sentinel::CHANGES,
@@ -125,6 +127,7 @@ pub const ALL: &[Scenario] = &[
     cluster::HANDOVERS,
     cluster::MOVES,
     cluster::MEMBERSHIP,
+    cluster::wild::SCENARIO,
     access::SCENARIO,
     tls::SCENARIO,
     io_threads::SCENARIO,

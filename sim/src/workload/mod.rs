@@ -15,6 +15,7 @@ pub mod replicated;
 mod shared;
 pub mod strings;
 pub mod waiting;
+pub(crate) mod wild;
 mod worker;
 
 use std::cell::{Cell, RefCell};

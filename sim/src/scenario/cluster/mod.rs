@@ -7,6 +7,7 @@ mod handovers;
 mod membership;
 mod moves;
 mod run;
+pub(super) mod wild;
 
 use super::metered::{Seen, judge};
 use super::{Scenario, harness};

@@ -12,19 +12,17 @@ use crate::cluster::{TAGS, pass};
 use crate::deployment::{Number, address};
 use crate::environment::NodeId;
 use crate::faults::apply;
+use crate::probe::write_counts;
 
 const MOVE_MAX: Duration = Duration::from_secs(60);
 
 pub(super) async fn reshard(run: &ClusterRun) -> Result<(), String> {
     for _ in 0..2 {
-        let (slot, shards) = (hash_slot(run.pick(&TAGS).as_bytes()), run.nodes.layout.shards);
-        let from = run.nodes.owner(slot)? % shards;
-        let moving =
-            Move { run, slot, from, to: (from + 1 + run.below(shards as u64 - 1) as usize) % shards };
+        let moving = Move::of(run, hash_slot(run.pick(&TAGS).as_bytes()))?;
         run.hurry(true);
         pass(100).await;
         let trouble = run.sim.run_on(NodeId::SCENARIO, disturb(run.clone(), [moving.from, moving.to]));
-        run.nodes.within(MOVE_MAX, async || moving.attempt().await).await?;
+        moving.complete().await?;
         trouble.await;
         run.hurry(false);
         run.restore().await?;
@@ -62,7 +60,7 @@ fn primaries(run: &ClusterRun, shards: [usize; 2]) -> Result<[Number; 2], String
 }
 
 /// The move of a slot from one shard to another.
-struct Move<'a> {
+pub(super) struct Move<'a> {
     run: &'a ClusterRun,
     slot: u16,
     from: usize,
@@ -70,6 +68,17 @@ struct Move<'a> {
 }
 
 impl Move<'_> {
+    /// A move from the slot's shard to a random other one.
+    pub fn of(run: &ClusterRun, slot: u16) -> Result<Move<'_>, String> {
+        let shards = run.nodes.layout.shards;
+        let from = run.nodes.owner(slot)? % shards;
+        Ok(Move { run, slot, from, to: (from + 1 + run.below(shards as u64 - 1) as usize) % shards })
+    }
+
+    pub async fn complete(&self) -> Result<(), String> {
+        self.run.nodes.within(MOVE_MAX, async || self.attempt().await).await
+    }
+
     async fn attempt(&self) -> Result<(), String> {
         let [source, target] = primaries(self.run, [self.from, self.to])?;
         if !self.run.nodes.sees(target, |cluster| cluster.myself().slots.contains(self.slot)) {
@@ -110,6 +119,9 @@ impl Move<'_> {
     async fn call(&self, node: Number, command: &str) -> Result<Value, String> {
         pass(self.run.below(10)).await;
         let reply = self.run.nodes.call(node, command).await;
+        if command.starts_with("MIGRATE") && reply.as_ref().is_ok_and(Value::is_ok) {
+            write_counts::count("migrate");
+        }
         tracing::info!("{command} at server-{node}: {reply:?}");
         reply
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use seawall_checker::loss::{Allowance, Cause};
 
 use crate::bugs::Bug;
-use crate::cluster::{Layout, Nodes, Writer, pass};
+use crate::cluster::{Layout, Nodes, TAGS, Writer, pass};
 use crate::deployment::Number;
 use crate::environment::NodeId;
 use crate::faults::Persistence;
@@ -16,11 +16,13 @@ use crate::run::Run;
 use crate::scenario::metered::Seen;
 use crate::simulation::Simulation;
 use crate::topology::{Cluster, Topology};
+use crate::workload::wild;
 
 const WRITERS: usize = 3;
 /// The longest pause of a client between two writes: usually, and in moments that matter.
 const PAUSE_MAX_MS: u64 = 150;
 const HURRIED_PAUSE_MAX_MS: u64 = 10;
+const WILD_PAUSE_MAX: Duration = Duration::from_millis(800);
 const ACKNOWLEDGED_MIN: usize = 10;
 const CONFIG: &str = "save ''\nappendfsync always\nrepl-diskless-sync-delay 0\nrepl-timeout 5\n\
     repl-ping-replica-period 2\nlatency-tracking no";
@@ -59,6 +61,7 @@ impl ClusterRun {
     ) -> (Result<(), String>, Seen) {
         let faults = async |_: &Run<Cluster>| {
             (0..WRITERS).for_each(|number| self.add_writer(number));
+            self.add_wild_client(wild::Options { tags: &TAGS, ..wild::Options::pausing(WILD_PAUSE_MAX) });
             pass(500 + self.below(500)).await;
             events(&self).await
         };

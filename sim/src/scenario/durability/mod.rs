@@ -10,6 +10,7 @@
 //! - Expired keys do not come back.
 
 mod modes;
+mod wild;
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -28,6 +29,7 @@ use crate::crashes::{Asked, CrashInjector, DiskFault, End};
 use crate::environment::Status;
 use crate::events::{Rule, Step};
 use crate::node_files;
+use crate::probe::write_counts;
 use crate::runtime::SimRuntime;
 use crate::server::Process;
 use crate::simulation::Simulation;
@@ -134,6 +136,7 @@ struct Run {
     /// Whether the operator may have to repair the AOF before the node loads it.
     needs_mending: bool,
     padding_max: u64,
+    wild: wild::Known,
 }
 
 /// Runs the scenario. Returns `Err` if the node does not serve clients again.
@@ -154,7 +157,8 @@ async fn simulate(sim: Simulation, bug: Option<Bug>, mode: &'static Mode) -> (Re
         disk.power_loss.tails_in_order = tails_in_order;
         disk.lies = bug.map(Bug::lies).unwrap_or_default();
     });
-    let run = Run {
+    let run = Rc::new(Run {
+        wild: wild::Known::default(),
         journal: Journal::new(&sim, node),
         gate: Rc::new(Cell::new(true)),
         stop: Rc::default(),
@@ -166,10 +170,11 @@ async fn simulate(sim: Simulation, bug: Option<Bug>, mode: &'static Mode) -> (Re
         node,
         process,
         mode,
-    };
+    });
     run.weakening.by_rewrites.set(mode.weakened_by_rewrites);
     run.add_clients();
-    let outcome = run.lives().await;
+    run.add_wild_client();
+    let outcome = write_counts::during(run.lives()).await;
     run.stop.set(true);
     (outcome, run.journal.log())
 }
@@ -206,6 +211,7 @@ impl Run {
             self.gate.set(false);
             crashes.revive().await;
             let reading = self.read().await.map_err(|why| format!("after the end at {:?}: {why}", end.at))?;
+            self.check_wild_keys(self.promise(end))?;
             self.journal.note_disk();
             self.journal.restart(end.at, self.promise(end), reading);
             self.weakening.end();

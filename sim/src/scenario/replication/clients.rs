@@ -10,9 +10,11 @@ use crate::topology::Replicated;
 use crate::workload::producer::Producer;
 use crate::workload::replicated::{DATABASES, Reader, Writer};
 use crate::workload::waiting::Waiter;
+use crate::workload::wild;
 
 const WRITERS: u8 = 4;
 const PRODUCERS: u8 = 2;
+const WILD_PAUSE_MAX: Duration = Duration::from_millis(800);
 /// The number of the first producer's stream. The others follow it.
 const PRODUCERS_FROM: u8 = 50;
 
@@ -28,6 +30,7 @@ pub(super) fn add_all(run: &Run<Replicated>, mode: &'static Mode, random: &mut R
         Waiter { shared: shared.clone(), random: sim.random("waiter", 0) }.work()
     });
     (0..PRODUCERS).for_each(|number| add_producer(run, number));
+    run.add_wild_client(wild::Options::pausing(WILD_PAUSE_MAX));
     add_operator(run, mode, random);
 }
 

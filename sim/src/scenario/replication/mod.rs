@@ -9,6 +9,7 @@
 
 mod clients;
 mod modes;
+pub(super) mod wild;
 
 use std::cell::Cell;
 use std::rc::Rc;

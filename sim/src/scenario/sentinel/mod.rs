@@ -28,6 +28,7 @@ use crate::sentinels::{Finder, Options, Sentinels, stranger};
 use crate::simulation::Simulation;
 use crate::topology::Sentinel;
 use crate::workload::replicated::{Asks, Reader, Shared, Writer, lay_ballast};
+use crate::workload::wild;
 use circumstance::Circumstance;
 
 type SentinelRun = Run<Sentinel>;
@@ -70,6 +71,7 @@ const SLOWDOWN: u32 = 6;
 const STRIKE_WITH: &[Fault] = &[Fault::Crash, Fault::PowerLoss, Fault::Pause, Fault::Partition];
 /// The longest pause of a client between its requests.
 const THINK_MAX: Duration = Duration::from_millis(400);
+const WILD_PAUSE_MAX: Duration = Duration::from_secs(2);
 /// A run in which fewer atomic batches were answered proves nothing.
 const ANSWERED_MIN: usize = 50;
 
@@ -209,6 +211,7 @@ impl SentinelRun {
                     .work_with(Finder::new(&run.topology.sentinels))
             });
         }
+        self.add_wild_client(wild::Options::pausing(WILD_PAUSE_MAX));
         let run = self.clone();
         self.add_client("reader", None, move || {
             Reader { shared: run.shared.clone(), random: run.sim.random("reader", 0) }.work()

@@ -1,0 +1,113 @@
+//! The commands that the wild client puts around its random requests.
+
+use seawall_differential::random::Random;
+
+use super::values::{Values, library, long_tailed};
+use crate::session::{Words, words};
+
+/// Runs the commands in its arguments, each of which follows its number of words. The first argument chooses an
+/// ending that must not affect the next request.
+pub(super) const SCRIPT: &str = "local at = 2 \
+    while at <= #ARGV do local last = at + ARGV[at] redis.pcall(unpack(ARGV, at + 1, last)) at = last + 1 end \
+    if ARGV[1] == '0' then redis.set_repl(0) elseif ARGV[1] == '1' then error('x') end";
+/// Lua unpacks fewer than 8000 values.
+const SCRIPT_WORDS_MAX: usize = 7000;
+
+/// Commands that change the state of a connection or of the server, and no data.
+const SETTINGS: &[&str] = &[
+    "HELLO 3",
+    "HELLO 2",
+    "RESET",
+    "WATCH K",
+    "UNWATCH",
+    "CLIENT TRACKING ON",
+    "CLIENT TRACKING OFF",
+    "CLIENT NO-TOUCH ON",
+    "PUBLISH news V",
+    "WAIT 1 20",
+    "WAITAOF 0 1 20",
+    "CONFIG SET hash-max-listpack-entries N set-max-listpack-entries N set-max-intset-entries N",
+    "CONFIG SET zset-max-listpack-entries N list-max-listpack-size N list-compress-depth N",
+    "CONFIG SET stream-node-max-entries N hash-max-listpack-value N zset-max-listpack-value N",
+];
+
+/// Commands that give a key elements which later requests are likely to name. A type that is missing here gets its
+/// keys from the random requests alone.
+const FILLS: &[(&str, &[&str])] = &[
+    ("string", &["SET K S"]),
+    ("bitmap", &["APPEND K V"]),
+    ("list", &["RPUSH K a 1 b V V"]),
+    ("set", &["SADD K 1 2 V V"]),
+    ("hash", &["HSET K a 1 b V V V", "HPEXPIRE K T FIELDS 1 b"]),
+    ("sorted-set", &["ZADD K 1 a 1 b N V N V"]),
+    ("geo", &["GEOADD K 13.361389 38.115556 a 13.5 38.1 b 15 37.5 V"]),
+    ("hyperloglog", &["MULTI", "PFADD K V V", "PFCOUNT K", "EXEC"]),
+    (
+        "stream",
+        &[
+            "XGROUP CREATE K g0 $ MKSTREAM",
+            "XADD K MAXLEN 12 * a V",
+            "XADD K * V V",
+            "XREADGROUP GROUP g0 c0 COUNT 3 STREAMS K >",
+            "XADD K * a V",
+        ],
+    ),
+];
+
+/// The command of a template: `K` is the key, `V` any text, `S` a short one, `N` a small number and `T` a TTL.
+pub(super) fn expand(template: &str, key: &str, values: &Values, random: &mut Random) -> Words {
+    let word = |word| match word {
+        "K" => key.into(),
+        "V" => values.text(random),
+        "S" => random.pick(&["a", "1", "10"]).as_bytes().to_vec(),
+        "N" => long_tailed(64, random).to_string().into_bytes(),
+        "T" => values.ttl_ms(random).max(1).to_string().into_bytes(),
+        word => word.as_bytes().to_vec(),
+    };
+    template.split(' ').map(word).collect()
+}
+
+/// Adds elements to a key of the round's type.
+pub(super) fn fill(key: &str, values: &Values, random: &mut Random) -> Vec<Words> {
+    let templates = FILLS.iter().filter(|(kind, _)| *kind == values.kind).flat_map(|(_, all)| all.iter());
+    templates.map(|template| expand(template, key, values, random)).collect()
+}
+
+/// Deletes, fills or lets expire some of the round's keys, so that requests meet them in each state.
+pub(super) fn prepare(values: &Values, random: &mut Random) -> Vec<Words> {
+    let mut commands = Vec::new();
+    for (distance, delete_percent, fill_percent) in [(2, 50, 0), (1, 30, 40), (0, 25, 85)] {
+        let key = values.key(distance);
+        commands.extend(random.percent(delete_percent).then(|| words(&["DEL", &key])));
+        if random.percent(fill_percent) {
+            commands.extend(fill(&key, values, random));
+            commands.extend(random.percent(30).then(|| expand("PEXPIRE K T", &key, values, random)));
+        }
+    }
+    commands
+}
+
+/// One of the [`SETTINGS`].
+pub(super) fn setting(values: &Values, random: &mut Random) -> Words {
+    expand(random.pick::<&str>(SETTINGS), &values.key(0), values, random)
+}
+
+/// The requests as a transaction. A few are discarded, or watch a key that may expire.
+pub(super) fn transaction(requests: Vec<Words>, key: &str, random: &mut Random) -> Vec<Words> {
+    let watch = random.percent(20).then(|| words(&["WATCH", key]));
+    let end = words(&[if random.percent(5) { "DISCARD" } else { "EXEC" }]);
+    watch.into_iter().chain([words(&["MULTI"])]).chain(requests).chain([end]).collect()
+}
+
+/// The requests as calls of a script or function. Only `key` is declared.
+pub(super) fn script(requests: Vec<Words>, key: &str, random: &mut Random) -> Vec<Words> {
+    let (is_function, ending) = (random.percent(40), random.below(5).to_string());
+    let mut call = words(&if is_function { ["FCALL", "wild0"] } else { ["EVAL", SCRIPT] });
+    call.extend(words(&["1", key, &ending]));
+    for request in requests.into_iter().filter(|request| request.len() < SCRIPT_WORDS_MAX) {
+        call.push(request.len().to_string().into_bytes());
+        call.extend(request);
+    }
+    let load = is_function.then(|| words(&["FUNCTION", "LOAD", &library(0, random)]));
+    load.into_iter().chain([call]).collect()
+}

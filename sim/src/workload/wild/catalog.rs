@@ -1,0 +1,91 @@
+//! The commands that the wild client can send. They come from the server's own table and its COMMAND DOCS, so a new
+//! command is sent without a change here.
+
+use std::sync::OnceLock;
+
+use seawall::commands;
+use seawall::config::Config;
+use seawall::engine::command::{Command, Flag};
+use seawall::engine::session::User;
+use seawall::engine::{Engine, Identity};
+use seawall::protocol::client::{Decoder, Value};
+use seawall::protocol::request::OwnedRequest;
+use seawall::runtime::{Address, Now};
+use seawall_differential::grammar::{Form, Grammar};
+
+use crate::world::World;
+
+/// The group whose commands work on keys of any type.
+pub(super) const GENERIC: &str = "generic";
+
+/// A command that writes, or that reads keys. A read can write too: it deletes what has expired.
+pub(super) struct Entry {
+    pub form: Form,
+    pub command: &'static Command,
+}
+
+impl Entry {
+    pub fn name(&self) -> &'static str {
+        self.command.name
+    }
+
+    pub fn is_write(&self) -> bool {
+        self.command.has(Flag::Write)
+    }
+
+    pub fn has_keys(&self) -> bool {
+        !self.command.keys.is_empty()
+    }
+
+    /// The group of the commands for the type that it needs. `None` if it works on any type, or on no key.
+    pub fn kind(&'static self) -> Option<&'static str> {
+        let group = self.command.group.name();
+        (self.has_keys() && group != GENERIC && group != "server").then_some(group)
+    }
+}
+
+/// All entries, sorted by name.
+pub(super) fn all() -> &'static [Entry] {
+    static ALL: OnceLock<Vec<Entry>> = OnceLock::new();
+    ALL.get_or_init(|| {
+        // The first run of a process must not differ from later ones, so its world does not see this engine.
+        let world = World::enter(None);
+        let forms = Grammar::read(&command_docs()).forms;
+        World::enter(world);
+        forms.into_iter().filter_map(entry_of).collect()
+    })
+}
+
+/// The groups that have a type of their own, such as `list`.
+pub(crate) fn kinds() -> Vec<&'static str> {
+    let mut kinds: Vec<_> = all().iter().filter_map(Entry::kind).collect();
+    kinds.sort_unstable();
+    kinds.dedup();
+    kinds
+}
+
+fn entry_of(form: Form) -> Option<Entry> {
+    let mut all = commands::GROUPS.iter().copied().flatten();
+    let parent = all.find(|command| command.name == form.name[0])?;
+    let command = match form.name.get(1) {
+        Some(token) => parent.subcommands.iter().find(|sub| sub.token() == token)?,
+        None => parent,
+    };
+    let is_read = command.has(Flag::ReadOnly) && !command.keys.is_empty();
+    let is_read = is_read && !matches!(form.group.as_str(), "scripting" | "server");
+    // PFCOUNT stores its result also on a replica. Only a transaction with a write keeps it away from one.
+    (command.has(Flag::Write) || is_read && !command.has(Flag::MayReplicate))
+        .then_some(Entry { form, command })
+}
+
+fn command_docs() -> Value {
+    let mut engine = Engine::new(Config::default(), commands::table(), Identity::default(), 0);
+    let (address, now) = (Address::Unix("catalog".into()), Now::default());
+    let client = engine.sessions.open(address.clone(), address, Some(User::Default), now);
+    let (request, mut reply) = (["COMMAND", "DOCS"].iter().collect::<OwnedRequest>(), Vec::new());
+    let prepared = engine.prepare(0, request.request());
+    engine.run(client, request.request(), prepared, &mut reply, now);
+    let mut decoder = Decoder::default();
+    decoder.feed(&reply);
+    decoder.next().ok().flatten().expect("COMMAND DOCS has a complete reply")
+}

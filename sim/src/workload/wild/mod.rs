@@ -1,0 +1,161 @@
+//! The wild client: it sends every write command with random options, to keys that the ledger does not note.
+//!
+//! It has no model of the commands. Its mistakes are found by comparing data: between nodes at the same offset
+//! ([`crate::invariant`]), and before and after a restart or a move ([`Contents`]).
+//!
+//! It works in *rounds*. A round is about a few keys of one type. It prepares them, and then sends some requests:
+//! plainly, as a transaction or through a script. Each write command leads a round in turn.
+//!
+//! | file | what it has |
+//! |---|---|
+//! | `catalog.rs` | the commands, from the server's own table |
+//! | `values.rs` | the values of arguments |
+//! | `batches.rs` | what is sent around the random requests |
+//! | `round.rs` | the steps of a round |
+//! | `connection.rs` | a connection with its selected database |
+//! | `contents.rs` | the comparison of data across restarts and moves |
+
+mod batches;
+mod catalog;
+mod connection;
+mod contents;
+mod round;
+mod values;
+
+use std::cell::Cell;
+use std::rc::Rc;
+use std::time::Duration;
+
+use seawall_differential::random::Random;
+
+pub(crate) use contents::Contents;
+
+use super::replicated::Shared;
+use crate::session::Way;
+use crate::simulation::Simulation;
+use catalog::Entry;
+use connection::Connection;
+use values::Values;
+
+/// Commands without keys that leave the keys and functions of other clients alone, given the values that they get.
+const HARMLESS: [&str; 4] = ["flushdb", "swapdb", "function|load", "function|delete"];
+
+/// How a wild client works.
+#[derive(Clone, Debug)]
+pub(crate) struct Options {
+    /// No other client has data. So it may flush everything, and make the server evict.
+    pub is_alone: bool,
+    /// The longest usual pause between two rounds. The cost of the client is that of its rounds.
+    pub pause_max: Duration,
+    pub value_bytes_max: usize,
+    /// The hash tags of its keys.
+    pub tags: &'static [&'static str],
+    /// Types and features, such as `expiry`, that it does not use.
+    pub left_out: Vec<&'static str>,
+}
+
+impl Options {
+    /// A client beside others.
+    pub fn pausing(pause_max: Duration) -> Options {
+        Options { is_alone: false, pause_max, value_bytes_max: 2000, tags: &["w"], left_out: Vec::new() }
+    }
+
+    fn has(&self, feature: &str) -> bool {
+        !self.left_out.contains(&feature)
+    }
+}
+
+/// Lets a scenario stop a wild client between two rounds.
+#[derive(Debug, Default)]
+pub(crate) struct Control {
+    pub is_held: Cell<bool>,
+    pub is_in_round: Cell<bool>,
+    /// The number of rounds whose requests were answered.
+    pub rounds: Cell<u64>,
+}
+
+/// A client with two connections. The second one serves what the first one waits for.
+pub(crate) struct WildClient {
+    options: Options,
+    random: Random,
+    first: Connection,
+    second: Connection,
+    /// The commands that it may send, and the writes among them that have not led a round lately.
+    entries: Vec<&'static Entry>,
+    waiting: Vec<&'static Entry>,
+    values: Values,
+    /// The database of this round.
+    db: usize,
+    /// The deployment, if its engines can be read.
+    shared: Option<Shared>,
+}
+
+impl WildClient {
+    pub fn new(sim: &Simulation, way: &Way, options: Options) -> WildClient {
+        let has_databases = options.has("databases") && !matches!(way, Way::Cluster { .. });
+        let values = Values {
+            kinds: catalog::kinds().into_iter().filter(|kind| options.has(kind)).collect(),
+            // Other clients use databases 0 and 1.
+            databases: if has_databases { &[0, 2, 3] } else { &[0] },
+            swappable: if options.is_alone { &[0, 2, 3] } else { &[2, 3] },
+            has_expiry: options.has("expiry"),
+            value_bytes_max: options.value_bytes_max,
+            ..Values::default()
+        };
+        WildClient {
+            entries: catalog::all()
+                .iter()
+                .filter(|entry| is_usable(entry, &options, has_databases))
+                .collect(),
+            random: Random::new(sim.random("wild", 0).bits()),
+            first: Connection::new(way),
+            second: Connection::new(way),
+            waiting: Vec::new(),
+            db: 0,
+            shared: None,
+            values,
+            options,
+        }
+    }
+
+    /// Works until the run stops its clients.
+    pub async fn work(mut self, shared: Shared, control: Rc<Control>) {
+        self.shared = Some(shared.clone());
+        while !shared.stop.get() {
+            if !control.is_held.get() {
+                control.is_in_round.set(true);
+                let is_answered = self.round().await.is_some();
+                control.rounds.update(|rounds| rounds + u64::from(is_answered));
+                control.is_in_round.set(false);
+            }
+            shared.pace.pause(self.next_pause()).await;
+        }
+    }
+
+    /// Rounds come in bursts, with a long rest now and then.
+    pub fn next_pause(&mut self) -> Duration {
+        let max = match self.random.below(20) {
+            0 => 8 * self.options.pause_max,
+            1..8 => Duration::from_millis(2),
+            _ => self.options.pause_max,
+        };
+        Duration::from_micros(self.random.below(max.as_micros() as usize) as u64)
+    }
+
+    /// Whether a request since the last call of this may still take effect, or may not be durable.
+    pub fn take_doubt(&mut self) -> bool {
+        std::mem::take(&mut self.first.is_in_doubt) | std::mem::take(&mut self.second.is_in_doubt)
+    }
+}
+
+fn is_usable(entry: &'static Entry, options: &Options, has_databases: bool) -> bool {
+    let is_safe = match entry.name() {
+        _ if options.is_alone => true,
+        "flushdb" | "swapdb" => has_databases,
+        name => entry.has_keys() || HARMLESS.contains(&name),
+    };
+    // MIGRATE goes to another database of the same server.
+    is_safe
+        && entry.kind().is_none_or(|kind| options.has(kind))
+        && (has_databases || entry.name() != "migrate")
+}

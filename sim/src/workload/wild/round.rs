@@ -1,0 +1,238 @@
+//! The steps of one round of the wild client. A step returns `None` if it got no answer, which ends the round.
+
+use std::time::Duration;
+
+use seawall::engine::Engine;
+use seawall::engine::command::Flag;
+use seawall::keyspace::Value as Stored;
+use seawall::protocol::client::Value;
+use seawall::runtime::Runtime;
+use seawall_differential::request;
+
+use super::catalog::Entry;
+use super::values::{KEYS, long_tailed};
+use super::{WildClient, batches};
+use crate::deployment::{Number, address};
+use crate::events::Rule;
+use crate::probe::write_counts;
+use crate::runtime::SimRuntime;
+use crate::session::{Words, words};
+
+const WOKEN: Rule = Rule::new("woken", "A blocked client is served as soon as its key has elements.");
+/// The most requests in a round, besides those of its leading command.
+const FOLLOWERS_MAX: usize = 30;
+const POLICIES: &[&str] =
+    &["allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-ttl", "noeviction"];
+
+impl WildClient {
+    /// Plays one round.
+    pub async fn round(&mut self) -> Option<()> {
+        let entries = self.choose_entries();
+        self.choose_keys(&entries);
+        let node = self.prepare(&entries).await?;
+        if entries[0].command.has(Flag::Blocking) && self.options.has("blocking") {
+            self.block(entries[0], &entries[1..]).await?;
+        }
+        if self.options.is_alone && self.random.percent(6) {
+            return self.send_with_eviction(node, &entries).await;
+        }
+        self.send_all(&entries).await
+    }
+
+    /// The next write command in turn, and others for the same type.
+    fn choose_entries(&mut self) -> Vec<&'static Entry> {
+        if self.waiting.is_empty() {
+            self.waiting.extend(self.entries.iter().filter(|entry| entry.is_write()));
+        }
+        let leader = self.waiting.swap_remove(self.random.below(self.waiting.len()));
+        self.values.kind = leader.kind().unwrap_or_else(|| self.random.pick::<&str>(&self.values.kinds));
+        let followers = (0..=long_tailed(FOLLOWERS_MAX, &mut self.random)).map(|_| self.choose_follower());
+        [leader].into_iter().chain(followers.collect::<Vec<_>>()).chain([leader]).collect()
+    }
+
+    fn choose_follower(&mut self) -> &'static Entry {
+        let (kind, is_write) = (self.random.percent(80).then_some(self.values.kind), self.random.percent(85));
+        let fits =
+            |entry: &&'static Entry| entry.has_keys() && entry.kind() == kind && entry.is_write() == is_write;
+        let fitting: Vec<_> = self.entries.iter().copied().filter(fits).collect();
+        // A type may have no command that only reads.
+        if fitting.is_empty() { self.choose_follower() } else { *self.random.pick(&fitting) }
+    }
+
+    fn choose_keys(&mut self, entries: &[&Entry]) {
+        let (values, random) = (&mut self.values, &mut self.random);
+        (values.tag, values.focus) = (*random.pick(self.options.tags), random.below(KEYS));
+        values.ids.clear();
+        if entries[0].name() == "flushdb" && !self.options.is_alone {
+            self.db = *random.pick(values.swappable);
+        } else if random.percent(20) {
+            self.db = *random.pick(values.databases);
+        }
+    }
+
+    /// Prepares the keys, and fetches the payloads that the commands need. Returns the server.
+    async fn prepare(&mut self, entries: &[&Entry]) -> Option<Number> {
+        let mut commands = batches::prepare(&self.values, &mut self.random);
+        if self.options.has("settings") && self.random.percent(20) {
+            let setting = batches::setting(&self.values, &mut self.random);
+            self.send(&[setting]).await?;
+        }
+        commands.push(match entries.iter().find(|entry| entry.name().contains("restore")) {
+            Some(entry) if !entry.has_keys() => words(&["FUNCTION", "DUMP"]),
+            Some(_) => words(&["DUMP", &self.values.key(0)]),
+            None => words(&["TOUCH", &self.values.key(0)]),
+        });
+        let (node, mut replies) = self.send(&commands).await?;
+        if let Some(Value::Bulk(payload)) = replies.pop() {
+            self.keep_payload(payload, entries[0].name() == "function|restore");
+        }
+        self.values.host = address(node).ip().to_string();
+        Some(node)
+    }
+
+    fn keep_payload(&mut self, payload: Vec<u8>, is_of_functions: bool) {
+        if is_of_functions {
+            self.values.libraries = payload;
+        } else if payload.len() <= self.options.value_bytes_max {
+            self.values.payload = payload;
+        }
+    }
+
+    async fn send(&mut self, commands: &[Words]) -> Option<(Number, Vec<Value>)> {
+        let (node, replies) = self.first.send(self.db, &self.values.key(0), commands).await?;
+        for (command, reply) in commands.iter().zip(&replies) {
+            self.values.learn(reply);
+            if command[0] == b"migrate" && reply.is_ok() {
+                write_counts::count("migrate");
+            }
+        }
+        Some((node, replies))
+    }
+
+    fn request(&mut self, entry: &Entry) -> Words {
+        self.values.now_ms = SimRuntime::wall_clock().millis();
+        let mut request = request::make(&entry.form, &mut self.values, &mut self.random);
+        if entry.name() == "migrate" {
+            adjust_migrate(&mut request);
+        }
+        request
+    }
+
+    /// Sends a request of each command, in batches of random lengths and forms.
+    async fn send_all(&mut self, mut entries: &[&'static Entry]) -> Option<()> {
+        let mut commands = Vec::new();
+        while !entries.is_empty() {
+            let (batch, rest) = entries.split_at(long_tailed(entries.len(), &mut self.random));
+            commands.extend(self.batch(batch));
+            entries = rest;
+        }
+        self.send(&commands).await.map(drop)
+    }
+
+    fn batch(&mut self, entries: &[&'static Entry]) -> Vec<Words> {
+        let (key, mut requests) =
+            (self.values.key(0), entries.iter().map(|entry| self.request(entry)).collect());
+        if self.options.has("scripts") && self.random.percent(15) {
+            requests = batches::script(requests, &key, &mut self.random);
+        }
+        // Alone, each of these would wait for its timeout.
+        let may_block = entries.iter().any(|entry| entry.command.has(Flag::Blocking));
+        if self.options.has("transactions") && self.random.percent(if may_block { 70 } else { 20 }) {
+            requests = batches::transaction(requests, &key, &mut self.random);
+        }
+        requests
+    }
+
+    /// Sends the requests while the server has a little less memory than it uses.
+    async fn send_with_eviction(&mut self, node: Number, entries: &[&'static Entry]) -> Option<()> {
+        let used = |engine: &Engine| engine.used_memory() - engine.memory_not_evictable();
+        let used = self.shared.as_ref()?.deployment.inspect(node, used)?;
+        let (limit, policy) = (used.saturating_sub(self.random.below(1000)), self.random.pick(POLICIES));
+        let lower = words(&["CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", &limit.to_string()]);
+        let mut commands = vec![lower];
+        commands.extend(self.batch(entries));
+        commands.push(words(&["CONFIG", "SET", "maxmemory", "0"]));
+        self.send(&commands).await.map(drop)
+    }
+
+    /// Lets a command wait for missing keys, while the second connection writes to them.
+    async fn block(&mut self, entry: &'static Entry, others: &[&'static Entry]) -> Option<()> {
+        let (key, name) = (self.values.key(0), format!("wild-{}", self.random.word()));
+        let request = self.request(entry);
+        let waits_for_key =
+            request.iter().find(|word| word.starts_with(b"unnoted")) == Some(&key.clone().into());
+        // Beside other clients, a slow replica may hold it back.
+        let is_judged = waits_for_key && self.options.is_alone;
+        let waiting = [self.emptying(), words(&["CLIENT", "SETNAME", &name]), request];
+        let (serving, delay) = (self.serving(others), Duration::from_millis(self.random.below(40) as u64));
+        let (db, shared, second) = (self.db, self.shared.as_ref().filter(|_| is_judged), &mut self.second);
+        let serve = async {
+            SimRuntime::sleep(delay).await;
+            let (node, _) = second.send(db, &key, &serving).await?;
+            if shared?.deployment.inspect(node, |engine| is_forgotten(engine, &name, db, &key))? {
+                let what =
+                    format!("{} of a client waits at node {node}, although {key} has elements", entry.name());
+                shared?.onlooker.accuse(WOKEN.broken(what).servers([node]).key(&key).into());
+            }
+            Some(())
+        };
+        tokio::join!(self.first.send(db, &key, &waiting), serve).0.map(drop)
+    }
+
+    /// A command after which a blocking one finds nothing in the first key.
+    fn emptying(&self) -> Words {
+        match self.values.kind {
+            "stream" => words(&["XGROUP", "SETID", &self.values.key(0), "g0", "$"]),
+            _ => words(&["DEL", &self.values.key(0)]),
+        }
+    }
+
+    /// Commands that may create the first key, often by moving another one there.
+    fn serving(&mut self, others: &[&'static Entry]) -> Vec<Words> {
+        if self.random.percent(40) {
+            return batches::fill(&self.values.key(0), &self.values, &mut self.random);
+        }
+        self.values.focus += KEYS - 1;
+        let mut commands = batches::fill(&self.values.key(0), &self.values, &mut self.random);
+        let others: Vec<_> =
+            others.iter().copied().filter(|entry| !entry.command.has(Flag::Blocking)).collect();
+        commands.extend(self.batch(&others));
+        let template = self.random.pick(&["RENAME K", "COPY K", "TOUCH K"]);
+        commands.push(batches::expand(template, &self.values.key(0), &self.values, &mut self.random));
+        self.values.focus += 1;
+        commands.last_mut().into_iter().for_each(|last| last.push(self.values.key(0).into()));
+        commands
+    }
+}
+
+/// The servers have no passwords, and KEYS needs an empty first key.
+fn adjust_migrate(request: &mut Words) {
+    let keys_at = request.iter().position(|word| word == b"KEYS");
+    if let Some(from) = request.iter().position(|word| word.starts_with(b"AUTH")) {
+        request.drain(from..keys_at.unwrap_or(request.len()).max(from));
+    }
+    if keys_at.is_some() {
+        request[3].clear();
+    }
+}
+
+/// Whether the client of this name is blocked, although the key is a list or sorted set that it could take from.
+fn is_forgotten(engine: &Engine, name: &str, db: usize, key: &str) -> bool {
+    let entry = engine.keyspace.databases[db].get(&engine.keyspace.hasher().key(key.as_bytes()));
+    let Some(Stored::Object(object)) =
+        entry.filter(|entry| entry.expiry().is_none()).map(|entry| entry.value())
+    else {
+        return false;
+    };
+    let has_its_type = matches!(
+        (object.type_name(), key.trim_end_matches(char::is_numeric).rsplit('}').next()),
+        ("list", Some("list")) | ("zset", Some("sorted-set"))
+    );
+    let may_hold_writes = engine.cluster.is_some()
+        || engine.pause.active(Default::default()).is_some()
+        || engine.is_script_suspended();
+    let is_blocked = |(_, session): (_, &seawall::engine::session::Session)| {
+        session.blocked.is_some() && *session.name == *name.as_bytes()
+    };
+    has_its_type && !may_hold_writes && engine.sessions.iter().any(is_blocked)
+}

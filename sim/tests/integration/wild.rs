@@ -1,0 +1,35 @@
+//! The wild client runs the server's write commands with effect, while faults are injected.
+
+use std::collections::BTreeSet;
+
+use seawall_sim::scenario::{self, Judgement, Settings};
+use seawall_sim::probe::write_counts;
+
+/// Commands are looked for in this number of seeds, until none is missing.
+const SEEDS_MAX: u64 = 30;
+
+/// Checks that exactly these write commands never change data in a scenario.
+fn all_have_an_effect_except(name: &str, impossible: &[&str]) {
+    let mut missing: BTreeSet<&str> = write_counts::names().collect();
+    for seed in 0..SEEDS_MAX {
+        let report = (scenario::find(name).expect("a scenario").run)(Settings { seed, plant: None });
+        assert_eq!(report.judgement, Judgement::Passed, "{report}");
+        missing.retain(|command| !report.coverage.contains_key(&[write_counts::PREFIX, command].concat()));
+        if missing.len() <= impossible.len() {
+            break;
+        }
+    }
+    assert_eq!(missing, impossible.iter().copied().collect());
+}
+
+#[test]
+fn every_write_command_has_an_effect_in_replicated_deployments() {
+    // Only a node of a cluster accepts these.
+    all_have_an_effect_except("replication-wild", &["cluster|flushslot", "trimslots"]);
+}
+
+#[test]
+fn every_write_command_has_an_effect_in_clusters() {
+    // A cluster has one database.
+    all_have_an_effect_except("cluster-wild", &["move", "swapdb"]);
+}
