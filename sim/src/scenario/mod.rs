@@ -131,6 +131,7 @@ pub const ALL: &[Scenario] = &[
     access::SCENARIO,
     tls::SCENARIO,
     io_threads::SCENARIO,
+    written::swarm::SCENARIO,
 ];
 
 /// The scenario of this name.

@@ -62,7 +62,8 @@ pub(super) struct WildRun<T> {
 
 impl<T: Topology + 'static> WildRun<T> {
     pub fn new(run: &Run<T>, tags: &'static [&'static str]) -> WildRun<T> {
-        let options = Options { is_alone: true, tags, ..Options::pausing(Duration::from_millis(20)) };
+        let options =
+            Options { is_alone: true, may_evict: true, tags, ..Options::pausing(Duration::from_millis(20)) };
         let control = run.add_wild_client(options);
         control.is_held.set(true);
         SimRuntime::spawn(compare_copies(run.shared.clone()));

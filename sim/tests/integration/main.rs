@@ -14,4 +14,5 @@ mod released;
 mod scenarios;
 mod traps;
 mod what_if;
+mod wild;
 mod written;

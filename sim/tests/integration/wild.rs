@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use seawall_sim::scenario::{self, Judgement, Settings};
 use seawall_sim::probe::write_counts;
+use seawall_sim::scenario::{self, Judgement, Settings};
 
 /// Commands are looked for in this number of seeds, until none is missing.
 const SEEDS_MAX: u64 = 30;

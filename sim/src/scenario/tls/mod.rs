@@ -47,6 +47,13 @@ const BYTES: usize = 1000;
 /// A run tries one in this many positions, in one direction.
 const STRIDE: usize = 4;
 
+/// Writes a certificate with its key, and that of the authority, to a node's disk.
+pub(super) fn install_files(sim: &Simulation, node: NodeId) {
+    FILES
+        .iter()
+        .for_each(|(name, text)| sim.write_file(node, name.as_ref(), text).expect("the disk is sound"));
+}
+
 async fn simulate(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, [u64; 2]) {
     let mut random = sim.random("tls", 0);
     sim.trace_only_lengths();
@@ -54,9 +61,7 @@ async fn simulate(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, [u6
     let lines = format!("{LINES}\ntls-protocols {}\n", random.pick(&["TLSv1.2", "TLSv1.3"]));
     let nodes = [(1, ""), (2, "replicaof 10.0.0.1 6380"), (3, "")].map(|(number, own)| {
         let node = few_nodes::add(&sim, number, &format!("{lines}{own}"), bug);
-        FILES
-            .iter()
-            .for_each(|(name, text)| sim.write_file(node, name.as_ref(), text).expect("the disk is sound"));
+        install_files(&sim, node);
         node
     });
     let outcome = run(&sim, nodes, random).await;

@@ -13,6 +13,7 @@ mod leeway;
 pub(super) mod operators;
 mod plan;
 mod procedures;
+pub(super) mod swarm;
 
 use std::cell::OnceCell;
 use std::fmt;

@@ -28,6 +28,7 @@ use std::time::Duration;
 
 use seawall_differential::random::Random;
 
+pub(crate) use catalog::kinds;
 pub(crate) use contents::Contents;
 
 use super::replicated::Shared;
@@ -37,27 +38,39 @@ use catalog::Entry;
 use connection::Connection;
 use values::Values;
 
+/// What can be left out besides the commands of a [type](kinds).
+pub(crate) const FEATURES: [&str; 7] =
+    ["expiry", "eviction", "transactions", "scripts", "blocking", "databases", "settings"];
 /// Commands without keys that leave the keys and functions of other clients alone, given the values that they get.
 const HARMLESS: [&str; 4] = ["flushdb", "swapdb", "function|load", "function|delete"];
 
 /// How a wild client works.
 #[derive(Clone, Debug)]
 pub(crate) struct Options {
-    /// No other client has data. So it may flush everything, and make the server evict.
+    /// No other client has data. So it may flush and evict everything.
     pub is_alone: bool,
+    /// No other client has keys with a TTL, so it may make the server evict such keys.
+    pub may_evict: bool,
     /// The longest usual pause between two rounds. The cost of the client is that of its rounds.
     pub pause_max: Duration,
     pub value_bytes_max: usize,
     /// The hash tags of its keys.
     pub tags: &'static [&'static str],
-    /// Types and features, such as `expiry`, that it does not use.
+    /// [`FEATURES`] and types that it does not use.
     pub left_out: Vec<&'static str>,
 }
 
 impl Options {
     /// A client beside others.
     pub fn pausing(pause_max: Duration) -> Options {
-        Options { is_alone: false, pause_max, value_bytes_max: 2000, tags: &["w"], left_out: Vec::new() }
+        Options {
+            is_alone: false,
+            may_evict: false,
+            pause_max,
+            value_bytes_max: 2000,
+            tags: &["w"],
+            left_out: Vec::new(),
+        }
     }
 
     fn has(&self, feature: &str) -> bool {

@@ -21,8 +21,9 @@ use crate::session::{Words, words};
 const WOKEN: Rule = Rule::new("woken", "A blocked client is served as soon as its key has elements.");
 /// The most requests in a round, besides those of its leading command.
 const FOLLOWERS_MAX: usize = 30;
-const POLICIES: &[&str] =
-    &["allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-ttl", "noeviction"];
+/// The first three leave keys without a TTL alone.
+const POLICIES: [&str; 6] =
+    ["noeviction", "volatile-lru", "volatile-ttl", "allkeys-lru", "allkeys-lfu", "allkeys-random"];
 
 impl WildClient {
     /// Plays one round.
@@ -33,7 +34,7 @@ impl WildClient {
         if entries[0].command.has(Flag::Blocking) && self.options.has("blocking") {
             self.block(entries[0], &entries[1..]).await?;
         }
-        if self.options.is_alone && self.random.percent(6) {
+        if self.options.may_evict && self.options.has("eviction") && self.random.percent(6) {
             return self.send_with_eviction(node, &entries).await;
         }
         self.send_all(&entries).await
@@ -56,7 +57,7 @@ impl WildClient {
             |entry: &&'static Entry| entry.has_keys() && entry.kind() == kind && entry.is_write() == is_write;
         let fitting: Vec<_> = self.entries.iter().copied().filter(fits).collect();
         // A type may have no command that only reads.
-        if fitting.is_empty() { self.choose_follower() } else { *self.random.pick(&fitting) }
+        if fitting.is_empty() { self.choose_follower() } else { fitting[self.random.below(fitting.len())] }
     }
 
     fn choose_keys(&mut self, entries: &[&Entry]) {
@@ -147,7 +148,8 @@ impl WildClient {
     async fn send_with_eviction(&mut self, node: Number, entries: &[&'static Entry]) -> Option<()> {
         let used = |engine: &Engine| engine.used_memory() - engine.memory_not_evictable();
         let used = self.shared.as_ref()?.deployment.inspect(node, used)?;
-        let (limit, policy) = (used.saturating_sub(self.random.below(1000)), self.random.pick(POLICIES));
+        let policies = if self.options.is_alone { &POLICIES } else { &POLICIES[..3] };
+        let (limit, policy) = (used.saturating_sub(self.random.below(1000)), self.random.pick(policies));
         let lower = words(&["CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", &limit.to_string()]);
         let mut commands = vec![lower];
         commands.extend(self.batch(entries));
