@@ -85,7 +85,6 @@ impl AofPolicy {
             return true;
         }
         self.delayed_syncs += 1;
-        sometimes!("aof: write stops waiting for a slow sync");
         false
     }
 
