@@ -53,6 +53,8 @@ pub enum SimHarm {
     SlowDisk,
     /// Writes block the process for a time in this range of seconds.
     SlowWrites,
+    /// Code takes this many times its usual time.
+    SlowCpu,
 }
 
 /// Each kind with its name, the number of groups of machines that it names, and the limits of its severity.
@@ -71,6 +73,7 @@ const KINDS: &[(SimHarm, &str, usize, Option<[f64; 2]>)] = &[
     (SimHarm::Drift, "drift", 1, Some([-1e8, 1e8])),
     (SimHarm::SlowDisk, "slow-disk", 1, Some([0.0, 60.0])),
     (SimHarm::SlowWrites, "slow-writes", 1, Some([0.0, 60.0])),
+    (SimHarm::SlowCpu, "slow-cpu", 1, Some([1.0, 1e4])),
 ];
 
 /// A fault that only the simulator can inject. Times count from the moment when clients start.

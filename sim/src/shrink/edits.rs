@@ -202,7 +202,7 @@ fn similar_faults(fault: &SimFault) -> Vec<Fault> {
     let groups = [&fault.hosts, &fault.peers].map(nodes).into_iter().filter(|group| !group.is_empty());
     let harm = match fault.harm {
         SimHarm::Cut => return groups.map(|group| Fault::Partition(Shape::Group(group))).collect(),
-        SimHarm::Reset | SimHarm::ShortIo | SimHarm::Drift => return Vec::new(),
+        SimHarm::Reset | SimHarm::ShortIo | SimHarm::Drift | SimHarm::SlowCpu => return Vec::new(),
         SimHarm::Slow => Harm::Slow,
         SimHarm::Lossy => Harm::Lossy,
         SimHarm::Thin => Harm::Thin,

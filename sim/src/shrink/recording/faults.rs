@@ -70,6 +70,7 @@ impl Writer<'_> {
             FaultKind::ClockDrift => {
                 (SimHarm::Drift, Some([(amount(fault)? * 1e7).round().clamp(-1e8, 1e8); 2]))
             }
+            FaultKind::Other("slow CPU") => (SimHarm::SlowCpu, Some([amount(fault)?; 2])),
             FaultKind::ShortIo => (SimHarm::ShortIo, Some([0.3; 2])),
             _ => return self.add_server_fault(fault),
         };

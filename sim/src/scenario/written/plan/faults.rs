@@ -105,6 +105,7 @@ impl Injector {
             SimHarm::PowerLoss => apply::end_process(sim, machine, Harm::PowerLoss),
             SimHarm::Wipe => apply::end_process(sim, machine, Harm::Wipe),
             SimHarm::Pause => sim.pause(machine),
+            SimHarm::SlowCpu => sim.set_cpu_slowdown(machine, Some(self.severity() as u64)),
             SimHarm::Jump => sim.jump_wall_clock(machine, (self.severity() * 1e6) as i64),
             SimHarm::Drift => sim.set_clock_drift(machine, self.severity() as i64),
             SimHarm::SlowDisk => sim.change_disk(machine, |disk| disk.sync_latency = self.times()),
@@ -119,6 +120,7 @@ impl Injector {
                 self.restart(host)
             }
             SimHarm::Jump | SimHarm::Drift => {}
+            SimHarm::SlowCpu => sim.set_cpu_slowdown(machine, None),
             SimHarm::SlowDisk => sim.change_disk(machine, |disk| disk.sync_latency = usual.sync_latency),
             SimHarm::SlowWrites => sim.change_disk(machine, |disk| disk.write_latency = usual.write_latency),
             _ => sim.resume_if_paused(machine),
