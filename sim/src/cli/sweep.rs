@@ -46,7 +46,8 @@ pub struct Sweep {
     /// Stop after this number of runs that did not pass
     #[arg(long, default_value_t = 3)]
     failures: u64,
-    /// Fail if no run meets one of the server's named points, and list those
+    /// Fail if no run meets one of the server's named points, and list those. Without --scenario, further seeds
+    /// below 200 are tried while one is missing
     #[arg(long)]
     every_point: bool,
     #[command(flatten)]
@@ -131,6 +132,9 @@ pub fn sweep(arguments: &Sweep) -> Result<ExitCode, String> {
     let tallies = sweeper.sweep_all(&scenarios)?;
     let mut points = Points::default();
     tallies.iter().for_each(|tally| points.add(&tally.points));
+    if arguments.every_point && scenarios.len() > 1 {
+        points.search(sweeper.seeds.end, arguments.jobs)?;
+    }
     let has_all_points = !arguments.every_point || points.print();
     let next = sweeper.seeds.start + tallies.iter().map(Tally::runs).max().unwrap_or_default();
     print_line!("{}", summary(sweeper.reporter.suites(), next));

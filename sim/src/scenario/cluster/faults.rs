@@ -39,6 +39,9 @@ pub(super) async fn inject(run: &ClusterRun) -> Result<(), String> {
     let (start, stop, buggifier) = (run.now(), Rc::new(Cell::new(false)), Buggifier::new());
     run.inject(strike_until(run.clone(), stop.clone(), false));
     run.inject(strike_until(run.clone(), stop.clone(), true));
+    if run.below(2) == 0 {
+        run.inject(request_handovers(run.clone(), stop.clone()));
+    }
     // Clients reach both sides of a partition.
     run.inject(
         FaultInjector { others: Vec::new(), ..run.injector(2, Fault::ALL_BUT_FAILOVER, &stop) }.run_aimed(),
@@ -50,6 +53,15 @@ pub(super) async fn inject(run: &ClusterRun) -> Result<(), String> {
     run.restore().await?;
     run.nodes.all().for_each(|node| run.allow_loss(node, start - Duration::from_millis(50)..run.now()));
     Ok(())
+}
+
+/// Faults then fall between the steps of a handover, too.
+async fn request_handovers(run: ClusterRun, stop: Rc<Cell<bool>>) {
+    while !stop.get() {
+        // A primary refuses it, and a node may be down.
+        let _ = run.nodes.call(run.any_node(), "CLUSTER FAILOVER").await;
+        pass(1 + run.below(1500)).await;
+    }
 }
 
 async fn strike_until(run: ClusterRun, stop: Rc<Cell<bool>>, aims_at_primaries: bool) {

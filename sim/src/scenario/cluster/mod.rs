@@ -56,7 +56,7 @@ pub(super) const MEMBERSHIP: Scenario = Scenario {
 };
 
 async fn failover(sim: Simulation, bug: Option<Bug>) -> Outcome {
-    ClusterRun::new(&sim, bug, &[(3, 6), (3, 6), (3, 7), (3, 4), (5, 8)], "appendonly yes")
+    ClusterRun::new(&sim, bug, &[(3, 6), (3, 6), (3, 7), (3, 4), (5, 8), (3, 9)], "appendonly yes")
         .play(faults::inject)
         .await
 }
