@@ -83,6 +83,7 @@ pub fn check(scenario: &Scenario) -> Result<(), String> {
     if scenario.workload != Task::Set && !scenario.has_requests() && !scenario.has_own_checker() {
         return Err("the simulator has the workloads set, lock, redlock, jobs and requests".into());
     }
+    plan::check(scenario)?;
     scenario.check(0)
 }
 
@@ -97,7 +98,7 @@ pub fn play_with_bug(scenario: &Arc<Scenario>, seed: u64, bug: Option<Bug>) -> P
     let report = Simulation::run(seed, Options::default(), move |sim| async move {
         let scenario = given;
         let run = deploy::start(&sim, &scenario, bug);
-        plan::inject_into_disks(&run, bug);
+        plan::prepare(&run, &scenario, bug);
         let acknowledged_min = if scenario.has_requests() { 0 } else { ACKNOWLEDGED_MIN };
         let injector = FaultInjector { run: run.clone(), scenario, told: Rc::default() };
         let (clients, primaries) = (OnceCell::new(), Rc::new(Primaries::default()));

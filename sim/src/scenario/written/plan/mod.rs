@@ -90,7 +90,6 @@ impl Player {
 }
 
 /// Refuses a fault that is aimed at a point which the server does not have.
-#[expect(dead_code)]
 pub(super) fn check(scenario: &Scenario) -> Result<(), String> {
     let mut points = scenario.plan.sim_faults.iter().filter_map(|fault| fault.point.as_ref());
     let unknown = points.find(|point| !crate::probe::names().any(|name| name == *point));
@@ -98,15 +97,11 @@ pub(super) fn check(scenario: &Scenario) -> Result<(), String> {
 }
 
 /// Sets the stress, and the disks that an injected bug needs. The servers must not have been polled yet.
-#[expect(dead_code)]
 pub(super) fn prepare(run: &Run<dyn Topology>, scenario: &Scenario, bug: Option<Bug>) {
     if scenario.plan.stress {
         run.sim.stress();
     }
-    inject_into_disks(run, bug);
-}
 
-pub(super) fn inject_into_disks(run: &Run<dyn Topology>, bug: Option<Bug>) {
     if let Some(bug) = bug {
         run.deployment
             .ids()
