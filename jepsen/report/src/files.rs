@@ -37,6 +37,11 @@ impl Files {
         })
     }
 
+    /// Whether any file is wanted.
+    pub fn wants_any(&self) -> bool {
+        self.wants_page() || self.junit.is_some() || self.json.is_some()
+    }
+
     /// Whether `--report` was given.
     pub fn wants_page(&self) -> bool {
         self.report.is_some()

@@ -1,38 +1,44 @@
 //! Explains the runs that fail, and gathers the results of all runs for `--report`, `--junit` and `--json`.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use seawall_report::files::Files;
 use seawall_report::page::Ending;
 use seawall_report::results::{Failure, Problem, Results, Suite};
+use seawall_scenario::Scenario as Written;
 use seawall_sim::events::{self, Record, Request};
 use seawall_sim::explain::{self, Explanation, Page};
+use seawall_sim::scenario::written::{self, Played};
 use seawall_sim::scenario::{Judgement, Report, Scenario};
 
 use super::commit::commit;
 
 /// A run that is over.
-pub struct Finished<'a> {
-    pub seed: u64,
-    pub judgement: &'a Judgement,
+struct Finished<'a> {
+    seed: u64,
+    judgement: &'a Judgement,
+    /// The number of acknowledged writes that it has lost.
+    lost: usize,
     /// All that there is to print about it.
-    pub printed: &'a dyn std::fmt::Display,
+    printed: &'a dyn std::fmt::Display,
     /// The command that repeats it.
-    pub replay: String,
+    replay: String,
     /// The command that shrinks it, if there is one.
-    pub shrink: Option<String>,
+    shrink: Option<String>,
     /// Its record, if one was kept.
-    pub outline: Option<&'a Record>,
+    outline: Option<&'a Record>,
     /// Repeats it.
-    pub rerun: &'a dyn Fn(),
+    rerun: &'a dyn Fn(),
 }
 
 /// The results of one call of the program.
 pub struct Reporter<'a> {
     files: &'a Files,
     suites: Vec<Suite>,
-    /// How bad the run is whose page was written: the page shows the first of the worst runs.
-    shown: Option<u8>,
+    /// How bad the run is whose page was written: the page shows the first that failed, or else the one
+    /// that lost most.
+    shown: Option<(u8, usize)>,
 }
 
 impl<'a> Reporter<'a> {
@@ -49,7 +55,7 @@ impl<'a> Reporter<'a> {
     }
 
     /// The results of the scenario that has begun last.
-    pub fn suite(&mut self) -> &mut Suite {
+    fn suite(&mut self) -> &mut Suite {
         self.suites.last_mut().expect("each run belongs to a scenario that has begun")
     }
 
@@ -68,6 +74,7 @@ impl<'a> Reporter<'a> {
         self.add(&Finished {
             seed: report.settings.seed,
             judgement: &report.judgement,
+            lost: report.loss.as_ref().map_or(0, |loss| loss.total().lost),
             printed: report,
             shrink: Some(replay.replacen(" -- run ", " -- shrink ", 1)),
             replay,
@@ -76,8 +83,32 @@ impl<'a> Reporter<'a> {
         })
     }
 
+    /// Adds a run of a written scenario. Returns the lines that follow its report.
+    pub fn add_played(
+        &mut self,
+        scenario: &Arc<Written>,
+        played: &Played,
+        replay: String,
+    ) -> Result<String, String> {
+        let lines = self.add(&Finished {
+            seed: played.seed,
+            judgement: &played.judgement,
+            lost: played.loss.total().lost,
+            printed: played,
+            replay: replay.clone(),
+            shrink: None,
+            outline: None,
+            rerun: &|| drop(written::play(scenario, played.seed)),
+        })?;
+        Ok(if played.judgement == Judgement::Passed {
+            lines
+        } else {
+            format!("\n  replay    {replay}{lines}")
+        })
+    }
+
     /// Adds a run. Returns the lines to print about it: the commit, and why it has failed. None if it has passed.
-    pub fn add(&mut self, run: &Finished<'_>) -> Result<String, String> {
+    fn add(&mut self, run: &Finished<'_>) -> Result<String, String> {
         let explanation = explain_failure(run);
         self.show(run, explanation.as_ref())?;
         let (Judgement::Failed(text) | Judgement::Inconclusive(text)) = run.judgement else {
@@ -104,10 +135,11 @@ impl<'a> Reporter<'a> {
             Judgement::Inconclusive(_) => (1, Ending::Inconclusive),
             Judgement::Failed(_) => (2, Ending::Broken),
         };
-        if !self.files.wants_page() || self.shown >= Some(rank) {
+        let lost = if ending == Ending::Held { run.lost } else { 0 };
+        if !self.files.wants_page() || self.shown >= Some((rank, lost)) {
             return Ok(());
         }
-        self.shown = Some(rank);
+        self.shown = Some((rank, lost));
         let title = format!("{}, seed {}", self.suite().name, run.seed);
         let page = Page { title, printed: run.printed.to_string(), footer: footer(run) };
         self.files.save_page(|| match explanation {

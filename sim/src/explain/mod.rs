@@ -27,7 +27,7 @@ use seawall_report::page::Story;
 use seawall_report::results::Failure;
 
 pub use page::Page;
-pub use promises::promises_of;
+pub use promises::{promises_of, promises_of_written};
 
 use crate::events::{self, Finding, Record, Request, printable, seconds};
 use cause::Cause;

@@ -1,5 +1,7 @@
 //! Which promises of docs/promises.md a scenario checks. JUnit has a case for each.
 
+use seawall_scenario::{Arrangement, Scenario};
+
 /// The beginnings of names of scenarios, each with promises that all such scenarios check.
 const CHECKED: &[(&str, &[&str])] = &[
     ("single-node", &["P0"]),
@@ -29,4 +31,14 @@ const CHECKED: &[(&str, &[&str])] = &[
 /// The promises that the scenario with this name checks.
 pub fn promises_of(scenario: &str) -> &'static [&'static str] {
     CHECKED.iter().find(|(name, _)| scenario.starts_with(name)).map_or(&[], |(_, promises)| promises)
+}
+
+/// The promises that every run of a written scenario checks.
+pub fn promises_of_written(scenario: &Scenario) -> &'static [&'static str] {
+    match scenario.topology {
+        Arrangement::Sentinel => &["P4", "P8"],
+        Arrangement::Cluster => &["P9"],
+        Arrangement::Replicated => &["P4"],
+        _ => &[],
+    }
 }

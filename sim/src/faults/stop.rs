@@ -15,7 +15,12 @@ use super::{FaultInjector, apply};
 use crate::client::Client;
 use crate::deployment::{Look, Number, Stopped, address};
 use crate::environment::Status;
+use crate::events::{Rule, Step};
 use crate::runtime::SimRuntime;
+
+const ORDERLY: Rule =
+    Rule::new("orderly-stop", "A stop within shutdown-timeout leaves no connected replica behind.")
+        .after(Step::End);
 
 /// How a node is told to stop.
 #[derive(Clone, Copy, Debug)]
@@ -152,10 +157,11 @@ impl FaultInjector {
                 && self.lacks_something(*node, last)
         });
         if let Some(behind) = behind.filter(|_| !has_new_links) {
-            self.shared.onlooker.accuse(format!(
-                "node {victim} has stopped in order before its timeout, and node {behind} lacks what it had: {:?}",
+            let text = format!(
+                "node {victim} has stopped in order before its timeout, and node {behind} lacks what it had\n{:?}",
                 last.look
-            ));
+            );
+            self.shared.onlooker.accuse(ORDERLY.broken(text).servers([victim, behind]).since(asked).into());
         }
     }
 

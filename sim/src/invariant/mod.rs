@@ -23,9 +23,13 @@ use seawall::runtime::Runtime;
 use seawall_checker::durability::Effect;
 
 use crate::deployment::{Deployment, Look, Number};
-use crate::events::Finding;
+use crate::events::{Finding, Rule};
 use crate::runtime::SimRuntime;
 pub(crate) use data::SAME_DATA;
+
+/// Clients and checkers of restarts look for parts of batches.
+pub(crate) const ATOMIC: Rule =
+    Rule::new("atomic", "No client, replica or restart shows a part of a transaction or script.").of("P12");
 
 /// The state of all nodes at one moment.
 pub(crate) struct View<'a> {

@@ -9,11 +9,11 @@ use seawall::runtime::Runtime;
 use seawall_checker::History;
 
 use super::harness::{self, Judged};
-use super::witness::ATOMIC;
 use super::{Judgement, Scenario};
 use crate::bugs::Bug;
 use crate::client::Client;
 use crate::deployment::{Deployment, address};
+use crate::invariant::ATOMIC;
 use crate::random::Random;
 use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;

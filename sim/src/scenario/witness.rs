@@ -5,12 +5,11 @@ use seawall_checker::linearizability::Violation;
 use seawall_checker::loss::{self, Ledger};
 
 use crate::events::{Finding, Rule, Step};
+use crate::invariant::ATOMIC;
 use crate::workload::batch::stored_key;
 
 const LINEARIZABLE: Rule =
     Rule::new("linearizable", "Each key behaves like one copy that runs one operation at a time.").of("P0");
-pub(super) const ATOMIC: Rule =
-    Rule::new("atomic", "No client, replica or restart shows a part of a transaction or script.").of("P12");
 
 const DURABLE: Rule =
     Rule::new("durable", "A restart keeps the writes that the persistence mode promises to keep.")

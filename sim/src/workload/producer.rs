@@ -17,7 +17,11 @@ use super::reading::call;
 use super::replicated::Shared;
 use crate::client::Client;
 use crate::deployment::{Number, address};
+use crate::events::Rule;
 use crate::random::Random;
+
+const IDEMPOTENT: Rule =
+    Rule::new("idempotent-xadd", "An entry that is sent again with the same idempotent ID is stored once.");
 
 /// The longest pause between two entries, and before an entry is sent again.
 const PAUSE_MICROS_MAX: u64 = 100_000;
@@ -148,10 +152,13 @@ impl Producer {
         };
         let count = latest.iter().filter(|found| holds(found, &entry.element)).count();
         if count != 1 {
-            self.shared.onlooker.accuse(format!(
+            let text = format!(
                 "node {} has acknowledged {} of {}, and holds it {count} times",
                 connection.primary, entry.element, self.stream
-            ));
+            );
+            self.shared
+                .onlooker
+                .accuse(IDEMPOTENT.broken(text).servers([connection.primary]).key(&self.stream).into());
         }
         Ok(())
     }

@@ -21,11 +21,16 @@ use super::reading::{call, read_database};
 pub use super::shared::Shared;
 use crate::client::Client;
 use crate::deployment::{Number, address};
+use crate::events::Rule;
+use crate::invariant::ATOMIC;
 use crate::random::Random;
 #[allow(deprecated, reason = "programs of earlier versions use them")]
 pub use crate::released::{Office, glance};
 use crate::runtime::SimRuntime;
 use crate::sentinels::Finder;
+
+const HIDDEN: Rule =
+    Rule::new("expired-hidden", "No node shows a key that has expired by its own clock.").of("P13");
 
 /// Number of keys of each kind in a database.
 const KEYS: u64 = 3;
@@ -319,9 +324,8 @@ impl Reader {
         let replies = transaction(client, &reads, self.pause_before_exec()).await?;
         let [length, other_length, last, other_last] = &replies[..] else { return Ok(()) };
         if (length, last) != (other_length, other_last) {
-            self.shared
-                .onlooker
-                .accuse(format!("a reader of node {node} has seen half a transaction: {replies:?}"));
+            let text = format!("a reader of node {node} has seen half a transaction: {replies:?}");
+            self.shared.onlooker.accuse(ATOMIC.broken(text).servers([node]).key(one).key(other).into());
         }
         Ok(())
     }
@@ -339,7 +343,7 @@ impl Reader {
                 None => break,
                 part => {
                     let what = format!("a reader of node {node} has seen half a transaction: {part:?} keys");
-                    self.shared.onlooker.accuse(what);
+                    self.shared.onlooker.accuse(ATOMIC.broken(what).servers([node]).into());
                 }
             }
             pause = Duration::from_micros(self.random.below(EMPTY_MICROS_MAX));
@@ -368,10 +372,11 @@ impl Reader {
         let number = |text: &[u8]| std::str::from_utf8(text).ok()?.parse::<i64>().ok();
         let (Some(seconds), Some(micros)) = (number(seconds), number(micros)) else { return Ok(()) };
         if *expiry_ms >= 0 && seconds * 1000 + micros / 1000 > *expiry_ms {
-            self.shared.onlooker.accuse(format!(
+            let text = format!(
                 "node {node} shows {} of {key} at {seconds}.{micros:06}, and its expiry was {expiry_ms} ms",
                 String::from_utf8_lossy(value)
-            ));
+            );
+            self.shared.onlooker.accuse(HIDDEN.broken(text).servers([node]).key(key).into());
         }
         Ok(())
     }

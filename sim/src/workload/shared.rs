@@ -10,9 +10,15 @@ use seawall_checker::loss::{Kept, Ledger};
 use super::pace::Pace;
 use crate::deployment::{Deployment, Number};
 use crate::environment::Status;
+use crate::events::Rule;
 use crate::invariant::Onlooker;
 use crate::random::Random;
 use crate::runtime::SimRuntime;
+
+const CONVERGES: Rule = Rule::new(
+    "converges",
+    "When faults have ended, the nodes agree on their roles and serve every client in time.",
+);
 
 /// The longest pause between pipelines, if a scenario sets no other.
 const THINK_MAX: Duration = Duration::from_millis(120);
@@ -108,10 +114,11 @@ impl Shared {
             match check() {
                 Err(_) if self.now() <= deadline => SimRuntime::sleep(PERIOD).await,
                 Err(what) => {
-                    return Err(format!(
+                    let text = format!(
                         "no convergence {when} within {max:?}: {what}\n{}",
                         self.deployment.describe_all()
-                    ));
+                    );
+                    return Err(CONVERGES.broken(text).since(deadline - max).into());
                 }
                 Ok(()) => return Ok(()),
             }

@@ -12,15 +12,20 @@ mod table;
 
 use std::process::ExitCode;
 use std::sync::Arc;
+use std::time::Duration;
 
 use clap::{Args, Command, value_parser};
 use seawall_checker::loss;
+use seawall_report::files::Files as Outputs;
 use seawall_scenario::conf::{CommandLine, Files, Paths, Program, Setup};
 use seawall_scenario::{Arrangement, Scenario, Task};
+use seawall_sim::explain::promises_of_written;
 use seawall_sim::scenario::Judgement;
 use seawall_sim::scenario::written::{self, Case};
 
-use grid::{Column, Grid, Row};
+use super::reporter::Reporter;
+use super::stopwatch;
+use grid::{Cell, Column, Grid, Row};
 use replay::Replay;
 
 /// The keys of a cluster's clients under the standard faults. A prime, so that each client uses all of them.
@@ -50,6 +55,8 @@ pub struct Play {
     /// Number of runs of a table at a time. Default: the number of processors
     #[arg(long, value_parser = value_parser!(u64).range(..=1024))]
     jobs: Option<u64>,
+    #[command(flatten)]
+    outputs: Outputs,
 }
 
 const RUNS_MAX: u64 = 1_000_000;
@@ -62,9 +69,15 @@ pub fn command_line(typed: Vec<String>) -> Result<CommandLine, String> {
 pub fn play(arguments: &Play) -> Result<ExitCode, String> {
     let command = &command_line(std::env::args().skip(2).collect())?;
     let files = Files::read(&arguments.paths)?;
+    arguments.outputs.prepare()?;
     if arguments.scenario.has_requests() && files.is_empty() && arguments.versus.is_empty() {
         // `shrink` has written this file, and each of its lines is meant as it stands.
-        return arguments.play_each(command, |_| Ok(arguments.scenario.clone()));
+        let replay = Replay::as_typed(command);
+        return arguments.play_each(
+            command,
+            |seed| replay.command(Row::Given, seed),
+            |_| Ok(arguments.scenario.clone()),
+        );
     }
     let setup = arguments.setup(&files, command, &[])?;
     let rows = arguments.rows(&files, &setup.scenario)?;
@@ -72,7 +85,12 @@ pub fn play(arguments: &Play) -> Result<ExitCode, String> {
         [row] if arguments.versus.is_empty() => {
             check(&row.scenario(&setup.scenario, arguments.seed)?, command)?;
             print_setup(&setup);
-            arguments.play_each(command, |seed| row.scenario(&setup.scenario, seed))
+            let replay = Replay::new(command, &setup, &[]);
+            arguments.play_each(
+                command,
+                |seed| replay.command(row, seed),
+                |seed| row.scenario(&setup.scenario, seed),
+            )
         }
         _ => arguments.compare(&files, command, setup, rows),
     }
@@ -112,21 +130,25 @@ impl Play {
     fn play_each(
         &self,
         command: &CommandLine,
+        replay: impl Fn(u64) -> String,
         scenario: impl Fn(u64) -> Result<Scenario, String>,
     ) -> Result<ExitCode, String> {
         let (runs, mut judgements, mut total) = (self.runs.unwrap_or(1), Vec::new(), loss::Report::default());
+        let (mut reporter, spent) = (Reporter::new(&self.outputs)?, stopwatch());
+        reporter.begin(&name(command), promises_of_written(&scenario(self.seed)?));
         for seed in self.seed..self.seed + runs {
-            let scenario = scenario(seed)?;
+            let scenario = Arc::new(scenario(seed)?);
             check(&scenario, command)?;
-            let played = written::play(&Arc::new(scenario), seed);
+            let played = written::play(&scenario, seed);
             played.mistake.clone().map_or(Ok(()), Err)?;
-            print_line!("{played}\n");
+            print_line!("{played}{}\n", reporter.add_played(&scenario, &played, replay(seed))?);
             total.add(&played.loss);
             judgements.push(played.judgement);
         }
         if runs > 1 && !total.tallies.is_empty() {
             print_line!("all {runs} runs\n{total}");
         }
+        reporter.end(spent())?;
         Ok(exit_code(judgements.iter()))
     }
 
@@ -145,8 +167,12 @@ impl Play {
         let mut grid = Grid::new(rows, columns, self.seed, self.runs);
         grid.scenarios().try_for_each(|scenario| check(&scenario?, command))?;
         print_setup(&setup);
+        let spent = stopwatch();
         grid.play(self.jobs)?;
         print_line!("{}", table::text(&grid).trim_end());
+        if self.outputs.wants_any() {
+            report(&grid, Reporter::new(&self.outputs)?, spent())?;
+        }
         Ok(exit_code(grid.all().map(|played| &played.judgement)))
     }
 
@@ -161,6 +187,24 @@ impl Play {
             scenario: setup.scenario,
         })
     }
+}
+
+/// The name of the scenario in reports: that of its recipe or file, if it has one.
+fn name(command: &CommandLine) -> String {
+    command.typed.first().filter(|word| !word.starts_with('-')).map_or("play".into(), String::clone)
+}
+
+/// Reports each cell of a table as a scenario of its own.
+fn report(grid: &Grid, mut reporter: Reporter<'_>, took: Duration) -> Result<(), String> {
+    for Cell { row, column, runs } in grid.cells() {
+        reporter.begin(&format!("{}, {}", row.name(), column.title), promises_of_written(&column.scenario));
+        for played in runs {
+            let scenario = Arc::new(row.scenario(&column.scenario, played.seed)?);
+            reporter.add_played(&scenario, played, column.replay.command(row, played.seed))?;
+        }
+        reporter.end(took / grid.cells().count() as u32)?;
+    }
+    Ok(())
 }
 
 /// Under the standard faults each node has a client, each shard has keys, and a run is as short as it can be.

@@ -14,12 +14,21 @@ pub struct Replay(Vec<String>);
 impl Replay {
     /// Lines of `--set` that the run ignores are left out, since they may have passwords.
     pub fn new(command: &CommandLine, setup: &Setup, versus: &[String]) -> Replay {
+        Replay::without(command, |line| setup.ignores(line), versus)
+    }
+
+    /// For a file that is played as it stands.
+    pub fn as_typed(command: &CommandLine) -> Replay {
+        Replay::without(command, |_| false, &[])
+    }
+
+    fn without(command: &CommandLine, is_ignored: impl Fn(&str) -> bool, versus: &[String]) -> Replay {
         // A `--set` beside the name of a scenario would replace those in its file.
         let words = if versus.is_empty() { &command.typed } else { &command.words };
         let is_needed = |option: &Vec<String>| {
             let text = option.join("=");
             let (name, value) = text.split_once('=').unwrap_or((&text, ""));
-            !(OF_TABLE.contains(&name) || name == "--set" && setup.ignores(value))
+            !(OF_TABLE.contains(&name) || name == "--set" && is_ignored(value))
         };
         let program = [std::env::args().next().unwrap_or_default(), "play".into()];
         let versus = versus.iter().flat_map(|line| ["--set".to_owned(), line.clone()]);
