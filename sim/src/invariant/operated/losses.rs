@@ -3,11 +3,12 @@
 //! When a server begins to serve as a primary, it is compared with all reachable ones. What one of them has and the
 //! new primary lacks is *at stake*. The invariant is broken if that server then gives it up for the primary's data.
 //!
-//! The documented behaviour allows two exceptions:
+//! The documented behaviour allows three exceptions:
 //!
 //! - A primary that starts with older data keeps its role, as in Redis. That is also how a backup is restored.
 //! - A primary that starts empty may be replaced by a replica with the earlier data (P15). What it has accepted
 //!   since its start is lost then.
+//! - The earlier data are saved only if the best replica has them. One that has copied the empty primary is better.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,9 +21,10 @@ use super::{Record, Watched};
 use crate::deployment::{Look, Number};
 use crate::events::Rule;
 
-const KEPT: Rule = Rule::new(
+/// The rule that this invariant checks.
+pub(crate) const KEPT: Rule = Rule::new(
     "reachable-kept",
-    "Nothing is lost that a reachable server had, unless the operator has ordered that.",
+    "Nothing is lost that a reachable server had, and what the operator has ordered stays.",
 );
 
 /// A server that returns has been noticed by all others after this time.
@@ -77,6 +79,7 @@ struct Process {
     was_replica: bool,
     /// Whether it has received a replication stream.
     was_linked: bool,
+    is_refusing: bool,
     is_primary: bool,
 }
 
@@ -127,6 +130,7 @@ impl Losses {
         process.seen_at = now;
         process.was_replica |= look.upstream.is_some();
         process.was_linked |= look.is_connected();
+        process.is_refusing = look.is_refusing;
         process.is_primary = look.upstream.is_none() && look.is_settled;
         let how = if process.was_replica { Rise::Promoted } else { Rise::Started };
         (process.is_primary && !was_primary).then_some((node, how))
@@ -165,7 +169,8 @@ impl Losses {
             let (holder, primary) = ((*node, process.life), (primary, self.processes[&primary].life));
             Some(Stake { fact: (*fact).clone(), holder, primary, how, since })
         };
-        self.processes.iter().filter(|(_, process)| process.is_reachable(since)).filter_map(stake).collect()
+        let counts = |it: &Process| it.is_reachable(since) && (how == Rise::Started || !it.is_refusing);
+        self.processes.iter().filter(|(_, process)| counts(process)).filter_map(stake).collect()
     }
 }
 
@@ -185,7 +190,16 @@ impl Stake {
         look(self.holder).is_some()
             && look(self.primary).is_some_and(|look| look.upstream.is_none())
             && record.delays.none_since().is_some_and(is_undelayed)
-            && (self.how == Rise::Promoted || topology.can_replace(self.primary.0))
+            && (self.how == Rise::Promoted || topology.can_replace(self.primary.0) && !self.is_copied(record))
+    }
+
+    /// Whether a replica other than the holder has the primary's data.
+    fn is_copied(&self, record: &Record) -> bool {
+        let deployment = &record.shared.deployment;
+        let stream = |node| deployment.look(node).map(|look| look.id());
+        let mut others =
+            deployment.members().into_iter().filter(|node| ![self.holder.0, self.primary.0].contains(node));
+        others.any(|node| stream(node) == stream(self.primary.0))
     }
 
     fn check(&self, topology: &dyn Watched) -> Result<(), String> {

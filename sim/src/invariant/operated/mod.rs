@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use seawall::runtime::Runtime;
 
-pub(crate) use losses::{Fact, Rise};
+pub(crate) use losses::{Fact, KEPT, Rise};
 pub(crate) use service::SERVES;
 
 use crate::deployment::Number;
@@ -99,6 +99,11 @@ impl Record {
     /// Runs a fault that can delay the messages of a running process. No server counts as reachable meanwhile.
     pub async fn during_delay<T>(&self, fault: impl Future<Output = T>) -> T {
         self.delays.during(&self.shared, self.during_fault(fault)).await
+    }
+
+    /// Whether no fault has been in effect after this time.
+    pub fn is_healthy_since(&self, time: Duration) -> bool {
+        self.faults.none_since().is_some_and(|since| since <= time)
     }
 
     /// The operator has changed the data, and that has to stay. It replaces all earlier orders.

@@ -40,7 +40,7 @@ impl FaultInjector {
             let nodes = self.victims(victim, harm, random);
             let done = self.during(harm, &nodes, self.carry_out(topology, harm, &nodes, lasting)).await?;
             self.run.sim.count(&format!("operator {}", harm.name()));
-            Ok::<_, String>(format!("{} {done}", names(&nodes)))
+            Ok::<_, String>(format!("{}: {done}", names(&nodes)))
         };
         done.await.unwrap_or_else(|why| format!("given up: {}", why.lines().next().unwrap_or_default()))
     }

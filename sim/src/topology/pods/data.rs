@@ -47,8 +47,11 @@ impl Pods {
     /// Puts a server's files aside, and restarts it with them after `after`. Later files with other names stay.
     pub(super) async fn leave_files(&self, node: Number, after: Duration) -> Done {
         self.order(node, &["SAVE"]).await?;
-        let old = self.files(node).without(&[REDIS_CONF]).with_temporary();
+        let (old, was_primary) =
+            (self.files(node).without(&[REDIS_CONF]).with_temporary(), self.is_primary(node));
         SimRuntime::sleep(after).await;
+        // As the replica of its own replica it would leave its shard without a primary. `reset-server` can do that.
+        let old = if was_primary || self.is_replica(node) { old } else { old.without(&[NODES_CONF]) };
         self.stop(node).await;
         old.put(self.sim(), self.machine(node));
         self.shared.restart(node, Kept::Nothing);

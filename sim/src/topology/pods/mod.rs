@@ -133,6 +133,10 @@ impl Pods {
         self.deployment().look(node).is_some_and(|look| look.upstream.is_none())
     }
 
+    fn is_replica(&self, node: Number) -> bool {
+        self.deployment().look(node).is_some_and(|look| look.upstream.is_some())
+    }
+
     /// Checks that no pause delays a server's writes.
     fn check_unpaused(&self, node: Number) -> Result<(), String> {
         let now = self.sim().monotonic_clock_of(self.machine(node));

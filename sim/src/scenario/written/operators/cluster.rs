@@ -35,7 +35,7 @@ const ACTIONS: &[Action<State>] = &[
 /// The seed's remainder chooses the main action, so that a short range of seeds has each.
 pub(super) fn draw(seed: u64, random: Random) -> String {
     let main = &ACTIONS[(seed % ACTIONS.len() as u64) as usize];
-    let mut draft = Draft::new(random, main);
+    let mut draft = Draft::new(random, main, seed / ACTIONS.len() as u64);
     let ((primaries, replicas), node_timeout) = (draft.random.pick(SHAPES), draft.random.pick(&[2.0, 3.0]));
     draft.line(format!("topology cluster\nprimaries {primaries}\nreplicas {replicas}\nkeys 12"));
     draft.line(format!("node-timeout-ms {}", node_timeout * 1000.0));
@@ -80,12 +80,13 @@ fn change_replicas(draft: &mut Draft, state: &mut State) {
     }
 }
 
-/// The first nodes.conf has the first roles, so a failover comes first.
+/// The first nodes.conf has the first roles, so a failover comes first. A primary is spared: as the replica of its
+/// own replica it would leave its shard without a primary, as in Redis.
 fn reset_server(draft: &mut Draft, state: &mut State) {
     if state.has_replicas {
         draft.strike("failover replica", 0.0, 2.0);
     }
-    draft.strike("reset-server any", 0.0, 6.0);
+    draft.strike(if state.has_replicas { "reset-server replica" } else { "restart any" }, 0.0, 6.0);
 }
 
 fn leave_files(draft: &mut Draft, _: &mut State) {

@@ -38,6 +38,8 @@ pub(super) struct Action<S> {
 pub(super) struct Draft {
     pub random: Random,
     pub persistence: Persistence,
+    /// In every third round of seeds the main action comes first, and no ordinary fault disturbs it.
+    pub is_plain: bool,
     /// When the next action begins.
     pub now: f64,
     /// Ordinary faults begin after this time.
@@ -49,12 +51,13 @@ pub(super) struct Draft {
 }
 
 impl Draft {
-    pub fn new<S>(mut random: Random, main: &Action<S>) -> Draft {
+    pub fn new<S>(mut random: Random, main: &Action<S>, round: u64) -> Draft {
         let persistence = random.pick(main.files);
         let (lines, strikes) = Default::default();
         Draft {
             random,
             persistence,
+            is_plain: round.is_multiple_of(3),
             now: FIRST_AT,
             undisturbed_until: 1.0,
             clients_end: None,
@@ -104,9 +107,12 @@ impl Draft {
             all.iter().filter(|action| action.files.contains(&self.persistence)).collect();
         let mut chosen: Vec<&Action<S>> =
             (0..1 + self.random.below(2)).map(|_| self.random.pick(&fitting)).collect();
-        let place = if self.random.percent(60) { 0 } else { self.random.below(chosen.len() as u64 + 1) };
+        let place = if self.is_plain { 0 } else { self.random.below(chosen.len() as u64 + 1) };
         chosen.insert(place as usize, main);
-        for action in chosen {
+        for (number, action) in chosen.into_iter().enumerate() {
+            if number == 1 && self.is_plain {
+                self.undisturbed_until = self.now;
+            }
             if self.clients_end.is_none() {
                 (action.add)(self, state);
             }

@@ -52,9 +52,8 @@ const ACTIONS: &[(&[usize], Action<State>)] = &[
 /// The seed's remainder chooses the main action, so that a short range of seeds has each.
 pub(super) fn draw(seed: u64, random: Random) -> String {
     let (sizes, main) = &ACTIONS[(seed % ACTIONS.len() as u64) as usize];
-    let mut draft = Draft::new(random, main);
-    let pods =
-        if draft.random.percent(80) { draft.random.pick(sizes) } else { draft.random.pick(&[2, 3, 4, 5]) };
+    let mut draft = Draft::new(random, main, seed / ACTIONS.len() as u64);
+    let pods = if draft.is_plain { draft.random.pick(sizes) } else { draft.random.pick(&[2, 3, 4, 5]) };
     let down_after = draft.random.pick(&[2.0, 3.0, 5.0]);
     let mut state = State { pods, has_second_sentinel: pods == 2, gone: 0, down_after, needs_replica: false };
     draft.line(format!(

@@ -42,6 +42,8 @@ pub(crate) struct SentinelPods {
     named: RefCell<BTreeMap<Number, Named>>,
     /// The primary that the loss meter knows.
     recorded: Cell<Number>,
+    /// The primary that the operator has last made a replica by hand, and when.
+    demoted: Cell<Option<(Number, Duration)>>,
 }
 
 impl SentinelPods {
@@ -58,6 +60,7 @@ impl SentinelPods {
             service: Rc::new(RefCell::new((0..first_spare).map(address).collect())),
             named: RefCell::default(),
             recorded: Cell::new(0),
+            demoted: Cell::new(None),
         });
         SimRuntime::spawn(operated::watch(topology.clone()));
         topology
@@ -133,6 +136,19 @@ impl SentinelPods {
         Ok(())
     }
 
+    /// Checks that a swap of roles stays. Undoing it would lose the writes of clients that have followed it.
+    fn check_swap(&self) -> Result<(), String> {
+        match self.demoted.get() {
+            Some((node, at)) if self.pods.record.is_healthy_since(at) && self.pods.is_primary(node) => {
+                let text = format!(
+                    "node {node} is a primary again, although the operator has swapped its role at {at:?}"
+                );
+                Err(operated::KEPT.broken(text).servers([node]).since(at).into())
+            }
+            _ => Ok(()),
+        }
+    }
+
     fn check_names(&self, sentinel: Number, primary: Number) -> Result<(), String> {
         match self.named_by(sentinel) {
             None => Err(format!("sentinel {sentinel} does not run")),
@@ -205,6 +221,7 @@ impl Watched for SentinelPods {
         {
             self.record_promotion(self.pods.shared.primary.get());
         }
+        self.check_swap()?;
         (0..self.sentinels.len()).try_for_each(|sentinel| self.check_change(sentinel))
     }
 }

@@ -161,6 +161,7 @@ impl SentinelPods {
         }
         self.pods.order(replica, &["REPLICAOF", "NO", "ONE"]).await?;
         self.pods.order(primary, &["REPLICAOF", &address(replica).ip().to_string(), "6379"]).await?;
+        self.demoted.set(Some((primary, self.pods.shared.now())));
         Ok("took the role of its primary".into())
     }
 
