@@ -5,11 +5,10 @@ use std::io::{self, IsTerminal, Write};
 use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant};
 
-use clap::Parser;
+use clap::{CommandFactory, Parser};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use seawall_base::text::lines;
 use seawall_jepsen::client;
 use seawall_jepsen::comparison::Comparison;
 use seawall_jepsen::deployment::{PORT, SENTINEL_PORT};
@@ -21,7 +20,7 @@ use seawall_jepsen::{namespaces, report};
 use seawall_report::files::Files;
 use seawall_report::page::command;
 use seawall_report::results::{Failure, Problem, Results, Suite};
-use seawall_scenario::recipes;
+use seawall_scenario::conf::CommandLine;
 
 /// Exit status if a requirement is missing or an option makes no sense.
 const LACKING: u8 = 2;
@@ -52,7 +51,10 @@ fn main() -> ExitCode {
         let lacking = comparison.lacking();
         return if lacking.is_empty() { ExitCode::from(comparison.run()) } else { refuse(&lacking) };
     }
-    let Arguments { options, files } = arguments();
+    let (Arguments { options, files }, understood) = match arguments() {
+        Ok(read) => read,
+        Err(mistake) => return refuse(&[mistake]),
+    };
     let mut lacking = namespaces::lacking(&options.programs(), &options.devices());
     lacking.extend(options.check().and_then(|()| files.prepare()).err());
     if !lacking.is_empty() {
@@ -60,7 +62,10 @@ fn main() -> ExitCode {
     }
     match namespaces::enter() {
         Ok(Some(status)) => status,
-        Ok(None) => run_all(&options, &files),
+        Ok(None) => {
+            print!("{understood}");
+            run_all(&options, &files)
+        }
         Err(e) => {
             eprintln!("error: can't create namespaces: {e}");
             ExitCode::from(LACKING)
@@ -74,11 +79,14 @@ fn refuse(lacking: &[String]) -> ExitCode {
 }
 
 /// Parses the command line. Its first word may name a scenario or a file that holds one.
-fn arguments() -> Arguments {
+/// Also returns the text that says how the user's files were understood.
+fn arguments() -> Result<(Arguments, String), String> {
     let mut words = std::env::args();
     let program = words.next().into_iter();
-    let words = recipes::expand(words.collect(), |path| lines::plain(&std::fs::read(path).ok()?));
-    Arguments::parse_from(program.chain(words))
+    let typed = CommandLine::read(words.collect(), &Arguments::command())?;
+    let Arguments { options, files } = Arguments::parse_from(program.chain(typed.words.clone()));
+    let (options, understood) = options.with_files(&typed)?;
+    Ok((Arguments { options, files }, understood))
 }
 
 /// Runs all seeds. The exit status is that of the worst run: broken is worse than inconclusive.
@@ -135,7 +143,7 @@ fn save_files(files: &Files, about: &About, suite: &Suite, sections: &[Section])
 
 /// Sets the passwords with which clients and the harness log in to servers and sentinels.
 fn log_in(options: &Options) {
-    let passwords = options.passwords().unwrap_or_default();
+    let passwords = options.passwords();
     for (port, password) in [(PORT, passwords.server), (SENTINEL_PORT, passwords.sentinel)] {
         if let Some(password) = password {
             client::log_in_with(port, password);

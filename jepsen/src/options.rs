@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
-use seawall_base::text::lines;
 use seawall_disk::Settings;
+use seawall_scenario::conf::{self, CommandLine, Files, Paths, Program};
 use seawall_scenario::work;
 use seawall_scenario::{
     Arrangement, Harm, Operator, Persistence, Rule, Scenario, Seats, Strike, Task, recipes,
@@ -67,12 +67,9 @@ pub struct Options {
     /// path of its program. Default: the tested server.
     #[arg(long, value_delimiter = ',')]
     pub sentinels: Vec<String>,
-    /// A redis.conf to start from, for all servers.
-    #[arg(long)]
-    pub redis_conf: Option<PathBuf>,
-    /// A sentinel.conf to start from, for all sentinels.
-    #[arg(long)]
-    pub sentinel_conf: Option<PathBuf>,
+    /// The user's files. They count once [`Options::with_files`] has read them.
+    #[command(flatten)]
+    pub paths: Paths,
     /// What a sync makes durable on the simulated disks, which are in memory. Nodes get them only if a fault
     /// such as power-loss needs them.
     #[arg(long, value_enum, default_value = "ext4")]
@@ -105,9 +102,32 @@ pub struct Options {
     /// The directory for results.json, logs and data. Earlier results in it are removed.
     #[arg(long, default_value = "target/jepsen")]
     pub out: PathBuf,
+    /// The name under which sentinels monitor the primary.
+    #[arg(skip = "mymaster")]
+    group: String,
+    /// The lines of the user's sentinel.conf that do not begin with `sentinel`.
+    #[arg(skip)]
+    sentinel_process: Vec<String>,
 }
 
 impl Options {
+    /// Folds the user's files into the options. Also returns the text that says how they were understood.
+    pub fn with_files(mut self, command: &CommandLine) -> Result<(Options, String), String> {
+        let setup = Files::read(&self.paths)?.apply(&self.scenario, command, &[], Program::Harness)?;
+        let text = setup.to_string();
+        (self.scenario, self.group, self.sentinel_process) =
+            (setup.scenario, setup.group, setup.sentinel_process);
+        if self.paths.sentinel_conf.is_some() && !command.has("heal-max") {
+            // A replica that was cut off during a failover may be told only after this time.
+            self.heal_max += conf::Settings::of(&self.scenario)?.group.failover_timeout.as_secs();
+        }
+        Ok((self, text))
+    }
+
+    fn sentinel_lines(&self) -> Vec<String> {
+        [self.scenario.sentinel_lines(&self.group), self.sentinel_process.clone()].concat()
+    }
+
     /// The path or name of the server program.
     pub fn program(&self) -> String {
         let usual = match self.target {
@@ -158,13 +178,18 @@ impl Options {
             return Err("only the simulator runs --client and --workload redlock (seawall-sim play)".into());
         }
         self.scenario.check_real_procedures(self.seed)?;
+        if self.scenario.sentinels() != self.scenario.nodes + usize::from(self.scenario.second_sentinel) {
+            return Err(
+                "--sentinel-count needs the simulator: the harness runs a sentinel on each node".into()
+            );
+        }
         if self.in_flight == 0 {
             return Err("--in-flight must be more than 0".into());
         }
         if self.machine_count() > 200 {
             return Err("200 nodes at most".into());
         }
-        self.passwords()?
+        self.passwords()
             .check(self.scenario.replica_count() > 0, self.scenario.topology == Arrangement::Sentinel)?;
         self.scenario.check(self.seed)
     }
@@ -176,9 +201,8 @@ impl Options {
     }
 
     /// The passwords in the user's configuration files.
-    pub fn passwords(&self) -> Result<Passwords, String> {
-        let redis_conf = [read(self.redis_conf.as_ref())?, self.scenario.lines.join("\n")].join("\n");
-        Ok(Passwords::of(&redis_conf, &read(self.sentinel_conf.as_ref())?))
+    pub fn passwords(&self) -> Passwords {
+        Passwords::of(&self.scenario.server_lines().join("\n"), &self.sentinel_lines().join("\n"))
     }
 
     /// Devices that a run needs, each with the kernel module that provides it.
@@ -196,7 +220,6 @@ impl Options {
             server: self.program(),
             servers: self.programs_named(&self.servers),
             sentinels: self.sentinels(),
-            conf: read(self.redis_conf.as_ref())?,
             lines: self.scenario.server_lines(),
             nodes: self.machine_count(),
             outside: 1,
@@ -235,14 +258,14 @@ impl Options {
                 choices: Arc::default(),
             }),
             Arrangement::Sentinel => {
-                let conf = read(self.sentinel_conf.as_ref())?;
                 let failover_timeout_ms = self.failover_timeout_ms;
                 let sentinel = Sentinel {
                     nodes,
                     quorum: self.scenario.quorum,
                     down_after_ms,
                     failover_timeout_ms,
-                    conf,
+                    group: self.group.clone(),
+                    lines: self.sentinel_lines(),
                 };
                 if self.scenario.has_pods() {
                     Box::new(Pods::new(sentinel, self.scenario.second_sentinel, self.machine_count()))
@@ -264,9 +287,7 @@ impl Options {
         match self.scenario.workload {
             Task::Set if !self.scenario.has_requests() => Box::new(Set { keys }),
             Task::Set | Task::Requests => {
-                let conf = read(self.redis_conf.as_ref()).unwrap_or_default();
-                let lines = conf.lines().map(str::to_owned).chain(self.scenario.server_lines());
-                Box::new(Requests::of(&self.scenario, &lines.collect::<Vec<_>>()))
+                Box::new(Requests::of(&self.scenario, &self.scenario.server_lines()))
             }
             Task::Append => Box::new(Append { groups: keys }),
             Task::Register => Box::new(Strings { usage: Use::Register, keys }),
@@ -356,13 +377,6 @@ pub(crate) fn program(name: &str) -> String {
     }
 }
 
-fn read(path: Option<&PathBuf>) -> Result<String, String> {
-    path.map_or(Ok(String::new()), |path| {
-        let bytes = std::fs::read(path).map_err(|e| format!("{}: {e}", path.display()))?;
-        lines::plain(&bytes).ok_or_else(|| format!("{}: not a text file. Save it as UTF-8", path.display()))
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use seawall_checker::loss::Durability;
@@ -383,6 +397,25 @@ mod tests {
             assert_eq!(options.check(), Ok(()), "{}", recipe.name);
             assert!(!options.scenario.strikes(1).is_empty(), "{}", recipe.name);
         }
+    }
+
+    #[test]
+    #[allow(clippy::disallowed_methods, reason = "the harness reads files")]
+    fn sentinels_get_the_quorum_and_the_password_of_a_given_file() {
+        let path = std::env::temp_dir().join(format!("seawall-sentinel-{}.conf", std::process::id()));
+        let text = "port 5000\nsentinel auth-pass shop secret\nsentinel monitor shop db.example 7000 2\nrequirepass own";
+        std::fs::write(&path, text).expect("a temporary file");
+        let (folded, said) = options(&format!("--sentinel-conf {}", path.display()))
+            .with_files(&CommandLine::default())
+            .expect("a good file");
+        std::fs::remove_file(&path).expect("it was written");
+        let conf = folded.topology().expect("a topology").sentinel_conf().expect("it has sentinels");
+        assert!(
+            conf.contains("sentinel monitor shop 10.77.0.1 6379 2\n") && !conf.contains("5000\n"),
+            "{conf}"
+        );
+        assert!(conf.ends_with("sentinel auth-pass shop secret\nrequirepass own\n"), "{conf}");
+        assert!(said.contains(".conf:1: port: ") && !said.contains("secret"), "{said}");
     }
 
     #[test]

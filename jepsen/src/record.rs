@@ -5,6 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use seawall_checker::loss::{Durability, Kept};
+use seawall_scenario::{Attempt, without_writes};
 
 use crate::client::{Answer, Outcome};
 use crate::deployment::{Change, Role};
@@ -13,9 +14,6 @@ use crate::network::MachineId;
 
 /// Longest time between an order to become the primary and its effect, if the order arrives.
 const OBEYED_MAX: Duration = Duration::from_secs(3);
-
-/// A client that waits no longer than this for an acknowledgement is not without writes.
-const GAP_MIN: Duration = Duration::from_millis(500);
 
 /// What an operation does. `Display` gives the name for tables.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -124,13 +122,10 @@ impl Record {
     /// How long the client that fared worst tried to write without an acknowledgement. Times of up to half a
     /// second do not count.
     pub fn without_writes(&self) -> Duration {
-        let mut clients: BTreeMap<usize, Vec<&Operation>> = BTreeMap::new();
-        for write in
-            self.operations.iter().filter(|operation| !matches!(operation.kind, Kind::Read | Kind::Unmetered))
-        {
-            clients.entry(write.client).or_default().push(write);
-        }
-        clients.into_values().map(unacknowledged).max().unwrap_or_default()
+        let writes = self.operations.iter().filter(|operation| operation.kind != Kind::Read);
+        without_writes(writes.map(|&Operation { client, from, until, ref answer, .. }| {
+            (client, Attempt { from, until, is_acknowledged: answer.outcome.is_done() })
+        }))
     }
 
     /// The record as the checkers have to see it. A restore drops the writes since its backup on purpose, so
@@ -190,18 +185,6 @@ impl Record {
         rises.sort_by_key(|rise| rise.after);
         rises
     }
-}
-
-/// The sum of the long times in which one client had begun a write and got none acknowledged.
-fn unacknowledged(mut writes: Vec<&Operation>) -> Duration {
-    writes.sort_by_key(|write| write.until);
-    let (mut sum, mut last) = (Duration::ZERO, Duration::ZERO);
-    for attempts in writes.split_inclusive(|write| write.answer.outcome.is_done()) {
-        let from = attempts.iter().map(|write| write.from).min().unwrap_or_default().max(last);
-        last = attempts.last().map_or(last, |write| write.until);
-        sum += Some(last - from).filter(|gap| *gap > GAP_MIN).unwrap_or_default();
-    }
-    sum
 }
 
 /// Adds the operator's choice to the promotion that it caused: the next one of the same node, if it came soon

@@ -4,6 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::nemesis::Window;
+use crate::record::Record;
 use crate::workload::account::Account;
 
 /// A run with fewer acknowledged writes is inconclusive.
@@ -155,6 +156,13 @@ impl Verdict {
             Verdict::Inconclusive(_) => 3,
         }
     }
+}
+
+/// What a reader has to know before the figures of a run with replicas in which none was promoted. Such a run loses
+/// nothing, and that must not reassure anybody.
+pub fn missing_failover(record: &Record) -> Option<&'static str> {
+    (record.nodes > 1 && record.rises().is_empty())
+        .then_some("no primary was replaced, so the run does not show what a failover loses")
 }
 
 fn broken(promise: &Promise, account: &Account) -> Vec<String> {

@@ -59,8 +59,8 @@ pub trait Topology: Send + Sync {
     }
 
     /// The sentinels' configuration, if there are sentinels.
-    fn sentinel_conf(&self) -> Result<Option<String>, String> {
-        Ok(None)
+    fn sentinel_conf(&self) -> Option<String> {
+        None
     }
 
     /// Whether one node is the primary for all keys. In a cluster there are several.
@@ -134,9 +134,7 @@ pub struct Plan {
     pub servers: Vec<String>,
     /// Paths of the sentinel programs, one for each node in turn.
     pub sentinels: Vec<String>,
-    /// The user's redis.conf; empty if there is none.
-    pub conf: String,
-    /// Lines that are added to it.
+    /// Lines of redis.conf for all servers.
     pub lines: Vec<String>,
     /// Number of nodes.
     pub nodes: usize,
@@ -165,13 +163,13 @@ impl Deployment {
     pub fn start(plan: &Plan, topology: Box<dyn Topology>) -> Result<Deployment, String> {
         let network =
             Network::make(plan.nodes + plan.outside, plan.seed).map_err(|e| format!("no network: {e}"))?;
-        let sentinel = topology.sentinel_conf()?;
+        let sentinel = topology.sentinel_conf();
         let mut all = Vec::new();
         for node in 0..plan.nodes {
             let home = plan.home.join(format!("n{}", node + 1));
             let data = [format!("dir {}", data(&home).display())];
             let lines = [&plan.lines[..], &topology.server_lines(node), &data].concat();
-            let conf = conf::server(&plan.conf, &lines)?;
+            let conf = conf::server(&lines);
             let program = &plan.sentinels[node % plan.sentinels.len()];
             let laid_out = Node::lay_out(
                 home.clone(),

@@ -159,8 +159,8 @@ impl Topology for Pods {
         if self.runs_server(node) { self.sentinel.server_lines(node) } else { Vec::new() }
     }
 
-    fn sentinel_conf(&self) -> Result<Option<String>, String> {
-        self.sentinel.conf_for(&address(0).to_string()).map(Some)
+    fn sentinel_conf(&self) -> Option<String> {
+        self.sentinel.sentinel_conf()
     }
 
     fn whole(&self, nodes: &Nodes) -> Result<Vec<MachineId>, String> {

@@ -23,8 +23,10 @@ pub struct Sentinel {
     /// `failover-timeout`, in milliseconds. Sentinel reconfigures replicas one after the other. One that
     /// cannot be reached delays the rest for this long.
     pub failover_timeout_ms: u64,
-    /// The user's sentinel.conf; empty if there is none.
-    pub conf: String,
+    /// The name under which the primary is monitored.
+    pub group: String,
+    /// Further lines of sentinel.conf, which take precedence.
+    pub lines: Vec<String>,
 }
 
 /// What a sentinel reports about the primary.
@@ -33,20 +35,26 @@ struct View {
     host: String,
     /// Number of other sentinels that it knows.
     others: u64,
+    /// Number of replicas that it knows.
+    replicas: u64,
     /// Its configuration epoch.
     epoch: u64,
 }
 
 impl Sentinel {
     pub(super) fn name(&self) -> String {
-        conf::monitored(&self.conf)
+        self.group.clone()
     }
 
     /// The configuration of a new sentinel.
-    pub(crate) fn conf_for(&self, primary: &str) -> Result<String, String> {
-        let ours =
-            [("down-after-milliseconds", self.down_after_ms), ("failover-timeout", self.failover_timeout_ms)];
-        conf::sentinel(&self.conf, primary, self.quorum, &ours)
+    pub(crate) fn conf_for(&self, primary: &str) -> String {
+        let Sentinel { group, quorum, down_after_ms, failover_timeout_ms, .. } = self;
+        let ours = [
+            format!("sentinel monitor {group} {primary} {PORT} {quorum}"),
+            format!("sentinel down-after-milliseconds {group} {down_after_ms}"),
+            format!("sentinel failover-timeout {group} {failover_timeout_ms}"),
+        ];
+        conf::sentinel(&[&ours[..], &self.lines].concat())
     }
 
     fn view(&self, nodes: &Nodes, node: MachineId) -> Option<View> {
@@ -64,6 +72,7 @@ impl Sentinel {
         Some(View {
             host: field("ip")?,
             others: field("num-other-sentinels")?.parse().ok()?,
+            replicas: field("num-slaves")?.parse().ok()?,
             epoch: field("config-epoch")?.parse().ok()?,
         })
     }
@@ -74,8 +83,8 @@ impl Topology for Sentinel {
         if node == 0 { Vec::new() } else { vec![format!("replicaof {} {PORT}", address(0))] }
     }
 
-    fn sentinel_conf(&self) -> Result<Option<String>, String> {
-        self.conf_for(&address(0).to_string()).map(Some)
+    fn sentinel_conf(&self) -> Option<String> {
+        Some(self.conf_for(&address(0).to_string()))
     }
 
     fn whole(&self, nodes: &Nodes) -> Result<Vec<MachineId>, String> {
@@ -89,6 +98,10 @@ impl Topology for Sentinel {
                 }
                 Some(View { others, .. }) if others + 1 < self.nodes as u64 => {
                     return Err(format!("the sentinel of node {} knows {others} others", node + 1));
+                }
+                // It asks the primary for them only every ten seconds, and until then it could promote none.
+                Some(View { replicas, .. }) if replicas + 1 < self.nodes as u64 => {
+                    return Err(format!("the sentinel of node {} knows {replicas} replicas", node + 1));
                 }
                 Some(_) => {}
             }
@@ -138,7 +151,7 @@ impl Topology for Sentinel {
         newcomer.server.add_line(&format!("replicaof {host} {PORT}")).map_err(|e| e.to_string())?;
         nodes.start(node, &newcomer.server)?;
         let Some(sentinel) = &newcomer.sentinel else { return Ok(()) };
-        sentinel.configure(&self.conf_for(&host)?).map_err(|e| e.to_string())?;
+        sentinel.configure(&self.conf_for(&host)).map_err(|e| e.to_string())?;
         nodes.start(node, sentinel)
     }
 

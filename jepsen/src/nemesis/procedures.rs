@@ -156,7 +156,7 @@ impl<'a> Operator<'a> {
 
     /// Writes a new file for a sentinel that does not run.
     fn monitor(self, node: MachineId, primary: MachineId) -> Result<(), String> {
-        let conf = self.pods.sentinel.conf_for(&address(primary).to_string())?;
+        let conf = self.pods.sentinel.conf_for(&address(primary).to_string());
         self.sentinel(node)?.configure(&conf).map_err(|e| e.to_string())
     }
 

@@ -22,7 +22,7 @@ pub use story::explain;
 use crate::deployment::Role;
 use crate::run::Outcomes;
 use crate::tally::Counts;
-use crate::verdict::{Bound, Promise, Verdict};
+use crate::verdict::{Bound, Promise, Verdict, missing_failover};
 
 /// Most counterexamples that are shown.
 const PROOFS_MAX: usize = 5;
@@ -133,12 +133,15 @@ fn headline(promise: &Promise, outcomes: &Outcomes, verdict: &Verdict) -> String
             percent(account.lost_percent())
         ),
     };
+    let warning = missing_failover(&outcomes.record)
+        .map(|why| format!("<p><strong>No failover:</strong> {why}.</p>\n"));
+    let warning = warning.unwrap_or_default();
     let causes = tables::causes(outcomes);
     let cause = |(number, why): &(u64, &str)| format!("<li><strong>{}</strong> {why}</li>\n", count(*number));
     let causes: String = causes.iter().map(cause).collect();
     format!(
         "<div class=\"verdict\">\n<p>Promised: “{}” ({}) {}</p>\n{}\
-         <p class=\"lost\">{lost}</p>\n{}<ul>\n{causes}</ul>\n{}</div>\n",
+         {warning}<p class=\"lost\">{lost}</p>\n{}<ul>\n{causes}</ul>\n{}</div>\n",
         escape(promise.text),
         escape(promise.id),
         badge(verdict),
@@ -282,6 +285,17 @@ mod tests {
         );
         assert!(!page.contains("<h3>Acknowledged writes") && !page.contains("class=\"shade\""));
         assert!(of(&calm(0), &Verdict::Held).contains("No write was acknowledged"));
+    }
+
+    #[test]
+    fn a_run_without_a_failover_says_so_before_its_loss() {
+        let mut outcomes = calm(100);
+        outcomes.record.nodes = 3;
+        let page = of(&outcomes, &Verdict::Held);
+        assert!(page.find("No failover").expect("a warning") < page.find("Nothing lost").expect("the loss"));
+        assert!(
+            crate::report::text(&promises::REPLICATION, &outcomes, &Verdict::Held).starts_with("NO FAILOVER")
+        );
     }
 
     #[test]

@@ -9,7 +9,7 @@ use crate::nemesis::Window;
 use crate::record::Operation;
 use crate::run::Outcomes;
 use crate::tally::{Counts, Row, by_kind, millis};
-use crate::verdict::{Promise, Verdict};
+use crate::verdict::{Promise, Verdict, missing_failover};
 use crate::workload::account::{Account, Loss, Place};
 pub use json::json;
 
@@ -41,7 +41,8 @@ pub fn text(promise: &Promise, outcomes: &Outcomes, verdict: &Verdict) -> String
     after.push(("healed", format!("after {:.0} s, primary {}", s(outcomes.healed), primaries.join(", "))));
     after.extend(judgement(verdict));
     let did = kinds(&outcomes.record.operations) + &written(&reasons(outcomes));
-    [written(&before), did, became, written(&after)].concat()
+    let warning = missing_failover(&outcomes.record).map(|text| ("NO FAILOVER", text.to_owned()));
+    [written(warning.as_slice()), written(&before), did, became, written(&after)].concat()
 }
 
 fn written(lines: &[Line]) -> String {

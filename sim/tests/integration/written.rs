@@ -47,7 +47,8 @@ fn wait_leaves_little_to_lose() {
 
 #[test]
 fn what_cannot_be_simulated_is_refused() {
-    for words in ["sentinel-2013", "cluster", "replicated --workload queue", "replicated --nemesis rot"] {
+    for words in ["replicated --workload queue", "single --set apendonly", "single --nemesis kill --every 0"]
+    {
         assert!(written::check(&scenario(words)).is_err(), "{words}");
     }
     assert_eq!(scenario("sentinel-wait").copies().map(|copies| copies.enough), Some(Durability::Wait(2)));

@@ -81,7 +81,7 @@ impl Layout<'_, '_> {
 
     fn count_sentinels(&mut self) {
         // A quorum of three is the majority of five. A larger one is more likely a mistake than a sign of seven.
-        let usual = if self.fold.setup.scenario.quorum == 3 { 5 } else { USUAL };
+        let usual = if self.quorum_of_file().is_some_and(|quorum| quorum == "3") { 5 } else { USUAL };
         let (servers, sentinels) =
             (self.known("sentinel known-replica"), self.known("sentinel known-sentinel"));
         match servers {
@@ -91,6 +91,13 @@ impl Layout<'_, '_> {
         if !self.has("sentinel-count") && !self.has("second-sentinel") {
             self.set_sentinels(sentinels, usual);
         }
+    }
+
+    /// An option that changes the quorum must not change the number of sentinels.
+    fn quorum_of_file(&self) -> Option<String> {
+        let is_ours =
+            |line: &&Line| line.name() == "sentinel monitor" && line.group() == Some(&self.fold.group);
+        Some(self.fold.files.sentinel.as_ref()?.lines.iter().find(is_ours)?.word(5))
     }
 
     fn set_sentinels(&mut self, shown: Option<usize>, usual: usize) {
