@@ -5,7 +5,7 @@ mod cli;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
-use seawall::text::lines;
+use seawall_scenario::conf::CommandLine;
 use seawall_scenario::recipes;
 
 use cli::list::list;
@@ -45,26 +45,24 @@ enum Task {
 }
 
 /// Parses the arguments. After `play` and `serve` there may be the name of a scenario, or a file that contains one.
-#[allow(clippy::disallowed_methods, reason = "the command line tool itself is not simulated")]
-fn arguments() -> Arguments {
-    let mut words: Vec<String> = std::env::args().collect();
-    if words.get(1).is_some_and(|task| task == "play" || task == "serve") {
-        let read = |path: &str| lines::plain(&std::fs::read(path).ok()?);
-        let rest = recipes::expand(words.split_off(2), read);
-        words.extend(rest);
+fn arguments() -> Result<(Arguments, CommandLine), String> {
+    let (mut words, mut command): (Vec<String>, _) = (std::env::args().collect(), CommandLine::default());
+    if words.get(1).is_some_and(|task| task == "play") {
+        command = cli::play::command_line(words.split_off(2))?;
+        words.extend(command.words.clone());
     }
-    Arguments::parse_from(words)
+    Ok((Arguments::parse_from(words), command))
 }
 
 fn main() -> ExitCode {
-    let outcome = match arguments().task {
+    let outcome = arguments().and_then(|(arguments, _command)| match arguments.task {
         Task::Play(arguments) => play(&arguments),
         Task::Serve(arguments) => serve(&arguments),
         Task::Run(arguments) => run(&arguments),
         Task::Sweep(arguments) => sweep(&arguments),
         Task::Shrink(arguments) => shrink(&arguments),
         Task::List => list(),
-    };
+    });
     outcome.unwrap_or_else(|text| {
         eprintln!("seawall-sim: {text}");
         ExitCode::from(2)
