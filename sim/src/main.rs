@@ -4,7 +4,7 @@ mod cli;
 
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 use seawall_scenario::conf::CommandLine;
 use seawall_scenario::recipes;
 
@@ -47,16 +47,18 @@ enum Task {
 /// Parses the arguments. After `play` and `serve` there may be the name of a scenario, or a file that contains one.
 fn arguments() -> Result<(Arguments, CommandLine), String> {
     let (mut words, mut command): (Vec<String>, _) = (std::env::args().collect(), CommandLine::default());
-    if words.get(1).is_some_and(|task| task == "play") {
-        command = cli::play::command_line(words.split_off(2))?;
+    let program = Arguments::command();
+    let task = words.get(1).filter(|task| *task == "play" || *task == "serve");
+    if let Some(task) = task.and_then(|task| program.find_subcommand(task)) {
+        command = CommandLine::read(words.split_off(2), task)?;
         words.extend(command.words.clone());
     }
     Ok((Arguments::parse_from(words), command))
 }
 
 fn main() -> ExitCode {
-    let outcome = arguments().and_then(|(arguments, _command)| match arguments.task {
-        Task::Play(arguments) => play(&arguments),
+    let outcome = arguments().and_then(|(arguments, command)| match arguments.task {
+        Task::Play(arguments) => play(&arguments, &command),
         Task::Serve(arguments) => serve(&arguments),
         Task::Run(arguments) => run(&arguments),
         Task::Sweep(arguments) => sweep(&arguments),

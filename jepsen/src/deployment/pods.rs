@@ -11,7 +11,7 @@ use super::in_step::primary_among;
 use super::nodes::{Nodes, PORT, SENTINEL_PORT};
 use super::{Belief, Sentinel, Topology};
 use crate::client::{Endpoints, Way, refuse};
-use crate::network::{MachineId, address, at, machine_of};
+use crate::network::{MachineId, at, machine_of};
 
 /// A key that only backups contain.
 pub const BACKUP_KEY: &str = "jepsen:backup";

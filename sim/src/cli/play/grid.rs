@@ -10,7 +10,7 @@ use super::replay::Replay;
 use crate::cli::parallel::run_all;
 
 /// The work for the runs of one configuration, in simulated seconds of one process. It decides the number of seeds.
-const WORK: f64 = 30_000.0;
+const WORK: f64 = 19_000.0;
 /// The simulated seconds that a run needs for its start and its recovery.
 const AROUND_SECONDS: f64 = 20.0;
 /// This number of operations costs as much as a simulated second of one process.

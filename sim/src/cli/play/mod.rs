@@ -14,7 +14,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use clap::{Args, Command, value_parser};
+use clap::{Args, value_parser};
 use seawall_checker::loss;
 use seawall_report::files::Files as Outputs;
 use seawall_scenario::conf::{CommandLine, Files, Paths, Program, Setup};
@@ -61,13 +61,7 @@ pub struct Play {
 
 const RUNS_MAX: u64 = 1_000_000;
 
-/// Reads the words after `play`, and the scenario file that the first may name.
-pub fn command_line(typed: Vec<String>) -> Result<CommandLine, String> {
-    CommandLine::read(typed, &Play::augment_args(Command::new("play")))
-}
-
-pub fn play(arguments: &Play) -> Result<ExitCode, String> {
-    let command = &command_line(std::env::args().skip(2).collect())?;
+pub fn play(arguments: &Play, command: &CommandLine) -> Result<ExitCode, String> {
     let files = Files::read(&arguments.paths)?;
     arguments.outputs.prepare()?;
     if arguments.scenario.has_requests() && files.is_empty() && arguments.versus.is_empty() {
@@ -163,6 +157,11 @@ impl Play {
         let mut columns = vec![self.column(files, command, None)?];
         for versus in &self.versus {
             columns.push(self.column(files, command, Some(versus))?);
+        }
+        if columns.iter().any(|column| column.scenario.topology != setup.scenario.topology) {
+            return Err(
+                "--versus: the line needs another topology. Give --nodes or --topology for both".into()
+            );
         }
         let mut grid = Grid::new(rows, columns, self.seed, self.runs);
         grid.scenarios().try_for_each(|scenario| check(&scenario?, command))?;
