@@ -13,6 +13,7 @@ mod probes;
 mod programs;
 mod released;
 mod scenarios;
+mod shrink;
 mod traps;
 mod what_if;
 mod wild;
