@@ -7,6 +7,7 @@ use seawall_report::files::Files;
 use seawall_report::page::Ending;
 use seawall_report::results::{Failure, Problem, Results, Suite};
 use seawall_scenario::Scenario as Written;
+use seawall_sim::bugs::Bug;
 use seawall_sim::events::{self, Record, Request};
 use seawall_sim::explain::{self, Explanation, Page};
 use seawall_sim::scenario::written::{self, Played};
@@ -87,6 +88,7 @@ impl<'a> Reporter<'a> {
     pub fn add_played(
         &mut self,
         scenario: &Arc<Written>,
+        bug: Option<Bug>,
         played: &Played,
         replay: String,
     ) -> Result<String, String> {
@@ -98,7 +100,7 @@ impl<'a> Reporter<'a> {
             replay: replay.clone(),
             shrink: None,
             outline: None,
-            rerun: &|| drop(written::play(scenario, played.seed)),
+            rerun: &|| drop(written::play_with_bug(scenario, played.seed, bug)),
         })?;
         Ok(if played.judgement == Judgement::Passed {
             lines

@@ -7,7 +7,10 @@ use std::process::Command;
 #[allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "the test runs the program")]
 fn sim(words: &[&str]) -> (i32, String) {
     let output = Command::new(env!("CARGO_BIN_EXE_seawall-sim")).args(words).output().expect("it starts");
-    (output.status.code().unwrap_or(-1), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+    (
+        output.status.code().unwrap_or(-1),
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
+    )
 }
 
 #[allow(clippy::disallowed_methods, reason = "the test runs the program")]
@@ -28,7 +31,17 @@ const EXPIRY: &str = "topology single\npersistence none\nset rdbcompression no\n
 
 #[test]
 fn a_seed_becomes_a_small_file_that_fails_only_with_its_bug() {
-    let (status, text) = sim(&["shrink", "--scenario", "single-node", "--seed", "0", "--bug", "reply-before-write", "--work", "1"]);
+    let (status, text) = sim(&[
+        "shrink",
+        "--scenario",
+        "single-node",
+        "--seed",
+        "0",
+        "--bug",
+        "reply-before-write",
+        "--work",
+        "1",
+    ]);
     assert_eq!(status, 0, "{text}");
     assert!((2..=4).contains(&lines(&text, "request ").len()) && !text.contains("\nfault "), "{text}");
     let path = file("seed.txt", &text);
@@ -42,9 +55,13 @@ fn a_file_keeps_only_what_its_failure_needs_and_does_so_every_time() {
     let words = ["shrink", &file("expiry.txt", EXPIRY), "--bug", "forgotten-expiry"];
     let (status, text) = sim(&words);
     assert_eq!(status, 0, "{text}");
-    let commands: Vec<&str> = lines(&text, "request ").iter().filter_map(|line| line.split(": ").nth(1)).collect();
+    let commands: Vec<&str> =
+        lines(&text, "request ").iter().filter_map(|line| line.split(": ").nth(1)).collect();
     assert_eq!(commands, ["SET a 1 PXAT @now+60000", "SAVE"], "{text}");
-    assert!(lines(&text, "fault ").len() == 1 && !text.contains("sim-fault") && !text.contains("\nset "), "{text}");
+    assert!(
+        lines(&text, "fault ").len() == 1 && !text.contains("sim-fault") && !text.contains("\nset "),
+        "{text}"
+    );
     assert!(text.contains("# fails with 50 of 50 noise seeds"), "{text}");
     assert_eq!(sim(&words).1, text);
 }

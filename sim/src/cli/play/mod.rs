@@ -55,6 +55,9 @@ pub struct Play {
     /// Number of runs of a table at a time. Default: the number of processors
     #[arg(long, value_parser = value_parser!(u64).range(..=1024))]
     jobs: Option<u64>,
+    /// Inject this bug into the nodes (see `list`). Not for a table
+    #[arg(long)]
+    bug: Option<String>,
     #[command(flatten)]
     outputs: Outputs,
 }
@@ -86,6 +89,7 @@ pub fn play(arguments: &Play, command: &CommandLine) -> Result<ExitCode, String>
                 |seed| row.scenario(&setup.scenario, seed),
             )
         }
+        _ if arguments.bug.is_some() => Err("--bug does not go with a table: give --fault or --case".into()),
         _ => arguments.compare(&files, command, setup, rows),
     }
 }
@@ -129,13 +133,14 @@ impl Play {
     ) -> Result<ExitCode, String> {
         let (runs, mut judgements, mut total) = (self.runs.unwrap_or(1), Vec::new(), loss::Report::default());
         let (mut reporter, spent) = (Reporter::new(&self.outputs)?, stopwatch());
+        let bug = super::find_bug(&self.bug)?;
         reporter.begin(&name(command), promises_of_written(&scenario(self.seed)?));
         for seed in self.seed..self.seed + runs {
             let scenario = Arc::new(scenario(seed)?);
             check(&scenario, command)?;
-            let played = written::play(&scenario, seed);
+            let played = written::play_with_bug(&scenario, seed, bug);
             played.mistake.clone().map_or(Ok(()), Err)?;
-            print_line!("{played}{}\n", reporter.add_played(&scenario, &played, replay(seed))?);
+            print_line!("{played}{}\n", reporter.add_played(&scenario, bug, &played, replay(seed))?);
             total.add(&played.loss);
             judgements.push(played.judgement);
         }
@@ -199,7 +204,7 @@ fn report(grid: &Grid, mut reporter: Reporter<'_>, took: Duration) -> Result<(),
         reporter.begin(&format!("{}, {}", row.name(), column.title), promises_of_written(&column.scenario));
         for played in runs {
             let scenario = Arc::new(row.scenario(&column.scenario, played.seed)?);
-            reporter.add_played(&scenario, played, column.replay.command(row, played.seed))?;
+            reporter.add_played(&scenario, None, played, column.replay.command(row, played.seed))?;
         }
         reporter.end(took / grid.cells().count() as u32)?;
     }
