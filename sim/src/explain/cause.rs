@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::witness::{Witness, readable, summary};
+use super::witness::{Witness, readable, shortened, summary};
 use crate::environment::NodeId;
 use crate::events::{Event, Fault, FaultKind, Finding, KeyChange, Record, Role, Source, Step, What, seconds};
 
@@ -61,7 +61,7 @@ pub(super) fn of_rule(record: &Record, finding: &Finding, witness: &Witness) -> 
         );
     }
     let text = match &finding.step {
-        Some(step) => readable(step, record),
+        Some(step) => shortened(&readable(step, record)),
         None => format!("fails the check: {}{}", summary(finding, record), last_word(record, witness)),
     };
     Cause { at: witness.at, node: witness.nodes[0], text, steps, followed: None }
@@ -123,7 +123,7 @@ pub(super) fn ends_process(fault: &Fault) -> bool {
     matches!(fault.kind, FaultKind::Kill | FaultKind::PowerLoss)
 }
 
-/// For an event of a start: how the process before has ended.
+/// For an event of a start: how the last process that served has ended.
 pub(super) fn after_end(record: &Record, event: &Event) -> String {
     if !matches!(
         event.what,
@@ -132,30 +132,41 @@ pub(super) fn after_end(record: &Record, event: &Event) -> String {
         return String::new();
     }
     let earlier = record.events.iter().rev().filter(|other| other.at < event.at && other.node == event.node);
-    let end = earlier.filter_map(|other| match other.what {
-        What::FaultBegins(index) if ends_process(&record.faults[index]) => {
-            Some((other.at, record.faults[index].kind.name()))
-        }
-        What::Exited => Some((other.at, "exit")),
-        _ => None,
-    });
-    end.take(1).map(|(at, how)| format!(". That follows the {how} at {}", seconds(at))).collect()
+    let end =
+        earlier.take_while(|other| !matches!(other.what, What::Role(_))).filter_map(|other| {
+            match other.what {
+                What::FaultBegins(index) if ends_process(&record.faults[index]) => {
+                    Some((other.at, record.faults[index].kind.name()))
+                }
+                What::Exited => Some((other.at, "exit")),
+                _ => None,
+            }
+        });
+    end.last().map(|(at, how)| format!(". That follows the {how} at {}", seconds(at))).unwrap_or_default()
 }
 
-/// The last steps of the witnesses. Log lines count only while the check has waited for something.
+/// The last steps of the witnesses, and the changes of their keys on all servers. Without keys, log lines fill in.
 fn steps_before(record: &Record, finding: &Finding, witness: &Witness) -> Vec<Line> {
     let has_keys = witness
         .past(record)
         .iter()
         .any(|event| matches!(&event.what, What::Key(change) if change.print != 0));
     let is_shown = |event: &&Event| match &event.what {
-        What::Key(_) | What::Started | What::Exited | What::Error(_) => true,
+        What::Key(change) => {
+            change.print != 0 || change.source != Source::Start || finding.rule.step == Some(Step::Start)
+        }
+        What::Started | What::Exited | What::Error(_) => true,
         What::FaultBegins(index) => ends_process(&record.faults[*index]),
         What::FaultEnds(_) | What::Counted(_) | What::Met(_) => false,
-        What::Log(_) => !has_keys && (event.at > witness.since || finding.step.is_some()),
+        What::Log(_) => {
+            !has_keys && (event.at > witness.since || finding.step.is_some() && event.at + NEAR > witness.at)
+        }
         _ => true,
     };
-    let of_witnesses = witness.past(record).iter().filter(|event| witness.nodes.contains(&event.node));
+    let of_witnesses = witness
+        .past(record)
+        .iter()
+        .filter(|event| witness.nodes.contains(&event.node) || matches!(event.what, What::Key(_)));
     of_witnesses.filter(is_shown).map(|event| Line::of(record, event)).collect()
 }
 

@@ -31,28 +31,40 @@ pub(super) fn cause(record: &Record, finding: &Finding, witness: &Witness) -> Op
         .enumerate()
         .filter(|(_, (_, element))| element.is_some());
     let trails = parts.map(|(index, _)| Trail::follow(record, witness, index));
-    match trails.min_by_key(|trail| (!trail.holders.is_empty(), trail.decisive.is_none())) {
-        Some(trail) => Some(trail.cause(finding, witness)),
-        None if finding.lost.is_empty() => None,
-        None => replacement(record, witness),
+    let trail = trails
+        .min_by_key(|trail| (trail.removal.is_none(), !trail.holders.is_empty(), trail.decisive.is_none()));
+    match trail {
+        Some(trail) if trail.decisive.or(trail.removal).is_some() => Some(trail.cause(finding, witness)),
+        _ if finding.lost.is_empty() => None,
+        trail => replacement(record, witness).or_else(|| Some(trail?.cause(finding, witness))),
     }
 }
 
-/// An increment or a deletion leaves nothing to look for. It is lost when its key is next replaced as a whole.
+/// An increment, a deletion, or a value that was overwritten at once leaves nothing to follow. It is lost when its
+/// server next replaces all data.
 fn replacement(record: &Record, witness: &Witness) -> Option<Cause> {
     let changes = || {
         witness
             .past(record)
             .iter()
-            .filter(|event| witness.nodes.contains(&event.node) && change_of(event, 0).is_some())
+            .filter(|event| witness.nodes.contains(&event.node) && matches!(event.what, What::Key(_)))
     };
     let replaces = |event: &&Event| {
-        change_of(event, 0).is_some_and(|change| matches!(change.source, Source::Start | Source::FullResync))
+        matches!(event.what, What::Key(KeyChange { source: Source::Start | Source::FullResync, .. }))
     };
-    let event = changes().filter(|event| event.at > witness.since).find(replaces)?;
+    let event =
+        changes().filter(|event| event.at > witness.since && witness.since < witness.at).find(replaces)?;
     let steps = changes().filter(|other| other.at <= event.at).map(|other| Line::of(record, other)).collect();
-    let text = format!("{}, which lacks the write{}", record.describe(&event.what), after_end(record, event));
-    Some(Cause::new(event, text, steps))
+    let how = if matches!(event.what, What::Key(KeyChange { source: Source::Start, .. })) {
+        "starts"
+    } else {
+        "ends a full resync"
+    };
+    Some(Cause::new(
+        event,
+        format!("{how} without the write, or a part of it{}", after_end(record, event)),
+        steps,
+    ))
 }
 
 fn change_of(event: &Event, index: usize) -> Option<&KeyChange> {
@@ -172,7 +184,7 @@ impl<'a> Trail<'a> {
             None => (
                 witness.since,
                 witness.nodes[0],
-                format!("lacks the write: no server has ever held {element} in {key}"),
+                format!("lacks the write: no server was seen to hold {element} in {key}"),
             ),
             Some(gain) => (
                 gain.at,

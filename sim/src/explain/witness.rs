@@ -67,6 +67,11 @@ pub(super) fn summary(finding: &Finding, record: &Record) -> String {
         &if is_continued { format!("{first}; {}", second.trim()) } else { first.to_owned() },
         record,
     );
+    shortened(&text)
+}
+
+/// A text that fits into a sentence, without its full stop.
+pub(super) fn shortened(text: &str) -> String {
     match text.char_indices().nth(LETTERS_MAX) {
         Some((end, _)) => format!("{}..", &text[..end]),
         None => text.trim_end_matches('.').to_owned(),
