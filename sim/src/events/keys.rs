@@ -70,8 +70,7 @@ impl Keys {
         changes: &mut Vec<What>,
     ) {
         if is_replacing {
-            self.replacement = Some(Source::FullResync);
-            return;
+            return self.on_full_resync();
         }
         let Some(source) = self.source(engine) else { return };
         self.prints.resize(followed.len(), 0);
@@ -82,6 +81,10 @@ impl Keys {
                 changes.push(What::Key(KeyChange { index, key, value, print, has_write, source }));
             }
         }
+    }
+
+    pub fn on_full_resync(&mut self) {
+        self.replacement = Some(Source::FullResync);
     }
 
     /// What may have changed keys since the last call. `None` if nothing can have.

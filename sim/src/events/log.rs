@@ -13,6 +13,8 @@ use super::{What, note, servers};
 
 /// The line of a server that has loaded its files.
 const READY: &str = "Ready to accept connections";
+/// The line of a replica that has loaded a snapshot. A whole resync may take one poll, so no state need show it.
+const RESYNCED: &str = "MASTER <-> REPLICA sync: Finished with success";
 
 /// With only one dispatcher alive, `tracing` lets the first thread that reaches a line decide for all whether that
 /// line is wanted. A run that is not recorded would then switch lines off for one that is.
@@ -44,8 +46,10 @@ impl Subscriber for Lines {
                 name => write!(line, " {name}={value:?}"),
             };
         });
-        if line.trim() == READY {
-            servers::on_ready();
+        match line.trim() {
+            READY => servers::on_ready(),
+            RESYNCED => servers::on_full_resync(),
+            _ => {}
         }
         note(|| What::Log(line.trim().to_owned()));
     }

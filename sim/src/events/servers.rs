@@ -75,6 +75,16 @@ pub(super) fn on_ready() {
     OBSERVER.with_borrow_mut(|observer| observer.ready.extend(sink::moment().map(|(_, node)| node)));
 }
 
+pub(super) fn on_full_resync() {
+    let node = sink::moment().map(|(_, node)| node);
+    OBSERVER.with_borrow_mut(|observer| {
+        for server in observer.servers.iter_mut().filter(|server| Some(server.node) == node) {
+            server.seen.has_snapshot = true;
+            server.seen.keys.on_full_resync();
+        }
+    });
+}
+
 pub(super) fn forget_all() {
     OBSERVER.take();
 }
@@ -147,7 +157,6 @@ impl Seen {
 
     fn update_role(&mut self, engine: &Engine, changes: &mut Vec<What>) {
         let link = engine.replication.upstream.as_ref().map(|upstream| upstream.link);
-        self.has_snapshot |= is_receiving(engine);
         let Some(role) = role_of(engine).filter(|role| self.role.as_ref() != Some(role)) else { return };
         changes.push(What::Role(role.clone()));
         self.role = Some(role);

@@ -36,7 +36,9 @@ impl Source {
             Source::FullResync => "by a full resync".into(),
             Source::Eviction => "by eviction".into(),
             Source::Expiry => "by its own expiry".into(),
-            Source::Commands(names) if names.is_empty() => "without a write command".into(),
+            Source::Commands(names) if names.is_empty() => {
+                "by itself (as when keys migrate or a slot is dropped)".into()
+            }
             Source::Commands(names) if names.len() > COMMANDS_MAX => "by a batch of commands".into(),
             Source::Commands(names) => {
                 format!("by {}", names.join(" or ").to_uppercase().replace(" OR ", " or "))

@@ -1,6 +1,7 @@
 //! Which keys differ between two servers, and which step has made them differ.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::cause::{Cause, Line, role_before};
 use super::witness::Witness;
@@ -92,18 +93,24 @@ pub(super) fn cause(record: &Record, witness: &Witness) -> Option<Cause> {
         .iter()
         .filter_map(|node| on(*node).take_while(is_own).last())
         .min_by_key(|(event, _)| event.at);
-    let (event, text) = match own {
-        Some((event, _)) => {
-            (*event, format!("{}, which its primary has not done", record.describe(&event.what)))
-        }
+    let (at, node, text) = match own {
+        Some((event, _)) => (
+            event.at,
+            event.node,
+            format!("{}, which its primary has not done", record.describe(&event.what)),
+        ),
         None => missed(record, witness, &changes)?,
     };
     let is_shown = |other: &&Event| first_key(other).is_some() || matches!(other.what, What::Resync { .. });
-    let steps = past
-        .iter()
-        .filter(|other| witness.nodes.contains(&other.node) && other.at <= event.at)
-        .filter(is_shown);
-    Some(Cause::new(event, text, steps.map(|other| Line::of(record, other)).collect()))
+    let steps =
+        past.iter().filter(|other| witness.nodes.contains(&other.node) && other.at <= at).filter(is_shown);
+    Some(Cause {
+        at,
+        node,
+        text,
+        steps: steps.map(|other| Line::of(record, other)).collect(),
+        followed: None,
+    })
 }
 
 /// Both servers have values that a primary has had. So the one whose value is older has missed a change.
@@ -111,7 +118,7 @@ fn missed<'a>(
     record: &'a Record,
     witness: &Witness,
     changes: &[(&'a Event, &KeyChange)],
-) -> Option<(&'a Event, String)> {
+) -> Option<(Duration, NodeId, String)> {
     let last = |node: &NodeId| changes.iter().rfind(|(event, _)| event.node == *node);
     let age = |(_, change): &&(&Event, &KeyChange)| {
         changes.iter().position(|(_, other)| other.print == change.print)
@@ -122,7 +129,7 @@ fn missed<'a>(
             .rfind(|other| other.node == event.node && matches!(other.what, What::Role(_)))
             .is_some_and(|other| other.what == What::Role(Role::Primary))
     };
-    let (behind, _) =
+    let (behind, kept) =
         witness.nodes.iter().filter_map(last).min_by_key(|pair| (is_primary(pair), age(pair)))?;
     let (ahead, _) = witness
         .nodes
@@ -130,13 +137,18 @@ fn missed<'a>(
         .filter(|node| **node != behind.node)
         .find_map(last)
         .unwrap_or(last(&behind.node)?);
-    let text = format!(
-        "{}, and misses that {} {}",
-        record.describe(&behind.what),
+    let is_resync = |event: &&Event| event.node == behind.node && matches!(event.what, What::Resync { .. });
+    let resync = past.iter().find(|event| event.at >= ahead.at && is_resync(event));
+    let missed = format!(
+        "misses that {} {}, and keeps {}",
         record.name(ahead.node),
-        record.describe(&ahead.what)
+        record.describe(&ahead.what),
+        kept.value
     );
-    Some((*behind, text))
+    Some(match resync {
+        Some(resync) => (resync.at, behind.node, format!("{}, but {missed}", record.describe(&resync.what))),
+        None => (ahead.at.max(behind.at), behind.node, missed),
+    })
 }
 
 fn first_key(event: &Event) -> Option<(&Event, &KeyChange)> {
