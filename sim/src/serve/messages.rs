@@ -50,4 +50,6 @@ pub(super) enum Outward {
     Reply(oneshot::Sender<Frame>, Frame),
     /// A line for the user.
     Line(String),
+    /// The simulation is over.
+    Ended,
 }

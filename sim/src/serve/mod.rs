@@ -136,7 +136,10 @@ fn strikes(scenario: &Scenario, options: &Options) -> Vec<Strike> {
 impl Inside {
     fn simulate(self) -> Result<Ended, String> {
         let world = options::Options { time_limit: 2 * LASTING_MAX, ..options::Options::default() };
-        match Simulation::run(self.options.seed, world, move |sim| self.run(sim)).outcome {
+        let outward = self.outward.clone();
+        let report = Simulation::run(self.options.seed, world, move |sim| self.run(sim));
+        _ = outward.send(Outward::Ended);
+        match report.outcome {
             Outcome::Finished(ended) => ended,
             Outcome::Panicked(why) => Ok(Ended { record: None, broken: Some(format!("panicked: {why}")) }),
         }

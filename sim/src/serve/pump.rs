@@ -21,6 +21,8 @@ use super::served::Served;
 use crate::runtime::SimRuntime;
 use crate::session::Words;
 
+const STEP_MAX: Duration = Duration::from_millis(2);
+
 /// Passes messages to the tasks of the simulation.
 pub(super) struct Pump {
     served: Rc<Served>,
@@ -32,6 +34,8 @@ pub(super) struct Pump {
     reaches: Vec<Reach>,
     /// Replies of the control port that have not been passed on.
     replies: Rc<RefCell<Vec<Outward>>>,
+    /// The real time since the ports were bound, as last told.
+    real_time: Duration,
 }
 
 impl Pump {
@@ -46,31 +50,38 @@ impl Pump {
             connections: BTreeMap::new(),
             reaches: vec![Reach::Open; served.endpoints.len()],
             replies: Rc::default(),
+            real_time: Duration::ZERO,
             served,
         }
     }
 
     /// Works until it is told to end, or for this time. The whole simulation stands still while it waits for a message.
+    /// If it is behind real time, it catches up in short steps, and takes the program's requests between them.
     pub async fn run(mut self, inward: &Receiver<Inward>, lasting: Duration) {
         while !self.served.is_over.get() && self.served.now() < lasting {
-            match inward.recv().unwrap_or(Inward::End) {
-                Inward::Time(now) => self.catch_up(now).await,
-                Inward::Opened(connection, endpoint, to_program) => {
-                    self.open(connection, endpoint, to_program)
-                }
-                Inward::Bytes(connection, sent) => {
-                    _ = self.connections.get(&connection).map(|to| to.send(sent))
-                }
-                Inward::Closed(connection) => _ = self.connections.remove(&connection),
-                Inward::Order(order, reply_to) => self.order(order, reply_to),
-                Inward::Bound(..) => {}
-                Inward::End => return,
+            if self.real_time <= self.served.now() {
+                self.on_message(inward.recv().unwrap_or(Inward::End));
             }
+            inward.try_iter().for_each(|message| self.on_message(message));
+            SimRuntime::sleep(self.real_time.saturating_sub(self.served.now()).min(STEP_MAX)).await;
+            self.report();
         }
     }
 
-    async fn catch_up(&mut self, now: Duration) {
-        SimRuntime::sleep(now.saturating_sub(self.served.now())).await;
+    fn on_message(&mut self, message: Inward) {
+        match message {
+            Inward::Time(now) => self.real_time = now,
+            Inward::Opened(connection, endpoint, to_program) => self.open(connection, endpoint, to_program),
+            Inward::Bytes(connection, sent) => _ = self.connections.get(&connection).map(|to| to.send(sent)),
+            Inward::Closed(connection) => _ = self.connections.remove(&connection),
+            Inward::Order(order, reply_to) => self.order(order, reply_to),
+            Inward::Bound(..) => {}
+            Inward::End => self.served.is_over.set(true),
+        }
+    }
+
+    /// Tells the real sockets which ports have changed, and then the replies of the control port.
+    fn report(&mut self) {
         let served = &self.served;
         for (number, (endpoint, known)) in served.endpoints.iter().zip(&mut self.reaches).enumerate() {
             let reach = served.reach(endpoint);

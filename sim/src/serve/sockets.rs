@@ -65,6 +65,7 @@ impl Sockets<'_> {
                 Outward::Reach(number, reach) => ports[number].change(reach, &self.inward).await?,
                 Outward::Reply(to, reply) => _ = to.send(reply),
                 Outward::Line(line) => (self.print)(&line),
+                Outward::Ended => break,
             }
         }
         // The reply to SHUTDOWN has yet to be written.
