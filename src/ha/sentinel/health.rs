@@ -87,6 +87,14 @@ impl Group {
         server.is_reachable() && server.info.is_refusing && server.follows(&self.primary().address)
     }
 
+    /// Whether the primary answers and is refused, but not by this replica. The replica may have returned and
+    /// copied the primary since the election.
+    pub(super) fn is_needless(&self, replica: ServerId) -> bool {
+        let primary = self.primary();
+        let serves = primary.info.role == Role::Primary && primary.contact.pulse.is_answering();
+        serves && self.is_primary_refused() && !self.refuses_primary(&self.servers[&replica])
+    }
+
     /// Whether a failover would save data that the primary has lost. The primary answers, so a failover to
     /// any other replica would only lose writes.
     fn has_lost_its_data(&self, now: Monotonic) -> bool {
@@ -96,7 +104,10 @@ impl Group {
         // Another replica may have copied the primary since its last reply.
         let age_max = REPLY_AGE_MAX.min(now - self.primary().role_since);
         let is_known = |server: &Server| !server.is_reachable() || server.has_said_within(age_max, now);
+        // Without a majority there is no failover, and clients would only be kept from a primary that serves.
+        let up = 1 + self.members.values().filter(|member| member.down_since.is_none()).count();
         self.is_primary_refused()
+            && self.is_majority(up)
             && self.replicas().all(|(_, server)| is_known(server))
             && self.candidates(now).first().is_some_and(saves_data)
     }

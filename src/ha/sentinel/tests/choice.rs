@@ -165,6 +165,37 @@ fn a_primary_that_has_lost_its_data_is_replaced_by_a_replica_that_has_them() {
 }
 
 #[test]
+fn a_replica_that_returns_with_the_data_of_an_empty_primary_does_not_replace_it() {
+    let mut trial = Trial::new(2, "");
+    let away = trial.kill(7002);
+    trial.pass(15);
+    trial.server(7000).stream = "b".repeat(40);
+    let refusing = trial.server(7001);
+    (refusing.link_down, refusing.silence, refusing.is_refusing) = (Some(30), 30, true);
+    for _ in 0..200 {
+        if !trial.has_seen("+failover-state-select-slave") {
+            trial.pass_tenths(1);
+        }
+    }
+    assert!(trial.has_seen("+failover-state-select-slave"), "{:#?}", trial.events);
+    trial.servers.insert(7002, Server { stream: "b".repeat(40), run: 9, ..away });
+    trial.pass(15);
+    assert_eq!(trial.primary(), 7000, "{:#?}", trial.events);
+}
+
+#[test]
+fn a_refused_primary_is_not_down_while_most_sentinels_are_gone() {
+    let mut trial = Trial::new(1, "");
+    trial.cut_off.extend([26001, 26002]);
+    trial.pass(20);
+    trial.server(7000).stream = "b".repeat(40);
+    let refusing = trial.server(7001);
+    (refusing.link_down, refusing.is_refusing) = (Some(1), true);
+    trial.pass(20);
+    assert!(trial.has_seen("+resync-refused") && !trial.has_seen("+sdown master"), "{:#?}", trial.events);
+}
+
+#[test]
 fn what_a_new_primary_has_said_before_it_was_known_as_one_counts() {
     let mut trial = Trial::new(3, "");
     let promoted = trial.servers.get_mut(&7001).unwrap();
