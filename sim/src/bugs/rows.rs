@@ -215,4 +215,40 @@ bugs! {
     /// A key loses its TTL when its slot moves to another shard.
     MovedWithoutTtl("moved-without-ttl", "cluster-wild", ["holds other data"])
         => Handlers(propagation::MOVED_WITHOUT_TTL);
+    /// A primary that restarts from an old file as its own replica gets its role back.
+    StaleRestore("stale-restore", "operator-sentinel", ["A reachable server had it"])
+        => Switch(|s| s.sentinel.restores_stale_primary = true);
+    /// A node that loads its data answers ASK for keys that it has not loaded yet.
+    AskWhileLoading("ask-while-loading", "operator-cluster", ["lost"])
+        => Switch(|s| s.cluster.asks_while_loading = true);
+    /// Sentinels promote a server whose link to another primary is up.
+    PromotedStandby("promoted-standby", "operator-sentinel", ["a healthy deployment does not serve"])
+        => Switch(|s| s.sentinel.restores_standby = true);
+    /// Pods that are gone for good cause a fence.
+    FenceForGone("fence-for-gone", "operator-sentinel", ["a healthy deployment does not serve"])
+        => Switch(|s| s.sentinel.fences_for_gone = true);
+    /// After a forced failover the old primary is demoted only by a majority of the known sentinels.
+    KeptOldPrimary("kept-old-primary", "operator-sentinel", ["a healthy deployment does not serve"])
+        => Switch(|s| s.sentinel.demotes_only_with_majority = true);
+    /// Sentinels undo a swap of roles that an operator has made.
+    UndoneSwap("undone-swap", "operator-sentinel", ["the operator has swapped its role"])
+        => Switch(|s| s.sentinel.undoes_role_swap = true);
+    /// A replica without persistence takes over with the keys of a leftover RDB file.
+    LeftoverKeys("leftover-keys", "operator-sentinel", ["A reachable server had it"])
+        => Switch(|s| s.replication.protects_leftover_keys = true);
+    /// A replica refuses a primary whose keys were all deleted.
+    RefusedDeletion("refused-deletion", "operator-sentinel", ["A reachable server had it"])
+        => Switch(|s| s.replication.refuses_emptied_primary = true);
+    /// A replica that returns late takes over from a primary that had started empty.
+    LateRefusal("late-refusal", "operator-sentinel", ["A reachable server had it"])
+        => Switch(|s| s.replication.refuses_late = true);
+    /// Sentinels consider a primary down that is refused by a replica which cannot be promoted.
+    BelievedRefusal("believed-refusal", "operator-sentinel", ["a healthy deployment does not serve"])
+        => Switch(|s| s.sentinel.believes_any_refusal = true);
+    /// Replicas refuse a primary that has loaded the backup of another deployment.
+    UndoneRestore("undone-restore", "operator-sentinel", ["A reachable server had it"])
+        => Switch(|s| s.replication.refuses_restored_primary = true);
+    /// A sentinel goes back to the address that the primary's host name had before.
+    OldAddress("old-address", "operator-sentinel", ["a healthy deployment does not serve"])
+        => Switch(|s| s.sentinel.gives_way_to_old_address = true);
 }

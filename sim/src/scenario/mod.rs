@@ -127,6 +127,8 @@ pub const ALL: &[Scenario] = &[
     cluster::HANDOVERS,
     cluster::MOVES,
     cluster::MEMBERSHIP,
+    written::operators::SENTINEL,
+    written::operators::CLUSTER,
     cluster::wild::SCENARIO,
     access::SCENARIO,
     tls::SCENARIO,

@@ -9,6 +9,7 @@ mod failover;
 mod names;
 mod network;
 mod nodes;
+mod operators;
 mod probes;
 mod programs;
 mod released;

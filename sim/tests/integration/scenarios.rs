@@ -46,6 +46,7 @@ scenario_tests! {
     replication_dumps replication_failover replication_stop replication_chain replication_min_replicas
     sentinel_failover sentinel_incidents sentinel_changes sentinel_groups
     cluster_failover cluster_failures cluster_handovers cluster_moves cluster_membership
+    operator_sentinel operator_cluster
     replication_wild cluster_wild swarm
     access_rules tls_streams lanes
 }

@@ -245,6 +245,8 @@ fn has_lost_all(record: &Record, node: Number, start: Duration) -> bool {
     let is_earlier = |write: &&Write| write.acknowledged.is_some_and(|at| at + super::PERIOD < start);
     let earlier = ledger.writes().iter().filter(is_earlier).map(|write| &write.effects);
     let mut earlier = earlier.chain(orders.iter().map(|order| &order.effects));
-    record.shared.kept(node) == Kept::Nothing
+    // At the first start there is nothing to lose.
+    !ledger.writes().is_empty()
+        && record.shared.kept(node) == Kept::Nothing
         && earlier.all(|effects| find(record, node, effects) != Found::There)
 }

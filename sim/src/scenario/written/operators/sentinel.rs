@@ -119,11 +119,12 @@ fn swap_roles(draft: &mut Draft, state: &mut State) {
     }
 }
 
-/// A replica has an old RDB file, and all servers of a cache restart.
+/// A replica has an old RDB file, and all servers of a cache restart. The primary comes first.
 fn restart_with_leftovers(draft: &mut Draft, state: &mut State) {
     if state.pods > 1 && state.may_end_processes(draft) {
         draft.strike("leftover-files replica", 1.0, 5.0);
-        draft.strike("kill all", 0.1, 6.0);
+        draft.strike("restart replica", 5.0, 0.5);
+        draft.strike("kill primary", 0.1, 10.0);
     }
 }
 
