@@ -133,7 +133,8 @@ impl Sum for Print {
     }
 
     fn scored_member(&mut self, member: &[u8], score: f64) {
-        self.member(&[member, &score.to_bits().to_le_bytes()]);
+        // Adding 0 turns -0 into 0. Only a large sorted set keeps that sign.
+        self.member(&[member, &(score + 0.0).to_bits().to_le_bytes()]);
     }
 
     fn entry(&mut self, id: StreamId) {

@@ -125,7 +125,8 @@ impl Content {
             ObjectRef::Set(set) => set.for_each(|member| unordered.push(member.to_vec())),
             ObjectRef::SortedSet(set) => set.elements(0..set.len(), false).for_each(|element| {
                 self.add(&element.member.to_vec());
-                self.add_fact(element.score);
+                // Adding 0 turns -0 into 0. Only a large sorted set keeps that sign.
+                self.add_fact(element.score + 0.0);
             }),
             ObjectRef::Hash(hash) => hash.each(i64::MIN, |field| {
                 self.soonest_ms = self.soonest_ms.into_iter().chain(field.expiry).min();
