@@ -62,6 +62,11 @@ impl Cpu {
         self.slowdown = factor;
     }
 
+    /// Whether a fault makes it slower.
+    pub fn is_slow(&self) -> bool {
+        self.slowdown.is_some()
+    }
+
     /// The true time that the node's code has reached.
     pub fn time(&self, now: Nanos) -> Nanos {
         self.busy_until.max(now)

@@ -360,7 +360,7 @@ fn name((db, key): &(usize, Vec<u8>)) -> String {
     format!("{} of database {db}", String::from_utf8_lossy(key))
 }
 
-fn fingerprint_of(engine: &Engine) -> u64 {
+pub(crate) fn fingerprint_of(engine: &Engine) -> u64 {
     let mut hasher = DefaultHasher::new();
     engine.scripts.libraries().iter().for_each(|(_, library)| library.text.hash(&mut hasher));
     engine.keyspace.fingerprint() ^ hasher.finish()

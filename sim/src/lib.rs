@@ -8,7 +8,7 @@
 //! - `trace`, `coverage`, `clock`, `cpu`, `queue`, `options`, `programs`
 //! - `environment`: the state that all parts of the world share
 //! - `events`: what happened in a run, as data
-//! - `network`, `disk`, `tasks`, `timers`: independent of each other
+//! - `network`, `disk`, `tasks`, `timers`, `observers`: independent of each other
 //! - `world`: ties these parts together
 //! - `probe`: what the server's named points do
 //! - `runtime`: what a node sees; `host`: the executor below the world
@@ -62,6 +62,7 @@ pub mod nemesis;
 pub mod network;
 #[cfg(madsim)]
 pub mod node_files;
+mod observers;
 pub mod options;
 pub mod probe;
 pub mod programs;

@@ -18,6 +18,7 @@ use crate::disk::Disk;
 use crate::environment::{Environment, Event, Life, NodeId, SCENARIO_IP, Status};
 use crate::events::{self, FaultKind, faults};
 use crate::network::{End, Ending, Network};
+use crate::observers::Observers;
 use crate::options::Options;
 use crate::programs::Programs;
 use crate::tasks::{LocalFuture, Place, Tasks};
@@ -50,6 +51,7 @@ pub struct World {
     starts: RefCell<BTreeMap<NodeId, Start>>,
     /// The programs that nodes can run.
     pub programs: Programs,
+    pub(crate) observers: Observers,
     /// The process whose code runs now.
     current: Cell<Life>,
     /// Futures of a node that ended while its own code was running. They can be dropped only when that code
@@ -78,6 +80,7 @@ impl World {
             timers: RefCell::default(),
             starts: RefCell::default(),
             programs: Programs::default(),
+            observers: Observers::default(),
             current: Cell::new(Life { node: NodeId::SCENARIO, number: 0 }),
             dead: RefCell::default(),
             announced: Cell::new(Nanos::MAX),
@@ -235,6 +238,7 @@ impl World {
         let is_paused = |node| self.env.borrow().node(node).is_stopped();
         let taken = self.tasks.borrow_mut().begin_poll(index, cx.waker(), is_paused);
         let Some((mut future, life, number)) = taken else { return Poll::Pending };
+        self.observers.before_poll(life.node, std::time::Duration::from_nanos(self.host.now()));
         self.on_env(|env| {
             env.record(Kind::Poll, number, u64::from(life.node.0));
             env.count(Counter::Polls);
@@ -395,6 +399,7 @@ impl World {
         self.tasks.borrow_mut().dismiss_shells();
         self.starts.borrow_mut().clear();
         self.programs.clear();
+        self.observers.clear();
     }
 
     fn start(self: &Rc<Self>, node: NodeId) {

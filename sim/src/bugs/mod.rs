@@ -11,6 +11,7 @@ mod gates;
 mod log;
 mod propagation;
 mod rows;
+mod saved;
 mod strings;
 
 use std::sync::OnceLock;

@@ -6,8 +6,10 @@
 //!     => how it is injected;
 //! ```
 
+use seawall::engine::command::Flag;
+
 use super::Injection::{Disk, Handlers, Setting, Switch, WithoutFlags};
-use super::{Row, data, gates, log, propagation, strings};
+use super::{Row, data, gates, log, propagation, saved, strings};
 
 macro_rules! bugs {
     ($(
@@ -59,25 +61,26 @@ bugs! {
     LostEntry("lost-entry", "consumer-groups", ["lost"])
         => Handlers(data::LOST_ENTRY);
     /// The directory is not synced after a rename.
-    SkippedDirectorySync("skipped-directory-sync", "durability-rdb", ["lost"])
+    SkippedDirectorySync("skipped-directory-sync", "durability-rdb", ["lost", "the rule snapshot"])
         => Disk(|lies| lies.directory_sync_skipped = true);
     /// A snapshot is renamed before it is synced.
-    RenameBeforeSync("rename-before-sync", "durability-rdb", ["has ended"])
+    RenameBeforeSync("rename-before-sync", "durability-rdb", ["has ended", "the rule snapshot"])
         => Disk(|lies| lies.sync_reported_early = Some("temp"));
     /// A failed sync counts as successful.
-    IgnoredSyncError("ignored-sync-error", "durability-rdb", ["lost"])
+    IgnoredSyncError("ignored-sync-error", "durability-rdb", ["lost", "the rule snapshot"])
         => Disk(|lies| lies.sync_errors_hidden = true);
     /// With `appendfsync always`, replies do not wait for the sync of the AOF.
-    ReplyBeforeSync("reply-before-sync", "durability-always", ["lost"])
+    ReplyBeforeSync("reply-before-sync", "durability-always", ["lost", "the rule always", "the rule whole-aof"])
         => Disk(|lies| lies.sync_reported_early = Some(".incr"));
     /// The AOF has transactions without MULTI and EXEC.
     UnwrappedTransaction("unwrapped-transaction", "durability-everysec", ["has ended", "half a transaction"])
         => Disk(|lies| lies.forgery = Some(log::unwrap));
     /// What follows an incomplete command in the AOF is loaded, and nothing is cut off.
-    LoadPastTorn("load-past-torn", "durability-everysec", ["half a transaction", "what cannot be there"])
+    LoadPastTorn("load-past-torn", "durability-everysec",
+        ["half a transaction", "what cannot be there", "the rule whole-aof"])
         => Switch(|s| s.load_past_torn = true);
     /// A snapshot contains no TTLs.
-    ForgottenExpiry("forgotten-expiry", "durability-rdb", ["an expiry"])
+    ForgottenExpiry("forgotten-expiry", "durability-rdb", ["an expiry", "the rule snapshot"])
         => Switch(|s| s.forget_expiry = true);
     /// WAIT counts replicas that have not confirmed the write.
     AcknowledgedEarly("acknowledged-early", "replication-wait", ["WAIT counts"])
@@ -128,7 +131,7 @@ bugs! {
     UnreadReplies("unread-replies", "sentinel-failover", ["has named a writable primary"])
         => Switch(|s| s.sentinel.ignores_replies = true);
     /// A vote is sent before it is on disk.
-    VoteBeforeSave("vote-before-save", "sentinel-failover", ["has voted in epoch"])
+    VoteBeforeSave("vote-before-save", "sentinel-failover", ["has voted in epoch", "the rule sentinel-majority"])
         => Switch(|s| s.sentinel.votes_before_save = true);
     /// Addresses are compared as text.
     AddressesAsText("addresses-as-text", "sentinel-failover",
@@ -141,19 +144,20 @@ bugs! {
     ForeignHello("foreign-hello", "sentinel-failover", ["names a server of another deployment"])
         => Switch(|s| s.sentinel.trusts_any_hello = true);
     /// Votes of a later epoch count for an earlier failover.
-    LaterVotes("later-votes", "sentinel-groups", ["both lead", "are both promoted", "are both the primary"])
+    LaterVotes("later-votes", "sentinel-groups",
+        ["both lead", "are both promoted", "are both the primary", "the rule sentinel-majority"])
         => Switch(|s| s.sentinel.takes_later_votes = true);
     /// A sentinel that has not heard of a promotion demotes the new primary at once.
     HastyDemotion("hasty-demotion", "sentinel-changes", ["has not failed, and is a replica again"])
         => Switch(|s| s.sentinel.demotes_at_once = true);
     /// A primary of a cluster serves without a lease.
-    NoLease("no-lease", "cluster-failures", ["after its lease", "both accept writes"])
+    NoLease("no-lease", "cluster-failures", ["after its lease", "both accept writes", "the rule successor"])
         => Switch(|s| s.cluster.ignores_lease = true);
     /// A vote is sent before it is in nodes.conf.
     UnsavedVote("unsaved-vote", "cluster-failures", ["has voted in epoch"])
         => Switch(|s| s.cluster.votes_before_save = true);
     /// Replicas vote too.
-    AllNodesVote("all-nodes-vote", "cluster-failures", ["has voted in epoch"])
+    AllNodesVote("all-nodes-vote", "cluster-failures", ["has voted in epoch", "the rule node-timeout"])
         => Switch(|s| s.cluster.all_nodes_vote = true);
     /// A primary that has restarted without its data keeps its role.
     EmptyPrimary("empty-primary", "cluster-failures", ["lost"])
@@ -173,6 +177,23 @@ bugs! {
     /// The keys of a lost slot stay on the replicas.
     UnreplicatedDrop("unreplicated-drop", "cluster-membership", ["holds other data"])
         => Switch(|s| s.cluster.drops_keys_alone = true);
+    /// A node cannot read the epoch of its last vote from nodes.conf.
+    UnreadableVote("unreadable-vote", "cluster-limits", ["the rule nodes-conf"])
+        => Disk(|lies| lies.forgery = Some(saved::misspell_vote));
+    /// Primaries and replicas report as synced what they have only written.
+    UnsyncedAof("unsynced-aof", "sentinel-limits",
+        ["the rule always", "the rule waitaof", "the rule whole-aof", "the rule everysec"])
+        => Disk(|lies| lies.sync_reported_early = Some(".incr"));
+    /// The file of a sentinel does not name the replicas.
+    UnsavedReplicas("unsaved-replicas", "sentinel-limits", ["the rule sentinel-conf", "the rule sentinel-majority"])
+        => Disk(|lies| lies.forgery = Some(saved::without_replicas));
+    /// CONFIG REWRITE does not save which primary a server follows.
+    UnsavedPrimary("unsaved-primary", "sentinel-limits", ["the rule config-rewrite"])
+        => Disk(|lies| lies.forgery = Some(saved::without_primary));
+    /// RPUSH passes the checks for writes: pauses, read-only replicas, and `min-replicas-to-write`.
+    UncheckedPush("unchecked-push", "sentinel-limits",
+        ["the rule sentinel-fence", "the rule read-only"])
+        => WithoutFlags(&[("rpush", &[Flag::Write])]);
     /// EXEC does not check the permissions of queued requests again.
     TrustedQueue("trusted-queue", "access-rules", ["was allowed, and"])
         => Switch(|s| s.access.trusts_queued = true);
@@ -195,7 +216,7 @@ bugs! {
     DroppedRest("dropped-rest", "lanes", ["lost"])
         => Switch(|s| s.lanes.drops_unsent = true);
     /// Replies by way of an I/O thread do not wait for the AOF.
-    GateSkipped("gate-skipped", "durability-always", ["lost"])
+    GateSkipped("gate-skipped", "durability-always", ["lost", "the rule always"])
         => Switch(|s| s.lanes.skips_gate = true);
     /// Requests are lost when their I/O thread has as many under way as it may.
     FullRing("full-ring", "lanes", ["lost"])

@@ -4,12 +4,14 @@
 //!
 //! - `trap`: faults that wait for one particular operation
 //! - `passage`: applies traps and random faults to an operation
-//! - `operator`: changes to the disk that the node does not make itself
+//! - `outside`: changes to the disk that the node does not make itself
+//! - `remains`: what a power loss would leave, for observers
 //!
 //! This module connects them with the trace and the counters.
 
 mod outside;
 mod passage;
+mod remains;
 mod trap;
 
 use std::collections::BTreeMap;
@@ -45,6 +47,10 @@ pub struct Disk {
     traps: Vec<Trap>,
     strikes: Vec<Strike>,
     troubles: Vec<Trouble>,
+    /// When an operation last failed.
+    failed_at: Nanos,
+    /// When the disk was last changed from outside.
+    touched_at: Option<Nanos>,
     consequence: Option<Consequence>,
     random: Random,
     number: u64,
@@ -60,6 +66,8 @@ impl Disk {
             traps: Vec::new(),
             strikes: Vec::new(),
             troubles: Vec::new(),
+            failed_at: 0,
+            touched_at: None,
             consequence: None,
             random,
             number,

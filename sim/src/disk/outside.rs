@@ -29,6 +29,7 @@ impl Disk {
         let bit = self.random.below(8);
         self.content(inode)?.flip(position, 1 << bit);
         self.record(env, 11, position);
+        self.touched_at = Some(env.now);
         env.count(Counter::BitsFlipped);
         Ok(())
     }
@@ -46,6 +47,7 @@ impl Disk {
     /// applies.
     pub fn place(&mut self, env: &mut Environment, path: &Path, bytes: &[u8]) -> io::Result<()> {
         self.record(env, 13, bytes.len() as u64);
+        self.touched_at = Some(env.now);
         let tree = &mut self.store.tree;
         tree.create_directories(path.parent().unwrap_or(Path::new("")))?;
         let inode = match tree.find_file(path) {
@@ -67,6 +69,7 @@ impl Disk {
     /// Replaces the disk by an empty one.
     pub fn erase(&mut self, env: &mut Environment) {
         self.record(env, 12, 0);
+        self.touched_at = Some(env.now);
         self.store = Store::default();
         self.paths.clear();
     }

@@ -157,6 +157,7 @@ impl Disk {
 
     /// Records that an operation fails.
     pub(super) fn note_error(&mut self, env: &Environment) {
+        self.failed_at = env.now;
         self.troubles.push(Trouble::Failed(Duration::from_nanos(env.now)));
     }
 

@@ -104,6 +104,9 @@ pub(super) fn collect<T>(request: Request, run: impl FnOnce() -> T) -> (T, Recor
 
 /// Ends the record before the world is torn down. Only findings are added afterwards.
 pub(crate) fn end() {
+    if CLOCK.with_borrow(Option::is_none) {
+        return;
+    }
     with(|sink| {
         sink.record.end = sink.now;
         sink.record.last_running = sink.running;
@@ -112,6 +115,15 @@ pub(crate) fn end() {
     CLOCK.set(None);
     IS_DETAILED.set(false);
     servers::forget_all();
+}
+
+/// Runs code that is no part of the run, such as a second world. Nothing of it is recorded.
+pub(crate) fn unrecorded<T>(action: impl FnOnce() -> T) -> T {
+    let (clock, is_detailed) = (CLOCK.take(), IS_DETAILED.replace(false));
+    let result = action();
+    CLOCK.set(clock);
+    IS_DETAILED.set(is_detailed);
+    result
 }
 
 /// Changes the record of the running world, if there is one.

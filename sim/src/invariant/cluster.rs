@@ -5,11 +5,15 @@
 //! - *Votes*: only owners of slots vote. Each has one vote in an epoch, also across restarts, and that is in its
 //!   nodes.conf before the candidate has it.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::time::Duration;
 
 use seawall::cluster::{Cluster, NodeId};
 use seawall::keyspace::hash_slot;
 
+use super::Onlooker;
 use crate::cluster::{Nodes, TAGS};
 use crate::deployment::Number;
 use crate::events::{Rule, Step};
@@ -24,6 +28,11 @@ const VOTES: Rule = Rule::new(
 )
 .of("P9")
 .after(Step::Vote);
+use crate::observers::Moment;
+use crate::world::World;
+
+/// The shortest time between two looks at the owners. The limits judge the writes between them.
+const PERIOD: Duration = Duration::from_millis(25);
 
 /// What has been seen of a cluster so far.
 #[derive(Debug, Default)]
@@ -38,16 +47,32 @@ pub(crate) struct Rules {
     voters: BTreeMap<NodeId, Number>,
 }
 
+/// Checks the votes of each node after its polls, and the owners of slots at most once in a period.
+pub(crate) fn watch(nodes: &Nodes, rules: &Rc<RefCell<Rules>>, onlooker: &Onlooker) {
+    onlooker.state.borrow_mut().cluster = Some(rules.clone());
+    let (nodes, rules, onlooker, ids) =
+        (nodes.clone(), rules.clone(), onlooker.clone(), nodes.deployment.ids());
+    let mut looked_at = Duration::ZERO;
+    World::current().observers.add(move |Moment { now, polled, .. }| {
+        let Some(node) = ids.iter().position(|id| *id == polled) else { return };
+        let is_due = now >= looked_at + PERIOD;
+        looked_at = if is_due { now } else { looked_at };
+        let checked = rules.borrow_mut().check(&nodes, node, is_due);
+        if let Err(why) = checked
+            && !onlooker.is_broken()
+        {
+            onlooker.accuse(why);
+        }
+    });
+}
+
 impl Rules {
-    pub fn check(&mut self, nodes: &Nodes) -> Result<(), String> {
+    fn check(&mut self, nodes: &Nodes, polled: Number, checks_owners: bool) -> Result<(), String> {
         let mut writable = [None; TAGS.len()];
-        for node in nodes.all() {
+        for node in nodes.all().filter(|_| checks_owners) {
             nodes.view(node, |cluster| self.check_owners(nodes, node, cluster, &mut writable)).transpose()?;
         }
-        for node in nodes.all() {
-            nodes.view(node, |cluster| self.check_elections(nodes, cluster)).transpose()?;
-        }
-        Ok(())
+        nodes.view(polled, |cluster| self.check_elections(nodes, cluster)).unwrap_or(Ok(()))
     }
 
     fn check_owners(
@@ -121,8 +146,8 @@ impl Rules {
     }
 }
 
-/// `lastVoteEpoch`, which is the last word of the file.
+/// `lastVoteEpoch`, which is the last word of the file, after a power loss.
 fn saved_vote(Nodes { deployment, .. }: &Nodes, node: Number) -> Option<u64> {
-    let text = deployment.sim().read_file(deployment.id(node), "nodes.conf".as_ref()).ok()?;
-    String::from_utf8_lossy(&text).split_whitespace().next_back()?.parse().ok()
+    let last_word = |text: &[u8]| String::from_utf8_lossy(text).split_whitespace().next_back()?.parse().ok();
+    World::current().on_disk(deployment.id(node), |disk, _| last_word(disk.durable("nodes.conf".as_ref())?))
 }

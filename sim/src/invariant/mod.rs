@@ -1,16 +1,32 @@
 //! Invariants: what must hold in a deployment at every moment, whatever fails. Each has a file of its own.
 //!
-//! The [`Onlooker`] looks at all nodes every few milliseconds, and whenever a scenario asks for it. It keeps
-//! the first violation that it finds; the scenario then ends the run and reports it. The invariants
+//! The [`Onlooker`] looks at all nodes between two polls, at most every few milliseconds, and whenever a scenario asks
+//! for it. It keeps the first violation that it finds; the scenario then ends the run and reports it. The invariants
 //! themselves are pure: they get what was seen of the nodes, not the world.
+//!
+//! | module | job |
+//! |---|---|
+//! | `data`, `prefix`, `offsets`, `resync`, `waited` | the invariants of replication |
+//! | `sentinel`, `cluster` | those of epochs, votes and owners |
+//! | `rule` | the list of the rules that `limits` and `durable` check |
+//! | `limits` | how much may be lost, and how long an outage may last |
+//! | `durable` | the virtual power loss |
+//! | `monitor` | follows each poll for these two. It reads `subjects` and `acks`, and keeps the `scene` |
 
+mod acks;
 pub(crate) mod cluster;
 mod data;
+mod durable;
+mod limits;
+mod monitor;
 mod offsets;
 pub(crate) mod operated;
 mod prefix;
 mod resync;
+mod rule;
+mod scene;
 pub(crate) mod sentinel;
+mod subjects;
 #[cfg(test)]
 mod tests;
 mod waited;
@@ -21,11 +37,20 @@ use std::time::Duration;
 
 use seawall::runtime::Runtime;
 use seawall_checker::durability::Effect;
+use seawall_checker::loss::Ledger;
 
 use crate::deployment::{Deployment, Look, Number};
 use crate::events::{Finding, Rule};
+use crate::observers::Moment;
 use crate::runtime::SimRuntime;
+use crate::sentinels::Sentinels;
+use crate::world::World;
+pub(crate) use acks::AckQueue;
+use acks::Acks;
 pub(crate) use data::SAME_DATA;
+use monitor::Monitor;
+pub(crate) use monitor::watch_single;
+use subjects::Servers;
 
 /// Clients and checkers of restarts look for parts of batches.
 pub(crate) const ATOMIC: Rule =
@@ -45,7 +70,7 @@ impl View<'_> {
     }
 }
 
-/// Time between two looks.
+/// The shortest time between two looks.
 const PERIOD: Duration = Duration::from_millis(2);
 /// After this time data are compared although no offset has changed.
 const DATA_PERIOD: Duration = Duration::from_millis(200);
@@ -72,6 +97,9 @@ struct State {
     compared: Duration,
     resync: resync::Resync,
     broken: Option<String>,
+    /// What the limits need besides the servers.
+    sentinels: Option<Sentinels>,
+    cluster: Option<Rc<RefCell<cluster::Rules>>>,
 }
 
 impl Onlooker {
@@ -85,16 +113,44 @@ impl Onlooker {
             compared: Duration::ZERO,
             resync: resync::Resync::new(nodes),
             broken: None,
+            sentinels: None,
+            cluster: None,
         };
         Onlooker { deployment: deployment.clone(), state: Rc::new(RefCell::new(state)) }
     }
 
-    /// Looks at the nodes periodically until an invariant is broken.
+    /// Looks at the nodes whenever they may have changed, until an invariant is broken.
     pub async fn watch(self) {
-        while self.broken().is_none() {
-            self.look();
-            SimRuntime::sleep(PERIOD).await;
+        let (onlooker, servers) = (self.clone(), self.deployment.ids());
+        let (mut looked_at, mut has_changed) = (Duration::ZERO, true);
+        World::current().observers.add(move |Moment { now, polled, .. }| {
+            has_changed |= servers.contains(&polled);
+            if now >= looked_at + if has_changed { PERIOD } else { DATA_PERIOD } && !onlooker.is_broken() {
+                (looked_at, has_changed) = (now, false);
+                onlooker.look();
+            }
+        });
+        while !self.is_broken() {
+            SimRuntime::sleep(Duration::from_secs(1)).await;
         }
+    }
+
+    /// The limits of these sentinels are to be watched too.
+    pub(crate) fn add_sentinels(&self, sentinels: &Sentinels) {
+        self.state.borrow_mut().sentinels = Some(sentinels.clone());
+    }
+
+    /// Checks the limits and the claims about disks from now on. The ledger tells which writes are acknowledged.
+    pub(crate) fn watch_limits(&self, ledger: &Rc<RefCell<Ledger>>) {
+        let (onlooker, state) = (self.clone(), self.state.borrow());
+        let (servers, cluster) = (Servers::Deployment(self.deployment.clone()), state.cluster.clone());
+        let is_forced = move || cluster.as_ref().is_some_and(|rules| rules.borrow().is_forced);
+        Monitor::new(servers, state.sentinels.clone(), Acks::of(ledger))
+            .watch(is_forced, move |why| onlooker.accuse(why));
+    }
+
+    pub(crate) fn is_broken(&self) -> bool {
+        self.state.borrow().broken.is_some()
     }
 
     /// The first violation, if there was one.

@@ -176,6 +176,11 @@ impl Sentinels {
         matches!(self.sim.status(self.members[number].id), Status::Running | Status::Paused)
     }
 
+    /// Reads a sentinel's engine, if its process runs.
+    pub(crate) fn engine<T>(&self, number: usize, look: impl FnOnce(&Engine) -> T) -> Option<T> {
+        self.is_up(number).then(|| self.members[number].process.inspect(look)).flatten()
+    }
+
     /// The current state of a sentinel. `None` if its process does not run.
     pub fn look(&self, number: usize) -> Option<Sight> {
         let member = &self.members[number];

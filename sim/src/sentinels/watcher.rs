@@ -4,20 +4,24 @@
 
 use std::time::Duration;
 
+use seawall::engine::Engine;
 use seawall::runtime::Runtime;
+use seawall::sentinel::Stage;
 use seawall_checker::loss::Promotion;
 
-use super::{Sentinels, Sight};
+use super::{CONFIG_FILE, Sentinels, Sight};
 use crate::deployment::{Look, Number};
 use crate::environment::Status;
 use crate::invariant::sentinel::{Rules, Saved, View};
+use crate::observers::Moment;
 use crate::runtime::SimRuntime;
 use crate::workload::replicated::Shared;
+use crate::world::World;
 
-/// Time between two looks.
-const PERIOD: Duration = Duration::from_millis(10);
-/// Time between two looks while a sentinel does a failover.
-const FAILOVER_PERIOD: Duration = Duration::from_millis(1);
+/// The shortest time between two looks, unless the failover of a sentinel has changed.
+const PERIOD: Duration = Duration::from_millis(40);
+/// The shortest time between two looks while a sentinel elects, selects or promotes.
+const FAILOVER_PERIOD: Duration = Duration::from_millis(2);
 
 /// How a node became a primary.
 #[derive(Clone, Debug)]
@@ -47,6 +51,7 @@ impl Watcher {
     /// `down-after-milliseconds`.
     pub fn new(shared: &Shared, sentinels: &Sentinels, down_after: Duration) -> Watcher {
         let nodes = shared.deployment.len();
+        shared.onlooker.add_sentinels(sentinels);
         Watcher {
             rules: Rules::new(down_after),
             shared: shared.clone(),
@@ -57,15 +62,26 @@ impl Watcher {
         }
     }
 
-    /// Looks periodically until an invariant is broken.
+    /// Looks between polls until an invariant is broken: periodically, and after each step of a failover.
     pub async fn watch(mut self) {
-        while self.shared.onlooker.broken().is_none() {
-            let is_busy = self.look();
-            SimRuntime::sleep(if is_busy { FAILOVER_PERIOD } else { PERIOD }).await;
+        let (onlooker, ids) = (self.shared.onlooker.clone(), self.sentinels.ids());
+        let (mut steps, mut is_busy) = (vec![None; ids.len()], false);
+        World::current().observers.add(move |Moment { now, polled, .. }| {
+            let has_stepped = ids.iter().position(|id| *id == polled).is_some_and(|number| {
+                let step = self.sentinels.engine(number, step_of).flatten();
+                std::mem::replace(&mut steps[number], step) != step
+            });
+            let is_due = now >= self.looked_at + if is_busy { FAILOVER_PERIOD } else { PERIOD };
+            if (has_stepped || is_due) && !self.shared.onlooker.is_broken() {
+                is_busy = self.look();
+            }
+        });
+        while !onlooker.is_broken() {
+            SimRuntime::sleep(Duration::from_secs(1)).await;
         }
     }
 
-    /// Returns whether a sentinel does a failover.
+    /// Returns whether a sentinel elects, selects or promotes.
     fn look(&mut self) -> bool {
         let deployment = &self.shared.deployment;
         let looks: Vec<Option<Look>> = (0..deployment.len()).map(|node| deployment.look(node)).collect();
@@ -89,7 +105,9 @@ impl Watcher {
         {
             self.switch(*primary);
         }
-        sights().any(|sight| sight.failover.is_some())
+        sights().any(|sight| {
+            sight.failover.as_ref().is_some_and(|failover| failover.stage != Stage::Reconfiguring)
+        })
     }
 
     fn judge(&mut self, looks: &[Option<Look>], sights: &[Option<Sight>]) -> Result<(), String> {
@@ -105,7 +123,14 @@ impl Watcher {
             is_network_sound: sim.is_network_sound(),
             paused: [&paused[0], &paused[1]],
         };
-        self.rules.check(&view, |number| Some(Saved::parse(&sentinels.file(number)?)))
+        self.rules.note_priorities(
+            (0..looks.len()).map(|node| deployment.inspect(node, |engine| engine.config.replica_priority)),
+        );
+        self.rules.check(&view, |number| {
+            let parse = |text: &[u8]| Saved::parse(&String::from_utf8_lossy(text));
+            World::current()
+                .on_disk(sentinels.ids()[number], |disk, _| disk.durable(CONFIG_FILE.as_ref()).map(parse))
+        })
     }
 
     /// The sentinels have a new primary.
@@ -126,6 +151,12 @@ impl Watcher {
         });
         self.shared.primary.set(node);
     }
+}
+
+/// The configuration epoch of a sentinel, and the stage of its failover.
+fn step_of(engine: &Engine) -> Option<(u64, Option<Stage>)> {
+    let group = engine.sentinel.as_ref()?.groups().next()?;
+    Some((group.config_epoch(), group.failover().map(|failover| failover.stage)))
 }
 
 /// Compares a node that has just become a primary with the others. What they have received since then only

@@ -4,18 +4,15 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::loss::Ledger;
 
 use super::{Pending, Topology};
-use crate::cluster::{Nodes, pass};
+use crate::cluster::Nodes;
 use crate::deployment::Number;
-use crate::invariant::cluster::Rules;
-use crate::runtime::SimRuntime;
+use crate::invariant::cluster::{self, Rules};
 use crate::session::Way;
 use crate::workload::replicated::Shared;
 
-const CHECK_PERIOD_MS: u64 = 10;
 const RECOVERY_MAX: Duration = Duration::from_secs(60);
 /// Nodes give up CLUSTER FAILOVER after five seconds.
 const HANDOVER_MAX: Duration = Duration::from_secs(6);
@@ -31,7 +28,7 @@ impl Cluster {
     pub fn new(nodes: Nodes) -> Cluster {
         let (shared, rules) = (Shared::watched(&nodes.deployment), Rc::<RefCell<Rules>>::default());
         shared.ledger.replace(Ledger::of_cluster(nodes.layout.nodes as u32));
-        SimRuntime::spawn(watch(nodes.clone(), rules.clone(), shared.clone()));
+        cluster::watch(&nodes, &rules, &shared.onlooker);
         Cluster { nodes, rules, shared }
     }
 
@@ -39,15 +36,6 @@ impl Cluster {
         self.nodes.call(to, "CLUSTER FAILOVER").await.ok()?;
         let is_primary = || self.nodes.primaries().contains(&to).then_some(()).ok_or_else(String::new);
         self.shared.wait(HANDOVER_MAX, "after CLUSTER FAILOVER", is_primary).await.ok().map(|()| to)
-    }
-}
-
-async fn watch(nodes: Nodes, rules: Rc<RefCell<Rules>>, shared: Shared) {
-    loop {
-        pass(CHECK_PERIOD_MS).await;
-        if let Err(why) = rules.borrow_mut().check(&nodes) {
-            return shared.onlooker.accuse(why);
-        }
     }
 }
 

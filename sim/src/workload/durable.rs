@@ -18,6 +18,7 @@ use super::reading::read_database;
 use crate::NodeId;
 use crate::client::Client;
 use crate::disk::Trouble;
+use crate::invariant::AckQueue;
 use crate::random::Random;
 use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
@@ -41,13 +42,15 @@ pub struct Journal {
     log: Rc<RefCell<Log>>,
     clients: Rc<Cell<u32>>,
     values: Rc<Cell<u64>>,
+    /// Gets each acknowledged write, if a monitor takes them.
+    pub(crate) acks: Option<AckQueue>,
 }
 
 impl Journal {
     /// An empty journal for this node.
     pub fn new(simulation: &Simulation, node: NodeId) -> Journal {
         let (clients, values) = (Rc::default(), Rc::default());
-        Journal { simulation: simulation.clone(), node, log: Rc::default(), clients, values }
+        Journal { simulation: simulation.clone(), node, log: Rc::default(), clients, values, acks: None }
     }
 
     /// All records so far.
@@ -185,10 +188,14 @@ impl Worker {
         ids: &[BatchId],
         answered: &mut usize,
     ) -> io::Result<()> {
+        let invoked = self.journal.now();
         client.send(&batches.iter().flat_map(Batch::commands).collect::<Vec<_>>()).await?;
         for (batch, id) in batches.iter().zip(ids) {
             let answer = batch.receive(client).await?;
             self.journal.end(*id, &answer);
+            if let (Answer::Done(_), Some(acks)) = (&answer, &self.journal.acks) {
+                acks.borrow_mut().push((invoked, batch.effects.clone()));
+            }
             *answered += 1;
         }
         Ok(())

@@ -36,6 +36,11 @@ impl Content {
         self.live.len() as u64
     }
 
+    /// The bytes that are left if power loss keeps nothing that is not synced.
+    pub fn durable(&self) -> &[u8] {
+        &self.durable
+    }
+
     /// Reads at a position. Returns how many bytes were read.
     pub fn read_at(&self, buffer: &mut [u8], offset: u64) -> usize {
         let start = usize::try_from(offset).unwrap_or(usize::MAX).min(self.live.len());

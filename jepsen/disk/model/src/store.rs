@@ -55,6 +55,11 @@ impl Store {
         self.files.get_mut(&inode)
     }
 
+    /// The durable bytes of a file, if it exists.
+    pub fn durable(&self, inode: Inode) -> Option<&[u8]> {
+        self.files.get(&inode).map(Content::durable)
+    }
+
     /// Whether the file exists.
     pub fn has(&self, inode: Inode) -> bool {
         self.files.contains_key(&inode)

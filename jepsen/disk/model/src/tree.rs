@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
 
 use seawall_random::Random;
 
@@ -198,6 +198,30 @@ impl Tree {
         }
         self.live.clone_from(&self.durable);
         (kept, pending.len() - kept)
+    }
+
+    /// The files with their paths, if power loss keeps all pending changes of names, or none.
+    pub fn files_left(&self, keeps_pending: bool) -> Vec<(PathBuf, Inode)> {
+        let names = if keeps_pending { &self.live } else { &self.durable };
+        let (mut files, mut directories) = (Vec::new(), vec![(PathBuf::from("/"), ROOT)]);
+        while let Some((path, directory)) = directories.pop() {
+            for ((_, name), inode) in names.iter().filter(|((parent, _), _)| *parent == directory) {
+                let found = if self.is_directory(*inode) { &mut directories } else { &mut files };
+                found.push((path.join(name), *inode));
+            }
+        }
+        files
+    }
+
+    /// The file with this path, if power loss keeps no pending change of names.
+    pub fn find_durable(&self, path: &Path) -> Option<Inode> {
+        let step = |directory, name| self.durable.get(&(directory, name)).copied();
+        components(path).ok()?.into_iter().try_fold(ROOT, step)
+    }
+
+    /// The number of changes of names that are not durable yet.
+    pub fn pending_count(&self) -> usize {
+        self.pending.len()
     }
 
     /// All files that have a name, or would have one after power loss.

@@ -40,9 +40,23 @@ pub(super) struct Choice {
     before: BTreeMap<usize, Vec<Option<Look>>>,
     /// For each sentinel that selects a replica: since when.
     selecting: BTreeMap<usize, Monotonic>,
+    /// The `replica-priority` of each server. `None` if it has had several.
+    priorities: BTreeMap<Number, Option<u32>>,
 }
 
 impl Choice {
+    pub fn note_priority(&mut self, node: Number, priority: Option<u32>) {
+        if priority.is_some() {
+            self.priorities.entry(node).or_insert(priority).take_if(|known| Some(*known) != priority);
+        }
+    }
+
+    /// Offsets decide only between replicas of one priority.
+    fn are_equals(&self, one: Number, other: Number) -> bool {
+        let [one, other] = [one, other].map(|node| self.priorities.get(&node));
+        one == other && one != Some(&None)
+    }
+
     pub fn check(&mut self, view: &View<'_>) -> Result<(), String> {
         self.note_servers(view);
         for (number, sight) in view.sentinels() {
@@ -119,7 +133,7 @@ impl Choice {
                     && known.said_at.is_some_and(|said| said >= since)
             });
             let could = look.upstream.is_some() && look.is_settled && is_old && has_told;
-            if could && place(look, primary.stream) > has {
+            if could && self.are_equals(chosen, other) && place(look, primary.stream) > has {
                 return Err(format!(
                     "node {chosen} is promoted with {has:?} of the primary's stream, and node {other} had {:?}",
                     place(look, primary.stream)

@@ -72,6 +72,11 @@ impl Rules {
         Rules { service: service::Service::new(down_after), ..Rules::default() }
     }
 
+    /// Notes the `replica-priority` of each running server.
+    pub fn note_priorities(&mut self, priorities: impl Iterator<Item = Option<u32>>) {
+        priorities.enumerate().for_each(|(node, priority)| self.choice.note_priority(node, priority));
+    }
+
     /// Checks only what holds of elections and configurations. It does not depend on the servers.
     pub fn check_epochs(&mut self, view: &View<'_>) -> Result<(), String> {
         self.leaders.check(view)?;

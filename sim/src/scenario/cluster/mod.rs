@@ -4,6 +4,7 @@
 mod failures;
 mod faults;
 mod handovers;
+mod limits;
 mod membership;
 mod moves;
 mod run;
@@ -32,6 +33,13 @@ pub(super) const FAILURES: Scenario = Scenario {
     about: "One of ten known failures of a cluster's primary. It is replaced within 1.25 node timeouts and \
         3 s. Only the writes of its last 50 ms may be lost, and 0.7 s more if it is cut off.",
     run: |settings| harness::run("cluster-failures", settings, failures, judge),
+};
+
+pub(super) const LIMITS: Scenario = Scenario {
+    name: "cluster-limits",
+    about: "One fault in a calm cluster, chosen so that one of its rules has to hold: the lease, the fence, \
+        the node timeout, the majority, the rank and the validity of replicas, and patience.",
+    run: |settings| harness::run("cluster-limits", settings, limits, judge),
 };
 
 pub(super) const HANDOVERS: Scenario = Scenario {
@@ -64,6 +72,15 @@ async fn failover(sim: Simulation, bug: Option<Bug>) -> Outcome {
 async fn failures(sim: Simulation, bug: Option<Bug>) -> Outcome {
     let incident = sim.random("incident", 0).pick(&failures::ALL);
     ClusterRun::new(&sim, bug, incident.sizes(), DURABLE).play(async |run| incident.happen(run).await).await
+}
+
+async fn limits(sim: Simulation, bug: Option<Bug>) -> Outcome {
+    let incident = sim.random("incident", 0).pick(&limits::ALL);
+    let run = ClusterRun::new(&sim, bug, incident.sizes(), DURABLE);
+    for id in run.deployment.ids() {
+        sim.change_disk(id, |disk| disk.lies = bug.map(Bug::lies).unwrap_or_default());
+    }
+    run.play(async |run| incident.happen(run).await).await
 }
 
 async fn handovers(sim: Simulation, bug: Option<Bug>) -> Outcome {

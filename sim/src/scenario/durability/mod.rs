@@ -28,6 +28,7 @@ use crate::bugs::Bug;
 use crate::crashes::{Asked, CrashInjector, DiskFault, End};
 use crate::environment::Status;
 use crate::events::{Rule, Step};
+use crate::invariant;
 use crate::node_files;
 use crate::probe::write_counts;
 use crate::runtime::SimRuntime;
@@ -157,9 +158,11 @@ async fn simulate(sim: Simulation, bug: Option<Bug>, mode: &'static Mode) -> (Re
         disk.power_loss.tails_in_order = tails_in_order;
         disk.lies = bug.map(Bug::lies).unwrap_or_default();
     });
+    let mut journal = Journal::new(&sim, node);
+    let broken = invariant::watch_single(node, &process, journal.acks.insert(Rc::default()));
     let run = Rc::new(Run {
         wild: wild::Known::default(),
-        journal: Journal::new(&sim, node),
+        journal,
         gate: Rc::new(Cell::new(true)),
         stop: Rc::default(),
         asked: Rc::default(),
@@ -176,7 +179,7 @@ async fn simulate(sim: Simulation, bug: Option<Bug>, mode: &'static Mode) -> (Re
     run.add_wild_client();
     let outcome = write_counts::during(run.lives()).await;
     run.stop.set(true);
-    (outcome, run.journal.log())
+    (broken.take().map_or(outcome, Err), run.journal.log())
 }
 
 fn config(mode: &Mode, variant: &[&str]) -> Config {

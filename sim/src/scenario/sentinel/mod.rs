@@ -7,6 +7,7 @@ mod changes;
 mod circumstance;
 pub(super) mod groups;
 mod incidents;
+pub(super) mod limits;
 
 use std::cell::Cell;
 use std::rc::Rc;
