@@ -209,21 +209,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_is_without_writes_only_while_it_tries() {
-        let write = |(from_ms, until_ms, is_done)| {
-            let outcome =
-                if is_done { Outcome::Done(Value::Null) } else { Outcome::Refused("READONLY".into()) };
-            let [from, until] = [from_ms, until_ms].map(Duration::from_millis);
-            let (answer, durability) = (Answer { outcome, server: None }, Durability::Async);
-            Operation { client: 0, number: 0, kind: Kind::Add, from, until, answer, durability }
-        };
-        let ms = |writes: [_; 3]| unacknowledged(writes.map(write).iter().collect()).as_millis();
-        assert_eq!(ms([(0, 400, true), (5000, 5001, true), (9000, 9001, true)]), 0);
-        assert_eq!(ms([(0, 1, true), (1000, 1001, false), (3000, 3001, true)]), 2001);
-        assert_eq!(ms([(0, 2000, true), (1000, 2001, true), (3000, 4000, false)]), 3000);
-    }
-
-    #[test]
     fn on_a_connection_nothing_overlaps_and_nothing_follows_what_was_not_answered() {
         let operation = |client, from, until, is_answered| {
             let unknown = Outcome::Unknown("late".into());

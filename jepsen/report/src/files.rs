@@ -12,7 +12,7 @@ use crate::{json, junit};
 #[derive(Clone, Debug, Default, Args)]
 #[allow(missing_docs, reason = "see above")]
 pub struct Files {
-    /// Write a page with a lane for each node into this file
+    /// Write a page with a track for each node into this file
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
     /// Write the results as JUnit XML into this file: a case for each scenario and promise

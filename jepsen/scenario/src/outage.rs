@@ -35,3 +35,20 @@ fn sum_of_gaps(mut all: Vec<Attempt>) -> Duration {
     }
     sum
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_client_is_without_writes_only_while_it_tries() {
+        let attempt = |(from_ms, until_ms, is_acknowledged)| {
+            let [from, until] = [from_ms, until_ms].map(Duration::from_millis);
+            (0, Attempt { from, until, is_acknowledged })
+        };
+        let ms = |attempts: [_; 3]| without_writes(attempts.map(attempt)).as_millis();
+        assert_eq!(ms([(0, 400, true), (5000, 5001, true), (9000, 9001, true)]), 0);
+        assert_eq!(ms([(0, 1, true), (1000, 1001, false), (3000, 3001, true)]), 2001);
+        assert_eq!(ms([(0, 2000, true), (1000, 2001, true), (3000, 4000, false)]), 3000);
+    }
+}

@@ -15,10 +15,10 @@
 
 mod cause;
 mod difference;
-mod lanes;
 mod lost;
 mod page;
 mod promises;
+mod tracks;
 mod witness;
 
 use std::fmt;

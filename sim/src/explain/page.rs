@@ -1,4 +1,4 @@
-//! The page of one run. That of a failed run opens with the five sentences, and the lanes of the witness.
+//! The page of one run. That of a failed run opens with the five sentences, and the tracks of the witness.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use seawall_report::markup::{escape, part, table};
 use seawall_report::page::{Ending, document, folded, preformatted};
 
 use super::Explanation;
-use super::lanes::Chart;
+use super::tracks::Chart;
 use super::witness::distinct;
 use crate::environment::NodeId;
 use crate::events::{Event, Record, What, seconds};
@@ -15,8 +15,8 @@ use crate::events::{Event, Record, What, seconds};
 const BEFORE_MIN: Duration = Duration::from_secs(2);
 /// It shows no step that is longer before the cause, or after it.
 const AROUND_MAX: Duration = Duration::from_secs(15);
-/// Most lanes in the first chart.
-const LANES_MAX: usize = 5;
+/// Most tracks in the first chart.
+const TRACKS_MAX: usize = 5;
 /// The events in the table: this many before the cause, and this many after it.
 const ROWS: (usize, usize) = (40, 15);
 /// Most lines of the log. The last ones are shown.
@@ -41,7 +41,7 @@ impl Page {
         let body = [
             format!("<p>{}</p>\n", Ending::Broken.badge()),
             story.html(),
-            close_up(explanation).html(&nodes[..nodes.len().min(LANES_MAX)]),
+            close_up(explanation).html(&nodes[..nodes.len().min(TRACKS_MAX)]),
             part("Events on these nodes around the cause", &events_around(record, &nodes, cause.at)),
             part("The whole run", &whole(record, Some(cause))),
             part("The verdict", &preformatted(&self.printed)),

@@ -78,7 +78,7 @@ pub(super) fn shortened(text: &str) -> String {
     }
 }
 
-/// A checker's text with the names of the lanes (`node 2` becomes `server-2`), and with times in milliseconds.
+/// A checker's text with the names of the tracks (`node 2` becomes `server-2`), and with times in milliseconds.
 pub(super) fn readable(text: &str, record: &Record) -> String {
     let mut words: Vec<String> = Vec::new();
     for word in text.split(' ') {

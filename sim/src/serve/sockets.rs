@@ -171,6 +171,7 @@ async fn relay(mut stream: TcpStream, server: usize, inward: Sender) {
     _ = inward.send(Inward::Opened(number, server, sender));
     let (reader, writer) = stream.split();
     let ended = tokio::select! {
+        biased;
         ended = write_all(writer, receiver) => ended,
         ended = read_all(reader, number, &inward) => ended,
     };

@@ -21,9 +21,15 @@ const HOSTILE: &str = "</pre></title><script>alert('&')</script>\u{1b}[2J";
 
 /// The exit status of the program, and all that it prints.
 fn program(line: &str) -> (i32, String) {
-    let output = Command::new(env!("CARGO_BIN_EXE_seawall-sim")).args(line.split(' ')).current_dir(directory()).output();
+    let output = Command::new(env!("CARGO_BIN_EXE_seawall-sim"))
+        .args(line.split(' '))
+        .current_dir(directory())
+        .output();
     let output = output.expect("the program starts");
-    (output.status.code().expect("it exits"), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into())
+    (
+        output.status.code().expect("it exits"),
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into(),
+    )
 }
 
 fn directory() -> PathBuf {
@@ -56,7 +62,8 @@ fn has(value: &Value, part: &str) -> bool {
 fn faults_have_nodes_a_begin_and_an_end() {
     let (_, record) = events::record(Request::outline(), || {
         Simulation::run(1, Options::default(), |sim| async move {
-            let [a, b, c] = [("a", 1), ("b", 2), ("c", 3)].map(|(name, ip)| sim.add_node(name, [10, 0, 0, ip], std::future::pending));
+            let [a, b, c] = [("a", 1), ("b", 2), ("c", 3)]
+                .map(|(name, ip)| sim.add_node(name, [10, 0, 0, ip], std::future::pending));
             sim.partition(&[a], &[b, c]);
             sim.power_loss(b);
             SimRuntime::sleep(S).await;
@@ -67,24 +74,36 @@ fn faults_have_nodes_a_begin_and_an_end() {
             sim.crash(c);
         })
     });
-    let describe = |fault: &events::Fault| (record.describe_fault(fault), fault.until.map(|until| (until - fault.from).as_secs_f64().round()));
+    let describe = |fault: &events::Fault| {
+        (record.describe_fault(fault), fault.until.map(|until| (until - fault.from).as_secs_f64().round()))
+    };
     let expected = [
         ("partition of a from b, c", Some(2.0)),
         ("power loss of b", Some(1.0)),
         ("thin link from b to c (100 bytes a second)", Some(1.0)),
         ("kill of c", None),
     ];
-    assert_eq!(record.faults.iter().map(describe).collect::<Vec<_>>(), expected.map(|(text, lasted)| (text.to_owned(), lasted)));
+    assert_eq!(
+        record.faults.iter().map(describe).collect::<Vec<_>>(),
+        expected.map(|(text, lasted)| (text.to_owned(), lasted))
+    );
     assert_eq!(record.faults[0].kind, FaultKind::Partition);
 }
 
 #[test]
 fn recording_does_not_change_the_trace() {
-    let run = || (scenario::find("cluster-failures").expect("it exists").run)(Settings { seed: 1, plant: None });
+    let run =
+        || (scenario::find("cluster-failures").expect("it exists").run)(Settings { seed: 1, plant: None });
     let (report, record) = events::record(Request::everything(), run);
     assert_eq!(report.trace_hash, run().trace_hash);
     let log: String = record.events.iter().map(|event| record.line(event)).collect();
-    for part in ["is a replica of server-", "completes a full resync", "claims", "Ready to accept connections", "reached: "] {
+    for part in [
+        "is a replica of server-",
+        "completes a full resync",
+        "claims",
+        "Ready to accept connections",
+        "reached: ",
+    ] {
         assert!(log.contains(part), "{part}");
     }
 }
@@ -92,10 +111,13 @@ fn recording_does_not_change_the_trace() {
 /// A server gets a key and a log line with markup. Returns a verdict that has markup too.
 fn hostile_run() -> String {
     let run = Simulation::run(1, Options::default(), |sim| async move {
-        sim.add_node(HOSTILE, [10, 0, 0, 1], || async { Process::default().run(None, Config::default(), |_| ()).await.unwrap_or_default() });
+        sim.add_node(HOSTILE, [10, 0, 0, 1], || async {
+            Process::default().run(None, Config::default(), |_| ()).await.unwrap_or_default()
+        });
         SimRuntime::sleep(S).await;
         let mut client = Client::connect(([10, 0, 0, 1], 6379).into(), S).await.expect("it listens");
-        let script = "redis.log(redis.LOG_WARNING, 'logged ' .. ARGV[1]) return redis.call('set', KEYS[1], ARGV[1])";
+        let script =
+            "redis.log(redis.LOG_WARNING, 'logged ' .. ARGV[1]) return redis.call('set', KEYS[1], ARGV[1])";
         client.call(&["EVAL", script, "1", HOSTILE, HOSTILE]).await.expect("it answers");
         Rule::new("markup", "Text stays text.").broken(HOSTILE).machine(HOSTILE).key(HOSTILE).into()
     });
@@ -109,7 +131,9 @@ fn keys_and_log_lines_with_markup_stay_text() {
     let page = Page { title: HOSTILE.into(), printed: verdict, footer: vec![("replay", HOSTILE.into())] };
     let page = page.of_failure(&explanation);
     assert!(page.contains("logged &lt;/pre&gt;") && page.contains("holds &quot;&lt;/pre&gt;"), "{page}");
-    assert!(!page.contains("<script") && !page.contains('\u{1b}') && !explanation.to_string().contains('\u{1b}'));
+    assert!(
+        !page.contains("<script") && !page.contains('\u{1b}') && !explanation.to_string().contains('\u{1b}')
+    );
 }
 
 #[test]
@@ -136,12 +160,21 @@ fn a_bug_is_not_shown_by_the_check_for_another() {
 
 #[test]
 fn a_sweep_writes_junit_and_a_page_and_ends_with_three_lines() {
-    let (status, printed) = program("sweep --bug late-flush --seeds 0..200 --junit new/flush.xml --report flush.html");
+    let (status, printed) =
+        program("sweep --bug late-flush --seeds 0..200 --junit new/flush.xml --report flush.html");
     assert_eq!(status, 0, "{printed}");
     let last: Vec<&str> = printed.lines().rev().take(3).collect();
-    assert!(last[2].starts_with("total") && last[1] == "problems  flush-durable (P3) in durability-flush", "{printed}");
+    assert!(
+        last[2].starts_with("total") && last[1] == "problems  flush-durable (P3) in durability-flush",
+        "{printed}"
+    );
     let xml = take_file("new/flush.xml");
-    for part in ["name=\"P3\"", "type=\"flush-durable\"", "failures=\"1\" errors=\"0\"", "-- run --scenario durability-flush --seed"] {
+    for part in [
+        "name=\"P3\"",
+        "type=\"flush-durable\"",
+        "failures=\"1\" errors=\"0\"",
+        "-- run --scenario durability-flush --seed",
+    ] {
         assert!(xml.contains(part), "{part}: {xml}");
     }
     assert!(take_file("flush.html").contains("<rect class=\"cause\""));
@@ -152,8 +185,12 @@ fn an_inconclusive_run_is_an_error() {
     let (status, printed) = program("play replicated --operations 5 --junit few.xml --report few.html");
     assert_eq!(status, 3, "{printed}");
     let xml = take_file("few.xml");
-    assert!(xml.contains("failures=\"0\" errors=\"1\"") && xml.contains("play replicated --operations 5 --seed 1"), "{xml}");
-    assert!(take_file("few.html").contains("class=\"plot lane\""));
+    assert!(
+        xml.contains("failures=\"0\" errors=\"1\"")
+            && xml.contains("play replicated --operations 5 --seed 1"),
+        "{xml}"
+    );
+    assert!(take_file("few.html").contains("class=\"plot track\""));
 }
 
 #[test]

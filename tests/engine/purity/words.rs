@@ -47,8 +47,10 @@ const RELEASED: &[(&str, &[&str])] = &[
     // The field `Faults::lanes`, and the scenario `lanes`.
     ("lane", &["src/node/options.rs", "src/node/start.rs", "sim/src/server.rs", "sim/src/bugs/"]),
     ("lane", &["sim/src/scenario/io_threads.rs", "sim/tests/", "docs/testing/simulator.md"]),
+    ("lane", &["sim/src/explain/promises.rs"]),
     // `Seats` and the fields that say on which machine a client runs.
-    ("seat", &["jepsen/", "sim/src/scenario/written/"]),
+    ("seat", &["jepsen/", "sim/src/scenario/written/", "sim/src/topology/", "sim/src/run.rs"]),
+    ("seat", &["sim/src/serve/", "sim/src/cli/serve.rs", "docs/your-code.md"]),
     // `workload::keeper`, the client that asks for saves.
     ("keeper", &["jepsen/kill/", "sim/src/workload/", "sim/src/scenario/durability/", "sim/src/crashes.rs"]),
 ];

@@ -1,4 +1,4 @@
-//! A chart with a lane for each machine: its faults as bands, its role, its votes and resyncs, and the lost write.
+//! A chart with a track for each machine: its faults as bands, its role, its votes and resyncs, and the lost write.
 
 use std::time::Duration;
 
@@ -13,14 +13,14 @@ use crate::events::{Event, Fault, Record, Role, What, seconds};
 
 /// Height of a row of bands, in pixels.
 const BAND_PX: u32 = 15;
-/// Most rows of bands in a lane. Further faults share the last one.
+/// Most rows of bands in a track. Further faults share the last one.
 const BANDS_MAX: usize = 3;
-/// Height of the rest of a lane, in pixels.
+/// Height of the rest of a track, in pixels.
 const ROLE_PX: u32 = 34;
 /// Width of the line at the cause, in units of the chart.
 const CAUSE_WIDTH: u32 = 30;
 
-/// The lanes of some machines in some time.
+/// The tracks of some machines in some time.
 pub(super) struct Chart<'a> {
     pub record: &'a Record,
     pub from: Duration,
@@ -31,7 +31,7 @@ pub(super) struct Chart<'a> {
 impl Chart<'_> {
     pub fn html(&self, nodes: &[NodeId]) -> String {
         let span = Span::between(self.from, self.until);
-        let lanes: String = nodes.iter().map(|node| self.lane(*node, &span)).collect();
+        let tracks: String = nodes.iter().map(|node| self.track(*node, &span)).collect();
         let marks = [
             ("shade", "fault"),
             ("primary", "primary"),
@@ -44,11 +44,11 @@ impl Chart<'_> {
         ];
         let used = marks
             .into_iter()
-            .filter(|(class, _)| *class == "shade" || lanes.contains(&format!("<rect class=\"{class}\"")));
-        format!("<div class=\"chart\">\n{lanes}{}</div>\n{}", axis(&span), legend(used))
+            .filter(|(class, _)| *class == "shade" || tracks.contains(&format!("<rect class=\"{class}\"")));
+        format!("<div class=\"chart\">\n{tracks}{}</div>\n{}", axis(&span), legend(used))
     }
 
-    fn lane(&self, node: NodeId, span: &Span) -> String {
+    fn track(&self, node: NodeId, span: &Span) -> String {
         let mut drawing = Drawing { span, shapes: String::new(), texts: String::new() };
         let top = self.faults(node, &mut drawing) * BAND_PX;
         let events: Vec<&Event> =
@@ -159,7 +159,7 @@ impl Chart<'_> {
     }
 }
 
-/// The markup of one lane.
+/// The markup of one track.
 struct Drawing<'a> {
     span: &'a Span,
     shapes: String,
