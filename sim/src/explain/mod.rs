@@ -10,7 +10,7 @@
 //! | `difference` | which keys differ between two servers, and which step has made them differ |
 //! | `lost` | where a lost write was, and what has removed it |
 //! | `cause` | the step behind any other finding, and the faults near it |
-//! | `page`, `lanes` | the page of a run |
+//! | `page`, `tracks` | the page of a run |
 //! | `promises` | which promises a scenario checks |
 
 mod cause;

@@ -60,7 +60,7 @@ impl Chart<'_> {
             let x = span.x(cause.at).min(WIDTH - CAUSE_WIDTH);
             drawing.shapes += &bar("cause", (x, x + CAUSE_WIDTH), (0, top + ROLE_PX), &cause.text);
         }
-        row(&escape(self.record.name(node)), "lane", top + ROLE_PX, &drawing.shapes, &drawing.texts)
+        row(&escape(self.record.name(node)), "track", top + ROLE_PX, &drawing.shapes, &drawing.texts)
     }
 
     /// Draws the faults of a machine, so that they overlap as little as possible. Returns the number of rows.

@@ -91,7 +91,8 @@ impl Group {
     /// copied the primary since the election.
     pub(super) fn is_needless(&self, replica: ServerId) -> bool {
         let primary = self.primary();
-        let serves = primary.info.role == Role::Primary && primary.contact.pulse.is_answering();
+        let answers = primary.contact.link.is_open() && primary.contact.pulse.is_answering();
+        let serves = answers && primary.info.role == Role::Primary;
         serves && self.is_primary_refused() && !self.refuses_primary(&self.servers[&replica])
     }
 
