@@ -33,6 +33,11 @@ impl Engine {
         for probe in [&mut self.shard.best, &mut self.shard.worst] {
             self.replication.serving.wants_acks |= probe.follow(changes, offset, now.mono);
         }
+        // The followed write may be old, and lacking only at a replica that is about to be dropped. That must not
+        // end the fence while another replica lacks later writes.
+        if self.cluster.as_ref().is_some_and(|cluster| cluster.delays_writes()) {
+            self.replication.serving.wants_acks |= self.shard.worst.extend(changes, offset);
+        }
     }
 
     /// A snapshot does not say which slots are open, so each new replica is told.

@@ -29,6 +29,16 @@ impl Probe {
         is_new
     }
 
+    /// Waits also for the writes up to `offset`, since the same time. Returns whether replicas should be asked for
+    /// an acknowledgement.
+    pub fn extend(&mut self, changes: u64, offset: u64) -> bool {
+        let Some((awaited, _)) = self.awaited.as_mut().filter(|_| changes != self.changes) else {
+            return false;
+        };
+        (*awaited, self.changes) = (offset, changes);
+        true
+    }
+
     /// For how long the write has been waiting, if the stream is acknowledged up to this offset.
     pub fn lag(&mut self, acknowledged: Option<u64>, now: Monotonic) -> Duration {
         self.awaited.take_if(|(offset, _)| acknowledged >= Some(*offset));
