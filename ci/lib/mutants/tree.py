@@ -3,7 +3,7 @@
 import random
 import re
 import subprocess
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from pathlib import Path
 
 from lib.mutants.sites import SWITCH, Fields, Site, plain_fields, sites
@@ -32,7 +32,7 @@ def tracked() -> list[str]:
     return sorted(name for name in names if (ROOT / name).is_file())
 
 
-def all_sites(areas: Iterable[str]) -> list[Site]:
+def all_sites(areas: Container[str | None]) -> list[Site]:
     files = [file for file in tracked() if file.endswith(".rs") and area_of(file) in areas and not LEFT_OUT.search(file)]
     sources = {file: (ROOT / file).read_bytes() for file in files}
     structs: dict[str | None, Fields] = {}

@@ -58,8 +58,9 @@ fn a_file_keeps_only_what_its_failure_needs_and_does_so_every_time() {
     let commands: Vec<&str> =
         lines(&text, "request ").iter().filter_map(|line| line.split(": ").nth(1)).collect();
     assert_eq!(commands, ["SET a 1 PXAT @now+60000", "SAVE"], "{text}");
+    // The virtual power loss reads the saved file, so no restart is needed.
     assert!(
-        lines(&text, "fault ").len() == 1 && !text.contains("sim-fault") && !text.contains("\nset "),
+        lines(&text, "fault ").is_empty() && !text.contains("sim-fault") && !text.contains("\nset "),
         "{text}"
     );
     assert!(text.contains("# fails with 50 of 50 noise seeds"), "{text}");
