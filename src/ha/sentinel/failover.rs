@@ -120,7 +120,7 @@ impl Group {
             return self.abort(context, "-failover-abort-no-good-slave", now);
         }
         let best = self.candidates(now).into_iter().next();
-        if best.as_ref().is_some_and(|best| self.is_needless(best.id)) {
+        if best.as_ref().is_some_and(|best| self.is_needless(best.id, now)) {
             return self.abort(context, "-failover-abort-master-is-back", now);
         }
         // Another one may come back only if there is one that is not here.

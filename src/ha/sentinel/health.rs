@@ -89,10 +89,12 @@ impl Group {
 
     /// Whether the primary answers and is refused, but not by this replica. The replica may have returned and
     /// copied the primary since the election.
-    pub(super) fn is_needless(&self, replica: ServerId) -> bool {
+    pub(super) fn is_needless(&self, replica: ServerId, now: Monotonic) -> bool {
         let primary = self.primary();
         let answers = primary.contact.link.is_open() && primary.contact.pulse.is_answering();
-        let serves = answers && primary.info.role == Role::Primary;
+        let is_silent =
+            primary.contact.pulse.silent_since().is_some_and(|since| now - since >= self.options.down_after);
+        let serves = answers && !is_silent && primary.info.role == Role::Primary;
         serves && self.is_primary_refused() && !self.refuses_primary(&self.servers[&replica])
     }
 
@@ -105,10 +107,9 @@ impl Group {
         // Another replica may have copied the primary since its last reply.
         let age_max = REPLY_AGE_MAX.min(now - self.primary().role_since);
         let is_known = |server: &Server| !server.is_reachable() || server.has_said_within(age_max, now);
-        // Without a majority there is no failover, and clients would only be kept from a primary that serves.
-        let up = 1 + self.members.values().filter(|member| member.down_since.is_none()).count();
+        // Without enough votes there is no failover, and clients would only be kept from a primary that serves.
         self.is_primary_refused()
-            && self.is_majority(up)
+            && self.reachable_sentinels() >= self.votes_needed()
             && self.replicas().all(|(_, server)| is_known(server))
             && self.candidates(now).first().is_some_and(saves_data)
     }

@@ -40,6 +40,10 @@ fn name(grid: &Grid, cell: Cell) -> String {
     }
 }
 
+fn count_without_effect(cell: Cell) -> usize {
+    [Impact::NoFault, Impact::NoVictim, Impact::TooLate].map(|impact| count(cell, impact)).iter().sum()
+}
+
 fn count(cell: Cell, impact: Impact) -> usize {
     cell.runs.iter().filter(|played| played.impact == impact).count()
 }
@@ -47,7 +51,7 @@ fn count(cell: Cell, impact: Impact) -> usize {
 fn without_effect(grid: &Grid, cell: Cell) -> Option<String> {
     let (name, runs) = (name(grid, cell), cell.runs.len());
     let needs_failover = cell.row.case().is_none_or(|case| case.needs_failover);
-    match (count(cell, Impact::NoVictim) + count(cell, Impact::NoFault), count(cell, Impact::NoFailover)) {
+    match (count_without_effect(cell), count(cell, Impact::NoFailover)) {
         (missed @ 1.., _) => {
             Some(format!("NO EFFECT     {name}: no node was struck in {missed} of {runs} runs\n"))
         }
@@ -109,9 +113,7 @@ fn spread([median, worst, seed]: [String; 3]) -> String {
 
 fn impact(cell: Cell) -> String {
     match (count(cell, Impact::Failover), cell.runs.len()) {
-        (0, runs) if count(cell, Impact::NoVictim) + count(cell, Impact::NoFault) == runs => {
-            "NO EFFECT".into()
-        }
+        (0, runs) if count_without_effect(cell) == runs => "NO EFFECT".into(),
         (0, _) if count(cell, Impact::Struck) > 0 => "-".into(),
         (0, _) if cell.row.case().is_none_or(|case| case.needs_failover) => "NONE".into(),
         (0, _) => "no".into(),
@@ -160,6 +162,9 @@ fn notes(grid: &Grid) -> String {
 fn verdict(grid: &Grid, cell: Cell) -> Option<String> {
     let find = |is_broken: bool| {
         cell.runs.iter().find_map(|played| match &played.judgement {
+            Judgement::Failed(why) if is_broken && played.has_failed_own_check() => {
+                Some(("YOUR CHECK", why, played.seed))
+            }
             Judgement::Failed(why) if is_broken => Some(("BROKEN", why, played.seed)),
             Judgement::Inconclusive(why) if !is_broken => Some(("INCONCLUSIVE", why, played.seed)),
             _ => None,

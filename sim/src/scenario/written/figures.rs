@@ -78,7 +78,12 @@ impl Outage {
 
     pub fn line(self) -> (&'static str, String) {
         let [shard, client] = [self.of_shard, self.of_client].map(|time| time.as_secs_f64());
-        ("no writes", format!("for {shard:.1} s; for {client:.1} s at the client that fared worst"))
+        (
+            "no writes",
+            format!(
+                "for {shard:.1} s to the shard that fared worst; for {client:.1} s at the client that fared worst"
+            ),
+        )
     }
 }
 

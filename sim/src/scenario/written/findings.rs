@@ -79,7 +79,8 @@ impl Findings {
 
     /// `checked` is the result of the script's `check`, or the reason why a script was stopped before.
     pub fn of_script(journal: &Journal, checked: Result<Option<String>, Stop>) -> Findings {
-        let idle = Judgement::Inconclusive("no request of the script was executed".into());
+        let idle =
+            Judgement::Inconclusive(format!("no request of the script was executed: {}", journal.requests()));
         let mut findings = Findings::of(if journal.done == 0 { idle } else { Judgement::Passed });
         findings.figures.push(count("failed checks", usize::from(checked.is_err())));
         let label = |place| if place == 0 { "printed" } else { "" };
@@ -88,7 +89,9 @@ impl Findings {
             .extend(journal.printed.iter().enumerate().map(|(place, line)| (label(place), line.clone())));
         findings.lines.push(("requests", journal.requests()));
         match checked {
-            Ok(said) => findings.lines.extend(said.map(|said| ("check", said))),
+            Ok(said) => findings
+                .lines
+                .push(("check", said.unwrap_or_else(|| "none: the script has no function check".into()))),
             Err(Stop::Failed(why)) => findings.fail_check(why),
             Err(Stop::Mistake(why)) => findings.mistake = Some(with_printed(why, journal)),
         }

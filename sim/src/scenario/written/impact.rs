@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall::runtime::Runtime;
-use seawall_scenario::Scenario;
+use seawall_scenario::{Scenario, Task};
 
 use super::cases::is_alone;
 use super::faults::NO_VICTIM;
@@ -24,6 +24,8 @@ pub enum Impact {
     NoFault,
     /// No fault has found a node to strike.
     NoVictim,
+    /// The clients had finished before the first fault.
+    TooLate,
     /// A server was struck that no other could replace.
     Struck,
     /// Nodes were struck, and each primary has stayed one.
@@ -40,6 +42,9 @@ impl Impact {
                 Some("NO FAULT      none was injected, so the run does not show what one loses")
             }
             Impact::NoVictim => Some("NO EFFECT     no fault found a node to strike"),
+            Impact::TooLate => {
+                Some("NO EFFECT     the clients had finished before the first fault: raise --operations")
+            }
             Impact::NoFailover => {
                 Some("NO FAILOVER   no primary was replaced, so the run does not show what a failover loses")
             }
@@ -82,6 +87,7 @@ impl Primaries {
     /// `faults` has a line for each fault.
     pub fn impact(&self, scenario: &Scenario, faults: &[String]) -> Impact {
         match faults {
+            _ if is_too_late(scenario) => Impact::TooLate,
             _ if self.has_changed.get() => Impact::Failover,
             [] => Impact::NoFault,
             _ if faults.iter().all(|fault| fault.contains(NO_VICTIM)) => Impact::NoVictim,
@@ -89,4 +95,12 @@ impl Primaries {
             _ => Impact::NoFailover,
         }
     }
+}
+
+/// Whether all faults begin after the last write is due.
+fn is_too_late(scenario: &Scenario) -> bool {
+    let first = scenario.faults.iter().map(|strike| strike.at).min();
+    let has_fixed_end =
+        scenario.workload == Task::Set && !scenario.has_own_checker() && !scenario.has_requests();
+    has_fixed_end && scenario.nemesis.is_none() && first.is_some_and(|first| first >= scenario.lasting())
 }

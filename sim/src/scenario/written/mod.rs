@@ -171,6 +171,13 @@ async fn act(
     run.finish_faults(strikes.iter().map(|strike| strike.at + strike.lasting).max().unwrap_or_default()).await
 }
 
+impl Played {
+    /// Whether the failure is that of the user's script, and not of a promise.
+    pub fn has_failed_own_check(&self) -> bool {
+        self.lines.iter().any(|(label, _)| *label == CHECK_FAILED.0)
+    }
+}
+
 impl fmt::Display for Played {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(warning) = self.impact.warning().filter(|_| self.judgement == Judgement::Passed) {
@@ -190,7 +197,7 @@ impl fmt::Display for Played {
         })?;
         match &self.judgement {
             Judgement::Passed => write!(f, "the promise   kept"),
-            Judgement::Failed(why) if self.lines.iter().any(|(label, _)| *label == CHECK_FAILED.0) => {
+            Judgement::Failed(why) if self.has_failed_own_check() => {
                 write!(f, "your check    FAILED with --seed {}\n{why}", self.seed)
             }
             Judgement::Failed(why) => write!(f, "the promise   BROKEN\n{}", why.trim_end()),

@@ -129,6 +129,9 @@ fn store(
 
 /// Propagates the stored list instead of the request.
 fn propagate_list(call: &mut Call<'_>, key: &[u8], texts: &[Vec<u8>]) {
+    if !call.engine.effects.wanted() {
+        return;
+    }
     call.propagate(&[b"DEL", key]);
     for texts in texts.chunks(PUSHED_MAX) {
         let words: Vec<&[u8]> = [b"RPUSH", key].into_iter().chain(texts.iter().map(Vec::as_slice)).collect();
