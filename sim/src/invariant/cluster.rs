@@ -72,6 +72,10 @@ impl Rules {
         for node in nodes.all().filter(|_| checks_owners) {
             nodes.view(node, |cluster| self.check_owners(nodes, node, cluster, &mut writable)).transpose()?;
         }
+        // A node may vote just after its promotion, before the next check of the owners.
+        let voter = nodes
+            .view(polled, |cluster| Some(cluster.myself()).filter(|own| own.is_voter()).map(|own| own.id));
+        self.voters.extend(voter.flatten().map(|id| (id, polled)));
         nodes.view(polled, |cluster| self.check_elections(nodes, cluster)).unwrap_or(Ok(()))
     }
 
