@@ -97,8 +97,12 @@ impl States {
         if let Some(cluster) = engine.cluster.as_deref().filter(|_| engine.persistence.loading().is_none()) {
             let (known, is_saved) =
                 (of_cluster(cluster), cluster.saves.has(cluster.saves.last()) && cluster.saves.last() > 0);
-            let load =
-                |text: &[u8]| Cluster::load(text, 0, Default::default()).map(|loaded| of_cluster(&loaded));
+            let load = |text: &[u8]| {
+                Cluster::load(text, 0, Default::default()).map(|mut loaded| {
+                    loaded.use_tls(engine.config.cluster.tls);
+                    of_cluster(&loaded)
+                })
+            };
             let path = engine.config.in_directory(&engine.config.cluster.config_file);
             place.compare(Rule::NodesConf, &mut self.nodes, (known, is_saved), &path, load)?;
         }
