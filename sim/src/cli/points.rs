@@ -40,6 +40,7 @@ impl Points {
     /// Tries seeds from `first` on while a point is missing, in the scenarios that reach its area. A run that does not
     /// pass is an error.
     pub fn search(&mut self, first: u64, jobs: Option<u64>) -> Result<(), String> {
+        self.missing().for_each(|name| print_line!("not met before seed {first}, so more are tried: {name}"));
         let mut scenarios: Vec<(&Scenario, Option<Points>)> =
             scenario::ALL.iter().map(|it| (it, None)).collect();
         for from in (first..SEEDS_END).step_by(SEEDS_STEP as usize) {

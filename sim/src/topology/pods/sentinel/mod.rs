@@ -164,8 +164,11 @@ impl SentinelPods {
     fn check_knowledge(&self, sentinel: Number) -> Result<(), String> {
         let others: Vec<Number> =
             self.member_sentinels().into_iter().filter(|other| *other != sentinel).collect();
-        let known =
-            self.sentinels.inspect(sentinel, |it| view::check_knowledge(it, &self.members(), &others));
+        // Sentinels learn of servers from the primary. So, as in Redis, a new one finds no replica of a replica.
+        let upstream = |node: Number| Some(self.pods.deployment().look(node)?.upstream?.0);
+        let is_listed = |node: &Number| upstream(*node).is_none_or(|upstream| self.pods.is_primary(upstream));
+        let listed: Vec<Number> = self.members().into_iter().filter(is_listed).collect();
+        let known = self.sentinels.inspect(sentinel, |it| view::check_knowledge(it, &listed, &others));
         known.unwrap_or(Ok(())).map_err(|why| format!("sentinel {sentinel} {why}"))
     }
 
