@@ -28,7 +28,7 @@ impl Simulation {
         probe::next_event(wants)
     }
 
-    /// Makes a node's code take so many times its usual time. `None` ends that. It also works in a run in which code
+    /// Makes a node's code slower by this factor. `None` ends that. It also works in a run in which code
     /// otherwise takes no time.
     pub fn set_cpu_slowdown(&self, node: NodeId, factor: Option<u64>) {
         faults::lasting(FaultKind::Other("slow CPU"), &[node], || {
