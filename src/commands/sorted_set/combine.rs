@@ -13,7 +13,7 @@ use seawall_data::keyspace::{Item, ObjectRef, SetRef, SortedSet, SortedSetRef, V
 use seawall_data::types::sorted_set::{Element, Limits};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, OW, RO, UPDATE};
-use seawall_engine::{Call, Failure, LookupFlags};
+use seawall_engine::{Call, Failure};
 
 use super::changes::{propagate_elements, store};
 use super::limits::limits_of;
@@ -388,14 +388,13 @@ fn keep(call: &mut Call<'_>, operation: Operation, command: &'static str) -> Res
     let request = Request::parse(call, keys, operation, true)?;
     let combined = combine(call, &request, operation);
     let stored = build(&combined, &limits_of(call));
-    let key = call.key(1);
+    let (key, changes) = (call.key(1), call.engine.changes);
+    // Storing deletes an expired destination, and replicas must get that deletion first.
+    store(call, &key, stored, command);
     // Servers before Redis 8.8 do not know COUNT. If nothing changes, nothing is propagated.
-    if matches!(request.aggregate, Aggregate::Count)
-        && (!combined.is_empty() || call.lookup(&key, LookupFlags::NONE).0.is_some())
-    {
+    if matches!(request.aggregate, Aggregate::Count) && call.engine.changes != changes {
         propagate_elements(call, &key, &combined);
     }
-    store(call, &key, stored, command);
     Ok(())
 }
 
