@@ -279,6 +279,7 @@ impl ShutdownState {
             ShutdownStep::Wait
         } else if situation.is_loading {
             // The files being written belong to the load. The next start removes them.
+            sometimes!("shutdown: while data are loaded");
             ShutdownStep::CloseAof
         } else if situation.is_aof_incomplete && !self.how.force {
             sometimes!("shutdown: fails because the AOF is incomplete");

@@ -68,6 +68,7 @@ impl Engine {
             ))
         });
         for (client, failure) in redirected.collect::<Vec<_>>() {
+            sometimes!("cluster: blocked client is redirected");
             self.release(client, Some(failure), now);
         }
     }

@@ -46,6 +46,7 @@ impl Engine {
                 .or_default()
                 .extend(keys.iter().map(|key| (key.clone(), Locked::Unchanged)));
         }
+        sometimes!("migrate: waits for its keys", !is_free);
         is_free
     }
 
@@ -94,6 +95,7 @@ impl Engine {
     /// The target has a key, so it is deleted here. False if it has changed, and must be sent again.
     pub fn note_migrated(&mut self, client: SessionHandle, db: usize, key: &[u8], now: Now) -> bool {
         if self.migrations.mark(db, key, Locked::Unchanged) == Some(Locked::Changed) {
+            sometimes!("migrate: key has changed meanwhile");
             return false;
         }
         if self.remove_departed(db, key) {

@@ -174,6 +174,7 @@ impl Cluster {
             }
             self.follow(to, is_successor);
             self.is_drained = was_primary && !is_successor;
+            sometimes!("cluster: primary has lost its last slot", self.is_drained);
             sometimes!("cluster: replica follows a new primary", !was_primary);
             sometimes!("cluster: primary follows its successor", was_primary && is_successor);
             return;
@@ -218,6 +219,7 @@ impl Cluster {
         if let Some(id) = head.filter(|head| head.is_primary()).map(|head| head.id) {
             warn!("I'm a sub-replica! Reconfiguring myself as a replica of {id}");
             self.follow(id, false);
+            sometimes!("cluster: replica leaves a chain");
         }
     }
 

@@ -160,6 +160,7 @@ impl Cluster {
         let epoch = self.current_epoch;
         let change = self.saves.last();
         sometimes!("cluster: replica stands because its primary is empty", cause == Cause::LostData);
+        sometimes!("cluster: replica of a lower rank stands", rank > 0);
         sometimes!("cluster: election begins");
         let ends_at = self.now.mono + self.election_time();
         info!(

@@ -62,6 +62,7 @@ impl Cluster {
                 "Handshake with {} timed out: its cluster bus port does not answer",
                 self.members[&id].address
             );
+            sometimes!("cluster: handshake times out");
             self.remove(id);
         }
     }
@@ -101,6 +102,7 @@ impl Cluster {
         let id = header.sender;
         if self.members.contains_key(&id) {
             self.remove(made_up);
+            sometimes!("cluster: handshake meets a known node");
             self.members.entry(id).and_modify(|known| known.gossiped_address = Some(dialled));
             return false;
         }

@@ -94,6 +94,7 @@ impl Cluster {
         match self.open.get(&slot).copied() {
             // With a new epoch, a primary that has been replaced would take all its slots back.
             Some(OpenSlot::Importing(_)) if !self.has_lease(self.now.mono) => {
+                sometimes!("cluster: import cannot end without a lease");
                 return Err("CLUSTERDOWN The cluster is down".into());
             }
             Some(OpenSlot::Importing(source)) => {

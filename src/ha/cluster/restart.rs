@@ -53,6 +53,7 @@ impl Cluster {
                 "I have keys for slot {slot}, but the slot is assigned to another node. Setting it to importing state."
             );
             self.open.insert(slot, OpenSlot::Importing(owner));
+            sometimes!("cluster: has keys of another node at its start");
         }
         if !unowned.is_empty() {
             warn!("I have keys for {} unassigned slots. Taking responsibility for them.", unowned.len());
@@ -86,6 +87,7 @@ impl Cluster {
         };
         if !self.myself().is_voter() || !self.replicas_of(self.id).any(may_succeed) {
             if self.replicas_of(self.id).next().is_some() {
+                sometimes!("cluster: primary serves its slots empty");
                 warn!(
                     "This primary has started without data, and no replica has taken over. It serves its slots empty"
                 );

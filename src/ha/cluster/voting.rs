@@ -50,6 +50,7 @@ impl Cluster {
             sometimes!("cluster: no second vote in an epoch");
             Some("this node has voted in that epoch")
         } else if self.newer_owner(&header.claim).is_some() {
+            sometimes!("cluster: no vote for an outdated claim");
             Some("its slots have an owner with a higher epoch")
         } else if primary
             .voted_out

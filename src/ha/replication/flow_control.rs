@@ -108,6 +108,7 @@ impl Excess {
             self.since = None;
             return false;
         }
+        sometimes!("primary: replica exceeds its soft limit");
         let since = *self.since.get_or_insert(now);
         now > since && (now - since).as_secs() >= limit.soft_seconds
     }

@@ -77,6 +77,7 @@ impl Group {
         let has_our_data =
             info.streams.iter().any(|stream| self.known_streams().any(|known| known == stream));
         if has_our_data {
+            sometimes!("sentinel: unknown primary has the data");
             return self.claim.take().map(|claim| claim.hello);
         }
         let claim = self.claim.as_mut()?;

@@ -10,6 +10,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::address::Address;
@@ -135,6 +136,7 @@ impl Group {
         let is_best = || self.source_of(self.primary) == Source::Nowhere && self.has_lost_nothing(now);
         let is_due = is_missing && (is_best() || self.restores_by_mistake(context));
         if is_due && self.tell_to_follow(context, self.primary, None, now) {
+            sometimes!("sentinel: primary gets its role back");
             self.tell(context, Level::Warning, "+restore-master", Subject::Primary, "");
         }
     }

@@ -153,6 +153,7 @@ impl Group {
         {
             peer.contact.link.close(&mut context.out);
             peer.address = hello.address.clone();
+            sometimes!("sentinel: other sentinel has a new address");
             context.changed();
             self.tell(context, Level::Notice, "+sentinel-address-switch", Subject::Sentinel(&hello.id), "");
         }

@@ -163,6 +163,7 @@ impl Group {
             }
             Tally::Lost => self.lose_election(context, now),
             Tally::Open if now - since > context.periods.election.min(self.options.failover_timeout) => {
+                sometimes!("sentinel: election times out");
                 self.lose_election(context, now);
             }
             Tally::Open => self.ask_sentinels(context, Some(epoch), now),

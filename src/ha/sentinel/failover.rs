@@ -177,6 +177,7 @@ impl Group {
         let Some(since) = self.failover.as_ref().map(|failover| failover.since) else { return };
         let is_lost = self.servers.get(&to).is_none_or(|server| server.down_since.is_some());
         if is_lost || now - since > self.options.failover_timeout {
+            sometimes!("sentinel: promotion times out");
             return self.abort(context, "-failover-abort-slave-timeout", now);
         }
         if !is_told && self.tell_to_follow(context, to, None, now) {

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::Sentinel;
@@ -43,6 +44,7 @@ impl Group {
             && !self.known_streams().any(|known| streams.contains(known));
         let is_moved = has_other_data && self.follows_outside(server);
         if is_moved {
+            sometimes!("sentinel: replica belongs to another group now");
             self.forget_replica(context, id);
         }
         is_moved

@@ -240,6 +240,7 @@ impl Group {
     fn fail_handover(&mut self, context: &mut Context, to: ServerId, reason: &str, now: Monotonic) {
         self.tell(context, Level::Warning, "-coordinated-failover", Subject::Primary, &format!("#{reason}"));
         self.explain_refusal(context, reason, now);
+        sometimes!("sentinel: handover fails");
         let is_coordinated = self.failover.as_ref().is_some_and(|f| f.request == Some(Request::Coordinated));
         self.ask_primary(context, &["FAILOVER", "ABORT"]);
         if is_coordinated {
@@ -251,6 +252,7 @@ impl Group {
             self.ask_primary(context, &["CLIENT", "PAUSE", &limit.as_millis().to_string(), "WRITE"]);
             self.set_pause(Some(now + limit));
             self.set_stage(Stage::CatchingUp { to }, now);
+            sometimes!("sentinel: pauses writes in place of a handover");
             context.wake(now + POLL);
         } else {
             self.begin_promotion(context, to, now);

@@ -55,6 +55,7 @@ impl Group {
 
     fn end_failover(&mut self, context: &mut Context, is_over: bool, now: Monotonic) {
         if is_over {
+            sometimes!("sentinel: failover ends by its timeout");
             self.tell(context, Level::Warning, "+failover-end-for-timeout", Subject::Primary, "");
         }
         self.tell(context, Level::Warning, "+failover-end", Subject::Primary, "");

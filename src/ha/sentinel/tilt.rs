@@ -81,6 +81,7 @@ impl Tilt {
         }
         self.late_at = watched;
         if self.since.replace(now).is_some() {
+            sometimes!("sentinel: TILT is prolonged");
             return Transition::Prolonged;
         }
         self.total += 1;

@@ -192,6 +192,7 @@ impl<'a, R: Runtime> Transfer<'a, R> {
                     return Ok(Some(Payload { pieces: vec![payload], expiry_ms }));
                 }
                 Cargo::Large(dumping, expiry_ms) => {
+                    sometimes!("migrate: value is dumped in slices");
                     return Ok(Some(Payload { pieces: finish::<R>(*dumping).await, expiry_ms }));
                 }
             }

@@ -143,6 +143,7 @@ async fn open_log<R: Runtime>(shared: &Rc<Shared<R>>, found: FoundLog<R>) -> io:
     }
     if is_new {
         if let Some(dump) = &dump {
+            sometimes!("load: RDB file becomes the base of the AOF");
             load_dump(shared, dump).await?;
         }
         let has_preamble = shared.engine.borrow().config.aof_use_rdb_preamble;

@@ -47,6 +47,7 @@ impl<R: Runtime> Files<R> {
             // A crash has left this file, and no manifest names it. Its content must not reappear when one
             // does.
             file.set_length(0)?;
+            sometimes!("aof: file of a crash is emptied");
             file.sync().await?;
         }
         self.put(name, file.clone());

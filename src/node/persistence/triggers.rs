@@ -84,6 +84,7 @@ pub(in crate::node) async fn save_flushed<R: Runtime>(shared: &Rc<Shared<R>>) {
             Ok(head) => {
                 if !save(shared, head).await {
                     shared.engine.borrow_mut().persistence.schedule();
+                    sometimes!("rdb: save of FLUSHALL is tried again");
                 }
                 return;
             }

@@ -54,6 +54,10 @@ impl Engine {
     pub fn promote(&mut self, now: Now) -> bool {
         let Some(upstream) = self.replication.upstream.take() else { return false };
         self.following.was_linked = false;
+        sometimes!(
+            "replica: is promoted during a full resync",
+            matches!(upstream.link, Link::Transfer { .. })
+        );
         sometimes!("replica: is promoted");
         let ReplicationFaults { keeps_old_id, second_offset_off_by_one, .. } = self.replication.faults;
         let id = self.new_replication_id();

@@ -196,6 +196,7 @@ impl Engine {
             return None;
         }
         self.stats.writes_held_for_replicas += 1;
+        sometimes!("primary: writer waits for a slow replica");
         Some(now.mono + WRITERS_WAIT)
     }
 
@@ -284,6 +285,7 @@ impl Engine {
             self.replication.stream.forget(id);
             debug_assert!(self.replication.served().next().is_none(), "a replica still needs the backlog");
             self.replication.backlog = None;
+            sometimes!("primary: backlog is freed");
             self.replication.serving.alone_since = None;
             self.update_readers();
             tracing::info!(

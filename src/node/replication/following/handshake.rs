@@ -128,6 +128,7 @@ fn check_handover<R: Runtime>(shared: &Shared<R>, answer: &[u8]) -> io::Result<(
         return Ok(());
     }
     let why = format!("Failover target rejected psync request: {}", text(answer));
+    sometimes!("failover: target refuses");
     shared.engine.borrow_mut().abort_failover(&why, now::<R>());
     Err(refused(why))
 }

@@ -10,7 +10,7 @@ use std::io;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
-use seawall_base::tuned;
+use seawall_base::{sometimes, tuned};
 
 use crate::engine::session::SessionHandle;
 use crate::replication::{Needs, Parts};
@@ -224,6 +224,7 @@ impl<R: Runtime> Transfer<R> {
         if kept < tuned!(WINDOW_BYTES, 1..=8192) || self.takers.is_empty() {
             return Poll::Ready(());
         }
+        sometimes!("primary: snapshot waits for the slowest replica");
         self.maker = Some(cx.waker().clone());
         Poll::Pending
     }

@@ -133,6 +133,7 @@ impl AofPolicy {
                 // The new base will contain what this file may have lost. Later effects stay pending until
                 // then.
                 self.state = State::Switching { is_sound: false };
+                sometimes!("aof: sync fails while a rewrite switches files");
                 self.refuse(error, out);
             }
             State::On | State::Switching { .. } => {

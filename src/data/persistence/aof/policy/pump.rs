@@ -85,6 +85,7 @@ impl AofPolicy {
             return true;
         }
         self.delayed_syncs += 1;
+        sometimes!("aof: write stops waiting for a slow sync");
         false
     }
 

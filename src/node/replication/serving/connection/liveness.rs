@@ -55,6 +55,7 @@ impl<R: Runtime> Link<R> {
         let (limit, kept) = (engine.output_limit_of_replicas(), replica.is_moving(R::now()));
         let is_over = self.excess.is_over(lag, kept, &limit, R::now());
         if is_over {
+            sometimes!("primary: replica exceeds its output limit");
             engine.close_over_limit(self.client, lag as usize);
         }
         is_over
