@@ -26,8 +26,8 @@ use crate::workload::replicated::{Shared, read_all};
 
 /// The servers have to be in order within this time after the start.
 const START_MAX: Duration = Duration::from_secs(30);
-/// A sentinel that was stopped does nothing for 30 s (TILT).
-const WAKING_MAX: Duration = Duration::from_secs(35);
+/// A sentinel that was stopped does nothing for 30 s (TILT), and a replica refuses an empty primary for 60 s.
+const WAKING_MAX: Duration = Duration::from_secs(65);
 /// All replicas have to hold their primaries' data within this time after the last write.
 const COPYING_MAX: Duration = Duration::from_secs(60);
 /// Fault injectors have to undo their faults within this time.

@@ -14,6 +14,10 @@ pub(crate) fn check(sights: &[Option<Sight>], primary: Number, servers: usize) -
         if sight.down[0] {
             return Err(format!("sentinel {number} considers the primary down"));
         }
+        // Otherwise it may be about to consider it down.
+        if !sight.servers.iter().any(|server| server.number == Some(primary) && server.is_reachable) {
+            return Err(format!("sentinel {number} does not reach the primary"));
+        }
         if sight.failover.is_some() {
             return Err(format!("sentinel {number} still does a failover"));
         }

@@ -254,6 +254,19 @@ impl Topology for SentinelPods {
         }
     }
 
+    /// A replica that may not take over refuses an empty primary for a minute.
+    fn check_awake(&self) -> Result<(), String> {
+        let deployment = self.pods.deployment();
+        let waits = |node: &Number| {
+            deployment.look(*node).is_some_and(|look| look.is_refusing)
+                && deployment.inspect(*node, |engine| engine.config.replica_priority) == Some(0)
+        };
+        self.members()
+            .into_iter()
+            .find(waits)
+            .map_or(Ok(()), |node| Err(format!("node {node} refuses its primary")))
+    }
+
     fn check_order(&self) -> Result<(), String> {
         self.check_service()?;
         check_followers(&self.pods.shared, &self.members())?;

@@ -6,7 +6,7 @@ use seawall::runtime::Runtime;
 use seawall_checker::loss::Kept;
 use seawall_scenario::Procedure;
 
-use super::SentinelPods;
+use super::{SentinelPods, view};
 use crate::deployment::{Number, address};
 use crate::runtime::SimRuntime;
 use crate::sentinels::{self, CONFIG_FILE, GROUP};
@@ -137,6 +137,7 @@ impl SentinelPods {
         let new = self.pods.take_spare()?;
         self.switch_off(node).await;
         self.add(new).await;
+        self.adopt_orphans(node).await;
         Ok(format!("{} took its place", name(new)))
     }
 
@@ -151,6 +152,7 @@ impl SentinelPods {
             return Err("the last pod stays".into());
         }
         self.switch_off(node).await;
+        self.adopt_orphans(node).await;
         Ok("was switched off".into())
     }
 
@@ -205,6 +207,26 @@ impl SentinelPods {
     /// Names a primary in the file of a server that does not run.
     fn follow(&self, node: Number, primary: Number) {
         self.pods.add_line(node, &format!("replicaof {} 6379", address(primary).ip()));
+    }
+
+    /// Gives the primary to replicas of a server that is gone, if no sentinel knows them. As in Redis, sentinels do not
+    /// find a replica that has connected in the last seconds before a failover.
+    async fn adopt_orphans(&self, gone: Number) {
+        let deployment = self.pods.deployment();
+        let follows_it = |node: Number| {
+            deployment.look(node).and_then(|look| look.upstream).is_some_and(|it| it.0 == gone)
+        };
+        let knows = |sentinel, node| {
+            self.sentinels.inspect(sentinel, |it| view::knows_server(it, node)) == Some(true)
+        };
+        for node in deployment.members() {
+            if follows_it(node) && !self.member_sentinels().into_iter().any(|sentinel| knows(sentinel, node))
+            {
+                let primary = address(self.await_primary().await).ip().to_string();
+                _ = self.pods.order(node, &["REPLICAOF", &primary, "6379"]).await;
+                _ = self.pods.order(node, &["CONFIG", "REWRITE"]).await;
+            }
+        }
     }
 
     /// Starts a new pod, which asks the sentinels for the primary, as the start scripts of charts do.

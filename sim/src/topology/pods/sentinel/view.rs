@@ -27,6 +27,13 @@ fn server_at(address: &Address) -> Option<Number> {
     number_of(&address.shown(false))
 }
 
+pub(super) fn knows_server(sentinel: &Sentinel, node: Number) -> bool {
+    sentinel
+        .groups()
+        .flat_map(|group| group.servers())
+        .any(|(_, server)| server_at(server.address()) == Some(node))
+}
+
 /// Checks that a sentinel does no failover, and knows these servers and other sentinels. It may know former ones too.
 pub(super) fn check_knowledge(
     sentinel: &Sentinel,
@@ -34,8 +41,6 @@ pub(super) fn check_knowledge(
     others: &[Number],
 ) -> Result<(), String> {
     let group = sentinel.groups().next().ok_or("has no group")?;
-    let knows_server =
-        |node: Number| group.servers().any(|(_, server)| server_at(server.address()) == Some(node));
     let peers = || group.members().filter(|(_, member)| member.down_since().is_none());
     let knows_sentinel = |node: Number| {
         peers()
@@ -44,7 +49,9 @@ pub(super) fn check_knowledge(
     };
     if group.failover().is_some() {
         Err("still does a failover".into())
-    } else if let Some(node) = servers.iter().find(|node| !knows_server(**node)) {
+    } else if !group.primary().is_reachable() {
+        Err("does not reach the primary".into())
+    } else if let Some(node) = servers.iter().find(|node| !knows_server(sentinel, **node)) {
         Err(format!("does not know node {node}"))
     } else if let Some(node) = others.iter().find(|node| !knows_sentinel(**node)) {
         Err(format!("does not hear sentinel {node}"))
