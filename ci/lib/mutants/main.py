@@ -20,7 +20,7 @@ from pathlib import Path
 
 from lib.mutants import tree, trials
 from lib.mutants.sites import Site
-from lib.mutants.trials import Result, Run, Verdict
+from lib.mutants.trials import Result, Verdict
 
 MUTANTS_MAX = 4096
 SHARE_MIN = 0.9
@@ -51,7 +51,7 @@ def harmless_names() -> set[str]:
 
 
 def survey(simulator: Path, seeds: int, pool: ThreadPoolExecutor) -> list[Result]:
-    runs = [Run(scenario, seed) for scenario in trials.scenarios(simulator) for seed in range(seeds)]
+    runs = trials.surveyed(simulator, seeds)
     results = list(pool.map(lambda run: trials.play(simulator, run, None), runs))
     for result in filter(trials.has_failed, results):
         print(f"without a mutant, {result.run.scenario} seed {result.run.seed} fails: {result.reason}")
@@ -60,22 +60,22 @@ def survey(simulator: Path, seeds: int, pool: ThreadPoolExecutor) -> list[Result
 
 
 def describe(number: int, site: Site, verdict: Verdict) -> str:
-    found = f"\n{'':17}{verdict.witness}" if verdict.witness else ""
+    found = f"\n{'':19}{verdict.witness}" if verdict.witness else ""
     cost = f"line {site.line}, {verdict.runs} runs, {verdict.cpu_s:.1f} s"
-    return f"{number:4} {verdict.outcome:11} {site.name} ({cost}){found}"
+    return f"{number:4} {verdict.outcome:13} {site.name} ({cost}){found}"
 
 
 def print_table(outcomes: dict[str, Counter[str]]) -> None:
-    columns = ["not reached", "no effect", "survived", "harmless", "found"]
-    print(f"\n{'area':12}{'mutants':>8}" + "".join(f"{column:>13}" for column in columns))
+    columns = ["not reached", "no difference", "no effect", "survived", "harmless", "found"]
+    print(f"\n{'area':12}{'mutants':>8}" + "".join(f"{column:>15}" for column in columns))
     for area, counts in outcomes.items():
-        print(f"{area:12}{counts.total():8}" + "".join(f"{counts[column]:13}" for column in columns))
+        print(f"{area:12}{counts.total():8}" + "".join(f"{counts[column]:15}" for column in columns))
 
 
 def conclude(tried: list[tuple[Site, Verdict]]) -> bool:
     harmless, outcomes = harmless_names(), {area: Counter[str]() for area in [*tree.AREAS, "all"]}
     for site, verdict in tried:
-        outcome = "harmless" if verdict.outcome in ("survived", "no effect") and site.name in harmless else verdict.outcome
+        outcome = "harmless" if verdict.outcome not in ("found", "not reached") and site.name in harmless else verdict.outcome
         for area in (tree.area_of(site.file), "all"):
             outcomes[area or "all"][outcome] += 1
     print_table(outcomes)

@@ -6,8 +6,9 @@ from dataclasses import dataclass
 import tree_sitter_rust
 from tree_sitter import Language, Node, Parser
 
-# In a mutant's text this stands for the call that says whether the mutant is switched on.
-SWITCH = "\0"
+# In a mutant's text this stands for its number. The two calls are those of switch.rs.
+NUMBER = "\0"
+IS_ON = f"seawall_base::mutant::is_on({NUMBER})"
 COMPARISONS = {"<": "<=", "<=": "<", ">": ">=", ">=": ">", "==": "!=", "!=": "=="}
 DROPPABLE = {"call_expression", "assignment_expression", "compound_assignment_expr", "try_expression", "await_expression"}
 # Types that are `Copy`, so that either of two fields can be read in the same place.
@@ -116,14 +117,13 @@ def code(node: Node | None) -> Iterator[Node]:
 def mutations(node: Node, fields: dict[str, str]) -> Iterator[Mutation]:
     operator = source_of(node.child_by_field_name("operator"))
     if node.type == "expression_statement" and node.named_children[0].type in DROPPABLE:
-        yield Mutation(node, f"drop `{one_line(node)}`", f"if !{SWITCH} {{ {source_of(node)} }}")
+        yield Mutation(node, f"drop `{one_line(node)}`", f"if {choice('true', 'false')} {{ {source_of(node)} }}")
     elif node.type == "let_chain":
         yield from dropped_sides(node, "&&")
     elif node.type == "binary_expression" and operator in ("&&", "||"):
         yield from dropped_sides(node, operator)
     elif node.type == "binary_expression" and operator in COMPARISONS:
-        changed = f"{part(node, 'left')} {COMPARISONS[operator]} {part(node, 'right')}"
-        yield replaced(node, changed)
+        yield compared(node, operator)
     elif node.type == "field_expression" and part(node, "value") == "self":
         yield from exchanged(node, fields)
 
@@ -132,8 +132,18 @@ def dropped_sides(node: Node, operator: str) -> Iterator[Mutation]:
     for side in node.named_children:
         is_chain = source_of(side.child_by_field_name("operator")) == operator
         if not is_chain and side.type != "let_condition" and not side.type.endswith("_comment"):
-            skip = f"{SWITCH} ||" if operator == "&&" else f"!{SWITCH} &&"
-            yield Mutation(side, f"drop the side `{one_line(side)}` of {operator}", f"({skip} {source_of(side)})")
+            skip, neutral = (f"{IS_ON} ||", "true") if operator == "&&" else (f"!{IS_ON} &&", "false")
+            text = f"({skip} {choice(source_of(side), neutral)})"
+            yield Mutation(side, f"drop the side `{one_line(side)}` of {operator}", text)
+
+
+def compared(node: Node, operator: str) -> Mutation:
+    """Each operand is evaluated once, as in the code."""
+    left, right, other = part(node, "left"), part(node, "right"), COMPARISONS[operator]
+    both = choice(f"*left {operator} *right", f"*left {other} *right")
+    line_ends = "\n" * source_of(node).count("\n")
+    text = f"(match (&({left}), &({right})) {{ (left, right) => {both} }}{line_ends})"
+    return Mutation(node, f"`{left} {other} {right}` for `{one_line(node)}`", text)
 
 
 def exchanged(node: Node, fields: dict[str, str]) -> Iterator[Mutation]:
@@ -141,9 +151,9 @@ def exchanged(node: Node, fields: dict[str, str]) -> Iterator[Mutation]:
     name = part(node, "field")
     alike = [other for other, kind in fields.items() if kind == fields.get(name)]
     if len(alike) > 1 and node.parent is not None and node.parent.type in READERS:
-        yield replaced(node, f"self.{alike[(alike.index(name) + 1) % len(alike)]}")
+        other = f"self.{alike[(alike.index(name) + 1) % len(alike)]}"
+        yield Mutation(node, f"`{other}` for `{one_line(node)}`", choice(source_of(node), other))
 
 
-def replaced(node: Node, other: str) -> Mutation:
-    text = f"(if {SWITCH} {{ {other} }} else {{ {source_of(node)} }})"
-    return Mutation(node, f"`{other}` for `{one_line(node)}`", text)
+def choice(right: str, wrong: str) -> str:
+    return f"seawall_base::mutant::choose({NUMBER}, {right}, {wrong})"

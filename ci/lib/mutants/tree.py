@@ -6,7 +6,7 @@ import subprocess
 from collections.abc import Container, Iterable
 from pathlib import Path
 
-from lib.mutants.sites import SWITCH, Fields, Site, plain_fields, sites
+from lib.mutants.sites import NUMBER, Fields, Site, plain_fields, sites
 from lib.programs import ROOT
 
 # The folders and files of each area. The first match counts.
@@ -55,16 +55,16 @@ def draw(candidates: list[Site], count: int, seed: int) -> list[Site]:
 
 def mutated(source: bytes, mutants: Iterable[tuple[int, Site]]) -> bytes:
     for number, site in sorted(mutants, key=lambda mutant: -mutant[1].start):
-        text = site.text.replace(SWITCH, f"seawall_base::mutant::is_on({number})")
+        text = site.text.replace(NUMBER, str(number))
         source = source[: site.start] + text.encode() + source[site.end :]
     return source
 
 
-def write_copy(folder: Path, mutants: list[Site]) -> None:
+def write_copy(folder: Path, mutants: dict[int, Site]) -> None:
     """Files that are as before keep their times, so cargo does not build them again."""
     contents = {file: (ROOT / file).read_bytes() for file in tracked()}
-    for file in {site.file for site in mutants}:
-        contents[file] = mutated(contents[file], (pair for pair in enumerate(mutants) if pair[1].file == file))
+    for file in {site.file for site in mutants.values()}:
+        contents[file] = mutated(contents[file], (pair for pair in mutants.items() if pair[1].file == file))
     contents["src/base/lib.rs"] += b"pub mod mutant;\n"
     contents["src/base/mutant.rs"] = HOOK.read_bytes()
     for file, content in contents.items():
@@ -90,16 +90,20 @@ def refused(errors: str, mutants: list[Site]) -> set[Site]:
 
 def compiling_draw(folder: Path, candidates: list[Site], count: int, seed: int) -> list[Site]:
     """Draws a tenth more than needed, and drops those that the compiler refuses."""
-    mutants = draw(candidates, count + count // 10 + 1, seed)
+    mutants = dict(enumerate(draw(candidates, count + count // 10 + 1, seed)))
     while True:
-        write_copy(folder, mutants[:count])
+        write_copy(folder, mutants)
         checked = cargo(folder, "check", "--package", "seawall", "--lib")
         if checked.returncode == 0:
-            return mutants[:count]
-        wrong = refused(checked.stderr, mutants[:count])
+            break
+        wrong = refused(checked.stderr, list(mutants.values()))
         if not wrong:
             raise SystemExit(f"ci/mutants: the copy does not compile:\n{checked.stderr}")
-        mutants = [site for site in mutants if site not in wrong]
+        # The others keep their numbers, so only the crate with the error is checked again.
+        mutants = {number: site for number, site in mutants.items() if site not in wrong}
+    chosen = list(mutants.values())[:count]
+    write_copy(folder, dict(enumerate(chosen)))
+    return chosen
 
 
 def build(folder: Path, profile: str) -> Path:

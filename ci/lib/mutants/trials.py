@@ -7,19 +7,37 @@ import subprocess
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from itertools import count, zip_longest
+from itertools import zip_longest
 from pathlib import Path
 
 # A run that needs more has met an endless loop, or memory that grows without end.
 RUN_CPU_MAX_S = 30
+# The same for a surveyed run, as a multiple of what it has needed without a mutant, with some seconds for the verdict.
+SLOWDOWN_MAX, VERDICT_S = 10, 3
+# A mutant whose value was never another one can only matter by side effects. Few runs show these.
+RUNS_WITHOUT_DIFFERENCE = 3
 RUN_BYTES_MAX = 6 << 30
+# A transcript is short, and further seeds of it seldom show more.
+NEW_SEEDS_MAX = 30
 PASSED, INCONCLUSIVE = 0, 3
 
 
 @dataclass(frozen=True)
 class Run:
+    """A seed of a scenario, or of the transcript with this path."""
+
     scenario: str
     seed: int
+
+    @property
+    def is_transcript(self) -> bool:
+        return self.scenario.endswith(".txt")
+
+    @property
+    def words(self) -> list[str]:
+        if self.is_transcript:
+            return ["transcript", self.scenario, "--seeds", f"{self.seed}..{self.seed + 1}"]
+        return ["run", "--scenario", self.scenario, "--seed", str(self.seed)]
 
 
 @dataclass
@@ -28,12 +46,13 @@ class Result:
     status: int
     output: str
     cpu_s: float
-    # For each mutant, the logarithm of how often it was reached.
+    # For each mutant, the logarithm of how often it was reached, and of how often its value was another one.
     reached: Counter[int] = field(default_factory=Counter)
+    differs: Counter[int] = field(default_factory=Counter)
 
     @property
     def trace(self) -> str:
-        return "".join(re.findall(r"^\s*trace\s+(\w+)", self.output, re.MULTILINE))
+        return "".join(re.findall(r"\btrace\s+([0-9a-f]{16})", self.output))
 
     @property
     def reason(self) -> str:
@@ -44,7 +63,7 @@ class Result:
 
 @dataclass
 class Verdict:
-    """`not reached`, `found`, `survived` (some run took another course) or `no effect` (none did)."""
+    """`not reached`, `no difference`, `no effect`, `survived` or `found`: see docs/testing/mutants.md."""
 
     outcome: str
     cpu_s: float = 0.0
@@ -52,44 +71,66 @@ class Verdict:
     witness: str = ""
 
 
-def scenarios(simulator: Path) -> list[str]:
-    listing = subprocess.run([simulator, "list"], check=True, capture_output=True, text=True).stdout
-    return re.findall(r"^  (\S+)", listing.split("Injected bugs:")[0], re.MULTILINE)
+def output_of(simulator: Path, *words: str) -> str:
+    return subprocess.run([simulator, *words], check=True, capture_output=True, text=True).stdout
 
 
-def play(simulator: Path, run: Run, mutant: int | None) -> Result:
-    command = [str(simulator), "run", "--scenario", run.scenario, "--seed", str(run.seed)]
+def surveyed(simulator: Path, seeds: int) -> list[Run]:
+    """The scenario `transcripts` plays many in a run. One at a time, a mutant gets only those that reach it."""
+    scenarios = re.findall(r"^  (\S+)", output_of(simulator, "list").split("Injected bugs:")[0], re.MULTILINE)
+    runs = [Run(name, seed) for name in scenarios if name != "transcripts" for seed in range(seeds)]
+    paths = output_of(simulator, "transcript", "--list").splitlines()
+    return runs + [Run(path, seed) for seed, path in enumerate(paths)]
+
+
+def play(simulator: Path, run: Run, mutant: int | None, cpu_max_s: int = RUN_CPU_MAX_S) -> Result:
+    command = [str(simulator), *run.words]
     environment = os.environ | {"SEAWALL_MUTANT": "" if mutant is None else str(mutant)}
     with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as child:
-        resource.prlimit(child.pid, resource.RLIMIT_CPU, (RUN_CPU_MAX_S, RUN_CPU_MAX_S))
+        resource.prlimit(child.pid, resource.RLIMIT_CPU, (cpu_max_s, cpu_max_s))
         resource.prlimit(child.pid, resource.RLIMIT_AS, (RUN_BYTES_MAX, RUN_BYTES_MAX))
         output = child.stdout.read().decode(errors="replace") if child.stdout else ""
         _, status, usage = os.wait4(child.pid, 0)
         child.returncode = os.waitstatus_to_exitcode(status)
-    reached = Counter(int(number) for number in re.findall(r"reached mutant (\d+)", output))
-    return Result(run, child.returncode, output, usage.ru_utime + usage.ru_stime, reached)
+    cpu_s = usage.ru_utime + usage.ru_stime
+    return Result(run, child.returncode, output, cpu_s, counted("reached", output), counted("differs", output))
+
+
+def counted(word: str, output: str) -> Counter[int]:
+    return Counter(int(number) for number in re.findall(rf"{word} mutant (\d+)", output))
 
 
 def has_failed(result: Result) -> bool:
     return result.status not in (PASSED, INCONCLUSIVE)
 
 
-def candidates(mutant: int, survey: list[Result]) -> Iterator[Run]:
-    """The runs that reach a mutant, and then new seeds of their scenarios. Those that reach it most come first."""
+def in_turns(results: list[Result]) -> list[Run]:
+    """The first run of each scenario, then the second of each, and so on. Transcripts are short, so four follow each."""
     by_scenario: dict[str, list[Run]] = {}
-    for result in sorted(survey, key=lambda result: -result.reached[mutant]):
-        if result.reached[mutant] and not has_failed(result):
-            by_scenario.setdefault(result.run.scenario, []).append(result.run)
-    yield from (run for turn in zip_longest(*by_scenario.values()) for run in turn if run)
-    for seed in count(1 + max(result.run.seed for result in survey)) if by_scenario else ():
-        yield from (Run(scenario, seed) for scenario in by_scenario)
+    for result in (result for result in results if not result.run.is_transcript):
+        by_scenario.setdefault(result.run.scenario, []).append(result.run)
+    runs = [run for turn in zip_longest(*by_scenario.values()) for run in turn if run]
+    transcripts = (result.run for result in results if result.run.is_transcript)
+    return [run for turn in zip_longest(runs, *[transcripts] * 4) for run in turn if run]
+
+
+def candidates(mutant: int, survey: list[Result]) -> Iterator[Run]:
+    """The runs in which a mutant differs from the code, most often first, and then new seeds of their scenarios."""
+    reaching = [result for result in survey if result.reached[mutant] and not has_failed(result)]
+    reaching.sort(key=lambda result: (-result.differs[mutant], -result.reached[mutant], result.cpu_s))
+    differing = in_turns([result for result in reaching if result.differs[mutant]])
+    yield from differing or in_turns(reaching)[:RUNS_WITHOUT_DIFFERENCE]
+    first = 1 + max(result.run.seed for result in survey)
+    for seed in range(first, first + NEW_SEEDS_MAX):
+        yield from (Run(scenario, seed) for scenario in dict.fromkeys(run.scenario for run in differing))
 
 
 def try_mutant(simulator: Path, mutant: int, survey: list[Result], cpu_max_s: float) -> Verdict:
     """A failure counts only if the same run passes without the mutant."""
     verdict, traces = Verdict("not reached"), {result.run: result.trace for result in survey}
+    limits_s = {result.run: int(SLOWDOWN_MAX * result.cpu_s) + VERDICT_S for result in survey}
     for run in candidates(mutant, survey):
-        result = play(simulator, run, mutant)
+        result = play(simulator, run, mutant, limits_s.get(run, RUN_CPU_MAX_S))
         verdict.cpu_s, verdict.runs = verdict.cpu_s + result.cpu_s, verdict.runs + 1
         if has_failed(result) and (run in traces or not has_failed(play(simulator, run, None))):
             return Verdict("found", verdict.cpu_s, verdict.runs, f"{run.scenario} seed {run.seed}: {result.reason}")
@@ -97,4 +138,6 @@ def try_mutant(simulator: Path, mutant: int, survey: list[Result], cpu_max_s: fl
         verdict.outcome = "survived" if has_differed else "no effect"
         if verdict.cpu_s >= cpu_max_s:
             break
+    if verdict.outcome == "no effect" and not any(result.differs[mutant] for result in survey):
+        verdict.outcome = "no difference"
     return verdict
