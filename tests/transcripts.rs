@@ -18,18 +18,19 @@ mod ports;
 #[path = "support/process.rs"]
 #[allow(dead_code, reason = "other tests use the rest")]
 mod process;
-#[path = "support/transcript/mod.rs"]
-mod transcript;
+#[path = "support/target.rs"]
+mod target;
 
 use std::path::{Path, PathBuf};
+use std::pin::pin;
 use std::process::ExitCode;
 use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
 
 use libtest_mimic::{Arguments, Failed, Trial};
+use seawall_transcript::{Recording, Script, play};
 
-use transcript::record::Recording;
-use transcript::runner::run;
-use transcript::target::Target;
+use target::{Processes, Target};
 
 fn main() -> ExitCode {
     let arguments = Arguments::from_args();
@@ -37,7 +38,7 @@ fn main() -> ExitCode {
         Ok(target) => Arc::new(target),
         Err(reason) => return fail(&reason),
     };
-    let recording = match Recording::from_environment() {
+    let recording = match Recording::parse(&std::env::var("SEAWALL_TRANSCRIPT_RECORD").unwrap_or_default()) {
         Ok(recording) => Arc::new(recording),
         Err(reason) => return fail(&reason),
     };
@@ -48,6 +49,29 @@ fn main() -> ExitCode {
         Trial::test(name.display().to_string(), move || run(&path, &target, &recording).map_err(Failed::from))
     });
     libtest_mimic::run(&arguments, trials.collect()).exit_code()
+}
+
+fn run(path: &Path, target: &Target, recording: &Recording) -> Result<(), String> {
+    let text = std::fs::read_to_string(path).map_err(|error| error.to_string())?;
+    let script = Script::parse(&text).map_err(|error| format!("{}:{error}", path.display()))?;
+    if !script.is_for(&target.identity) {
+        return Ok(());
+    }
+    let processes = finish(Processes::launch(target, &script))?;
+    let played = finish(play(&script, &processes, &target.identity, recording));
+    let verdict = played.verdict(&path.display().to_string());
+    if let Some(text) = played.recorded(&script) {
+        std::fs::write(path, text).map_err(|error| error.to_string())?;
+    }
+    verdict
+}
+
+/// The result of a future that blocks instead of waiting.
+fn finish<T>(future: impl Future<Output = T>) -> T {
+    match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
+        Poll::Ready(result) => result,
+        Poll::Pending => unreachable!("real sockets and processes block"),
+    }
 }
 
 fn fail(reason: &str) -> ExitCode {

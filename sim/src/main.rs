@@ -14,6 +14,7 @@ use cli::run::{Run, run};
 use cli::serve::{Serve, serve};
 use cli::shrink::{Shrink, shrink};
 use cli::sweep::{Sweep, sweep};
+use cli::transcript::{Transcripts, transcript};
 
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
@@ -38,6 +39,8 @@ enum Task {
     /// Offer a simulated deployment on local ports, for a program in any language
     #[command(args_override_self = true)]
     Serve(Box<Serve>),
+    /// Play transcripts: requests and faults, with the replies that they must get
+    Transcript(Transcripts),
     /// Turn a failing seed into a small scenario file for `play`
     Shrink(Shrink),
     /// List the scenarios with what they check, and the injected bugs with the scenarios that find them
@@ -63,6 +66,7 @@ fn main() -> ExitCode {
         Task::Run(arguments) => run(&arguments),
         Task::Sweep(arguments) => sweep(&arguments),
         Task::Shrink(arguments) => shrink(&arguments),
+        Task::Transcript(arguments) => transcript(&arguments),
         Task::List => list(),
     });
     outcome.unwrap_or_else(|text| {

@@ -27,6 +27,7 @@ pub mod serve;
 pub mod shrink;
 mod summary;
 pub mod sweep;
+pub mod transcript;
 
 fn find_scenario(name: &str) -> Result<&'static Scenario, String> {
     scenario::find(name).ok_or_else(|| format!("there is no scenario '{name}'; see `seawall-sim list`"))
@@ -76,5 +77,15 @@ fn exit_code(judgement: &Judgement) -> ExitCode {
         Judgement::Passed => ExitCode::SUCCESS,
         Judgement::Failed(_) => ExitCode::from(1),
         Judgement::Inconclusive(_) => ExitCode::from(3),
+    }
+}
+
+/// The word as a shell takes it.
+fn quoted(word: &str) -> String {
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_=.,:/+%@".contains(letter);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word.into()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
     }
 }

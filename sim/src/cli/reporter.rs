@@ -10,10 +10,12 @@ use seawall_scenario::Scenario as Written;
 use seawall_sim::bugs::Bug;
 use seawall_sim::events::{self, Record, Request};
 use seawall_sim::explain::{self, Explanation, Page};
+use seawall_sim::scenario::transcripts::Transcript;
 use seawall_sim::scenario::written::{self, Played};
-use seawall_sim::scenario::{Judgement, Report, Scenario};
+use seawall_sim::scenario::{Judgement, Report, Scenario, Settings, program};
 
 use super::commit::commit;
+use super::quoted;
 
 /// A run that is over.
 struct Finished<'a> {
@@ -82,6 +84,28 @@ impl<'a> Reporter<'a> {
             outline: Some(outline),
             rerun: &|| drop((scenario.run)(report.settings)),
         })
+    }
+
+    /// Adds a run of a transcript. Returns the lines that follow its verdict.
+    pub fn add_transcript(&mut self, transcript: &Transcript, report: &Report) -> Result<String, String> {
+        let (Settings { seed, plant }, path) = (report.settings, quoted(transcript.path()));
+        let bug = plant.map(|bug| format!(" --bug {}", bug.name())).unwrap_or_default();
+        let replay = format!("{} transcript {path} --seeds {seed}..{}{bug}", program(), seed + 1);
+        let printed = match &report.judgement {
+            Judgement::Failed(why) | Judgement::Inconclusive(why) => why.as_str(),
+            Judgement::Passed => "Each reply is as the transcript says.",
+        };
+        let lines = self.add(&Finished {
+            seed,
+            judgement: &report.judgement,
+            lost: 0,
+            printed: &printed,
+            replay: replay.clone(),
+            shrink: None,
+            outline: None,
+            rerun: &|| drop(transcript.run(report.settings)),
+        })?;
+        Ok(format!("{}\n\n  replay    {replay}{lines}", printed.trim_end()))
     }
 
     /// Adds a run of a written scenario. Returns the lines that follow its report.

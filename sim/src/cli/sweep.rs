@@ -54,7 +54,7 @@ pub struct Sweep {
     files: Files,
 }
 
-fn seeds(text: &str) -> Result<Range<u64>, String> {
+pub(super) fn seeds(text: &str) -> Result<Range<u64>, String> {
     let parse = |part: &str| part.trim().parse::<u64>().map_err(|e| format!("'{part}': {e}"));
     let (first, end) = text.split_once("..").ok_or("write the seeds as A..B")?;
     let range = parse(first)?..if end.is_empty() { ENDLESS } else { parse(end)? };

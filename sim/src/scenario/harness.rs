@@ -58,7 +58,7 @@ impl Judged {
 pub(super) fn run<T, F>(
     scenario: &'static str,
     settings: Settings,
-    simulate: fn(Simulation, Option<Bug>) -> F,
+    simulate: impl FnOnce(Simulation, Option<Bug>) -> F + Send + 'static,
     judge: fn(T) -> Judged,
 ) -> Report
 where

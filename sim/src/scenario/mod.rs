@@ -18,6 +18,7 @@ mod replication;
 mod sentinel;
 mod single_node;
 mod tls;
+pub mod transcripts;
 mod wild;
 mod witness;
 pub mod written;
@@ -135,6 +136,7 @@ pub const ALL: &[Scenario] = &[
     access::SCENARIO,
     tls::SCENARIO,
     io_threads::SCENARIO,
+    transcripts::SCENARIO,
     written::swarm::SCENARIO,
 ];
 
@@ -150,11 +152,15 @@ impl Report {
         let Settings { seed, plant } = self.settings;
         let bug = plant.map(|bug| format!(" --bug {}", bug.name())).unwrap_or_default();
         let name = self.scenario;
-        let profile = match env!("SEAWALL_SIM_PROFILE") {
-            "release" => "--release".to_owned(),
-            other => format!("--profile {other}"),
-        };
-        format!("cargo run {profile} -p seawall-sim -- run --scenario {name} --seed {seed}{bug}")
+        format!("{} run --scenario {name} --seed {seed}{bug}", program())
+    }
+}
+
+/// The command that starts this build of the simulator.
+pub fn program() -> String {
+    match env!("SEAWALL_SIM_PROFILE") {
+        "release" => "cargo run --release -p seawall-sim --".to_owned(),
+        other => format!("cargo run --profile {other} -p seawall-sim --"),
     }
 }
 

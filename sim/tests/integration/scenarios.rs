@@ -48,7 +48,7 @@ scenario_tests! {
     sentinel_failover sentinel_incidents sentinel_changes sentinel_limits sentinel_groups
     cluster_failover cluster_failures cluster_limits cluster_handovers cluster_moves cluster_membership
     replication_wild cluster_wild swarm
-    access_rules tls_streams lanes
+    access_rules tls_streams lanes transcripts
 }
 
 #[test]

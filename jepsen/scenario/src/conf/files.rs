@@ -196,7 +196,7 @@ pub(super) fn name_of(path: &Path) -> String {
 }
 
 /// The text of a file, in UTF-8 if it was in UTF-16.
-pub(super) fn read_text(path: &Path) -> Result<Vec<u8>, String> {
+pub fn read_text(path: &Path) -> Result<Vec<u8>, String> {
     let name = name_of(path);
     let bytes = read_start(path).map_err(|e| format!("{name}: {e}"))?;
     if bytes.len() as u64 > FILE_BYTES_MAX {

@@ -33,7 +33,7 @@ mod setup;
 
 pub use checks::check_ranges;
 pub use command::CommandLine;
-pub use files::{Files, Paths};
+pub use files::{Files, Paths, read_text};
 pub use settings::Settings;
 pub use setup::Setup;
 

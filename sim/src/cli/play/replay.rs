@@ -4,6 +4,8 @@ use seawall_scenario::conf::{CommandLine, Setup};
 
 use super::grid::Row;
 
+use crate::cli::quoted;
+
 /// Options that are about the table, and not about one of its runs. Each has a value.
 const OF_TABLE: [&str; 8] =
     ["--case", "--jobs", "--json", "--junit", "--report", "--runs", "--seed", "--versus"];
@@ -51,14 +53,4 @@ impl Replay {
 /// Each option with its value.
 fn options(words: &[String]) -> Vec<Vec<String>> {
     words.chunk_by(|_, next| !next.starts_with("--")).map(<[String]>::to_vec).collect()
-}
-
-/// The word as a shell takes it.
-fn quoted(word: &str) -> String {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_=.,:/+%@".contains(letter);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        word.into()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    }
 }

@@ -22,7 +22,7 @@ const TEMPORARY: [&str; 5] = [
 
 /// Files with their contents.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Files(BTreeMap<PathBuf, Vec<u8>>);
+pub(crate) struct Files(BTreeMap<PathBuf, Vec<u8>>);
 
 impl Files {
     /// All files of a machine, at one moment.

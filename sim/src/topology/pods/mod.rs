@@ -12,7 +12,7 @@
 
 mod cluster;
 mod data;
-mod files;
+pub(crate) mod files;
 mod sentinel;
 
 use std::cell::RefCell;

@@ -32,11 +32,21 @@ struct Content {
 }
 
 impl Contents {
+    /// The keys and libraries of the wild client.
     pub fn of(engine: &Engine) -> Contents {
+        Contents::with_prefixes(engine, UNNOTED.as_bytes(), b"wild")
+    }
+
+    /// All keys and libraries.
+    pub fn all(engine: &Engine) -> Contents {
+        Contents::with_prefixes(engine, b"", b"")
+    }
+
+    fn with_prefixes(engine: &Engine, of_keys: &[u8], of_libraries: &[u8]) -> Contents {
         let mut all = BTreeMap::new();
         for (db, database) in engine.keyspace.databases.iter().enumerate() {
             let mut add = |entry: EntryRef<'_>| {
-                if entry.key().starts_with(UNNOTED.as_bytes()) {
+                if entry.key().starts_with(of_keys) {
                     all.insert((Some(db), entry.key().to_vec()), Content::of(entry));
                 }
             };
@@ -45,7 +55,8 @@ impl Contents {
                 cursor = database.scan(cursor, &mut add);
             }
         }
-        for (name, library) in engine.scripts.libraries().iter().filter(|(name, _)| name.starts_with(b"wild"))
+        for (name, library) in
+            engine.scripts.libraries().iter().filter(|(name, _)| name.starts_with(of_libraries))
         {
             all.insert((None, name.to_vec()), Content { text: library.text.to_vec(), ..Content::default() });
         }

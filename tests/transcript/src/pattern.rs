@@ -8,10 +8,10 @@
 use std::collections::BTreeMap;
 
 use regex::bytes::Regex;
-use seawall::text::quote::split_args;
+use seawall_base::text::quote::split_args;
 
-use super::notation::elements_per_line;
-use super::wire::{Event, Value};
+use crate::notation::elements_per_line;
+use crate::wire::{Event, Value};
 
 /// Values from replies, by variable name.
 pub type Variables = BTreeMap<String, String>;
@@ -319,4 +319,16 @@ impl<'a> Parser<'a> {
         }
         Err(format!("no closing {delimiter}"))
     }
+}
+
+/// Replaces each `${name}` by its value.
+pub fn substitute(text: &str, variables: &Variables) -> Result<String, String> {
+    let mut out = text.to_string();
+    while let Some(start) = out.find("${") {
+        let end = out[start..].find('}').map(|length| start + length).ok_or("no } after ${")?;
+        let name = &out[start + 2..end];
+        let value = variables.get(name).cloned().ok_or_else(|| format!("{name} has no value yet"))?;
+        out.replace_range(start..=end, &value);
+    }
+    Ok(out)
 }

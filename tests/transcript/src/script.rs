@@ -2,14 +2,19 @@
 
 use std::ops::Range;
 
-use seawall::text::quote::split_args;
+use seawall_base::text::quote::split_args;
 
-use super::versions::{Condition, Identity};
+use crate::versions::{Condition, Identity};
+
+/// The client that talks to the simulator.
+pub const SIMULATOR: &str = "sim";
 
 /// A transcript.
 #[derive(Debug, Default)]
 pub struct Script {
-    /// Options for the server's command line.
+    /// The rest of its `topology` line. Only the simulator plays a transcript that has one.
+    pub topology: Option<String>,
+    /// Lines of the server's configuration.
     pub options: Vec<String>,
     /// Lines of the configuration file, if the server is a sentinel.
     pub sentinel: Option<Vec<String>>,
@@ -79,6 +84,11 @@ impl Script {
         Ok(script)
     }
 
+    /// Whether this server is to pass the transcript.
+    pub fn is_for(&self, server: &Identity) -> bool {
+        self.only.as_ref().is_none_or(|servers| servers.is_for(server))
+    }
+
     fn read_line(
         &mut self,
         number: usize,
@@ -88,8 +98,12 @@ impl Script {
         if line.trim().is_empty() {
             *paragraph = None;
         } else if line == "#" || line.starts_with("# ") {
+        } else if let Some(topology) = line.strip_prefix("topology ") {
+            self.topology = Some(topology.into());
+        } else if let Some(command) = line.strip_prefix("! ") {
+            self.steps.push(Step::of_simulator(number, command));
         } else if let Some(option) = line.strip_prefix("config ") {
-            self.options.extend(option_arguments(option)?);
+            self.options.push(option.into());
         } else if line.starts_with("sentinel ") {
             self.sentinel.get_or_insert_default().push(line.into());
         } else if let Some(server) = line.strip_prefix("server ") {
@@ -111,6 +125,14 @@ impl Script {
 }
 
 impl Step {
+    /// `! COMMAND` is short for `sim> COMMAND` with the reply `+OK`.
+    fn of_simulator(line: usize, command: &str) -> Step {
+        let (client, act) = (SIMULATOR.into(), Act::Send(command.into()));
+        let mut step = Step { line, client, act, only: None, expectations: Vec::new() };
+        step.expect(line, "+OK");
+        step
+    }
+
     /// The replies that this server should give.
     pub fn expectation(&self, server: &Identity) -> Option<&Expectation> {
         // The last match counts, because a recording adds more specific conditions at the end.
@@ -187,5 +209,6 @@ fn act(line: &str) -> Option<(String, Act)> {
 }
 
 fn is_name(text: &str) -> bool {
-    text.bytes().all(|byte| byte.is_ascii_lowercase())
+    let is_letter_or_digit = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
+    text.bytes().all(is_letter_or_digit) && !text.starts_with(|first: char| first.is_ascii_digit())
 }

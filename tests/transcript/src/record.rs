@@ -4,10 +4,10 @@
 //! replaces different ones. A condition such as `redis >= 8` adds different replies as those of that server.
 //! An expectation with matchers is never replaced.
 
-use super::notation::show_event;
-use super::script::{Script, Step};
-use super::versions::{Condition, Identity};
-use super::wire::Event;
+use crate::notation::show_event;
+use crate::script::{Script, Step};
+use crate::versions::{Condition, Identity};
+use crate::wire::Event;
 
 /// Which replies are recorded.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -21,9 +21,9 @@ pub enum Recording {
 }
 
 impl Recording {
-    /// The mode that the environment variable selects.
-    pub fn from_environment() -> Result<Recording, String> {
-        match std::env::var("SEAWALL_TRANSCRIPT_RECORD").unwrap_or_default().as_str() {
+    /// The mode that this value of the environment variable selects.
+    pub fn parse(value: &str) -> Result<Recording, String> {
+        match value {
             "" => Ok(Recording::Off),
             "all" => Ok(Recording::All),
             condition if Condition::parse(condition).is_some() => Ok(Recording::Only(condition.into())),
@@ -33,7 +33,7 @@ impl Recording {
 }
 
 /// Changes to a transcript, in the order of its lines.
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub struct Edits {
     /// The first line to replace, the line after the last one, and the new text.
     edits: Vec<(usize, usize, String)>,

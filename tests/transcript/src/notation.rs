@@ -5,9 +5,9 @@
 //! printable, and inside aggregates also if it is not a single word. A long aggregate has one element or pair
 //! on each line.
 
-use seawall::text::quote::write_quoted;
+use seawall_base::text::quote::write_quoted;
 
-use super::wire::{Event, Value};
+use crate::wire::{Event, Value};
 
 /// Longer replies are written on several lines.
 const LINE_CHARACTERS_MAX: usize = 100;

@@ -1,0 +1,166 @@
+//! Plays a transcript with a `topology` line. Its clients run on the scenario's machine, which no fault strikes.
+
+use std::io;
+use std::net::SocketAddr;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use seawall::runtime::Runtime;
+use seawall_transcript::{SIMULATOR, Servers, Socket, Variables};
+
+use super::commands::Commands;
+use super::layout::{Kind, Layout, Member};
+use super::socket::{ARRIVAL_MAX, Stream};
+use super::{Transcript, check_replies};
+use crate::NodeId;
+use crate::bugs::Bug;
+use crate::cluster::{self, Nodes};
+use crate::deployment::{self, Deployment};
+use crate::environment::Life;
+use crate::faults::Persistence;
+use crate::run::Run;
+use crate::runtime::SimRuntime;
+use crate::sentinels::{self, CONFIG_FILE, Sentinels};
+use crate::simulation::Simulation;
+use crate::topology::{Cluster, Independent, Replicated, Sentinel, Topology};
+use crate::world::World;
+
+pub(super) async fn play(
+    sim: Simulation,
+    bug: Option<Bug>,
+    transcript: &Transcript,
+    layout: &Arc<Layout>,
+) -> Result<(), String> {
+    let deployment = start_servers(&sim, bug, layout);
+    let sentinels = start_sentinels(&sim, bug, layout);
+    let run = Run::new(topology_of(&deployment, &sentinels, layout), Persistence::None);
+    let commands = Rc::new(Commands::new(&run, sentinels, layout.clone()));
+    run.topology.form().await?;
+    commands.await_order().await?;
+    let replies = check_replies(transcript, &Deployed(commands)).await;
+    let outcome = run.shared.onlooker.broken().filter(|_| layout.has_invariants).map_or(replies, Err);
+    outcome.map_err(|why| {
+        format!("{}\n{}{}", why.trim_end(), deployment.describe_all(), run.topology.describe())
+    })
+}
+
+fn start_servers(sim: &Simulation, bug: Option<Bug>, layout: &Layout) -> Deployment {
+    let has_replicas = matches!(layout.kind, Kind::Replicated | Kind::Sentinel { .. });
+    let follows = |node| (has_replicas && (1..layout.members).contains(&node)).then_some(0);
+    let nodes: Vec<_> =
+        (0..).zip(&layout.servers).map(|(node, text)| (text.clone(), follows(node))).collect();
+    let deployment = Deployment::start_with_files(sim, bug, &nodes);
+    (layout.members..nodes.len()).for_each(|spare| deployment.set_member(spare, false));
+    deployment
+}
+
+fn start_sentinels(sim: &Simulation, bug: Option<Bug>, layout: &Layout) -> Sentinels {
+    let first = layout.sentinels.first().map_or("", String::as_str);
+    let sentinels = Sentinels::start_with_file(sim, bug, 0..layout.sentinels.len(), first);
+    for (machine, text) in sentinels.ids().into_iter().zip(&layout.sentinels) {
+        sim.write_file(machine, CONFIG_FILE.as_ref(), text.as_bytes()).expect("the disk is sound");
+    }
+    sentinels
+}
+
+fn topology_of(deployment: &Deployment, sentinels: &Sentinels, layout: &Layout) -> Rc<dyn Topology> {
+    match layout.kind {
+        Kind::Servers => Rc::new(Independent::new(deployment)),
+        Kind::Replicated => Rc::new(Replicated::new(deployment)),
+        Kind::Sentinel { .. } => Rc::new(Sentinel::new(deployment, sentinels.clone(), layout.timeout)),
+        Kind::Cluster { shards } => {
+            let layout = cluster::Layout { shards, nodes: deployment.len(), timeout: layout.timeout };
+            Rc::new(Cluster::new(Nodes { deployment: deployment.clone(), layout }))
+        }
+    }
+}
+
+struct Deployed(Rc<Commands>);
+
+impl Servers for Deployed {
+    type Socket = ClientSocket;
+
+    const PATIENCE: Duration = super::commands::PATIENCE;
+
+    fn variables(&self) -> Variables {
+        self.0.layout.variables()
+    }
+
+    async fn connect(&self, client: &str) -> io::Result<ClientSocket> {
+        if client == SIMULATOR {
+            return Ok(ClientSocket::Simulator { commands: self.0.clone(), replies: Vec::new() });
+        }
+        let (member, machine) = self.0.find(client).map_err(io::Error::other)?;
+        let address = match member {
+            Member::Server(number) => deployment::address(number),
+            Member::Sentinel(number) => sentinels::address(number),
+        };
+        Ok(ClientSocket::Server(Link::open(machine, address).await?))
+    }
+
+    async fn sleep(&self, lasting: Duration) {
+        SimRuntime::sleep(lasting).await;
+    }
+
+    async fn let_request_arrive(&self) {
+        SimRuntime::sleep(ARRIVAL_MAX).await;
+    }
+
+    fn now(&self) -> Duration {
+        self.0.run.now()
+    }
+}
+
+pub(super) enum ClientSocket {
+    Simulator { commands: Rc<Commands>, replies: Vec<u8> },
+    Server(Link),
+}
+
+/// A connection to one process of a machine.
+pub(super) struct Link {
+    stream: Stream,
+    address: SocketAddr,
+    machine: NodeId,
+    process: Life,
+}
+
+impl Link {
+    async fn open(machine: NodeId, address: SocketAddr) -> io::Result<Link> {
+        let stream = Stream::open(address).await?;
+        Ok(Link { stream, address, machine, process: World::current().life_of(machine) })
+    }
+
+    /// A client that sends to a server which has restarted connects anew, as libraries do.
+    async fn send(&mut self, bytes: &[u8]) {
+        let has_restarted = World::current().life_of(self.machine) != self.process;
+        if has_restarted && let Ok(link) = Link::open(self.machine, self.address).await {
+            *self = link;
+        }
+        self.stream.send(bytes).await;
+    }
+}
+
+impl Socket for ClientSocket {
+    async fn send(&mut self, bytes: &[u8]) {
+        match self {
+            _ if bytes.is_empty() => {}
+            ClientSocket::Simulator { commands, replies } => replies.extend(commands.answer(bytes).await),
+            ClientSocket::Server(link) => link.send(bytes).await,
+        }
+    }
+
+    async fn read(&mut self, buffer: &mut [u8], patience: Duration) -> io::Result<usize> {
+        match self {
+            ClientSocket::Simulator { replies, .. } if replies.is_empty() => {
+                Err(io::ErrorKind::TimedOut.into())
+            }
+            ClientSocket::Simulator { replies, .. } => {
+                let length = replies.len().min(buffer.len());
+                buffer[..length].copy_from_slice(replies.drain(..length).as_slice());
+                Ok(length)
+            }
+            ClientSocket::Server(link) => link.stream.read(buffer, patience).await,
+        }
+    }
+}

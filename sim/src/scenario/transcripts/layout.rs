@@ -1,0 +1,177 @@
+//! The deployment that the first lines of a transcript describe. Pure.
+
+use std::time::Duration;
+
+use seawall::config::Config;
+use seawall_transcript::{Script, Variables, substitute};
+
+use crate::deployment::{self, Number};
+use crate::sentinels::{self, GROUP};
+
+const USAGE: &str = "the topology is `servers N`, `replicated N`, `sentinel SERVERS SENTINELS` or `cluster SHARDS NODES`, \
+    with numbers from 1 to 16. `spare N` and then `without-invariants` may follow";
+const COUNT_MAX: usize = 16;
+/// Each server has these lines before those of the transcript.
+const CONFIG: &str = "save ''\nenable-debug-command yes\nrepl-diskless-sync-delay 0\n";
+/// `down-after-milliseconds` and `cluster-node-timeout`, unless the transcript sets them.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Servers,
+    Replicated,
+    Sentinel { sentinels: usize },
+    Cluster { shards: usize },
+}
+
+#[derive(Debug)]
+pub(super) struct Layout {
+    pub kind: Kind,
+    /// The number of servers that are joined at the start. The others are spare.
+    pub members: usize,
+    /// The redis.conf of each server, without `replicaof`.
+    pub servers: Vec<String>,
+    /// The sentinel.conf of each sentinel.
+    pub sentinels: Vec<String>,
+    pub has_invariants: bool,
+    /// `down-after-milliseconds` or `cluster-node-timeout`
+    pub timeout: Duration,
+}
+
+/// A server or a sentinel.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Member {
+    Server(Number),
+    Sentinel(usize),
+}
+
+impl Member {
+    /// `n0` is the first server, and `s0` the first sentinel. Letters may follow, to name further clients of it.
+    pub fn parse(name: &str) -> Option<Member> {
+        let number =
+            name.get(1..)?.trim_end_matches(|letter: char| letter.is_ascii_lowercase()).parse().ok()?;
+        match name.get(..1)? {
+            "n" => Some(Member::Server(number)),
+            "s" => Some(Member::Sentinel(number)),
+            _ => None,
+        }
+    }
+}
+
+impl Layout {
+    /// `None` if the transcript has no `topology` line.
+    pub fn of(script: &Script) -> Result<Option<Layout>, String> {
+        let Some(line) = &script.topology else { return Ok(None) };
+        let mut layout = Layout::parse(line).ok_or(USAGE)?;
+        layout.add_lines(script)?;
+        layout.check_files()?;
+        Ok(Some(layout))
+    }
+
+    fn parse(line: &str) -> Option<Layout> {
+        let (line, has_invariants) =
+            line.trim().strip_suffix(" without-invariants").map_or((line, true), |it| (it, false));
+        let (line, spare) =
+            line.split_once(" spare ").map_or(Some((line, 0)), |(it, spare)| Some((it, count(spare)?)))?;
+        let (kind, members) = kind_of(line)?;
+        let (servers, sentinels) = (vec![first_lines(kind); members + spare], sentinel_files(kind));
+        Some(Layout { kind, members, servers, sentinels, has_invariants, timeout: TIMEOUT })
+    }
+
+    /// Whether the deployment has this server or sentinel.
+    pub fn has(&self, member: Member) -> bool {
+        match member {
+            Member::Server(number) => number < self.servers.len(),
+            Member::Sentinel(number) => number < self.sentinels.len(),
+        }
+    }
+
+    /// The IP address of each server and sentinel.
+    pub fn variables(&self) -> Variables {
+        let servers = (0..self.servers.len()).map(|it| (format!("n{it}"), deployment::address(it)));
+        let sentinels = (0..self.sentinels.len()).map(|it| (format!("s{it}"), sentinels::address(it)));
+        servers.chain(sentinels).map(|(name, address)| (name, address.ip().to_string())).collect()
+    }
+
+    fn add_lines(&mut self, script: &Script) -> Result<(), String> {
+        let variables = self.variables();
+        let text_of = |lines: &[String]| substitute(&(lines.join("\n") + "\n"), &variables);
+        let (of_servers, of_sentinels) =
+            (text_of(&script.options)?, text_of(script.sentinel.as_deref().unwrap_or(&[]))?);
+        self.servers.iter_mut().for_each(|file| *file += &of_servers);
+        self.sentinels.iter_mut().for_each(|file| *file += &of_sentinels);
+        self.timeout = timeout_in(&(of_servers + &of_sentinels)).unwrap_or(TIMEOUT);
+        for (name, line) in &script.others {
+            *self.file_of(name).ok_or(format!("there is no {name}"))? +=
+                &text_of(std::slice::from_ref(line))?;
+        }
+        Ok(())
+    }
+
+    fn file_of(&mut self, name: &str) -> Option<&mut String> {
+        match Member::parse(name)? {
+            Member::Server(number) => self.servers.get_mut(number),
+            Member::Sentinel(number) => self.sentinels.get_mut(number),
+        }
+    }
+
+    fn check_files(&self) -> Result<(), String> {
+        let servers = self.servers.iter().map(|text| (Config::default(), text));
+        let mut all = servers.chain(self.sentinels.iter().map(|text| (Config::of_sentinel(), text)));
+        all.try_for_each(|(mut config, text)| {
+            config
+                .load("the transcript", text.as_bytes(), &mut |_| Ok(Vec::new()))
+                .map(drop)
+                .map_err(|error| error.to_string())
+        })
+    }
+}
+
+fn count(word: &str) -> Option<usize> {
+    word.trim().parse().ok().filter(|count| (1..=COUNT_MAX).contains(count))
+}
+
+/// The kind of a deployment, and the number of its servers.
+fn kind_of(line: &str) -> Option<(Kind, usize)> {
+    match line.split_whitespace().collect::<Vec<_>>()[..] {
+        ["servers", servers] => Some((Kind::Servers, count(servers)?)),
+        ["replicated", servers] => Some((Kind::Replicated, count(servers)?)),
+        ["sentinel", servers, sentinels] => {
+            Some((Kind::Sentinel { sentinels: count(sentinels)? }, count(servers)?))
+        }
+        ["cluster", shards, nodes] if count(shards) <= count(nodes) => {
+            Some((Kind::Cluster { shards: count(shards)? }, count(nodes)?))
+        }
+        _ => None,
+    }
+}
+
+fn first_lines(kind: Kind) -> String {
+    match kind {
+        Kind::Cluster { .. } => {
+            format!("{CONFIG}cluster-enabled yes\ncluster-node-timeout {}\n", TIMEOUT.as_millis())
+        }
+        _ => CONFIG.into(),
+    }
+}
+
+fn sentinel_files(kind: Kind) -> Vec<String> {
+    let Kind::Sentinel { sentinels } = kind else { return Vec::new() };
+    let options = sentinels::Options {
+        quorum: sentinels / 2 + 1,
+        down_after_ms: TIMEOUT.as_millis() as u64,
+        failover_timeout_ms: 10_000,
+        parallel_syncs: 1,
+        has_names: false,
+    };
+    vec![options.text(); sentinels]
+}
+
+fn timeout_in(lines: &str) -> Option<Duration> {
+    lines.lines().rev().find_map(|line| match line.split_whitespace().collect::<Vec<_>>()[..] {
+        ["cluster-node-timeout", millis] | ["sentinel", "down-after-milliseconds", GROUP, millis] => {
+            millis.parse().ok().map(Duration::from_millis)
+        }
+        _ => None,
+    })
+}

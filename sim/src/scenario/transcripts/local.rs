@@ -1,0 +1,171 @@
+//! Plays a transcript that was recorded from real servers. Its servers and clients are tasks of one simulated process,
+//! and talk on the loopback address.
+
+use std::future::pending;
+use std::io;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+
+use seawall::config::Config;
+use seawall::engine::Engine;
+use seawall::replication::Link;
+use seawall::runtime::Runtime;
+use seawall_transcript::{Launcher, Ports, Servers, Variables, is_ready};
+
+use super::socket::{ARRIVAL_MAX, Stream};
+use super::{Transcript, check_replies};
+use crate::NodeId;
+use crate::bugs::Bug;
+use crate::deployment::{config_of, fingerprint_of};
+use crate::invariant::SAME_DATA;
+use crate::runtime::SimRuntime;
+use crate::server::Process;
+use crate::simulation::Simulation;
+use crate::workload::wild::Contents;
+
+const FIRST_PORT: u16 = 7000;
+const SENTINEL_FILE: &str = "/sentinel.conf";
+/// A server starts, stops or copies its primary within this time.
+const STEP_MAX: Duration = Duration::from_secs(10);
+/// The folders whose transcripts are about data. They give the same replies with a replica and with files.
+const OF_DATA: &[&str] =
+    &["bitmap", "generic", "geo", "hash", "hyperloglog", "list", "set", "sorted_set", "stream", "string"];
+const FILES: &[&str] = &["save 3600 1", "appendonly yes", "appendonly yes\naof-use-rdb-preamble no"];
+
+pub(super) async fn play(sim: Simulation, bug: Option<Bug>, transcript: Transcript) -> Result<(), String> {
+    let (mut random, node) = (sim.random("transcript", 0), sim.add_node("machine", [10, 0, 0, 1], pending));
+    sim.set_short_io(random.pick(&[0.0, 0.3]));
+    let is_of_data = transcript.folder().is_some_and(|folder| OF_DATA.contains(&folder));
+    let files = (is_of_data && transcript.script.others.is_empty()).then(|| random.pick(FILES));
+    let machine =
+        Machine { sim: sim.clone(), node, bug, servers: Vec::new(), ports: Ports::default(), files };
+    sim.run_on(node, machine.play(transcript)).await.unwrap_or_else(|| Err("the server has ended".into()))
+}
+
+struct Machine {
+    sim: Simulation,
+    node: NodeId,
+    bug: Option<Bug>,
+    /// Each server, with its configuration. The first has [`FIRST_PORT`].
+    servers: Vec<(Process, Config)>,
+    ports: Ports,
+    /// If the first server has a replica and files, the lines that give it the files.
+    files: Option<&'static str>,
+}
+
+impl Machine {
+    async fn play(mut self, transcript: Transcript) -> Result<(), String> {
+        self.ports = Ports::launch(&transcript.script, &mut self).await?;
+        check_replies(&transcript, &self).await?;
+        if self.files.is_some() { self.check_copies().await } else { Ok(()) }
+    }
+
+    /// Checks that the replica has the server's data, and that the server has them again after a restart.
+    async fn check_copies(&self) -> Result<(), String> {
+        let is_copied = async || self.read(0, fingerprint_of) == self.read(1, fingerprint_of);
+        let differs = |_| String::from(SAME_DATA.broken("the replica holds other data than its primary"));
+        wait("copy", is_copied).await.map_err(differs)?;
+        let before = self.read(0, Contents::all).unwrap_or_default();
+        self.restart_first().await?;
+        let (after, now) =
+            (self.read(0, Contents::all).unwrap_or_default(), self.sim.wall_clock_of(self.node));
+        before.change(&after, "its restart", now.millis(), 0).map_or(Ok(()), |change| Err(change.into()))
+    }
+
+    fn read<T>(&self, server: usize, look: impl FnOnce(&Engine) -> T) -> Option<T> {
+        self.servers[server].0.inspect(look)
+    }
+
+    async fn restart_first(&self) -> Result<(), String> {
+        self.servers[0].0.terminate().await;
+        wait("stop", async || self.read(0, |_| ()).is_none()).await?;
+        self.run(0, "").await.map(drop)
+    }
+
+    fn next_port(&self) -> u16 {
+        FIRST_PORT + self.servers.len() as u16
+    }
+
+    /// All servers share a directory, so all but the first need other names for their files.
+    async fn add_server(&mut self, lines: &str) -> Result<u16, String> {
+        let port = self.next_port();
+        let names = format!("dbfilename {port}.rdb\ncluster-config-file nodes-{port}.conf\n");
+        let names = if port == FIRST_PORT { "" } else { &names };
+        let text = format!("port {port}\nbind 127.0.0.1\nsave ''\n{names}{lines}");
+        self.add(config_of(Config::default(), text.as_bytes()), "").await
+    }
+
+    async fn add_with_copies(&mut self, lines: &str) -> Result<u16, String> {
+        let port = self.add_server(&format!("repl-diskless-sync-delay 0\n{lines}")).await?;
+        self.add_server(&format!("replicaof 127.0.0.1 {port}")).await?;
+        let link = |engine: &Engine| engine.replication.upstream.as_ref().map(|upstream| upstream.link);
+        wait("get a replica", async || self.read(1, link) == Some(Some(Link::Connected))).await?;
+        Ok(port)
+    }
+
+    async fn add(&mut self, config: Config, file: &'static str) -> Result<u16, String> {
+        self.servers.push((Process::default(), config));
+        self.run(self.servers.len() - 1, file).await
+    }
+
+    async fn run(&self, server: usize, file: &'static str) -> Result<u16, String> {
+        let ((process, config), bug) = (self.servers[server].clone(), self.bug);
+        SimRuntime::spawn(async move { drop(process.serve(bug, config, file).await) });
+        let port = FIRST_PORT + server as u16;
+        wait("start", async || is_ready(connect(port).await).await).await.map(|()| port)
+    }
+}
+
+async fn connect(port: u16) -> io::Result<Stream> {
+    Stream::open((Ipv4Addr::LOCALHOST, port).into()).await
+}
+
+async fn wait(step: &str, is_done: impl AsyncFn() -> bool) -> Result<(), String> {
+    let deadline = SimRuntime::now() + STEP_MAX;
+    while !is_done().await {
+        if SimRuntime::now() > deadline {
+            return Err(format!("the server does not {step} within {STEP_MAX:?}"));
+        }
+        SimRuntime::sleep(Duration::from_millis(10)).await;
+    }
+    Ok(())
+}
+
+impl Launcher for Machine {
+    async fn start_server(&mut self, lines: &[String]) -> Result<u16, String> {
+        match self.files {
+            Some(files) => self.add_with_copies(&format!("{files}\n{}", lines.join("\n"))).await,
+            None => self.add_server(&lines.join("\n")).await,
+        }
+    }
+
+    async fn start_sentinel(&mut self, lines: &[String]) -> Result<u16, String> {
+        let text = format!("port {}\nbind 127.0.0.1\n{}\n", self.next_port(), lines.join("\n"));
+        self.sim.write_file(self.node, SENTINEL_FILE.as_ref(), text.as_bytes()).map_err(|e| e.to_string())?;
+        self.add(config_of(Config::of_sentinel(), text.as_bytes()), SENTINEL_FILE).await
+    }
+}
+
+impl Servers for Machine {
+    type Socket = Stream;
+
+    fn variables(&self) -> Variables {
+        self.ports.variables()
+    }
+
+    async fn connect(&self, client: &str) -> io::Result<Stream> {
+        connect(self.ports.of(client)).await
+    }
+
+    async fn sleep(&self, lasting: Duration) {
+        SimRuntime::sleep(lasting).await;
+    }
+
+    async fn let_request_arrive(&self) {
+        SimRuntime::sleep(ARRIVAL_MAX).await;
+    }
+
+    fn now(&self) -> Duration {
+        self.sim.true_time()
+    }
+}

@@ -1,0 +1,133 @@
+//! Plays transcripts: requests with the replies that they must get. They judge what no model of the simulator knows.
+//!
+//! | folder | its replies are | played by |
+//! |---|---|---|
+//! | `tests/transcripts/` | recorded from Redis and Valkey | `local` |
+//! | `sim/transcripts/` | what the manual says of a deployment under faults | `deployed`, with `commands` for the faults |
+
+mod commands;
+mod deployed;
+mod file_commands;
+mod layout;
+mod local;
+mod socket;
+
+use std::sync::Arc;
+
+use seawall_checker::History;
+use seawall_transcript::{Identity, Recording, Script, Servers};
+
+use super::harness::{self, Judged};
+use super::{Judgement, Report, Scenario, Settings};
+use crate::events::Rule;
+use layout::Layout;
+
+pub(super) const SCENARIO: Scenario = Scenario {
+    name: "transcripts",
+    about: "One in twenty of the transcripts, with I/O threads and small limits. Each reply is as recorded from real \
+        servers, or as the manual says of a deployment under faults.",
+    run: run_part,
+};
+
+const AS_WRITTEN: Rule = Rule::new("as-written", "The servers reply as the transcript says.");
+
+/// The path and the text of each transcript of the project.
+const BUILT_IN: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/transcripts.rs"));
+/// This many successive seeds play each transcript once.
+const PARTS: usize = 20;
+/// The transcripts below `tests/transcripts/` that need a real machine.
+const LEFT_OUT: &[&str] = &[];
+
+/// A transcript that the simulator can play. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Transcript {
+    path: Arc<str>,
+    script: Arc<Script>,
+    layout: Option<Arc<Layout>>,
+}
+
+impl Transcript {
+    /// The transcripts of the project whose paths begin with this text.
+    pub fn built_in(start: &str) -> Vec<Transcript> {
+        playable().filter(|(path, _)| path.starts_with(start)).map(parse_built_in).collect()
+    }
+
+    /// Reads a file. An error names it, with the cause.
+    pub fn read(path: &str) -> Result<Transcript, String> {
+        let text = seawall::text::lines::plain(&seawall_scenario::conf::read_text(path.as_ref())?);
+        Transcript::parse(path, &text.ok_or_else(|| format!("{path}: the text is neither UTF-8 nor UTF-16"))?)
+    }
+
+    /// Parses the text of the file with this path.
+    pub fn parse(path: &str, text: &str) -> Result<Transcript, String> {
+        let script = Script::parse(text).map_err(|error| format!("{path}:{error}"))?;
+        let layout = Layout::of(&script).map_err(|error| format!("{path}: {error}"))?;
+        if script.steps.is_empty() {
+            return Err(format!("{path}: there is no request"));
+        }
+        Ok(Transcript { path: path.into(), script: Arc::new(script), layout: layout.map(Arc::new) })
+    }
+
+    /// The path of its file.
+    pub fn path(&self) -> &str {
+        &self.path
+    }
+
+    /// Plays it in a world of its own.
+    pub fn run(&self, settings: Settings) -> Report {
+        let transcript = self.clone();
+        let simulate = async |sim, bug| match transcript.layout.clone() {
+            _ if !transcript.script.is_for(&Identity::ours()) => (Ok(()), ()),
+            Some(layout) => (deployed::play(sim, bug, &transcript, &layout).await, ()),
+            None => (local::play(sim, bug, transcript).await, ()),
+        };
+        harness::run(SCENARIO.name, settings, simulate, |()| {
+            Judged::of_history(Judgement::Passed, History::new())
+        })
+    }
+
+    fn folder(&self) -> Option<&str> {
+        self.path.rsplit('/').nth(1)
+    }
+}
+
+fn playable() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
+    let is_left_out =
+        |path: &str| path.strip_prefix("tests/transcripts/").is_some_and(|it| LEFT_OUT.contains(&it));
+    BUILT_IN.iter().filter(move |(path, _)| !is_left_out(path))
+}
+
+fn parse_built_in((path, text): &(&str, &str)) -> Transcript {
+    Transcript::parse(path, text).unwrap_or_else(|error| panic!("{error}"))
+}
+
+/// Plays the part that the seed's remainder chooses, until a transcript fails.
+fn run_part(settings: Settings) -> Report {
+    let part = playable().skip((settings.seed % PARTS as u64) as usize).step_by(PARTS).map(parse_built_in);
+    let mut total: Option<Report> = None;
+    for (before, transcript) in part.enumerate() {
+        let mut report = transcript.run(settings);
+        report.summary = format!("{} transcripts, the last {}", before + 1, transcript.path);
+        if total.insert(add(total.clone(), report)).judgement != Judgement::Passed {
+            break;
+        }
+    }
+    total.expect("each part has a transcript")
+}
+
+/// The report of a run, with the trace, time and coverage of earlier ones added.
+fn add(earlier: Option<Report>, mut last: Report) -> Report {
+    let Some(earlier) = earlier else { return last };
+    last.trace_hash ^= earlier.trace_hash.rotate_left(1);
+    last.trace_entries += earlier.trace_entries;
+    last.virtual_time += earlier.virtual_time;
+    earlier.coverage.into_iter().for_each(|(name, count)| *last.coverage.entry(name).or_default() += count);
+    last
+}
+
+/// Plays a transcript against its running servers.
+async fn check_replies(transcript: &Transcript, servers: &impl Servers) -> Result<(), String> {
+    let played =
+        seawall_transcript::play(&transcript.script, servers, &Identity::ours(), &Recording::Off).await;
+    played.verdict(&transcript.path).map_err(|why| AS_WRITTEN.broken(why).into())
+}
