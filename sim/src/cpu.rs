@@ -40,6 +40,7 @@ pub(crate) struct Cpu {
     /// The true time at which the work so far is done.
     busy_until: Nanos,
     is_stopped: bool,
+    pub has_hiccups: bool,
     poll_work: Nanos,
     /// The state of a xorshift generator. ChaCha would cost more than the reading that it prices.
     noise: u64,
@@ -48,7 +49,15 @@ pub(crate) struct Cpu {
 impl Cpu {
     /// A processor on which code takes no time.
     pub fn new() -> Cpu {
-        Cpu { time_percent: 0, slowdown: None, busy_until: 0, is_stopped: false, poll_work: 0, noise: 1 }
+        Cpu {
+            time_percent: 0,
+            slowdown: None,
+            busy_until: 0,
+            is_stopped: false,
+            has_hiccups: true,
+            poll_work: 0,
+            noise: 1,
+        }
     }
 
     /// From now on code takes time, at a speed that is drawn.
@@ -79,7 +88,9 @@ impl Cpu {
             return true;
         }
         let (mean, price, hiccup) = match work {
-            Work::Reading => (READING_MAX / 2, self.below(READING_MAX), self.hiccup()),
+            Work::Reading => {
+                (READING_MAX / 2, self.below(READING_MAX), if self.has_hiccups { self.hiccup() } else { 0 })
+            }
             Work::Call(bytes) => (CALL + bytes as Nanos, CALL + bytes as Nanos, 0),
         };
         self.busy_until = self.time(now) + price * percent / 100 + hiccup;

@@ -18,6 +18,11 @@ impl Simulation {
         probe::stress();
     }
 
+    /// No reading of a clock on this node takes milliseconds.
+    pub(crate) fn spare_hiccups(&self, node: NodeId) {
+        World::current().on_env(|env| env.node_mut(node).cpu.has_hiccups = false);
+    }
+
     /// Waits until a server reaches a named point that `wants` accepts. The server's current poll runs to its end, and
     /// the waiting task runs before the server's next one. `wants` is called within the server's poll, and must not
     /// use the simulation.

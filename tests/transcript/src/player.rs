@@ -38,7 +38,8 @@ impl Played {
         }
         let shown = self.failures.iter().take(FAILURES_SHOWN_MAX);
         let shown = shown.map(|(line, reason)| format!("{file}:{}: {reason}\n", line + 1));
-        Err(format!("{} failures\n{}", self.failures.len(), shown.collect::<String>()))
+        let more = self.failures.len().checked_sub(FAILURES_SHOWN_MAX).filter(|more| *more > 0);
+        Err(shown.chain(more.map(|more| format!("and {more} more\n"))).collect())
     }
 
     /// The transcript's new text, if replies were recorded.

@@ -34,6 +34,7 @@ pub(super) async fn play(
 ) -> Result<(), String> {
     let deployment = start_servers(&sim, bug, layout);
     let sentinels = start_sentinels(&sim, bug, layout);
+    deployment.ids().into_iter().chain(sentinels.ids()).for_each(|machine| sim.spare_hiccups(machine));
     let run = Run::new(topology_of(&deployment, &sentinels, layout), Persistence::None);
     let commands = Rc::new(Commands::new(&run, sentinels, layout.clone()));
     run.topology.form().await?;

@@ -61,7 +61,9 @@ impl Member {
 impl Layout {
     /// `None` if the transcript has no `topology` line.
     pub fn of(script: &Script) -> Result<Option<Layout>, String> {
-        let Some(line) = &script.topology else { return Ok(None) };
+        let Some(line) = &script.topology else {
+            return check_file(Config::default(), &script.options.join("\n")).map(|()| None);
+        };
         let mut layout = Layout::parse(line).ok_or(USAGE)?;
         layout.add_lines(script)?;
         layout.check_files()?;
@@ -118,13 +120,13 @@ impl Layout {
     fn check_files(&self) -> Result<(), String> {
         let servers = self.servers.iter().map(|text| (Config::default(), text));
         let mut all = servers.chain(self.sentinels.iter().map(|text| (Config::of_sentinel(), text)));
-        all.try_for_each(|(mut config, text)| {
-            config
-                .load("the transcript", text.as_bytes(), &mut |_| Ok(Vec::new()))
-                .map(drop)
-                .map_err(|error| error.to_string())
-        })
+        all.try_for_each(|(config, text)| check_file(config, text))
     }
+}
+
+fn check_file(mut config: Config, text: &str) -> Result<(), String> {
+    let loaded = config.load("the configuration", text.as_bytes(), &mut |_| Ok(Vec::new()));
+    loaded.map(drop).map_err(|error| error.to_string())
 }
 
 fn count(word: &str) -> Option<usize> {

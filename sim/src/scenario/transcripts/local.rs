@@ -30,12 +30,20 @@ const STEP_MAX: Duration = Duration::from_secs(10);
 /// The folders whose transcripts are about data. They give the same replies with a replica and with files.
 const OF_DATA: &[&str] =
     &["bitmap", "generic", "geo", "hash", "hyperloglog", "list", "set", "sorted_set", "stream", "string"];
+/// It lowers `hll-sparse-max-bytes` at the primary alone, so the replica has other bytes, as in Redis.
+const NOT_COPIED: &[&str] = &["hyperloglog/pfadd.txt"];
+/// These count on the server getting a request, or sending its last words, in one piece.
+const NEED_WHOLE_READS: &[&str] =
+    &["connection/maxclients.txt", "protocol/errors.txt", "tracking/broadcast.txt"];
 const FILES: &[&str] = &["save 3600 1", "appendonly yes", "appendonly yes\naof-use-rdb-preamble no"];
 
 pub(super) async fn play(sim: Simulation, bug: Option<Bug>, transcript: Transcript) -> Result<(), String> {
     let (mut random, node) = (sim.random("transcript", 0), sim.add_node("machine", [10, 0, 0, 1], pending));
-    sim.set_short_io(random.pick(&[0.0, 0.3]));
-    let is_of_data = transcript.folder().is_some_and(|folder| OF_DATA.contains(&folder));
+    let is_among = |names: &[&str]| names.iter().any(|name| transcript.path.ends_with(name));
+    sim.spare_hiccups(node);
+    sim.set_short_io(if is_among(NEED_WHOLE_READS) { 0.0 } else { random.pick(&[0.0, 0.3]) });
+    let is_of_data =
+        transcript.folder().is_some_and(|folder| OF_DATA.contains(&folder)) && !is_among(NOT_COPIED);
     let files = (is_of_data && transcript.script.others.is_empty()).then(|| random.pick(FILES));
     let machine =
         Machine { sim: sim.clone(), node, bug, servers: Vec::new(), ports: Ports::default(), files };
@@ -61,14 +69,14 @@ impl Machine {
     }
 
     /// Checks that the replica has the server's data, and that the server has them again after a restart.
-    async fn check_copies(&self) -> Result<(), String> {
-        let is_copied = async || self.read(0, fingerprint_of) == self.read(1, fingerprint_of);
+    async fn check_copies(&mut self) -> Result<(), String> {
+        let is_copied =
+            async || self.read(0, fingerprint_of).is_some_and(|it| self.read(1, fingerprint_of) == Some(it));
         let differs = |_| String::from(SAME_DATA.broken("the replica holds other data than its primary"));
         wait("copy", is_copied).await.map_err(differs)?;
-        let before = self.read(0, Contents::all).unwrap_or_default();
+        let before = self.contents(0)?;
         self.restart_first().await?;
-        let (after, now) =
-            (self.read(0, Contents::all).unwrap_or_default(), self.sim.wall_clock_of(self.node));
+        let (after, now) = (self.contents(self.servers.len() - 1)?, self.sim.wall_clock_of(self.node));
         before.change(&after, "its restart", now.millis(), 0).map_or(Ok(()), |change| Err(change.into()))
     }
 
@@ -76,10 +84,16 @@ impl Machine {
         self.servers[server].0.inspect(look)
     }
 
-    async fn restart_first(&self) -> Result<(), String> {
+    fn contents(&self, server: usize) -> Result<Contents, String> {
+        self.read(server, Contents::all).ok_or_else(|| "the server has ended".into())
+    }
+
+    /// The process goes on and keeps the old port, so the server starts again at another one.
+    async fn restart_first(&mut self) -> Result<(), String> {
         self.servers[0].0.terminate().await;
         wait("stop", async || self.read(0, |_| ()).is_none()).await?;
-        self.run(0, "").await.map(drop)
+        let port = format!("port {}", self.next_port());
+        self.add(config_of(self.servers[0].1.clone(), port.as_bytes()), "").await.map(drop)
     }
 
     fn next_port(&self) -> u16 {
@@ -104,14 +118,9 @@ impl Machine {
     }
 
     async fn add(&mut self, config: Config, file: &'static str) -> Result<u16, String> {
-        self.servers.push((Process::default(), config));
-        self.run(self.servers.len() - 1, file).await
-    }
-
-    async fn run(&self, server: usize, file: &'static str) -> Result<u16, String> {
-        let ((process, config), bug) = (self.servers[server].clone(), self.bug);
+        let (port, process, bug) = (self.next_port(), Process::default(), self.bug);
+        self.servers.push((process.clone(), config.clone()));
         SimRuntime::spawn(async move { drop(process.serve(bug, config, file).await) });
-        let port = FIRST_PORT + server as u16;
         wait("start", async || is_ready(connect(port).await).await).await.map(|()| port)
     }
 }

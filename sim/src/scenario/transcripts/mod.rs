@@ -36,7 +36,16 @@ const BUILT_IN: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/transcrip
 /// This many successive seeds play each transcript once.
 const PARTS: usize = 20;
 /// The transcripts below `tests/transcripts/` that need a real machine.
-const LEFT_OUT: &[&str] = &[];
+const LEFT_OUT: &[&str] = &[
+    // Simulated scripts take another time.
+    "maxmemory/long-script.txt",
+    "scripting/busy.txt",
+    "scripting/turns.txt",
+    // The program does these things, and the simulator runs only the node.
+    "sentinel/scripts.txt",
+    "server/config-in-force.txt",
+    "server/shutdown.txt",
+];
 
 /// A transcript that the simulator can play. Cheap to clone.
 #[derive(Clone, Debug)]
