@@ -17,6 +17,7 @@ fn suite(suite: &Suite) -> Value {
         "failed": failed,
         "inconclusive": suite.problems.len() - failed,
         "seconds": suite.took.as_secs_f64(),
+        "figures": suite.figures.iter().cloned().collect::<Value>(),
         "cases": suite.cases().iter().map(case).collect::<Vec<_>>(),
     })
 }

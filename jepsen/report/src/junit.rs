@@ -25,6 +25,9 @@ fn suite(results: &Results, suite: &Suite) -> String {
     {
         let _ = writeln!(xml, "<property name=\"{name}\" value=\"{}\"/>", attribute(value));
     }
+    for (name, value) in &suite.figures {
+        let _ = writeln!(xml, "<property name=\"{}\" value=\"{value}\"/>", attribute(name));
+    }
     xml += "</properties>\n";
     for case in &cases {
         let (title, time) = (attribute(case.name), time / cases.len() as f64);

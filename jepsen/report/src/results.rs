@@ -31,6 +31,8 @@ pub struct Suite {
     pub passed: u64,
     /// The runs that did not.
     pub problems: Vec<Problem>,
+    /// What was measured, each with its worst value in any run.
+    pub figures: Vec<(String, f64)>,
     /// The real time that all runs took.
     pub took: Duration,
 }
@@ -100,6 +102,14 @@ impl Problem {
 }
 
 impl Suite {
+    /// Notes a figure of one run. More is worse.
+    pub fn add_figure(&mut self, name: &str, value: f64) {
+        match self.figures.iter_mut().find(|(known, _)| known == name) {
+            Some((_, worst)) => *worst = worst.max(value),
+            None => self.figures.push((name.to_owned(), value)),
+        }
+    }
+
     /// A case for each promise, one for all other checks, and one for each further kind of problem.
     pub(crate) fn cases(&self) -> Vec<Case<'_>> {
         let mut names: Vec<&str> = Vec::new();

@@ -116,6 +116,7 @@ impl<'a> Reporter<'a> {
         played: &Played,
         replay: String,
     ) -> Result<String, String> {
+        played.figures.iter().for_each(|figure| self.suite().add_figure(figure.name, figure.value));
         let lines = self.add(&Finished {
             seed: played.seed,
             judgement: &played.judgement,

@@ -55,6 +55,9 @@ impl Rule {
     /// The rule that a panic breaks.
     pub const NO_PANIC: Rule =
         Rule::new("no-panic", "No node panics, and the run ends within its time limit.");
+    /// The rule of a user's own client. No server is at fault if it is broken.
+    pub const OWN_CHECK: Rule =
+        Rule::new("own-check", "The assertions and the check of the user's script hold.");
 
     /// A rule with its name, and the sentence that says what must hold.
     pub const fn new(name: &'static str, text: &'static str) -> Rule {

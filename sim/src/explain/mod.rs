@@ -29,7 +29,7 @@ use seawall_report::results::Failure;
 pub use page::Page;
 pub use promises::{promises_of, promises_of_written};
 
-use crate::events::{self, Finding, Record, Request, printable, seconds};
+use crate::events::{self, Finding, Record, Request, Rule, printable, seconds};
 use cause::Cause;
 use witness::Witness;
 
@@ -59,7 +59,10 @@ pub fn explain(outline: &Record, verdict: &str, rerun: impl Fn()) -> Explanation
         .or_else(|| difference::cause(&record, &witness).filter(|_| !differences.is_empty()))
         .unwrap_or_else(|| cause::of_rule(&record, &finding, &witness));
     let witness = witness.led_by(cause.node);
-    let story = tell(&record, &finding, &witness, &cause, &differences);
+    let story = match finding.rule == Rule::OWN_CHECK {
+        true => tell_of_script(&record, &finding),
+        false => tell(&record, &finding, &witness, &cause, &differences),
+    };
     Explanation { finding, story, record, witness, cause }
 }
 
@@ -91,6 +94,23 @@ fn tell(
         steps: cause.steps[cause.steps.len().saturating_sub(STEPS_MAX)..].iter().map(step).collect(),
         cause: printable(&format!("At {} {} {}.", seconds(cause.at), record.name(cause.node), cause.text)),
         faults: printable(&cause::faults(record, witness, cause)),
+    }
+}
+
+/// The simulator does not know what a user's check is about, so it names no server.
+fn tell_of_script(record: &Record, finding: &Finding) -> Story {
+    let describe =
+        |fault: &events::Fault| format!("{} at {}", record.describe_fault(fault), seconds(fault.from));
+    let faults: Vec<String> = record.faults.iter().rev().take(STEPS_MAX).rev().map(describe).collect();
+    Story {
+        promise: format!("Your own, check {}: {}", finding.rule.name, finding.rule.text),
+        witness: printable(finding.text.lines().next().unwrap_or_default()),
+        steps: Vec::new(),
+        cause: "The script has found this itself. The servers have kept their promises.".into(),
+        faults: match record.faults.len() {
+            0 => "No fault has struck.".into(),
+            all => printable(&format!("Of {all}, the last: {}.", faults.join("; "))),
+        },
     }
 }
 

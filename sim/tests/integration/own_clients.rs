@@ -110,6 +110,7 @@ fn the_examples_do_what_they_say() {
         status == 1 && printed.contains("FAILED with --seed 1") && printed.contains("went to clients"),
         "{printed}"
     );
+    assert!(printed.contains("The servers have kept their promises"), "{printed}");
     let cluster = "--topology cluster --operations 400 --fault=partition_primaries_at_1_for_5";
     let [one, other] = [(); 2].map(|()| run_file(&example("transfers.lua"), cluster));
     assert!(one.0 == 0 && one.1.contains("transfers, and the sum is 0"), "{}", one.1);
@@ -143,6 +144,12 @@ fn a_script_learns_what_became_of_its_requests() {
         status == 0 && printed.contains("4 unknown (no reply)") && !printed.contains('\x1b'),
         "{printed}"
     );
+}
+
+#[test]
+fn a_mistyped_command_is_named() {
+    let (_, printed) = run("mistyped", "function run(client) call('GTE', 'key' .. client) end");
+    assert!(printed.contains("refused (ERR unknown command 'GTE')"), "{printed}");
 }
 
 #[test]

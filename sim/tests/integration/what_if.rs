@@ -1,10 +1,10 @@
 //! Tests of `seawall-sim play` with a user's own files.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "it runs the program")]
 
-use std::path::PathBuf;
 use std::process::Command;
 
-const PASSWORD: &str = "hunter2";
+use crate::home::{Home, assert_says};
+
 const REDIS: &str = "\
 bind 0.0.0.0
 port 7001
@@ -34,48 +34,6 @@ aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa 10.1.0.1:7001@17001 myself,master - 0 0
 bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb 10.1.0.2:7001@17001 master - 0 0 2 connected 8001-16383
 ";
 
-/// A directory with a user's files.
-struct Home(PathBuf);
-
-impl Home {
-    fn new(name: &str) -> Home {
-        let home =
-            Home(PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}", std::process::id())));
-        std::fs::create_dir_all(home.0.join("conf.d")).unwrap();
-        home
-    }
-
-    fn with(self, name: &str, text: impl AsRef<[u8]>) -> Home {
-        std::fs::write(self.0.join(name), text).unwrap();
-        self
-    }
-
-    /// Runs `play` with these words, in which `_` stands for a space. Returns the exit status and all output.
-    fn play(&self, words: &str) -> (i32, String) {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_seawall-sim"));
-        self.run(command.arg("play").args(words.split_whitespace().map(|word| word.replace('_', " "))))
-    }
-
-    fn run(&self, command: &mut Command) -> (i32, String) {
-        let output = command.current_dir(&self.0).output().unwrap();
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert!(!text.contains(PASSWORD), "{text}");
-        (output.status.code().unwrap(), text)
-    }
-}
-
-impl Drop for Home {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
-    }
-}
-
-#[track_caller]
-fn assert_says((status, text): &(i32, String), expected: i32, parts: &[&str]) {
-    assert_eq!(*status, expected, "{text}");
-    parts.iter().for_each(|part| assert!(text.contains(part), "no {part:?} in\n{text}"));
-}
-
 /// The words of the table's row for this fault.
 fn row<'a>(text: &'a str, name: &str) -> Vec<&'a str> {
     text.lines().find(|line| line.starts_with(name)).unwrap().split_whitespace().collect()
@@ -99,6 +57,14 @@ fn real_files_give_the_deployment_and_each_unused_line_is_listed() {
         |file: &str| (1..12).filter(|line| said.1.contains(&format!(" {file}:{line}: "))).collect::<Vec<_>>();
     assert_eq!(listed("r.conf"), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
     assert_eq!(listed("s.conf"), [1, 2, 3, 5, 6, 7, 8]);
+}
+
+#[test]
+fn in_a_long_list_lines_with_the_same_reason_share_a_remark() {
+    let home = Home::new("long").with("r.conf", "port 7001\nbind 0.0.0.0\n".repeat(12));
+    let said = home.play("--redis-conf r.conf --case killed");
+    assert_says(&said, 0, &["r.conf:1,2,3,4,", ",24: port, bind"]);
+    assert_eq!(said.1.matches("replaced  ").count(), 1, "{}", said.1);
 }
 
 #[test]
@@ -174,12 +140,16 @@ fn a_mistake_is_named_with_its_line() {
 fn the_table_compares_and_its_commands_repeat_its_runs() {
     let home = Home::new("table").with("r.conf", "dir /data");
     let said = home.play(
-        "--redis-conf r.conf --set requirepass_hunter2 --runs 2 --versus appendonly_yes;_appendfsync_always",
+        "--redis-conf r.conf --set requirepass_hunter2 --runs 2 --json t.json --versus appendonly_yes;_appendfsync_always",
     );
     assert_says(&said, 0, &["one server", "with appendonly yes; appendfsync always"]);
     let killed = row(&said.1, "killed");
     let (worst, with_aof) = (killed[5].strip_suffix('+').unwrap(), killed[14]);
     assert!(worst.parse::<u32>().unwrap() > 75 && with_aof == "0", "{}", said.1);
+    let json: serde_json::Value =
+        serde_json::from_slice(&std::fs::read(home.0.join("t.json")).unwrap()).unwrap();
+    let cell = json["scenarios"].as_array().unwrap().iter().find(|cell| cell["name"] == "killed, as given");
+    assert_eq!(cell.unwrap()["figures"]["writes lost"].as_f64(), worst.parse().ok());
     let command = said.1.lines().find(|line| line.contains("--case killed")).unwrap();
     let (_, replayed) = home.run(Command::new("sh").args(["-c", command]));
     assert_eq!(row(&replayed, "async")[5], worst, "{replayed}");

@@ -1,11 +1,15 @@
 //! What a user's files and options come to, and its text.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use super::line::Line;
 use super::rules::Skip;
 use super::settings::Settings;
 use crate::{Arrangement, Scenario};
+
+/// Up to this number, each skipped line is listed by itself.
+const SINGLE_REMARKS_MAX: usize = 20;
 
 /// A scenario that a user's files are folded into. `Display` says how they were understood, and is empty if there
 /// is nothing to say.
@@ -83,6 +87,41 @@ impl Setup {
     }
 }
 
+/// The listing of skipped lines.
+impl Setup {
+    /// Each remark with its label. In a long list, the lines of a file that have the same reason share one.
+    fn remarks(&self) -> Vec<(&'static str, String)> {
+        let mut groups: Vec<(&'static str, &str, Vec<&Line>)> = Vec::new();
+        for (line, skip) in &self.skipped {
+            let (label, why) = match skip {
+                Skip::Replaced(why) => ("replaced", why.as_str()),
+                Skip::Ignored(why) => ("ignored", why.as_str()),
+            };
+            let is_alike =
+                |group: &&mut (_, &str, Vec<&Line>)| group.1 == why && file_of(group.2[0]) == file_of(line);
+            match groups.iter_mut().find(is_alike).filter(|_| self.skipped.len() > SINGLE_REMARKS_MAX) {
+                Some((.., lines)) => lines.push(line),
+                None => groups.push((label, why, vec![line])),
+            }
+        }
+        groups.into_iter().map(|(label, why, lines)| (label, shared_remark(&lines, why))).collect()
+    }
+}
+
+fn file_of(line: &Line) -> &str {
+    line.place.rsplit_once(':').map_or(&line.place, |(file, _)| file)
+}
+
+/// `redis.conf:3,8: port, bind: why`
+fn shared_remark(lines: &[&Line], why: &str) -> String {
+    let [first, _, ..] = lines else { return lines[0].remark(why) };
+    let numbers =
+        lines[1..].iter().filter_map(|line| line.place.rsplit_once(':')).map(|(_, it)| format!(",{it}"));
+    let mut seen = BTreeSet::new();
+    let names: Vec<&str> = lines.iter().map(|line| line.name()).filter(|name| seen.insert(*name)).collect();
+    format!("{}{}: {}: {why}", first.place, numbers.collect::<String>(), names.join(", "))
+}
+
 fn deployment(scenario: &Scenario) -> String {
     let Scenario { nodes, quorum, down_after_ms, primaries, replicas, node_timeout_ms, .. } = scenario;
     match scenario.topology {
@@ -120,10 +159,7 @@ fn counted(count: usize, noun: &str) -> String {
 
 impl fmt::Display for Setup {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let skipped = self.skipped.iter().map(|(line, skip)| match skip {
-            Skip::Replaced(why) => ("replaced", line.remark(why)),
-            Skip::Ignored(why) => ("ignored", line.remark(why)),
-        });
+        let skipped = self.remarks().into_iter();
         let assumed = self.assumed.iter().map(|text| ("assumed", text.clone()));
         let warnings = self.warnings.iter().map(|text| ("warning", text.clone()));
         let mut all = skipped.chain(self.summary.iter().cloned()).chain(assumed).chain(warnings);

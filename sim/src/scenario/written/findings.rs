@@ -17,7 +17,6 @@ const JOBS_KEPT: Rule = Rule::new(
     "jobs-kept",
     "Until a fault can lose a write, a job leaves its queue once for each time that it entered.",
 );
-const OWN_CHECK: Rule = Rule::new("own-check", "The assertions and the check of the user's script hold.");
 
 /// A run with fewer grants of a lock, or fewer accepted jobs, proves nothing.
 const SAMPLES_MIN: usize = 10;
@@ -100,7 +99,7 @@ impl Findings {
 
     fn fail_check(&mut self, why: String) {
         self.lines.push((CHECK_FAILED.0, CHECK_FAILED.1.into()));
-        self.judgement = Judgement::Failed(OWN_CHECK.broken(why).into());
+        self.judgement = Judgement::Failed(Rule::OWN_CHECK.broken(why).into());
     }
 }
 

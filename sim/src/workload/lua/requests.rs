@@ -116,8 +116,14 @@ impl Ending {
     /// What is counted for a failure: `refused (READONLY)`.
     pub fn failure(&self) -> Option<String> {
         let Ending::Failed(outcome, why) = self else { return None };
-        let is_reply = why.first().is_some_and(u8::is_ascii_uppercase);
-        let why = if is_reply { error_code(why).into_bytes() } else { why.clone() };
+        let why = match why.first().is_some_and(u8::is_ascii_uppercase) {
+            // This code says nothing. Behind a comma or a colon come arguments, which differ from call to call.
+            true if why.starts_with(b"ERR ") => {
+                why.split(|byte| b",:".contains(byte)).next().unwrap_or(why).to_vec()
+            }
+            true => error_code(why).into_bytes(),
+            false => why.clone(),
+        };
         Some(format!("{outcome} ({})", super::journal::printable(&why)))
     }
 
