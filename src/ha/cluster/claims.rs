@@ -89,6 +89,10 @@ impl Cluster {
             *member.slots = SlotSet::default();
             *member.disclaimed = SlotSet::default();
         });
+        if role == Role::Replica(Some(self.id)) {
+            // It knows that its slots are gone. If it claims them again, it has been elected.
+            self.imported.retain(|_, import| import.source != id);
+        }
         self.changed();
     }
 
