@@ -62,7 +62,10 @@ impl Cluster {
         sender.status = header.status;
         sender.contact.heard_at = self.now.mono;
         sender.is_unheard = false;
-        sender.never_fails_over = header.node_flags & node_flag::NO_FAILOVER != 0;
+        let never_fails_over = header.node_flags & node_flag::NO_FAILOVER != 0;
+        // After a restart the flag in nodes.conf decides whether this node waits for that replica.
+        self.due.save |=
+            std::mem::replace(&mut sender.never_fails_over, never_fails_over) != never_fails_over;
         sender.replicates_slots =
             header.status.is_some() || header.node_flags & node_flag::LIGHT_HEADERS != 0;
     }
