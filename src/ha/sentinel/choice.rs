@@ -95,7 +95,8 @@ impl Group {
     /// A replica that has been promoted already, with all that the others have. The sentinel that did it may
     /// have stopped before it could tell. Promoting another one would lose what this one has accepted since.
     pub(super) fn already_promoted(&self, now: Monotonic) -> Option<ServerId> {
-        let stream = self.streams.first()?;
+        // After a start, only the replicas can tell the primary's replication ID.
+        let stream = self.streams.first().or_else(|| self.last_stream(now))?;
         let candidates = self.candidates(now);
         let fit =
             || candidates.iter().filter(|candidate| !matches!(candidate.standing, Standing::Excluded(_)));

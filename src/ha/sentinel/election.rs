@@ -208,7 +208,7 @@ impl Group {
         RETRY * 2u32.pow(self.lost_elections.min(DOUBLINGS_MAX))
     }
 
-    /// Ends the failover without success. The next attempt comes after a while that grows with each failure.
+    /// Ends the failover without success. The next attempt comes after a while that grows with each lost election.
     pub(super) fn retry_later(&mut self, context: &mut Context, now: Monotonic) {
         let pause = self.retry_pause();
         self.lost_elections += 1;

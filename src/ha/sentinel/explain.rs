@@ -71,7 +71,10 @@ impl Group {
     pub(super) fn explain_down(&mut self, context: &mut Context, agreeing: usize, now: Monotonic) {
         let primary = self.primary();
         let heard_at = context.wall_at(primary.contact.pulse.valid_at, now);
-        let reason = if primary.contact.pulse.silent_since().is_some() {
+        // A PING may just be under way to a primary that is down for another reason.
+        let is_silent =
+            |since: Monotonic| primary.info.role != Role::Replica || now - since >= self.options.down_after;
+        let reason = if primary.contact.pulse.silent_since().is_some_and(is_silent) {
             match primary.contact.link.trouble.trim_end_matches('.') {
                 "" => format!("has not answered since {}", shown(heard_at)),
                 trouble => format!("has not answered since {} ({trouble})", shown(heard_at)),

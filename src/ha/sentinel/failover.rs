@@ -95,7 +95,7 @@ impl Group {
         if request.is_none() && age.is_some_and(|age| age < ANSWER_WAIT) {
             return;
         }
-        if request.is_some() && self.waits_for_primary(context, since, now) {
+        if request.is_some() && self.waits_for_links(context, since, now) {
             return;
         }
         let is_late = |said: Option<Monotonic>| said.is_none_or(|said| said < since);

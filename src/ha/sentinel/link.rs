@@ -112,9 +112,9 @@ impl Link {
         self.opened_at.is_some()
     }
 
-    /// Whether a connection is being opened, or will be at once.
-    pub(super) fn is_opening(&self) -> bool {
-        !self.is_open() && (self.connection.is_some() || self.tried_at.is_none())
+    /// Whether there is no connection, and the last attempt began at least this long ago.
+    pub(super) fn has_rested(&self, pause: Duration, now: Monotonic) -> bool {
+        self.connection.is_none() && self.tried_at.is_some_and(|tried| now - tried >= pause)
     }
 
     /// The request whose reply comes next.

@@ -24,6 +24,7 @@ use super::failover::INFO_WAIT;
 use super::group::{Group, Subject};
 use super::info::Role;
 use super::link::{Question, ServerId};
+use super::server::Server;
 use super::stage::{Failover, Request, Stage};
 
 /// How often the replica is asked for its role during a handover. Writes wait meanwhile.
@@ -34,6 +35,8 @@ const HANDOVER_MAX: Duration = Duration::from_secs(5);
 const GRACE: Duration = Duration::from_millis(500);
 /// A hello message without a reply for this long is taken to wait in a CLIENT PAUSE.
 const BLOCKED_AFTER: Duration = Duration::from_millis(200);
+/// The shortest time between two attempts to connect during a selection.
+const RECONNECT_PAUSE: Duration = Duration::from_millis(100);
 /// Parts of the errors of a primary that already hands its role over, or has done so.
 const HANDED_OVER: [&str; 2] = ["already in progress", "is a replica"];
 
@@ -89,9 +92,9 @@ impl Group {
         let _ = self.request_failover(context, Request::Coordinated, now);
     }
 
-    /// Whether the selection that began at `since` has to wait for a connection to the primary. Scripts pause
+    /// Whether the selection that began at `since` has to wait for connections to the servers. Scripts pause
     /// writes before they request a failover. A hello message then blocks the connection, so it is replaced.
-    pub(super) fn waits_for_primary(
+    pub(super) fn waits_for_links(
         &mut self,
         context: &mut Context,
         since: Monotonic,
@@ -104,7 +107,26 @@ impl Group {
             context.wake(now);
             return true;
         }
-        primary.contact.link.is_opening() && primary.down_since.is_none() && now - since < INFO_WAIT
+        self.reconnect(context, since, now)
+    }
+
+    /// Opens the links that have just been closed, and returns whether there are any. The last failover does that with
+    /// CLIENT KILL.
+    fn reconnect(&mut self, context: &mut Context, since: Monotonic, now: Monotonic) -> bool {
+        let is_recent = |closed_at: Monotonic| now - closed_at.max(since) < INFO_WAIT;
+        let is_awaited = |server: &&mut Server| {
+            let is_closed = server.down_since.is_none() && !server.contact.link.is_open();
+            is_closed && is_recent(server.contact.pulse.silent_since().unwrap_or(since))
+        };
+        let mut has_closed = false;
+        for server in self.servers.values_mut().filter(is_awaited) {
+            has_closed = true;
+            if server.contact.link.has_rested(RECONNECT_PAUSE, now) {
+                server.contact.restart(&mut context.out, now);
+                context.wake(now);
+            }
+        }
+        has_closed
     }
 
     /// The replica that a request promotes. While the primary works, one that lacks writes is promoted only

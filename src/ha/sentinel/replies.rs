@@ -8,6 +8,7 @@ use super::context::Context;
 use super::events::Level;
 use super::group::{Answer, Group, Subject, Vote};
 use super::link::{Question, ServerId};
+use super::pulse::Busy;
 
 impl Sentinel {
     /// The sentinel with this id has answered a request.
@@ -58,15 +59,16 @@ impl Group {
                 if value.as_bytes() == Some(b"PONG") {
                     server.rebooting_since = None;
                 }
-                if server.down_since.is_some() {
-                    // It must not be replaced any more.
-                    self.check_server_down(context, id, now);
-                    self.check_objectively_down(context, now);
+                if server.busy == Busy::Told && now < self.next_attempt {
+                    // The script may end a moment after it was told to. The next tick asks again.
+                    server.contact.pulse.pinged_at = None;
                 }
+                self.check_recovery(context, id, now);
             }
             Some(Question::Info) => {
                 if let Some(text) = value.as_bytes() {
                     self.on_info(context, id, text.to_vec(), now);
+                    self.check_recovery(context, id, now);
                     self.reconcile(context, now);
                 }
             }
@@ -74,6 +76,14 @@ impl Group {
             Some(Question::Pause) => self.on_pause_reply(context, &value),
             Some(Question::Handover) => self.on_handover_reply(context, &value, now),
             _ => {}
+        }
+    }
+
+    /// A server that was down has replied. If it is well again, it must not be replaced any more.
+    fn check_recovery(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
+        if self.servers.get(&id).is_some_and(|server| server.down_since.is_some()) {
+            self.check_server_down(context, id, now);
+            self.check_objectively_down(context, now);
         }
     }
 

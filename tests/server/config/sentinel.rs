@@ -159,10 +159,6 @@ const REASONS: [(&str, &str); 31] = [
         "monitor n host 1 2",
         "Can't resolve instance hostname. Use an IP address, or set 'sentinel resolve-hostnames yes'",
     ),
-    (
-        "known-replica m host 1",
-        "Can't resolve instance hostname. Use an IP address, or set 'sentinel resolve-hostnames yes'",
-    ),
     ("down-after-milliseconds n 1", "No such master with specified name."),
     ("down-after-milliseconds m", "Unrecognized sentinel configuration statement."),
     ("down-after-milliseconds m 0", "negative or zero time parameter."),

@@ -66,17 +66,22 @@ impl Context {
         Ok(())
     }
 
-    /// The address that a file names. It may have a host name only with `resolve-hostnames`. Whether the name
+    /// The address of a primary in a file. It may have a host name only with `resolve-hostnames`. Whether the name
     /// can be looked up shows later: a sentinel must start even while that fails.
     fn place(&self, host: &[u8], port_given: &[u8]) -> Result<Address, String> {
-        let full = short_ipv4(text(host)?).map(|ip| read_as(host, ip).to_string());
-        let address = Address::new(full.as_deref().unwrap_or(text(host)?), port(port_given)?);
+        let address = address_of(host, port_given)?;
         if address.is_numeric() || self.settings.resolve_hostnames && !host.is_empty() {
             return Ok(address);
         }
         Err("Can't resolve instance hostname. Use an IP address, or set 'sentinel resolve-hostnames yes'"
             .to_owned())
     }
+}
+
+/// Replicas and other sentinels may announce host names whatever `resolve-hostnames` says, and are saved with them.
+fn address_of(host: &[u8], port_given: &[u8]) -> Result<Address, String> {
+    let full = short_ipv4(text(host)?).map(|ip| read_as(host, ip).to_string());
+    Ok(Address::new(full.as_deref().unwrap_or(text(host)?), port(port_given)?))
 }
 
 impl Group {
@@ -93,7 +98,7 @@ impl Group {
                 self.vote = Vote { epoch: context.learn_epoch(epoch(value)?), leader: None };
             }
             ("known-replica", [host, port]) => {
-                let address = context.place(host, port)?;
+                let address = address_of(host, port)?;
                 // Redis and Valkey can write a line twice, or one for the primary.
                 if self.find(&address).is_none() {
                     self.add(context, address, now);
@@ -102,7 +107,7 @@ impl Group {
             // Sentinels before 2.8.4 had no ids in the file. The sentinel will be heard of again.
             ("known-sentinel", [_, _]) => {}
             ("known-sentinel", [host, port, id]) if *id != context.id.as_bytes() => {
-                let peer = Peer { address: context.place(host, port)?, contact: Contact::new(now) };
+                let peer = Peer { address: address_of(host, port)?, contact: Contact::new(now) };
                 context.peers.insert(text(id)?.to_owned(), peer);
                 self.members.insert(text(id)?.to_owned(), Member::new(now));
             }
