@@ -117,7 +117,7 @@ pub(in crate::node) fn begin_scheduled<R: Runtime>(
     if !engine.aof.scheduled || engine.aof.rewriting().is_some() || log.wanted.is_some() {
         return;
     }
-    let task = match engine.aof.policy.rewrite_kind() {
+    let task = match engine.aof.policy.on_rewrite_requested() {
         Some(kind) => Task::Log(kind),
         None if !engine.config.appendonly => Task::WhileOff,
         None => return,

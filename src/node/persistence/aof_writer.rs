@@ -100,8 +100,10 @@ impl<R: Runtime> AofWriter<R> {
         let (bytes, mut done) = (bytes as usize, 0);
         let mut arrivals = self.arrivals.take().unwrap_or_default();
         let portion = arrivals.next_portion();
+        // Small pieces of a large write would be more work than a poll may do.
+        let piece_bytes = if bytes > PIECE_BYTES { PIECE_BYTES } else { tuned!(PIECE_BYTES, 32..=1024) };
         while done < bytes {
-            let piece = self.held.first(tuned!(PIECE_BYTES, 32..=1024).min(bytes - done));
+            let piece = self.held.first(piece_bytes.min(bytes - done));
             let length = piece.len();
             let appended = match &self.file {
                 Some(file) => append_counted(piece, |rest| file.append(rest)),

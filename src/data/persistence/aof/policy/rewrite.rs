@@ -16,6 +16,11 @@ const REWRITE_FAILURES_FREE: u32 = 3;
 const REWRITE_RETRY_MAX: Duration = Duration::from_secs(3600);
 
 impl AofPolicy {
+    /// A client wants a rewrite. Returns its kind, if one can begin.
+    pub fn on_rewrite_requested(&mut self) -> Option<Rewrite> {
+        self.rewrite_kind().inspect(|_| self.asked = true)
+    }
+
     /// A rewrite has begun: its file is open, and its snapshot shows the data of this moment.
     pub fn on_rewrite_started(&mut self, now: Monotonic, kind: Rewrite, out: &mut Vec<Action>) {
         self.asked = false;
