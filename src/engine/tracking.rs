@@ -16,6 +16,7 @@
 //!
 //! - While no client tracks, this costs one comparison for each command and each change.
 //! - A tracking client is told of every change of a key that was remembered for it, whatever changed the key.
+//!   As in Redis, SWAPDB is the exception.
 
 mod invalidation;
 

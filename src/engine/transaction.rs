@@ -164,6 +164,14 @@ impl Engine {
         self.uncounted = false;
         let prepared = Prepared { command: left.id, key: None };
         self.count_time(client, left.request.request(), prepared, now.mono - begun.mono, now);
+        if self.monitors > 0 {
+            self.feed_monitors(
+                client,
+                &left.request.request().iter().collect::<Vec<_>>(),
+                Source::Client,
+                now,
+            );
+        }
         let job = left.performance.job(out, start);
         match (job, self.apply_reply_mode(client, out, start)) {
             (None, _) => Flow::Continue,

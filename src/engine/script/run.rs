@@ -281,6 +281,9 @@ impl Engine {
             if self.effects.wanted() {
                 self.note_write(client);
             }
+            if self.tracking.is_on() {
+                self.tracked_request_ended(client);
+            }
             self.wake_held_back();
             self.serve_waiting(now);
         }
