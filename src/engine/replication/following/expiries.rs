@@ -17,6 +17,14 @@ impl super::Following {
     pub fn own_expiries(&self) -> usize {
         self.own_expiries.len()
     }
+
+    /// The keys for one step. Each step goes on where the last one has ended.
+    fn next_own_expiries(&mut self) -> Vec<(usize, Vec<u8>)> {
+        let mut rest = self.own_expiries.range(std::mem::take(&mut self.own_expiries_cursor)..).cloned();
+        let some = rest.by_ref().take(STEP).collect();
+        self.own_expiries_cursor = rest.next().unwrap_or_default();
+        some
+    }
 }
 
 impl Engine {
@@ -41,7 +49,7 @@ impl Engine {
 
     /// Removes expired keys to which clients of this replica gave a TTL. Returns how many.
     pub(crate) fn expire_own_step(&mut self, now: Now) -> usize {
-        let some: Vec<(usize, Vec<u8>)> = self.following.own_expiries.iter().take(STEP).cloned().collect();
+        let some = self.following.next_own_expiries();
         let mut removed = 0;
         self.effects.begin();
         for place in some {

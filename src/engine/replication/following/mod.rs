@@ -76,6 +76,8 @@ pub struct Following {
     said: Said,
     /// Keys to which clients of this replica gave a TTL.
     own_expiries: BTreeSet<(usize, Vec<u8>)>,
+    /// The next of them to be checked.
+    own_expiries_cursor: (usize, Vec<u8>),
     /// What a script that is being applied has met.
     pub(crate) script: ScriptTrace,
     /// Whether this node has had a link to a primary since it became a replica.
