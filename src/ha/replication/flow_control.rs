@@ -43,6 +43,8 @@ const HALF_LOADED: f64 = 20.0;
 pub struct Pace {
     since: Monotonic,
     taken: u64,
+    /// Whether the socket has taken something since the last tick.
+    has_taken: bool,
     /// When the socket last took something, or there was nothing to send.
     took_at: Monotonic,
     is_moving: bool,
@@ -51,19 +53,20 @@ pub struct Pace {
 impl Pace {
     /// The pace of a new link. It counts as moving until a window has passed.
     pub fn new(now: Monotonic) -> Pace {
-        Pace { since: now, taken: 0, took_at: now, is_moving: true }
+        Pace { since: now, taken: 0, has_taken: false, took_at: now, is_moving: true }
     }
 
     /// The socket took this many bytes.
     #[inline]
     pub fn took(&mut self, bytes: u64) {
         self.taken += bytes;
+        self.has_taken |= bytes > 0;
     }
 
     /// Updates the measurement; to be called regularly. `has_all`: there is nothing more to send at the
     /// moment.
     pub fn tick(&mut self, has_all: bool, now: Monotonic) {
-        if has_all || self.taken > 0 {
+        if std::mem::take(&mut self.has_taken) || has_all {
             self.took_at = now;
         }
         if has_all || self.taken >= WINDOW_BYTES_MIN {

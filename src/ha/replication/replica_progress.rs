@@ -40,6 +40,8 @@ pub struct Capabilities {
     pub eof: bool,
     /// It accepts a new replication ID with `+CONTINUE` (`psync2`).
     pub psync2: bool,
+    /// It refuses the snapshot of a primary that has lost its data. Only Seawall does, and only it sends `rdb-N`.
+    pub refusal: bool,
 }
 
 /// Which parts of the data a snapshot for this replica contains (REPLCONF rdb-filter-only).

@@ -12,6 +12,7 @@ use tracing::warn;
 
 use super::Glimpse;
 use crate::Engine;
+use crate::session::SessionHandle;
 
 /// A replica that connects later than this after the primary's start accepts its snapshot.
 const BEGINS_WITHIN: Duration = Duration::from_secs(10);
@@ -23,6 +24,15 @@ impl Engine {
     pub fn own_start(&self, now: Monotonic) -> Start {
         let (age, has_loaded) = (now - self.identity.started.mono, self.replication.has_loaded);
         Start { age, has_loaded, previous: self.replication.stream.second() }
+    }
+
+    /// Whether these replicas are likely to refuse this node's snapshot. Its writes until then are lost, so the snapshot
+    /// should not wait. A replica of another kind would only lose its data sooner.
+    pub fn expects_refusal(&self, replicas: &[SessionHandle], now: Monotonic) -> bool {
+        let start = self.own_start(now);
+        let can_refuse = |client| self.replication.replicas[client].capabilities.refusal;
+        let had_replicas = self.stats.sync_partial_err > 0;
+        !start.has_loaded && start.age < BEGINS_WITHIN && had_replicas && replicas.iter().all(can_refuse)
     }
 
     /// Whether this node's keys are worth more than a primary that has started empty. After a restart that needs

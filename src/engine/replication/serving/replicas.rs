@@ -220,7 +220,10 @@ impl Engine {
         let Some(backlog) = backlog else { return };
         let reachable = |lost: &Lost| limit == 0 || stream.offset().saturating_sub(lost.from) <= limit;
         let lost = serving.lost.iter().filter(|lost| reachable(lost)).map(|lost| lost.from);
-        let needed = replicas.values().filter_map(Replica::needs_from).chain(lost).min();
+        // What a socket has taken may never arrive. While a replica keeps up, `size` covers that anyway.
+        let unconfirmed =
+            |replica: &Replica| Some(replica.needs_from()?.saturating_sub(size).max(replica.has_at_least()));
+        let needed = replicas.values().filter_map(unconfirmed).chain(lost).min();
         backlog.trim(size, needed);
     }
 

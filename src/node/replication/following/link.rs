@@ -68,6 +68,8 @@ pub(in crate::node) fn step_failover<R: Runtime>(shared: &Rc<Shared<R>>) {
 /// Follows the primary that the engine names, if any, until the node ends.
 pub(in crate::node) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
     loop {
+        // The last link may have left it, or the last process.
+        full_sync::clear::<R>(&full_sync::file_path(&shared));
         let generation = shared.engine.borrow().following.generation;
         R::tell_role(shared.engine.borrow().replication.is_replica());
         let mut link = std::pin::pin!(keep_up(&shared));
@@ -79,7 +81,6 @@ pub(in crate::node) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
             link.as_mut().poll(cx)
         })
         .await;
-        full_sync::clear::<R>(&full_sync::file_path(&shared));
     }
 }
 

@@ -76,6 +76,8 @@ fn join<R: Runtime>(shared: &Rc<Shared<R>>, client: SessionHandle) -> bool {
         announce_length(&mut engine, client, length);
     }
     syncs.of.insert(client, last.clone());
+    // The announcement has to leave before the first bytes of the file.
+    shared.wake(client);
     true
 }
 
@@ -107,6 +109,10 @@ fn next_is_due<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Duration> {
     let config = &engine.config;
     let enough = config.repl_diskless_sync_max_replicas as usize;
     if !is_streamed(&engine, parts, &replicas) || enough > 0 && replicas.len() >= enough {
+        return Some(Duration::ZERO);
+    }
+    if engine.expects_refusal(&replicas, R::now()) {
+        sometimes!("primary: snapshot that may be refused does not wait");
         return Some(Duration::ZERO);
     }
     let delay = Duration::from_secs(config.repl_diskless_sync_delay_seconds.into());
