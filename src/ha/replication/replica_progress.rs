@@ -40,7 +40,7 @@ pub struct Capabilities {
     pub eof: bool,
     /// It accepts a new replication ID with `+CONTINUE` (`psync2`).
     pub psync2: bool,
-    /// It refuses the snapshot of a primary that has lost its data. Only Seawall does, and only it sends `rdb-N`.
+    /// It has keys of this primary, and refuses its snapshot if that has lost them (`refusal`). This is Seawall's own.
     pub refusal: bool,
 }
 

@@ -88,9 +88,9 @@ fn capability(call: &mut Call<'_>, at: usize) {
         Some(version) => parse_i64(version).and_then(|version| Version::try_from(version).ok()),
         None => None,
     };
-    let is_ours = reads.is_some() && !call.arg_is(at, "rdb-channel-repl");
+    let refusal = call.arg_is(at, "refusal");
     let replica = replica(call);
-    replica.capabilities.refusal |= is_ours;
+    replica.capabilities.refusal |= refusal;
     replica.capabilities.eof |= eof;
     replica.capabilities.psync2 |= psync2;
     if let Some(version) = reads {

@@ -27,12 +27,11 @@ impl Engine {
     }
 
     /// Whether these replicas are likely to refuse this node's snapshot. Its writes until then are lost, so the snapshot
-    /// should not wait. A replica of another kind would only lose its data sooner.
+    /// should not wait. Any other replica would only lose its data sooner.
     pub fn expects_refusal(&self, replicas: &[SessionHandle], now: Monotonic) -> bool {
         let start = self.own_start(now);
         let can_refuse = |client| self.replication.replicas[client].capabilities.refusal;
-        let had_replicas = self.stats.sync_partial_err > 0;
-        !start.has_loaded && start.age < BEGINS_WITHIN && had_replicas && replicas.iter().all(can_refuse)
+        !start.has_loaded && start.age < BEGINS_WITHIN && replicas.iter().all(can_refuse)
     }
 
     /// Whether this node's keys are worth more than a primary that has started empty. After a restart that needs
@@ -42,6 +41,12 @@ impl Engine {
         let is_persistent = self.config.appendonly || !self.config.save.0.is_empty();
         let trusts_files = is_followed && is_persistent || self.replication.faults.protects_leftover_keys;
         !self.config.replica_accept_empty_primary && (self.following.was_linked || trusts_files)
+    }
+
+    /// Whether this node would refuse its primary's snapshot, if that had lost its data.
+    pub fn would_refuse(&self) -> bool {
+        let is_followed = self.replication.upstream.as_ref().is_some_and(|upstream| upstream.is_followed);
+        is_followed && !self.keyspace.is_empty() && self.protects_keys()
     }
 
     /// Why a snapshot has to be refused: its primary has lost the data that this node still has. `None` if it is

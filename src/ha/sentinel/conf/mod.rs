@@ -26,8 +26,11 @@ impl Sentinel {
             ..Settings::default()
         };
         let mut sentinel = Sentinel::new(id, settings, seed, now);
-        for directive in ordered(config)? {
-            let applied = sentinel.apply_directive(&directive.words, now);
+        let directives = ordered(config)?;
+        let failed_over: Vec<&[u8]> =
+            directives.iter().filter_map(|it| failed_over_group(&it.words)).collect();
+        for directive in directives {
+            let applied = sentinel.apply_directive(&directive.words, &failed_over, now);
             applied.map_err(|reason| directive.place.error(reason + advice(&directive.words)))?;
         }
         for group in sentinel.groups.values() {
@@ -47,6 +50,12 @@ impl Sentinel {
             config.rewrite_state(old, &lines)
         }
     }
+}
+
+/// The group of a `config-epoch` directive that shows a failover.
+fn failed_over_group(words: &[Vec<u8>]) -> Option<&[u8]> {
+    let [name, group, epoch] = words else { return None };
+    (name.eq_ignore_ascii_case(b"config-epoch") && epoch != b"0").then_some(group)
 }
 
 /// The directives in the order in which they make sense: those of the sentinel, of new groups, of groups.

@@ -16,8 +16,17 @@ use crate::sentinel::context::{Context, Peer};
 use crate::sentinel::group::{Group, Member, Options, Vote};
 use crate::sentinel::hello::ID_DIGITS;
 
+const UNRESOLVED: &str =
+    "Can't resolve instance hostname. Use an IP address, or set 'sentinel resolve-hostnames yes'";
+
 impl Sentinel {
-    pub(super) fn apply_directive(&mut self, words: &[Vec<u8>], now: Monotonic) -> Result<(), String> {
+    /// `failed_over` has the groups whose primary a failover has named. It may have been announced by its host name.
+    pub(super) fn apply_directive(
+        &mut self,
+        words: &[Vec<u8>],
+        failed_over: &[&[u8]],
+        now: Monotonic,
+    ) -> Result<(), String> {
         let (name, scope) = words.first().and_then(|name| directive(name)).ok_or(UNKNOWN)?;
         let args: Vec<&[u8]> = words[1..].iter().map(Vec::as_slice).collect();
         match (scope, args.as_slice()) {
@@ -26,7 +35,11 @@ impl Sentinel {
                 let quorum = text(quorum)?.parse().ok().filter(|quorum| *quorum > 0);
                 let options =
                     Options::new(&self.context.periods, quorum.ok_or("Quorum must be 1 or greater.")?);
-                let primary = self.context.place(host, port)?;
+                let primary = if failed_over.contains(group) {
+                    address_of(host, port)
+                } else {
+                    self.context.place(host, port)
+                }?;
                 let group = Group::new(&mut self.context, text(group)?, primary, options, now);
                 self.groups.insert(group.name.clone(), group);
                 Ok(())
@@ -70,16 +83,19 @@ impl Context {
     /// can be looked up shows later: a sentinel must start even while that fails.
     fn place(&self, host: &[u8], port_given: &[u8]) -> Result<Address, String> {
         let address = address_of(host, port_given)?;
-        if address.is_numeric() || self.settings.resolve_hostnames && !host.is_empty() {
-            return Ok(address);
+        if address.is_numeric() || self.settings.resolve_hostnames {
+            Ok(address)
+        } else {
+            Err(UNRESOLVED.to_owned())
         }
-        Err("Can't resolve instance hostname. Use an IP address, or set 'sentinel resolve-hostnames yes'"
-            .to_owned())
     }
 }
 
 /// Replicas and other sentinels may announce host names whatever `resolve-hostnames` says, and are saved with them.
 fn address_of(host: &[u8], port_given: &[u8]) -> Result<Address, String> {
+    if host.is_empty() {
+        return Err(UNRESOLVED.to_owned());
+    }
     let full = short_ipv4(text(host)?).map(|ip| read_as(host, ip).to_string());
     Ok(Address::new(full.as_deref().unwrap_or(text(host)?), port(port_given)?))
 }

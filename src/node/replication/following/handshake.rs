@@ -59,7 +59,8 @@ pub(super) async fn greet<R: Runtime>(
 }
 
 /// AUTH and all REPLCONF options.
-fn introduction(Engine { config, cluster, .. }: &Engine) -> Greeting {
+fn introduction(engine: &Engine) -> Greeting {
+    let Engine { config, cluster, .. } = engine;
     let mut greeting = Greeting::default();
     greeting.authenticate(&config.masteruser, &config.masterauth.0);
     let port = match config.replica_announce_port {
@@ -70,7 +71,8 @@ fn introduction(Engine { config, cluster, .. }: &Engine) -> Greeting {
     if !config.replica_announce_ip.is_empty() {
         greeting.add("ip-address", &[b"REPLCONF", b"ip-address", config.replica_announce_ip.as_bytes()]);
     }
-    greeting.add("capa", &[b"REPLCONF", b"capa", b"eof", b"capa", b"psync2"]);
+    let capabilities: [&[u8]; 7] = [b"REPLCONF", b"capa", b"eof", b"capa", b"psync2", b"capa", b"refusal"];
+    greeting.add("capa", &capabilities[..if engine.would_refuse() { 7 } else { 5 }]);
     greeting.add("version", &[b"REPLCONF", b"version", READS_DUMPS_OF, b"capa", READS_RDB]);
     if let Some(cluster) = cluster {
         // With this, Valkey can name this node as its successor when it shuts down. After a start the bus has not
