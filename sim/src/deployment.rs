@@ -417,9 +417,9 @@ async fn serve(sim: Simulation, weak: Weak<Vec<Member>>, number: Number, bug: Op
     if member.has_file {
         text = file_or(&sim, member.id, path, text);
     }
-    let config = config_of(Config::default(), &text);
-    let (process, life) = (member.process.clone(), member.life.get());
     member.stopped.replace(None);
+    let Some(config) = crate::server::configure(Config::default(), &text) else { return };
+    let (process, life) = (member.process.clone(), member.life.get());
     drop(all);
     let last_look =
         |engine: &Engine| Stopped { look: look_at(engine, life), fingerprint: fingerprint_of(engine) };

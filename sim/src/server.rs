@@ -55,6 +55,15 @@ fn draw_io_threads(config: &mut Config, switches: &mut Faults) {
     }
 }
 
+/// Adds the lines of the running machine's configuration file. If one is refused, notes why the server does not start.
+pub(crate) fn configure(mut config: Config, text: &[u8]) -> Option<Config> {
+    let loaded = config.load("a simulated node", text, &mut |_| Ok(Vec::new()));
+    loaded
+        .map_err(|error| note_error(format!("does not start: '{}': {}", error.place.text, error.reason)))
+        .ok()?;
+    Some(config)
+}
+
 /// Notes why the server of the running machine has ended.
 fn note_error(error: String) -> String {
     let world = World::current();

@@ -37,6 +37,11 @@ impl Files {
         })
     }
 
+    /// The paths of the files that are wanted.
+    pub fn paths(&self) -> impl Iterator<Item = &PathBuf> {
+        [&self.report, &self.junit, &self.json].into_iter().flatten()
+    }
+
     /// Whether any file is wanted.
     pub fn wants_any(&self) -> bool {
         self.wants_page() || self.junit.is_some() || self.json.is_some()

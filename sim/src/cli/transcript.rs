@@ -1,7 +1,8 @@
 //! `seawall-sim transcript`: plays transcripts, the simulator's own or a user's.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::Args;
@@ -17,7 +18,7 @@ use super::{find_bug, stopwatch};
 
 #[derive(Debug, Args)]
 pub struct Transcripts {
-    /// Files, or beginnings of the paths that --list prints (default: all that it prints)
+    /// Files, directories, or beginnings of the paths that --list prints (default: all that it prints)
     names: Vec<String>,
     /// The seeds, as A..B (B is excluded). A transcript's first failure ends its seeds
     #[arg(long, value_parser = seeds, default_value = "0..1")]
@@ -36,7 +37,9 @@ pub struct Transcripts {
 }
 
 pub fn transcript(arguments: &Transcripts) -> Result<ExitCode, String> {
-    let (chosen, bug) = (choose(&arguments.names)?, find_bug(&arguments.bug)?);
+    let chosen = choose(&arguments.names).map_err(|why| why.replace(char::is_control, "?"))?;
+    let bug = find_bug(&arguments.bug)?;
+    check_outputs(&arguments.files)?;
     if arguments.list {
         chosen.iter().for_each(|transcript| print_line!("{}", transcript.path()));
         return Ok(ExitCode::SUCCESS);
@@ -64,11 +67,25 @@ fn find(name: &str) -> Result<Vec<Transcript>, String> {
         return Ok(vec![Transcript::read(name)?]);
     }
     let found = Transcript::built_in(name);
-    if found.is_empty() {
-        Err(format!("{name}: there is no such file, and --list has no such path"))
-    } else {
-        Ok(found)
+    if found.is_empty() { read_directory(name) } else { Ok(found) }
+}
+
+/// The transcripts in the `.txt` files of a directory.
+fn read_directory(name: &str) -> Result<Vec<Transcript>, String> {
+    let paths = Path::new(name).read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
+    let paths: BTreeSet<_> = paths.filter(|path| path.extension().is_some_and(|it| it == "txt")).collect();
+    if paths.is_empty() {
+        return Err(format!("{name}: this is no file, no directory with .txt files, and no path of --list"));
     }
+    paths.iter().map(|path| Transcript::read(&path.to_string_lossy())).collect()
+}
+
+/// `--junit *.txt` would write over the first file.
+fn check_outputs(files: &Files) -> Result<(), String> {
+    let is_transcript = |path: &&PathBuf| path.is_file() && path.extension().is_some_and(|it| it == "txt");
+    let refuse =
+        |path: &PathBuf| Err(format!("{}: results are not written over a .txt file", path.display()));
+    files.paths().find(is_transcript).map_or(Ok(()), refuse)
 }
 
 /// Returns whether all seeds have passed.

@@ -30,7 +30,7 @@ pub use sight::{Known, Sight};
 pub use watcher::Watcher;
 
 use crate::bugs::Bug;
-use crate::deployment::{address as server_address, config_of, file_or, name_of};
+use crate::deployment::{address as server_address, file_or, name_of};
 use crate::environment::{NodeId, Status};
 use crate::server::Process;
 use crate::simulation::Simulation;
@@ -235,5 +235,7 @@ async fn serve(sim: Simulation, weak: Weak<Vec<Member>>, number: usize, bug: Opt
     let text = file_or(&sim, member.id, CONFIG_FILE, member.first_file.borrow().clone().into_bytes());
     let process = member.process.clone();
     drop(all);
-    process.run_with_file(bug, config_of(Config::of_sentinel(), &text), CONFIG_FILE, |_| ()).await;
+    if let Some(config) = crate::server::configure(Config::of_sentinel(), &text) {
+        process.run_with_file(bug, config, CONFIG_FILE, |_| ()).await;
+    }
 }

@@ -27,6 +27,18 @@ fn a_file_from_windows_is_read() {
 }
 
 #[test]
+fn indented_lines_and_spaces_at_their_ends_do_no_harm() {
+    let text =
+        "#a comment\n topology servers 1\n\tn0> PING \n  +PONG  \n!KILL n0\nsim> status n0\n\"ended\"\n";
+    assert_says(&play("habits", text, &[]), 0, &["PASSED"]);
+}
+
+#[test]
+fn results_are_not_written_over_a_transcript() {
+    assert_says(&play("over", COPIED, &["--junit", "my file.txt"]), 2, &["not written over"]);
+}
+
+#[test]
 fn another_reply_fails_with_its_line_and_the_command_that_repeats_it() {
     let said = play(
         "other",
@@ -59,12 +71,24 @@ fn a_mistake_is_named() {
         ("", 2, "there is no request"),
         ("topology ring 3\n! heal", 2, "the topology is `servers N`"),
         ("topology cluster 3 2\n! heal", 2, "the topology is `servers N`"),
-        ("topology servers 1\nconfig maxmemory much\n! heal", 2, "maxmemory"),
-        ("config no-such-thing 1\n> PING\n+PONG", 2, "no-such-thing"),
+        ("topology servers 1\nconfig maxmemory much\n! heal", 2, "file.txt:2: 'maxmemory much'"),
+        ("topology sentinel 1 1\nsentinel auth-pass other x\n! heal", 2, "No such master"),
+        ("server a no-such-thing 1\n> PING\n+PONG", 2, "file.txt:1: 'no-such-thing"),
         ("topology servers 1\nserver n1 port 1\n! heal", 2, "there is no n1"),
+        ("n0> PING\n+PONG", 2, "file.txt:1: this needs a `topology` line"),
+        ("topology servers 1\nn0> PING\n+PONG\nn0 util> PING\n+PONG", 2, "file.txt:4: 'n0' is no reply"),
+        (
+            "topology servers 1\n! on \"load: is complete\" kil\x1b n0",
+            2,
+            "file.txt:2: the simulator has no command `kil?`",
+        ),
+        ("topology servers 1\nn0> PING\nrepeat(x,99999999999)", 2, "at most 64 MB"),
         ("topology servers 1\n! kill n1", 1, "'n1' is no server"),
         ("topology servers 1\n! wait 5", 1, "'5' is no time"),
-        ("topology servers 1\n! explode", 1, "has no command `explode`"),
+        ("topology servers 2\n! delay n0 / n1", 1, "write two groups"),
+        ("topology servers 1\n! on \"load: is complete\" kill n0", 1, "no server has met"),
+        ("topology servers 1\n! trap n0 fail write nowhere", 1, "a trap has not struck"),
+        ("topology servers 1\nn0> ECHO \x1b\n+OK", 1, "n0> ECHO \\u{1b}"),
     ] {
         assert_says(&play("mistake", text, &[]), status, &[part]);
     }

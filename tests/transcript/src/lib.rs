@@ -16,6 +16,6 @@ pub use connection::{Socket, is_ready};
 pub use pattern::{Variables, substitute};
 pub use player::{Played, play};
 pub use record::Recording;
-pub use script::{SIMULATOR, Script, option_arguments};
+pub use script::{SIMULATOR, Script, Step, option_arguments};
 pub use servers::{Launcher, Ports, Servers};
 pub use versions::Identity;

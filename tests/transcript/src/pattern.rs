@@ -13,6 +13,9 @@ use seawall_base::text::quote::split_args;
 use crate::notation::elements_per_line;
 use crate::wire::{Event, Value};
 
+const REPEATED_BYTES_MAX: usize = 64 << 20;
+const DEPTH_MAX: usize = 200;
+
 /// Values from replies, by variable name.
 pub type Variables = BTreeMap<String, String>;
 
@@ -155,10 +158,12 @@ pub fn parse(text: &str) -> Result<Vec<Pattern>, String> {
     Ok(patterns)
 }
 
-/// The bytes for `repeat(text,N)`.
-pub fn repeated(word: &str) -> Option<Vec<u8>> {
+/// The bytes for `repeat(text,N)`. `None` for any other word.
+pub fn repeated(word: &str) -> Option<Result<Vec<u8>, String>> {
     let (text, times) = word.strip_prefix("repeat(")?.strip_suffix(')')?.rsplit_once(',')?;
-    Some(text.repeat(times.parse().ok()?).into_bytes())
+    let times: usize = times.parse().ok()?;
+    let fits = text.len().saturating_mul(times) <= REPEATED_BYTES_MAX;
+    Some(if fits { Ok(text.repeat(times).into_bytes()) } else { Err("repeat gives at most 64 MB".into()) })
 }
 
 struct Parser<'a> {
@@ -225,6 +230,9 @@ impl<'a> Parser<'a> {
 
     fn list(&mut self, mark: u8, order: Order, close: &str) -> Result<Expected, String> {
         self.depth += 1;
+        if self.depth > DEPTH_MAX {
+            return Err(format!("aggregates are nested more than {DEPTH_MAX} deep"));
+        }
         let mut items = Vec::new();
         while self.skip_blanks() && !self.take(close) {
             items.push(self.expected()?);
@@ -263,8 +271,10 @@ impl<'a> Parser<'a> {
                 Ok(Expected::Integer(first, last, self.name()))
             }
             word => match repeated(word) {
-                Some(bytes) => Ok(Expected::Text(b'$', bytes)),
-                None => Err(format!("'{word}' is no reply")),
+                Some(bytes) => Ok(Expected::Text(b'$', bytes?)),
+                None => {
+                    Err(format!("'{word}' is no reply. Write +OK, -ERR text, :1, \"text\", nil or [ ... ]"))
+                }
             },
         }
     }
@@ -323,12 +333,11 @@ impl<'a> Parser<'a> {
 
 /// Replaces each `${name}` by its value.
 pub fn substitute(text: &str, variables: &Variables) -> Result<String, String> {
-    let mut out = text.to_string();
-    while let Some(start) = out.find("${") {
-        let end = out[start..].find('}').map(|length| start + length).ok_or("no } after ${")?;
-        let name = &out[start + 2..end];
-        let value = variables.get(name).cloned().ok_or_else(|| format!("{name} has no value yet"))?;
-        out.replace_range(start..=end, &value);
+    let (mut out, mut rest) = (String::new(), text);
+    while let Some((before, behind)) = rest.split_once("${") {
+        let (name, behind) = behind.split_once('}').ok_or("no } after ${")?;
+        out.extend([before, variables.get(name).ok_or_else(|| format!("{name} has no value yet"))?]);
+        rest = behind;
     }
-    Ok(out)
+    Ok(out + rest)
 }

@@ -228,8 +228,8 @@ impl<S: Servers> Player<'_, S> {
     fn words(&self, line: &str) -> Result<Vec<Vec<u8>>, String> {
         let line = self.substitute(line)?;
         let words = split_args(line.as_bytes()).map_err(|error| error.to_string())?;
-        let expand = |word: Vec<u8>| std::str::from_utf8(&word).ok().and_then(repeated).unwrap_or(word);
-        Ok(words.into_iter().map(expand).collect())
+        let expand = |word: Vec<u8>| std::str::from_utf8(&word).ok().and_then(repeated).unwrap_or(Ok(word));
+        words.into_iter().map(expand).collect()
     }
 
     fn substitute(&self, text: &str) -> Result<String, String> {

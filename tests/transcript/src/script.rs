@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use seawall_base::text::quote::split_args;
 
+use crate::pattern;
 use crate::versions::{Condition, Identity};
 
 /// The client that talks to the simulator.
@@ -84,6 +85,28 @@ impl Script {
         Ok(script)
     }
 
+    /// Finds requests and replies that are not written as they should be, as far as they have no variables. An error
+    /// begins with the line number.
+    pub fn check(&self) -> Result<(), String> {
+        self.steps.iter().try_for_each(|step| {
+            step.words().map_err(|why| format!("{}: {why}", step.line + 1))?;
+            step.expectations.iter().try_for_each(|expectation| self.check_replies(expectation))
+        })
+    }
+
+    /// A mistyped request has been taken for a reply. So the error is at the first line that nothing can mend.
+    fn check_replies(&self, expectation: &Expectation) -> Result<(), String> {
+        let is_fixed = !expectation.replies.contains("${");
+        let Some(why) = pattern::parse(&expectation.replies).err().filter(|_| is_fixed) else {
+            return Ok(());
+        };
+        let fails_alone = |line: &usize| pattern::parse(&self.lines[*line]).is_err_and(|other| other == why);
+        Err(format!(
+            "{}: {why}",
+            expectation.lines.clone().find(fails_alone).unwrap_or(expectation.lines.start) + 1
+        ))
+    }
+
     /// Whether this server is to pass the transcript.
     pub fn is_for(&self, server: &Identity) -> bool {
         self.only.as_ref().is_none_or(|servers| servers.is_for(server))
@@ -99,7 +122,9 @@ impl Script {
             *paragraph = None;
         } else if line == "#" || line.starts_with("# ") {
         } else if let Some(topology) = line.strip_prefix("topology ") {
-            self.topology = Some(topology.into());
+            if self.topology.replace(topology.into()).is_some() {
+                return Err("there is a topology already".into());
+            }
         } else if let Some(command) = line.strip_prefix("! ") {
             self.steps.push(Step::of_simulator(number, command));
         } else if let Some(option) = line.strip_prefix("config ") {
@@ -117,7 +142,8 @@ impl Script {
             let only = paragraph.clone();
             self.steps.push(Step { line: number, client, act, only, expectations: Vec::new() });
         } else {
-            let step = self.steps.last_mut().ok_or("a reply before the first command")?;
+            let step =
+                self.steps.last_mut().ok_or("this is no setting and no request, such as `n0> PING`")?;
             step.expect(number, line);
         }
         Ok(())
@@ -131,6 +157,16 @@ impl Step {
         let mut step = Step { line, client, act, only: None, expectations: Vec::new() };
         step.expect(line, "+OK");
         step
+    }
+
+    /// The words of its request, with variables as they are written.
+    pub fn words(&self) -> Result<Vec<Vec<u8>>, String> {
+        match &self.act {
+            Act::Send(line) | Act::SendUntil(line) | Act::SendRaw(line) => {
+                split_args(line.as_bytes()).map_err(|error| error.to_string())
+            }
+            Act::Read | Act::Close => Ok(Vec::new()),
+        }
     }
 
     /// The replies that this server should give.

@@ -29,6 +29,10 @@ pub(super) const PATIENCE: Duration = Duration::from_secs(90);
 const TIME_MAX: Duration = Duration::from_secs(3600);
 const PERIOD: Duration = Duration::from_millis(20);
 
+/// The names of all commands but those of [`FileCommands`].
+pub(super) const NAMES: &str = "await-copies await-order await-same-data calls cut delay elapsed heal jump kill mark member met \
+    mute name on pause power-loss program reset resume spare start status terminate throttle wait wipe";
+
 /// The reply to a command.
 pub(super) enum Reply {
     Done,
@@ -54,6 +58,8 @@ pub(super) struct Commands {
     met: Rc<RefCell<BTreeMap<&'static str, u64>>>,
     /// The calls of programs so far.
     calls: Rc<RefCell<Vec<String>>>,
+    /// For each command of `on`, why it has not succeeded, if it has not.
+    aimed: RefCell<Vec<Result<(), String>>>,
 }
 
 impl Commands {
@@ -73,7 +79,13 @@ impl Commands {
             marked_at: Cell::default(),
             met,
             calls: Rc::default(),
+            aimed: RefCell::default(),
         }
+    }
+
+    /// Checks that each fault that waited for its moment has struck.
+    pub fn check_aimed_faults(&self) -> Result<(), String> {
+        self.aimed.borrow().iter().cloned().collect::<Result<(), _>>().and_then(|()| self.files.check_traps())
     }
 
     /// The reply to a request. Both are in RESP.
@@ -93,7 +105,8 @@ impl Commands {
 
     fn execute(self: &Rc<Self>, request: Vec<Vec<u8>>) -> Pending<'_, Result<Reply, String>> {
         Box::pin(async move {
-            let words: Vec<_> = request.iter().map(|word| String::from_utf8_lossy(word)).collect();
+            let mut words: Vec<_> = request.iter().map(|word| String::from_utf8_lossy(word)).collect();
+            words.iter_mut().take(1).for_each(|name| name.to_mut().make_ascii_lowercase());
             let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
             match words[..] {
                 ["wait", time] => pass(time).await.map(Reply::from),
@@ -139,7 +152,7 @@ impl Commands {
             [word @ ("member" | "spare"), node] => {
                 self.run.deployment.set_member(self.server(node)?, word == "member")
             }
-            _ => return Err(format!("the simulator has no command `{}`", words.join(" "))),
+            _ => return Err(format!("wrong number of arguments for `{}`", words.first().unwrap_or(&""))),
         }
         Ok(())
     }
@@ -208,11 +221,16 @@ impl Commands {
     fn aim(self: &Rc<Self>, point: &str, command: Vec<Vec<u8>>) -> Result<(), String> {
         let (point, commands) = (point_of(point)?, self.clone());
         let met = self.run.sim.next_event(move |met| met.name == point);
+        let number = self.aimed.borrow().len();
+        self.aimed.borrow_mut().push(Err(format!("no server has met \"{point}\" after `on`")));
         SimRuntime::spawn(async move {
             met.await;
-            if let Err(why) = commands.execute(command).await {
-                commands.run.shared.onlooker.accuse(format!("the command on \"{point}\" fails: {why}"));
-            }
+            commands.aimed.borrow_mut()[number] = Ok(());
+            let done = commands
+                .execute(command)
+                .await
+                .map_err(|why| format!("the command on \"{point}\" fails: {why}"));
+            commands.aimed.borrow_mut()[number] = done.map(drop);
         });
         Ok(())
     }
@@ -224,8 +242,11 @@ impl Commands {
     fn change_links(&self, command: &str, arguments: &[&str]) -> Result<(), String> {
         let has_value = matches!(command, "delay" | "throttle");
         let (groups, value) = arguments.split_at(arguments.len().saturating_sub(has_value.into()));
-        let slash =
-            groups.iter().position(|word| *word == "/").ok_or("write two groups, as in n0 / n1 n2")?;
+        let slash = groups
+            .iter()
+            .position(|word| *word == "/")
+            .filter(|at| (1..groups.len() - 1).contains(at))
+            .ok_or("write two groups, as in n0 / n1 n2")?;
         let (group, others) = (self.machines(&groups[..slash])?, self.machines(&groups[slash + 1..])?);
         if command == "cut" {
             self.run.sim.partition(&group, &others);
@@ -262,6 +283,9 @@ impl Commands {
     }
 
     async fn await_copies(&self) -> Result<(), String> {
+        if self.layout.kind == Kind::Servers {
+            return Err("`topology servers` has no replicas. Use await-same-data".into());
+        }
         self.wait(|| self.name_primary().and_then(|()| self.run.topology.check_copies())).await
     }
 

@@ -20,6 +20,8 @@ const OPERATIONS: [(&str, &[Operation]); 8] = [
     ("rename", &[Operation::Rename]),
     ("remove", &[Operation::Remove]),
 ];
+const STATES: &str =
+    "a disk is sound, full, failing-reads, failing-writes, failing-syncs, slow-syncs TIME or slow-reads TIME";
 const EFFECTS: [(&str, Effect); 5] = [
     ("fail", Effect::Fail),
     ("full", Effect::Full),
@@ -31,6 +33,8 @@ const EFFECTS: [(&str, Effect); 5] = [
 pub(super) struct FileCommands {
     sim: Simulation,
     backups: RefCell<BTreeMap<String, Files>>,
+    /// For each machine, the number of traps that were set.
+    traps: RefCell<BTreeMap<NodeId, usize>>,
 }
 
 impl FileCommands {
@@ -40,7 +44,18 @@ impl FileCommands {
     ];
 
     pub fn new(sim: &Simulation) -> FileCommands {
-        FileCommands { sim: sim.clone(), backups: RefCell::default() }
+        FileCommands { sim: sim.clone(), backups: RefCell::default(), traps: RefCell::default() }
+    }
+
+    /// A trap that never strikes has tested nothing.
+    pub fn check_traps(&self) -> Result<(), String> {
+        let have_struck =
+            self.traps.borrow().iter().all(|(node, traps)| self.sim.strikes(*node).len() >= *traps);
+        if have_struck {
+            Ok(())
+        } else {
+            Err("a trap has not struck. If it must not, remove it with `disk NAME sound`".into())
+        }
     }
 
     /// `words` follow the name of the machine. `contents` are those behind the first, as bytes.
@@ -84,7 +99,10 @@ impl FileCommands {
             _ if is_up => return Err(format!("`{name}` needs a machine whose process has ended")),
             ("remove", _) => self.remove(node, &[&[first], paths].concat())?,
             (_, Some(backup)) if paths.is_empty() => backup.replace_all(sim, node),
-            (_, Some(backup)) => backup.only(paths).put(sim, node),
+            (_, Some(backup)) if paths.iter().all(|path| backup.has(path)) => {
+                backup.only(paths).put(sim, node)
+            }
+            (_, Some(_)) => return Err(format!("the backup '{first}' lacks one of these files")),
             (_, None) => return Err(format!("there is no backup '{first}'")),
         }
         Ok(())
@@ -99,14 +117,17 @@ impl FileCommands {
     fn change_disk(&self, node: NodeId, words: &[&str]) -> Result<(), String> {
         let (mut new, used) = (DiskSettings::default(), self.sim.used_bytes(node));
         match *words {
-            ["sound"] => self.sim.clear_traps(node),
+            ["sound"] => {
+                self.sim.clear_traps(node);
+                self.traps.borrow_mut().insert(node, self.sim.strikes(node).len());
+            }
             ["full"] => new.capacity_bytes = used,
             ["failing-reads"] => new.read_error = 1.0,
             ["failing-writes"] => new.write_error = 1.0,
             ["failing-syncs"] => new.sync_error = 1.0,
             ["slow-syncs", time] => new.sync_latency = duration(time).map(|time| time..time * 101 / 100)?,
             ["slow-reads", time] => new.read_latency = duration(time).map(|time| time..time * 101 / 100)?,
-            _ => return Err(format!("a disk cannot be `{}`", words.join(" "))),
+            _ => return Err(STATES.into()),
         }
         self.sim.change_disk(node, |disk| *disk = DiskSettings { power_loss: disk.power_loss, ..new });
         Ok(())
@@ -119,6 +140,7 @@ impl FileCommands {
         let skip = words.get(3).map_or(Ok(0), |word| number(word))?;
         let trap = Trap::on(look_up(&OPERATIONS, operation)?, look_up(&EFFECTS, effect)?);
         self.sim.set_trap(node, Trap { path: path.into(), skip, ..trap });
+        *self.traps.borrow_mut().entry(node).or_default() += 1;
         Ok(())
     }
 }

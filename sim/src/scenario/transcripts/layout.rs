@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use seawall::config::Config;
 use seawall_transcript::{Script, Variables, substitute};
 
 use crate::deployment::{self, Number};
@@ -61,12 +60,12 @@ impl Member {
 impl Layout {
     /// `None` if the transcript has no `topology` line.
     pub fn of(script: &Script) -> Result<Option<Layout>, String> {
-        let Some(line) = &script.topology else {
-            return check_file(Config::default(), &script.options.join("\n")).map(|()| None);
-        };
+        let Some(line) = &script.topology else { return Ok(None) };
         let mut layout = Layout::parse(line).ok_or(USAGE)?;
+        if script.sentinel.is_some() && layout.sentinels.is_empty() {
+            return Err("there are `sentinel` lines, but the topology has no sentinels".into());
+        }
         layout.add_lines(script)?;
-        layout.check_files()?;
         Ok(Some(layout))
     }
 
@@ -116,17 +115,6 @@ impl Layout {
             Member::Sentinel(number) => self.sentinels.get_mut(number),
         }
     }
-
-    fn check_files(&self) -> Result<(), String> {
-        let servers = self.servers.iter().map(|text| (Config::default(), text));
-        let mut all = servers.chain(self.sentinels.iter().map(|text| (Config::of_sentinel(), text)));
-        all.try_for_each(|(config, text)| check_file(config, text))
-    }
-}
-
-fn check_file(mut config: Config, text: &str) -> Result<(), String> {
-    let loaded = config.load("the configuration", text.as_bytes(), &mut |_| Ok(Vec::new()));
-    loaded.map(drop).map_err(|error| error.to_string())
 }
 
 fn count(word: &str) -> Option<usize> {

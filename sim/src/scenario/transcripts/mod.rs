@@ -10,6 +10,7 @@ mod deployed;
 mod file_commands;
 mod layout;
 mod local;
+mod mistakes;
 mod socket;
 
 use std::sync::Arc;
@@ -19,7 +20,7 @@ use seawall_transcript::{Identity, Recording, Script, Servers};
 
 use super::harness::{self, Judged};
 use super::{Judgement, Report, Scenario, Settings};
-use crate::events::Rule;
+use crate::events::{Rule, printable};
 use layout::Layout;
 
 pub(super) const SCENARIO: Scenario = Scenario {
@@ -61,14 +62,18 @@ impl Transcript {
         playable().filter(|(path, _)| path.starts_with(start)).map(parse_built_in).collect()
     }
 
-    /// Reads a file. An error names it, with the cause.
+    /// Reads a file. An error names it, with the line and the cause.
     pub fn read(path: &str) -> Result<Transcript, String> {
         let text = seawall::text::lines::plain(&seawall_scenario::conf::read_text(path.as_ref())?);
-        Transcript::parse(path, &text.ok_or_else(|| format!("{path}: the text is neither UTF-8 nor UTF-16"))?)
+        let text = text.ok_or_else(|| format!("{path}: the text is neither UTF-8 nor UTF-16"))?;
+        let transcript = Transcript::parse(path, &mistakes::tidy(&text))?;
+        mistakes::check(&transcript.script, transcript.layout.as_deref())
+            .map_err(|why| format!("{path}:{why}"))?;
+        Ok(transcript)
     }
 
     /// Parses the text of the file with this path.
-    pub fn parse(path: &str, text: &str) -> Result<Transcript, String> {
+    fn parse(path: &str, text: &str) -> Result<Transcript, String> {
         let script = Script::parse(text).map_err(|error| format!("{path}:{error}"))?;
         let layout = Layout::of(&script).map_err(|error| format!("{path}: {error}"))?;
         if script.steps.is_empty() {
@@ -138,5 +143,6 @@ fn add(earlier: Option<Report>, mut last: Report) -> Report {
 async fn check_replies(transcript: &Transcript, servers: &impl Servers) -> Result<(), String> {
     let played =
         seawall_transcript::play(&transcript.script, servers, &Identity::ours(), &Recording::Off).await;
-    played.verdict(&transcript.path).map_err(|why| AS_WRITTEN.broken(why).into())
+    let lines = |why: String| why.lines().map(|line| printable(line) + "\n").collect::<String>();
+    played.verdict(&transcript.path).map_err(|why| AS_WRITTEN.broken(lines(why)).into())
 }

@@ -31,6 +31,10 @@ impl Files {
         Files(node_files::files(sim, machine).into_iter().filter_map(read).collect())
     }
 
+    pub fn has(&self, path: &str) -> bool {
+        self.0.contains_key(Path::new(path))
+    }
+
     pub fn only(mut self, paths: &[&str]) -> Files {
         self.0.retain(|path, _| paths.iter().any(|named| path == Path::new(named)));
         self
