@@ -136,7 +136,7 @@ fn older_and_other_spellings_are_read() {
 
 /// Directives behind `sentinel monitor m 127.0.0.1 1 2`, and the errors of real sentinels. For the last ones
 /// there are none: the real ones read the number as 0.
-const REASONS: [(&str, &str); 31] = [
+const REASONS: [(&str, &str); 30] = [
     ("foo", "Unrecognized sentinel configuration statement."),
     ("monitor n", "Unrecognized sentinel configuration statement."),
     (

@@ -133,7 +133,7 @@ impl Link {
         Ok(Link { stream, address, machine, process: World::current().life_of(machine) })
     }
 
-    /// A client that sends to a server which has restarted connects anew, as libraries do.
+    /// A client that sends to a server which has restarted connects again, as libraries do.
     async fn send(&mut self, bytes: &[u8]) {
         let has_restarted = World::current().life_of(self.machine) != self.process;
         if has_restarted && let Ok(link) = Link::open(self.machine, self.address).await {
