@@ -51,15 +51,14 @@ async fn connect_and_move<R: Runtime>(
     client: SessionHandle,
 ) -> Result<(), Failure> {
     let kept = shared.targets.borrow_mut().take(migration).filter(Connection::is_idle);
-    let connection = match kept {
-        // The password may have changed since.
-        Some(mut connection) => authenticate(&mut connection, migration).await.map(|()| connection)?,
-        None => connect(shared, migration).await?,
-    };
-    let mut transfer = Transfer { shared, migration, client, connection, unsent: Vec::new(), refusal: None };
+    if let Some(connection) = kept
+        && let Some(result) = Transfer::new(shared, migration, client, connection).try_kept().await
+    {
+        return result;
+    }
+    let mut transfer = Transfer::new(shared, migration, client, connect(shared, migration).await?);
     transfer.move_all().await?;
-    shared.targets.borrow_mut().keep(migration, transfer.connection);
-    transfer.refusal.map_or(Ok(()), Err)
+    transfer.end()
 }
 
 async fn connect<R: Runtime>(shared: &Shared<R>, migration: &Migration) -> Result<Connection<R>, Failure> {
@@ -104,6 +103,8 @@ struct Transfer<'a, R: Runtime> {
     unsent: Vec<u8>,
     /// The first error of the target. The other keys are moved all the same.
     refusal: Option<Failure>,
+    /// Whether the target has replied to any key.
+    has_reply: bool,
 }
 
 /// A key whose replies have yet to be read.
@@ -119,6 +120,45 @@ struct Payload {
 }
 
 impl<'a, R: Runtime> Transfer<'a, R> {
+    fn new(
+        shared: &'a Shared<R>,
+        migration: &'a Migration,
+        client: SessionHandle,
+        connection: Connection<R>,
+    ) -> Self {
+        Transfer {
+            shared,
+            migration,
+            client,
+            connection,
+            unsent: Vec::new(),
+            refusal: None,
+            has_reply: false,
+        }
+    }
+
+    /// Uses the connection of an earlier migration. `None` if that turns out to be dead, as after a power loss of the
+    /// target. As in Redis, a new connection is tried then, but not after a timeout.
+    async fn try_kept(mut self) -> Option<Result<(), Failure>> {
+        let began = R::now();
+        // The password may have changed since.
+        let moved = async {
+            authenticate(&mut self.connection, self.migration).await?;
+            self.move_all().await
+        };
+        let Err(failure) = moved.await else { return Some(self.end()) };
+        let is_dead =
+            failure.code() == "IOERR" && !self.has_reply && R::now() - began < self.migration.timeout;
+        sometimes!("migrate: kept connection is dead", is_dead);
+        (!is_dead).then_some(Err(failure))
+    }
+
+    /// Keeps the connection for the next migration.
+    fn end(self) -> Result<(), Failure> {
+        self.shared.targets.borrow_mut().keep(self.migration, self.connection);
+        self.refusal.map_or(Ok(()), Err)
+    }
+
     async fn move_all(&mut self) -> Result<(), Failure> {
         let mut keys: Vec<&[u8]> = self.migration.keys.iter().map(Vec::as_slice).collect();
         for round in 0..ROUNDS_MAX {
@@ -152,6 +192,7 @@ impl<'a, R: Runtime> Transfer<'a, R> {
             let mut reply = Ok(());
             for _ in 0..requests {
                 reply = accepted(self.connection.line().await)?;
+                self.has_reply = true;
             }
             match reply {
                 Err(refusal) => _ = self.refusal.get_or_insert(refusal),
