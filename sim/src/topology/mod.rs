@@ -15,7 +15,7 @@ pub(crate) use cluster::Cluster;
 pub(crate) use independent::Independent;
 pub(crate) use operator::OperatorTask;
 pub(crate) use pods::Operated;
-pub(crate) use replicated::{Replicated, check_followers};
+pub(crate) use replicated::{Replicated, check_followers, check_refusals};
 pub(crate) use sentinel::Sentinel;
 
 use crate::deployment::Number;

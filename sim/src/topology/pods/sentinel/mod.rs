@@ -19,7 +19,7 @@ use crate::invariant::operated::{self, Record, Rise, Watched};
 use crate::runtime::SimRuntime;
 use crate::sentinels::{GROUP, Sentinels, address};
 use crate::session::Way;
-use crate::topology::{Machine, Operated, Pending, Topology, check_followers};
+use crate::topology::{Machine, Operated, Pending, Topology, check_followers, check_refusals};
 use crate::workload::replicated::Shared;
 use view::Named;
 
@@ -254,17 +254,8 @@ impl Topology for SentinelPods {
         }
     }
 
-    /// A replica that may not take over refuses an empty primary for a minute.
     fn check_awake(&self) -> Result<(), String> {
-        let deployment = self.pods.deployment();
-        let waits = |node: &Number| {
-            deployment.look(*node).is_some_and(|look| look.is_refusing)
-                && deployment.inspect(*node, |engine| engine.config.replica_priority) == Some(0)
-        };
-        self.members()
-            .into_iter()
-            .find(waits)
-            .map_or(Ok(()), |node| Err(format!("node {node} refuses its primary")))
+        check_refusals(self.pods.deployment())
     }
 
     fn check_order(&self) -> Result<(), String> {
