@@ -3,6 +3,7 @@
 //! `Settings::default()` holds zeros and empty texts, not the defaults of redis.conf. Those stand in the rows
 //! and are filled in by `Config::default()`.
 use super::cluster::ClusterSettings;
+use super::group::GroupSettings;
 use super::tls::TlsSettings;
 use super::values::{
     AppendFsync, ChannelsDefault, DisklessLoad, FileMode, KeyspaceEvents, LogLevel, MaxmemoryPolicy,
@@ -275,4 +276,6 @@ pub struct Settings {
     pub replica_accept_empty_primary: bool,
     /// The parameters of Cluster.
     pub cluster: ClusterSettings,
+    /// The parameters of strong mode.
+    pub group: GroupSettings,
 }

@@ -251,6 +251,9 @@ impl Config {
             }
         }
         next.check_bus_change(self)?;
+        if next.group.is_enabled() && !next.appendonly {
+            return Err(SetError::refused("appendonly", "a member of a group keeps its log in the AOF"));
+        }
         *self = next;
         Ok(changes)
     }

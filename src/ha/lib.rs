@@ -1,5 +1,7 @@
-//! High availability: the state machines of replication, Sentinel and Cluster. They decide, and know no key or value.
+//! High availability: the state machines of replication, Sentinel, Cluster and groups. They decide, and know
+//! no key or value.
 
 pub mod cluster;
+pub mod group;
 pub mod replication;
 pub mod sentinel;

@@ -6,13 +6,14 @@ use super::row::Row;
 
 mod cluster;
 mod general;
+mod group;
 mod memory;
 mod network;
 mod persistence;
 mod replication;
 mod security;
 
-const SECTIONS: [&[Row]; 7] = [
+const SECTIONS: [&[Row]; 8] = [
     network::ROWS,
     general::ROWS,
     security::ROWS,
@@ -20,6 +21,7 @@ const SECTIONS: [&[Row]; 7] = [
     persistence::ROWS,
     replication::ROWS,
     cluster::ROWS,
+    group::ROWS,
 ];
 
 /// Every parameter, in the order of redis.conf's sections.

@@ -35,6 +35,14 @@ impl ReplicationId {
     }
 }
 
+impl std::str::FromStr for ReplicationId {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<ReplicationId, ()> {
+        ReplicationId::parse(text.as_bytes()).ok_or(())
+    }
+}
+
 impl fmt::Display for ReplicationId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&String::from_utf8_lossy(&self.0))

@@ -152,7 +152,7 @@ impl Reader {
     }
 
     /// Position where the bytes begin that the next checksum covers.
-    pub(super) fn sums_from(&self) -> u64 {
+    pub fn sums_from(&self) -> u64 {
         self.summed - self.sums.bytes()
     }
 

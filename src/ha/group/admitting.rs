@@ -1,0 +1,187 @@
+//! Which change of the membership a primary makes next, and what an operator can ask for.
+//!
+//! A new member is a learner until it has caught up (§4.2.1). A lost disk is replaced without a command: the new one
+//! learns, the old one is removed, and the new one gets its vote.
+
+use seawall_base::time::Monotonic;
+use tracing::{info, warn};
+
+use super::address::Address;
+use super::hello::{Hello, Standing, Wish};
+use super::membership::{DiskId, Member, Membership};
+use super::raft::{Input, Progress, Raft};
+use super::state::{Group, Phase};
+
+/// A membership, and what the log says about the change to it.
+type Change = (Membership, String);
+
+/// Changes that the primary makes by itself.
+impl Group {
+    pub(super) fn change_membership(&mut self, now: Monotonic) {
+        let Some(raft) = self.raft().filter(|raft| raft.may_change()) else { return };
+        let (members, commit) = (self.membership(), raft.commit());
+        let changes = [Group::leaving, Group::arriving, Group::caught_up, Group::moved];
+        let change =
+            changes.iter().filter_map(|find| find(self, &members)).find(|(new, _)| self.is_viable(new));
+        self.timers.earlier_commit = commit;
+        change.into_iter().for_each(|change| self.change(change, now));
+    }
+
+    fn change(&mut self, (membership, what): Change, now: Monotonic) {
+        info!("Changing the members of the group: {what}.");
+        self.step(Input::Change(membership), now);
+        self.timers.tick_at = self.timers.tick_at.min(now + self.settings.timeout / 200);
+    }
+
+    /// A change must not leave the group without a majority that answers.
+    fn is_viable(&self, new: &Membership) -> bool {
+        let is_heard = |voter| voter == self.disk() || self.follower(voter).is_some_and(|it| it.is_heard);
+        new.is_voter(self.disk()) && new.has_majority(is_heard)
+    }
+
+    pub(super) fn follower(&self, disk: DiskId) -> Option<&Progress> {
+        self.raft()?.followers().iter().find(|follower| follower.disk == disk)
+    }
+
+    fn leaving(&self, members: &Membership) -> Option<Change> {
+        let leaving =
+            self.peers().filter(|hello| hello.wish == Some(Wish::Leave) && hello.disk != self.disk());
+        let member = leaving.filter_map(|hello| members.get(hello.disk)).next()?;
+        Some((members.without(member.disk), format!("{} leaves", member.address)))
+    }
+
+    /// A server that asks to join, or a new one at a member's address. It takes the place of a learner there.
+    fn arriving(&self, members: &Membership) -> Option<Change> {
+        let is_listed = |address: &Address| members.iter().any(|member| member.address == *address);
+        let replacing = self.links.answering().filter(|(address, _)| is_listed(address));
+        let asking = self.peers().filter(|hello| hello.wish == Some(Wish::Join));
+        let asking = asking
+            .filter_map(|hello| hello.address.as_ref().zip(Some(hello)))
+            .filter(|(at, _)| !is_listed(at));
+        let (address, hello) = replacing.chain(asking).find(|(_, hello)| self.can_add(hello, members))?;
+        let kept = members.iter().filter(|member| member.is_voter || member.address != *address).cloned();
+        let learner = Member { disk: hello.disk, address: address.clone(), is_voter: false };
+        Some((kept.chain([learner]).collect(), format!("{address} is added as a learner")))
+    }
+
+    fn can_add(&self, hello: &Hello, members: &Membership) -> bool {
+        let is_ready = match hello.group {
+            None => hello.standing == Standing::Empty,
+            group => group == self.id() && matches!(hello.standing, Standing::Empty | Standing::Member),
+        };
+        is_ready && hello.name == self.settings.name && members.get(hello.disk).is_none()
+    }
+
+    fn caught_up(&self, members: &Membership) -> Option<Change> {
+        let wanted = self.timers.earlier_commit.max(self.raft()?.log().last_note_end());
+        let has_caught_up =
+            |disk| self.follower(disk).is_some_and(|it| it.is_heard && it.acknowledged >= wanted);
+        let learner = members.iter().find(|member| !member.is_voter && has_caught_up(member.disk))?;
+        let address = &learner.address;
+        Some(match members.iter().find(|member| member.is_voter && member.address == *address) {
+            Some(old) => (members.without(old.disk), format!("the earlier disk of {address} is removed")),
+            None => (
+                members.with(Member { is_voter: true, ..learner.clone() }),
+                format!("{address} gets its vote"),
+            ),
+        })
+    }
+
+    /// A member whose address is no longer in the list, and that answers at one that is.
+    fn moved(&self, members: &Membership) -> Option<Change> {
+        let list = &self.settings.list;
+        let mut answering =
+            self.links.answering().filter(|(at, it)| list.contains(at) && it.group == self.id());
+        answering.find_map(|(address, hello)| {
+            let member = members.get(hello.disk).filter(|member| !list.contains(&member.address))?;
+            let is_free = members.iter().all(|other| other.address != *address);
+            let moved = Member { address: address.clone(), ..member.clone() };
+            is_free.then(|| (members.with(moved), format!("{} has moved to {address}", member.address)))
+        })
+    }
+}
+
+/// Commands. An error is the reply.
+impl Group {
+    /// GROUP JOIN: this server is to become a member, and may drop its data for that.
+    pub fn join(&mut self, now: Monotonic) -> Result<(), &'static str> {
+        match self.phase {
+            Phase::New if self.local.is_replica => {
+                return Err("ERR This server is a replica. Send REPLICAOF NO ONE first.");
+            }
+            Phase::New | Phase::Member | Phase::Damaged { .. } => {}
+            Phase::Replaced => {
+                let id = self
+                    .successor()
+                    .ok_or("ERR No member of the group that has replaced this one answers.")?;
+                self.start_again(id, now);
+            }
+            _ => return Err("TRYAGAIN This server is loading or saving its data."),
+        }
+        (self.wish, self.timers.tick_at) = (Some(Wish::Join), now);
+        Ok(())
+    }
+
+    /// GROUP LEAVE: this server is to be removed. A primary has to hand its role over for that.
+    pub fn leave(&mut self, now: Monotonic) -> Result<(), &'static str> {
+        if !self.membership().voters().any(|voter| voter != self.disk()) {
+            return Err("ERR This server is no member of a group with another voter.");
+        }
+        (self.wish, self.timers.tick_at) = (Some(Wish::Leave), now);
+        Ok(())
+    }
+
+    /// Whether this server is the primary, and wants to leave.
+    pub fn has_to_hand_over(&self) -> bool {
+        self.wish == Some(Wish::Leave) && self.raft().is_some_and(Raft::is_established)
+    }
+
+    /// GROUP REMOVE at the primary: removes the voter at an address, with a learner that was to replace it.
+    pub fn remove(&mut self, address: &Address, now: Monotonic) -> Result<(), &'static str> {
+        let members = self.membership();
+        let new: Membership = members.iter().filter(|member| member.address != *address).cloned().collect();
+        if new == members {
+            return Err("ERR No member has this address. See GROUP INFO.");
+        } else if !new.is_voter(self.disk()) {
+            return Err("ERR This is the primary's own address. Use GROUP LEAVE.");
+        } else if !self.raft().is_some_and(Raft::may_change) || !new.is_one_step_from(&members) {
+            return Err("TRYAGAIN Another change of the members, or a failover, is under way.");
+        } else if !self.is_viable(&new) {
+            return Err("ERR Without this member, no majority of the voters would answer.");
+        }
+        self.change((new, format!("{address} is removed")), now);
+        Ok(())
+    }
+
+    /// GROUP FORCE: this member continues alone, with its whole log.
+    pub fn force(&mut self, now: Monotonic) -> Result<(), &'static str> {
+        let (members, is_changing) = (self.membership(), self.raft().is_none_or(Raft::is_changing_files));
+        if !matches!(self.phase, Phase::Member) || is_changing || members.get(self.disk()).is_none() {
+            return Err("ERR This server has no log of a group that it could continue. See GROUP INFO.");
+        }
+        if self.timers.seen.primary.is_some()
+            || self.primary_hello().is_some()
+            || members.has_majority(|it| self.is_up(it))
+        {
+            return Err("ERR The group has a primary, or enough voters to elect one.");
+        }
+        warn!("GROUP FORCE: continuing alone. Writes that only the other members had are lost.");
+        (self.phase, self.timers.tick_at) = (Phase::Forcing, now);
+        Ok(())
+    }
+
+    /// Whether a member answers, and is able to vote.
+    pub(super) fn is_up(&self, disk: DiskId) -> bool {
+        let is_able = |hello: &Hello| hello.group == self.id() && hello.standing != Standing::Damaged;
+        disk == self.disk() || self.links.answering().any(|(_, hello)| hello.disk == disk && is_able(hello))
+    }
+
+    /// The voter to hand the role of primary to: the one at this address, or else the one that is furthest.
+    pub fn heir(&self, address: Option<&Address>) -> Option<DiskId> {
+        let members = self.membership();
+        let voters =
+            members.iter().filter(|it| it.is_voter && address.is_none_or(|address| it.address == *address));
+        let heard = voters.filter_map(|voter| self.follower(voter.disk)).filter(|follower| follower.is_heard);
+        heard.max_by_key(|follower| follower.acknowledged).map(|follower| follower.disk)
+    }
+}

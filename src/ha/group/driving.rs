@@ -1,0 +1,219 @@
+//! Gives the core its inputs and timeouts, and turns its effects into those of the node.
+//!
+//! T is `group-timeout`. No promise rests on these times. They only decide how soon a failure is mended.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use seawall_base::sometimes;
+use seawall_base::time::Monotonic;
+use tracing::info;
+
+use super::membership::DiskId;
+use super::raft::{self, Body, Input, Message};
+use super::state::{Effect, Group};
+use super::timers::Seen;
+
+/// Followers learn of a commit this soon, also if nothing more is written.
+const COMMIT_NOTICE: Duration = Duration::from_millis(5);
+
+/// Inputs from the engine.
+impl Group {
+    /// Commands have had these effects. Only a primary may call it.
+    pub fn propose(&mut self, effects: Bytes, now: Monotonic) {
+        self.step(Input::Propose(effects), now);
+    }
+
+    /// Output waits for this round.
+    pub fn confirm(&mut self, round: u64, now: Monotonic) {
+        if self.raft().is_some_and(|raft| round >= raft.next_round()) {
+            self.step(Input::Confirm, now);
+        }
+    }
+
+    /// Hands the role of primary to this member when all earlier output is confirmed. `None` gives that up.
+    pub fn hand_over(&mut self, to: Option<DiskId>, now: Monotonic) {
+        self.step(Input::HandOver(to), now);
+    }
+
+    /// Does what is due, and sends what has collected. Returns when it has to be called again at the latest.
+    pub fn advance(&mut self, now: Monotonic) -> Monotonic {
+        if now >= self.timers.tick_at {
+            self.timers.tick_at = now + self.settings.timeout / 20;
+            self.tick(now);
+        }
+        self.step(Input::Flush, now);
+        let deadlines = [self.advance_heartbeat(now), self.advance_election(now)];
+        self.begin_save(now);
+        deadlines.into_iter().flatten().fold(self.timers.tick_at, Monotonic::min)
+    }
+
+    fn tick(&mut self, now: Monotonic) {
+        self.check_phase(now);
+        self.check_followers(now);
+        self.change_membership(now);
+        self.save_commit(now);
+        self.keep_links(now);
+        self.report_problem(now);
+    }
+}
+
+/// The core.
+impl Group {
+    pub(super) fn step(&mut self, input: Input, now: Monotonic) {
+        let Some(raft) = &mut self.raft else { return };
+        for effect in raft.step(input) {
+            self.execute(effect, now);
+        }
+        self.follow_role(now);
+    }
+
+    fn execute(&mut self, effect: raft::Effect, now: Monotonic) {
+        match effect {
+            raft::Effect::Send(to, message) => self.send(to, &message),
+            raft::Effect::Save(ballot) => {
+                self.state.ballot = ballot;
+                self.saves.note();
+            }
+            raft::Effect::Write(bytes) => self.unwritten.push(bytes),
+            raft::Effect::Read(disk, from) => self.effects.push(Effect::Read(disk, from)),
+            raft::Effect::Truncate(offset) => self.effects.push(Effect::Truncate(offset)),
+            raft::Effect::Fetch(from) => self.begin_fetch(from),
+            // `on_fetched` tells the node.
+            raft::Effect::Install(_) => {}
+            raft::Effect::Stop(why) => self.on_damage(why.to_owned(), now),
+        }
+    }
+
+    pub(super) fn on_message(&mut self, from: DiskId, message: Message, now: Monotonic) {
+        match message.body {
+            // A primary that stands for election has stepped down.
+            Body::AskPreVote(_) if self.timers.seen.primary == Some(from) => {
+                self.step(Input::Lost(from), now)
+            }
+            Body::Append(_) | Body::Appended(_) if message.epoch >= self.state.ballot.epoch => {
+                self.timers.heard_at.insert(from, now);
+            }
+            _ => {}
+        }
+        self.step(Input::Message(from, message), now);
+    }
+
+    /// A long message delays all heartbeats behind it. Its bytes show as well that the primary lives.
+    pub(super) fn on_part_of_message(&mut self, from: DiskId, now: Monotonic) {
+        if self.timers.seen.primary != Some(from) {
+            return;
+        }
+        self.timers.heard_at.insert(from, now);
+        if now - self.timers.receiving_at >= self.settings.timeout / 10 {
+            self.timers.receiving_at = now;
+            self.step(Input::Receiving, now);
+        }
+    }
+}
+
+/// Timeouts.
+impl Group {
+    fn advance_heartbeat(&mut self, now: Monotonic) -> Option<Monotonic> {
+        let commit = self.raft().filter(|raft| raft.is_primary())?.commit();
+        let (period, (sent_at, told)) = (self.settings.timeout / 10, self.timers.heartbeat);
+        let due = sent_at + if commit > told { COMMIT_NOTICE } else { period };
+        if now < due {
+            return Some(due);
+        }
+        self.timers.heartbeat = (now, commit);
+        self.step(Input::Heartbeat, now);
+        Some(now + period)
+    }
+
+    fn check_followers(&mut self, now: Monotonic) {
+        let followers =
+            self.raft.iter().flat_map(|raft| raft.followers()).filter(|follower| follower.is_heard);
+        let is_silent =
+            |disk: &DiskId| now - *self.timers.heard_at.entry(*disk).or_insert(now) > self.settings.timeout;
+        let silent: Vec<DiskId> = followers.map(|follower| follower.disk).filter(is_silent).collect();
+        silent.into_iter().for_each(|disk| self.step(Input::Lost(disk), now));
+    }
+
+    fn advance_election(&mut self, now: Monotonic) -> Option<Monotonic> {
+        if let Some(primary) = self.timers.seen.primary.filter(|primary| *primary != self.disk()) {
+            let due = *self.timers.heard_at.entry(primary).or_insert(now) + self.settings.timeout;
+            if now < due {
+                return Some(due);
+            }
+            sometimes!("group: primary is silent");
+            self.step(Input::Lost(primary), now);
+        }
+        if self.timers.campaign_at.is_some_and(|at| at <= now) {
+            self.timers.campaign_at = Some(now + self.jittered(self.settings.timeout / 20));
+            if self.takes_part() && !self.is_removed() {
+                self.step(Input::Campaign, now);
+            }
+        }
+        self.timers.campaign_at
+    }
+
+    /// Sets the timers for the core's present role.
+    pub(super) fn follow_role(&mut self, now: Monotonic) {
+        let of = |raft: &raft::Raft| Seen {
+            ballot: raft.ballot(),
+            primary: raft.primary(),
+            candidacy: raft.candidacy(),
+        };
+        let seen = self.raft().map(of).unwrap_or_default();
+        let before = std::mem::replace(&mut self.timers.seen, seen);
+        if (seen.primary, seen.ballot.epoch) != (before.primary, before.ballot.epoch) {
+            self.on_primary_changed(before, now);
+        }
+        if seen.primary.is_some() || self.raft.is_none() {
+            (self.timers.campaign_at, self.timers.candidacies) = (None, 0);
+        } else if seen != before || self.timers.campaign_at.is_none() {
+            self.timers.campaign_at = Some(now + self.campaign_delay(before));
+        }
+    }
+
+    fn on_primary_changed(&mut self, before: Seen, now: Monotonic) {
+        let (primary, epoch) = (self.timers.seen.primary, self.timers.seen.ballot.epoch);
+        if before.primary.is_some() {
+            (self.timers.alone_since, self.timers.last_primary) = (now, before.primary);
+        }
+        self.timers.heard_at.retain(|disk, _| Some(*disk) == primary);
+        match (before.primary, primary) {
+            (_, Some(new)) if new == self.disk() => info!("Elected as the primary of epoch {epoch}."),
+            (_, Some(new)) => info!("Following {}, the primary of epoch {epoch}.", self.name_of(new)),
+            (Some(old), None) if epoch > before.ballot.epoch => {
+                info!("{} is no longer the primary: epoch {epoch} has begun.", self.name_of(old))
+            }
+            (Some(old), None) if old == self.disk() => {
+                info!("Stepping down: no majority of the voters answers.")
+            }
+            (Some(old), None) => info!("The primary {} does not answer.", self.name_of(old)),
+            (None, None) => {}
+        }
+    }
+
+    fn campaign_delay(&mut self, before: Seen) -> Duration {
+        let (timeout, Seen { ballot, candidacy, .. }) = (self.settings.timeout, self.timers.seen);
+        match candidacy {
+            Some(true) => self.jittered(timeout / 20),
+            Some(false) => {
+                // Votes have to be saved, so slow disks need longer elections.
+                self.timers.candidacies += 1;
+                self.jittered((timeout / 20 * 2_u32.pow(self.timers.candidacies.min(5))).min(timeout))
+            }
+            None if ballot.vote.is_some() && ballot != before.ballot && before != Seen::default() => {
+                self.jittered(timeout / 2)
+            }
+            None => self.first_delay(),
+        }
+    }
+
+    /// The voters stand one after the other, so that votes are rarely split. One that is loading comes last.
+    fn first_delay(&mut self) -> Duration {
+        let (timeout, membership) = (self.settings.timeout, self.membership());
+        let others = membership.voters().filter(|voter| Some(*voter) != self.timers.last_primary);
+        let rank = others.take_while(|voter| *voter != self.disk()).count() as u32;
+        let loading = if self.local.is_current { Duration::ZERO } else { timeout / 2 };
+        self.jittered(timeout / 200) + timeout / 40 * rank + loading
+    }
+}

@@ -1,0 +1,60 @@
+//! Strong mode: servers that form a *group* keep one replication stream by consensus. No acknowledged write is lost
+//! while a majority lives.
+//!
+//! The primary executes a command first, and replicates its effects. Followers write them to their AOF, and apply
+//! them when they are committed. All output waits until what it shows is committed. So only a deposed primary ever
+//! has data that must be undone, and it does that by loading its own files.
+//!
+//! What must hold:
+//!
+//! - A member is an address *and* a disk. A server that has lost what it had written is a new member.
+//! - No vote or acknowledgement is sent before the state that it stands for is on disk.
+//! - A snapshot replaces a part of a log only when that part is committed.
+//! - No promise rests on a clock.
+//!
+//! | file | what it has |
+//! |---|---|
+//! | `raft` | the core: elections, replication, commit |
+//! | `log`, `entry`, `membership`, `address` | what the core works on |
+//! | `state`, `settings`, `timers`, `links` | what a server knows beside the core |
+//! | `driving` | the core's inputs, timeouts and effects |
+//! | `linking` | links to other servers |
+//! | `files` | what the node tells about files |
+//! | `forming` | how a server comes into a group |
+//! | `admitting` | changes of the membership, and the operator's commands |
+//! | `report` | GROUP INFO, and the answers as a sentinel |
+//! | `frames`, `hello`, `header`, `saved`, `fields` | the formats on links and in files |
+
+mod address;
+mod admitting;
+mod driving;
+mod entry;
+mod faults;
+mod fields;
+mod files;
+mod forming;
+mod frames;
+mod header;
+mod hello;
+mod linking;
+mod links;
+mod log;
+mod membership;
+pub mod raft;
+mod report;
+mod saved;
+mod settings;
+mod state;
+mod timers;
+
+pub use address::Address;
+pub use entry::{Base, Entry, Epoch, Note, Position};
+pub use faults::GroupFaults;
+pub use header::Header;
+pub use links::LinkId;
+pub use log::Log;
+pub use membership::{DiskId, Member, Membership};
+pub use report::Directory;
+pub use saved::{STATE_FILE, SavedState};
+pub use settings::Settings;
+pub use state::{Effect, Group, Local};

@@ -1,0 +1,41 @@
+//! When the core gets which timeout.
+
+use std::collections::BTreeMap;
+
+use seawall_base::time::Monotonic;
+
+use super::membership::DiskId;
+use super::raft::Ballot;
+
+/// The part of the core's state on which timers depend.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) struct Seen {
+    pub ballot: Ballot,
+    pub primary: Option<DiskId>,
+    pub candidacy: Option<bool>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Timers {
+    pub seen: Seen,
+    /// When the periodic work is due.
+    pub tick_at: Monotonic,
+    pub hello_at: Monotonic,
+    /// When the commit offset may be saved again.
+    pub commit_saved_at: Monotonic,
+    /// When this member stands for election. `None` while it hears a primary.
+    pub campaign_at: Option<Monotonic>,
+    /// The elections that it has begun since it last heard a primary.
+    pub candidacies: u32,
+    /// Since when it has heard no primary, and which one it heard last.
+    pub alone_since: Monotonic,
+    pub last_primary: Option<DiskId>,
+    /// When the primary, or each follower, last sent a message.
+    pub heard_at: BTreeMap<DiskId, Monotonic>,
+    /// When the last heartbeat was sent, and its commit offset.
+    pub heartbeat: (Monotonic, u64),
+    /// When the primary was last told that a long message is arriving.
+    pub receiving_at: Monotonic,
+    /// The commit offset at the last tick. A learner that has reached it gets its vote.
+    pub earlier_commit: u64,
+}
