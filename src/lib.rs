@@ -12,6 +12,7 @@
 //! | [`engine`] | engine | runs one request at a time to completion: lookup, gates, handler, effects |
 //! | [`script`] | engine | the Lua machine, which knows neither commands nor keys |
 //! | [`stats`] | engine | counters of INFO |
+//! | [`group`] | ha | strong mode: a member's part in a group that keeps one log by consensus |
 //! | [`cluster`] | ha | a node's part in a cluster: gossip, failures, elections, slots |
 //! | [`sentinel`] | ha | watches groups of servers, and replaces a primary that has failed |
 //! | [`replication`] | ha | replication IDs, the backlog, how far each replica is |
@@ -35,4 +36,4 @@ pub use seawall_config::acl;
 pub use seawall_data::{dump, keyspace, persistence, types};
 pub use seawall_engine as engine;
 pub use seawall_engine::{lua as script, stats};
-pub use seawall_ha::{cluster, replication, sentinel};
+pub use seawall_ha::{cluster, group, replication, sentinel};

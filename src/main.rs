@@ -94,7 +94,7 @@ fn serve(mut loaded: startup::Loaded) -> ExitCode {
     startup::set_process_title(&config, &config_file);
     let options = NodeOptions {
         identity: startup::identity(&loaded.config_file),
-        table: if config.sentinel.is_some() { commands::sentinel::table() } else { commands::table() },
+        table: commands::table_for(&config),
         host: Box::new(move |apply, config| startup::apply_change(apply, config, &config_file)),
         config,
         faults: Faults::default(),

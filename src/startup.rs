@@ -123,14 +123,14 @@ fn load_texts(config: &mut Config, texts: &[(&str, &[u8])]) -> Result<Vec<Warnin
 
 /// Only the command table can tell whether the rules of users name what exists.
 fn check_users(config: &Config) -> Result<(), String> {
-    let table = if config.sentinel.is_some() { commands::sentinel::table() } else { commands::table() };
+    let table = commands::table_for(config);
     config.check_users(&|rule| table.check_rule(rule)).map_err(|e| e.to_string())
 }
 
 /// Only the command table can tell whether `rename-command` makes sense.
 fn check_renames(config: &Config) -> Result<(), String> {
     let (is_sentinel, servers) = (config.sentinel.is_some(), commands::table());
-    let mut table = if is_sentinel { commands::sentinel::table() } else { commands::table() };
+    let mut table = commands::table_for(config);
     for rename in &config.renames {
         // A sentinel has few commands. To hide one that only servers have changes nothing.
         let is_elsewhere =

@@ -246,6 +246,11 @@ impl Deployment {
         self.members.iter().map(|member| member.id).collect()
     }
 
+    /// The number of processes that the node has had.
+    pub(crate) fn life(&self, node: Number) -> u32 {
+        self.members[node].life.get()
+    }
+
     /// Whether its process runs or is paused.
     pub fn is_up(&self, node: Number) -> bool {
         matches!(self.sim.status(self.id(node)), Status::Running | Status::Paused)

@@ -73,7 +73,9 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
     pub fn new(topology: Rc<T>, persistence: Persistence) -> Run<T> {
         let shared = topology.shared().clone();
         let (deployment, sim) = (shared.deployment.clone(), shared.deployment.sim().clone());
-        shared.onlooker.watch_limits(&shared.ledger);
+        if !topology.has_own_limits() {
+            shared.onlooker.watch_limits(&shared.ledger);
+        }
         let state = Rc::new(State {
             random: RefCell::new(sim.random("run", 0)),
             clients: RefCell::default(),

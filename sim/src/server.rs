@@ -33,8 +33,9 @@ pub fn start_with_file(
     }
     let mut switches = bug.map_or(Faults { simulated_scripts: true, ..Faults::default() }, Bug::faults);
     draw_io_threads(&mut config, &mut switches);
+    let is_plain = config.sentinel.is_none() && !config.group.is_enabled();
     let options = NodeOptions {
-        table: if config.sentinel.is_some() { commands::sentinel::table() } else { bugs::table(bug) },
+        table: if is_plain { bugs::table(bug) } else { commands::table_for(&config) },
         config,
         host: Box::new(|_, _| Ok(())),
         identity: Identity { config_file: config_file.to_owned(), ..Identity::default() },

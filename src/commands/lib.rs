@@ -11,6 +11,7 @@ pub mod connection;
 mod expiry;
 pub mod generic;
 pub mod geo;
+pub mod group;
 pub mod hash;
 mod help;
 pub mod hyperloglog;
@@ -53,4 +54,13 @@ pub const GROUPS: &[&[Command]] = &[
 /// The command table that a production node uses. Simulated nodes may get another one.
 pub fn table() -> CommandTable {
     CommandTable::new(GROUPS)
+}
+
+/// The command table for a configuration: that of a sentinel, of a member of a group, or of any other server.
+pub fn table_for(config: &seawall_config::Config) -> CommandTable {
+    match config.sentinel {
+        Some(_) => sentinel::table(),
+        None if config.group.is_enabled() => group::table(),
+        None => table(),
+    }
 }

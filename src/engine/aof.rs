@@ -68,14 +68,17 @@ impl AofState {
 
 /// The parameters that the policy needs.
 fn settings(config: &Config) -> Settings {
+    // A member of a group acknowledges only what is on disk.
+    let is_member = config.group.is_enabled();
     let fsync = match config.appendfsync {
+        _ if is_member => Fsync::Always,
         AppendFsync::Always => Fsync::Always,
         AppendFsync::EverySecond => Fsync::EverySecond,
         AppendFsync::No => Fsync::No,
     };
     Settings {
         fsync,
-        no_fsync_on_rewrite: config.no_appendfsync_on_rewrite,
+        no_fsync_on_rewrite: config.no_appendfsync_on_rewrite && !is_member,
         rewrite_percentage: config.auto_aof_rewrite_percentage,
         rewrite_bytes_min: config.auto_aof_rewrite_min_size_bytes,
     }

@@ -50,6 +50,7 @@ mod gaps;
 mod garbage;
 mod gates;
 mod given;
+pub mod group;
 mod identity;
 pub mod imports;
 mod intent;
@@ -131,6 +132,7 @@ use seawall_config::Config;
 use seawall_data::keyspace::eviction::Pool;
 use seawall_data::keyspace::{Access, Hasher, Keyspace};
 use seawall_ha::cluster::Cluster;
+use seawall_ha::group::Directory;
 use seawall_ha::replication::{ReplicationId, Upstream};
 use seawall_ha::sentinel::Sentinel;
 
@@ -196,6 +198,10 @@ pub struct Engine {
     /// What this node knows about its cluster, if it is part of one.
     pub cluster: Option<Box<Cluster>>,
     shard: cluster::Shard,
+    /// This node's part in a group, if it has the parameter `group`.
+    pub group: Option<Box<group::GroupState>>,
+    /// What a member answers as a sentinel.
+    pub directory: Option<Directory>,
     /// The keys that MIGRATE is sending.
     pub migrations: Migrations,
     /// Whether the expiry cycle runs (DEBUG SET-ACTIVE-EXPIRE).
@@ -300,6 +306,8 @@ impl Engine {
             sentinel: None,
             cluster: None,
             shard: cluster::Shard::default(),
+            group: None,
+            directory: None,
             migrations: Migrations::default(),
             active_expire: true,
             debug: DebugSwitches::default(),

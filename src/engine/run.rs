@@ -12,13 +12,14 @@ use super::cluster::gate::served_here;
 use super::command::{Command, Flag};
 use super::command_flags::Intent;
 use super::gates::{self, Admission};
+use super::group::gate::served_in_group;
 use super::identity::address_text;
 use super::running::{Running, Source};
 use super::session::{ClientRole, ReplyMode, SessionHandle};
 use super::table::CommandId;
 use super::{Call, Engine, Failure, Flow, PauseScope, Prepared, secrets};
 
-/// A request that waits for the cluster or for MIGRATE is woken when it may run, and tries again after this time.
+/// A request that waits for the cluster, the group or MIGRATE is woken when it may run, and tries again after this time.
 const RECHECK: Duration = Duration::from_secs(1);
 
 impl Engine {
@@ -124,7 +125,8 @@ impl Engine {
         if !is_permitted(&admission) {
             return Err(self.deny(client, (request, prepared), Moment::Arrival, now));
         }
-        if served_here(&admission)? || gates::waits_for_migration(&admission) {
+        if served_here(&admission)? || served_in_group(&admission)? || gates::waits_for_migration(&admission)
+        {
             return Ok(Admitted::Wait(now.mono + RECHECK));
         }
         if let Some(until) = gates::waits_for_script(&admission) {

@@ -9,13 +9,14 @@ use tracing::warn;
 
 use super::clock::now;
 use super::connection::{Connection, Event, Wake};
-use super::jobs;
 use super::listeners::Listeners;
 use super::replication::serving;
 use super::shared::Shared;
 use super::switch::Switch;
 use super::wire::{Service, Wire};
+use super::{group, jobs};
 use crate::config::CertificateUser;
+use crate::engine::group::Conversion;
 use crate::engine::session::SessionHandle;
 use crate::engine::{Engine, Flow};
 use crate::runtime::{Address, Listener, Runtime, Stream};
@@ -178,13 +179,30 @@ async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, clien
                 }
                 connection.end_script(reply).await;
             }
-            Event::Replica => {
-                let (stream, unsent, input) = connection.into_parts();
-                serving::serve(&shared, stream, client, unsent, input).await;
-                break;
-            }
+            Event::Replica => return convert(&shared, connection, client).await,
             Event::End => break,
         }
+    }
+    shared.engine.borrow_mut().disconnect(client);
+}
+
+/// Serves a client that has become a replica, or that is another member of the group.
+async fn convert<R: Runtime>(shared: &Rc<Shared<R>>, mut connection: Connection<R>, client: SessionHandle) {
+    let conversion = shared.engine.borrow_mut().take_conversion(client);
+    if let Some(conversion) = conversion {
+        // Replies that wait at the gate are dropped. The gate may need this very link to open.
+        let (stream, ..) = connection.into_parts();
+        shared.engine.borrow_mut().disconnect(client);
+        return match conversion {
+            Conversion::Link => group::links::serve(shared, stream).await,
+            Conversion::Base => group::copying::serve(shared, stream).await,
+        };
+    }
+    // A replica's connection does not know the gate, so earlier replies must have passed it.
+    let is_member = shared.engine.borrow().group.is_some();
+    if !is_member || connection.send_all().await {
+        let (stream, unsent, input) = connection.into_parts();
+        serving::serve(shared, stream, client, unsent, input).await;
     }
     shared.engine.borrow_mut().disconnect(client);
 }

@@ -29,6 +29,7 @@ pub(super) fn hand_over_effects<R: Runtime>(shared: &Rc<Shared<R>>) {
     execute(shared, &mut engine, &mut log);
     begin_scheduled(shared, &mut engine, &mut log);
     wake_replicas(shared, &mut engine);
+    shared.wake_group(&mut engine);
 }
 
 /// Wakes the connections of replicas if there is something to send.

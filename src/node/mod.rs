@@ -16,6 +16,7 @@
 //! | `peer` | connections to other servers, and the task of each link of Sentinel and Cluster |
 //! | `wire` | TLS on any of these connections |
 //! | `cluster` | the bus and the file of a node in a cluster |
+//! | `group` | the links and files of a member of a group |
 //! | `migrate` | sends keys to another server |
 //! | `sentinel` | the connections, saves and scripts of a sentinel |
 //! | `saver` | saves sentinel.conf or nodes.conf, and waits until a change is on disk |
@@ -35,6 +36,7 @@ mod connection;
 mod cron;
 mod effects;
 mod gate;
+mod group;
 mod io_thread;
 mod jobs;
 mod lending;

@@ -6,6 +6,7 @@ use crate::engine::access::AccessFaults;
 use crate::engine::replication::ReplicationFaults;
 use crate::engine::table::CommandTable;
 use crate::engine::{Identity, IoThreadFaults};
+use crate::group::GroupFaults;
 use crate::sentinel::faults::SentinelFaults;
 
 /// What a node needs to start.
@@ -49,4 +50,6 @@ pub struct Faults {
     pub sentinel: SentinelFaults,
     /// Injected bugs of Cluster.
     pub cluster: ClusterFaults,
+    /// Injected bugs of groups.
+    pub group: GroupFaults,
 }

@@ -9,6 +9,7 @@ use tokio::sync::{Mutex, Notify, oneshot};
 
 use super::cluster::tasks::BusTasks;
 use super::gate::GateQueue;
+use super::group::tasks::GroupTasks;
 use super::lending::loans::Loans;
 use super::migrate::pool::Pool;
 use super::options::{ApplyHook, Faults};
@@ -57,6 +58,8 @@ pub(super) struct Shared<R: Runtime> {
     pub sentinel: SentinelTasks,
     /// The tasks of the cluster bus.
     pub bus: BusTasks,
+    /// The tasks of a member of a group.
+    pub group: GroupTasks,
     /// A save of sentinel.conf or nodes.conf has ended, and its state machine knows the result.
     pub state_saved: Notify,
     /// Idle connections of MIGRATE.
@@ -107,6 +110,7 @@ impl<R: Runtime> Shared<R> {
             following: RefCell::default(),
             sentinel: SentinelTasks::default(),
             bus: BusTasks::default(),
+            group: GroupTasks::default(),
             state_saved: Notify::new(),
             targets: RefCell::default(),
             loans: RefCell::default(),
@@ -178,12 +182,28 @@ impl<R: Runtime> Shared<R> {
         if engine.cluster.as_ref().is_some_and(|cluster| cluster.has_effects()) {
             self.bus.work.notify_one();
         }
+        self.wake_group(&mut engine);
         let woken = engine.take_woken();
         if woken.is_empty() {
             return false;
         }
         woken.iter().for_each(|client| self.tell(&mut engine, *client));
         woken.iter().any(|client| engine.sessions[*client].closing == Some(Closing::Now))
+    }
+
+    /// Wakes the task of a member if its state machine has had an input.
+    #[inline]
+    pub fn wake_group(&self, engine: &mut Engine) {
+        if engine.group.as_mut().is_some_and(|state| std::mem::take(&mut state.wants_turn)) {
+            self.group.work.notify_one();
+        }
+    }
+
+    /// Waits for the end of DEBUG SLEEP, with which tests make a node look dead.
+    pub async fn wait_while_frozen(&self) {
+        if self.frozen_until.get() > R::now() {
+            R::sleep_until(self.frozen_until.get()).await;
+        }
     }
 
     fn tell(&self, engine: &mut Engine, client: SessionHandle) {

@@ -61,6 +61,7 @@ pub(super) fn abort<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
 
 /// Executes the steps of a shutdown, until the node ends or keeps running.
 async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>) {
+    hand_over(&shared).await;
     super::lending::serving::drain(&shared).await;
     loop {
         flush_effects(&shared);
@@ -104,6 +105,21 @@ async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>) {
             }
             ShutdownStep::Nothing => return,
         }
+    }
+}
+
+/// The primary of a group lets another member take over first, so that its clients wait only for moments.
+async fn hand_over<R: Runtime>(shared: &Rc<Shared<R>>) {
+    // Without another voter that answers, there is nothing to wait for.
+    if shared.engine.borrow_mut().begin_handover(None, None, now::<R>()).is_err() {
+        return;
+    }
+    shared.deliver();
+    while shared.engine.borrow().group.as_ref().is_some_and(|state| state.is_handing_over()) {
+        R::sleep(POLL).await;
+    }
+    while shared.engine.borrow().group.as_ref().is_some_and(|state| state.awaits_successor(R::now())) {
+        R::sleep(POLL).await;
     }
 }
 

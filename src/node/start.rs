@@ -12,7 +12,7 @@ use super::listeners::{self, Listeners};
 use super::options::NodeOptions;
 use super::shared::Shared;
 use super::wire::Secured;
-use super::{cron, persistence, replication, sentinel, shutdown};
+use super::{cron, group, persistence, replication, sentinel, shutdown};
 use crate::engine::shutdown::Safeguards;
 use crate::engine::{Engine, Shutdown, random_id};
 use crate::runtime::{Phase, Runtime};
@@ -43,6 +43,7 @@ impl<R: Runtime> Node<R> {
         engine.scripts.is_simulated = faults.simulated_scripts;
         let is_sentinel = engine.config.sentinel.is_some();
         let is_in_cluster = engine.config.cluster.enabled && !is_sentinel;
+        let member = group::load::<R>(&mut engine, faults.group)?;
         let bus = is_in_cluster.then(|| cluster::load::<R>(&mut engine, faults.cluster)).transpose()?;
         let found = if is_sentinel {
             sentinel::load::<R>(&mut engine, faults.sentinel)?;
@@ -60,6 +61,7 @@ impl<R: Runtime> Node<R> {
         } else {
             R::spawn(replication::following::link::run(shared.clone()));
         }
+        member.into_iter().for_each(|member| group::start(&shared, member));
         R::spawn(cron::run(shared.clone()));
         match found {
             Some(plan) => R::spawn(bring_up(shared.clone(), plan, listeners, bus)),
@@ -114,7 +116,12 @@ async fn bring_up<R: Runtime>(
     R::tell_phase(Phase::Loading);
     let mut listeners = Some(listeners);
     let mut patience = std::pin::pin!(R::sleep(TICK_MAX));
-    let mut work = std::pin::pin!(persistence::bring_up(&shared, plan));
+    let mut work = std::pin::pin!(async {
+        if !group::has_files(&shared.engine.borrow()) {
+            persistence::bring_up(&shared, plan).await?;
+        }
+        group::bring_up(&shared).await
+    });
     let ended = loop {
         tokio::select! {
             biased;

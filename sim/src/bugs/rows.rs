@@ -272,4 +272,37 @@ bugs! {
     /// A sentinel goes back to the address that the primary's host name had before.
     OldAddress("old-address", "operator-sentinel", ["a healthy deployment does not serve"])
         => Switch(|s| s.sentinel.gives_way_to_old_address = true);
+    /// A member of a group sends its vote before it is on disk.
+    VoteBeforeSync("vote-before-sync", "group", ["without a majority of saved votes"])
+        => Switch(|s| s.group.votes_before_save = true);
+    /// A member of a group votes for the longer log, whatever its last epoch is.
+    VoteByLength("vote-by-length", "group", ["which is committed"])
+        => Switch(|s| s.group.votes_by_length = true);
+    /// A follower acknowledges entries that are not on its disk yet.
+    AckBeforeSync("ack-before-sync", "group", ["no majority has it on disk"])
+        => Switch(|s| s.group.acknowledges_before_sync = true);
+    /// The acknowledgement of a follower counts although its log has diverged.
+    AckWithoutEpoch("ack-without-epoch", "group", ["no majority has it on disk"])
+        => Switch(|s| s.group.acknowledges_without_epoch = true);
+    /// The acknowledgements of a learner count for a commit.
+    LearnerCounts("learner-counts", "group-membership", ["no majority has it on disk"])
+        => Switch(|s| s.group.learner_counts = true);
+    /// The primary of a group answers reads without asking a majority.
+    ReadWithoutRound("read-without-round", "group", ["Not linearizable"])
+        => Switch(|s| s.group.reads_without_round = true);
+    /// A server that has lost its log keeps its disk ID.
+    ReusedId("reused-id", "group-disks", ["starts with a log that ends"])
+        => Switch(|s| s.group.reuses_disk_id = true);
+    /// A follower applies entries that are not committed.
+    ApplyEarly("apply-early", "group", ["which is not committed"])
+        => Switch(|s| s.group.applies_early = true);
+    /// A deposed primary keeps data whose entries were truncated.
+    MemoryKeptAfterDemotion("memory-kept-after-demotion", "group", ["which is not committed"])
+        => Switch(|s| s.group.keeps_memory = true);
+    /// A rewrite of a group's log comes into force before its position is committed.
+    UncommittedBase("uncommitted-base", "group", ["no majority has it on disk"])
+        => Switch(|s| s.group.uncommitted_base = true);
+    /// New servers form a group when they are a majority of the list.
+    FormedByMajority("formed-by-majority", "group-disks", ["a second group"])
+        => Switch(|s| s.group.formed_by_majority = true);
 }

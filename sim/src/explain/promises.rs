@@ -26,6 +26,7 @@ const CHECKED: &[(&str, &[&str])] = &[
     ("sentinel-", &["P4", "P8"]),
     ("cluster-moves", &["P9", "P11"]),
     ("cluster-", &["P9"]),
+    ("group", &["P14"]),
 ];
 
 /// The promises that the scenario with this name checks.

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `data`, `prefix`, `offsets`, `resync`, `waited` | the invariants of replication |
 //! | `sentinel`, `cluster` | those of epochs, votes and owners |
+//! | `group` | those of strong mode |
 //! | `rule` | the list of the rules that `limits` and `durable` check |
 //! | `limits` | how much may be lost, and how long an outage may last |
 //! | `durable` | the virtual power loss |
@@ -17,6 +18,7 @@ mod acks;
 pub(crate) mod cluster;
 mod data;
 mod durable;
+pub(crate) mod group;
 mod limits;
 mod monitor;
 mod offsets;

@@ -10,6 +10,7 @@ mod data_types;
 mod durability;
 mod few_nodes;
 mod flush;
+mod group;
 mod harness;
 mod io_threads;
 mod loading;
@@ -133,6 +134,11 @@ pub const ALL: &[Scenario] = &[
     written::operators::SENTINEL,
     written::operators::CLUSTER,
     cluster::wild::SCENARIO,
+    group::NETWORK,
+    group::RESTARTS,
+    group::DISKS,
+    group::MEMBERSHIP,
+    group::REPLICAS,
     access::SCENARIO,
     tls::SCENARIO,
     io_threads::SCENARIO,

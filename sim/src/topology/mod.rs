@@ -2,6 +2,7 @@
 //! how a client finds the right one. [`Run`](crate::run::Run) has the steps that are the same for all.
 
 mod cluster;
+mod group;
 mod independent;
 mod operator;
 pub(crate) mod pods;
@@ -12,6 +13,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 pub(crate) use cluster::Cluster;
+pub(crate) use group::{Group, ask};
 pub(crate) use independent::Independent;
 pub(crate) use operator::OperatorTask;
 pub(crate) use pods::Operated;
@@ -38,6 +40,11 @@ pub(crate) struct Machine {
 pub(crate) trait Topology {
     /// The servers, the ledger and the observer of invariants.
     fn shared(&self) -> &Shared;
+
+    /// Whether its own invariants take the place of the limits on losses, and of the virtual power loss.
+    fn has_own_limits(&self) -> bool {
+        false
+    }
 
     /// Joins the servers, unless their configuration does that.
     fn form(&self) -> Pending<'_, Result<(), String>> {

@@ -17,6 +17,8 @@ use crate::client::Client;
 const REGISTERS: [&str; 3] = ["register:0", "register:1", "register:2"];
 /// Keys that are only incremented, decremented and read.
 const COUNTERS: [&str; 2] = ["counter:0", "counter:1"];
+/// A database that no other workload uses.
+pub(crate) const OWN_DATABASE: usize = 5;
 /// The most commands sent at once.
 const PIPELINE_MAX: u64 = 8;
 /// Values are padded up to this number of bytes. Some fit into a key's entry in the hash table, some do not.
@@ -101,7 +103,12 @@ impl Worker {
 
 /// Reads every key once, so that the checker knows the final data.
 pub async fn read_all(address: SocketAddr, recorder: &Recorder) -> io::Result<()> {
-    let mut client = worker::connect(address).await?;
+    read_all_in(address, 0, recorder).await
+}
+
+/// [`read_all`] in another database.
+pub(crate) async fn read_all_in(address: SocketAddr, db: usize, recorder: &Recorder) -> io::Result<()> {
+    let mut client = worker::connect_to(address, db).await?;
     let number = recorder.new_client();
     for key in REGISTERS.iter().chain(&COUNTERS) {
         let operation = recorder.invoke(number, key, Call::Get);

@@ -18,6 +18,14 @@ pub(super) async fn connect(address: SocketAddr) -> io::Result<Client> {
     Client::connect(address, PATIENCE).await
 }
 
+pub(super) async fn connect_to(address: SocketAddr, db: usize) -> io::Result<Client> {
+    let mut client = connect(address).await?;
+    if db != 0 && client.call(&["SELECT", &db.to_string()]).await?.as_error().is_some() {
+        return Err(io::ErrorKind::ConnectionRefused.into());
+    }
+    Ok(client)
+}
+
 pub(super) async fn pause(length_us: u64) {
     SimRuntime::sleep(Duration::from_micros(length_us)).await;
 }
@@ -43,9 +51,14 @@ macro_rules! declare_worker {
 
         impl Worker {
             /// Works until `stop` is set. A connection that fails is replaced by a new one.
-            pub async fn work(mut self) {
+            pub async fn work(self) {
+                self.work_in(0).await
+            }
+
+            /// [`Worker::work`] in another database.
+            pub(crate) async fn work_in(mut self, db: usize) {
                 while !self.stop.get() {
-                    if let Ok(client) = $crate::workload::worker::connect(self.address).await {
+                    if let Ok(client) = $crate::workload::worker::connect_to(self.address, db).await {
                         // Any error just ends this connection.
                         let _ = self.use_connection(client).await;
                     }

@@ -48,6 +48,7 @@ scenario_tests! {
     sentinel_failover sentinel_incidents sentinel_changes sentinel_limits sentinel_groups
     cluster_failover cluster_failures cluster_limits cluster_handovers cluster_moves cluster_membership
     replication_wild cluster_wild swarm
+    group group_restarts group_disks group_membership group_replicas
     access_rules tls_streams lanes transcripts
 }
 

@@ -352,7 +352,9 @@ fn help(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 fn set_mode(call: &mut Call<'_>, set: fn(&mut Session)) -> Result<(), Failure> {
-    access::enabled(call)?;
+    if call.engine.group.is_none() {
+        access::enabled(call)?;
+    }
     set(call.session());
     call.reply.ok();
     Ok(())

@@ -18,11 +18,12 @@ impl Engine {
     pub fn log_settings_changed(&mut self, now: Monotonic) {
         let (settings, wanted) = (settings(&self.config), self.config.appendonly);
         let is_loading = self.persistence.loading().is_some();
+        let is_groups = self.group.as_ref().is_some_and(|state| !state.group.is_new());
         self.aof.decide(|policy, out| {
             policy.on_settings(now, settings, out);
             match wanted {
-                // The node turns the AOF on at the end of its start.
-                _ if is_loading => {}
+                // The node turns the AOF on at the end of its start. A group opens and closes its log itself.
+                _ if is_loading || is_groups => {}
                 true => policy.turn_on(now, out),
                 false => policy.turn_off(now, out),
             }

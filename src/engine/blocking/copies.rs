@@ -57,6 +57,10 @@ impl Engine {
             true => self.replication.replicas.values().filter(|replica| replica.is_online()).count(),
             false => having(self.replication.replicas.values(), last_write.offset, copies),
         };
+        if let Some(state) = &self.group {
+            let local = state.group.raft().is_some_and(|raft| raft.log().synced() >= last_write.offset);
+            return Found { replicas: replicas + state.followers_having(last_write.offset), local };
+        }
         let policy = &self.aof.policy;
         let is_in_force = policy.collects() && !policy.is_beginning();
         Found { replicas, local: is_in_force && policy.synced() >= last_write.aof }

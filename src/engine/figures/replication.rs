@@ -82,6 +82,16 @@ pub(super) const ROWS: &[Row] = &[
         ],
         read: each_replica,
     }),
+    own(
+        "In a group: what this server is there, as in GROUP INFO.",
+        state("group_state", |view| view.engine.group.as_ref().map(|state| state.group.state_word()).into()),
+    ),
+    own(
+        "In a group: the latest epoch. It rises with each election.",
+        gauge("group_epoch", Count, |view| {
+            view.engine.directory.as_ref().map(|directory| directory.epoch).into()
+        }),
+    ),
     state("master_failover_state", |view| view.engine.replication.failover.word().into()),
     text("master_replid", |view| view.engine.replication.stream.id().to_string().into()),
     text("master_replid2", |view| {

@@ -1,5 +1,6 @@
 //! Figures about the groups that a sentinel monitors.
 
+use seawall_ha::group::Directory;
 use seawall_ha::sentinel::{Group, Sentinel};
 
 use super::Unit::{Count, Seconds};
@@ -7,7 +8,10 @@ use super::row::{Row, flag, gauge, text};
 use super::{Family, Field, Kind, Member, Unit, Value, View};
 
 pub(super) const ROWS: &[Row] = &[
-    gauge("sentinel_masters", Count, |view| of(view, |sentinel| sentinel.groups().len().into())),
+    gauge("sentinel_masters", Count, |view| match view.engine.directory {
+        Some(_) => 1_usize.into(),
+        None => of(view, |sentinel| sentinel.groups().len().into()),
+    }),
     flag("sentinel_tilt", |view| of(view, |sentinel| sentinel.tilt().is_on().into())),
     gauge("sentinel_tilt_since_seconds", Seconds, tilt_seconds),
     gauge("sentinel_total_tilt", Count, |view| of(view, |sentinel| sentinel.tilt().total().into())),
@@ -41,7 +45,9 @@ fn tilt_seconds<'a>(view: &View<'a>) -> Value<'a> {
 }
 
 fn groups<'a>(view: &View<'a>) -> Vec<Member<'a>> {
-    let Some(sentinel) = view.engine.sentinel.as_deref() else { return Vec::new() };
+    let Some(sentinel) = view.engine.sentinel.as_deref() else {
+        return view.engine.directory.iter().map(own_group).collect();
+    };
     let by_name = sentinel.settings().announce_hostnames;
     let address = |group: &'a Group| group.primary().address();
     let member = |(number, group): (usize, &'a Group)| Member {
@@ -56,6 +62,19 @@ fn groups<'a>(view: &View<'a>) -> Vec<Member<'a>> {
         ],
     };
     sentinel.groups().enumerate().map(member).collect()
+}
+
+/// The group of a member that answers as a sentinel.
+fn own_group(directory: &Directory) -> Member<'_> {
+    let primary = directory.primary.as_ref().or(directory.last_primary.as_ref());
+    let values = vec![
+        directory.name.as_str().into(),
+        if directory.primary.is_some() { "ok" } else { "odown" }.into(),
+        primary.map_or("?:0".to_owned(), |primary| format!("{}:{}", primary.host, primary.port)).into(),
+        directory.followers.len().into(),
+        (directory.sentinels.len() + 1).into(),
+    ];
+    Member { label: "0".to_owned().into(), values }
 }
 
 fn status(group: &Group) -> &'static str {

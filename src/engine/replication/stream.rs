@@ -64,7 +64,7 @@ impl Engine {
     pub fn update_readers(&mut self) {
         let replication = &self.replication;
         let replicas = replication.backlog.is_some() && !replication.is_replica();
-        let readers = Audience { log: self.aof.policy.collects(), replicas };
+        let readers = Audience { log: self.aof.policy.collects() && !self.has_group_log(), replicas };
         if readers != self.effects.readers() {
             self.effects.set_readers(readers);
         }

@@ -111,7 +111,9 @@ impl Engine {
         loop {
             step = match step {
                 Step::Call => {
-                    let (log, replicas) = machine.replicates();
+                    // All members of a group must have the same data.
+                    let (log, replicas) =
+                        if self.group.is_some() { (true, true) } else { machine.replicates() };
                     self.effects.set_audience(Audience { log, replicas });
                     machine.with_call(|request, reply, version| {
                         self.call_from_script(running, request.request(), reply, version);

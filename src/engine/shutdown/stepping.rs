@@ -126,7 +126,7 @@ impl Engine {
     pub fn is_aof_incomplete(&self) -> bool {
         let policy = &self.aof.policy;
         let is_being_written = !policy.is_beginning() || self.aof.rewriting().is_some();
-        self.config.appendonly && !policy.is_in_force() && is_being_written
+        self.config.appendonly && !policy.is_in_force() && is_being_written && !self.has_group_log()
     }
 
     /// The replicas that lack something written before the shutdown.

@@ -35,7 +35,9 @@ impl Group {
 
     /// A change must not leave the group without a majority that answers.
     fn is_viable(&self, new: &Membership) -> bool {
-        let is_heard = |voter| voter == self.disk() || self.follower(voter).is_some_and(|it| it.is_heard);
+        let is_heard = |voter| {
+            voter == self.disk() || self.follower(voter).is_some_and(|it| it.is_heard && it.acknowledged > 0)
+        };
         new.is_voter(self.disk()) && new.has_majority(is_heard)
     }
 
@@ -116,6 +118,7 @@ impl Group {
                     .ok_or("ERR No member of the group that has replaced this one answers.")?;
                 self.start_again(id, now);
             }
+            Phase::Ahead => self.id().into_iter().for_each(|id| self.start_again(id, now)),
             _ => return Err("TRYAGAIN This server is loading or saving its data."),
         }
         (self.wish, self.timers.tick_at) = (Some(Wish::Join), now);

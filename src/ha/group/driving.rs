@@ -10,7 +10,7 @@ use seawall_base::time::Monotonic;
 use tracing::info;
 
 use super::membership::DiskId;
-use super::raft::{self, Body, Input, Message};
+use super::raft::{self, Body, Input, Loss, Message};
 use super::state::{Effect, Group};
 use super::timers::Seen;
 
@@ -81,7 +81,10 @@ impl Group {
             raft::Effect::Fetch(from) => self.begin_fetch(from),
             // `on_fetched` tells the node.
             raft::Effect::Install(_) => {}
-            raft::Effect::Stop(why) => self.on_damage(why.to_owned(), now),
+            raft::Effect::Stop(Loss::Own) => {
+                self.on_damage("its log lacks entries that it has acknowledged".into(), now)
+            }
+            raft::Effect::Stop(Loss::AtPrimary) => self.on_loss_at_primary(now),
         }
     }
 

@@ -67,6 +67,10 @@ impl Group {
 /// New servers.
 impl Group {
     fn check_new(&mut self, now: Monotonic) {
+        if self.local.is_replica {
+            // After its promotion, requests wait for the group.
+            self.timers.alone_since = now;
+        }
         let listing = self.peers().find(|hello| hello.members.get(self.disk()).is_some());
         if let Some(id) = listing.and_then(|hello| hello.group).filter(|_| self.standing() == Standing::Empty)
         {
@@ -151,9 +155,7 @@ fn check_together(all: &[(&Address, &Hello)], own: DiskId) -> Result<(), &'stati
 /// Members.
 impl Group {
     fn check_member(&mut self, now: Monotonic) {
-        if !self.is_unique {
-            self.check_unique(now);
-        }
+        self.check_unique(now);
         let is_listed = self.primary_hello().map(|hello| hello.members.get(self.disk()).is_some());
         self.wish.take_if(|wish| is_listed == Some(*wish == Wish::Join));
     }
@@ -166,8 +168,16 @@ impl Group {
         if there.is_some_and(|(disk, run)| disk == self.disk() && run != self.run) {
             return self.on_damage(format!("its directory is a copy of that of {address}"), now);
         }
-        let has_moved = !self.settings.list.contains(address);
-        self.is_unique = there.is_some() || has_moved || self.links.own_addresses().contains(address);
+        let is_gone = self.links.destinations.get(address).is_some_and(|it| it.failure.is_some());
+        let has_moved = is_gone && !self.settings.list.contains(address);
+        self.is_unique |= there.is_some() || has_moved || self.links.own_addresses().contains(address);
+    }
+
+    pub(super) fn on_loss_at_primary(&mut self, now: Monotonic) {
+        warn!(
+            "The primary lacks writes that were committed. This member keeps its files, and takes no part."
+        );
+        self.stop_core(Phase::Ahead, now);
     }
 
     /// The log cannot be trusted any more. Nothing on disk is changed until a primary can replace it, since the

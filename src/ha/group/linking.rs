@@ -174,7 +174,7 @@ impl Group {
             Phase::New if self.local.has_data && self.wish != Some(Wish::Join) => Standing::WithData,
             Phase::Member if self.state.has_log => Standing::Member,
             Phase::New | Phase::Member => Standing::Empty,
-            Phase::Damaged { .. } | Phase::Replaced => Standing::Damaged,
+            Phase::Damaged { .. } | Phase::Replaced | Phase::Ahead => Standing::Damaged,
             Phase::Starting | Phase::Founding | Phase::Saving(_) | Phase::Forcing => Standing::Busy,
         }
     }

@@ -23,6 +23,10 @@ pub struct Directory {
     pub epoch: Epoch,
     /// The primary, if one is known to have committed an entry.
     pub primary: Option<Address>,
+    /// The primary before this one. The engine keeps it.
+    pub last_primary: Option<Address>,
+    /// The number of voters that can elect one.
+    pub majority: usize,
     /// Without a primary: until this time one is expected, so requests wait for it.
     pub expected_until: Monotonic,
     /// The other voters that answer.
@@ -71,6 +75,8 @@ impl Group {
             name: self.settings.name.clone(),
             epoch: self.state.ballot.epoch,
             expected_until: self.primary_expected_until(),
+            last_primary: None,
+            majority: members.voters().count() / 2 + 1,
             followers: followers.collect(),
             sentinels: members
                 .iter()
@@ -87,7 +93,8 @@ impl Group {
         told.map_or_else(|| self.membership(), |hello| hello.members.clone())
     }
 
-    pub(super) fn name_of(&self, disk: DiskId) -> String {
+    /// The address of a member, for messages.
+    pub fn name_of(&self, disk: DiskId) -> String {
         self.known_members().get(disk).map_or(disk.to_string(), |member| member.address.to_string())
     }
 }
@@ -101,6 +108,7 @@ impl Group {
             (Phase::New | Phase::Founding | Phase::Forcing, _) => "forming",
             (Phase::Damaged { .. }, _) => "damaged",
             (Phase::Replaced, _) => "replaced",
+            (Phase::Ahead, _) => "ahead",
             _ if self.is_removed() => "outside",
             _ if !self.state.has_log || self.raft.is_none() => "joining",
             (_, None) => "electing",
@@ -124,6 +132,11 @@ impl Group {
                  have a primary."
             )),
             Phase::Replaced => Some("GROUP FORCE has continued the group without this server. GROUP JOIN drops its data and adds it again.".into()),
+            Phase::Ahead => Some(
+                "This server has committed writes that the primary lacks. Were files of the other members put back? \
+                 Copy its directory, if the writes matter. GROUP JOIN drops them and adds it again."
+                    .into(),
+            ),
             Phase::Member => self.problem_of_member(),
         }
     }

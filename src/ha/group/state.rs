@@ -67,6 +67,9 @@ pub(super) enum Phase {
     Damaged { why: String, since: Monotonic },
     /// Its group was continued without it.
     Replaced,
+    /// It has committed entries that the primary lacks, since files of other members were put back. It may have the
+    /// only copy, so only an operator may let it drop them.
+    Ahead,
 }
 
 /// What the engine tells about its data.
@@ -166,11 +169,6 @@ impl Group {
         std::mem::take(&mut self.unwritten)
     }
 
-    /// Whether [`Group::take_effects`] or [`Group::take_unwritten`] has anything.
-    pub fn has_work(&self) -> bool {
-        !self.effects.is_empty() || !self.unwritten.is_empty()
-    }
-
     /// Its identity.
     pub fn disk(&self) -> DiskId {
         self.state.disk
@@ -184,6 +182,25 @@ impl Group {
     /// Whether its files are a group's, and not those of a server by itself.
     pub fn is_bound(&self) -> bool {
         self.state.group.is_some() || matches!(self.phase, Phase::Damaged { .. })
+    }
+
+    /// Whether it has never belonged to a group, and is not founding one.
+    pub fn is_new(&self) -> bool {
+        matches!(self.phase, Phase::New)
+    }
+
+    /// Whether it has given up its log.
+    pub fn has_stopped(&self) -> bool {
+        matches!(self.phase, Phase::Damaged { .. } | Phase::Replaced | Phase::Ahead)
+    }
+
+    /// The header of an increment that begins at the end of the log. `None` while the log is being changed.
+    pub fn header_at_end(&self, db: usize) -> Option<Header> {
+        let raft = self
+            .raft()
+            .filter(|raft| raft.log().exists() && !raft.is_changing_files() && self.unwritten.is_empty())?;
+        let base = Base { position: raft.log().end(), membership: self.membership() };
+        Some(Header { id: self.id()?, predecessor: self.predecessor, base, db })
     }
 
     /// Whether its AOF is expected to be the group's log.

@@ -8,7 +8,7 @@ use seawall_base::send_queue::SendQueue;
 use seawall_base::tuned;
 use tracing::{debug, warn};
 
-use super::{flush_cluster_effects, wait_while_frozen, with};
+use super::{flush_cluster_effects, with};
 use crate::cluster::{LinkId, TICK, message};
 use crate::node::clock::now;
 use crate::node::peer::WakeUps;
@@ -103,7 +103,7 @@ impl<R: Runtime> Protocol<R> for BusLink {
     }
 
     async fn on_input(&mut self, shared: &Rc<Shared<R>>, fed_bytes: usize) -> io::Result<()> {
-        wait_while_frozen(shared).await;
+        shared.wait_while_frozen().await;
         self.pass_messages(shared)?;
         self.note_input(shared);
         if fed_bytes > tuned!(TURN_BYTES, 0..=4096) {

@@ -36,7 +36,7 @@ pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>, Resources { listeners, l
 async fn run<R: Runtime>(shared: Rc<Shared<R>>, _lock: R::File) {
     let mut next_tick = R::now();
     loop {
-        wait_while_frozen(&shared).await;
+        shared.wait_while_frozen().await;
         if R::now() >= next_tick {
             next_tick = R::now() + TICK;
             shared.engine.borrow_mut().tick_cluster(now::<R>());
@@ -50,13 +50,6 @@ async fn run<R: Runtime>(shared: Rc<Shared<R>>, _lock: R::File) {
         } else {
             let _ = R::timeout(next_tick - R::now(), shared.bus.work.notified()).await;
         }
-    }
-}
-
-/// Waits for the end of DEBUG SLEEP, with which tests make a node look dead.
-async fn wait_while_frozen<R: Runtime>(shared: &Shared<R>) {
-    if shared.frozen_until.get() > R::now() {
-        R::sleep_until(shared.frozen_until.get()).await;
     }
 }
 

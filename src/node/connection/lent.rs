@@ -79,9 +79,7 @@ impl<R: Runtime> Connection<R> {
         let event = interruption.and_then(|interruption| self.resume(interruption));
         // The event loop has to find out that the socket is writable.
         R::yield_now().await;
-        if self.closing() != Some(Closing::Now) {
-            self.send_at_once().await;
-        }
+        self.send_at_once().await;
         self.note_traffic(self.input.len(), 0);
         event
     }

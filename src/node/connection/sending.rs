@@ -11,7 +11,7 @@ use tracing::debug;
 
 use super::{Connection, Progress, Yielding};
 use crate::engine::Engine;
-use crate::engine::session::Traffic;
+use crate::engine::session::{Closing, Traffic};
 use crate::node::gate::{self, Gate};
 use crate::node::scratch::Scratch;
 use crate::protocol::request::LargeArgument;
@@ -110,8 +110,27 @@ impl<R: Runtime> Connection<R> {
 
     /// Sends what can be sent without waiting. An error shows again at the next attempt.
     pub(super) async fn send_at_once(&mut self) {
+        if self.closing() == Some(Closing::Now) {
+            return;
+        }
         self.shared.served.set(Some(self.client));
         let _ = std::future::poll_fn(|cx| Poll::Ready(self.poll_flush(cx))).await;
+    }
+
+    /// Sends all replies, before the connection is used for something else. Returns false if it has ended.
+    pub async fn send_all(&mut self) -> bool {
+        let sent = std::future::poll_fn(|cx| {
+            self.shared.poll_mailbox(self.client, cx);
+            if self.closing().is_some() {
+                Poll::Ready(false)
+            } else {
+                self.poll_flush(cx).map(|it| it.is_ok())
+            }
+        });
+        let is_sent = sent.await;
+        // News that has come meanwhile is still in the outbox.
+        self.shared.wake(self.client);
+        is_sent
     }
 
     pub(super) fn is_over_limit(&mut self) -> bool {

@@ -8,10 +8,14 @@
 //! I/O threads know neither: they only compare positions. The replication offset cannot serve here, since it
 //! stands still without a backlog, and a full resync can lower it.
 //!
+//! At the primary of a group, positions are rounds of the state machine instead, and their confirmation opens the
+//! gate. Other members show only committed data, so their gate is open.
+//!
 //! What must hold:
 //!
 //! - Effects are flushed before a position is read. Both constructors of [`Gate`] do that.
-//! - The position up to which the gate is open never falls.
+//! - The position up to which the gate is open never falls. When a primary of a group is deposed, the connections
+//!   whose output waits are closed.
 //! - Output that is held is woken by [`open_gate`]: a client has called [`wake_at`], or it is in the queue to
 //!   an I/O thread.
 
@@ -23,9 +27,10 @@ use std::rc::Rc;
 use super::effects::flush_effects;
 use super::shared::Shared;
 use crate::engine::Engine;
+use crate::engine::group::GroupState;
 use crate::runtime::Runtime;
 
-pub(super) use opening::{open_gate, wake_at};
+pub(super) use opening::{ask_for, open_gate, wake_at};
 pub(super) use queue::GateQueue;
 
 /// The gate as output that has just been made finds it.
@@ -52,8 +57,21 @@ impl Gate {
     #[inline]
     pub fn for_all_clients<R: Runtime>(shared: &Rc<Shared<R>>) -> Gate {
         flush_effects(shared);
-        let policy = &shared.engine.borrow().aof.policy;
-        Gate { position: policy.accepted(), open_to: policy.acknowledged() }
+        let engine = shared.engine.borrow();
+        match &engine.group {
+            None => {
+                Gate { position: engine.aof.policy.accepted(), open_to: engine.aof.policy.acknowledged() }
+            }
+            Some(state) => Gate::of_member(state),
+        }
+    }
+
+    fn of_member(state: &GroupState) -> Gate {
+        let raft = state.group.raft().filter(|_| state.is_serving());
+        raft.map_or(Gate { position: 0, open_to: 0 }, |it| Gate {
+            position: it.next_round(),
+            open_to: it.confirmed_round(),
+        })
     }
 
     /// Whether the output can be sent at once.
@@ -67,6 +85,19 @@ impl Gate {
     pub fn awaited(self) -> Option<u64> {
         (!self.is_open()).then_some(self.position)
     }
+}
+
+/// Waits until all that has happened so far may be shown to another server. False if this member of a group has been
+/// deposed meanwhile.
+pub(super) async fn wait_for_group<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
+    let epoch = || shared.engine.borrow().group.as_ref().map(|state| state.serving_epoch());
+    let Some(began_in) = epoch() else { return true };
+    let position = Gate::for_all_clients(shared).position;
+    ask_for(shared, position);
+    while epoch() == Some(began_in) && Gate::for_all_clients(shared).open_to < position {
+        R::sleep(std::time::Duration::from_millis(1)).await;
+    }
+    began_in.is_some() && epoch() == Some(began_in)
 }
 
 /// Whether only the clients that have written must wait. Then each needs [`Gate::for_served_client`].

@@ -7,6 +7,16 @@ use crate::runtime::Runtime;
 /// Wakes a client when the gate opens up to this position.
 pub(in crate::node) fn wake_at<R: Runtime>(shared: &Shared<R>, position: u64, client: SessionHandle) {
     shared.at_gate.borrow_mut().insert(position, client);
+    ask_for(shared, position);
+}
+
+/// Output waits for this position. The AOF is synced without being asked, but a group begins a round only when
+/// one is needed.
+pub(in crate::node) fn ask_for<R: Runtime>(shared: &Shared<R>, position: u64) {
+    if let Some(state) = &mut shared.engine.borrow_mut().group {
+        state.group.confirm(position, R::now());
+        shared.group.work.notify_one();
+    }
 }
 
 /// Lets all output up to this position leave. The engine may be borrowed.

@@ -140,6 +140,11 @@ impl Loans {
         self.links[thread].release(u64::MAX);
     }
 
+    /// [`Loans::divert`] for all I/O threads.
+    pub fn divert_all(&mut self) {
+        (0..self.links.len()).for_each(|thread| self.divert(thread));
+    }
+
     /// Recalls connections that the plan wants elsewhere. Call it once in a period.
     pub(super) fn rebalance(&mut self) {
         let fair =

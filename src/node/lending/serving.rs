@@ -111,7 +111,9 @@ fn send_back<R: Runtime>(shared: &Rc<Shared<R>>, answered: &mut Answered) {
 
 /// Flushes the effects. Returns the position for which output must wait, if it must.
 pub(super) fn awaited_position<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<u64> {
-    Gate::for_all_clients(shared).awaited().filter(|_| !shared.engine.borrow().io_threads.faults.skips_gate)
+    let position =
+        Gate::for_all_clients(shared).awaited().inspect(|position| gate::ask_for(shared, *position));
+    position.filter(|_| !shared.engine.borrow().io_threads.faults.skips_gate)
 }
 
 /// Recalls all connections for a shutdown, and waits until their I/O threads have sent what they held.

@@ -10,6 +10,7 @@ use crate::dump::Dumping;
 use crate::engine::session::SessionHandle;
 use crate::engine::{Cargo, Failure, Migration};
 use crate::node::clock::now;
+use crate::node::gate;
 use crate::node::peer::{Connection, Peer};
 use crate::node::shared::Shared;
 use crate::protocol::client::{begin_argument, encode, encode_argument, encode_count};
@@ -25,6 +26,7 @@ const ROUNDS_MAX: usize = 8;
 const CONNECTING: Failure = Failure::fixed("IOERR error or timeout connecting to the client");
 const WRITING: Failure = Failure::fixed("IOERR error or timeout writing to target instance");
 const READING: Failure = Failure::fixed("IOERR error or timeout reading to target instance");
+const DEPOSED: Failure = Failure::fixed("READONLY This member is no longer the primary");
 const RESTLESS: Failure =
     Failure::fixed("ERR A key keeps changing, and the target has an outdated copy. Try again with REPLACE");
 
@@ -37,7 +39,10 @@ pub(in crate::node) async fn run<R: Runtime>(
     while !shared.engine.borrow_mut().begin_migration(migration, now::<R>()) {
         R::sleep(POLL).await;
     }
-    let result = connect_and_move(shared, migration, client).await;
+    let result = match gate::wait_for_group(shared).await {
+        true => connect_and_move(shared, migration, client).await,
+        false => Err(DEPOSED),
+    };
     sometimes!("migrate: fails", result.is_err());
     shared.engine.borrow_mut().end_migration(migration);
     shared.engine.borrow_mut().migrations.cached_sockets = shared.targets.borrow_mut().close_idle(R::now());

@@ -9,7 +9,7 @@ use tracing::{error, info, warn};
 
 use super::aof_writer::{AofWriter, Task};
 use super::files::error_text;
-use super::rewrite;
+use super::{group, rewrite};
 use crate::config::AppendFsync;
 use crate::engine::Engine;
 use crate::engine::effects::Piece;
@@ -66,6 +66,9 @@ pub(super) fn append<R: Runtime>(engine: &mut Engine, log: &mut AofWriter<R>, li
 pub(in crate::node) fn hand_in<R: Runtime>(engine: &mut Engine, log: &mut AofWriter<R>, at: Now) {
     debug_assert!(engine.aof.actions.is_empty(), "what was decided is done first");
     engine.ask_for_acks();
+    if engine.has_group_log() {
+        return group::writing::hand_in(engine, log, at);
+    }
     if engine.effects.is_empty() {
         return;
     }
@@ -215,6 +218,7 @@ fn act<R: Runtime>(shared: &Rc<Shared<R>>, engine: &mut Engine, log: &mut AofWri
         Action::CutBack { bytes } => log.cut_back(bytes),
         Action::NextFile => log.go_on_in_next(),
         Action::Discard { bytes } => log.held.forget(bytes as usize),
+        Action::Acknowledge { .. } if engine.group.is_some() => shared.group.work.notify_one(),
         Action::Acknowledge { through } => open_gate(shared, through),
         Action::StartRewrite(kind) => {
             if kind == Rewrite::Beside {

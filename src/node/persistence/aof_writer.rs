@@ -10,6 +10,7 @@ use seawall_base::{sometimes, tuned};
 use tracing::warn;
 
 use super::files::error_text;
+use super::group::segments::LogFiles;
 use super::held::Held;
 use super::owned::Owned;
 use super::portion::Arrivals;
@@ -48,6 +49,8 @@ pub(in crate::node) struct AofWriter<R: Runtime> {
     pub(super) sealed_at: Monotonic,
     /// The files that belong to this node.
     pub(in crate::node) owned: Owned<R>,
+    /// In a group: where the entries of its log are.
+    pub(super) group: Option<LogFiles>,
     /// The next rewrite.
     pub(super) wanted: Option<Task>,
     /// Whether a task is doing rewrites.
@@ -71,6 +74,7 @@ impl<R: Runtime> Default for AofWriter<R> {
             sums: Sums::default(),
             sealed_at: Monotonic::default(),
             owned: Owned::default(),
+            group: None,
             wanted: None,
             has_rewriter: false,
             is_abandoned: false,

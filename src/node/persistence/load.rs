@@ -69,6 +69,14 @@ pub(super) async fn load<R: Runtime>(shared: &Rc<Shared<R>>, found: &Found<R>) -
     Ok(())
 }
 
+/// Loads the RDB file at a path into an engine that has begun a load.
+pub(in crate::node) async fn load_rdb<R: Runtime>(shared: &Rc<Shared<R>>, path: &Path) -> io::Result<()> {
+    let file = R::open(path, OpenMode::Read)?;
+    let found = Found::<R> { name: path.display().to_string(), bytes: file.length()?, file };
+    shared.engine.borrow_mut().begin_load(found.bytes, now::<R>());
+    read(shared, &found, 0).await.map(drop)
+}
+
 /// Loads an RDB file, or the part of a file that is in RDB format. The result knows where that part ends.
 /// `before` is the size of the files loaded before this one, for progress figures.
 pub(super) async fn read<R: Runtime>(

@@ -16,6 +16,7 @@
 //! | `switching` | turns the AOF off and on |
 //! | `aof_writer`, `held`, `portion` | the AOF's state, with effects that are not written yet |
 //! | `rewrite`, `steps` | rewrite the AOF, and change its manifest step by step |
+//! | `group` | the AOF as the log of a group |
 //! | `owned`, `fingerprint` | know which files belong to this node |
 //! | `files`, `pace` | paths and errors; delays for tests |
 
@@ -25,6 +26,7 @@ mod behind;
 mod files;
 mod fingerprint;
 mod form;
+pub(super) mod group;
 mod held;
 mod load;
 mod load_aof;
@@ -45,7 +47,7 @@ pub(super) use aof::tick;
 pub(super) use aof_writer::AofWriter;
 pub(super) use behind::Behind;
 pub(super) use files::{directory_of, read_manifest};
-pub(super) use load::Intake;
+pub(super) use load::{Intake, load_rdb};
 pub(super) use load_aof::load_aof;
 pub(super) use pace::Pace;
 pub(super) use reload::reload;

@@ -12,6 +12,7 @@ use tracing::{info, warn};
 use super::aof::{execute, hand_in, seal};
 use super::aof_writer::Task;
 use super::files::read_manifest;
+use super::group::rewriting::{self, Switch};
 use super::save;
 use super::steps::{Files, perform};
 use crate::engine::persistence::{Purpose, SaveHead};
@@ -79,6 +80,9 @@ fn tell<R: Runtime>(shared: &Rc<Shared<R>>, task: Task, base_bytes: Option<u64>,
 }
 
 async fn rewrite<R: Runtime>(shared: &Rc<Shared<R>>, task: Task) -> io::Result<u64> {
+    if shared.engine.borrow().has_group_log() {
+        return rewrite_group_log(shared).await;
+    }
     let has_preamble = shared.engine.borrow().config.aof_use_rdb_preamble;
     let form = if has_preamble { BaseForm::Dump } else { BaseForm::Log };
     wait_for_turn(shared).await?;
@@ -116,6 +120,57 @@ async fn rewrite<R: Runtime>(shared: &Rc<Shared<R>>, task: Task) -> io::Result<u
         shared.aof.borrow().owned.note_aof_begun();
     }
     Ok(bytes)
+}
+
+/// The base of a group's log is always an RDB file, since other members verify its checksum.
+async fn rewrite_group_log<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<u64> {
+    wait_for_turn(shared).await?;
+    let directory = shared.aof.borrow_mut().owned.take_aof(&shared.engine.borrow().config)?;
+    let mut files = Files::new(&directory);
+    perform(shared, &mut files, manifest(shared, &directory)?.begin_rewrite()).await?;
+    let switch = switch_group_log(shared, &files).await?;
+    let head = switch.begin_snapshot(shared).await?;
+    let temporary = manifest(shared, &directory)?.names.temporary_base();
+    let file = save::save_base(shared, &head, &files.path(&temporary), BaseForm::Dump).await?;
+    let bytes = file.length()?;
+    files.put(&temporary, Rc::new(file));
+    switch.wait_until_replaceable(shared).await?;
+    let change = manifest(shared, &directory)?.end_rewrite(BaseForm::Dump);
+    let base = change.after.base.as_ref().map(|base| files.path(&base.name)).unwrap_or_default();
+    perform(shared, &mut files, change).await?;
+    sometimes!("group: log is compacted");
+    switch.end(shared, base);
+    Ok(bytes)
+}
+
+/// From now on, entries go to the new increment.
+async fn switch_group_log<R: Runtime>(shared: &Rc<Shared<R>>, files: &Files<R>) -> io::Result<Switch> {
+    loop {
+        wait_for_turn(shared).await?;
+        if let Some(switch) = try_switch(shared, files)? {
+            return Ok(switch);
+        }
+        R::sleep(TICK_MAX).await;
+    }
+}
+
+/// `None` while the log is being changed, or the data are far behind it.
+fn try_switch<R: Runtime>(shared: &Rc<Shared<R>>, files: &Files<R>) -> io::Result<Option<Switch>> {
+    let (mut engine, mut log) = (shared.engine.borrow_mut(), shared.aof.borrow_mut());
+    execute(shared, &mut engine, &mut log);
+    hand_in(&mut engine, &mut log, now::<R>());
+    execute(shared, &mut engine, &mut log);
+    shared.wake_group(&mut engine);
+    let name = opened(&log.manifest, Rewrite::Beside)
+        .filter(|_| engine.aof.policy.rewrite_kind() == Some(Rewrite::Beside));
+    let name = name.ok_or_else(|| io::Error::other("the state of the AOF has changed in the meantime"))?;
+    let Some(header) = engine.next_header() else { return Ok(None) };
+    (log.next, log.annotator) = (files.get(&name), Default::default());
+    engine.begin_rewritten_log(Rewrite::Beside, R::now());
+    execute(shared, &mut engine, &mut log);
+    let switch = rewriting::switch(&mut engine, &mut log, files.path(&name), header);
+    execute(shared, &mut engine, &mut log);
+    Ok(Some(switch))
 }
 
 /// Waits until no save, load or script is running. Fails if the rewrite was aborted.

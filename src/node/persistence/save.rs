@@ -10,6 +10,7 @@ use tracing::{info, warn};
 use super::behind::Behind;
 use super::files::{directory_of, rdb_path};
 use super::fingerprint::Fingerprint;
+use super::group::rewriting::wait_for_commit;
 use super::pace::Pace;
 use super::snapshot::{Snapshot, WAITING_BYTES_MAX, clear_slice};
 use crate::config::Config;
@@ -118,6 +119,7 @@ async fn replace<R: Runtime>(
 ) -> io::Result<()> {
     let file = write_to(shared, head, temporary, BaseForm::Dump).await?;
     sometimes!("rdb: temporary file is synced");
+    wait_for_commit(shared, head).await;
     let new = claim(shared, &file, path).await.inspect_err(|e| {
         warn!("Not saved: {e}");
         // This is no disk error, so the save counts as aborted and not as failed.

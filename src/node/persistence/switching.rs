@@ -41,6 +41,10 @@ pub(in crate::node) fn renew_log<R: Runtime>(shared: &Rc<Shared<R>>) {
 /// returns false and leaves the AOF on.
 pub(in crate::node) async fn close_aof<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
     flush_effects(shared);
+    if shared.engine.borrow().has_group_log() {
+        // All that it has acknowledged is durable, and it takes part until it ends.
+        return true;
+    }
     let was_in_force = shared.engine.borrow().aof.policy.is_in_force();
     {
         let (mut engine, mut log) = (shared.engine.borrow_mut(), shared.aof.borrow_mut());

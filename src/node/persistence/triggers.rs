@@ -7,6 +7,7 @@ use seawall_base::sometimes;
 use tracing::{info, warn};
 
 use super::save::{keeps_from_saving, save};
+use crate::engine::Engine;
 use crate::engine::persistence::{Purpose, SaveHead};
 use crate::node::clock::now;
 use crate::node::shared::Shared;
@@ -54,7 +55,9 @@ pub(in crate::node) fn abort_saves<R: Runtime>(shared: &Shared<R>) {
 /// Saves before the node ends. Writes are paused then, and no other save is running. Returns false if the
 /// data could not be saved.
 pub(in crate::node) async fn save_at_end<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
-    if keeps_from_saving(shared) {
+    // Data that a group has not committed must not be saved. Its log has all that counts.
+    let is_uncommitted = |engine: &Engine| engine.replication_offset() > engine.committed_offset();
+    if keeps_from_saving(shared) || is_uncommitted(&shared.engine.borrow()) {
         return true;
     }
     info!("Saving the final RDB snapshot before exiting.");

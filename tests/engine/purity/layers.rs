@@ -13,17 +13,21 @@ pub const CRATES: [&str; 6] = ["commands", "engine", "ha", "data", "config", "ba
 const LAYERS: &[(&str, &str)] = &[
     (
         "node",
-        "runtime tls engine cluster sentinel replication persistence dump keyspace config protocol text",
+        "runtime tls engine group cluster sentinel replication persistence dump keyspace config protocol text",
     ),
     ("tls", "runtime config text"),
     ("runtime", ""),
-    ("commands", "engine stats cluster sentinel replication dump keyspace types config acl protocol text"),
+    (
+        "commands",
+        "engine stats group cluster sentinel replication dump keyspace types config acl protocol text",
+    ),
     (
         "engine",
-        "script stats cluster sentinel replication persistence dump keyspace types config acl protocol text",
+        "script stats group cluster sentinel replication persistence dump keyspace types config acl protocol text",
     ),
     ("script", "protocol text"),
     ("stats", ""),
+    ("group", "replication config protocol"),
     ("cluster", "config text"),
     ("sentinel", "config protocol text"),
     ("replication", "config protocol text"),

@@ -5,6 +5,7 @@ use std::time::Duration;
 use seawall_base::text::number::parse_i64;
 use seawall_engine::command::{Category, Command, Flag, Group};
 use seawall_engine::{Call, Failure};
+use seawall_ha::group::Address;
 use seawall_ha::replication::Failover;
 
 pub(in crate::server) const FAILOVER: Command = Command {
@@ -35,6 +36,12 @@ fn failover(call: &mut Call<'_>) -> Result<(), Failure> {
         "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.",
     )?;
     let wish = parse(call)?;
+    if call.engine.group.is_some() && !wish.abort {
+        let target = wish.target.map(|(host, port)| Address { host: host.to_ascii_lowercase(), port });
+        call.engine.begin_handover(target.as_ref(), wish.timeout, call.now)?;
+        call.reply.ok();
+        return Ok(());
+    }
     let replication = &call.engine.replication;
     if wish.abort {
         if !replication.failover.is_under_way() {

@@ -17,6 +17,15 @@ pub(in crate::server) const ROLE: Command = Command {
 };
 
 fn role(call: &mut Call<'_>) -> Result<(), Failure> {
+    if let Some(directory) = call.engine.directory.as_ref().filter(|_| call.engine.config.sentinel.is_some())
+    {
+        // This is the port on which a member of a group answers as a sentinel.
+        call.reply.array(2);
+        call.reply.bulk(b"sentinel");
+        call.reply.array(1);
+        call.reply.bulk(directory.name.as_bytes());
+        return Ok(());
+    }
     let offset = call.engine.replication_offset();
     match call.engine.replication.upstream.clone() {
         Some(upstream) => replica(call, &upstream, offset),

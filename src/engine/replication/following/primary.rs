@@ -88,7 +88,7 @@ impl Engine {
     }
 
     /// Disconnects blocked clients. They waited for writes of other clients, which a replica does not take.
-    fn disconnect_waiting(&mut self, now: Now) {
+    pub(crate) fn disconnect_waiting(&mut self, now: Now) {
         let waiting: Vec<SessionHandle> =
             self.sessions.iter().filter(|(_, s)| s.blocked.is_some()).map(|(client, _)| client).collect();
         for client in waiting {
@@ -183,14 +183,14 @@ impl Engine {
     /// Whether writes of clients are refused (`replica-read-only`).
     #[inline]
     pub(crate) fn is_read_only(&self) -> bool {
-        self.replication.is_replica() && self.config.replica_read_only
+        self.replication.is_replica() && (self.config.replica_read_only || self.group.is_some())
     }
 
     /// Whether this node never evicts keys, since its primary does (`replica-ignore-maxmemory`).
     #[inline]
     pub(crate) fn leaves_memory_to_primary(&self) -> bool {
         self.replication.is_replica()
-            && self.config.replica_ignore_maxmemory
+            && (self.config.replica_ignore_maxmemory || self.group.is_some())
             && !self.replication.faults.evicts_as_replica
     }
 

@@ -165,7 +165,8 @@ impl Engine {
     /// earlier result may be wrong after the process was stopped for a while.
     pub fn good_replicas(&self, now: Monotonic) -> usize {
         let lag_max = Duration::from_secs(self.config.min_replicas_max_lag_seconds.into());
-        good(self.replication.replicas.values(), lag_max, now)
+        let members = self.group.as_ref().map_or(0, |state| state.followers_having(0));
+        members + good(self.replication.replicas.values(), lag_max, now)
     }
 
     /// Updates how far writers may go. Call it after all that changes a replica's position, and regularly.
@@ -253,7 +254,9 @@ impl Engine {
         let period = Duration::from_secs(self.config.repl_ping_replica_period_seconds.into());
         let serving = &self.replication.serving;
         let is_due = now - serving.pinged_at >= period && !serving.holds_pings;
-        if is_due && !self.replication.is_replica() && self.replication.served().next().is_some() {
+        // In a group, replicas may follow any member.
+        let has_replicas = self.replication.served().next().is_some() || self.is_serving_group();
+        if is_due && !self.replication.is_replica() && has_replicas {
             self.replication.serving.pinged_at = now;
             self.tell_replicas(&[b"PING"]);
         }
@@ -270,8 +273,11 @@ impl Engine {
         }
     }
 
-    /// Adds a command to the stream that changes no data.
+    /// Adds a command to the stream that changes no data. A group's stream is its AOF too, so it gets only PING.
     pub fn tell_replicas(&mut self, arguments: &[&[u8]]) {
+        if self.group.is_some() && arguments != [b"PING"] {
+            return;
+        }
         self.effects.begin();
         self.effects.push_aside(arguments);
         self.effects.end();
@@ -282,7 +288,12 @@ impl Engine {
         let ttl = Duration::from_secs(self.config.repl_backlog_ttl_seconds);
         let replication = &self.replication;
         let is_old = replication.serving.alone_since.is_some_and(|since| now - since > ttl);
-        if is_old && !ttl.is_zero() && !replication.is_replica() && replication.backlog.is_some() {
+        if is_old
+            && !ttl.is_zero()
+            && self.group.is_none()
+            && !replication.is_replica()
+            && replication.backlog.is_some()
+        {
             // From here on writes are not counted, so the replication ID must not be used any more.
             let id = self.new_replication_id();
             self.replication.stream.forget(id);

@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use seawall_base::sometimes;
 
 use super::common::Common;
-use super::io::{Append, Appended, Body, Effect};
+use super::io::{Append, Appended, Body, Effect, Loss};
 use crate::group::entry::{Base, Position};
 use crate::group::membership::DiskId;
 
@@ -25,7 +25,7 @@ impl Follower {
             return;
         }
         if append.acknowledged > common.log.end().offset {
-            return common.effects.push(Effect::Stop("its log lacks entries that it has acknowledged"));
+            return common.effects.push(Effect::Stop(Loss::Own));
         }
         let before = common.log.end();
         let end = extend_log(common, &append);
@@ -45,13 +45,14 @@ impl Follower {
     pub fn on_truncate(&mut self, common: &mut Common, reported: Position, epoch_end: Position) {
         // A late order would drop entries that were acknowledged since.
         let is_late = reported != common.log.end() && !common.faults.truncates_late;
-        let own_end = common.log.end_of_epoch(epoch_end.epoch).map_or(0, |end| end.offset);
-        let offset = own_end.min(epoch_end.offset);
+        // An offset of an epoch that this log lacks may be in the middle of one of its batches.
+        let own_end = common.log.end_of_epoch(epoch_end.epoch).unwrap_or_default();
+        let offset = own_end.min(epoch_end).offset;
         if is_late || common.is_changing_files || offset >= common.log.end().offset {
             return;
         }
         if offset < common.commit {
-            return common.effects.push(Effect::Stop("the primary lacks entries that are committed here"));
+            return common.effects.push(Effect::Stop(Loss::AtPrimary));
         }
         sometimes!("group: log is truncated");
         common.log.truncate(offset);

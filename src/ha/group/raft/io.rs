@@ -43,7 +43,8 @@ pub enum Input {
     Saved(Ballot),
     /// The log is on disk up to this offset.
     Synced(u64),
-    /// The result of [`Effect::Read`]. Without entries, the read has failed.
+    /// The result of [`Effect::Read`]: entries that the log has at the time of this input. Without any, the read
+    /// has failed.
     Read(DiskId, u64, Vec<Entry>),
     /// [`Effect::Truncate`] is done, and all before its offset is on disk.
     Truncated,
@@ -72,8 +73,17 @@ pub enum Effect {
     Fetch(DiskId),
     /// Replace the log with the snapshot that was fetched, durably.
     Install(Base),
-    /// This member lacks what it has acknowledged, for this reason. It must not take part any more.
-    Stop(&'static str),
+    /// A disk has lost what it had made durable. This member must not take part any more.
+    Stop(Loss),
+}
+
+/// Which disk has lost entries.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Loss {
+    /// This member lacks entries that it has acknowledged.
+    Own,
+    /// The primary lacks entries that are committed here.
+    AtPrimary,
 }
 
 /// What one member tells another.

@@ -33,7 +33,7 @@ mod io;
 mod primary;
 mod progress;
 
-pub use io::{Append, Appended, Ballot, Body, Effect, Input, Message};
+pub use io::{Append, Appended, Ballot, Body, Effect, Input, Loss, Message};
 pub use progress::{Progress, Supply};
 
 use candidate::Candidate;
@@ -41,7 +41,7 @@ use common::Common;
 use follower::Follower;
 use primary::Primary;
 
-use super::entry::{Base, Position};
+use super::entry::{Base, Epoch, Position};
 use super::faults::GroupFaults;
 use super::log::Log;
 use super::membership::DiskId;
@@ -132,14 +132,18 @@ impl Raft {
 
     /// A later epoch ends every role. An earlier one is answered, or its sender might never learn of this one (§3.3).
     fn on_message(&mut self, from: DiskId, Message { epoch, body }: Message) {
-        if epoch > self.common.ballot.epoch {
-            self.common.set_ballot(Ballot { epoch, vote: None });
-            self.role = Role::Follower(Follower::default());
-        }
+        self.learn_epoch(epoch);
         if epoch == self.common.ballot.epoch {
             self.on_message_of_epoch(from, body);
         } else if !body.is_answer() {
             self.common.send(from, Body::Outdated);
+        }
+    }
+
+    fn learn_epoch(&mut self, epoch: Epoch) {
+        if epoch > self.common.ballot.epoch {
+            self.common.set_ballot(Ballot { epoch, vote: None });
+            self.role = Role::Follower(Follower::default());
         }
     }
 
@@ -178,6 +182,7 @@ impl Raft {
         debug_assert!(self.common.is_changing_files, "files change only when the core has asked for it");
         self.common.is_changing_files = false;
         if let Some(base) = installed {
+            self.learn_epoch(base.position.epoch);
             self.common.log = Log::new(base);
             self.common.commit_to(self.common.log.base());
         }

@@ -95,7 +95,7 @@ impl Primary {
     }
 
     pub fn on_heartbeat(&mut self, common: &mut Common) {
-        self.followers.iter_mut().for_each(|follower| follower.send_heartbeat(common));
+        self.followers.iter_mut().for_each(|follower| follower.on_heartbeat(common));
         if let Some(Handover { to, is_ordered: true, .. }) = self.handover {
             common.send(to, Body::TakeOver);
         }
@@ -174,8 +174,12 @@ impl Primary {
         common.commit >= awaited && self.handover.is_none()
     }
 
-    /// A primary never removes itself. It hands its role over first (§4.2.2).
+    /// A primary never removes itself. It hands its role over first (§4.2.2). No voter becomes a learner, which
+    /// could then have the only complete log, and would not stand for election.
     pub fn on_change(&mut self, common: &mut Common, new: Membership) {
+        if new.iter().any(|member| !member.is_voter && common.log.membership().is_voter(member.disk)) {
+            return;
+        }
         if self.may_change(common)
             && new.is_one_step_from(&common.log.membership())
             && new.is_voter(common.disk)

@@ -48,11 +48,13 @@ pub struct Progress {
     pub is_heard: bool,
     /// How it is supplied.
     pub supply: Supply,
+    /// Where sending has begun again since the last heartbeat. All messages that were under way are refused too.
+    repeated_from: Option<u64>,
 }
 
 impl Progress {
     pub(super) fn new(disk: DiskId, supply: Supply, next: u64) -> Progress {
-        Progress { disk, acknowledged: 0, next, round: 0, is_heard: true, supply }
+        Progress { disk, acknowledged: 0, next, round: 0, is_heard: true, supply, repeated_from: None }
     }
 
     pub(super) fn on_appended(&mut self, common: &mut Common, answer: Appended) {
@@ -65,7 +67,9 @@ impl Progress {
         }
         if !is_prefix {
             self.correct(common, answer.end);
-        } else if answer.is_refused || matches!(self.supply, Supply::Probing | Supply::Fetching) {
+        } else if matches!(self.supply, Supply::Probing | Supply::Fetching)
+            || answer.is_refused && self.repeated_from.replace(answer.end.offset) != Some(answer.end.offset)
+        {
             (self.supply, self.next) = (Supply::Streaming, answer.end.offset.max(self.acknowledged));
         }
     }
@@ -117,6 +121,11 @@ impl Progress {
         sometimes!("group: entries are sent from a file");
         self.supply = Supply::Streaming;
         self.send(common, from, entries);
+    }
+
+    pub(super) fn on_heartbeat(&mut self, common: &mut Common) {
+        self.repeated_from = None;
+        self.send_heartbeat(common);
     }
 
     /// A heartbeat begins where the entries that were sent end. So it shows whether any were lost.

@@ -1,7 +1,4 @@
-//! Receives the replication stream, splits it into atomic batches, and applies them.
-//!
-//! No other client sees a part of a batch; between batches other tasks run. The offset advances in the same
-//! step in which a batch is applied. Its bytes go to this node's own replicas unchanged.
+//! Receives the replication stream, has it applied, and reports the offset to the primary.
 
 use std::io;
 use std::pin::Pin;
@@ -9,27 +6,23 @@ use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use seawall_base::{buggify, sometimes, tuned};
+use seawall_base::{buggify, sometimes};
 use tracing::error;
 
+use super::applier::{Applier, SLICE};
 use super::link;
 use crate::engine::session::SessionHandle;
-use crate::engine::{Engine, Prepared, Unapplied};
+use crate::engine::{Engine, Unapplied};
 use crate::node::clock::now;
 use crate::node::effects::{flush_effects, wake_replicas};
 use crate::node::peer::Connection;
 use crate::node::shared::Shared;
 use crate::protocol::client::encode;
-use crate::protocol::request::Request;
-use crate::replication::{Batches, Marks};
-use crate::runtime::{Monotonic, Now, Runtime};
+use crate::replication::{Malformed, Marks};
+use crate::runtime::{Monotonic, Runtime};
 
-/// Maximum number of requests that are looked up together.
-const BATCH_MAX: usize = 256;
 /// Interval at which the primary gets this node's offset.
 const REPORT: Duration = Duration::from_secs(1);
-/// After this time other tasks run.
-const SLICE: Duration = Duration::from_millis(1);
 /// How often it is checked whether a paused stream may continue.
 const HELD_POLL: Duration = Duration::from_millis(5);
 
@@ -37,9 +30,7 @@ struct Following<'a, R: Runtime> {
     shared: &'a Rc<Shared<R>>,
     connection: &'a mut Connection<R>,
     client: SessionHandle,
-    batches: Batches,
-    prepared: Vec<Prepared>,
-    replies: Vec<u8>,
+    applier: Applier,
     /// Offsets of the replication stream by position in the AOF, to report which offset is synced.
     synced: Marks<u64>,
     /// When the present turn began; `None` after other tasks have run.
@@ -58,9 +49,7 @@ pub(super) async fn follow<R: Runtime>(
         shared,
         connection,
         client,
-        batches: Batches::default(),
-        prepared: Vec::new(),
-        replies: Vec::new(),
+        applier: Applier::default(),
         synced: Marks::default(),
         slice: None,
         report: Box::pin(R::sleep(REPORT)),
@@ -88,7 +77,7 @@ impl<R: Runtime> Following<'_, R> {
             self.report();
             self.check_silence()?;
         }
-        let needs = self.batches.needs(self.connection.bytes());
+        let needs = self.applier.needs(self.connection.bytes());
         let filled = self.connection.poll_fill(needs, cx);
         if filled.is_pending() {
             self.slice = None;
@@ -120,16 +109,11 @@ impl<R: Runtime> Following<'_, R> {
     async fn work(&mut self) -> io::Result<()> {
         let mut reported = R::now();
         loop {
-            if let Err(malformed) = self.batches.read(self.connection.bytes(), tuned!(BATCH_MAX, 1..=4)) {
-                // The start of the next batch is unknown, so a partial resync is not possible.
-                let mut engine = self.shared.engine.borrow_mut();
-                if let Some(upstream) = &mut engine.replication.upstream {
-                    upstream.has_position = false;
-                }
-                let text = format!("Protocol error from master: {malformed}");
-                return Err(io::Error::new(io::ErrorKind::InvalidData, text));
-            }
-            if self.batches.whole().is_empty() {
+            if !self
+                .applier
+                .read(self.connection.bytes())
+                .map_err(|malformed| self.on_malformed(&malformed))?
+            {
                 return Ok(());
             }
             while self.shared.engine.borrow().holds_stream(now::<R>()) {
@@ -160,6 +144,14 @@ impl<R: Runtime> Following<'_, R> {
         }
     }
 
+    /// The start of the next batch is unknown, so a partial resync is not possible.
+    fn on_malformed(&self, malformed: &Malformed) -> io::Error {
+        if let Some(upstream) = &mut self.shared.engine.borrow_mut().replication.upstream {
+            upstream.has_position = false;
+        }
+        io::Error::new(io::ErrorKind::InvalidData, format!("Protocol error from master: {malformed}"))
+    }
+
     /// Passes the effects to the AOF and to this node's replicas.
     fn pass_on_effects(&mut self) {
         flush_effects(self.shared);
@@ -171,46 +163,10 @@ impl<R: Runtime> Following<'_, R> {
     /// Applies the received batches, up to the end of a time slice. Returns whether the primary has asked for
     /// the offset. Fails if a command cannot be applied; nothing after it is applied then.
     fn apply(&mut self) -> io::Result<bool> {
-        let Following { shared, connection, client, batches, prepared, replies, .. } = self;
-        let (input, client) = (connection.bytes(), *client);
-        let mut engine = shared.engine.borrow_mut();
-        let engine = &mut *engine;
-        let count = batches.whole().last().map_or(0, |last| last.requests.end);
-        let db = engine.sessions[client].db;
-        prepared.clear();
-        prepared.extend((0..count).map(|index| engine.prepare_applied(db, batches.request(index, input))));
-        if count > 1 {
-            engine.prefetch_all(db, prepared);
-        }
-        let begun = now::<R>();
-        let (mut at, mut done, mut asked, mut end, mut failed) = (begun, 0, false, 0, None);
-        for span in batches.whole() {
-            let requests = span.commands().map(|index| (batches.request(index, input), prepared[index]));
-            engine.begin_batch(at);
-            let applied = apply_batch::<R>(engine, client, requests, replies, &mut at);
-            engine.end_batch(at);
-            match applied {
-                Ok(is_asked) => asked |= is_asked,
-                Err(unapplied) => {
-                    failed = Some(unapplied);
-                    break;
-                }
-            }
-            done += 1;
-            end = span.end;
-            if at.mono - begun.mono > SLICE {
-                sometimes!("replica: slice of the stream ends by time");
-                break;
-            }
-        }
-        engine.note_applied(client, &input[..end]);
-        let dropped = batches.pass(done);
-        connection.pass(dropped);
-        replies.shrink_to(64 * 1024);
-        match failed {
-            None => Ok(asked),
-            Some(unapplied) => Err(stop(engine, &unapplied)),
-        }
+        let engine = &mut *self.shared.engine.borrow_mut();
+        let (bytes, applied) = self.applier.apply::<R>(engine, self.client, self.connection.bytes());
+        self.connection.pass(bytes);
+        applied.map_err(|unapplied| stop(engine, &unapplied))
     }
 
     /// Sends this node's offset to the primary (REPLCONF ACK).
@@ -230,54 +186,6 @@ impl<R: Runtime> Following<'_, R> {
     }
 }
 
-/// Applies a command or a whole transaction. Returns whether the primary has asked for this node's offset.
-/// Sets `at` to the time afterwards.
-#[inline]
-fn apply_batch<'a, R: Runtime>(
-    engine: &mut Engine,
-    client: SessionHandle,
-    requests: impl ExactSizeIterator<Item = (Request<'a>, Prepared)> + Clone,
-    replies: &mut Vec<u8>,
-    at: &mut Now,
-) -> Result<bool, Unapplied> {
-    if requests.len() > 1 {
-        // If one command of a transaction is unknown here, none of them is applied.
-        requests.clone().try_for_each(|(request, prepared)| check(engine, request, prepared))?;
-    }
-    let mut is_asked = false;
-    for (request, prepared) in requests {
-        if is_replconf(request.name()) {
-            is_asked |= request.len() > 1 && request.arg(1).eq_ignore_ascii_case(b"getack");
-            continue;
-        }
-        replies.clear();
-        apply_one::<R>(engine, client, request, prepared, replies, at)?;
-    }
-    Ok(is_asked)
-}
-
-/// Applies one command, and counts it in the statistics like a client's. Sets `at` to the time afterwards.
-#[inline]
-fn apply_one<R: Runtime>(
-    engine: &mut Engine,
-    client: SessionHandle,
-    request: Request<'_>,
-    prepared: Prepared,
-    replies: &mut Vec<u8>,
-    at: &mut Now,
-) -> Result<(), Unapplied> {
-    engine.apply(client, request, prepared, replies, *at)?;
-    let end = R::now();
-    engine.count_time(client, request, prepared, end - at.mono, *at);
-    at.mono = end;
-    Ok(())
-}
-
-/// Checks that a command of a transaction is known.
-fn check(engine: &Engine, request: Request<'_>, prepared: Prepared) -> Result<(), Unapplied> {
-    if is_replconf(request.name()) { Ok(()) } else { engine.check_applied(request, prepared) }
-}
-
 /// Ends the link at a command that cannot be applied. An unknown command may be known after an upgrade, so
 /// this node keeps its offset. But if a command did not fit the data, or a part of a transaction was applied,
 /// the node needs a full resync.
@@ -290,8 +198,4 @@ fn stop(engine: &mut Engine, unapplied: &Unapplied) -> io::Error {
     let text = format!("{unapplied}, at offset {offset} of the replication stream");
     error!("== CRITICAL == {text}");
     io::Error::new(io::ErrorKind::InvalidData, text)
-}
-
-fn is_replconf(name: &[u8]) -> bool {
-    name.len() == 8 && name.eq_ignore_ascii_case(b"replconf")
 }

@@ -13,7 +13,7 @@ const CHECKSUM_SINCE: u16 = 5;
 
 /// Computes the checksum of a snapshot while it is received, and compares it at the end.
 #[derive(Default)]
-pub(super) struct Seal {
+pub(in crate::node) struct Seal {
     checksum: Checksum,
     /// The last received bytes. At the end they are the checksum.
     tail: Vec<u8>,
@@ -25,6 +25,11 @@ impl Seal {
         let done = self.tail.len().saturating_sub(CHECKSUM_BYTES);
         self.checksum.add(&self.tail[..done]);
         self.tail.drain(..done);
+    }
+
+    /// For a file that a version with checksums has written.
+    pub fn check_recent(&self) -> io::Result<()> {
+        self.check(Some(CHECKSUM_SINCE), true)
     }
 
     pub fn check(&self, version: Option<u16>, verifies: bool) -> io::Result<()> {

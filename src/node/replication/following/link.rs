@@ -188,7 +188,12 @@ async fn attempt<R: Runtime>(shared: &Rc<Shared<R>>) -> Result<std::convert::Inf
 fn primary<R: Runtime>(shared: &Shared<R>) -> Option<Peer> {
     let timeout = patience(shared);
     let engine = shared.engine.borrow();
-    let upstream = engine.replication.upstream.as_ref()?;
+    // A member of a group gets its entries by the group's links.
+    let upstream = engine
+        .replication
+        .upstream
+        .as_ref()
+        .filter(|_| engine.group.is_none() || engine.follows_outsider())?;
     let source = engine.config.bind_source_addr.clone();
     let dialler = shared.tls.dialler(engine.config.tls.replication);
     Some(Peer { host: upstream.host.clone(), port: upstream.port, source, known: None, timeout, dialler })

@@ -8,10 +8,11 @@
 //! | `snapshot_body` | the snapshot's bytes: of a given length, or up to a mark |
 //! | `peek` | reads the beginning of a snapshot, and checks whether it can be loaded |
 //! | `checksum` | the snapshot's checksum |
-//! | `apply` | applies the replication stream |
+//! | `apply`, `applier` | receive the replication stream, and apply it |
 
+pub(in crate::node) mod applier;
 mod apply;
-mod checksum;
+pub(in crate::node) mod checksum;
 mod full_sync;
 mod handshake;
 pub(in crate::node) mod link;

@@ -43,6 +43,11 @@ impl<'a> AtomicBatch<'a> {
         (around..batch.len() - around).map(move |index| batch.request(index, bytes))
     }
 
+    /// Its bytes, as they are in the file.
+    pub fn bytes(&self) -> &'a [u8] {
+        self.bytes
+    }
+
     /// Position after its last byte in the file.
     pub fn end(&self) -> u64 {
         self.start + self.bytes.len() as u64

@@ -201,6 +201,16 @@ impl AofPolicy {
         matches!(self.state, State::Waiting { promised: false } | State::Fresh { promised: false })
     }
 
+    /// Whether the AOF is off, and its last write has ended.
+    pub fn is_off(&self) -> bool {
+        self.state == State::Off
+    }
+
+    /// Whether an AOF in force has effects that are not durable yet.
+    pub fn has_unsynced(&self) -> bool {
+        self.is_in_force() && self.synced < self.accepted
+    }
+
     /// Whether a start would load what is written now.
     pub fn is_in_force(&self) -> bool {
         matches!(self.state, State::On | State::Switching { .. })

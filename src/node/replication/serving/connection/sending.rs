@@ -38,6 +38,10 @@ impl<R: Runtime> Link<R> {
     fn poll_snapshot(&mut self, left: &mut usize, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let transfer = self.shared.syncs.borrow().of.get(&self.client).cloned();
         let Some(transfer) = transfer else { return Poll::Ready(Ok(())) };
+        if transfer.borrow().offset > self.shared.engine.borrow().committed_offset() {
+            sometimes!("group: snapshot for a replica waits for its commit");
+            return Poll::Pending;
+        }
         let (before, mut has_all) = (self.sent_bytes, false);
         let sent = loop {
             if transfer.borrow().is_done(self.client) {
@@ -115,6 +119,7 @@ impl<R: Runtime> Link<R> {
     fn poll_stream(&mut self, left: &mut usize, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let mut engine = self.shared.engine.borrow_mut();
         let is_closing = engine.sessions[self.client].closing.is_some();
+        let committed = engine.committed_offset();
         let replication = &mut engine.replication;
         let Some(replica) = replication.replicas.get_mut(&self.client) else { return Poll::Ready(Ok(())) };
         if !replica.is_online() {
@@ -125,6 +130,7 @@ impl<R: Runtime> Link<R> {
             let next = replication.backlog.as_ref().and_then(|backlog| backlog.read(replica.sent()));
             debug_assert!(next.is_some() || is_closing, "the backlog keeps what a connected replica needs");
             let Some(next) = next else { break Poll::Ready(Err(io::ErrorKind::NotFound.into())) };
+            let next = &next[..committed.saturating_sub(replica.sent()).min(next.len() as u64) as usize];
             if next.is_empty() {
                 break Poll::Ready(Ok(()));
             }

@@ -1,0 +1,213 @@
+//! The invariants of a group. They are checked after each poll of a member, from its state machine and its files.
+
+use std::collections::BTreeMap;
+
+use seawall::engine::Engine;
+use seawall::group::raft::Raft;
+use seawall::group::{DiskId, Epoch, Position, STATE_FILE, SavedState};
+use seawall::replication::ReplicationId;
+
+use crate::deployment::{Deployment, Number};
+use crate::events::{Finding, Rule};
+
+const ONE_GROUP: Rule =
+    Rule::new("one-group", "Servers form one group, and only GROUP FORCE makes another.").of("P14");
+const ONE_PRIMARY: Rule =
+    Rule::new("one-primary", "An epoch has one primary, with the saved votes of a majority.").of("P14");
+const COMMIT_DURABLE: Rule =
+    Rule::new("commit-durable", "What is committed is on the disks of a majority of the voters.").of("P14");
+const COMMIT_KEPT: Rule =
+    Rule::new("commit-kept", "What is committed is in every later primary's log, at the same position.")
+        .of("P14");
+const SYNC_KEPT: Rule =
+    Rule::new("sync-kept", "A member starts with all that it has reported as synced.").of("P14");
+const ONLY_COMMITTED: Rule =
+    Rule::new("only-committed", "Only a primary has effects that are not committed. No snapshot has any.")
+        .of("P14");
+
+/// What was last seen of a disk.
+#[derive(Clone, Copy, Debug)]
+struct Disk {
+    node: Number,
+    /// The process.
+    life: u32,
+    synced: Position,
+    /// The offset of the data, while they follow the log.
+    applied: Option<u64>,
+}
+
+/// What has been seen of a group.
+#[derive(Debug, Default)]
+pub(crate) struct Rules {
+    id: Option<ReplicationId>,
+    /// An operator has forced a member, so another group may follow.
+    pub is_forced: bool,
+    /// Nodes whose files an operator or a fault has changed since they last started.
+    pub tampered: Vec<Number>,
+    /// The latest member that has served, with its epoch.
+    pub serving: Option<(Epoch, Number)>,
+    primaries: BTreeMap<Epoch, DiskId>,
+    /// The highest position that is known to be committed, and the epoch of the member that knew it first.
+    committed: (Position, Epoch),
+    disks: BTreeMap<DiskId, Disk>,
+}
+
+type Checked = Result<(), Finding>;
+
+impl Rules {
+    /// Checks a node that has just been polled.
+    pub fn check(&mut self, deployment: &Deployment, node: Number) -> Result<(), String> {
+        let life = deployment.life(node);
+        let checked = deployment.inspect(node, |engine| self.check_engine(deployment, (node, life), engine));
+        checked.unwrap_or(Ok(())).map_err(|finding| finding.servers([node]).into())
+    }
+
+    fn check_engine(
+        &mut self,
+        deployment: &Deployment,
+        (node, life): (Number, u32),
+        engine: &Engine,
+    ) -> Checked {
+        let Some(state) = &engine.group else { return self.check_replica(node, engine) };
+        let Some(raft) = state.group.raft().filter(|raft| raft.log().exists()) else { return Ok(()) };
+        if !self.check_id(node, state.group.id(), raft)? {
+            return Ok(());
+        }
+        let (disk, synced) =
+            (state.group.disk(), raft.log().position(raft.log().synced()).unwrap_or_default());
+        let seen = Disk {
+            node,
+            life,
+            synced,
+            applied: state.follows_log().then(|| engine.replication.stream.offset()),
+        };
+        let before = self.disks.insert(disk, seen);
+        self.check_start(before, seen, raft)?;
+        self.check_primary(deployment, disk, seen, raft)?;
+        self.check_commit(seen, raft)?;
+        self.serving = self.serving.max(state.serving_epoch().map(|epoch| (epoch, node)));
+        if state.is_serving() || self.is_forced { Ok(()) } else { check_applied(before, seen, raft) }
+    }
+
+    /// Returns whether the member belongs to the present group.
+    fn check_id(&mut self, node: Number, id: Option<ReplicationId>, raft: &Raft) -> Result<bool, Finding> {
+        let is_alone = raft.log().membership().voters().count() == 1;
+        if self.id.is_none() || self.id != id && self.is_forced && is_alone {
+            let start = raft.log().position(raft.log().base()).unwrap_or_default();
+            *self = Rules { id, committed: (start, 0), tampered: self.tampered.clone(), ..Rules::default() };
+        }
+        if self.id != id && !self.is_forced && raft.is_established() {
+            return Err(ONE_GROUP.broken(format!("node {node} is the primary of a second group")));
+        }
+        Ok(self.id == id)
+    }
+
+    fn check_start(&mut self, before: Option<Disk>, seen: Disk, raft: &Raft) -> Checked {
+        let Some(before) = before.filter(|before| before.life != seen.life) else { return Ok(()) };
+        let was_tampered = self.tampered.contains(&seen.node);
+        self.tampered.retain(|node| *node != seen.node);
+        if was_tampered || raft.log().contains(before.synced) || before.synced.offset <= raft.log().base() {
+            return Ok(());
+        }
+        let (node, synced, end) = (seen.node, before.synced, raft.log().end());
+        // A snapshot may have replaced a log that had diverged.
+        let is_replaced = synced.epoch < raft.log().position(raft.log().base()).unwrap_or_default().epoch;
+        let text = format!("node {node} had synced {synced:?}, and starts with a log that ends at {end:?}");
+        if is_replaced { Ok(()) } else { Err(SYNC_KEPT.broken(text)) }
+    }
+
+    fn check_primary(&mut self, deployment: &Deployment, disk: DiskId, seen: Disk, raft: &Raft) -> Checked {
+        let (node, epoch) = (seen.node, raft.ballot().epoch);
+        if !raft.is_primary() {
+            return Ok(());
+        }
+        match self.primaries.insert(epoch, disk) {
+            Some(other) if other != disk => {
+                Err(ONE_PRIMARY.broken(format!("node {node} is the second primary of epoch {epoch}")))
+            }
+            None if !raft
+                .log()
+                .membership()
+                .has_majority(|voter| self.may_have_voted(deployment, voter, epoch, disk)) =>
+            {
+                Err(ONE_PRIMARY.broken(format!(
+                    "node {node} is elected in epoch {epoch} without a majority of saved votes"
+                )))
+            }
+            _ => self.check_complete(node, raft),
+        }
+    }
+
+    /// A disk that is gone, or that has seen a later epoch, no longer tells.
+    fn may_have_voted(&self, deployment: &Deployment, voter: DiskId, epoch: Epoch, winner: DiskId) -> bool {
+        let saved = |node| {
+            SavedState::parse(&deployment.sim().read_file(deployment.id(node), STATE_FILE.as_ref()).ok()?)
+        };
+        let mut states =
+            (0..deployment.len()).filter_map(saved).filter(|state| state.disk == voter).peekable();
+        let has_voted = |state: SavedState| {
+            state.ballot.epoch > epoch || state.ballot.epoch == epoch && state.ballot.vote == Some(winner)
+        };
+        states.peek().is_none() || states.any(has_voted)
+    }
+
+    fn check_complete(&self, node: Number, raft: &Raft) -> Checked {
+        let (committed, known_in) = self.committed;
+        if raft.ballot().epoch < known_in
+            || committed.offset < raft.log().base()
+            || raft.log().contains(committed)
+        {
+            return Ok(());
+        }
+        Err(COMMIT_KEPT
+            .broken(format!("node {node} is the primary, and lacks {committed:?}, which is committed")))
+    }
+
+    fn check_commit(&mut self, Disk { node, .. }: Disk, raft: &Raft) -> Checked {
+        let (log, known) = (raft.log(), self.committed.0);
+        let position = log.position(raft.commit()).unwrap_or_default();
+        if position.offset >= known.offset && known.offset >= log.base() && !log.contains(known) {
+            return Err(
+                COMMIT_KEPT.broken(format!("node {node} has committed {position:?}, without {known:?}"))
+            );
+        }
+        if position.offset <= known.offset {
+            return Ok(());
+        }
+        self.committed = (position, raft.ballot().epoch);
+        let has_it = |voter| self.disks.get(&voter).is_some_and(|disk| disk.synced >= position);
+        let memberships = [log.membership(), log.membership_at(known.offset)];
+        if memberships.iter().any(|membership| membership.has_majority(has_it)) {
+            return Ok(());
+        }
+        let rule = if log.base() > known.offset { ONLY_COMMITTED } else { COMMIT_DURABLE };
+        Err(rule
+            .broken(format!("node {node} takes {position:?} for committed, and no majority has it on disk")))
+    }
+
+    fn check_replica(&self, node: Number, engine: &Engine) -> Checked {
+        let stream = &engine.replication.stream;
+        if Some(stream.id()) != self.id || stream.offset() <= self.committed.0.offset {
+            return Ok(());
+        }
+        Err(ONLY_COMMITTED.broken(format!(
+            "node {node}, a replica, has offset {}, which is not committed",
+            stream.offset()
+        )))
+    }
+}
+
+/// A deposed primary keeps its data while its log does, and applies nothing that is not committed.
+fn check_applied(before: Option<Disk>, Disk { node, applied, .. }: Disk, raft: &Raft) -> Checked {
+    let Some(applied) = applied.filter(|applied| *applied > raft.commit()) else { return Ok(()) };
+    let is_of_this_epoch =
+        raft.log().position(applied).is_some_and(|position| position.epoch == raft.ballot().epoch);
+    let has_risen = before.is_some_and(|before| before.applied.is_some_and(|before| before < applied));
+    if applied > raft.log().end().offset
+        || has_risen && is_of_this_epoch && raft.primary().is_some() && !raft.is_primary()
+    {
+        return Err(ONLY_COMMITTED
+            .broken(format!("node {node} has data up to offset {applied}, which is not committed")));
+    }
+    Ok(())
+}

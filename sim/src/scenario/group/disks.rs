@@ -1,0 +1,107 @@
+//! Disks of members that are lost, damaged, copied or failing. One is harmed at a time, since a group promises
+//! nothing if a majority loses its disks.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use seawall::group::STATE_FILE;
+use seawall_scenario::Harm;
+
+use super::operator::timeout;
+use crate::deployment::Number;
+use crate::events::Rule;
+use crate::faults::apply::{self, SlowDisk};
+use crate::node_files;
+use crate::run::Run;
+use crate::topology::{Group, Pending, Topology, ask};
+
+const NO_MINORITY: Rule =
+    Rule::new("no-minority", "Without a majority of its disks a group does not serve.").of("P14");
+
+/// The other faults go on meanwhile, so this may take long.
+const REPLACEMENT_MAX: Duration = Duration::from_secs(120);
+
+pub(super) fn harm_one(run: &Run<Group>) -> Pending<'_, Result<(), String>> {
+    Box::pin(async {
+        wait_for_order(run).await?;
+        let node = run.pick(&[run.shared.primary.get(), run.any_node()]);
+        let harm = run.pick(&["wipe", "rot", "rot", "shortened AOF", "copy", "failing disk"]);
+        run.sim.count(&format!("fault {harm}"));
+        if harm == "failing disk" {
+            fail_disk(run, node).await?
+        } else {
+            change_files(run, node, harm)
+        }
+        run.pass(Duration::from_millis(1 + run.below(1000))).await?;
+        run.revive(node);
+        wait_for_order(run).await
+    })
+}
+
+async fn wait_for_order(run: &Run<Group>) -> Result<(), String> {
+    run.shared.wait(REPLACEMENT_MAX, "after a fault of a disk", || run.topology.check_order()).await
+}
+
+/// A member ends when it cannot write its log.
+async fn fail_disk(run: &Run<Group>, node: Number) -> Result<(), String> {
+    let (harm, none) = (run.pick(&[Harm::FullDisk, Harm::SyncErrors]), Duration::ZERO..Duration::ZERO);
+    apply::break_disk(&run.sim, run.machine(node), harm, &SlowDisk { sync: none.clone(), block: none });
+    run.pass(Duration::from_millis(1 + run.below(2000))).await?;
+    apply::mend_disk(&run.sim, run.machine(node), harm);
+    // A sync that has failed may be reported later.
+    run.pass(Duration::from_secs(2)).await?;
+    run.sim.crash(run.machine(node));
+    Ok(())
+}
+
+fn change_files(run: &Run<Group>, node: Number, harm: &str) {
+    let (sim, machine) = (&run.sim, run.machine(node));
+    apply::end_process(sim, machine, if matches!(harm, "wipe" | "copy") { Harm::Wipe } else { Harm::Kill });
+    run.topology.rules.borrow_mut().tampered.push(node);
+    let is_log = |path: &PathBuf| path.to_string_lossy().ends_with(".incr.aof");
+    let is_needed = |path: &PathBuf| {
+        is_log(path) || path.to_string_lossy().ends_with(".base.rdb") || path.ends_with(STATE_FILE)
+    };
+    let files: Vec<PathBuf> = node_files::files(sim, machine).into_iter().filter(is_needed).collect();
+    match harm {
+        "rot" => drop(sim.rot(machine, &files[run.below(files.len() as u64) as usize])),
+        "shortened AOF" => {
+            files.iter().filter(|path| is_log(path)).for_each(|path| drop(sim.write_file(machine, path, b"")))
+        }
+        "copy" => copy_disk(run, (node + 1) % run.deployment.len(), node),
+        _ => {}
+    }
+}
+
+/// An operator fills a new disk from a member that is running.
+fn copy_disk(run: &Run<Group>, from: Number, to: Number) {
+    for path in node_files::files(&run.sim, run.machine(from)) {
+        let bytes = run.sim.read_file(run.machine(from), &path).unwrap_or_default();
+        run.sim
+            .write_file(run.machine(to), &path, &bytes)
+            .unwrap_or_else(|e| panic!("no file {path:?}: {e}"));
+    }
+}
+
+/// All members but the primary lose their disks. The primary has all writes, so GROUP FORCE loses none.
+pub(super) fn wipe_majority(run: &Run<Group>) -> Pending<'_, Result<(), String>> {
+    Box::pin(async {
+        let survivor = run.shared.primary.get();
+        for node in run.topology.voters().into_iter().filter(|node| *node != survivor) {
+            apply::end_process(&run.sim, run.machine(node), Harm::Wipe);
+            run.revive(node);
+        }
+        run.pass(3 * timeout(run)).await?;
+        if let Some(node) = run.topology.voters().into_iter().find(|node| run.topology.serves(*node)) {
+            return Err(NO_MINORITY
+                .broken(format!("node {node} serves without a majority"))
+                .servers([node])
+                .into());
+        }
+        run.topology.rules.borrow_mut().is_forced = true;
+        match ask(survivor, &["GROUP", "FORCE", "CONFIRM"]).await {
+            Some(reply) if reply.as_error().is_none() => Ok(()),
+            reply => Err(format!("GROUP FORCE is answered with {reply:?}")),
+        }
+    })
+}

@@ -1,0 +1,164 @@
+//! What a member answers to client libraries that take it for a sentinel.
+
+use seawall_base::protocol::reply::Reply;
+use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::{Call, Failure, Flow};
+use seawall_ha::group::{Address, Directory};
+
+use crate::help;
+
+const SUBCOMMAND: Command = Command {
+    arity: 3,
+    flags: &[Flag::NoScript, Flag::Loading, Flag::Stale, Flag::AllowBusy],
+    group: Group::Sentinel,
+    since: "2.8.4",
+    syntax: "master-name",
+    ..Command::DEFAULT
+};
+
+const GET_PRIMARY: Command = Command {
+    name: "sentinel|get-master-addr-by-name",
+    summary: "Tells a client where the group's primary listens.",
+    handler: get_primary,
+    ..SUBCOMMAND
+};
+const MASTER: Command = Command {
+    name: "sentinel|master",
+    summary: "Describes the group's primary.",
+    handler: master,
+    ..SUBCOMMAND
+};
+const MASTERS: Command =
+    Command { name: "sentinel|masters", arity: 2, syntax: "", handler: masters, ..MASTER };
+const REPLICAS: Command = Command {
+    name: "sentinel|replicas",
+    summary: "Describes the followers, if group-replica-reads is set.",
+    handler: replicas,
+    ..SUBCOMMAND
+};
+
+pub(super) const SENTINEL: Command = Command {
+    name: "sentinel",
+    arity: -2,
+    flags: &[],
+    summary: "Tells clients about the group, as a sentinel would.",
+    syntax: "",
+    subcommands: &[
+        GET_PRIMARY,
+        Command { name: "sentinel|get-primary-addr-by-name", ..GET_PRIMARY },
+        Command {
+            name: "sentinel|help",
+            summary: "Prints this help.",
+            handler: help::of_container,
+            ..MASTERS
+        },
+        MASTER,
+        MASTERS,
+        Command { name: "sentinel|primaries", ..MASTERS },
+        Command { name: "sentinel|primary", ..MASTER },
+        REPLICAS,
+        Command {
+            name: "sentinel|sentinels",
+            summary: "Describes the other members.",
+            handler: sentinels,
+            ..SUBCOMMAND
+        },
+        Command { name: "sentinel|slaves", ..REPLICAS },
+    ],
+    ..SUBCOMMAND
+};
+
+const NO_SUCH_GROUP: Failure = Failure::fixed("ERR No such master with that name");
+
+/// What is known about the group, unless the request names another one.
+fn directory(call: &Call<'_>) -> Result<Directory, Failure> {
+    let is_named = |directory: &&Directory| call.len() < 3 || call.arg(2) == directory.name.as_bytes();
+    call.engine.directory.as_ref().filter(is_named).cloned().ok_or(NO_SUCH_GROUP)
+}
+
+/// During an election the request waits. An answer at once would send the client into its back-off, which takes longer.
+fn waits(call: &mut Call<'_>, directory: &Directory) -> bool {
+    let waits = directory.primary.is_none() && call.now.mono < directory.expected_until && call.may_block();
+    if waits {
+        call.session().waiting = true;
+        call.then(Flow::Paused(directory.expected_until));
+    }
+    waits
+}
+
+fn get_primary(call: &mut Call<'_>) -> Result<(), Failure> {
+    match directory(call) {
+        Ok(directory) if waits(call, &directory) => {}
+        Ok(Directory { primary: Some(primary), .. }) => {
+            call.reply.array(2);
+            call.reply.bulk(primary.host.as_bytes());
+            call.reply.bulk_integer(primary.port.into());
+        }
+        _ => call.reply.null_array(),
+    }
+    Ok(())
+}
+
+fn master(call: &mut Call<'_>) -> Result<(), Failure> {
+    let directory = directory(call)?;
+    if !waits(call, &directory) {
+        write_primary(&mut call.reply, &directory);
+    }
+    Ok(())
+}
+
+fn masters(call: &mut Call<'_>) -> Result<(), Failure> {
+    let directory = directory(call)?;
+    if !waits(call, &directory) {
+        call.reply.array(1);
+        write_primary(&mut call.reply, &directory);
+    }
+    Ok(())
+}
+
+fn write_primary(reply: &mut Reply<'_>, directory: &Directory) {
+    let unknown = Address { host: "?".to_owned(), port: 0 };
+    let address = directory.primary.as_ref().or(directory.last_primary.as_ref()).unwrap_or(&unknown);
+    let flags = if directory.primary.is_some() { "master" } else { "s_down,o_down,master" };
+    let more = [
+        ("role-reported", "master".to_owned()),
+        ("config-epoch", directory.epoch.to_string()),
+        ("num-slaves", directory.followers.len().to_string()),
+        ("num-other-sentinels", directory.sentinels.len().to_string()),
+        ("quorum", directory.majority.to_string()),
+    ];
+    write_server(reply, &directory.name, address, flags, &more);
+}
+
+fn replicas(call: &mut Call<'_>) -> Result<(), Failure> {
+    let Directory { followers, primary, .. } = directory(call)?;
+    let more = [
+        ("role-reported", "slave".to_owned()),
+        ("master-link-status", if primary.is_some() { "ok" } else { "err" }.to_owned()),
+        ("master-host", primary.as_ref().map_or("?".to_owned(), |primary| primary.host.clone())),
+        ("master-port", primary.map_or(0, |primary| primary.port).to_string()),
+    ];
+    call.reply.array(followers.len());
+    followers.iter().for_each(|it| write_server(&mut call.reply, &it.to_string(), it, "slave", &more));
+    Ok(())
+}
+
+fn sentinels(call: &mut Call<'_>) -> Result<(), Failure> {
+    let sentinels = directory(call)?.sentinels;
+    call.reply.array(sentinels.len());
+    sentinels
+        .iter()
+        .for_each(|(disk, it)| write_server(&mut call.reply, &disk.to_string(), it, "sentinel", &[]));
+    Ok(())
+}
+
+/// As in Redis, all values are strings.
+fn write_server(reply: &mut Reply<'_>, name: &str, address: &Address, flags: &str, more: &[(&str, String)]) {
+    reply.map(5 + more.len());
+    reply.text_field("name", name);
+    reply.text_field("ip", &address.host);
+    reply.text_field("port", address.port.to_string());
+    reply.text_field("runid", "");
+    reply.text_field("flags", flags);
+    more.iter().for_each(|(name, value)| reply.text_field(name, value));
+}

@@ -1,0 +1,104 @@
+//! The gate of strong mode: only the primary runs commands on the data, unless a client accepts stale reads.
+//!
+//! A refused request has had no effect. While a primary is expected, requests wait instead.
+
+use seawall_base::protocol::request::Request;
+use seawall_base::time::Monotonic;
+use seawall_ha::group::raft::Raft;
+
+use super::state::{Data, GroupState};
+use crate::command::Flag;
+use crate::command_flags::Intent;
+use crate::gates::{Admission, READ_ONLY};
+use crate::session::Session;
+use crate::table::Row;
+use crate::{Engine, Failure};
+
+/// They change the data or the replication stream behind the log's back.
+const DEBUG_REFUSED: [&str; 5] = ["change-repl-id", "loadaof", "populate", "reload", "replicate"];
+
+/// Refuses a request that this member must not run. Otherwise returns whether it has to wait.
+#[inline]
+pub(crate) fn served_in_group(admission: &Admission<'_>) -> Result<bool, Failure> {
+    let &Admission { engine, session, row, request, intent, now, .. } = admission;
+    match &engine.group {
+        None => Ok(false),
+        Some(state) => engine.admit_in_group(state, session, (row, request), intent, now.mono),
+    }
+}
+
+impl Engine {
+    #[inline(never)]
+    fn admit_in_group(
+        &self,
+        state: &GroupState,
+        session: &Session,
+        (row, request): (&Row, Request<'_>),
+        intent: Intent,
+        now: Monotonic,
+    ) -> Result<bool, Failure> {
+        if row.has(Flag::Admin) && !state.group.is_new() {
+            check_administration(row, request)?;
+        }
+        if state.is_serving() {
+            return Ok(intent.may_replicate() && state.holds_writers());
+        }
+        let is_stale_read = (session.accepts_replica || self.config.group.replica_reads) && !changes(intent);
+        let is_for_any = if intent.touches_data() { is_stale_read } else { true };
+        let shows_nothing =
+            !intent.touches_data() && (intent.has_all(Flag::Loading) || state.data == Data::Own);
+        if self.follows_outsider() || shows_nothing || is_for_any && self.has_committed_data(state) {
+            return Ok(false);
+        }
+        wait_or_refuse(state, is_for_any, now)
+    }
+
+    /// Whether this server is still an ordinary replica, whose data are to become a group's.
+    pub fn follows_outsider(&self) -> bool {
+        !self.config.replicaof.is_empty()
+    }
+
+    fn has_committed_data(&self, state: &GroupState) -> bool {
+        state.data == Data::Current && self.replication.stream.offset() <= state.committed()
+    }
+}
+
+/// A message that is published at a follower would not reach the subscribers of other members.
+fn changes(intent: Intent) -> bool {
+    intent.writes() || intent.has_any(Flag::PubSub) && intent.may_replicate()
+}
+
+fn wait_or_refuse(state: &GroupState, is_for_any: bool, now: Monotonic) -> Result<bool, Failure> {
+    let group = &state.group;
+    if let Data::Failed(why) = &state.data {
+        return Err(if is_for_any {
+            Failure::new(format!("ERR This member has no data: {why}"))
+        } else {
+            READ_ONLY
+        });
+    }
+    match group.primary_address() {
+        _ if group.raft().is_some_and(Raft::is_primary) => Ok(true),
+        Some(_) => Err(if is_for_any { Failure::LOADING } else { READ_ONLY }),
+        None if now < group.primary_expected_until() => Ok(true),
+        None => {
+            let problem = group.problem().unwrap_or_default();
+            Err(Failure::new(format!("CLUSTERDOWN The group has no primary. {problem}").trim_end()))
+        }
+    }
+}
+
+fn check_administration(row: &Row, request: Request<'_>) -> Result<(), Failure> {
+    let is =
+        |at: usize, word: &str| request.get(at).is_some_and(|it| it.eq_ignore_ascii_case(word.as_bytes()));
+    match row.command.name {
+        "replicaof" | "slaveof" => Err(Failure::fixed("ERR REPLICAOF not allowed in a group. Use FAILOVER.")),
+        "psync" if is(3, "failover") => {
+            Err(Failure::fixed("ERR FAILOVER to a member of a group is not allowed."))
+        }
+        "debug" if DEBUG_REFUSED.iter().any(|word| is(1, word)) => {
+            Err(Failure::fixed("ERR This DEBUG subcommand is not allowed in a group."))
+        }
+        _ => Ok(()),
+    }
+}

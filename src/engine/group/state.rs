@@ -1,0 +1,125 @@
+//! What the engine of a member keeps beside the state machine.
+
+use seawall_base::time::Monotonic;
+use seawall_ha::group::raft::Raft;
+use seawall_ha::group::{DiskId, Epoch, Group};
+
+/// Writes wait while this much of the log is not committed.
+const UNCOMMITTED_BYTES_MAX: u64 = 64 << 20;
+
+/// How the data in memory relate to the group's log.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Data {
+    /// They are this server's own, from before it had the log.
+    Own,
+    /// They match no offset of the log, and have to be loaded again.
+    Invalid,
+    /// They match an offset, and are shown to clients when they have reached this one.
+    Behind(u64),
+    /// They match an offset. At a primary, and at one that was deposed, it may be beyond the commit offset.
+    Current,
+    /// The log cannot be applied here, for this reason. The member still votes and acknowledges.
+    Failed(String),
+}
+
+/// What a client's connection becomes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Conversion {
+    /// A link between members (GROUP LINK).
+    Link,
+    /// It is sent the base of the AOF (GROUP BASE).
+    Base,
+}
+
+/// A planned failover, during which all requests wait.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Handover {
+    pub to: DiskId,
+    pub until: Monotonic,
+    /// The state machine has been told. That waits for the end of a script.
+    pub has_begun: bool,
+}
+
+/// A member's state.
+#[derive(Debug)]
+pub struct GroupState {
+    /// The state machine. Inputs go through [`Engine::with_group`](crate::Engine::with_group).
+    pub group: Group,
+    /// What the data are worth.
+    pub data: Data,
+    /// Counts how often the data became invalid.
+    pub generation: u64,
+    /// Entries after this offset are not applied yet, since a snapshot is to be made there.
+    pub apply_until: Option<u64>,
+    /// The state machine has had an input, so the node has to look at it.
+    pub wants_turn: bool,
+    /// Output that waits at the gate belongs to an epoch that has ended.
+    pub has_stale_output: bool,
+    /// A file of the log has turned out to be damaged. A rewrite replaces it without waiting for followers.
+    pub has_damaged_file: bool,
+    /// Clients whose connections the node has to take over, by their IDs.
+    pub conversions: Vec<(u64, Conversion)>,
+    /// The epoch in which the engine executes requests, if it does.
+    pub(super) serving: Option<Epoch>,
+    pub(super) handover: Option<Handover>,
+    /// The commit offset, and whether writers had to wait, after the last input.
+    pub(super) seen: (u64, bool),
+}
+
+impl GroupState {
+    pub(super) fn new(group: Group) -> GroupState {
+        GroupState {
+            data: if group.is_bound() { Data::Invalid } else { Data::Own },
+            group,
+            generation: 0,
+            apply_until: None,
+            wants_turn: false,
+            has_stale_output: false,
+            has_damaged_file: false,
+            conversions: Vec::new(),
+            serving: None,
+            handover: None,
+            seen: (0, false),
+        }
+    }
+
+    /// Whether the engine executes requests as the primary.
+    pub fn is_serving(&self) -> bool {
+        self.serving.is_some()
+    }
+
+    /// The epoch in which it does that.
+    pub fn serving_epoch(&self) -> Option<Epoch> {
+        self.serving
+    }
+
+    /// Whether a planned failover is under way.
+    pub fn is_handing_over(&self) -> bool {
+        self.handover.is_some()
+    }
+
+    /// Whether an election is under way, which may need this member's vote.
+    pub fn awaits_successor(&self, now: Monotonic) -> bool {
+        self.group.primary_address().is_none() && now < self.group.primary_expected_until()
+    }
+
+    /// Whether the data match an offset of the log.
+    pub fn follows_log(&self) -> bool {
+        matches!(self.data, Data::Behind(_) | Data::Current)
+    }
+
+    /// The offset of the replication stream up to which data may leave this server.
+    pub fn committed(&self) -> u64 {
+        if self.data == Data::Own { u64::MAX } else { self.group.raft().map_or(0, Raft::commit) }
+    }
+
+    /// The number of followers that have the log on disk up to an offset, and that are heard.
+    pub fn followers_having(&self, offset: u64) -> usize {
+        let followers = self.group.raft().into_iter().flat_map(Raft::followers);
+        followers.filter(|follower| follower.is_heard && follower.acknowledged >= offset.max(1)).count()
+    }
+
+    pub(super) fn holds_writers(&self) -> bool {
+        self.group.raft().is_some_and(|raft| raft.log().end().offset - raft.commit() > UNCOMMITTED_BYTES_MAX)
+    }
+}

@@ -1,0 +1,85 @@
+//! The protocol of links between members. Their frames and queues are the state machine's.
+
+use std::cell::RefMut;
+use std::io;
+use std::rc::Rc;
+
+use bytes::{Bytes, BytesMut};
+use seawall_base::send_queue::SendQueue;
+
+use super::input::{greeting, with};
+use crate::group::{Address, LinkId};
+use crate::node::peer::WakeUps;
+use crate::node::peer::link::{self, Destination, Ends, Protocol};
+use crate::node::shared::Shared;
+use crate::node::wire::Wire;
+use crate::runtime::Runtime;
+
+/// After a larger read, other tasks run before the next one.
+const TURN_BYTES: usize = 8 << 10;
+
+/// Starts the task of a link that this node opens.
+pub(super) fn open<R: Runtime>(shared: &Rc<Shared<R>>, link: LinkId, Address { host, port }: Address) {
+    let destination =
+        Destination { host, port, known: None, uses_tls: shared.engine.borrow().config.tls.replication };
+    R::spawn(link::dial(shared.clone(), destination, MemberLink { link, input: BytesMut::new() }));
+}
+
+/// Serves a connection on which GROUP LINK has come, until it ends.
+pub(in crate::node) async fn serve<R: Runtime>(shared: &Rc<Shared<R>>, stream: Wire<R::Stream>) {
+    if let Some(link) = with(shared, |group, now| group.on_accepted(now)) {
+        link::serve(shared, stream, MemberLink { link, input: BytesMut::new() }).await;
+    }
+}
+
+struct MemberLink {
+    link: LinkId,
+    /// It grows with the bytes that arrive, not with the lengths that they announce.
+    input: BytesMut,
+}
+
+impl<R: Runtime> Protocol<R> for MemberLink {
+    type Id = LinkId;
+
+    fn id(&self) -> LinkId {
+        self.link
+    }
+
+    fn wake_ups(shared: &Shared<R>) -> &WakeUps<LinkId> {
+        &shared.group.wake_ups
+    }
+
+    fn queue<'a>(&self, shared: &'a Shared<R>) -> Option<RefMut<'a, SendQueue>> {
+        RefMut::filter_map(shared.engine.borrow_mut(), |engine| engine.group.as_mut()?.group.queue(self.link))
+            .ok()
+    }
+
+    fn on_open(&mut self, shared: &Rc<Shared<R>>, _: Ends) {
+        let greeting = Bytes::copy_from_slice(greeting(shared, b"LINK").bytes());
+        self.queue(shared).into_iter().for_each(|mut queue| queue.push(greeting.clone()));
+    }
+
+    /// A server that refuses the link has said why, and that reply has yet to be read.
+    fn on_write_error(&self, _: io::Error) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn feed(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.input.extend_from_slice(bytes);
+        Ok(())
+    }
+
+    async fn on_input(&mut self, shared: &Rc<Shared<R>>, fed_bytes: usize) -> io::Result<()> {
+        shared.wait_while_frozen().await;
+        with(shared, |group, now| group.on_input(self.link, &mut self.input, now));
+        if fed_bytes > TURN_BYTES {
+            R::yield_now().await;
+        }
+        Ok(())
+    }
+
+    fn on_end(self, shared: &Rc<Shared<R>>, why: io::Error) {
+        let is_refused = why.kind() == io::ErrorKind::ConnectionRefused;
+        with(shared, |group, now| group.on_closed(self.link, &why.to_string(), is_refused, now));
+    }
+}

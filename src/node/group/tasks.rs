@@ -1,0 +1,18 @@
+//! What the tasks of a member share.
+
+use tokio::sync::{Mutex, Notify};
+
+use crate::group::LinkId;
+use crate::node::peer::WakeUps;
+
+/// What the tasks of a member share.
+#[derive(Default)]
+pub(in crate::node) struct GroupTasks {
+    /// The state machine has had an input, or more of the log is on disk.
+    pub work: Notify,
+    /// There may be entries to apply, or data to load.
+    pub applicable: Notify,
+    pub(super) wake_ups: WakeUps<LinkId>,
+    /// Held while the log is truncated or replaced.
+    pub(super) files: Mutex<()>,
+}

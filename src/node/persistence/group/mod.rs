@@ -1,0 +1,21 @@
+//! The AOF as the log of a group.
+//!
+//! Each increment begins with a [header](crate::group::Header). The commands after it are the log's bytes, as they
+//! are in memory and on links. Checksum lines stand between them, one after each write, and are not counted. The
+//! base is an RDB file with the data at the first header's position, which is always committed.
+//!
+//! | file | what it does |
+//! |---|---|
+//! | `segments` | which offsets are where in which file |
+//! | `writing` | appends entries, and tells how far they are on disk |
+//! | `reading` | reads entries from an offset on |
+//! | `scanning` | checks the files at the start, without applying them |
+//! | `changing` | truncates the log, or replaces it with a snapshot |
+//! | `rewriting` | what a rewrite of the AOF has to wait for |
+
+pub(in crate::node) mod changing;
+pub(in crate::node) mod reading;
+pub(super) mod rewriting;
+pub(in crate::node) mod scanning;
+pub(super) mod segments;
+pub(in crate::node) mod writing;

@@ -1,0 +1,139 @@
+//! Splits bytes of a replication stream into atomic batches, and applies them.
+//!
+//! No other client sees a part of a batch. The offset advances in the same step in which a batch is applied, and
+//! its bytes go to this node's own replicas unchanged.
+
+use std::time::Duration;
+
+use seawall_base::{sometimes, tuned};
+
+use crate::engine::session::SessionHandle;
+use crate::engine::{Engine, Prepared, Unapplied};
+use crate::node::clock::now;
+use crate::protocol::request::Request;
+use crate::replication::{Batches, Malformed};
+use crate::runtime::{Now, Runtime};
+
+/// Maximum number of requests that are looked up together.
+const BATCH_MAX: usize = 256;
+/// After this time other tasks run.
+pub(in crate::node) const SLICE: Duration = Duration::from_millis(1);
+
+/// The input of each call begins with the first byte that has not been applied.
+#[derive(Default)]
+pub(in crate::node) struct Applier {
+    batches: Batches,
+    prepared: Vec<Prepared>,
+    replies: Vec<u8>,
+}
+
+impl Applier {
+    /// Finds the next batches. Returns whether one is complete.
+    pub fn read(&mut self, input: &[u8]) -> Result<bool, Malformed> {
+        self.batches.read(input, tuned!(BATCH_MAX, 1..=4)).map(|()| !self.batches.whole().is_empty())
+    }
+
+    /// How many bytes are known to be missing.
+    pub fn needs(&self, input: &[u8]) -> usize {
+        self.batches.needs(input)
+    }
+
+    /// Applies the batches that were found, up to the end of a time slice. Returns their length, and whether the
+    /// primary has asked for the offset. Nothing is applied after a command that fails.
+    pub fn apply<R: Runtime>(
+        &mut self,
+        engine: &mut Engine,
+        client: SessionHandle,
+        input: &[u8],
+    ) -> (usize, Result<bool, Unapplied>) {
+        self.prepare(engine, client, input);
+        let Applier { batches, prepared, replies } = self;
+        let begun = now::<R>();
+        let (mut at, mut done, mut end, mut outcome) = (begun, 0, 0, Ok(false));
+        for span in batches.whole() {
+            let requests = span.commands().map(|index| (batches.request(index, input), prepared[index]));
+            engine.begin_batch(at);
+            let applied = apply_batch::<R>(engine, client, requests, replies, &mut at);
+            engine.end_batch(at);
+            match applied {
+                Ok(false) => {}
+                Ok(true) => outcome = Ok(true),
+                Err(unapplied) => {
+                    outcome = Err(unapplied);
+                    break;
+                }
+            }
+            (done, end) = (done + 1, span.end);
+            if at.mono - begun.mono > SLICE {
+                sometimes!("replica: slice of the stream ends by time");
+                break;
+            }
+        }
+        engine.note_applied(client, &input[..end]);
+        replies.shrink_to(64 * 1024);
+        (batches.pass(done), outcome)
+    }
+
+    fn prepare(&mut self, engine: &mut Engine, client: SessionHandle, input: &[u8]) {
+        let count = self.batches.whole().last().map_or(0, |last| last.requests.end);
+        let db = engine.sessions[client].db;
+        self.prepared.clear();
+        self.prepared
+            .extend((0..count).map(|index| engine.prepare_applied(db, self.batches.request(index, input))));
+        if count > 1 {
+            engine.prefetch_all(db, &self.prepared);
+        }
+    }
+}
+
+/// Applies a command or a whole transaction. Returns whether the primary has asked for this node's offset.
+/// Sets `at` to the time afterwards.
+#[inline]
+fn apply_batch<'a, R: Runtime>(
+    engine: &mut Engine,
+    client: SessionHandle,
+    requests: impl ExactSizeIterator<Item = (Request<'a>, Prepared)> + Clone,
+    replies: &mut Vec<u8>,
+    at: &mut Now,
+) -> Result<bool, Unapplied> {
+    if requests.len() > 1 {
+        // If one command of a transaction is unknown here, none of them is applied.
+        requests.clone().try_for_each(|(request, prepared)| check(engine, request, prepared))?;
+    }
+    let mut is_asked = false;
+    for (request, prepared) in requests {
+        if is_replconf(request.name()) {
+            is_asked |= request.len() > 1 && request.arg(1).eq_ignore_ascii_case(b"getack");
+            continue;
+        }
+        replies.clear();
+        apply_one::<R>(engine, client, request, prepared, replies, at)?;
+    }
+    Ok(is_asked)
+}
+
+/// Applies one command, and counts it in the statistics like a client's. Sets `at` to the time afterwards.
+#[inline]
+fn apply_one<R: Runtime>(
+    engine: &mut Engine,
+    client: SessionHandle,
+    request: Request<'_>,
+    prepared: Prepared,
+    replies: &mut Vec<u8>,
+    at: &mut Now,
+) -> Result<(), Unapplied> {
+    engine.apply(client, request, prepared, replies, *at)?;
+    let end = R::now();
+    engine.count_time(client, request, prepared, end - at.mono, *at);
+    at.mono = end;
+    Ok(())
+}
+
+/// Checks that a command of a transaction is known.
+fn check(engine: &Engine, request: Request<'_>, prepared: Prepared) -> Result<(), Unapplied> {
+    if is_replconf(request.name()) { Ok(()) } else { engine.check_applied(request, prepared) }
+}
+
+fn is_replconf(name: &[u8]) -> bool {
+    name.len() == 8 && name.eq_ignore_ascii_case(b"replconf")
+}
