@@ -45,6 +45,8 @@ mod report;
 mod saved;
 mod settings;
 mod state;
+#[cfg(test)]
+mod tests;
 mod timers;
 
 pub use address::Address;
