@@ -6,6 +6,7 @@ mod effects;
 mod eviction;
 mod freeing;
 mod gates;
+mod group_core;
 mod info_fields;
 mod permissions;
 mod purity;
