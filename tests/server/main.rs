@@ -9,6 +9,7 @@ mod aof;
 mod cluster;
 mod config;
 mod dump;
+mod group;
 mod limits;
 mod log_lines;
 #[path = "../support/ports.rs"]

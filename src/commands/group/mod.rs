@@ -114,6 +114,7 @@ fn change(
 ) -> Result<(), Failure> {
     let now = call.now;
     call.engine.with_group(now, |group| input(group, now.mono)).ok_or(NO_MEMBER)?.map_err(Failure::fixed)?;
+    call.engine.ask_for_turn();
     call.reply.ok();
     Ok(())
 }

@@ -23,6 +23,7 @@ impl Engine {
         self.effects.drain(|_| (), |piece| collect(&mut bytes, piece));
         if !bytes.is_empty() && self.is_serving_group() {
             self.with_group(now, |group| group.propose(bytes.into(), now.mono));
+            self.ask_for_turn();
         }
     }
 

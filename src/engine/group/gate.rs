@@ -50,7 +50,7 @@ impl Engine {
         if self.follows_outsider() || shows_nothing || is_for_any && self.has_committed_data(state) {
             return Ok(false);
         }
-        wait_or_refuse(state, is_for_any, now)
+        wait_or_refuse(state, intent, is_for_any, now)
     }
 
     /// Whether this server is still an ordinary replica, whose data are to become a group's.
@@ -68,18 +68,24 @@ fn changes(intent: Intent) -> bool {
     intent.writes() || intent.has_any(Flag::PubSub) && intent.may_replicate()
 }
 
-fn wait_or_refuse(state: &GroupState, is_for_any: bool, now: Monotonic) -> Result<bool, Failure> {
+fn wait_or_refuse(
+    state: &GroupState,
+    intent: Intent,
+    is_for_any: bool,
+    now: Monotonic,
+) -> Result<bool, Failure> {
     let group = &state.group;
-    if let Data::Failed(why) = &state.data {
-        return Err(if is_for_any {
-            Failure::new(format!("ERR This member has no data: {why}"))
-        } else {
-            READ_ONLY
-        });
+    if let (Data::Failed(why), true) = (&state.data, is_for_any) {
+        return Err(Failure::new(format!("ERR This member has no data: {why}")));
     }
     match group.primary_address() {
         _ if group.raft().is_some_and(Raft::is_primary) => Ok(true),
-        Some(_) => Err(if is_for_any { Failure::LOADING } else { READ_ONLY }),
+        Some(_) if is_for_any => Err(Failure::LOADING),
+        Some(_) if intent.writes() => Err(READ_ONLY),
+        // After this code, client libraries look for the primary.
+        Some(primary) => Err(Failure::new(format!(
+            "READONLY This member is not the primary, which is {primary}. For stale reads, send READONLY first."
+        ))),
         None if now < group.primary_expected_until() => Ok(true),
         None => {
             let problem = group.problem().unwrap_or_default();

@@ -44,7 +44,7 @@ impl Engine {
         match &mut state.handover {
             Some(handover) if !is_leading || now.mono > handover.until => self.end_handover(is_leading, now),
             Some(handover) if is_quiet && !handover.has_begun => {
-                handover.has_begun = true;
+                (handover.has_begun, state.wants_turn) = (true, true);
                 state.group.hand_over(Some(handover.to), now.mono);
             }
             None if is_leading

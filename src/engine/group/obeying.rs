@@ -28,7 +28,8 @@ impl Engine {
         self.with_group(now, |_| ());
     }
 
-    /// Gives the state machine an input, and acts on what it decides.
+    /// Gives the state machine an input, and acts on what it decides. The node has to do the rest, so a
+    /// command must call [`Engine::ask_for_turn`] too.
     pub fn with_group<T>(&mut self, now: Now, input: impl FnOnce(&mut Group) -> T) -> Option<T> {
         let local = self.local_of_member()?;
         let state = self.group.as_mut()?;
@@ -36,10 +37,15 @@ impl Engine {
             .group
             .raft()
             .is_some_and(|it| it.has_ordered_takeover() && it.commit() == it.log().end().offset);
-        (state.group.local, state.wants_turn) = (local, true);
+        state.group.local = local;
         let result = input(&mut state.group);
         self.obey_group(was_planned, now);
         Some(result)
+    }
+
+    /// Lets the node do what the state machine has asked for.
+    pub fn ask_for_turn(&mut self) {
+        self.group.iter_mut().for_each(|state| state.wants_turn = true);
     }
 
     fn local_of_member(&self) -> Option<Local> {

@@ -51,7 +51,7 @@ pub struct GroupState {
     pub generation: u64,
     /// Entries after this offset are not applied yet, since a snapshot is to be made there.
     pub apply_until: Option<u64>,
-    /// The state machine has had an input, so the node has to look at it.
+    /// A command has given the state machine an input, so the node has to look at it.
     pub wants_turn: bool,
     /// Output that waits at the gate belongs to an epoch that has ended.
     pub has_stale_output: bool,

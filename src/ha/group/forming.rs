@@ -32,6 +32,10 @@ impl Group {
         }
         match self.phase {
             Phase::New => self.check_new(now),
+            // It has nothing that could be lost.
+            Phase::Replaced if !self.state.has_log && !self.local.has_data => {
+                self.successor().into_iter().for_each(|id| self.start_again(id, now))
+            }
             Phase::Member => self.check_member(now),
             Phase::Forcing => self.check_forcing(now),
             // A primary that had its majority only with this member has stepped down by then.

@@ -1,5 +1,6 @@
 //! What a server tells operators and clients about its group.
 
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use seawall_base::time::Monotonic;
@@ -187,7 +188,7 @@ impl Group {
     /// A sentence for each member that cannot vote.
     fn absent(&self) -> Vec<String> {
         let members = self.membership();
-        let addresses: Vec<&Address> = match members.iter().next() {
+        let addresses: BTreeSet<&Address> = match members.iter().next() {
             Some(_) => {
                 members.iter().filter(|member| !self.is_up(member.disk)).map(|it| &it.address).collect()
             }

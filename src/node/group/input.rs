@@ -31,9 +31,7 @@ pub(super) fn with_quietly<R: Runtime, T>(
     flush_effects(shared);
     let (mut engine, at) = (shared.engine.borrow_mut(), now::<R>());
     let result = engine.with_group(at, |group| input(group, at.mono));
-    let state = engine.group.as_mut()?;
-    state.wants_turn = false;
-    if std::mem::take(&mut state.has_stale_output) {
+    if std::mem::take(&mut engine.group.as_mut()?.has_stale_output) {
         // Output that waits for I/O threads goes back to its connections, which know whether it may still be sent.
         shared.loans.borrow_mut().divert_all();
     }

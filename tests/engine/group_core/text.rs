@@ -52,7 +52,7 @@ pub fn effect(group: &Group, disk: DiskId, effect: &Effect) -> String {
         Effect::Truncate(offset) => format!("truncate after {}", files.count(*offset)),
         Effect::Fetch(from) => format!("fetch from {}", name(*from)),
         Effect::Install(base) => format!("install {}", position(group, base.position)),
-        Effect::Stop(why) => format!("stop: {why}"),
+        Effect::Stop(why) => format!("stop: {why:?}"),
     }
 }
 

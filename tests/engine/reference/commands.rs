@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use seawall::commands::{self, sentinel};
+use seawall::commands::{self, group, sentinel};
 use seawall::engine::command::{Command, Flag};
 use seawall::engine::table::CommandTable;
 
@@ -28,11 +28,11 @@ pub fn page() -> String {
     for command in callable(&commands::table()) {
         groups.entry(command.group.name()).or_default().push(command);
     }
-    let mut page = HEAD.to_owned() + &contents(groups.keys().copied().chain(["sentinel", "flags"]));
+    let mut page = HEAD.to_owned() + &contents(groups.keys().copied().chain(["sentinel", "group", "flags"]));
     for (group, commands) in groups {
         page += &format!("\n## {group}\n{}", rows(commands));
     }
-    page + &of_sentinel() + &flags()
+    page + &of_sentinel() + &of_group() + &flags()
 }
 
 /// The commands and sub-commands by name, without HELP and the names that need a sub-command.
@@ -55,6 +55,11 @@ fn of_sentinel() -> String {
         code(shared.iter().map(String::as_str)),
         rows(callable(&CommandTable::of(sentinel::COMMANDS)))
     )
+}
+
+fn of_group() -> String {
+    let own = rows(callable(&CommandTable::of(group::COMMANDS)));
+    format!("\n## group\n\nA member of a [group](../strong-mode.md) has these commands too.\n{own}")
 }
 
 fn rows(commands: Vec<&Command>) -> String {

@@ -1,0 +1,139 @@
+//! Groups of real processes. The simulator has the faults; these tests have what it lacks: the program's own start,
+//! real files, and other servers.
+
+use std::process::Command;
+
+use seawall::protocol::client::Value;
+
+use crate::ports::free_port;
+use crate::process::{Client, OURS, Server, TestDir, ok};
+
+/// Three members, with a user for their links. Their timeout is long, so that a busy machine causes no election.
+struct Trio {
+    directories: Vec<TestDir>,
+    ports: Vec<(u16, u16)>,
+    servers: Vec<Option<Server>>,
+}
+
+impl Trio {
+    fn start(name: &str) -> Trio {
+        let directories = (0..3).map(|number| TestDir::new(&format!("{name}-{number}"))).collect();
+        let ports = (0..3).map(|_| (free_port(), free_port())).collect();
+        let mut trio = Trio { directories, ports, servers: vec![None, None, None] };
+        (0..3).for_each(|number| trio.launch(number));
+        trio
+    }
+
+    fn launch(&mut self, number: usize) {
+        let list = self.ports.iter().map(|(port, _)| format!("127.0.0.1:{port}"));
+        let (port, sentinel_port) = self.ports[number];
+        let mut command = Command::new(OURS);
+        command.current_dir(&self.directories[number].0);
+        command.args([
+            "--bind",
+            "127.0.0.1",
+            "--appendonly",
+            "yes",
+            "--logfile",
+            "log",
+            "--group-timeout",
+            "20000",
+        ]);
+        command.args(["--port", &port.to_string(), "--group-sentinel-port", &sentinel_port.to_string()]);
+        command.args(["--masterauth", "secret", "--user", "default", "on", "nopass", "~*", "&*", "+@all"]);
+        command.args(["--masteruser", "member", "--user", "member", "on", ">secret", "+group"]);
+        command.args(["--group", "main"]).args(list);
+        self.servers[number] = Some(Server::of(&mut command, port).unwrap());
+    }
+
+    fn kill(&mut self, number: usize) {
+        self.servers[number].take().unwrap().kill();
+    }
+
+    fn server(&self, number: usize) -> &Server {
+        self.servers[number].as_ref().unwrap()
+    }
+
+    /// Waits until this member names a primary that runs, as a sentinel. Returns the primary's number.
+    fn primary_by(&self, number: usize) -> usize {
+        let mut found = None;
+        self.server(number).wait_until("a primary is named", |_| {
+            let reply = Client::open(self.ports[number].1)
+                .map(|mut it| it.ask(&["SENTINEL", "GET-MASTER-ADDR-BY-NAME", "main"]));
+            let port = reply
+                .and_then(|reply| str::from_utf8(reply.as_values()?.get(1)?.as_bytes()?).ok()?.parse().ok());
+            found = (0..3).find(|other| Some(self.ports[*other].0) == port && self.servers[*other].is_some());
+            found.is_some()
+        });
+        found.unwrap()
+    }
+
+    /// Waits until a member has its vote, and has applied a write.
+    fn wait_for_follower(&self, number: usize, key: &str) {
+        self.server(number).wait_until("it follows", |client| {
+            client.ask(&["READONLY"]);
+            client.info("group_state") == "follower" && client.ask(&["EXISTS", key]) == Value::Integer(1)
+        });
+    }
+}
+
+fn error_of(reply: &Value) -> String {
+    String::from_utf8_lossy(reply.as_error().unwrap_or_default()).into_owned()
+}
+
+#[test]
+fn writes_survive_a_killed_primary_and_a_lost_disk() {
+    let mut trio = Trio::start("group-kill");
+    let first = trio.primary_by(0);
+    trio.server(first).client().run(&["SELECT 3", "RPUSH list a b", "SELECT 0", "SET before 1"]);
+    (0..3).filter(|number| *number != first).for_each(|number| trio.wait_for_follower(number, "before"));
+    trio.kill(first);
+    let second = trio.primary_by((first + 1) % 3);
+    let mut client = trio.server(second).client();
+    client.run(&["SET after 1", "SELECT 3"]);
+    assert_eq!(client.ask(&["LLEN", "list"]), Value::Integer(2));
+    trio.directories[first] = TestDir::new("group-kill-new");
+    trio.launch(first);
+    trio.wait_for_follower(first, "after");
+}
+
+#[test]
+fn a_follower_refuses_requests_and_names_the_primary() {
+    let trio = Trio::start("group-follower");
+    let primary = trio.primary_by(0);
+    trio.server(primary).client().run(&["SET key 1"]);
+    trio.wait_for_follower((primary + 1) % 3, "key");
+    let mut client = trio.server((primary + 1) % 3).client();
+    let address = format!("127.0.0.1:{}", trio.ports[primary].0);
+    assert!(error_of(&client.ask(&["GET", "key"])).contains(&address));
+    assert!(error_of(&client.ask(&["SET", "key", "2"])).starts_with("READONLY"));
+    assert!(error_of(&client.ask(&["REPLICAOF", "NO", "ONE"])).contains("not allowed in a group"));
+    assert_ne!(client.ask(&["CONFIG", "SET", "appendonly", "no"]), ok());
+}
+
+#[test]
+fn the_files_of_a_member_open_without_the_group_once_its_state_is_removed() {
+    let mut trio = Trio::start("group-back");
+    let primary = trio.primary_by(0);
+    trio.server(primary).client().run(&["SELECT 2", "SET key value"]);
+    trio.kill(primary);
+    let (directory, options) = (&trio.directories[primary].0, ["--appendonly", "yes"]);
+    assert!(
+        !Server::spawn(OURS, directory, &options).ended().success(),
+        "it must not append to a group's log"
+    );
+    std::fs::remove_file(directory.join("group.state")).unwrap();
+    let server = Server::start(OURS, directory, &options);
+    let mut client = server.client();
+    client.run(&["SELECT 2"]);
+    assert_eq!(client.ask(&["GET", "key"]), Value::Bulk(b"value".to_vec()));
+}
+
+#[test]
+fn a_group_without_an_aof_does_not_start() {
+    let directory = TestDir::new("group-no-aof");
+    let options = ["--logfile", "log", "--group", "main", "127.0.0.1"];
+    assert!(!Server::spawn(OURS, &directory.0, &options).ended().success());
+    let log = std::fs::read_to_string(directory.0.join("log")).unwrap();
+    assert!(log.contains("Set 'appendonly yes'"), "{log}");
+}
