@@ -137,6 +137,11 @@ impl Group {
             && (self.servers.len() < SERVERS_MAX || self.find(&hello.primary).is_some())
     }
 
+    /// Whether the sentinel with this id is listed with the address of this one.
+    pub(super) fn has_own_address(&self, context: &Context, id: &str) -> bool {
+        context.peers.get(id).is_some_and(|peer| self.is_own(context, &peer.address))
+    }
+
     /// Whether this is the address of this sentinel.
     fn is_own(&self, context: &Context, address: &Address) -> bool {
         let Settings { announce_ip, announce_port, port, .. } = &context.settings;

@@ -88,6 +88,10 @@ impl Group {
     }
 
     fn on_is_down_reply(&mut self, context: &mut Context, id: &str, mut answer: Answer, now: Monotonic) {
+        if self.has_own_address(context, id) {
+            // The next tick closes this connection.
+            return;
+        }
         if let Some(member) = self.members.get_mut(id) {
             if let Some(before) = member.answer.take() {
                 answer.down_since = answer.down_since.map(|since| before.down_since.unwrap_or(since));

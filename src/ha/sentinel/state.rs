@@ -91,7 +91,13 @@ impl Sentinel {
             group.explain_inaction(context, now);
         }
         let down_after = self.groups.values().map(|group| group.options.down_after).min();
-        context.keep_peer_connections(down_after.unwrap_or(Duration::MAX), now);
+        let own: Vec<String> = context
+            .peers
+            .keys()
+            .filter(|id| self.groups.values().any(|group| group.has_own_address(context, id)))
+            .cloned()
+            .collect();
+        context.keep_peer_connections(down_after.unwrap_or(Duration::MAX), &own, now);
         self.run_scripts(now);
         self.drop_replaced();
         if self.context.saves.retry(now) {

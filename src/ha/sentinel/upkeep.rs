@@ -5,7 +5,7 @@ use std::time::Duration;
 use seawall_base::buggify;
 use seawall_base::time::Monotonic;
 
-use super::contact::{PENDING_MAX, Target};
+use super::contact::{Contact, PENDING_MAX, Target};
 use super::context::Context;
 use super::group::Group;
 use super::hello::{HELLO_CHANNEL, Hello};
@@ -173,9 +173,17 @@ impl Group {
 
 impl Context {
     /// Keeps the connections to the other sentinels, and sends PINGs. `down_after` is the shortest one of all
-    /// groups.
-    pub(super) fn keep_peer_connections(&mut self, down_after: Duration, now: Monotonic) {
+    /// groups. `own` has the ids that are listed with this sentinel's own address, as in a file that was copied
+    /// from another sentinel. They count as down, since their answers would be this sentinel's.
+    pub(super) fn keep_peer_connections(&mut self, down_after: Duration, own: &[String], now: Monotonic) {
         for (id, peer) in &mut self.peers {
+            if own.contains(id) {
+                if peer.contact.link.is_open() {
+                    peer.contact.link.close(&mut self.out);
+                    peer.contact = Contact::new(now);
+                }
+                continue;
+            }
             let owner = Owner::Peer(id.clone());
             let target = Target { address: &peer.address, owner, ping: b"PING", down_after };
             peer.contact.keep_alive(&mut self.out, target, &self.periods, now);
