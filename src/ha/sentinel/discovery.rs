@@ -41,6 +41,7 @@ impl Group {
         let is_leaving = is_primary && server.info.wants_failover && !before.wants_failover;
         if has_restarted {
             server.rebooting_since = Some(now);
+            server.restarted_at = Some(now);
             sometimes!("sentinel: server has restarted");
         }
         // It may have been a replica meanwhile, and was promoted again. Then it has a new replication ID, but

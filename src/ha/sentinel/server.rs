@@ -60,6 +60,8 @@ pub struct Server {
     pub(super) follows_since: Monotonic,
     /// Since when it has been starting: it has a new process that has not answered PONG yet.
     pub(super) rebooting_since: Option<Monotonic>,
+    /// When it was last seen to have a new process.
+    pub(super) restarted_at: Option<Monotonic>,
     /// Whether a script keeps it from answering.
     pub(super) busy: Busy,
     /// Since when it has been considered down.
@@ -99,6 +101,7 @@ impl Server {
             role_since: now,
             follows_since: now,
             rebooting_since: None,
+            restarted_at: None,
             busy: Busy::No,
             down_since: None,
             back_at: None,

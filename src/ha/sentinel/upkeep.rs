@@ -15,6 +15,8 @@ use super::stage::{Failover, Stage};
 
 /// The time between two INFO requests while a server's state is about to change.
 const INFO_PERIOD_MIN: Duration = Duration::from_secs(1);
+/// Within this time after a primary's start, replicas may begin to refuse it because it has lost its data.
+const REFUSAL_BEGINS_WITHIN: Duration = Duration::from_secs(10);
 
 impl Group {
     /// Whether nothing has to be done soon.
@@ -41,18 +43,19 @@ impl Group {
                 server.hellos.close(&mut context.out);
             }
             server.hellos.keep(&mut context.out, &server.address, hellos, context.periods.ping, now);
-            self.ask_info(context, id, self.info_period(context, id), now);
+            self.ask_info(context, id, self.info_period(context, id, now), now);
             self.publish(context, id, now);
         }
     }
 
     /// How often a server is asked for INFO. More often while its state is about to change.
-    fn info_period(&self, context: &Context, id: ServerId) -> Duration {
+    fn info_period(&self, context: &Context, id: ServerId, now: Monotonic) -> Duration {
         let is_replica = id != self.primary;
         let server = &self.servers[&id];
         let is_changing = self.down_since.is_some()
             || self.failover.is_some()
             || self.is_primary_refused()
+            || self.primary().restarted_at.is_some_and(|at| now - at < REFUSAL_BEGINS_WITHIN)
             || is_replica && (!server.is_linked() || server.info.role == Role::Primary);
         if is_replica && is_changing {
             INFO_PERIOD_MIN.min(context.periods.info)
