@@ -3,6 +3,7 @@
 //! | it follows | what the sentinels do |
 //! |---|---|
 //! | a server of the group that is a primary | they adopt that one, by a failover that changes no role |
+//! | such a server that is empty, while another has keys | they fail over, since adopting it would wipe the keys |
 //! | a primary outside the group | they report it and wait, since a promotion would make a second primary |
 //! | itself, or no primary | it gets its role back if no replica can have more. Otherwise they fail over |
 //!
@@ -95,11 +96,29 @@ impl Group {
 
     /// The server of the group that has become the primary without the sentinels. It continues the primary's
     /// replication stream, or the primary has begun to copy it.
-    pub(super) fn successor(&self) -> Option<ServerId> {
+    fn followed_primary(&self) -> Option<ServerId> {
         let Source::Listed(id) = self.source_of_primary()? else { return None };
         let primary = self.primary();
         let is_continued = self.servers[&id].info.streams.contains(&primary.info.streams[0]);
         (is_continued || primary.is_linked() || primary.info.is_syncing).then_some(id)
+    }
+
+    /// The server that has become the primary without the sentinels, if they may adopt it.
+    pub(super) fn successor(&self, now: Monotonic) -> Option<ServerId> {
+        self.followed_primary().filter(|id| !self.would_wipe_data(*id, now))
+    }
+
+    /// Whether this server is empty and has none of the group's replication IDs, while another one that could be
+    /// promoted has keys.
+    fn would_wipe_data(&self, id: ServerId, now: Monotonic) -> bool {
+        let info = &self.servers[&id].info;
+        let is_continued = info.streams.iter().any(|stream| self.streams.contains(stream));
+        let has_data = |server: &Server| {
+            let is_ours = !server.is_foreign(now) && !self.follows_outside(server);
+            is_ours && server.is_reachable() && server.info.priority > 0 && server.info.keys > 0
+        };
+        let is_empty = info.keys == 0 && !is_continued;
+        is_empty && self.keys != Some(0) && self.replicas().any(|(_, server)| has_data(server))
     }
 
     /// Whether the primary gets its data from a primary outside the group.
@@ -124,7 +143,7 @@ impl Group {
         self.is_demoted(context, now)
             && !self.restores_by_mistake(context)
             && match self.source_of(self.primary) {
-                Source::Listed(_) => self.successor().is_some(),
+                Source::Listed(_) => self.followed_primary().is_some(),
                 Source::Nowhere => self.replicas().any(|(_, server)| has_more(server)),
                 Source::Outside | Source::Unknown => false,
             }

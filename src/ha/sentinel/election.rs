@@ -97,7 +97,7 @@ impl Group {
         if self.reachable_sentinels() < self.votes_needed() {
             self.next_attempt = now + REUNION;
             sometimes!("sentinel: too few sentinels for an election");
-        } else if self.has_replica_to_promote() && !self.is_standby() || self.successor().is_some() {
+        } else if self.has_replica_to_promote() && !self.is_standby() || self.successor(now).is_some() {
             self.begin_failover(context, None, now);
         }
     }

@@ -112,7 +112,7 @@ impl Group {
                 None => self.abort(context, "-failover-abort-no-good-slave", now),
             };
         }
-        if let Some(id) = self.successor().or_else(|| self.already_promoted(now)) {
+        if let Some(id) = self.successor(now).or_else(|| self.already_promoted(now)) {
             sometimes!("sentinel: adopts a server that is promoted already");
             return self.select_replica(context, id, now);
         }
