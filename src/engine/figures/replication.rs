@@ -56,6 +56,11 @@ pub(super) const ROWS: &[Row] = &[
         }),
     ),
     own(
+        "On a replica whose link is down: 1 if it has taken over data of this primary since REPLICAOF \
+         named it.",
+        flag("master_sync_completed", |view| cut_off(view).map(|primary| primary.is_followed).into()),
+    ),
+    own(
         "On a replica that refuses a full resync from a primary that has lost its data: the reason.",
         text("master_sync_refused", |view| {
             upstream(view).and_then(|primary| primary.refused.as_ref()).into()

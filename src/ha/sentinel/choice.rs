@@ -192,9 +192,10 @@ impl Group {
     }
 
     /// Whether a replica has been in sync with the primary since its own start. It is a copy then, also
-    /// without keys.
+    /// without keys. Its last link may have been to another server, if it was told to follow the primary since.
     fn was_in_sync(&self, server: &Server) -> bool {
-        server.follows(&self.primary().address) && server.info.upstream != Upstream::Never
+        let had_link = server.info.upstream != Upstream::Never && !server.info.is_unsynced;
+        had_link && server.follows(&self.primary().address)
     }
 
     /// Whether a replica's link to another primary is up, so that its promotion would make two. An unknown

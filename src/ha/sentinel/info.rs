@@ -58,6 +58,8 @@ pub struct Info {
     pub stream_end: u64,
     /// Whether it refuses the data of its primary, because that has lost its own. Only Seawall's replicas do.
     pub is_refusing: bool,
+    /// Whether it says that it has got no data from the primary that it follows now. Only Seawall's replicas do.
+    pub is_unsynced: bool,
     /// Whether it receives a snapshot from its primary.
     pub is_syncing: bool,
     /// Whether it is about to shut down, and waits for a failover. Only Seawall's primaries do.
@@ -113,6 +115,7 @@ impl Info {
                 self.upstream = seconds.map_or(Upstream::Never, Upstream::Down);
             }
             "master_sync_refused" => self.is_refusing = !value.is_empty(),
+            "master_sync_completed" => self.is_unsynced = value == "0",
             "master_sync_in_progress" => self.is_syncing = value == "1",
             "shutdown_failover_requested" => self.wants_failover = value == "1",
             "slave_priority" => self.priority = value.parse().unwrap_or(100),
