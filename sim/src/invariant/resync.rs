@@ -138,6 +138,11 @@ impl Resync {
         if !is_steady || earlier.life != look.life || !upstream.is_settled || look.upstream.is_none() {
             return Ok(());
         }
+        // The request was under way when the replica was told to follow another node. It names an older offset.
+        let is_other = |followed: Number| followed != primary && followed < self.changed.len();
+        if look.upstream.as_ref().is_some_and(|(followed, _)| is_other(*followed)) {
+            return Ok(());
+        }
         if probe::is_taken_since("primary: refuses a partial resync", asks_since.saturating_sub(SUCCESSION)) {
             return Ok(());
         }
