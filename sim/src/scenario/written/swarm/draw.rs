@@ -178,8 +178,10 @@ impl Drawn {
         self.add("rate", RATE);
         self.add("operations", RATE * WORK_MS / 1000);
         let replicas = random.below(self.replicas + 1);
+        // With `appendfsync no` WAITAOF times out, so no write would count as acknowledged.
+        let is_synced = self.promise.has_aof && !self.lines.iter().any(|line| line == "appendfsync no");
         match random.below(3) {
-            0 if self.promise.has_aof => self.add("waitaof", format!("1,{replicas},2000")),
+            0 if is_synced => self.add("waitaof", format!("1,{replicas},2000")),
             1 if replicas > 0 => self.add("wait", format!("{replicas},500")),
             _ => {}
         }
