@@ -176,6 +176,11 @@ impl ShutdownState {
         self.clearing_since.is_some() && self.phase == Phase::CatchingUp
     }
 
+    /// Whether the last save, or the closing of the AOF, has begun. The files get no later change.
+    pub fn has_begun_last_write(&self) -> bool {
+        matches!(self.phase, Phase::Saving | Phase::Saved | Phase::Closing | Phase::Over)
+    }
+
     /// Whether a suspended script must stay suspended. Its writes would reach neither the AOF nor replicas,
     /// so its client must not get a reply.
     pub fn holds_scripts(&self) -> bool {

@@ -48,6 +48,10 @@ fn may_ask(call: &mut Call<'_>) -> Result<bool, Failure> {
             "NOMASTERLINK Can't SYNC after a start without data while a replica may take over",
         ));
     }
+    // Without a backlog a full resync begins a new replication stream, whose ID would not be in the files.
+    if replication.backlog.is_none() && call.engine.shutdown.has_begun_last_write() {
+        return Err(Failure::fixed("NOMASTERLINK Can't SYNC while shutting down"));
+    }
     let replica = replication.replicas.get(&call.client);
     if replica.is_some_and(|replica| !replica.parts.is_all() && !replica.capabilities.eof) {
         return Err(FILTER_NEEDS_EOF);
