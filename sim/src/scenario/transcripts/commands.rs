@@ -282,6 +282,18 @@ impl Commands {
             .await
     }
 
+    /// Waits until no server loads or creates its files.
+    pub async fn await_loaded(&self) -> Result<(), String> {
+        let deployment = &self.run.deployment;
+        self.wait(|| {
+            let loading = (0..deployment.len()).find(|node| {
+                deployment.inspect(*node, |engine| engine.persistence.loading().is_some()) == Some(true)
+            });
+            loading.map_or(Ok(()), |node| Err(format!("node {node} is loading")))
+        })
+        .await
+    }
+
     async fn await_copies(&self) -> Result<(), String> {
         if self.layout.kind == Kind::Servers {
             return Err("`topology servers` has no replicas. Use await-same-data".into());

@@ -39,6 +39,7 @@ pub(super) async fn play(
     let commands = Rc::new(Commands::new(&run, sentinels, layout.clone()));
     run.topology.form().await?;
     commands.await_order().await?;
+    commands.await_loaded().await?;
     let replies = check_replies(transcript, &Deployed(commands.clone())).await;
     let replies = replies.and_then(|()| commands.check_aimed_faults());
     let outcome = run.shared.onlooker.broken().filter(|_| layout.has_invariants).map_or(replies, Err);
