@@ -41,6 +41,7 @@ impl Group {
         let is_leaving = is_primary && server.info.wants_failover && !before.wants_failover;
         if has_restarted {
             server.rebooting_since = Some(now);
+            server.restarted_at = Some(now);
             sometimes!("sentinel: server has restarted");
         }
         // It may have been a replica meanwhile, and was promoted again. Then it has a new replication ID, but
@@ -135,6 +136,11 @@ impl Group {
     fn has_room_for(&self, hello: &Hello) -> bool {
         (self.members.len() + 1 < SENTINELS_MAX || self.members.contains_key(&hello.id))
             && (self.servers.len() < SERVERS_MAX || self.find(&hello.primary).is_some())
+    }
+
+    /// Whether the sentinel with this id is listed with the address of this one.
+    pub(super) fn has_own_address(&self, context: &Context, id: &str) -> bool {
+        context.peers.get(id).is_some_and(|peer| self.is_own(context, &peer.address))
     }
 
     /// Whether this is the address of this sentinel.

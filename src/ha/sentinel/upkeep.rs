@@ -5,7 +5,7 @@ use std::time::Duration;
 use seawall_base::buggify;
 use seawall_base::time::Monotonic;
 
-use super::contact::{PENDING_MAX, Target};
+use super::contact::{Contact, PENDING_MAX, Target};
 use super::context::Context;
 use super::group::Group;
 use super::hello::{HELLO_CHANNEL, Hello};
@@ -15,6 +15,8 @@ use super::stage::{Failover, Stage};
 
 /// The time between two INFO requests while a server's state is about to change.
 const INFO_PERIOD_MIN: Duration = Duration::from_secs(1);
+/// Within this time after a primary's start, replicas may begin to refuse it because it has lost its data.
+const REFUSAL_BEGINS_WITHIN: Duration = Duration::from_secs(10);
 
 impl Group {
     /// Whether nothing has to be done soon.
@@ -41,18 +43,19 @@ impl Group {
                 server.hellos.close(&mut context.out);
             }
             server.hellos.keep(&mut context.out, &server.address, hellos, context.periods.ping, now);
-            self.ask_info(context, id, self.info_period(context, id), now);
+            self.ask_info(context, id, self.info_period(context, id, now), now);
             self.publish(context, id, now);
         }
     }
 
     /// How often a server is asked for INFO. More often while its state is about to change.
-    fn info_period(&self, context: &Context, id: ServerId) -> Duration {
+    fn info_period(&self, context: &Context, id: ServerId, now: Monotonic) -> Duration {
         let is_replica = id != self.primary;
         let server = &self.servers[&id];
         let is_changing = self.down_since.is_some()
             || self.failover.is_some()
             || self.is_primary_refused()
+            || self.primary().restarted_at.is_some_and(|at| now - at < REFUSAL_BEGINS_WITHIN)
             || is_replica && (!server.is_linked() || server.info.role == Role::Primary);
         if is_replica && is_changing {
             INFO_PERIOD_MIN.min(context.periods.info)
@@ -173,9 +176,17 @@ impl Group {
 
 impl Context {
     /// Keeps the connections to the other sentinels, and sends PINGs. `down_after` is the shortest one of all
-    /// groups.
-    pub(super) fn keep_peer_connections(&mut self, down_after: Duration, now: Monotonic) {
+    /// groups. `own` has the ids that are listed with this sentinel's own address, as in a file that was copied
+    /// from another sentinel. They count as down, since their answers would be this sentinel's.
+    pub(super) fn keep_peer_connections(&mut self, down_after: Duration, own: &[String], now: Monotonic) {
         for (id, peer) in &mut self.peers {
+            if own.contains(id) {
+                if peer.contact.link.is_open() {
+                    peer.contact.link.close(&mut self.out);
+                    peer.contact = Contact::new(now);
+                }
+                continue;
+            }
             let owner = Owner::Peer(id.clone());
             let target = Target { address: &peer.address, owner, ping: b"PING", down_after };
             peer.contact.keep_alive(&mut self.out, target, &self.periods, now);
