@@ -127,14 +127,22 @@ fn admit<R: Runtime>(shared: &Rc<Shared<R>>, mut stream: Wire<R::Stream>) {
     let names = certified_names(&stream, engine.config.tls.auth_clients_user);
     engine.authenticate_certified(client, &names, now::<R>());
     engine.stats.total_connections_received += 1;
+    let is_surplus = engine.sessions.len() > engine.config.maxclients as usize;
+    if is_surplus {
+        engine.add_surplus(client);
+    }
     drop(engine);
     shared.open_mailbox(client);
+    if is_surplus {
+        shared.deliver();
+    }
     R::spawn(serve(shared.clone(), stream, client));
 }
 
 /// The error for a client that is not accepted; `None` if it is.
 fn refusal(engine: &mut Engine, peer: &Address) -> Option<&'static [u8]> {
-    if engine.sessions.len() >= engine.config.maxclients as usize {
+    // Other members of a group come by this port too.
+    if engine.sessions.len() >= engine.config.maxclients as usize && engine.group.is_none() {
         engine.stats.rejected_connections += 1;
         return Some(TOO_MANY);
     }

@@ -7,7 +7,7 @@ use super::config_file::rewrite_config;
 use super::shared::Shared;
 use super::{acl_file, cluster, configure, migrate, persistence, replication, sentinel, shutdown};
 use crate::config::Config;
-use crate::engine::session::SessionHandle;
+use crate::engine::session::{Closing, SessionHandle};
 use crate::engine::shutdown::{Safeguards, Shutdown};
 use crate::engine::{Failure, Job};
 use crate::protocol::reply::{Reply, Version};
@@ -116,5 +116,5 @@ async fn shut_down<R: Runtime>(
         return output.extend_from_slice(b"-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
     }
     // There is no reply. As with Redis, the client sees that the connection closes.
-    shared.engine.borrow_mut().sessions[client].closing = Some(crate::engine::session::Closing::AfterReply);
+    shared.engine.borrow_mut().sessions[client].closing.get_or_insert(Closing::AfterReply);
 }

@@ -288,10 +288,10 @@ bugs! {
     LearnerCounts("learner-counts", "group-membership", ["no majority has it on disk"])
         => Switch(|s| s.group.learner_counts = true);
     /// The primary of a group answers reads without asking a majority.
-    ReadWithoutRound("read-without-round", "group", ["Not linearizable"])
+    ReadWithoutRound("read-without-round", "group", ["answers a stale read"])
         => Switch(|s| s.group.reads_without_round = true);
     /// A server that has lost its log keeps its disk ID.
-    ReusedId("reused-id", "group-disks", ["starts with a log that ends"])
+    ReusedId("reused-id", "group-disks", ["no convergence after a fault of a disk"])
         => Switch(|s| s.group.reuses_disk_id = true);
     /// A follower applies entries that are not committed.
     ApplyEarly("apply-early", "group", ["which is not committed"])
@@ -300,7 +300,7 @@ bugs! {
     MemoryKeptAfterDemotion("memory-kept-after-demotion", "group", ["which is not committed"])
         => Switch(|s| s.group.keeps_memory = true);
     /// A rewrite of a group's log comes into force before its position is committed.
-    UncommittedBase("uncommitted-base", "group", ["no majority has it on disk"])
+    UncommittedBase("uncommitted-base", "group", ["no majority has it on disk", "which is committed"])
         => Switch(|s| s.group.uncommitted_base = true);
     /// New servers form a group when they are a majority of the list.
     FormedByMajority("formed-by-majority", "group-disks", ["a second group"])

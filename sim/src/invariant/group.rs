@@ -81,6 +81,10 @@ impl Rules {
             synced,
             applied: state.follows_log().then(|| engine.replication.stream.offset()),
         };
+        if self.disks.get(&disk).is_some_and(|original| original.node != node) && !raft.is_primary() {
+            // It is a copy, which has to find that out before it takes part.
+            return Ok(());
+        }
         let before = self.disks.insert(disk, seen);
         self.check_start(before, seen, raft)?;
         self.check_primary(deployment, disk, seen, raft)?;

@@ -76,6 +76,12 @@ impl Engine {
         Some(self.replication.stream.offset()..end).filter(|range| !range.is_empty())
     }
 
+    /// Whether entries are applied whose messages may have been delivered before.
+    #[inline]
+    pub(crate) fn repeats_log(&self) -> bool {
+        self.group.as_ref().is_some_and(|state| matches!(state.data, Data::Behind(_)))
+    }
+
     /// Whether the data have to be loaded from the AOF's base, and that is possible now.
     pub fn needs_base(&self) -> bool {
         let state = self.group.as_ref().filter(|state| state.data == Data::Invalid);

@@ -37,6 +37,11 @@ impl Engine {
         intent: Intent,
         now: Monotonic,
     ) -> Result<bool, Failure> {
+        let is_surplus =
+            self.sessions.len() > self.config.maxclients as usize && state.surplus.contains(&session.id);
+        if is_surplus && !matches!(row.command.parent_name(), "auth" | "group") {
+            return Err(Failure::fixed("ERR max number of clients reached"));
+        }
         if row.has(Flag::Admin) && !state.group.is_new() {
             check_administration(row, request)?;
         }

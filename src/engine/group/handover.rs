@@ -12,8 +12,8 @@ use super::state::{Data, Handover};
 use crate::{Engine, Failure, PausePurpose, PauseScope};
 
 impl Engine {
-    /// Hands the role of primary to the voter at an address, or to any. It is given up after the timeout, which is
-    /// `group-timeout` unless one is given.
+    /// Hands the role of primary to the voter at an address, or to any. It is given up after the timeout, and after
+    /// `group-timeout` at the latest, since even FAILOVER ABORT has to wait meanwhile.
     pub fn begin_handover(
         &mut self,
         to: Option<&Address>,
@@ -30,7 +30,7 @@ impl Engine {
             .heir(to)
             .ok_or(Failure::fixed("ERR FAILOVER requires another voter that answers."))?;
         info!("Handing the role of primary to {}.", state.group.name_of(to));
-        let until = now.mono + timeout.unwrap_or(state.group.settings.timeout);
+        let until = now.mono + timeout.unwrap_or(Duration::MAX).min(state.group.settings.timeout);
         (state.handover, state.wants_turn) = (Some(Handover { to, until, has_begun: false }), true);
         self.replication.serving.holds_pings = true;
         self.pause.start(PausePurpose::Failover, PauseScope::All, None, now.mono);

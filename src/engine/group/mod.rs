@@ -9,8 +9,10 @@
 //! | `gate` | which requests a member runs, delays or refuses |
 //! | `obeying` | gives the engine the role that the state machine has |
 //! | `data` | how the data follow the log |
+//! | `clients` | whose output may be sent |
 //! | `handover` | planned failovers |
 
+mod clients;
 mod data;
 pub(crate) mod gate;
 mod handover;

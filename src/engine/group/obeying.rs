@@ -8,7 +8,7 @@ use seawall_ha::group::{Directory, Epoch, Group, Local};
 use seawall_ha::replication::{Link, Upstream};
 use tracing::{info, warn};
 
-use super::state::{Conversion, Data, GroupState};
+use super::state::{Data, GroupState};
 use crate::Engine;
 use crate::gates::READ_ONLY;
 use crate::pubsub::Space;
@@ -87,7 +87,10 @@ impl Engine {
             return false;
         };
         let end = state.group.raft().map(|raft| raft.log().end().offset);
-        end == Some(self.replication.stream.offset()) && !self.is_script_suspended()
+        // A rewrite that waits for these data must get them before any write.
+        end == Some(self.replication.stream.offset())
+            && !self.is_script_suspended()
+            && state.apply_until.is_none()
     }
 
     fn begin_serving(&mut self, epoch: Epoch, now: Now) {
@@ -112,19 +115,17 @@ impl Engine {
             self.clients().into_iter().for_each(|client| self.end_after_handover(client));
         } else {
             self.clients().into_iter().for_each(|client| self.close_session(client, Closing::Now));
+            // A replica may still wait for the replies before its PSYNC.
+            self.replication.has_news = true;
+            let last_id = self.sessions.iter().map(|(_, session)| session.id).max().unwrap_or(0);
+            self.group.iter_mut().for_each(|state| state.deposed_until_id = last_id);
         }
         self.group.iter_mut().for_each(|state| (state.serving, state.has_stale_output) = (None, true));
         self.become_follower(now);
         if is_beyond_log {
+            self.abandon_script();
             self.invalidate_data(now);
         }
-    }
-
-    /// What a client's connection becomes, if it has sent GROUP LINK or GROUP BASE.
-    pub fn take_conversion(&mut self, client: SessionHandle) -> Option<Conversion> {
-        let conversions = &mut self.group.as_mut()?.conversions;
-        let index = conversions.iter().position(|(id, _)| *id == self.sessions[client].id)?;
-        Some(conversions.swap_remove(index).1)
     }
 
     fn clients(&self) -> Vec<SessionHandle> {

@@ -1,5 +1,7 @@
 //! What the engine of a member keeps beside the state machine.
 
+use std::collections::VecDeque;
+
 use seawall_base::time::Monotonic;
 use seawall_ha::group::raft::Raft;
 use seawall_ha::group::{DiskId, Epoch, Group};
@@ -59,6 +61,10 @@ pub struct GroupState {
     pub has_damaged_file: bool,
     /// Clients whose connections the node has to take over, by their IDs.
     pub conversions: Vec<(u64, Conversion)>,
+    /// Sessions up to this ID were open when this member was deposed. Their output may never be sent.
+    pub(super) deposed_until_id: u64,
+    /// The connections that were accepted beyond `maxclients`, since other members may need them.
+    pub(super) surplus: VecDeque<u64>,
     /// The epoch in which the engine executes requests, if it does.
     pub(super) serving: Option<Epoch>,
     pub(super) handover: Option<Handover>,
@@ -77,6 +83,8 @@ impl GroupState {
             has_stale_output: false,
             has_damaged_file: false,
             conversions: Vec::new(),
+            deposed_until_id: 0,
+            surplus: VecDeque::new(),
             serving: None,
             handover: None,
             seen: (0, false),

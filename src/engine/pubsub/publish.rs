@@ -98,6 +98,9 @@ impl Engine {
     /// Sends a message to the subscribers of a channel, and to those of patterns that match it. Patterns do
     /// not apply to shard channels. Returns how often the message was sent.
     pub fn publish(&mut self, space: Space, channel: &[u8], message: &[u8]) -> usize {
+        if self.repeats_log() {
+            return 0;
+        }
         let kind: &[u8] = if space == Space::Shards { b"smessage" } else { b"message" };
         let mut sent = self.send_to_subscribers(space, channel, &[kind, channel, message]);
         if space == Space::Channels && self.pubsub.len(Space::Patterns) > 0 {

@@ -292,6 +292,11 @@ impl Engine {
         flow
     }
 
+    /// Ends a suspended script although it may have written, since the data are about to be dropped.
+    pub(crate) fn abandon_script(&mut self) {
+        self.scripts.suspended.iter_mut().for_each(|suspended| suspended.kill = true);
+    }
+
     /// SCRIPT KILL or FUNCTION KILL.
     pub fn kill_script(&mut self, functions: bool) -> Result<(), Failure> {
         let Some(suspended) = &mut self.scripts.suspended else {

@@ -202,6 +202,7 @@ impl Group {
     fn absence_of(&self, address: &Address) -> String {
         let Some(hello) = self.links.hello_at(address) else { return self.silence_of(address) };
         let why = match hello.group {
+            Some(id) if Some(id) == self.predecessor => "was left out by GROUP FORCE. Send it GROUP JOIN",
             Some(id) if Some(id) != self.id() => "has the directory of another group. Empty that directory",
             _ if hello.standing == Standing::Damaged => "cannot use its files",
             _ if hello.standing == Standing::WithData => "has a new disk with data. Send it GROUP JOIN",

@@ -49,7 +49,8 @@ impl<R: Runtime> Connection<R> {
         let engine = self.shared.engine.borrow();
         let session = &engine.sessions[self.client];
         let is_empty = self.input.is_empty() && self.large.is_none() && self.output.unsent() == 0;
-        let is_calm = !engine.shutdown.is_under_way() && !gate::spares_readers(&engine);
+        let is_calm =
+            !engine.shutdown.is_under_way() && !gate::spares_readers(&engine) && !engine.holds_messages();
         is_empty
             && is_calm
             && session.user.is_some()

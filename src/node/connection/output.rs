@@ -191,7 +191,7 @@ impl Output {
             self.passed = end;
         } else {
             let marked = self.ends.last().copied().unwrap_or(self.passed.max(self.sent_bytes));
-            if marked < end {
+            if marked < end && gate.has_position() {
                 self.ends.push(gate.position, end);
             }
             while let Some(passed) = self.ends.pop_passed(gate.open_to) {

@@ -33,6 +33,9 @@ impl<R: Runtime> Connection<R> {
                 continue;
             }
             let flow = self.shared.engine.borrow_mut().resume_script(&mut reply, now::<R>());
+            if flow != Flow::Script {
+                self.shared.engine.borrow_mut().release_messages();
+            }
             self.shared.deliver();
             if flow != Flow::Script {
                 return (reply, flow);

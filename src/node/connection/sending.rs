@@ -121,7 +121,7 @@ impl<R: Runtime> Connection<R> {
     pub async fn send_all(&mut self) -> bool {
         let sent = std::future::poll_fn(|cx| {
             self.shared.poll_mailbox(self.client, cx);
-            if self.closing().is_some() {
+            if self.closing().is_some() || self.shared.engine.borrow().is_deposed_client(self.client) {
                 Poll::Ready(false)
             } else {
                 self.poll_flush(cx).map(|it| it.is_ok())

@@ -43,27 +43,47 @@ pub(super) struct Gate {
 }
 
 impl Gate {
+    /// Nothing passes, and new output cannot be given a position yet.
+    const CLOSED: Gate = Gate { position: u64::MAX, open_to: 0 };
+
+    /// Whether this is the position for which new output has to wait.
+    pub fn has_position(self) -> bool {
+        self.position != Gate::CLOSED.position
+    }
+
     /// Flushes the effects, and returns the gate for the client that is being served.
     #[inline]
     pub fn for_served_client<R: Runtime>(shared: &Rc<Shared<R>>) -> Gate {
-        let gate = Gate::for_all_clients(shared);
+        flush_effects(shared);
+        let engine = shared.engine.borrow();
+        if let Some(state) = &engine.group {
+            let is_held = |client| {
+                engine.is_deposed_client(client) || engine.holds_messages() && engine.is_listener(client)
+            };
+            return if shared.served.get().is_some_and(is_held) {
+                Gate::CLOSED
+            } else {
+                Gate::of_member(state)
+            };
+        }
+        let gate = Gate::of_aof(&engine);
         if gate.is_open() || !is_spared(shared, gate.open_to) {
             return gate;
         }
         Gate { position: gate.open_to, ..gate }
     }
 
-    /// Flushes the effects, and returns a gate that is right for any client.
+    /// Flushes the effects, and returns a gate that is right for any client of an I/O thread.
     #[inline]
     pub fn for_all_clients<R: Runtime>(shared: &Rc<Shared<R>>) -> Gate {
         flush_effects(shared);
         let engine = shared.engine.borrow();
-        match &engine.group {
-            None => {
-                Gate { position: engine.aof.policy.accepted(), open_to: engine.aof.policy.acknowledged() }
-            }
-            Some(state) => Gate::of_member(state),
-        }
+        engine.group.as_deref().map_or_else(|| Gate::of_aof(&engine), Gate::of_member)
+    }
+
+    #[inline]
+    fn of_aof(engine: &Engine) -> Gate {
+        Gate { position: engine.aof.policy.accepted(), open_to: engine.aof.policy.acknowledged() }
     }
 
     fn of_member(state: &GroupState) -> Gate {

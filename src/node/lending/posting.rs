@@ -38,7 +38,8 @@ fn post(engine: &mut Engine, loans: &mut Loans, position: Option<u64>) {
 
 fn address(engine: &mut Engine, loans: &mut Loans, client: SessionHandle) {
     let session = &engine.sessions[client];
-    let is_plain = session.closing.is_none() && session.outbox.len() <= OUTBOX_BYTES_MAX;
+    let is_plain =
+        session.closing.is_none() && session.outbox.len() <= OUTBOX_BYTES_MAX && !engine.holds_messages();
     match loans
         .thread_of(client)
         .map(|thread| &mut loans.links[thread])

@@ -83,7 +83,7 @@ fn run_burst<R: Runtime>(
         let may_run = if is_killed {
             engine.io_threads.faults.serves_killed
         } else {
-            loans.thread_of(client).is_some()
+            loans.thread_of(client).is_some() && !engine.holds_messages()
         };
         if !may_run {
             loans.recall(client);

@@ -79,7 +79,12 @@ fn row(command: &Command) -> [String; 6] {
         format!("{}{}", command.arity.abs(), if command.arity < 0 { "+" } else { "" }),
         flags.collect::<Vec<_>>().join(" "),
         command.category_names().join(" "),
-        if OWN.contains(&command.name) { "Seawall" } else { command.since }.to_owned(),
+        if OWN.contains(&command.name) || command.parent_name() == "group" {
+            "Seawall"
+        } else {
+            command.since
+        }
+        .to_owned(),
     ]
 }
 

@@ -106,6 +106,7 @@ fn values(row: &Row) -> String {
         }
         Kind::Text => "text".into(),
         Kind::Checked(_) => checked_text(row.name).into(),
+        Kind::Words if row.name == "group" => "a name, and up to 15 addresses".into(),
         Kind::Words => "up to 16 addresses".into(),
         Kind::Save => "pairs of seconds and changes, or `\"\"`".into(),
         Kind::BufferLimits => {

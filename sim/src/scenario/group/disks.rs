@@ -99,9 +99,15 @@ pub(super) fn wipe_majority(run: &Run<Group>) -> Pending<'_, Result<(), String>>
                 .into());
         }
         run.topology.rules.borrow_mut().is_forced = true;
-        match ask(survivor, &["GROUP", "FORCE", "CONFIRM"]).await {
-            Some(reply) if reply.as_error().is_none() => Ok(()),
-            reply => Err(format!("GROUP FORCE is answered with {reply:?}")),
+        let reply = ask(survivor, &["GROUP", "FORCE", "CONFIRM"]).await;
+        if reply.as_ref().is_none_or(|reply| reply.as_error().is_some()) {
+            return Err(format!("GROUP FORCE is answered with {reply:?}"));
         }
+        // A new server may have copied the data before the primary stepped down.
+        run.pass(Duration::from_secs(3)).await?;
+        for node in run.topology.voters() {
+            ask(node, &["GROUP", "JOIN"]).await;
+        }
+        Ok(())
     })
 }

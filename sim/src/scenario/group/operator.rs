@@ -3,19 +3,28 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall::runtime::Runtime;
 use seawall_scenario::Harm;
 
-use crate::deployment::Number;
+use crate::client::Client;
+use crate::deployment::{Number, address};
 use crate::events::Rule;
 use crate::faults::{Fault, apply};
 use crate::run::Run;
-use crate::topology::{Group, Pending, Topology};
+use crate::runtime::SimRuntime;
+use crate::session::words;
+use crate::topology::{Group, Pending, Topology, ask};
 
 const IN_TIME: Rule = Rule::new(
     "group-failover",
     "With a sound majority a failed primary is replaced within three timeouts, and a killed one within half a second.",
 )
 .of("P14");
+
+const FRESH: Rule =
+    Rule::new("fresh-read", "A read sees the last acknowledged write, whatever the clocks do.").of("P14");
+
+const NO_LEAK: Rule = Rule::new("no-leak", "No output shows what is not committed.").of("P14");
 
 /// Half a second for an election, and a hiccup of a processor.
 const AFTER_KILL_MAX: Duration = Duration::from_millis(500);
@@ -31,10 +40,12 @@ pub(super) fn timeout(run: &Run<Group>) -> Duration {
     Duration::from_millis(run.topology.voters().into_iter().find_map(of).unwrap_or(2000))
 }
 
-/// Cuts the primary off with its own client, pauses it, or asks for a failover.
+/// Cuts the primary off in one of several ways, pauses it, or asks for a failover.
 pub(super) fn depose(run: &Run<Group>) -> Step<'_> {
     Box::pin(async {
-        match run.below(4) {
+        match run.below(6) {
+            4 => return read_at_deposed(run).await,
+            5 => return depose_twice(run).await,
             0 => drop(run.topology.hand_over(run.pick(&run.topology.voters())).await),
             1 => {
                 run.injector(40 + run.below(1000), &[], &Rc::default()).strike_primary(&[Fault::Pause]).await
@@ -50,6 +61,118 @@ async fn cut_off(run: &Run<Group>, node: Number, lasting: Duration) {
     let others: Vec<_> =
         run.topology.voters().into_iter().filter(|other| *other != node).map(|it| run.machine(it)).collect();
     apply::part(&run.sim, &[run.machine(node)], &others, lasting).await;
+}
+
+/// Cuts the primary off from all but the operator, until another member serves. Returns that one.
+async fn replace(
+    run: &Run<Group>,
+    old: Number,
+    meanwhile: impl Future<Output = ()>,
+) -> Result<Option<Number>, String> {
+    let servers = (0..run.deployment.len()).filter(|node| *node != old).map(|node| run.machine(node));
+    let others: Vec<_> = servers.chain(run.machines().iter().map(|machine| machine.id)).collect();
+    run.sim.partition(&[run.machine(old)], &others);
+    meanwhile.await;
+    let until = run.now() + 3 * timeout(run);
+    while run.shared.primary.get() == old && run.now() < until {
+        run.pass(Duration::from_millis(20)).await?;
+    }
+    Ok(Some(run.shared.primary.get()).filter(|new| *new != old))
+}
+
+fn reconnect(run: &Run<Group>, node: Number) {
+    let all = run.deployment.ids().into_iter().chain(run.machines().into_iter().map(|machine| machine.id));
+    run.sim.join(&[run.machine(node)], &all.filter(|id| *id != run.machine(node)).collect::<Vec<_>>());
+}
+
+/// The old primary's clock is so slow that it does not step down in time. It must not answer a read all the same.
+async fn read_at_deposed(run: &Run<Group>) -> Result<(), String> {
+    let (old, value) = (run.shared.primary.get(), run.shared.new_value());
+    run.sim.set_clock_drift(run.machine(old), -900_000_000);
+    let mut read = None;
+    if let Some(new) = replace(run, old, async {}).await?
+        && ask(new, &["SET", "unnoted:latest", &value]).await.is_some_and(|reply| reply.as_error().is_none())
+        && run.topology.serves(old)
+    {
+        run.sim.count("read at a deposed primary");
+        read = ask(old, &["GET", "unnoted:latest"]).await.filter(|reply| reply.as_error().is_none());
+    }
+    run.sim.set_clock_drift(run.machine(old), 0);
+    reconnect(run, old);
+    match read.filter(|reply| reply.as_bytes() != Some(value.as_bytes()) && !allows_stale_reads(run, old)) {
+        Some(reply) => {
+            Err(FRESH.broken(format!("node {old} answers a stale read with {reply:?}")).servers([old]).into())
+        }
+        None => Ok(()),
+    }
+}
+
+fn allows_stale_reads(run: &Run<Group>, node: Number) -> bool {
+    run.deployment.inspect(node, |engine| engine.config.group.replica_reads) != Some(false)
+}
+
+/// It ends only when its server is deposed.
+const LONG_SCRIPT: &str = "redis.call('PUBLISH', 'leak', 'early') while true do end";
+
+/// A primary without a majority must not confirm a write by any way around its gate, nor deliver a message.
+async fn try_leaks(run: &Run<Group>) -> Result<(), String> {
+    let old = run.shared.primary.get();
+    let Some((mut writer, mut listener)) = connect_both(old, 3 * timeout(run)).await else { return Ok(()) };
+    let write = words(&["SET", "unnoted:leak", "1"]);
+    let requests = match run.below(3) {
+        0 => vec![write, words(&["PSYNC", "?", "-1"])],
+        1 => vec![write, words(&["SHUTDOWN", "NOSAVE", "NOW"])],
+        _ => vec![words(&["EVAL", LONG_SCRIPT, "0"])],
+    };
+    let mut leak = None;
+    let exchange = async {
+        if writer.send(&requests).await.is_ok() {
+            leak = listener
+                .receive()
+                .await
+                .ok()
+                .or(writer.receive().await.ok())
+                .filter(|it| it.as_error().is_none());
+        }
+    };
+    cut_servers_off(run, old, exchange).await;
+    run.sim.count("requests at a primary without a majority");
+    run.pass(Duration::from_secs(1)).await?;
+    match leak {
+        Some(output) => Err(NO_LEAK
+            .broken(format!("node {old} has no majority, and sends {output:?}"))
+            .servers([old])
+            .into()),
+        None => Ok(()),
+    }
+}
+
+async fn cut_servers_off(run: &Run<Group>, node: Number, during: impl Future<Output = ()>) {
+    let others: Vec<_> = run.deployment.ids().into_iter().filter(|id| *id != run.machine(node)).collect();
+    run.sim.partition(&[run.machine(node)], &others);
+    during.await;
+    run.sim.join(&[run.machine(node)], &others);
+}
+
+async fn connect_both(node: Number, patience: Duration) -> Option<(Client, Client)> {
+    let mut listener = Client::connect(address(node), patience).await.ok()?;
+    listener.call(&["SUBSCRIBE", "leak"]).await.ok()?.as_values()?;
+    Some((Client::connect(address(node), patience).await.ok()?, listener))
+}
+
+/// The old primary gets a long write that is never committed. It comes back when its successor is cut off.
+async fn depose_twice(run: &Run<Group>) -> Result<(), String> {
+    let (old, long) = (run.shared.primary.get(), ".".repeat(30_000));
+    let write = async {
+        drop(SimRuntime::timeout(Duration::from_millis(100), ask(old, &["SET", "unnoted:long", &long])).await)
+    };
+    let new = replace(run, old, write).await?;
+    reconnect(run, old);
+    if let Some(new) = new {
+        run.sim.count("two primaries deposed in a row");
+        cut_off(run, new, 2 * timeout(run)).await;
+    }
+    Ok(())
 }
 
 /// Ends the primary, or all members at once, and starts them again.
@@ -70,9 +193,14 @@ pub(super) fn restart(run: &Run<Group>) -> Step<'_> {
     })
 }
 
-/// Measures how long a group in order is without a primary.
+/// Cuts off the primary of a group in order. Measures how long the group is without one.
 pub(super) fn time_failover(run: &Run<Group>) -> Step<'_> {
     Box::pin(async {
+        match run.below(3) {
+            0 => return try_leaks(run).await,
+            1 => read_at_deposed(run).await?,
+            _ => {}
+        }
         // Links that a fault has left broken are found within a timeout, and opened again within another.
         run.pass(2 * timeout(run) + Duration::from_secs(1)).await?;
         run.recover().await?;

@@ -51,7 +51,7 @@ impl Switch {
     pub async fn begin_snapshot<R: Runtime>(self, shared: &Shared<R>) -> io::Result<SaveHead> {
         let begun = self.wait_for_data(shared).await;
         shared.engine.borrow_mut().group.iter_mut().for_each(|state| state.apply_until = None);
-        shared.group.applicable.notify_one();
+        shared.group.work.notify_one();
         begun
     }
 
@@ -61,6 +61,10 @@ impl Switch {
             R::sleep(POLL).await;
             self.check(shared)?;
         }
+        debug_assert!(
+            shared.engine.borrow().replication_offset() == self.offset,
+            "the base and the increment overlap"
+        );
         let begun = shared.engine.borrow_mut().begin_save(Purpose::Base, now::<R>());
         begun.map_err(|_| io::Error::other("a save or a script has begun in the meantime"))
     }

@@ -9,8 +9,9 @@ use super::parameters::{PARAMETERS, Use};
 use super::promise::Promise;
 use crate::random::Seeds;
 
-/// A scenario file sets these through its topology.
-const OF_TOPOLOGIES: [&str; 3] = ["replicaof", "cluster-enabled", "cluster-node-timeout"];
+/// A scenario file sets these through its topology, or the scenarios of groups do.
+const OF_TOPOLOGIES: [&str; 6] =
+    ["replicaof", "cluster-enabled", "cluster-node-timeout", "group", "group-replica-reads", "group-timeout"];
 
 fn with_effect() -> BTreeSet<&'static str> {
     rows::all().filter(|row| row.support() == Support::Supported).map(|row| row.name).collect()
