@@ -9,19 +9,23 @@ use crate::ports::free_port;
 use crate::process::{Client, OURS, Server, TestDir, ok};
 
 /// Three members, with a user for their links. Their timeout is long, so that a busy machine causes no election.
-struct Trio {
+struct Members {
     directories: Vec<TestDir>,
     ports: Vec<(u16, u16)>,
     servers: Vec<Option<Server>>,
 }
 
-impl Trio {
-    fn start(name: &str) -> Trio {
-        let directories = (0..3).map(|number| TestDir::new(&format!("{name}-{number}"))).collect();
-        let ports = (0..3).map(|_| (free_port(), free_port())).collect();
-        let mut trio = Trio { directories, ports, servers: vec![None, None, None] };
-        (0..3).for_each(|number| trio.launch(number));
-        trio
+impl Members {
+    fn start(name: &str) -> Members {
+        Members::of(name, 3)
+    }
+
+    fn of(name: &str, count: usize) -> Members {
+        let directories = (0..count).map(|number| TestDir::new(&format!("{name}-{number}"))).collect();
+        let ports = (0..count).map(|_| (free_port(), free_port())).collect();
+        let mut members = Members { directories, ports, servers: (0..count).map(|_| None).collect() };
+        (0..count).for_each(|number| members.launch(number));
+        members
     }
 
     fn launch(&mut self, number: usize) {
@@ -62,10 +66,18 @@ impl Trio {
                 .map(|mut it| it.ask(&["SENTINEL", "GET-MASTER-ADDR-BY-NAME", "main"]));
             let port = reply
                 .and_then(|reply| str::from_utf8(reply.as_values()?.get(1)?.as_bytes()?).ok()?.parse().ok());
-            found = (0..3).find(|other| Some(self.ports[*other].0) == port && self.servers[*other].is_some());
+            found = (0..self.ports.len())
+                .find(|other| Some(self.ports[*other].0) == port && self.servers[*other].is_some());
             found.is_some()
         });
         found.unwrap()
+    }
+
+    fn wait_for_problem(&self, number: usize, words: &str) {
+        self.server(number).wait_until(words, |client| {
+            String::from_utf8_lossy(client.ask(&["GROUP", "INFO"]).as_bytes().unwrap_or_default())
+                .contains(words)
+        });
     }
 
     /// Waits until a member has its vote, and has applied a write.
@@ -83,28 +95,28 @@ fn error_of(reply: &Value) -> String {
 
 #[test]
 fn writes_survive_a_killed_primary_and_a_lost_disk() {
-    let mut trio = Trio::start("group-kill");
-    let first = trio.primary_by(0);
-    trio.server(first).client().run(&["SELECT 3", "RPUSH list a b", "SELECT 0", "SET before 1"]);
-    (0..3).filter(|number| *number != first).for_each(|number| trio.wait_for_follower(number, "before"));
-    trio.kill(first);
-    let second = trio.primary_by((first + 1) % 3);
-    let mut client = trio.server(second).client();
+    let mut members = Members::start("group-kill");
+    let first = members.primary_by(0);
+    members.server(first).client().run(&["SELECT 3", "RPUSH list a b", "SELECT 0", "SET before 1"]);
+    (0..3).filter(|number| *number != first).for_each(|number| members.wait_for_follower(number, "before"));
+    members.kill(first);
+    let second = members.primary_by((first + 1) % 3);
+    let mut client = members.server(second).client();
     client.run(&["SET after 1", "SELECT 3"]);
     assert_eq!(client.ask(&["LLEN", "list"]), Value::Integer(2));
-    trio.directories[first] = TestDir::new("group-kill-new");
-    trio.launch(first);
-    trio.wait_for_follower(first, "after");
+    members.directories[first] = TestDir::new("group-kill-new");
+    members.launch(first);
+    members.wait_for_follower(first, "after");
 }
 
 #[test]
 fn a_follower_refuses_requests_and_names_the_primary() {
-    let trio = Trio::start("group-follower");
-    let primary = trio.primary_by(0);
-    trio.server(primary).client().run(&["SET key 1"]);
-    trio.wait_for_follower((primary + 1) % 3, "key");
-    let mut client = trio.server((primary + 1) % 3).client();
-    let address = format!("127.0.0.1:{}", trio.ports[primary].0);
+    let members = Members::start("group-follower");
+    let primary = members.primary_by(0);
+    members.server(primary).client().run(&["SET key 1"]);
+    members.wait_for_follower((primary + 1) % 3, "key");
+    let mut client = members.server((primary + 1) % 3).client();
+    let address = format!("127.0.0.1:{}", members.ports[primary].0);
     assert!(error_of(&client.ask(&["GET", "key"])).contains(&address));
     assert!(error_of(&client.ask(&["SET", "key", "2"])).starts_with("READONLY"));
     assert!(error_of(&client.ask(&["REPLICAOF", "NO", "ONE"])).contains("not allowed in a group"));
@@ -113,11 +125,11 @@ fn a_follower_refuses_requests_and_names_the_primary() {
 
 #[test]
 fn the_files_of_a_member_open_without_the_group_once_its_state_is_removed() {
-    let mut trio = Trio::start("group-back");
-    let primary = trio.primary_by(0);
-    trio.server(primary).client().run(&["SELECT 2", "SET key value"]);
-    trio.kill(primary);
-    let (directory, options) = (&trio.directories[primary].0, ["--appendonly", "yes"]);
+    let mut members = Members::start("group-back");
+    let primary = members.primary_by(0);
+    members.server(primary).client().run(&["SELECT 2", "SET key value"]);
+    members.kill(primary);
+    let (directory, options) = (&members.directories[primary].0, ["--appendonly", "yes"]);
     assert!(
         !Server::spawn(OURS, directory, &options).ended().success(),
         "it must not append to a group's log"
@@ -136,4 +148,27 @@ fn a_group_without_an_aof_does_not_start() {
     assert!(!Server::spawn(OURS, &directory.0, &options).ended().success());
     let log = std::fs::read_to_string(directory.0.join("log")).unwrap();
     assert!(log.contains("Set 'appendonly yes'"), "{log}");
+}
+
+#[test]
+fn the_directory_of_another_group_does_not_serve_at_the_address_of_a_member() {
+    let mut members = Members::start("group-stranger");
+    let primary = members.primary_by(0);
+    members.server(primary).client().run(&["SET key 1"]);
+    let mut stranger = Members::of("group-stranger-alone", 1);
+    stranger.primary_by(0);
+    stranger.kill(0);
+    let other = (primary + 1) % 3;
+    members.kill(other);
+    members.directories[other] = stranger.directories.remove(0);
+    members.launch(other);
+    members.wait_for_problem(other, "the directory of another group");
+    assert_eq!(members.server(other).client().info("role"), "slave");
+    members.server(other).client().run(&["GROUP JOIN"]);
+    members.wait_for_follower(other, "key");
+}
+
+#[test]
+fn two_servers_form_no_group() {
+    Members::of("group-two", 2).wait_for_problem(0, "and two servers");
 }

@@ -25,10 +25,9 @@ impl Engine {
         if state.handover.is_some() {
             return Err(Failure::fixed("ERR FAILOVER already in progress."));
         }
-        let to = state
-            .group
-            .heir(to)
-            .ok_or(Failure::fixed("ERR FAILOVER requires another voter that answers."))?;
+        let to = state.group.heir(to).ok_or(Failure::fixed(
+            "ERR FAILOVER requires another voter that answers, by its address in GROUP INFO.",
+        ))?;
         info!("Handing the role of primary to {}.", state.group.name_of(to));
         let until = now.mono + timeout.unwrap_or(Duration::MAX).min(state.group.settings.timeout);
         (state.handover, state.wants_turn) = (Some(Handover { to, until, has_begun: false }), true);

@@ -22,6 +22,8 @@ use crate::replication::ReplicationId;
 /// Where the log of a new group begins. It is after the end of a member without a log.
 const FIRST: Position = Position { epoch: 0, offset: 1 };
 
+pub(super) const UNLISTED: &str = "No address in the parameter 'group' leads to this server. Add its own.";
+
 impl Group {
     pub(super) fn check_phase(&mut self, now: Monotonic) {
         if self.successor().is_some() && !self.state.is_replaced {
@@ -62,6 +64,15 @@ impl Group {
         self.primary_hello().is_some_and(|hello| hello.members.get(self.disk()).is_none())
     }
 
+    /// The hellos of another group of the same name that has a member at this server's address.
+    pub(super) fn claimants(&self) -> impl Iterator<Item = &Hello> {
+        let is_other = |hello: &&Hello| hello.group != self.id() && hello.group != self.predecessor;
+        let own = self.own_address();
+        let has_address =
+            move |hello: &&Hello| hello.members.iter().any(|it| Some(&it.address) == own.as_ref());
+        self.peers().filter(is_other).filter(has_address)
+    }
+
     /// The group with which GROUP FORCE has replaced this server's.
     pub(super) fn successor(&self) -> Option<ReplicationId> {
         self.peers().find(|hello| hello.predecessor.is_some() && hello.predecessor == self.id())?.group
@@ -91,6 +102,13 @@ impl Group {
     /// The server that forms the group, and all members. The error says what is lacking for that.
     pub(super) fn first_members(&self) -> Result<(DiskId, Membership), String> {
         let own = self.hello().ok_or("This server has not saved its disk ID yet.")?;
+        if own.list.len() == 2 {
+            return Err(format!(
+                "The parameter 'group' has the name '{}' and two servers. Any failure would stop such a group. \
+                 List three.",
+                own.name
+            ));
+        }
         let listed = self.settings.list.iter().map(|address| self.new_server(address, &own));
         let all: Vec<(&Address, &Hello)> = match self.faults.formed_by_majority {
             true => Some(listed.flatten().collect::<Vec<_>>())
@@ -146,7 +164,7 @@ impl Group {
 fn check_together(all: &[(&Address, &Hello)], own: DiskId) -> Result<(), &'static str> {
     let disks: BTreeSet<DiskId> = all.iter().map(|(_, hello)| hello.disk).collect();
     if !disks.contains(&own) {
-        Err("No address in the parameter 'group' leads to this server. Add its own.")
+        Err(UNLISTED)
     } else if disks.len() < all.len() {
         Err("Two addresses in the parameter 'group' lead to one server, or to copies of one group.state.")
     } else if all.iter().filter(|(_, hello)| hello.standing == Standing::WithData).count() > 1 {
@@ -172,9 +190,19 @@ impl Group {
         if there.is_some_and(|(disk, run)| disk == self.disk() && run != self.run) {
             return self.on_damage(format!("its directory is a copy of that of {address}"), now);
         }
-        let is_gone = self.links.destinations.get(address).is_some_and(|it| it.failure.is_some());
-        let has_moved = is_gone && !self.settings.list.contains(address);
-        self.is_unique |= there.is_some() || has_moved || self.links.own_addresses().contains(address);
+        let has_stayed = there.is_some() || self.links.own_addresses().contains(address);
+        self.is_unique |= has_stayed || self.has_moved_from(address);
+    }
+
+    /// A directory at the address of another group's member was put there by mistake. If it served, clients would
+    /// find two primaries of one name. So all servers of the list are asked first.
+    fn has_moved_from(&self, address: &Address) -> bool {
+        let is_gone = |at: &Address| self.links.destinations.get(at).is_some_and(|it| it.failure.is_some());
+        let (list, is_asked) = (&self.settings.list, |at| is_gone(at) || self.links.hello_at(at).is_some());
+        is_gone(address)
+            && !list.contains(address)
+            && list.iter().all(is_asked)
+            && self.claimants().next().is_none()
     }
 
     pub(super) fn on_loss_at_primary(&mut self, now: Monotonic) {

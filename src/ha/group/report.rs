@@ -9,6 +9,7 @@ use tracing::warn;
 use super::address::Address;
 use super::entry::Epoch;
 use super::fields::joined;
+use super::forming::UNLISTED;
 use super::hello::Standing;
 use super::membership::{DiskId, Member, Membership};
 use super::raft::{Raft, Supply};
@@ -148,6 +149,10 @@ impl Group {
             |address: Address| self.known_members().iter().any(|member| member.address == address);
         match formed {
             None => self.first_members().err().unwrap_or("The group is being formed.".into()),
+            Some(_) if self.local.is_replica => {
+                "The group exists, and this server is an ordinary replica. Send it REPLICAOF NO ONE, and GROUP JOIN.".into()
+            }
+            Some(_) if self.own_address().is_none() => UNLISTED.into(),
             Some(_) if self.standing() != Standing::Empty => {
                 "The group exists, and this server has data of its own. GROUP JOIN drops them.".into()
             }
@@ -163,6 +168,12 @@ impl Group {
         if self.is_removed() {
             return Some(
                 if self.state.has_log { OUTSIDE } else { "The primary is about to add this server." }.into(),
+            );
+        }
+        if !self.is_unique && self.claimants().next().is_some() {
+            return Some(
+                "This server has the directory of another group. GROUP JOIN drops its data, and adds it."
+                    .into(),
             );
         }
         if !self.is_unique {
@@ -203,7 +214,7 @@ impl Group {
         let Some(hello) = self.links.hello_at(address) else { return self.silence_of(address) };
         let why = match hello.group {
             Some(id) if Some(id) == self.predecessor => "was left out by GROUP FORCE. Send it GROUP JOIN",
-            Some(id) if Some(id) != self.id() => "has the directory of another group. Empty that directory",
+            Some(id) if Some(id) != self.id() => "has the directory of another group. See GROUP INFO there",
             _ if hello.standing == Standing::Damaged => "cannot use its files",
             _ if hello.standing == Standing::WithData => "has a new disk with data. Send it GROUP JOIN",
             _ => "has a new disk, which has no vote yet",
@@ -213,7 +224,13 @@ impl Group {
 
     pub(super) fn silence_of(&self, address: &Address) -> String {
         let why = self.links.destinations.get(address).and_then(|destination| destination.failure.as_deref());
-        format!("{address} is not reached: {}.", why.unwrap_or("no answer yet").trim_end_matches('.'))
+        let why = why.unwrap_or("no answer yet").trim_end_matches('.');
+        if why.contains("unknown command") {
+            return format!("{address} has no parameter 'group'.");
+        }
+        let is_login = ["NOAUTH", "WRONGPASS", "NOPERM"].iter().any(|code| why.contains(code));
+        let advice = if is_login { " See masterauth and masteruser." } else { "" };
+        format!("{address} is not reached: {why}.{advice}")
     }
 
     /// What does not keep the group from serving, but should be changed.
