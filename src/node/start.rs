@@ -61,7 +61,7 @@ impl<R: Runtime> Node<R> {
         } else {
             R::spawn(replication::following::link::run(shared.clone()));
         }
-        member.into_iter().for_each(|member| group::start(&shared, member));
+        member.into_iter().for_each(|member| group::start(&shared, member, accept_from));
         R::spawn(cron::run(shared.clone()));
         match found {
             Some(plan) => R::spawn(bring_up(shared.clone(), plan, listeners, bus)),

@@ -74,19 +74,21 @@ impl Members {
     }
 
     fn wait_for_problem(&self, number: usize, words: &str) {
-        self.server(number).wait_until(words, |client| {
-            String::from_utf8_lossy(client.ask(&["GROUP", "INFO"]).as_bytes().unwrap_or_default())
-                .contains(words)
-        });
+        self.server(number).wait_until(words, |client| reports(client, words));
     }
 
     /// Waits until a member has its vote, and has applied a write.
     fn wait_for_follower(&self, number: usize, key: &str) {
         self.server(number).wait_until("it follows", |client| {
             client.ask(&["READONLY"]);
-            client.info("group_state") == "follower" && client.ask(&["EXISTS", key]) == Value::Integer(1)
+            reports(client, "group_state:follower") && client.ask(&["EXISTS", key]) == Value::Integer(1)
         });
     }
+}
+
+/// A member closes its connections when it drops its data, so there may be no reply.
+fn reports(client: &mut Client, words: &str) -> bool {
+    String::from_utf8_lossy(client.ask(&["GROUP", "INFO"]).as_bytes().unwrap_or_default()).contains(words)
 }
 
 fn error_of(reply: &Value) -> String {

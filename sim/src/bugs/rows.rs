@@ -291,7 +291,7 @@ bugs! {
     ReadWithoutRound("read-without-round", "group", ["answers a stale read"])
         => Switch(|s| s.group.reads_without_round = true);
     /// A server that has lost its log keeps its disk ID.
-    ReusedId("reused-id", "group-disks", ["no convergence after a fault of a disk"])
+    ReusedId("reused-id", "group-disks", ["no majority has it on disk", "which is committed"])
         => Switch(|s| s.group.reuses_disk_id = true);
     /// A follower applies entries that are not committed.
     ApplyEarly("apply-early", "group", ["which is not committed"])

@@ -199,10 +199,8 @@ impl Group {
     fn has_moved_from(&self, address: &Address) -> bool {
         let is_gone = |at: &Address| self.links.destinations.get(at).is_some_and(|it| it.failure.is_some());
         let (list, is_asked) = (&self.settings.list, |at| is_gone(at) || self.links.hello_at(at).is_some());
-        is_gone(address)
-            && !list.contains(address)
-            && list.iter().all(is_asked)
-            && self.claimants().next().is_none()
+        let is_free = self.own_address().is_some() && self.claimants().next().is_none();
+        is_gone(address) && !list.contains(address) && list.iter().all(is_asked) && is_free
     }
 
     pub(super) fn on_loss_at_primary(&mut self, now: Monotonic) {
@@ -224,7 +222,7 @@ impl Group {
 
     fn check_damaged(&mut self, now: Monotonic) {
         if let Some(id) =
-            self.primary_hello().filter(|hello| hello.disk != self.disk()).and_then(|hello| hello.group)
+            self.primary_hello().filter(|hello| hello.run != self.run).and_then(|hello| hello.group)
         {
             self.start_again(id, now);
         }

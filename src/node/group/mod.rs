@@ -23,8 +23,8 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use seawall_base::saves::Saves;
-use start::Resources;
 pub(super) use start::load;
+use start::{Accept, Resources};
 use tracing::warn;
 
 use super::clock::now;
@@ -41,8 +41,8 @@ use crate::runtime::{Monotonic, Runtime};
 use input::{is_damage, on_file_error, with};
 
 /// Starts the tasks of a member. It tells the others about itself while it still reads its files.
-pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>, resources: Resources<R>) {
-    let (sentinel, state_path) = resources.start_sentinel(shared);
+pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>, resources: Resources<R>, accept: Accept<R>) {
+    let (sentinel, state_path) = resources.start_sentinel(shared, accept);
     R::spawn(Member { shared: shared.clone(), sentinel, state_path, shown: None }.run());
     R::spawn(applying::run(shared.clone()));
 }

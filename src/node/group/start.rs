@@ -13,7 +13,6 @@ use crate::config::Config;
 use crate::engine::Engine;
 use crate::engine::table::CommandTable;
 use crate::group::{Group, GroupFaults, STATE_FILE, Settings};
-use crate::node::clients::accept_from;
 use crate::node::clock::now;
 use crate::node::config_file::remove_leftovers;
 use crate::node::listeners::{self, Listeners};
@@ -37,6 +36,9 @@ const SENTINEL_COMMANDS: [&str; 14] = [
     "subscribe",
     "unsubscribe",
 ];
+
+/// Serves the clients of some listeners.
+pub(super) type Accept<R> = fn(&Rc<Shared<R>>, Listeners<R>);
 
 /// What a member holds as long as it runs.
 pub(in crate::node) struct Resources<R: Runtime> {
@@ -97,7 +99,11 @@ fn listen<R: Runtime>(config: &Config, port: u16) -> io::Result<Listeners<R>> {
 
 impl<R: Runtime> Resources<R> {
     /// Starts to answer as a sentinel. Returns the state of that service, and the path of group.state.
-    pub(super) fn start_sentinel(self, shared: &Shared<R>) -> (Rc<Shared<R>>, PathBuf) {
+    pub(super) fn start_sentinel(
+        self,
+        shared: &Shared<R>,
+        accept_from: Accept<R>,
+    ) -> (Rc<Shared<R>>, PathBuf) {
         let engine = sentinel_engine::<R>(&shared.engine.borrow());
         let sentinel =
             Rc::new(Shared::new(engine, Box::new(|_, _| Ok(())), shared.faults, shared.tls.clone()));

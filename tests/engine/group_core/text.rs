@@ -1,7 +1,7 @@
 //! How effects, messages and the state of a member are written in a transcript.
 
 use bytes::Bytes;
-use seawall_ha::group::raft::{Append, Appended, Body, Effect, Raft};
+use seawall_ha::group::raft::{Append, Appended, Body, Effect, Loss, Raft};
 use seawall_ha::group::{DiskId, Entry, Member, Position};
 
 use super::disk::{Files, batches_of};
@@ -52,7 +52,8 @@ pub fn effect(group: &Group, disk: DiskId, effect: &Effect) -> String {
         Effect::Truncate(offset) => format!("truncate after {}", files.count(*offset)),
         Effect::Fetch(from) => format!("fetch from {}", name(*from)),
         Effect::Install(base) => format!("install {}", position(group, base.position)),
-        Effect::Stop(why) => format!("stop: {why:?}"),
+        Effect::Stop(Loss::Own) => "stop: its log lacks entries that it has acknowledged".into(),
+        Effect::Stop(Loss::AtPrimary) => "stop: the primary lacks committed entries".into(),
     }
 }
 
