@@ -86,7 +86,8 @@ impl<R: Runtime> Applying<R> {
             (self.applier, self.entries) = (Applier::default(), read(&self.shared, &range)?);
         }
         if self.entries.is_empty() {
-            return Ok(R::sleep(POLL).await);
+            R::sleep(POLL).await;
+            return Ok(());
         }
         let applied = self.apply_slice();
         self.continues = (generation(&self.shared), self.shared.engine.borrow().replication.stream.offset());
