@@ -52,7 +52,7 @@ pub(crate) struct Rules {
     disks: BTreeMap<DiskId, Disk>,
 }
 
-type Checked = Result<(), Finding>;
+type Checked = Result<(), Box<Finding>>;
 
 impl Rules {
     /// Checks a node that has just been polled.
@@ -94,14 +94,19 @@ impl Rules {
     }
 
     /// Returns whether the member belongs to the present group.
-    fn check_id(&mut self, node: Number, id: Option<ReplicationId>, raft: &Raft) -> Result<bool, Finding> {
+    fn check_id(
+        &mut self,
+        node: Number,
+        id: Option<ReplicationId>,
+        raft: &Raft,
+    ) -> Result<bool, Box<Finding>> {
         let is_alone = raft.log().membership().voters().count() == 1;
         if self.id.is_none() || self.id != id && self.is_forced && is_alone {
             let start = raft.log().position(raft.log().base()).unwrap_or_default();
             *self = Rules { id, committed: (start, 0), tampered: self.tampered.clone(), ..Rules::default() };
         }
         if self.id != id && !self.is_forced && raft.is_established() {
-            return Err(ONE_GROUP.broken(format!("node {node} is the primary of a second group")));
+            return Err(ONE_GROUP.broken(format!("node {node} is the primary of a second group")).into());
         }
         Ok(self.id == id)
     }
@@ -117,7 +122,7 @@ impl Rules {
         // A snapshot may have replaced a log that had diverged.
         let is_replaced = synced.epoch < raft.log().position(raft.log().base()).unwrap_or_default().epoch;
         let text = format!("node {node} had synced {synced:?}, and starts with a log that ends at {end:?}");
-        if is_replaced { Ok(()) } else { Err(SYNC_KEPT.broken(text)) }
+        if is_replaced { Ok(()) } else { Err(SYNC_KEPT.broken(text).into()) }
     }
 
     fn check_primary(&mut self, deployment: &Deployment, disk: DiskId, seen: Disk, raft: &Raft) -> Checked {
@@ -127,16 +132,18 @@ impl Rules {
         }
         match self.primaries.insert(epoch, disk) {
             Some(other) if other != disk => {
-                Err(ONE_PRIMARY.broken(format!("node {node} is the second primary of epoch {epoch}")))
+                Err(ONE_PRIMARY.broken(format!("node {node} is the second primary of epoch {epoch}")).into())
             }
             None if !raft
                 .log()
                 .membership()
                 .has_majority(|voter| self.may_have_voted(deployment, voter, epoch, disk)) =>
             {
-                Err(ONE_PRIMARY.broken(format!(
-                    "node {node} is elected in epoch {epoch} without a majority of saved votes"
-                )))
+                Err(ONE_PRIMARY
+                    .broken(format!(
+                        "node {node} is elected in epoch {epoch} without a majority of saved votes"
+                    ))
+                    .into())
             }
             _ => self.check_complete(node, raft),
         }
@@ -164,16 +171,17 @@ impl Rules {
             return Ok(());
         }
         Err(COMMIT_KEPT
-            .broken(format!("node {node} is the primary, and lacks {committed:?}, which is committed")))
+            .broken(format!("node {node} is the primary, and lacks {committed:?}, which is committed"))
+            .into())
     }
 
     fn check_commit(&mut self, Disk { node, .. }: Disk, raft: &Raft) -> Checked {
         let (log, known) = (raft.log(), self.committed.0);
         let position = log.position(raft.commit()).unwrap_or_default();
         if position.offset >= known.offset && known.offset >= log.base() && !log.contains(known) {
-            return Err(
-                COMMIT_KEPT.broken(format!("node {node} has committed {position:?}, without {known:?}"))
-            );
+            return Err(COMMIT_KEPT
+                .broken(format!("node {node} has committed {position:?}, without {known:?}"))
+                .into());
         }
         if position.offset <= known.offset {
             return Ok(());
@@ -186,7 +194,8 @@ impl Rules {
         }
         let rule = if log.base() > known.offset { ONLY_COMMITTED } else { COMMIT_DURABLE };
         Err(rule
-            .broken(format!("node {node} takes {position:?} for committed, and no majority has it on disk")))
+            .broken(format!("node {node} takes {position:?} for committed, and no majority has it on disk"))
+            .into())
     }
 
     fn check_replica(&self, node: Number, engine: &Engine) -> Checked {
@@ -194,10 +203,9 @@ impl Rules {
         if Some(stream.id()) != self.id || stream.offset() <= self.committed.0.offset {
             return Ok(());
         }
-        Err(ONLY_COMMITTED.broken(format!(
-            "node {node}, a replica, has offset {}, which is not committed",
-            stream.offset()
-        )))
+        Err(ONLY_COMMITTED
+            .broken(format!("node {node}, a replica, has offset {}, which is not committed", stream.offset()))
+            .into())
     }
 }
 
@@ -211,7 +219,8 @@ fn check_applied(before: Option<Disk>, Disk { node, applied, .. }: Disk, raft: &
         || has_risen && is_of_this_epoch && raft.primary().is_some() && !raft.is_primary()
     {
         return Err(ONLY_COMMITTED
-            .broken(format!("node {node} has data up to offset {applied}, which is not committed")));
+            .broken(format!("node {node} has data up to offset {applied}, which is not committed"))
+            .into());
     }
     Ok(())
 }
