@@ -166,11 +166,23 @@ fn the_directory_of_another_group_does_not_serve_at_the_address_of_a_member() {
     members.launch(other);
     members.wait_for_problem(other, "the directory of another group");
     assert_eq!(members.server(other).client().info("role"), "slave");
-    members.server(other).client().run(&["GROUP JOIN"]);
-    members.wait_for_follower(other, "key");
+    assert!(error_of(&members.server(other).client().ask(&["GROUP", "JOIN"])).contains("another group"));
 }
 
 #[test]
 fn two_servers_form_no_group() {
     Members::of("group-two", 2).wait_for_problem(0, "and two servers");
+}
+
+#[test]
+fn a_planned_failover_disconnects_a_blocked_client_without_an_error() {
+    let members = Members::start("group-handover");
+    let primary = members.primary_by(0);
+    members.server(primary).client().run(&["SET key 1"]);
+    members.wait_for_follower((primary + 1) % 3, "key");
+    let mut blocked = members.server(primary).client();
+    blocked.send(&["BRPOP", "queue", "0"]);
+    members.server(primary).wait_until("it is blocked", |client| client.info("blocked_clients") == "1");
+    members.server(primary).wait_until("FAILOVER begins", |client| client.ask(&["FAILOVER"]) == ok());
+    assert!(error_of(&blocked.receive()).starts_with("the connection has ended"));
 }

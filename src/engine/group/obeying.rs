@@ -1,6 +1,5 @@
 //! Gives the engine the role that the state machine has, in the same step in which that changes.
 
-use seawall_base::protocol::reply::Reply;
 use seawall_base::sometimes;
 use seawall_base::time::Now;
 use seawall_ha::group::raft::Raft;
@@ -10,7 +9,6 @@ use tracing::{info, warn};
 
 use super::state::{Data, GroupState};
 use crate::Engine;
-use crate::gates::READ_ONLY;
 use crate::pubsub::Space;
 use crate::session::{ClientRole, Closing, SessionHandle};
 
@@ -111,7 +109,6 @@ impl Engine {
         sometimes!("group: planned failover ends", was_planned);
         sometimes!("group: primary is deposed", !was_planned);
         if was_planned && !is_beyond_log {
-            self.disconnect_waiting(now);
             self.clients().into_iter().for_each(|client| self.end_after_handover(client));
         } else {
             self.clients().into_iter().for_each(|client| self.close_session(client, Closing::Now));
@@ -136,13 +133,11 @@ impl Engine {
         ordinary.map(|(client, _)| client).collect()
     }
 
-    /// A request that has waited has not run, and its client may know that.
+    /// Requests that wait get no error, as when sentinels replace a primary. Libraries send them again after a lost
+    /// connection, but pass READONLY and UNBLOCKED on to the application.
     fn end_after_handover(&mut self, client: SessionHandle) {
-        let session = &mut self.sessions[client];
-        if session.waiting {
-            Reply::new(&mut session.outbox, session.version).error(READ_ONLY.text());
-        }
-        self.close_session(client, Closing::AfterReply);
+        let is_blocked = self.sessions[client].blocked.is_some();
+        self.close_session(client, if is_blocked { Closing::Now } else { Closing::AfterReply });
     }
 
     fn become_follower(&mut self, now: Now) {

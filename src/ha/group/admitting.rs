@@ -111,9 +111,10 @@ impl Group {
             Phase::New if self.local.is_replica => {
                 return Err("ERR This server is a replica. Send REPLICAOF NO ONE first.");
             }
-            Phase::Member if !self.is_unique => {
-                let claimant = self.claimants().find(|hello| hello.is_primary).and_then(|hello| hello.group);
-                claimant.into_iter().for_each(|id| self.start_again(id, now));
+            Phase::Member if self.is_misplaced() => {
+                return Err(
+                    "ERR This server has the directory of another group. Stop it, and empty the directory.",
+                );
             }
             Phase::New | Phase::Member | Phase::Damaged { .. } => {}
             Phase::Replaced => {

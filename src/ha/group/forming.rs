@@ -65,12 +65,17 @@ impl Group {
     }
 
     /// The hellos of another group of the same name that has a member at this server's address.
-    pub(super) fn claimants(&self) -> impl Iterator<Item = &Hello> {
+    fn claimants(&self) -> impl Iterator<Item = &Hello> {
         let is_other = |hello: &&Hello| hello.group != self.id() && hello.group != self.predecessor;
         let own = self.own_address();
         let has_address =
             move |hello: &&Hello| hello.members.iter().any(|it| Some(&it.address) == own.as_ref());
         self.peers().filter(is_other).filter(has_address)
+    }
+
+    /// Whether its directory is of another group than the one that has a member at its address.
+    pub(super) fn is_misplaced(&self) -> bool {
+        !self.is_unique && self.claimants().next().is_some()
     }
 
     /// The group with which GROUP FORCE has replaced this server's.

@@ -170,10 +170,9 @@ impl Group {
                 if self.state.has_log { OUTSIDE } else { "The primary is about to add this server." }.into(),
             );
         }
-        if !self.is_unique && self.claimants().next().is_some() {
+        if self.is_misplaced() {
             return Some(
-                "This server has the directory of another group. GROUP JOIN drops its data, and adds it."
-                    .into(),
+                "This server has the directory of another group. Stop it, and empty the directory.".into(),
             );
         }
         if !self.is_unique {
@@ -214,7 +213,7 @@ impl Group {
         let Some(hello) = self.links.hello_at(address) else { return self.silence_of(address) };
         let why = match hello.group {
             Some(id) if Some(id) == self.predecessor => "was left out by GROUP FORCE. Send it GROUP JOIN",
-            Some(id) if Some(id) != self.id() => "has the directory of another group. See GROUP INFO there",
+            Some(id) if Some(id) != self.id() => "has the directory of another group. Empty that directory",
             _ if hello.standing == Standing::Damaged => "cannot use its files",
             _ if hello.standing == Standing::WithData => "has a new disk with data. Send it GROUP JOIN",
             _ => "has a new disk, which has no vote yet",

@@ -88,7 +88,7 @@ impl Engine {
     }
 
     /// Disconnects blocked clients. They waited for writes of other clients, which a replica does not take.
-    pub(crate) fn disconnect_waiting(&mut self, now: Now) {
+    fn disconnect_waiting(&mut self, now: Now) {
         let waiting: Vec<SessionHandle> =
             self.sessions.iter().filter(|(_, s)| s.blocked.is_some()).map(|(client, _)| client).collect();
         for client in waiting {
