@@ -76,6 +76,8 @@ proptest! {
     #[test]
     fn canonical_values_can_be_set_again(now in file()) {
         let mut config = loaded(&now);
+        // No server starts with a group and without an AOF.
+        config.appendonly |= config.group.is_enabled();
         let mutable = rows::all().filter(|row| row.mutability == Mutability::Mutable);
         let names: Vec<&[u8]> = mutable.map(|row| row.name.as_bytes()).collect();
         let shown = config.get(&names);
