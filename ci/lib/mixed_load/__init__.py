@@ -1,0 +1,1 @@
+"""ci/mixed-load: CPU time and latency under a load like an application's."""

@@ -1,0 +1,70 @@
+"""A primary with an AOF, a replica, and as much data as `maxmemory` allows."""
+
+import tempfile
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+
+from lib.mixed_load import generator
+from lib.servers import Server, in_step
+from lib.waiting import Failed, wait_for
+
+MAXMEMORY_BYTES = 256 << 20
+# Redis's buffers for clients, the AOF and the replica count too. With less, they would leave no memory for keys.
+LEAST_MAXMEMORY_BYTES = 24 << 20
+# The load uses this many times the keys that fit.
+KEYS_PER_CACHED_KEY = 5
+PATIENCE_S = 300
+PRIMARY_OPTIONS = [
+    *("--appendonly", "yes", "--appendfsync", "everysec", "--maxmemory-policy", "allkeys-lru"),
+    # Rewrites are asked for, so that all servers make equally many.
+    *("--auto-aof-rewrite-percentage", "0", "--repl-diskless-sync-delay", "0"),
+]
+# A real replica does not share the primary's disk.
+REPLICA_OPTIONS = ["--repl-diskless-load", "swapdb"]
+
+
+@dataclass(frozen=True)
+class Deployment:
+    primary: Server
+    replica: Server
+    # The value for the load's --keys.
+    keys: int
+
+    def is_saving(self) -> bool:
+        fields = self.primary.fields("persistence")
+        return any(fields[name] != "0" for name in ("rdb_bgsave_in_progress", "aof_rewrite_in_progress", "aof_rewrite_scheduled"))
+
+    def wait_until_idle(self) -> None:
+        wait_for(f"{self.primary.name} has saved", lambda: not self.is_saving(), PATIENCE_S, 0.05)
+        in_step(self.primary, self.replica, patience=PATIENCE_S)
+        for name, value in self.primary.fields("persistence").items():
+            if name.endswith("_status") and value == "err":
+                raise Failed(f"{self.primary.name} has {name}:err")
+
+    def start_full_resync(self) -> None:
+        """A promoted replica has a replication ID that the primary does not know."""
+        self.replica.call("REPLICAOF", "NO", "ONE")
+        self.replica.follow(self.primary.port)
+
+    def counter(self, name: str) -> int:
+        return int(self.primary.fields("stats")[name])
+
+
+@contextmanager
+def deployed(name: str, command: str, scale: float, cores: tuple[int, int] | None = None) -> Iterator[Deployment]:
+    """`cores` are the only ones for the primary and for the replica."""
+    maxmemory = max(int(MAXMEMORY_BYTES * scale), LEAST_MAXMEMORY_BYTES)
+    cached_keys = maxmemory // generator.MEAN_VALUE_BYTES
+    primary_core, replica_core = cores or (None, None)
+    with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
+        primary = Server(name, command, f"{folder}/primary", *PRIMARY_OPTIONS, "--maxmemory", str(maxmemory), core=primary_core)
+        stack.callback(primary.kill)
+        replica = Server(f"the replica of {name}", command, f"{folder}/replica", *REPLICA_OPTIONS, core=replica_core)
+        stack.callback(replica.kill)
+        deployment = Deployment(primary, replica, cached_keys * KEYS_PER_CACHED_KEY)
+        replica.follow(primary.port)
+        deployment.wait_until_idle()
+        generator.send(primary.port, keys=deployment.keys, fill=cached_keys, requests=cached_keys // 2, pipeline=16, seed=0)
+        deployment.wait_until_idle()
+        yield deployment

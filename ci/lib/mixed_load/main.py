@@ -1,0 +1,69 @@
+"""Compares servers under a load like an application's: a cache with TTLs, sessions in hashes, job queues and a script.
+
+  ci/mixed-load NAME=COMMAND [NAME=COMMAND ...] [--only cpu|latency] [--scale F] [--rate N] [--rounds N] [--json FILE]
+
+COMMAND starts a server in the foreground. Each runs as a primary with `appendonly yes`, one replica, and a `maxmemory` of
+256 MB that is reached, so that it evicts by `allkeys-lru`. The servers take turns, and get the same requests from 50 clients.
+
+  cpu      CPU time for a request, with all threads and child processes. A million requests come one at a time, and a million
+           in pipelines of 16, with one rewrite of the AOF each. The primary has one core; replica and load share another
+  latency  percentiles at a fixed rate for 10 s, with a BGSAVE and a full resync meanwhile. A request's time counts from
+           when it was due. `send_delay` is the part of it that the load itself has caused
+
+It takes about a minute for each server. The requests come from seawall-load (tests/load), which is built unless SEAWALL_LOAD
+names it. That program also runs alone against any server: see its --help.
+"""
+
+import argparse
+import json
+import sys
+from collections.abc import Mapping
+from pathlib import Path
+
+from lib.arguments import count, named_command, positive
+from lib.mixed_load import cpu, generator, latency
+from lib.resp import Refused
+from lib.servers import exit_on_signals
+from lib.waiting import Failed
+
+RATE = 10_000
+
+
+def print_table(title: str, by_server: Mapping[str, Mapping[str, float]]) -> None:
+    first, *others = by_server.values()
+    print(f"\n{title:24}" + "".join(f"{name:>12}" for name in by_server) + ("   ratios of the first" if others else ""))
+    for field, own in first.items():
+        ratios = "".join(f"{own / other[field]:7.2f}" if other[field] else f"{'-':>7}" for other in others)
+        print(f"{field:24}" + "".join(f"{figures[field]:12.2f}" for figures in by_server.values()) + ratios, flush=True)
+
+
+def measure(options: argparse.Namespace) -> dict[str, dict[str, dict[str, float]]]:
+    """The figures by test, server and name."""
+    commands, results = dict(options.servers), {}
+    generator.program()
+    if options.only != "latency":
+        results = cpu.measure(commands, options.scale)
+        for test, by_server in results.items():
+            print_table(test, by_server)
+    if options.only != "cpu":
+        results["latency"] = latency.measure(commands, options.scale, options.rate, options.rounds)
+        print_table(f"{options.rate} requests a second", results["latency"])
+    return results
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("servers", nargs="+", type=named_command, metavar="NAME=COMMAND")
+    parser.add_argument("--only", choices=["cpu", "latency"])
+    parser.add_argument("--scale", type=positive, default=1, metavar="F", help="multiplies maxmemory, requests and seconds")
+    parser.add_argument("--rate", type=count, default=RATE, metavar="N", help=f"requests a second for latency ({RATE})")
+    parser.add_argument("--rounds", type=count, default=3, metavar="N", help="latency is the median of N runs (3)")
+    parser.add_argument("--json", type=Path, metavar="FILE", help="also writes the figures there")
+    options = parser.parse_args()
+    exit_on_signals()
+    try:
+        results = measure(options)
+        if options.json:
+            options.json.write_text(json.dumps(results, indent=1) + "\n")
+    except (Failed, Refused, OSError) as error:
+        sys.exit(f"ci/mixed-load: {error}")
