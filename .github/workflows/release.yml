@@ -24,6 +24,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: apt-get update && apt-get install -y --no-install-recommends debootstrap python3
+      - run: rustup component add llvm-tools
       - run: git config --global --add safe.directory "$PWD"
       - run: ci/package ${{ matrix.packages }} --output packages
       - name: The tag names the program's version

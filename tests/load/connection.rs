@@ -3,9 +3,10 @@
 use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, TcpStream};
+use std::os::fd::AsFd;
 use std::time::{Duration, Instant};
 
-use rustix::event::{PollFd, PollFlags, poll};
+use nix::poll::{PollFd, PollFlags, ppoll};
 
 use crate::resp::{self, ReplyType};
 
@@ -70,8 +71,8 @@ impl Connection {
     }
 
     fn interest(&self) -> PollFd<'_> {
-        let writable = if self.unsent.is_empty() { PollFlags::empty() } else { PollFlags::OUT };
-        PollFd::new(&self.stream, PollFlags::IN | writable)
+        let writable = if self.unsent.is_empty() { PollFlags::empty() } else { PollFlags::POLLOUT };
+        PollFd::new(self.stream.as_fd(), PollFlags::POLLIN | writable)
     }
 }
 
@@ -79,9 +80,8 @@ impl Connection {
 pub fn wait(connections: &[Connection], timeout: Duration) -> io::Result<Vec<usize>> {
     let busy = || connections.iter().enumerate().filter(|(_, connection)| !connection.is_idle());
     let mut sockets: Vec<PollFd> = busy().map(|(_, connection)| connection.interest()).collect();
-    let timeout = timeout.try_into().map_err(io::Error::other)?;
-    rustix::io::retry_on_intr(|| poll(&mut sockets, Some(&timeout)))?;
-    let ready = busy().zip(&sockets).filter(|(_, socket)| !socket.revents().is_empty());
+    ppoll(&mut sockets, Some(timeout.into()), None)?;
+    let ready = busy().zip(&sockets).filter(|(_, socket)| socket.any() != Some(false));
     Ok(ready.map(|((index, _), _)| index).collect())
 }
 

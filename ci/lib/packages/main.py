@@ -1,6 +1,7 @@
 """Makes the packages for this machine's architecture, and a file SHA256SUMS. Their inputs are in packaging/.
 
-  ci/package [PACKAGE...] [--program FILE] [--output DIRECTORY] [--fast]
+  ci/package [PACKAGE...] [--profile FILE | --no-profile | --program FILE] [--output DIRECTORY] [--fast]
+  ci/package --build-only [--profile FILE | --no-profile]
 
   archive   the stripped program with units, completions and manual, and its symbols in a second archive
   deb       the same for Debian and Ubuntu. Needs dpkg-deb
@@ -8,7 +9,11 @@
   slim      an image with only the program and its libraries
   chart     the Helm chart
 
-By default it makes all, of a release build, which takes about ten minutes. It needs cargo and binutils.
+By default it makes all, with profile-guided optimisation: it builds a server that counts its branches, trains that for a
+minute or two on loopback, and builds again with the counts. Each build takes about ten minutes. It needs cargo, binutils, and
+an llvm-profdata of rustc's LLVM: `rustup component add llvm-tools`, or name one in LLVM_PROFDATA.
+
+No two trainings count the same, so the profile is written beside the packages. --profile repeats a build with it.
 The files have the time of the last commit, or SOURCE_DATE_EPOCH. ci/test-packages tests the packages.
 """
 
@@ -22,15 +27,18 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from lib.packages.archive import archive
+from lib.packages.build import build_guided, build_plain, make_profile
 from lib.packages.chart import chart
 from lib.packages.commands import TARGET, attempt
 from lib.packages.deb import deb
 from lib.packages.images import image, slim_image
 from lib.packages.licenses import third_party_licenses
-from lib.packages.program import build_release, prepare
+from lib.packages.program import prepare
 from lib.packages.release import Release
+from lib.packages.training import train
 from lib.packages.tree import Format
 from lib.programs import ROOT
+from lib.resp import Refused
 from lib.servers import exit_on_signals
 from lib.waiting import Failed
 
@@ -49,12 +57,21 @@ def source_time() -> int:
     return int(given) if given.isdecimal() else int(time.time())
 
 
-def make(names: Iterable[str], file: Path, is_fast: bool) -> dict[str, bytes]:
+def built(arguments: argparse.Namespace) -> tuple[Path, Path | None]:
+    """The program, and the profile that has guided its build."""
+    if arguments.program or arguments.no_profile:
+        return (arguments.program or build_plain()).absolute(), None
+    profile = arguments.profile or make_profile(train)
+    return build_guided(profile), profile
+
+
+def make(names: Iterable[str], file: Path, profile: Path | None, is_fast: bool) -> dict[str, bytes]:
     with tempfile.TemporaryDirectory() as scratch:
         program = prepare(file, Path(scratch))
         print(f"Seawall {program.version} for {program.machine}, which needs glibc {program.glibc}", flush=True)
         release = Release(program, Format(source_time(), is_fast), third_party_licenses(program.machine))
-        return {path: data for name in names for path, data in PACKAGES[name](release).items()}
+        files = {path: data for name in names for path, data in PACKAGES[name](release).items()}
+        return files | ({f"{release.stem}.profdata": profile.read_bytes()} if profile else {})
 
 
 def write(files: dict[str, bytes], output: Path) -> None:
@@ -71,12 +88,18 @@ def write(files: dict[str, bytes], output: Path) -> None:
 def read_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("packages", nargs="*", metavar="PACKAGE")
-    parser.add_argument("--program", type=Path, metavar="FILE", help="packages this program, and builds none")
+    source = parser.add_mutually_exclusive_group()
+    source.add_argument("--profile", type=Path, metavar="FILE", help="builds with this profile, and does not train")
+    source.add_argument("--no-profile", action="store_true", help="builds as `cargo build --release` does")
+    source.add_argument("--program", type=Path, metavar="FILE", help="packages this program, and builds none")
+    parser.add_argument("--build-only", action="store_true", help="prints the path of the program, and makes no package")
     parser.add_argument("--output", type=Path, metavar="DIRECTORY", default=TARGET / "packages", help="by default target/packages")
     parser.add_argument("--fast", action="store_true", help="for tests: compresses little, and reuses a Debian of any age")
     arguments = parser.parse_args()
     if unknown := [name for name in arguments.packages if name not in PACKAGES]:
         parser.error(f"there is no package {unknown[0]!r}. There are: {', '.join(PACKAGES)}")
+    if arguments.build_only and (arguments.packages or arguments.program):
+        parser.error("--build-only takes neither a package nor --program")
     return arguments
 
 
@@ -84,7 +107,10 @@ def main() -> None:
     arguments = read_arguments()
     exit_on_signals()
     try:
-        file = (arguments.program or build_release()).absolute()
-        write(make(arguments.packages or PACKAGES, file, arguments.fast), arguments.output)
-    except (Failed, OSError) as error:
+        file, profile = built(arguments)
+        if arguments.build_only:
+            print(file)
+        else:
+            write(make(arguments.packages or PACKAGES, file, profile, arguments.fast), arguments.output)
+    except (Failed, Refused, OSError) as error:
         sys.exit(f"ci/package: {error}")

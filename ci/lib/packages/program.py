@@ -1,4 +1,4 @@
-"""The program that is packaged: how it is built and stripped, and what it needs.
+"""The program that is packaged: how it is stripped, and what it needs.
 
 It is linked with glibc dynamically. A static program loads the modules that nsswitch.conf names all the same, and
 crashes in a lookup if they belong to another glibc.
@@ -7,12 +7,10 @@ crashes in a lookup if they belong to another glibc.
 import os
 import platform
 import re
-import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-from lib.packages.commands import TARGET, attempt, run
-from lib.programs import ROOT
+from lib.packages.commands import attempt, run
 from lib.waiting import Failed
 
 # The names of Debian and of images, by those of the kernel.
@@ -31,15 +29,6 @@ class Program:
     @property
     def architecture(self) -> str:
         return ARCHITECTURES[self.machine]
-
-
-def build_release() -> Path:
-    # jemalloc works only with pages up to the size that it was built for, and Arm kernels have up to 64 KB.
-    pages = {"JEMALLOC_SYS_WITH_LG_PAGE": "16"} if platform.machine() == "aarch64" else {}
-    script = "source ci/common; cargo build --locked --release --package seawall --bin seawall"
-    if subprocess.run(["bash", "-c", script], cwd=ROOT, env={**os.environ, **pages}, check=False).returncode:
-        raise Failed("the release build has failed")
-    return TARGET / "release/seawall"
 
 
 def prepare(file: Path, scratch: Path) -> Program:
