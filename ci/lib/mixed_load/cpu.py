@@ -12,6 +12,8 @@ from lib.waiting import Failed
 REQUESTS = 1_000_000
 # The machine's speed drifts. In short turns, all servers meet the same drift.
 TURNS = 10
+# With fewer, the keys may fit into the memory that the clients of the warm-up have freed.
+LEAST_PER_TURN = 5000
 PIPELINES = {"single": 1, "pipelined": 16}
 COUNTERS = ["evicted_keys", "keyspace_hits", "keyspace_misses", "sync_full"]
 
@@ -20,7 +22,7 @@ def measure(commands: Mapping[str, str], scale: float) -> dict[str, dict[str, di
     """The figures for each name in PIPELINES and each server."""
     with ExitStack() as stack:
         all_ = {name: stack.enter_context(deployed(name, command, scale, usage.two_cores())) for name, command in commands.items()}
-        per_turn = max(int(REQUESTS * scale) // TURNS, 1000)
+        per_turn = max(int(REQUESTS * scale) // TURNS, LEAST_PER_TURN)
         return {test: in_turns(all_, per_turn, pipeline) for test, pipeline in PIPELINES.items()}
 
 

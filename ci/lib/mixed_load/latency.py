@@ -15,7 +15,7 @@ from lib.mixed_load import generator
 from lib.mixed_load.deployment import PATIENCE_S, Deployment, deployed
 from lib.waiting import Failed, wait_for
 
-SECONDS = 10
+SECONDS = 12
 LEAST_SECONDS = 3
 REAL_TIME = ["chrt", "--fifo", "1"]
 # INFO is part of the load, so it is asked for rarely.

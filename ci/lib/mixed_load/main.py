@@ -7,7 +7,7 @@ COMMAND starts a server in the foreground. Each runs as a primary with `appendon
 
   cpu      CPU time for a request, with all threads and child processes. A million requests come one at a time, and a million
            in pipelines of 16, with one rewrite of the AOF each. The primary has one core; replica and load share another
-  latency  percentiles at a fixed rate for 10 s, with a BGSAVE and a full resync meanwhile. A request's time counts from
+  latency  percentiles at a fixed rate for 12 s, with a BGSAVE and a full resync meanwhile. A request's time counts from
            when it was due. `send_delay` is the part of it that the load itself has caused
 
 It takes about a minute for each server. The requests come from seawall-load (tests/load), which is built unless SEAWALL_LOAD
@@ -26,7 +26,9 @@ from lib.resp import Refused
 from lib.servers import exit_on_signals
 from lib.waiting import Failed
 
-RATE = 10_000
+# On two cores, a higher rate leaves no core for the save, and measures the scheduler.
+RATE = 5000
+ROUNDS = 3
 
 
 def print_table(title: str, by_server: Mapping[str, Mapping[str, float]]) -> None:
@@ -57,7 +59,7 @@ def main() -> None:
     parser.add_argument("--only", choices=["cpu", "latency"])
     parser.add_argument("--scale", type=positive, default=1, metavar="F", help="multiplies maxmemory, requests and seconds")
     parser.add_argument("--rate", type=count, default=RATE, metavar="N", help=f"requests a second for latency ({RATE})")
-    parser.add_argument("--rounds", type=count, default=3, metavar="N", help="latency is the median of N runs (3)")
+    parser.add_argument("--rounds", type=count, default=ROUNDS, metavar="N", help=f"latency is the median of N runs ({ROUNDS})")
     parser.add_argument("--json", type=Path, metavar="FILE", help="also writes the figures there")
     options = parser.parse_args()
     exit_on_signals()

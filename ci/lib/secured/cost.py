@@ -72,11 +72,11 @@ def request_rows(deployment, sides, depths, rounds, scale):
 def requests(deployment, programs, rounds, scale):
     pair = [start_filled(deployment, program) for program in programs]
     sides = [(server, ["-p", server.port, *deployment.tool_options()]) for server in pair]
-    return "microseconds over TLS, ours and redis-server" + request_rows(deployment, sides, (1, 16), rounds, scale)
+    return "microseconds over TLS, ours and the other server" + request_rows(deployment, sides, (1, 16), rounds, scale)
 
 
 def handshakes(deployment, programs, rounds, scale):
-    text = "microseconds for mutual TLS 1.3, ours and redis-server"
+    text = "microseconds for mutual TLS 1.3, ours and the other server"
     for kind in ("rsa2048", "p256"):
         identity = deployment.pki.issue(kind=kind, issuer=deployment.pki.self_signed("authority", kind))
         pair = [deployment.start(program, identity=identity, core=SERVER_CORE) for program in programs]

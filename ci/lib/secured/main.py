@@ -23,7 +23,8 @@ Only against Seawall, which differs from Redis here:
 Measurements, which run one at a time:
   stalled        10,000 connections that never finish their handshake.
   pools          1,000 connections from one address at once, which must be served before a flood from another.
-  cost           CPU time for TLS beside redis-server, and for a restricted user. Runs only if named. Give it a release build.
+  cost           CPU time for TLS beside redis-server or the first of --with, and for a restricted user. Runs only if named.
+                 Give it a release build.
 
 A failed case keeps its folder, with certificates, configuration files and logs.
 
@@ -142,8 +143,9 @@ def pools_cases(options):
 
 
 def cost_cases(options):
+    other = options.others[options.kinds[0]] if options.kinds else options.reference
     for case in cost.CASES:
-        yield case.__name__, cost.run, [case, [options.ours, options.reference], options.rounds, options.scale]
+        yield case.__name__, cost.run, [case, [options.ours, other], options.rounds, options.scale]
 
 
 TESTS = {"sentinel": sentinel_cases, "cluster": cluster_cases, "ports": ports_cases, "replication": replication_cases,

@@ -1,0 +1,1 @@
+"""ci/performance: the figures of docs/performance.md, and the chart of the README."""

@@ -1,0 +1,63 @@
+"""Figures as Markdown, and the places in a page where they stand."""
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path
+
+from lib.performance.figures import MEAN, Result, Table
+from lib.performance.headline import Headline
+from lib.waiting import Failed
+
+
+def number(value: float) -> str:
+    """With three significant digits, or as an integer."""
+    decimals = sum(abs(value) < limit for limit in (99.95, 9.995, 0.9995)) if value != int(value) else 0
+    return f"{value:,.{decimals}f}"
+
+
+def ratios(row: Mapping[str, float], ours: Sequence[str], other: str) -> str:
+    """That of the first build, and those of the others in parentheses."""
+    if not row.get(other):
+        return ""
+    first, *more = (f"{row[build] / row[other]:.2f}" if build in row else "-" for build in ours)
+    return f"{first} ({', '.join(more)})" if more else first
+
+
+def grid(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    lines = ["| " + " | ".join(cells) + " |" for cells in (head, *rows)]
+    return "\n".join([lines[0], "|---|" + "--:|" * (len(head) - 1), *lines[1:]])
+
+
+def table_text(table: Table) -> str:
+    columns = list(dict.fromkeys(column for row in table["rows"].values() for column in row))
+    others = [column for column in columns if column not in table["ours"]] if table["ours"] else []
+
+    def cells(title: str, row: Mapping[str, float]) -> list[str]:
+        texts = [title, *(number(row[column]) if column in row else "" for column in columns)]
+        texts += [ratios(row, table["ours"], other) for other in others]
+        return [f"**{text}**" for text in texts] if title == MEAN else texts
+
+    head = [table["title"], *columns, *(f"of {other}" for other in others)]
+    return grid(head, (cells(title, row) for title, row in table["rows"].items()))
+
+
+def result_text(part: str, result: Result) -> str:
+    scale = "" if result["scale"] == 1 else f" --scale {result['scale']:g}"
+    return "\n\n".join([*map(table_text, result["tables"]), f"By `ci/performance {part}{scale}`, on {result['machine']}."])
+
+
+def headlines_text(headlines: Sequence[Headline]) -> str:
+    first, *more = dict.fromkeys(build for headline in headlines for build in headline.ours)
+    others = dict.fromkeys(name for headline in headlines for name in headline.by_server if name not in headline.ours)
+    head = [f"{first} ({', '.join(more)}) needs" if more else f"{first} needs", *(f"of {other}" for other in others)]
+    return grid(head, ([it.title, *(ratios(it.by_server, it.ours, other) for other in others)] for it in headlines))
+
+
+def replace_blocks(page: Path, blocks: Mapping[str, str]) -> None:
+    """A block stands between `<!-- ci/performance NAME -->` and `<!-- end -->`."""
+    text = page.read_text()
+    for name, block in blocks.items():
+        if not (found := re.search(f"<!-- ci/performance {name} -->\n(.*?)<!-- end -->", text, re.DOTALL)):
+            raise Failed(f"{page} has no place for {name}")
+        text = f"{text[: found.start(1)]}\n{block}\n\n{text[found.end(1) :]}"
+    page.write_text(text)

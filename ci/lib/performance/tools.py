@@ -1,0 +1,153 @@
+"""The parts that other commands of ci/ measure. Each runs one, and makes tables of its output."""
+
+import json
+import re
+import subprocess
+import tempfile
+from typing import Any
+
+from lib.performance.figures import Rows, Setup, Table, listing, transposed
+from lib.programs import ROOT
+from lib.waiting import Failed
+
+NUMBER = r"[+-]?\d[\d,]*(?:\.\d+)?"
+
+
+def output_of(tool: str, *words: object, has_verdict: bool = False) -> str:
+    """A tool with a verdict exits with status 1 if a figure misses its target. The figures count all the same."""
+    done = subprocess.run([ROOT / "ci" / tool, *map(str, words)], stdout=subprocess.PIPE, text=True, check=False)
+    if done.returncode not in ((0, 1) if has_verdict else (0,)):
+        raise Failed(f"ci/{tool} exited with {done.returncode}:\n{done.stdout[-2000:]}")
+    return done.stdout
+
+
+def numbers(pattern: str, output: str) -> list[float]:
+    """Where the pattern has #, in all its matches."""
+    matches = re.finditer(pattern.replace("#", f"({NUMBER})"), output, re.MULTILINE)
+    if not (found := [float(text.replace(",", "")) for match in matches for text in match.groups()]):
+        raise Failed(f"{pattern!r} is missing in this output:\n{output}")
+    return found
+
+
+def named(commands: dict[str, str]) -> list[str]:
+    return [f"{title}={command}" for title, command in commands.items()]
+
+
+def sentinels(setup: Setup) -> list[Table]:
+    options = ["--groups", setup.scaled(100), "--seconds", setup.scaled(60, least=3)]
+    output = output_of("watching", *options, *named(setup.commands), has_verdict=True)
+    titles = ["ms of CPU time a second", "MB resident"]
+    by_server = {title: dict(zip(titles, numbers(f"^{re.escape(title)} +# +#", output), strict=True)) for title in setup.commands}
+    return [setup.comparison("a sentinel", transposed(by_server))]
+
+
+def security(setup: Setup) -> list[Table]:
+    """ci/secured compares two servers at a time, so these figures are ratios."""
+    options = ["cost", "--ours", setup.first_build, "--rounds", setup.scaled(3), "--scale", 0.4 * setup.scale]
+
+    def ratios(case: str, *more: str) -> dict[str, float]:
+        rows = re.findall(rf"^ +(\S.*?) +\S+ +\S+ +ratio ({NUMBER})", output_of("secured", *options, "--only", case, *more), re.MULTILINE)
+        return {title: float(ratio) for title, ratio in rows}
+
+    def beside_peers(case: str) -> Rows:
+        return transposed({f"of {title}": ratios(case, "--with", peer.kind) for title, peer in setup.peers.items()})
+
+    return [
+        listing("CPU time over TLS", beside_peers("requests")),
+        listing("CPU time for a full mutual handshake", beside_peers("handshakes")),
+        listing("CPU time with `~key:* +@read +@write`", transposed({"of an unrestricted user": ratios("rules")})),
+    ]
+
+
+def group(setup: Setup) -> list[Table]:
+    options = ["--ours", setup.first_build, "--rounds", setup.scaled(6), "--requests", setup.scaled(20_000, least=5000)]
+    output = output_of("group-costs", *options, has_verdict=True)
+    rows = {}
+    for paragraph in output.split("\n\n"):
+        if found := re.match(r"(.+)\n  group .*\n  (\S.*?)  ", paragraph):
+            figures = numbers(r"^  \S.*?  +# +# to #", paragraph)
+            ours, theirs, ratio = figures[0], figures[3], figures[6:]
+            titles = ["group", "other side", "ratio", "its least", "its greatest"]
+            rows[f"{found[1]}, against {found[2]}"] = dict(zip(titles, [ours, theirs, *ratio], strict=True))
+    return [listing("", rows)]
+
+
+def group_scale(setup: Setup) -> list[Table]:
+    patterns = {
+        "ms of pause at `FAILOVER`, median": r"^  FAILOVER +#",
+        "ms of pause at `kill -9` of the primary, median": r"^  kill -9 of the primary +#",
+        "seconds until an empty server is a voter": r"it is a voter after +#",
+        "ms of the longest pause meanwhile": r"longest pause meanwhile +#",
+        "MB that the primary's `used_memory` grows while a member is away": r"primary's used_memory .* # at most",
+        "MB that its RSS grows": r"primary's RSS .* # at most",
+    }
+    options, columns = ["--ours", setup.first_build, "--rounds", setup.scaled(5), "--megabytes", setup.scaled(300)], {}
+    for keys in (setup.scaled(1_000_000), setup.scaled(10_000_000)):
+        output = output_of("group-scale", *options, "--keys", keys)
+        columns[f"{keys:,} keys"] = {title: max(numbers(pattern, output)) for title, pattern in patterns.items()}
+    return [listing("", transposed(columns))]
+
+
+def cluster_size(setup: Setup) -> list[Table]:
+    titles = {
+        "idle_percent": "% of a core while idle",
+        "moved_us": "µs for a request that gets MOVED",
+        "slots_us": "µs for `CLUSTER SLOTS`",
+        "shards_us": "µs for `CLUSTER SHARDS`",
+        "longest_wait_ms": "ms of the longest wait while a third of the primaries die",
+        "refused_requests": "requests that are refused meanwhile",
+    }
+    peers = 2 * setup.scaled(495, least=3)
+    with tempfile.NamedTemporaryFile() as file:
+        output_of("cluster-size", "--peers", peers, "--json", file.name, *named(setup.commands))
+        rows = transposed(json.load(file)["servers"])
+    return [setup.comparison(f"among {peers} nodes", {title: rows[field] for field, title in titles.items()})]
+
+
+def bursts(_: Setup) -> list[Table]:
+    """Criterion chooses how long it runs, and the benchmark is built from this tree."""
+    output = output_of("bench", "handover")
+    rows: Rows = {}
+    for title, command, rate, unit in re.findall(rf"^(a burst.*)/(\w+) .* ({NUMBER}) ([KMG]?)elem/s", output, re.MULTILINE):
+        rows.setdefault(title, {})[command] = {"": 1e6, "K": 1e3, "M": 1, "G": 1e-3}[unit] / float(rate)
+    return [listing("µs for a request", rows)]
+
+
+# ---- ci/threads
+
+
+def threads_report(setup: Setup, *words: object) -> Any:
+    """ci/threads predicts for the server that is named `ours`. In the report it has its title again."""
+    title, *others = setup.commands
+    commands = {"ours": setup.first_build} | {name: setup.commands[name] for name in others}
+    options = ["--json", "--rounds", setup.scaled(3), "--seconds", max(3 * setup.scale, 0.5), "--only", ",".join(commands)]
+    report = json.loads(output_of("threads", *words, *options, *named(commands)))
+    for row in (row for rows in report["cases"].values() for row in rows if row["server"] == "ours"):
+        row["server"] = title
+    return report
+
+
+def thread_rows(report: Any, field: str) -> Rows:
+    rows: Rows = {}
+    for case, measured in report["cases"].items():
+        for row in measured:
+            rows.setdefault(f"{case.removesuffix(', pipeline 1')}, `io-threads {row['threads']}`", {})[row["server"]] = row[field]
+    return rows
+
+
+def threads(setup: Setup) -> list[Table]:
+    report = threads_report(setup, "model", "--keys", setup.scaled(100_000))
+    predictions = {
+        case.removesuffix(", pipeline 1"): {f"{row['cores']} cores": round(row["requests_per_s"], -4) for row in rows}
+        for case, rows in report["predictions"].items()
+    }
+    return [
+        setup.comparison("µs of the main thread", thread_rows(report, "main_cpu_us")),
+        setup.comparison("µs of the other threads", thread_rows(report, "io_cpu_us")),
+        listing(f"**predicted** requests a second of {next(iter(setup.builds))}", predictions),
+    ]
+
+
+def idle(setup: Setup) -> list[Table]:
+    report = threads_report(setup, "idle", "--silent", setup.scaled(1000))
+    return [setup.comparison("ms of CPU time a second", thread_rows(report, "all_cpu_ms_per_s"))]
