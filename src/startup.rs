@@ -340,6 +340,14 @@ pub fn apply_change(apply: Apply, config: &mut Config, config_file: &str) -> Res
                 ));
             }
         }
+        Apply::IoThreads => {
+            let served = host::allow_clients(config.maxclients, config.extra_threads_max(Tokio::cores()));
+            if served < config.maxclients {
+                return Err(format!(
+                    "The limit of open files is too low for these threads and maxclients, try with maxclients {served}"
+                ));
+            }
+        }
         Apply::OomScore => set_oom_scores(oom_scores(config)).map_err(|e| {
             warn!("Unable to write oom_score_adj: {e}");
             "Failed to set current oom_score_adj. Check server logs."

@@ -62,7 +62,7 @@ impl Config {
             let adds_up = matches!(row.kind, Kind::Save) && page.names(row.name);
             let is_default = value == row.default.as_bytes()
                 && !adds_up
-                && !(row.name == "io-threads" && self.has_line(row.name));
+                && !(row.name == "io-threads" && self.is_io_threads_given());
             for line in lines(row, &value) {
                 let differs = !is_default && !line.is_default;
                 page.put((row.name, line.class), line.text, differs || writes_all);

@@ -63,6 +63,8 @@ pub enum Apply {
     Tls,
     /// Check that the system allows enough open files.
     MaxClients,
+    /// Reserve open files for I/O threads, and start or end them, even if the value is the same.
+    IoThreads,
     /// Check whether keys must be evicted, or whether access times are now read in another way.
     Memory,
     /// Change the filter or the format of the log.

@@ -166,7 +166,7 @@ pub struct Settings {
     pub auth_timeout_seconds: u32,
     /// How long the error for a connection's first wrong password waits.
     pub auth_failure_delay_ms: u64,
-    /// The limit on threads that serve clients, including the engine's. Unless a line sets it, the cores
+    /// The limit on threads that serve clients, including the engine's. Unless it is given, the cores
     /// decide.
     pub io_threads: usize,
     /// All of them are used, whatever the load and the number of cores. For tests.

@@ -61,6 +61,8 @@ pub struct Changes {
     pub list: Vec<Changed>,
     /// If `requirepass` was set: the default user before that, and the new password.
     passwords: Option<(Arc<User>, Option<PasswordHash>)>,
+    /// Whether CONFIG SET had given `io-threads` before.
+    had_set_io_threads: bool,
 }
 
 impl Changes {
@@ -81,6 +83,8 @@ pub struct Config {
     pub renames: Vec<Rename>,
     /// Positions of directives whose values only the system can check, for error messages.
     pub(super) places: BTreeMap<&'static str, Place>,
+    /// Whether CONFIG SET has given `io-threads`. That counts as much as a line.
+    pub(super) has_set_io_threads: bool,
     /// The directives of a sentinel, in the order of the file. `None` for other servers, which refuse them.
     pub sentinel: Option<Vec<SentinelDirective>>,
     /// All users. The default user is always among them, without the password of `requirepass`.
@@ -135,6 +139,7 @@ impl Default for Config {
             included_users: Users::new(),
             configured_default: None,
             user_places: BTreeMap::new(),
+            has_set_io_threads: false,
         };
         for row in rows::all() {
             let written = config.write(row, row.default.as_bytes().to_vec());
@@ -239,7 +244,7 @@ impl Config {
     pub fn set(&mut self, pairs: &[(&[u8], &[u8])], local: bool) -> Result<Changes, SetError> {
         let rows = self.settable(pairs, local)?;
         let mut next = self.clone();
-        let mut changes = Changes::default();
+        let mut changes = Changes { had_set_io_threads: self.has_set_io_threads, ..Changes::default() };
         for ((row, name), (_, value)) in rows.into_iter().zip(pairs) {
             let before = next.show(row);
             next.assign(row, &[value], Origin::Set).map_err(|reason| SetError::refused(name, reason))?;
@@ -247,7 +252,8 @@ impl Config {
                 // As in Redis. A value from redis.conf may be smaller.
                 next.repl_backlog_size_bytes = next.repl_backlog_size_bytes.max(BACKLOG_BYTES_MIN);
             }
-            if next.show(row) != before || row.apply == Apply::Tls {
+            next.has_set_io_threads |= row.name == "io-threads";
+            if next.show(row) != before || matches!(row.apply, Apply::Tls | Apply::IoThreads) {
                 changes.list.push(Changed { name: row.name, apply: row.apply, before });
             }
             if row.name == "requirepass" {
@@ -280,10 +286,14 @@ impl Config {
         let now = self.user(DEFAULT).unwrap_or_default();
         match changes
             .passwords
+            .take()
             .filter(|(_, set)| now.passwords().eq(*set) && now.takes_any_password == set.is_none())
         {
             Some((before, _)) => self.take_passwords(&before),
             None => changes.list.retain(|changed| changed.name != "requirepass"),
+        }
+        if changes.ask_for(Apply::IoThreads) {
+            self.has_set_io_threads = changes.had_set_io_threads;
         }
         for changed in changes.list {
             // These values were valid before, so `write` accepts them.

@@ -14,11 +14,16 @@ impl Config {
         let threads = match self.io_threads {
             _ if self.sentinel.is_some() => 1,
             given if self.io_threads_always_active => given,
-            given if given > 1 || self.has_line("io-threads") => given.min(cores),
+            given if given > 1 || self.is_io_threads_given() => given.min(cores),
             _ if cores >= CORES_MIN => THREADS_MAX.min(cores - 1),
             _ => 1,
         };
         threads.saturating_sub(1)
+    }
+
+    /// Whether a line or CONFIG SET has given `io-threads`. Then 1 means one thread, although it is the default.
+    pub(super) fn is_io_threads_given(&self) -> bool {
+        self.has_set_io_threads || self.has_line("io-threads")
     }
 
     /// The earlier name of [`Config::extra_threads_max`].
@@ -41,5 +46,15 @@ mod tests {
             config.load("redis.conf", line.as_bytes(), &mut |_| Ok(Vec::new())).unwrap();
             assert_eq!(config.extra_threads_max(cores), threads, "{line} on {cores}");
         }
+    }
+
+    #[test]
+    fn config_set_counts_as_a_line_unless_it_is_undone() {
+        let mut config = Config::default();
+        let is_written = |config: &Config| config.rewrite(b"").ends_with(b"\nio-threads 1\n");
+        let changes = config.set(&[(b"io-threads", b"1")], false).unwrap();
+        assert_eq!((config.extra_threads_max(8), is_written(&config)), (0, true));
+        config.undo(changes);
+        assert_eq!((config.extra_threads_max(8), is_written(&config)), (6, false));
     }
 }

@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use super::Engine;
 use super::client::SessionHandle;
 
 /// The figures of the I/O threads, as the node last measured them, and news for their connections.
@@ -12,8 +13,10 @@ pub struct IoThreads {
     pub active: usize,
     /// The number of I/O threads that the configuration, the cores and the system allow.
     pub max: usize,
-    /// For each I/O thread that has been started, how long it has worked.
+    /// For each I/O thread that is running, how long it has worked.
     pub worked: Vec<Duration>,
+    /// For each I/O thread that has had clients, how many it has.
+    pub clients: Vec<usize>,
     /// The sizes of those writes to the AOF that another thread does.
     pub delegated_bytes: Range<u64>,
     /// Messages for lent connections, each once.
@@ -22,6 +25,26 @@ pub struct IoThreads {
     pub woken: Vec<SessionHandle>,
     /// Always empty in production; tests set it to verify the checkers.
     pub faults: IoThreadFaults,
+}
+
+impl Engine {
+    /// Notes that a client's socket goes to an I/O thread.
+    pub fn note_lent(&mut self, client: SessionHandle, thread: usize) {
+        let (session, clients) = (&mut self.sessions[client], &mut self.io_threads.clients);
+        (session.is_lent, session.io_thread) = (true, thread as u8);
+        clients.resize(clients.len().max(thread + 1), 0);
+        clients[thread] += 1;
+        self.stats.io_threads.resize(clients.len(), Default::default());
+        self.open_share(client);
+    }
+
+    /// Notes that a client's socket is back.
+    pub fn note_returned(&mut self, client: SessionHandle) {
+        let session = &mut self.sessions[client];
+        debug_assert!(session.is_lent);
+        session.is_lent = false;
+        self.io_threads.clients[usize::from(session.io_thread)] -= 1;
+    }
 }
 
 /// Injected bugs of I/O threads, and settings for simulations.

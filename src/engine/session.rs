@@ -65,6 +65,8 @@ pub struct Session {
     pub descriptor: i32,
     /// Whether its socket is with an I/O thread, or on its way back.
     pub is_lent: bool,
+    /// The I/O thread to which its socket was last lent, counted from 0.
+    pub(super) io_thread: u8,
     /// Whether it uses TLS.
     pub is_encrypted: bool,
     /// When it connected.
@@ -276,6 +278,7 @@ impl Sessions {
             wrong_passwords: 0,
             descriptor: -1,
             is_lent: false,
+            io_thread: 0,
             is_encrypted: false,
             connected: now,
             active: now,

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use tracing::warn;
 
 use super::clients::{accept_from, close_tcp};
+use super::lending::periodic::fit_threads;
 use super::shared::Shared;
 use super::{listeners, persistence};
 use crate::config::{Apply, Changes, SetError};
@@ -29,6 +30,11 @@ pub(super) async fn run<R: Runtime>(shared: &Rc<Shared<R>>, changes: Changes, ou
 async fn apply<R: Runtime>(shared: &Rc<Shared<R>>, changes: &Changes) -> Result<(), SetError> {
     apply_to_host(shared, changes)?;
     load_tls(shared, changes)?;
+    if let Some(changed) = changes.list.iter().find(|changed| changed.apply == Apply::IoThreads) {
+        fit_threads(shared).map_err(|_| {
+            SetError::refused(changed.name, "Unable to start an I/O thread. Check server logs.")
+        })?;
+    }
     if changes.ask_for(Apply::Directory) {
         tell_of_aof(shared);
     }
@@ -87,6 +93,10 @@ async fn undo<R: Runtime>(shared: &Rc<Shared<R>>, changes: Changes) {
     // These values were in force before, so this is unlikely to fail.
     if let Err(e) = apply_to_host(shared, &changes) {
         warn!("Failed to restore the previous settings: {e}");
+    }
+    if changes.ask_for(Apply::IoThreads) {
+        // It has logged its error.
+        let _ = fit_threads(shared);
     }
     if had_listeners && let Err(e) = listen_again(shared).await {
         warn!("Failed to listen on the previous addresses: {e}");

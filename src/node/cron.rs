@@ -7,7 +7,7 @@ use seawall_base::{sometimes, tuned};
 use tracing::info;
 
 use super::clock::{TICK_MAX, now};
-use super::lending::periodic::Balancer;
+use super::lending::periodic;
 use super::persistence;
 use super::replication::following::link;
 use super::shared::Shared;
@@ -35,7 +35,9 @@ const SENTINEL_TICK: Duration = Duration::from_secs(1);
 
 /// Runs the periodic work until the node ends.
 pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
-    let (mut ticks, mut commands, mut balancer) = (0, 0, Balancer::start(&shared));
+    // It has logged its error. The node serves with the threads that it has.
+    let _ = periodic::fit_threads(&shared);
+    let (mut ticks, mut commands) = (0, 0);
     loop {
         let tick = tick_length(&shared.engine.borrow());
         R::sleep(tick).await;
@@ -59,7 +61,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         read_memory::<R>(&mut shared.engine.borrow_mut(), ticks, &mut commands);
         housekeeping(&shared, ticks, at);
         shared.traces.tick(&shared, at.mono);
-        balancer.iter_mut().for_each(|balancer| balancer.tick(&shared, at.mono));
+        periodic::tick(&shared, at.mono);
         shared.deliver();
         ticks += 1;
     }

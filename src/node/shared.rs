@@ -11,6 +11,7 @@ use super::cluster::tasks::BusTasks;
 use super::gate::GateQueue;
 use super::group::tasks::GroupTasks;
 use super::lending::loans::Loans;
+use super::lending::periodic::Balancer;
 use super::migrate::pool::Pool;
 use super::options::{ApplyHook, Faults};
 use super::persistence::AofWriter;
@@ -67,6 +68,8 @@ pub(super) struct Shared<R: Runtime> {
     pub targets: RefCell<Pool<R>>,
     /// The I/O threads, and the connections that are lent to them.
     pub loans: RefCell<Loans>,
+    /// Starts and ends I/O threads. It exists from the moment at which the node may have one.
+    pub balancer: RefCell<Option<Balancer>>,
     /// Wakes the task that passes on news for them.
     pub news_for_io_threads: Notify,
     /// Certificates, and handshakes that are not over.
@@ -117,6 +120,7 @@ impl<R: Runtime> Shared<R> {
             state_saved: Notify::new(),
             targets: RefCell::default(),
             loans: RefCell::default(),
+            balancer: RefCell::default(),
             news_for_io_threads: Notify::new(),
             tls,
             traces: Exporter::default(),

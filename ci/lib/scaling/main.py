@@ -1,9 +1,11 @@
 """Measures throughput and latency against the number of I/O threads, beside Valkey 9.1 and Redis 8.6. Needs Linux.
 
-  ci/threads [throughput|idle|latency] [OPTION...] [NAME=COMMAND...]
+  ci/threads [throughput|model|idle|latency] [OPTION...] [NAME=COMMAND...]
 
   throughput   The default. GET and SET from several redis-benchmark processes, after a warm-up under the same load.
                Runs with 1, 2, 4, 8 and 16 threads, up to the number of cores.
+  model        The same load with 2 threads, and all clients on the I/O thread. From the CPU time of both for a request, it
+               predicts our requests/s on 4 to 32 cores. It leaves Valkey out, whose CPU time includes polling.
   idle         CPU time after a burst of load, with 1,000 silent connections. Runs with 1 and 8 threads.
   latency      GET from one client on this machine, in a closed loop and at 1,000 requests/s. Runs with 1 and 8 threads.
 
@@ -22,6 +24,7 @@ Examples:
   ci/threads --pipeline 1,16 --server-options '--appendonly yes --appendfsync everysec'
   ci/threads --load-from 'ssh HOST' --bind ADDRESS --clients 650 --keys 3000000 --json >threads.json
   taskset -c 0-7 ci/threads --load-from 'taskset -c 8-15' --bind 127.0.0.1
+  ci/threads model --json >model.json
   ci/threads latency --only ours,before before=./seawall-before
 """
 import argparse, contextlib, ipaddress, itertools, os, resource, secrets, shlex, shutil, signal, socket, subprocess, sys, tempfile
@@ -71,11 +74,11 @@ def add_server_arguments(add):
 
 
 def add_load_arguments(add):
-    add("--command", choices=["GET", "SET"], type=str.upper, help="for throughput: only this command")
+    add("--command", choices=["GET", "SET"], type=str.upper, help="for throughput and model: only this command")
     add("--pipeline", type=counts, default=[1], metavar="N,...", help="pipeline lengths (default: 1)")
     add("--clients", type=count, help="connections of the load (default: 25 for each of the most threads, at least 50)")
     add("--bytes", type=count, default=32, help="size of a value (default: 32)")
-    add("--keys", type=count, help="number of keys (default: 1,000,000 for throughput, otherwise 10,000)")
+    add("--keys", type=count, help="number of keys (default: 1,000,000 for throughput, 100,000 for model, otherwise 10,000)")
     add("--processes", type=count, help="redis-benchmark processes (default: one per core of --load-from, or per two cores here)")
     add("--load-from", type=shlex.split, default=[], metavar="PREFIX", help="runs a command elsewhere and forwards its stdin")
     add("--benchmark", default="redis-benchmark", metavar="PROGRAM", help="instead of redis-benchmark")
@@ -107,7 +110,7 @@ def chosen_servers(options):
         installed = programs.installed()
     known = {"ours": options.ours} | {name: shlex.quote(installed[name]) for name in PEERS if name in installed}
     known |= dict(word.split("=", 1) for word in options.words if "=" in word)
-    names = options.only.split(",") if options.only else list(known)
+    names = options.only.split(",") if options.only else [name for name in known if (options.measurement, name) != ("model", "valkey9")]
     if unknown := set(names) - set(known):
         raise Failed(f"no such server: {', '.join(unknown)}")
     return {name: shlex.quote(release_build()) if known[name] is None else known[name] for name in names}
@@ -123,8 +126,9 @@ def chosen_measurement(options):
 def set_defaults(options):
     """Sets the defaults that depend on the machines. All rows of a run get the same load."""
     cores, throughput = len(os.sched_getaffinity(0)), options.measurement == "throughput"
-    options.threads = options.threads or ([n for n in (1, 2, 4, 8, 16) if n <= cores] if throughput else [1, 8])
-    options.keys = options.keys or (1_000_000 if throughput else 10_000)
+    others = [2] if options.measurement == "model" else [1, 8]
+    options.threads = options.threads or ([n for n in (1, 2, 4, 8, 16) if n <= cores] if throughput else others)
+    options.keys = options.keys or {"throughput": 1_000_000, "model": 100_000}.get(options.measurement, 10_000)
     options.clients = options.clients or max(50, 25 * max(options.threads))
     # Under load, Seawall starts one more thread every 100 ms.
     options.warm_up = options.warm_up or (10 + max(options.threads)) / 10

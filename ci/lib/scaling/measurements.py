@@ -35,6 +35,14 @@ def under_load(load, options):
     return interval.request_figures() | generators.percentiles(sampler.output()) | threads
 
 
+def model(server, options):
+    """With few cores none is idle, so our server has to be told to use its I/O threads. Redis always does, and refuses this."""
+    with contextlib.suppress(resp.Refused):
+        server.call("CONFIG", "SET", "io-threads-always-active", "yes")
+    for title, figures in throughput(server, options):
+        yield title, figures | {"io_cpu_us": figures["all_cpu_us"] - figures["main_cpu_us"]}
+
+
 def idle(server, options):
     with silent_connections(server, options.silent):
         with generators.Load(server, options, "SET", options.pipeline[0]) as load:
@@ -95,4 +103,4 @@ def percentiles(times):
     return {name: ordered[math.ceil(share * len(ordered)) - 1] for name, share in shares.items()}
 
 
-MEASUREMENTS = {"throughput": throughput, "idle": idle, "latency": latency}
+MEASUREMENTS = {"throughput": throughput, "model": model, "idle": idle, "latency": latency}

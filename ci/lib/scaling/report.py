@@ -1,7 +1,7 @@
 """The report of ci/threads: the machines, the settings and the medians, as text or JSON."""
-import json, os, re, shlex, statistics, subprocess, sys, time
+import dataclasses, json, os, re, shlex, statistics, subprocess, sys, time
 
-from lib.scaling import generators
+from lib.scaling import generators, model
 from lib.waiting import Failed
 
 # Heading and format of each figure, in the order of the columns.
@@ -9,7 +9,7 @@ COLUMNS = {
     "server": ("server", ""), "threads": ("threads", "d"),
     "requests_per_s": ("requests/s", ",.0f"), "ratio": ("ratio", ".2f"), "spread_percent": ("spread %", ".0f"),
     "p50_us": ("p50 us", ",.1f"), "p99_us": ("p99 us", ",.0f"), "p999_us": ("p99.9 us", ",.0f"),
-    "main_cpu_us": ("main us", ".2f"), "all_cpu_us": ("all us", ".2f"),
+    "main_cpu_us": ("main us", ".2f"), "io_cpu_us": ("I/O us", ".2f"), "all_cpu_us": ("all us", ".2f"),
     "busy_threads": ("busy", "g"), "busiest_percent": ("busiest %", ".0f"), "switches_per_request": ("switches/request", ".2f"),
     "main_cpu_ms_per_s": ("main CPU ms/s", ".2f"), "all_cpu_ms_per_s": ("all CPU ms/s", ".2f"),
     "switches_per_s": ("switches/s", ".0f"), "burst_threads": ("busy in burst", "g"),
@@ -18,6 +18,7 @@ LEGEND = {
     "ratio": "requests/s relative to the same server with one thread",
     "spread_percent": "range of requests/s over the rounds, relative to the median",
     "main_cpu_us": "CPU time of the main thread per request",
+    "io_cpu_us": "CPU time of the other threads per request",
     "all_cpu_us": "CPU time of all threads per request",
     "busy_threads": "threads that used more than 5% of a core",
     "busiest_percent": "CPU use of the busiest thread. Far below 100, the limit is the load, the disk or a lack of cores",
@@ -122,13 +123,22 @@ class Results:
         order = [(name, threads) for name in self.options.servers for threads in self.options.threads]
         return {title: [self.row(case, *turn) for turn in order if turn in case] for title, case in self.cases.items()}
 
+    def predictions(self):
+        """By case, from our row with the most threads. Empty unless the measurement is `model`."""
+        rows = {title: row for title, rows in self.tables().items() for row in rows
+            if row["server"] == "ours" and row["threads"] > 1 and row.get("io_cpu_us")}
+        return {title: [model.predict(cores, row["main_cpu_us"], row["io_cpu_us"]) for cores in model.CORES] for title, row in rows.items()}
+
     def as_json(self):
-        return json.dumps(self.header | {"cases": self.tables(), "failures": self.failures}, indent=2)
+        figures = {"cases": self.tables(), "predictions": self.predictions(), "failures": self.failures}
+        return json.dumps(self.header | figures, indent=2, default=dataclasses.asdict)
 
     def as_text(self):
         tables = self.tables()
         shown = {name for rows in tables.values() for row in rows for name in row}
         legend = "\n".join(f"{COLUMNS[name][0]}: {text}" for name, text in LEGEND.items() if name in shown)
         failures = "\n".join(f"FAIL {text}" for text in self.failures)
-        parts = [header_text(self.header), *(table(title, rows) for title, rows in tables.items()), legend, failures]
+        predictions = [model.as_text(title, rows) for title, rows in self.predictions().items()]
+        parts = [header_text(self.header), *(table(title, rows) for title, rows in tables.items()), legend,
+            *predictions, "\n".join(model.ASSUMPTIONS if predictions else []), failures]
         return "\n\n".join(filter(None, parts))

@@ -1,5 +1,6 @@
-//! Connections move between the engine's thread and its I/O threads all the time. Each request runs once,
-//! replies and messages keep their order, and nothing runs for a client that has been killed.
+//! Connections move between the engine's thread and its I/O threads all the time, and CONFIG SET changes the
+//! number of these. Each request runs once, replies and messages keep their order, and nothing runs for a
+//! client that has been killed.
 
 use std::pin::Pin;
 
@@ -23,6 +24,8 @@ const ORDER: Rule =
     Rule::new("reply-order", "Replies and messages reach a client in the order in which they arose.")
         .of("P0");
 const KILLED: Rule = Rule::new("killed-client", "Nothing runs for a client that was killed or has left.");
+const LIMITED: Rule =
+    Rule::new("thread-limit", "I/O threads beyond `io-threads` return their sockets and end.");
 const RELAYED: Rule =
     Rule::new("shutdown-relays", "A shutdown sends all acknowledged writes to connected replicas.")
         .after(Step::End);
@@ -31,8 +34,8 @@ const RELAYED: Rule =
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "lanes",
     about: "Pipelines, subscribers, and blocked, slow and killed clients, while connections move between \
-        I/O threads. Each request runs once, replies and messages keep their order, and nothing runs \
-        for a killed client.",
+        I/O threads, whose number changes. Each request runs once, replies and messages keep their order, \
+        and nothing runs for a killed client.",
     run: |settings| harness::run("lanes", settings, simulate, judge),
 };
 
@@ -75,6 +78,7 @@ async fn run(sim: &Simulation, node: NodeId) -> Result<(), String> {
         Box::pin(pop_and_listen()),
         Box::pin(kill(sim.random("killer", 0))),
         Box::pin(delay(sim.random("delays", 0))),
+        Box::pin(resize(sim.random("resizer", 0))),
     ];
     all.extend(
         (0..PIPELINERS).map(|number| Box::pin(pipeline(number, sim.random("pipeliner", number))) as Work),
@@ -83,18 +87,53 @@ async fn run(sim: &Simulation, node: NodeId) -> Result<(), String> {
     for work in all.into_iter().map(|work| sim.run_on(node, work)).collect::<Vec<_>>() {
         work.await.ok_or("a client has stopped")??;
     }
+    let mut random = sim.random("resizer", 1);
+    end_threads(&mut client, 1 + random.below(3)).await?;
+    demand(&mut client, &format!("CONFIG SET io-threads {}", 2 + random.below(3))).await?;
     // An I/O thread reads no further request while a reply waits. So both requests of that client must come
     // in one read.
     sim.set_short_io(0.0);
     leave_while_the_disk_is_slow(&mut client).await?;
     outlast_the_timeout(&mut client).await?;
-    shut_down_at_once(&mut client).await
+    shut_down_at_once(&mut client, random).await
 }
 
-/// A shutdown that does not wait for replicas still sends them all acknowledged writes.
-async fn shut_down_at_once(client: &mut Client) -> Result<(), String> {
+/// Changes the number of threads while they serve. A replica's socket moves only after a second.
+async fn resize(mut random: Random) -> Result<(), String> {
+    let mut client = connect(1).await?;
+    for _ in 0..6 {
+        let longest_ms = random.pick(&[5, 300, 1500]);
+        pass(random.below(longest_ms)).await;
+        let (threads, is_always) = (1 + random.below(4), random.pick(&["yes", "yes", "yes", "no"]));
+        demand(&mut client, &format!("CONFIG SET io-threads {threads} io-threads-always-active {is_always}"))
+            .await?;
+    }
+    demand(&mut client, "CONFIG SET io-threads-always-active yes").await.map(drop)
+}
+
+/// Threads beyond the limit end, also one that serves a replica.
+async fn end_threads(client: &mut Client, limit: u64) -> Result<(), String> {
+    demand(client, &format!("CONFIG SET io-threads {limit}")).await?;
+    for _ in 0..100 {
+        let info = demand(client, "INFO threads").await?;
+        let text = String::from_utf8_lossy(info.as_bytes().unwrap_or_default());
+        if text.matches("io_thread_").count() as u64 == limit {
+            return Ok(());
+        }
+        pass(200).await;
+    }
+    Err(LIMITED.broken(format!("the node keeps more than {limit} threads")).servers([1]).into())
+}
+
+/// A shutdown that does not wait for replicas still sends them all acknowledged writes, also while their
+/// sockets come back.
+async fn shut_down_at_once(client: &mut Client, mut random: Random) -> Result<(), String> {
     let mut replica = connect(2).await?;
     few_nodes::compare(client, &mut replica).await?;
+    if random.percent(25) {
+        demand(client, "CONFIG SET io-threads 1").await?;
+        pass(random.below(1000)).await;
+    }
     send(client, &["SET last 1", "SHUTDOWN NOSAVE NOW"]).await?;
     let is_acknowledged = receive(client).await.is_ok();
     pass(2000).await;

@@ -15,11 +15,11 @@ pub(super) const ROWS: &[Row] = &[
         .field(field!(client_query_buffer_limit_bytes)),
     Row::new("events-per-io-thread", Kind::int(0, I32_MAX), "2").unlisted().moot(),
     Row::new("import-mode", Kind::Bool, "no").unlisted(),
-    Row::new("io-threads", Kind::int(1, 256), "1").immutable().field(field!(io_threads)),
+    Row::new("io-threads", Kind::int(1, 256), "1").field(field!(io_threads)).apply(Apply::IoThreads),
     Row::new("io-threads-always-active", Kind::Bool, "no")
-        .immutable()
         .unlisted()
-        .field(field!(io_threads_always_active)),
+        .field(field!(io_threads_always_active))
+        .apply(Apply::IoThreads),
     Row::new("io-threads-do-reads", Kind::Bool, "no").immutable().moot(),
     Row::new("max-new-connections-per-cycle", Kind::int(1, 1000), "10").unlisted(),
     Row::new("max-new-tls-connections-per-cycle", Kind::int(1, 1000), "1").unlisted().moot(),

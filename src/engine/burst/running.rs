@@ -152,11 +152,13 @@ impl Engine {
     /// Counts what another thread has read from a client, and what it is to write.
     #[inline]
     pub fn count_lent_traffic(&mut self, client: SessionHandle, received: usize, sent: usize) {
-        let (traffic, stats) = (&mut self.sessions[client].traffic, &mut self.stats);
-        traffic.received_bytes += received as u64;
-        traffic.sent_bytes += sent as u64;
-        stats.count_traffic(received, sent);
-        stats.io_threaded_reads_processed += u64::from(received > 0);
-        stats.io_threaded_writes_processed += u64::from(sent > 0);
+        let session = &mut self.sessions[client];
+        session.traffic.received_bytes += received as u64;
+        session.traffic.sent_bytes += sent as u64;
+        self.stats.count_traffic(received, sent);
+        if let Some(thread) = self.stats.io_threads.get_mut(usize::from(session.io_thread)) {
+            thread.reads += u64::from(received > 0);
+            thread.writes += u64::from(sent > 0);
+        }
     }
 }

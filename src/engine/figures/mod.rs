@@ -26,6 +26,7 @@ mod server;
 mod stats;
 #[cfg(test)]
 mod tests;
+mod threads;
 mod tls;
 mod value;
 mod view;
@@ -65,6 +66,7 @@ pub const SECTIONS: &[Section] = &[
     Section { name: "tls", title: "TLS", by_default: false, rows: tls::ROWS },
     Section { name: "memory", title: "Memory", by_default: true, rows: memory::ROWS },
     Section { name: "persistence", title: "Persistence", by_default: true, rows: persistence::ROWS },
+    Section { name: "threads", title: "Threads", by_default: true, rows: threads::ROWS },
     STATS,
     Section { name: "replication", title: "Replication", by_default: true, rows: replication::ROWS },
     SAFETY,

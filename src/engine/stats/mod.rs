@@ -31,6 +31,15 @@ pub struct CommandStats {
     pub failed: u64,
 }
 
+/// The statistics of one thread that serves clients.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct ThreadStats {
+    /// The number of reads from clients.
+    pub reads: u64,
+    /// The number of writes to clients.
+    pub writes: u64,
+}
+
 /// Counters since the start or the last CONFIG RESETSTAT. Most have the name of their field in INFO.
 #[derive(Clone, Debug, Default)]
 #[allow(missing_docs)] // the names are those of INFO
@@ -48,8 +57,8 @@ pub struct Stats {
     pub sync_partial_err: u64,
     pub total_reads_processed: u64,
     pub total_writes_processed: u64,
-    pub io_threaded_reads_processed: u64,
-    pub io_threaded_writes_processed: u64,
+    /// The parts of these two totals, for each I/O thread that has had clients.
+    pub io_threads: Vec<ThreadStats>,
     pub bursts: u64,
     pub requests_in_bursts: u64,
     pub rejected_connections: u64,
@@ -128,7 +137,17 @@ impl Stats {
 
     /// Resets the counters for CONFIG RESETSTAT. The peak of memory use is kept.
     pub fn reset(&mut self) {
-        *self = Stats { peak_memory_bytes: self.peak_memory_bytes, ..Stats::new(self.commands.len()) };
+        *self = Stats {
+            peak_memory_bytes: self.peak_memory_bytes,
+            io_threads: vec![ThreadStats::default(); self.io_threads.len()],
+            ..Stats::new(self.commands.len())
+        };
+    }
+
+    /// The sums over all I/O threads.
+    pub fn of_io_threads(&self) -> ThreadStats {
+        let sum = |count: fn(&ThreadStats) -> u64| self.io_threads.iter().map(count).sum();
+        ThreadStats { reads: sum(|thread| thread.reads), writes: sum(|thread| thread.writes) }
     }
 
     /// Adds the result of an expiry cycle to `expired_stale_percent`. As in Redis, it has a weight of 5%.

@@ -67,7 +67,7 @@ impl<R: Runtime> Connection<R> {
         self.was_loan_short = self.commands() - before < TURNS_MAX.into();
         let event = self.take_back(recall).await;
         self.shared.loans.borrow_mut().end(self.client);
-        self.shared.engine.borrow_mut().sessions[self.client].is_lent = false;
+        self.shared.engine.borrow_mut().note_returned(self.client);
         // Messages that have come since the recall are still in the outbox.
         self.shared.wake(self.client);
         event
@@ -91,8 +91,7 @@ impl<R: Runtime> Connection<R> {
 
     fn lend(&mut self, thread: usize) {
         self.note_traffic(0, 0);
-        self.shared.engine.borrow_mut().open_share(self.client);
-        self.shared.engine.borrow_mut().sessions[self.client].is_lent = true;
+        self.shared.engine.borrow_mut().note_lent(self.client, thread);
         self.shared.loans.borrow_mut().lend(self.client, self.stream.detach::<R>(), thread);
     }
 

@@ -22,8 +22,10 @@ pub(in crate::node) enum Order {
     Post(Messages),
     /// Return this connection as soon as none of its requests is under way.
     Recall(SessionHandle),
-    /// Carry the bytes of a replica's connection until it ends.
+    /// Carry the bytes of a replica's connection until it ends or is recalled.
     Relay(Relay),
+    /// The number of threads has changed, and with it whether there are spare cores.
+    SpareCores(bool),
 }
 
 /// From an I/O thread to the engine's thread.
@@ -34,11 +36,9 @@ pub(in crate::node) enum Report {
     Stuck(SessionHandle),
     /// The answer to a recall. No later report names this client.
     Returned(SessionHandle, Box<Leftovers>),
-    /// The thread's totals so far.
-    Totals(Totals),
 }
 
-/// What an I/O thread has done since its start.
+/// What an I/O thread has done since its start. It is no report, since it need not wake the engine's thread.
 #[derive(Clone, Copy, Default)]
 pub(in crate::node) struct Totals {
     pub worked: Duration,

@@ -3,10 +3,11 @@
 use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::watch;
 
 use super::connection::Connection;
 use super::messages::{Messages, Order, Report, Totals};
@@ -34,8 +35,8 @@ const SLEEPS_MAX: usize = 8;
 const SLEEP_CONNECTIONS_MIN: usize = 8;
 /// The number of empty bursts that are kept.
 const SPARE_MAX: usize = 8;
-/// The totals are reported when one of them has grown by this much.
-const REPORT_STEP: Totals = Totals { worked: Duration::from_millis(4), taken_bytes: 256 << 10 };
+/// The totals are published when one of them has grown by this much.
+const TOTALS_STEP: Totals = Totals { worked: Duration::from_millis(4), taken_bytes: 256 << 10 };
 
 /// What an I/O thread is given at its start.
 pub(in crate::node) struct Setup {
@@ -48,12 +49,15 @@ pub(in crate::node) struct Setup {
 }
 
 /// Starts an I/O thread, which ends when the returned queue is dropped.
-pub(in crate::node) fn start<R: Runtime>(setup: Setup) -> io::Result<UnboundedSender<Order>> {
+pub(in crate::node) fn start<R: Runtime>(
+    setup: Setup,
+) -> io::Result<(UnboundedSender<Order>, watch::Receiver<Totals>)> {
     let (sender, orders) = unbounded_channel();
+    let (publisher, totals) = watch::channel(Totals::default());
     R::start_io_thread(format!("io_thd_{}", setup.number + 1), move || {
-        IoThread::<R>::new(setup, orders).run()
+        IoThread::<R>::new(setup, orders, publisher).run()
     })?;
-    Ok(sender)
+    Ok((sender, totals))
 }
 
 struct IoThread<R: Runtime> {
@@ -70,8 +74,9 @@ struct IoThread<R: Runtime> {
     space: Box<[u8]>,
     bursts: Bursts,
     totals: Totals,
-    /// The totals as they were last reported.
-    reported: Totals,
+    /// The totals as they were last published.
+    published: Totals,
+    publisher: watch::Sender<Totals>,
 }
 
 #[derive(Default)]
@@ -86,7 +91,7 @@ struct Bursts {
 }
 
 impl<R: Runtime> IoThread<R> {
-    fn new(setup: Setup, orders: UnboundedReceiver<Order>) -> IoThread<R> {
+    fn new(setup: Setup, orders: UnboundedReceiver<Order>, publisher: watch::Sender<Totals>) -> IoThread<R> {
         let (ready_sender, ready) = unbounded_channel();
         IoThread {
             setup,
@@ -100,7 +105,8 @@ impl<R: Runtime> IoThread<R> {
             space: vec![0; READ_BYTES].into(),
             bursts: Bursts::default(),
             totals: Totals::default(),
-            reported: Totals::default(),
+            published: Totals::default(),
+            publisher,
         }
     }
 
@@ -153,15 +159,19 @@ impl<R: Runtime> IoThread<R> {
         may_sleep && (before + 1..self.connection_count).contains(&self.bursts.open.parts().len())
     }
 
-    /// Ready when there are orders, or something to read. False if the node has ended.
+    /// Ready when there are orders, or something to read. False if the thread is to end.
     fn poll_work(&mut self, orders: &mut Vec<Order>, cx: &mut Context<'_>) -> Poll<bool> {
-        if self.setup.has_spare_cores
-            && self.bursts.under_way > 0
-            && self.orders.is_empty()
-            && R::now() - self.bursts.sent_at < SPIN
-        {
+        let spins =
+            self.setup.has_spare_cores && self.bursts.under_way > 0 && R::now() - self.bursts.sent_at < SPIN;
+        if spins {
             R::come_back(cx);
-        } else if let Poll::Ready(count) = self.orders.poll_recv_many(cx, orders, BURSTS_MAX) {
+        }
+        // The queue keeps the last waker that it was given. With this task's, the answer would cost the
+        // engine's thread a system call, although the task is awake.
+        let waker = if spins { Waker::noop() } else { cx.waker() };
+        if let Poll::Ready(count) =
+            self.orders.poll_recv_many(&mut Context::from_waker(waker), orders, BURSTS_MAX)
+        {
             return Poll::Ready(count > 0);
         }
         if self.is_full() {
@@ -186,6 +196,7 @@ impl<R: Runtime> IoThread<R> {
                 self.with_connection(client, |connection, _| connection.is_recalled = true)
             }
             Order::Relay(relay) => R::spawn(relay.run::<R>()),
+            Order::SpareCores(are_there) => self.setup.has_spare_cores = are_there,
         }
     }
 
@@ -265,11 +276,11 @@ impl<R: Runtime> IoThread<R> {
 
     fn count(&mut self, worked: Duration) {
         self.totals.worked += worked;
-        if self.totals.worked - self.reported.worked >= REPORT_STEP.worked
-            || self.totals.taken_bytes - self.reported.taken_bytes >= REPORT_STEP.taken_bytes
+        if self.totals.worked - self.published.worked >= TOTALS_STEP.worked
+            || self.totals.taken_bytes - self.published.taken_bytes >= TOTALS_STEP.taken_bytes
         {
-            self.reported = self.totals;
-            self.report(Report::Totals(self.totals));
+            self.published = self.totals;
+            self.publisher.send_replace(self.totals);
         }
     }
 

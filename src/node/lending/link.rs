@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use tokio::sync::mpsc::UnboundedSender;
+use tokio::sync::watch;
 
 use crate::engine::session::SessionHandle;
 use crate::node::gate::GateQueue;
@@ -13,6 +14,7 @@ use crate::node::io_thread::{Messages, Order, Share, Totals};
 /// much for all its clients.
 const POSTED_BYTES_MAX: u64 = 16 << 20;
 
+/// Dropping it ends the I/O thread.
 pub(super) struct Link {
     orders: UnboundedSender<Order>,
     held: GateQueue<Order>,
@@ -23,8 +25,9 @@ pub(super) struct Link {
     pub is_urgent: bool,
     /// The number of its connections that have not been recalled.
     pub connections: usize,
-    /// What the I/O thread has last reported.
-    pub totals: Totals,
+    published: watch::Receiver<Totals>,
+    /// What the I/O thread had published at the last [`Link::read_totals`].
+    totals: Totals,
     /// Who gets which part of the next bulletin.
     shares: Vec<Share>,
     /// The weight of all messages that have been sent to it.
@@ -32,13 +35,14 @@ pub(super) struct Link {
 }
 
 impl Link {
-    pub fn new(orders: UnboundedSender<Order>) -> Link {
+    pub fn new(orders: UnboundedSender<Order>, published: watch::Receiver<Totals>) -> Link {
         Link {
             orders,
             held: GateQueue::default(),
             awaited: None,
             is_urgent: false,
             connections: 0,
+            published,
             totals: Totals::default(),
             shares: Vec::new(),
             posted_bytes: 0,
@@ -59,7 +63,7 @@ impl Link {
 
     /// For an order that concerns none of the I/O thread's present connections, or whose turn has come.
     pub fn send_at_once(&self, order: Order) {
-        // An I/O thread ends only with the node.
+        // An I/O thread ends only with its link or with the node.
         let _ = self.orders.send(order);
     }
 
@@ -76,6 +80,12 @@ impl Link {
         }
     }
 
+    pub fn read_totals(&mut self) -> Totals {
+        self.totals = *self.published.borrow();
+        self.totals
+    }
+
+    /// Whether too many messages are on their way, by the totals that were last read.
     pub fn is_behind(&self) -> bool {
         self.posted_bytes - self.totals.taken_bytes > POSTED_BYTES_MAX
     }

@@ -56,10 +56,13 @@ impl Loans {
         self.links[thread].send_at_once(Order::Serve(client, wire));
     }
 
-    /// Lets an I/O thread carry the bytes of a replica from now on, if I/O threads are in use.
-    pub fn relay<R: Runtime>(&mut self, replica: SessionHandle, outlet: &mut Outlet<R>) {
-        if let Some(thread) = replica.index().checked_rem(self.plan.threads)
-            && let Some((relay, gauge)) = outlet.relay()
+    /// Lets an I/O thread carry the bytes of a replica, if I/O threads are in use. Recalls its socket if it
+    /// is with a thread beyond the limit.
+    pub fn relay<R: Runtime>(&mut self, replica: SessionHandle, outlet: &mut Outlet<R>, threads_max: usize) {
+        if outlet.thread().is_some_and(|thread| thread >= threads_max) {
+            outlet.recall();
+        } else if let Some(thread) = replica.index().checked_rem(self.plan.threads)
+            && let Some((relay, gauge)) = outlet.relay(thread)
         {
             self.relays.retain(|gauge| !gauge.has_ended());
             self.relays.push(gauge);
@@ -67,8 +70,8 @@ impl Loans {
         }
     }
 
-    pub(super) fn has_relays(&self) -> bool {
-        !self.relays.iter().all(RelayGauge::has_ended)
+    pub(super) fn has_had_relays(&self) -> bool {
+        !self.relays.is_empty()
     }
 
     /// Whether the sockets of replicas have taken all that was given to I/O threads for them.
@@ -143,6 +146,17 @@ impl Loans {
     /// [`Loans::divert`] for all I/O threads.
     pub fn divert_all(&mut self) {
         (0..self.links.len()).for_each(|thread| self.divert(thread));
+    }
+
+    /// Ends the I/O threads beyond the limit, as far as their sockets are back.
+    pub(super) fn end_threads_beyond(&mut self, threads_max: usize) {
+        if self.links.len() > threads_max {
+            let of_clients = self.all.iter().flatten().map(|loan| usize::from(loan.thread));
+            let of_replicas = self.relays.iter().filter(|gauge| !gauge.has_ended()).map(RelayGauge::thread);
+            let needed = of_clients.chain(of_replicas).map(|thread| thread + 1).fold(threads_max, usize::max);
+            self.links.truncate(needed);
+        }
+        debug_assert!(self.plan.threads <= self.links.len());
     }
 
     /// Recalls connections that the plan wants elsewhere. Call it once in a period.

@@ -14,6 +14,7 @@
 //! - A session ends only after its connection is back. So no burst has the handle of an earlier client.
 //! - All that an I/O thread is to send passes through its one queue, in the engine's order, and not before
 //!   the gate opens.
+//! - An I/O thread ends only after all its sockets are back. So no report comes from one that has ended.
 //! - This thread never waits for an I/O thread.
 //!
 //! | file | what it does |
@@ -23,7 +24,7 @@
 //! | `loans` | which connection is where |
 //! | `serving` | the task that takes the I/O threads' reports |
 //! | `posting` | the task that passes on messages |
-//! | `periodic` | the periodic work |
+//! | `periodic` | starts and ends I/O threads, and does the periodic work |
 
 mod balance;
 mod link;

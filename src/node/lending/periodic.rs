@@ -1,5 +1,6 @@
-//! The periodic work: measures the load, starts I/O threads, and moves connections as the plan says.
+//! The periodic work: measures the load, starts and ends I/O threads, and moves connections as the plan says.
 
+use std::io;
 use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -13,7 +14,7 @@ use super::link::Link;
 use super::loans::Loans;
 use super::{posting, serving};
 use crate::engine::{Engine, Lookup};
-use crate::node::io_thread::{self, Report, Setup};
+use crate::node::io_thread::{self, Order, Report, Setup};
 use crate::node::shared::Shared;
 use crate::runtime::{Monotonic, Runtime};
 
@@ -61,7 +62,29 @@ impl Totals {
     }
 }
 
-/// The state of the periodic work. It exists only if the node may have I/O threads.
+/// Puts `io-threads` into force, at the start and after CONFIG SET. Connections begin to leave the threads
+/// beyond the limit. Fails if a thread that is needed at once cannot be started.
+pub(in crate::node) fn fit_threads<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<()> {
+    let (engine, cores) = (&mut *shared.engine.borrow_mut(), R::cores());
+    engine.io_threads.max = engine.config.extra_threads_max(cores);
+    if engine.sentinel.is_none() || engine.config.io_threads > 1 {
+        info!("Threads that may serve clients: {}. Usable cores: {cores}.", engine.io_threads.max + 1);
+    }
+    let mut balancer = shared.balancer.borrow_mut();
+    if balancer.is_none() && engine.io_threads.max > 0 {
+        *balancer = Some(Balancer::new(shared, engine));
+    }
+    balancer.as_mut().map_or(Ok(()), |it| it.fit::<R>(cores, engine, &mut shared.loans.borrow_mut()))
+}
+
+/// Call it at least once in a period, after the engine has been told its CPU time.
+pub(in crate::node) fn tick<R: Runtime>(shared: &Shared<R>, now: Monotonic) {
+    if let Some(balancer) = shared.balancer.borrow_mut().as_mut().filter(|it| now - it.totals.at >= PERIOD) {
+        balancer.tick::<R>(&mut shared.engine.borrow_mut(), &mut shared.loans.borrow_mut(), now);
+    }
+}
+
+/// The state of the periodic work.
 pub(in crate::node) struct Balancer {
     has_spare_cores: bool,
     reports: UnboundedSender<(usize, Report)>,
@@ -70,39 +93,30 @@ pub(in crate::node) struct Balancer {
 }
 
 impl Balancer {
-    pub fn start<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Balancer> {
-        let (engine, cores) = (&mut *shared.engine.borrow_mut(), R::cores());
-        engine.io_threads.max = engine.config.extra_threads_max(cores);
-        if engine.sentinel.is_none() || engine.config.io_threads > 1 {
-            info!("Threads that may serve clients: {}. Usable cores: {cores}.", engine.io_threads.max + 1);
-        }
-        (engine.io_threads.max > 0).then(|| Balancer::new(shared, engine, cores))
-    }
-
-    fn new<R: Runtime>(shared: &Rc<Shared<R>>, engine: &mut Engine, cores: usize) -> Balancer {
-        let has_spare_cores = cores > engine.io_threads.max.max(2);
+    fn new<R: Runtime>(shared: &Rc<Shared<R>>, engine: &Engine) -> Balancer {
         let (reports, received) = unbounded_channel();
         R::spawn(serving::run(shared.clone(), received));
         R::spawn(posting::run(shared.clone()));
-        let balancer = Balancer {
-            has_spare_cores,
-            reports,
-            lookup: Arc::new(engine.lookup()),
-            totals: Totals::default(),
-        };
-        balancer.adopt::<R>(Plan::default(), engine, &mut shared.loans.borrow_mut());
-        balancer
+        let (lookup, totals) = (Arc::new(engine.lookup()), Totals::of(engine, R::now()));
+        Balancer { has_spare_cores: false, reports, lookup, totals }
     }
 
-    /// Call it at least once in a period, after the engine has been told its CPU time.
-    pub fn tick<R: Runtime>(&mut self, shared: &Shared<R>, now: Monotonic) {
-        if now - self.totals.at < PERIOD {
-            return;
+    fn fit<R: Runtime>(&mut self, cores: usize, engine: &mut Engine, loans: &mut Loans) -> io::Result<()> {
+        let has_spare_cores = cores > engine.io_threads.max.max(2);
+        if std::mem::replace(&mut self.has_spare_cores, has_spare_cores) != has_spare_cores {
+            loans.links.iter().for_each(|link| link.send_at_once(Order::SpareCores(has_spare_cores)));
         }
-        let (engine, loans) = (&mut *shared.engine.borrow_mut(), &mut *shared.loans.borrow_mut());
-        engine.io_threads.worked = loans.links.iter().map(|link| link.totals.worked).collect();
+        let started = self.adopt::<R>(loans.plan, engine, loans);
+        loans.rebalance();
+        started
+    }
+
+    fn tick<R: Runtime>(&mut self, engine: &mut Engine, loans: &mut Loans, now: Monotonic) {
+        loans.end_threads_beyond(engine.io_threads.max);
+        engine.io_threads.worked = loans.links.iter_mut().map(|link| link.read_totals().worked).collect();
         let load = self.measure::<R>(engine, loans.plan, now);
-        self.adopt::<R>(loans.plan.next(load, engine.io_threads.max), engine, loans);
+        // It has logged its error, and lowered the limit.
+        let _ = self.adopt::<R>(loans.plan.next(load, engine.io_threads.max), engine, loans);
         recall_idle(engine, loans, now);
         loans.rebalance();
         check_loans::<R>(engine, loans);
@@ -117,12 +131,12 @@ impl Balancer {
         self.totals.since(before)
     }
 
-    fn adopt<R: Runtime>(&self, plan: Plan, engine: &mut Engine, loans: &mut Loans) {
+    /// Follows the plan, as far as the limit allows and its threads can be started.
+    fn adopt<R: Runtime>(&self, plan: Plan, engine: &mut Engine, loans: &mut Loans) -> io::Result<()> {
         let plan =
             if engine.config.io_threads_always_active { Plan::with(engine.io_threads.max) } else { plan };
-        while loans.links.len() < plan.threads.min(engine.io_threads.max) {
-            self.add_thread::<R>(engine, loans);
-        }
+        let mut missing = loans.links.len()..plan.threads.min(engine.io_threads.max);
+        let started = missing.try_for_each(|_| self.add_thread::<R>(engine, loans));
         loans.plan =
             if plan.threads > engine.io_threads.max { Plan::with(engine.io_threads.max) } else { plan };
         engine.io_threads.delegated_bytes = match loans.plan.threads {
@@ -133,9 +147,10 @@ impl Balancer {
         if std::mem::replace(&mut engine.io_threads.active, loans.plan.threads) != loans.plan.threads {
             debug!("I/O threads in use besides the main thread: {}", loans.plan.threads);
         }
+        started
     }
 
-    fn add_thread<R: Runtime>(&self, engine: &mut Engine, loans: &mut Loans) {
+    fn add_thread<R: Runtime>(&self, engine: &mut Engine, loans: &mut Loans) -> io::Result<()> {
         let number = loans.links.len();
         let setup = Setup {
             number,
@@ -144,13 +159,12 @@ impl Balancer {
             has_spare_cores: self.has_spare_cores,
             faults: engine.io_threads.faults,
         };
-        match io_thread::start::<R>(setup) {
-            Ok(orders) => loans.links.push(Link::new(orders)),
-            Err(e) => {
-                warn!("Can't start a further I/O thread: {e}");
-                engine.io_threads.max = number;
-            }
-        }
+        let (orders, totals) = io_thread::start::<R>(setup).inspect_err(|e| {
+            warn!("Can't start a further I/O thread: {e}");
+            engine.io_threads.max = number;
+        })?;
+        loans.links.push(Link::new(orders, totals));
+        Ok(())
     }
 }
 

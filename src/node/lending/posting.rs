@@ -26,6 +26,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
 }
 
 fn post(engine: &mut Engine, loans: &mut Loans, position: Option<u64>) {
+    loans.links.iter_mut().for_each(|link| _ = link.read_totals());
     for client in std::mem::take(&mut engine.io_threads.woken) {
         // It may have come back since.
         if engine.sessions.get(client).is_some_and(|session| session.share.is_some()) {

@@ -64,7 +64,6 @@ fn handle_reports<R: Runtime>(
                 _ = loans.recall(client).map(|recall| recall.leftovers = Some(leftovers));
                 shared.wake(client);
             }
-            Report::Totals(totals) => loans.links[thread].totals = totals,
         }
     }
 }
@@ -121,7 +120,7 @@ pub(in crate::node) async fn drain<R: Runtime>(shared: &Shared<R>) {
     shared.loans.borrow_mut().recall_if(|_| true);
     let deadline = R::now() + DRAIN_MAX;
     let awaits_relays =
-        shared.loans.borrow().has_relays() && !shared.engine.borrow().io_threads.faults.forgets_relays;
+        shared.loans.borrow().has_had_relays() && !shared.engine.borrow().io_threads.faults.forgets_relays;
     if awaits_relays {
         // The tasks of replicas first give their I/O threads the last writes.
         R::sleep(DRAIN_POLL).await;
@@ -129,6 +128,10 @@ pub(in crate::node) async fn drain<R: Runtime>(shared: &Shared<R>) {
     let is_left =
         |loans: &Loans| loans.clients().next().is_some() || awaits_relays && !loans.are_relays_empty();
     while is_left(&shared.loans.borrow()) && R::now() < deadline {
+        R::sleep(DRAIN_POLL).await;
+    }
+    if awaits_relays {
+        // A replica whose socket has come back meanwhile gets them from this thread.
         R::sleep(DRAIN_POLL).await;
     }
 }

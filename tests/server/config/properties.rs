@@ -78,7 +78,8 @@ proptest! {
         let mut config = loaded(&now);
         // No server starts with a group and without an AOF.
         config.appendonly |= config.group.is_enabled();
-        let mutable = rows::all().filter(|row| row.mutability == Mutability::Mutable);
+        // For `io-threads` it matters whether the default is given.
+        let mutable = rows::all().filter(|row| row.mutability == Mutability::Mutable && row.apply != Apply::IoThreads);
         let names: Vec<&[u8]> = mutable.map(|row| row.name.as_bytes()).collect();
         let shown = config.get(&names);
         let pairs: Vec<(&[u8], &[u8])> = shown.iter().map(|(n, v)| (n.as_slice(), v.as_slice())).collect();

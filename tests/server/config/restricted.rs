@@ -5,6 +5,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::process::Command;
 
+use seawall::protocol::client::Value;
 use seawall::runtime::Runtime;
 use seawall::runtime::tokio::Tokio;
 
@@ -50,6 +51,28 @@ fn a_running_server_needs_no_further_thread() {
     primary.wait_until("the AOF is written", |_| client.info("aof_rewrite_in_progress") == "0");
     client.send(&["SHUTDOWN", "FORCE"]);
     assert!(server.process.wait().unwrap().success(), "{}", log(&test_dir));
+}
+
+#[test]
+fn config_set_of_threads_that_the_system_refuses_changes_nothing() {
+    for (limit, why) in
+        [("--nproc=1:1", "Unable to start"), ("--nofile=1040:1040", "try with maxclients 980")]
+    {
+        let Some(test_dir) = users_directory("refused-threads") else { return };
+        let options = "--port $port --bind 127.0.0.1 --maxclients 1000 --io-threads 1";
+        let mut server =
+            Started::by(&format!("exec {} ./program {options} >log 2>&1", as_user()), &test_dir.0);
+        let mut client = server.client().unwrap_or_else(|| panic!("{}", log(&test_dir)));
+        let before = client.ask(&["CONFIG", "GET", "io-threads", "io-threads-always-active"]);
+        assert!(succeeds(&format!("{} prlimit --pid {} {limit}", as_user(), server.process.id())));
+        let reply = client.ask(&["CONFIG", "SET", "io-threads", "8", "io-threads-always-active", "yes"]);
+        assert!(
+            matches!(&reply, Value::Error(text) if text.escape_ascii().to_string().contains(why)),
+            "{reply:?}"
+        );
+        assert_eq!(client.ask(&["CONFIG", "GET", "io-threads", "io-threads-always-active"]), before);
+        client.run(&["SET a 1", "GET a"]);
+    }
 }
 
 #[test]

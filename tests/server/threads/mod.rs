@@ -2,6 +2,7 @@
 //! add real threads, event loops and sockets. `ci/races` runs them under ThreadSanitizer.
 
 mod growing;
+mod resizing;
 #[allow(dead_code, reason = "other tests use the rest")]
 use crate::process::{Client, OURS, Server, TestDir};
 use seawall::protocol::client::Value;

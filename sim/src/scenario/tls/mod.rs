@@ -79,6 +79,10 @@ async fn run(
     let mut ends = Ends { proxy, sender: connect(3).await?, receiver: connect(1).await? };
     let is_upstream = random.percent(50);
     for at in (random.below(STRIDE as u64) as usize..BYTES).step_by(STRIDE) {
+        if random.percent(3) {
+            // The replica's encrypted connection then changes its thread.
+            demand(&mut ends.receiver, &format!("CONFIG SET io-threads {}", 1 + random.below(3))).await?;
+        }
         let cut = Cut { at, is_upstream, harm: random.pick(&[Harm::Delay, Harm::Close, Harm::Stall]) };
         let words = if random.percent(2) { random.below(30_000) } else { 1 };
         let value: String = (0..=words).map(|_| format!("{:016x}", random.bits())).collect();

@@ -118,7 +118,8 @@ impl<R: Runtime> Link<R> {
         loop {
             // One that uses SYNC acknowledges nothing. So a shutdown must know what the socket has taken.
             if self.replica(|replica| replica.is_online() && !replica.is_old) == Some(true) {
-                self.shared.loans.borrow_mut().relay(self.client, &mut self.stream);
+                let threads_max = self.shared.engine.borrow().io_threads.max;
+                self.shared.loans.borrow_mut().relay(self.client, &mut self.stream, threads_max);
             }
             let mut tick = std::pin::pin!(R::sleep(TICK));
             let event = std::future::poll_fn(|cx| match self.poll(cx) {
