@@ -7,7 +7,7 @@ use std::rc::Rc;
 use tracing::warn;
 
 use super::clients::{accept_from, close_tcp};
-use super::lending::periodic::fit_threads;
+use super::lending::limit::fit_threads;
 use super::shared::Shared;
 use super::{listeners, persistence};
 use crate::config::{Apply, Changes, SetError};

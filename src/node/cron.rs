@@ -7,7 +7,7 @@ use seawall_base::{sometimes, tuned};
 use tracing::info;
 
 use super::clock::{TICK_MAX, now};
-use super::lending::periodic;
+use super::lending::limit::fit_threads;
 use super::persistence;
 use super::replication::following::link;
 use super::shared::Shared;
@@ -36,7 +36,7 @@ const SENTINEL_TICK: Duration = Duration::from_secs(1);
 /// Runs the periodic work until the node ends.
 pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
     // It has logged its error. The node serves with the threads that it has.
-    let _ = periodic::fit_threads(&shared);
+    let _ = fit_threads(&shared);
     let (mut ticks, mut commands) = (0, 0);
     loop {
         let tick = tick_length(&shared.engine.borrow());
@@ -61,7 +61,9 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         read_memory::<R>(&mut shared.engine.borrow_mut(), ticks, &mut commands);
         housekeeping(&shared, ticks, at);
         shared.traces.tick(&shared, at.mono);
-        periodic::tick(&shared, at.mono);
+        if let Some(balancer) = &mut *shared.balancer.borrow_mut() {
+            balancer.tick::<R>(&mut shared.engine.borrow_mut(), &mut shared.loans.borrow_mut(), at.mono);
+        }
         shared.deliver();
         ticks += 1;
     }

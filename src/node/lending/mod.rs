@@ -25,8 +25,10 @@
 //! | `serving` | the task that takes the I/O threads' reports |
 //! | `posting` | the task that passes on messages |
 //! | `periodic` | starts and ends I/O threads, and does the periodic work |
+//! | `limit` | puts `io-threads` into force |
 
 mod balance;
+pub(super) mod limit;
 mod link;
 pub(super) mod loans;
 pub(super) mod periodic;

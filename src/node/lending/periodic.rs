@@ -2,20 +2,17 @@
 
 use std::io;
 use std::ops::Range;
-use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
-use tracing::{debug, info, warn};
+use tokio::sync::mpsc::UnboundedSender;
+use tracing::{debug, warn};
 
 use super::balance::{Load, Plan};
 use super::link::Link;
 use super::loans::Loans;
-use super::{posting, serving};
 use crate::engine::{Engine, Lookup};
 use crate::node::io_thread::{self, Order, Report, Setup};
-use crate::node::shared::Shared;
 use crate::runtime::{Monotonic, Runtime};
 
 const PERIOD: Duration = Duration::from_millis(100);
@@ -62,28 +59,6 @@ impl Totals {
     }
 }
 
-/// Puts `io-threads` into force, at the start and after CONFIG SET. Connections begin to leave the threads
-/// beyond the limit. Fails if a thread that is needed at once cannot be started.
-pub(in crate::node) fn fit_threads<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<()> {
-    let (engine, cores) = (&mut *shared.engine.borrow_mut(), R::cores());
-    engine.io_threads.max = engine.config.extra_threads_max(cores);
-    if engine.sentinel.is_none() || engine.config.io_threads > 1 {
-        info!("Threads that may serve clients: {}. Usable cores: {cores}.", engine.io_threads.max + 1);
-    }
-    let mut balancer = shared.balancer.borrow_mut();
-    if balancer.is_none() && engine.io_threads.max > 0 {
-        *balancer = Some(Balancer::new(shared, engine));
-    }
-    balancer.as_mut().map_or(Ok(()), |it| it.fit::<R>(cores, engine, &mut shared.loans.borrow_mut()))
-}
-
-/// Call it at least once in a period, after the engine has been told its CPU time.
-pub(in crate::node) fn tick<R: Runtime>(shared: &Shared<R>, now: Monotonic) {
-    if let Some(balancer) = shared.balancer.borrow_mut().as_mut().filter(|it| now - it.totals.at >= PERIOD) {
-        balancer.tick::<R>(&mut shared.engine.borrow_mut(), &mut shared.loans.borrow_mut(), now);
-    }
-}
-
 /// The state of the periodic work.
 pub(in crate::node) struct Balancer {
     has_spare_cores: bool,
@@ -93,15 +68,22 @@ pub(in crate::node) struct Balancer {
 }
 
 impl Balancer {
-    fn new<R: Runtime>(shared: &Rc<Shared<R>>, engine: &Engine) -> Balancer {
-        let (reports, received) = unbounded_channel();
-        R::spawn(serving::run(shared.clone(), received));
-        R::spawn(posting::run(shared.clone()));
-        let (lookup, totals) = (Arc::new(engine.lookup()), Totals::of(engine, R::now()));
+    pub(super) fn new(
+        reports: UnboundedSender<(usize, Report)>,
+        engine: &Engine,
+        now: Monotonic,
+    ) -> Balancer {
+        let (lookup, totals) = (Arc::new(engine.lookup()), Totals::of(engine, now));
         Balancer { has_spare_cores: false, reports, lookup, totals }
     }
 
-    fn fit<R: Runtime>(&mut self, cores: usize, engine: &mut Engine, loans: &mut Loans) -> io::Result<()> {
+    /// Follows a new limit.
+    pub(super) fn fit<R: Runtime>(
+        &mut self,
+        cores: usize,
+        engine: &mut Engine,
+        loans: &mut Loans,
+    ) -> io::Result<()> {
         let has_spare_cores = cores > engine.io_threads.max.max(2);
         if std::mem::replace(&mut self.has_spare_cores, has_spare_cores) != has_spare_cores {
             loans.links.iter().for_each(|link| link.send_at_once(Order::SpareCores(has_spare_cores)));
@@ -111,7 +93,11 @@ impl Balancer {
         started
     }
 
-    fn tick<R: Runtime>(&mut self, engine: &mut Engine, loans: &mut Loans, now: Monotonic) {
+    /// Call it at least once in a period, after the engine has been told its CPU time.
+    pub fn tick<R: Runtime>(&mut self, engine: &mut Engine, loans: &mut Loans, now: Monotonic) {
+        if now - self.totals.at < PERIOD {
+            return;
+        }
         loans.end_threads_beyond(engine.io_threads.max);
         engine.io_threads.worked = loans.links.iter_mut().map(|link| link.read_totals().worked).collect();
         let load = self.measure::<R>(engine, loans.plan, now);
