@@ -32,6 +32,9 @@ pub struct Command {
     pub flags: &'static [Flag],
     /// Where its keys are among the arguments.
     pub keys: &'static [KeySpec],
+    /// The argument that names a member or field to look up, so that it can be prefetched. A negative number
+    /// counts from the end, and 0 means none.
+    pub element: i8,
     /// ACL categories beside those that the flags imply (see [`Command::category_names`]).
     pub categories: &'static [Category],
     /// Its group in Redis's documentation.
@@ -62,6 +65,7 @@ impl Command {
         arity: 0,
         flags: &[],
         keys: &[],
+        element: 0,
         categories: &[],
         group: Group::Generic,
         since: "1.0.0",
@@ -73,6 +77,16 @@ impl Command {
         module: None,
         handler: container,
     };
+
+    /// The member or field that a request looks up; see [`Command::element`].
+    #[inline]
+    pub(crate) fn element_of<'r>(&self, request: Request<'r>) -> Option<&'r [u8]> {
+        match self.element {
+            0 => None,
+            at @ 1.. => request.get(at as usize),
+            at => request.get(request.len().checked_add_signed(at.into())?),
+        }
+    }
 
     /// Whether a request with this number of arguments, name included, fits the arity.
     pub fn arity_fits(&self, arguments: usize) -> bool {

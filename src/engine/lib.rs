@@ -77,6 +77,7 @@ mod pause;
 mod pending;
 pub mod persistence;
 mod prefetch;
+mod prefetch_elements;
 mod prepared;
 mod producers;
 pub mod pubsub;

@@ -252,8 +252,12 @@ impl<'a> Reply<'a> {
     }
 
     /// Writes a double.
+    #[inline]
     pub fn double(&mut self, value: f64) {
-        self.decimal(&text::DoubleText::of(value));
+        match text::float::whole(value) {
+            Some(whole) => self.decimal(itoa::Buffer::new().format(whole).as_bytes()),
+            None => self.decimal(&text::DoubleText::shortest(value)),
+        }
     }
 
     /// Writes a double that is text already.

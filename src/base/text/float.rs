@@ -49,7 +49,7 @@ pub(super) fn unsigned(text: &[u8]) -> &[u8] {
 }
 
 /// Checks the form `digits[.digits][e[sign]digits]`. Returns whether all digits of the mantissa are 0.
-fn positional(text: &[u8], is_digit: fn(&u8) -> bool, exponent_mark: u8) -> Option<bool> {
+fn positional(text: &[u8], is_digit: impl Fn(&u8) -> bool, exponent_mark: u8) -> Option<bool> {
     let end = text.iter().position(|byte| byte.eq_ignore_ascii_case(&exponent_mark)).unwrap_or(text.len());
     let (mantissa, exponent) = text.split_at(end);
     let points = mantissa.iter().filter(|byte| **byte == b'.').count();
@@ -70,12 +70,19 @@ fn positional(text: &[u8], is_digit: fn(&u8) -> bool, exponent_mark: u8) -> Opti
 ///
 /// Unlike `strtod` it refuses NaN, numbers outside the range, numbers that would be rounded to 0, and any
 /// characters before or after the number.
+#[inline]
 pub fn parse_f64(text: &[u8]) -> Option<f64> {
-    if let Some(number) = super::number::parse_i64(text)
-        && number.unsigned_abs() < 1 << f64::MANTISSA_DIGITS
-    {
-        return Some(number as f64);
-    }
+    parse_whole(text).or_else(|| parse_any(text))
+}
+
+/// Parses an integer in canonical form that a double holds exactly.
+#[inline]
+fn parse_whole(text: &[u8]) -> Option<f64> {
+    let number = super::number::parse_i64(text)?;
+    (number.unsigned_abs() < 1 << f64::MANTISSA_DIGITS).then_some(number as f64)
+}
+
+fn parse_any(text: &[u8]) -> Option<f64> {
     let (value, zero) = match form(text)? {
         Form::Infinity => {
             return Some(if text[0] == b'-' { f64::NEG_INFINITY } else { f64::INFINITY });
@@ -91,6 +98,9 @@ pub fn parse_f64(text: &[u8]) -> Option<f64> {
 pub fn parse_f64_saturating(text: &[u8]) -> Option<f64> {
     if text.is_empty() {
         return Some(0.0);
+    }
+    if let Some(whole) = parse_whole(text) {
+        return Some(whole);
     }
     match form(text)? {
         Form::Hex { .. } => None,
@@ -219,9 +229,10 @@ impl DoubleText {
 }
 
 /// The integer as which a double is written. This applies to whole numbers up to [`WHOLE_MAX`], except -0.
+#[inline]
 pub fn whole(value: f64) -> Option<i64> {
-    let is_whole = value == value.trunc() && value.abs() <= WHOLE_MAX;
-    (is_whole && (value != 0.0 || value.is_sign_positive())).then_some(value as i64)
+    let number = (value.abs() <= WHOLE_MAX).then_some(value as i64)?;
+    ((number as f64).to_bits() == value.to_bits()).then_some(number)
 }
 
 #[cfg(test)]

@@ -6,33 +6,41 @@
 /// The maximum length of a 64-bit integer's text, in bytes: 20 digits, or a sign and 19 digits.
 pub const INTEGER_BYTES_MAX: usize = 20;
 
+/// The most digits that always fit into a `u64`.
+const SAFE_DIGITS_MAX: usize = 19;
+
 /// Parses a signed integer in canonical form.
+#[inline]
 pub fn parse_i64(text: &[u8]) -> Option<i64> {
     match text {
+        [b'0'..=b'9', ..] => i64::try_from(parse_u64(text)?).ok(),
         [b'-', digits @ ..] => {
             let magnitude = parse_u64(digits)?;
             (1..=i64::MIN.unsigned_abs()).contains(&magnitude).then(|| 0i64.wrapping_sub_unsigned(magnitude))
         }
-        digits => i64::try_from(parse_u64(digits)?).ok(),
+        _ => None,
     }
 }
 
 /// Parses an unsigned integer in canonical form.
 pub fn parse_u64(text: &[u8]) -> Option<u64> {
     match text {
-        [b'0'] => return Some(0),
-        [b'1'..=b'9', ..] if text.len() <= INTEGER_BYTES_MAX => {}
-        _ => return None,
-    }
-    let mut value = 0u64;
-    for byte in text {
-        let digit = byte.wrapping_sub(b'0');
-        if digit > 9 {
-            return None;
+        [b'0'] => Some(0),
+        [b'1'..=b'9', ..] if text.len() <= SAFE_DIGITS_MAX => digits(text),
+        [front @ .., last] if front.len() == SAFE_DIGITS_MAX && front[0] != b'0' => {
+            digits(front)?.checked_mul(10)?.checked_add(digits(&[*last])?)
         }
-        value = value.checked_mul(10)?.checked_add(u64::from(digit))?;
+        _ => None,
     }
-    Some(value)
+}
+
+/// The value of up to [`SAFE_DIGITS_MAX`] digits.
+#[inline]
+fn digits(text: &[u8]) -> Option<u64> {
+    text.iter().try_fold(0, |value, byte| {
+        let digit = u64::from(*byte).wrapping_sub(u64::from(b'0'));
+        (digit <= 9).then(|| value * 10 + digit)
+    })
 }
 
 /// Appends the text of a signed integer.
@@ -68,6 +76,8 @@ mod tests {
         }
         assert_eq!(parse_u64(b"18446744073709551616"), None);
         assert_eq!(parse_u64(b"99999999999999999999"), None);
+        assert_eq!(parse_u64(b"01844674407370955161"), None);
+        assert_eq!(parse_u64(b"1844674407370955161x"), None);
         assert_eq!(parse_u64(b"100000000000000000000"), None);
     }
 

@@ -24,6 +24,7 @@ const BASE: Command = Command {
 pub(super) const HINCRBY: Command = Command {
     name: "hincrby",
     since: "2.0.0",
+    element: 2,
     summary: "Increments the integer in a hash field, starting at 0 if the field is missing.",
     handler: hincrby,
     ..BASE
@@ -58,6 +59,7 @@ pub(super) const HINCRBYFLOAT: Command = Command {
     name: "hincrbyfloat",
     syntax: "key field increment:double",
     since: "2.6.0",
+    element: 2,
     summary: "Increments the floating-point number in a hash field, starting at 0 if the field is missing.",
     handler: hincrbyfloat,
     ..BASE

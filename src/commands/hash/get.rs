@@ -20,6 +20,7 @@ const BASE: Command = Command {
 pub(super) const HGET: Command = Command {
     name: "hget",
     arity: 3,
+    element: 2,
     summary: "Returns the value of a hash field.",
     syntax: "key field",
     handler: hget,
@@ -36,6 +37,7 @@ fn hget(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) const HMGET: Command = Command {
     name: "hmget",
     arity: -3,
+    element: 2,
     summary: "Returns the values of several hash fields.",
     complexity: "O(N) with the number of fields given",
     syntax: "key field [field ...]",
@@ -57,6 +59,7 @@ pub(super) const HEXISTS: Command = Command {
     name: "hexists",
     arity: 3,
     keys: &[KeySpec::one(1, &[RO])],
+    element: 2,
     summary: "Returns 1 if a hash field exists, otherwise 0.",
     syntax: "key field",
     handler: hexists,
@@ -76,6 +79,7 @@ pub(super) const HSTRLEN: Command = Command {
     arity: 3,
     keys: &[KeySpec::one(1, &[RO])],
     since: "3.2.0",
+    element: 2,
     summary: "Returns the length of a hash field's value in bytes.",
     syntax: "key field",
     handler: hstrlen,

@@ -20,6 +20,7 @@ const BASE: Command = Command {
 pub(super) const HSET: Command = Command {
     name: "hset",
     arity: -4,
+    element: 2,
     summary: "Sets hash fields and returns the number of new fields.",
     complexity: "O(N) with the number of fields set",
     syntax: "key field value [field value ...]",
@@ -36,6 +37,7 @@ fn hset(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) const HMSET: Command = Command {
     name: "hmset",
     arity: -4,
+    element: 2,
     summary: "Sets hash fields.",
     complexity: "O(N) with the number of fields set",
     syntax: "key field value [field value ...]",
@@ -71,6 +73,7 @@ pub(super) const HSETNX: Command = Command {
     name: "hsetnx",
     arity: 4,
     keys: &[KeySpec::one(1, &[RW, INSERT])],
+    element: 2,
     summary: "Sets a hash field if it does not exist.",
     syntax: "key field value",
     handler: hsetnx,
@@ -108,6 +111,7 @@ pub(super) const HDEL: Command = Command {
     arity: -3,
     flags: &[Flag::Write, Flag::Fast],
     keys: &[KeySpec::one(1, &[RW, DELETE])],
+    element: 2,
     summary: "Deletes hash fields and returns the number of fields that existed.",
     complexity: "O(N) with the number of fields removed",
     syntax: "key field [field ...]",

@@ -23,6 +23,7 @@ pub(super) const ZADD: Command = Command {
     arity: -4,
     keys: &[KeySpec::one(1, &[RW, UPDATE])],
     since: "1.2.0",
+    element: -1,
     summary: "Adds members with scores to a sorted set, or updates their scores.",
     syntax: "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
     handler: zadd,
@@ -34,6 +35,7 @@ pub(super) const ZINCRBY: Command = Command {
     arity: 4,
     keys: &[KeySpec::one(1, &[RW, ACCESS, UPDATE])],
     since: "1.2.0",
+    element: 3,
     summary: "Increments the score of a member, starting at 0 if the member is missing.",
     syntax: "key increment member",
     handler: |call| raise(call, 2, Options::default()),
@@ -118,18 +120,19 @@ fn zadd(call: &mut Call<'_>) -> Result<(), Failure> {
         return raise(call, first, options);
     }
     // Check all scores first, so that a request with an invalid one changes nothing.
-    for i in (first..call.len()).step_by(2) {
+    let first_score = score(call.arg(first))?;
+    for i in (first + 2..call.len()).step_by(2) {
         score(call.arg(i))?;
     }
-    add(call, first, options)
+    add(call, (first, first_score), options)
 }
 
 fn score(text: &[u8]) -> Result<f64, Failure> {
     parse_f64(text).ok_or(Failure::NOT_FLOAT)
 }
 
-/// Sets the scores of the pairs that begin at argument `first`.
-fn add(call: &mut Call<'_>, first: usize, options: Options) -> Result<(), Failure> {
+/// Sets the scores of the pairs that begin at argument `first`, which is `first_score`.
+fn add(call: &mut Call<'_>, (first, first_score): (usize, f64), options: Options) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
     let mut counts = Counts::default();
     call.edit_or_create::<SortedSet, _>(&key, |set, around| {
@@ -137,7 +140,7 @@ fn add(call: &mut Call<'_>, first: usize, options: Options) -> Result<(), Failur
         set.expect((request.len() - first) / 2, &limits);
         for i in (first..request.len()).step_by(2) {
             // The caller has checked that this succeeds.
-            let given = score(request.arg(i)).unwrap_or_default();
+            let given = if i == first { first_score } else { score(request.arg(i)).unwrap_or_default() };
             counts.count(set.update(request.arg(i + 1), &limits, |old| options.decide(old, given)));
         }
     })?;
@@ -210,6 +213,7 @@ pub(super) const ZREM: Command = Command {
     flags: &[Flag::Write, Flag::Fast],
     keys: &[KeySpec::one(1, &[RW, DELETE])],
     since: "1.2.0",
+    element: 2,
     summary: "Removes members from a sorted set.",
     syntax: "key member [member ...]",
     handler: zrem,

@@ -25,6 +25,7 @@ pub mod lzf;
 pub mod module;
 mod object;
 mod payload;
+mod prefetch;
 pub mod set;
 mod shared;
 mod size_class;

@@ -56,6 +56,7 @@ macro_rules! each {
 impl Payload for Object {
     type Ref<'a> = ObjectRef<'a>;
 
+    #[inline]
     fn view(&self) -> ObjectRef<'_> {
         match self {
             Object::List(list) => ObjectRef::List(list.view()),
@@ -67,10 +68,12 @@ impl Payload for Object {
         }
     }
 
+    #[inline]
     fn memory_bytes(&self) -> usize {
         each!(self, Object, held => held.memory_bytes())
     }
 
+    #[inline]
     fn pack(self) -> Result<(u8, Vec<u8>), Object> {
         match self {
             Object::List(list) => packed(list, LIST, Object::List),
@@ -82,6 +85,7 @@ impl Payload for Object {
         }
     }
 
+    #[inline]
     fn unpack(tag: u8, bytes: Vec<u8>) -> Object {
         match tag {
             MODULE.. => Object::Module(Module::unpack(bytes)),
@@ -92,6 +96,7 @@ impl Payload for Object {
         }
     }
 
+    #[inline]
     fn view_packed(tag: u8, bytes: &[u8]) -> ObjectRef<'_> {
         match tag {
             MODULE.. => ObjectRef::Module(ModuleRef::Small(bytes)),
@@ -115,6 +120,7 @@ const SORTED_SET: u8 = 4;
 const HASH: u8 = 5;
 const MODULE: u8 = 7;
 
+#[inline]
 fn packed<T: Payload>(held: T, first: u8, object: fn(T) -> Object) -> Result<(u8, Vec<u8>), Object> {
     held.pack().map(|(tag, bytes)| (first + tag, bytes)).map_err(object)
 }

@@ -47,6 +47,7 @@ pub trait View: Copy {
     /// The number of elements.
     fn len(&self) -> usize;
     /// Whether there are no elements.
+    #[inline]
     fn is_empty(&self) -> bool {
         self.len() == 0
     }

@@ -2,27 +2,17 @@
 
 use mlua::{Lua, MultiValue, Value};
 use seawall_base::protocol::request::OwnedRequest;
-use seawall_base::text;
+use seawall_base::text::DoubleText;
 
 use super::exchange::{Exchange, Pause};
+use super::raise;
 use super::vm::Way;
-use super::{convert, raise};
 
-/// Converts the driver's reply to the result of `redis.call`, or raises it as an error. `protected` means
-/// `redis.pcall`, which returns errors instead.
+/// Raises the driver's reply, which is an error. `protected` means `redis.pcall`, which returns it instead.
 pub(super) fn end(lua: &Lua, exchange: &Exchange, protected: bool) -> mlua::Result<Value> {
-    let reply = exchange.reply.borrow();
-    match reply.first() {
-        Some(b'-') => {
-            let line = &reply[1..];
-            let line = line.strip_suffix(b"\r\n").unwrap_or(line);
-            failed(lua, line, protected, !exchange.is_refused.take())
-        }
-        _ => convert::read_reply(lua, &reply),
-    }
-}
-
-fn failed(lua: &Lua, text: &[u8], protected: bool, is_counted: bool) -> mlua::Result<Value> {
+    let (reply, is_counted) = (exchange.reply.borrow(), !exchange.is_refused.take());
+    let line = reply.strip_prefix(b"-").unwrap_or(&reply);
+    let text = line.strip_suffix(b"\r\n").unwrap_or(line);
     match (protected, is_counted) {
         (true, _) => Ok(Value::Table(raise::error_table(lua, text, is_counted)?)),
         (false, true) => Err(raise::counted(text)),
@@ -73,8 +63,6 @@ pub(super) fn push_number(request: &mut OwnedRequest, number: f64) {
     } else if integer as f64 == number && integer != i64::MAX {
         request.push(itoa::Buffer::new().format(integer).as_bytes());
     } else {
-        let mut text = Vec::with_capacity(24);
-        text::write_f64(&mut text, number);
-        request.push(&text);
+        request.push(&DoubleText::of(number));
     }
 }

@@ -1,181 +1,150 @@
 //! Conversion from replies to Lua values and back, by Redis's rules
 //! (<https://redis.io/docs/latest/develop/interact/programmability/lua-api/>).
 
-use mlua::{Lua, Table, Value};
+use std::cell::Cell;
+
 use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::text::{parse_f64, parse_i64};
 
 use super::exchange::Errors;
-use super::raise;
+use super::raise::COUNTED;
+use super::stack::{Filled, Seen, SeenTable, Slot};
 
 /// Maximum nesting. A deeper value in a result is replaced with an error.
 const DEPTH_MAX: usize = 200;
+/// Up to this length, looking at all keys of an array is faster than looking up each special field.
+const SHORT_ARRAY_MAX: usize = 8;
 
 /// Converts a complete reply to a Lua value.
-pub(super) fn read_reply(lua: &Lua, reply: &[u8]) -> mlua::Result<Value> {
-    Reader { lua, rest: reply, depth: 0 }.value()
+pub(super) fn read_reply<'s>(slot: Slot<'s>, reply: &[u8]) -> Filled<'s> {
+    Reader { rest: Cell::new(reply) }.value(slot, 0)
 }
 
-struct Reader<'l, 'b> {
-    lua: &'l Lua,
-    rest: &'b [u8],
-    depth: usize,
+struct Reader<'b> {
+    rest: Cell<&'b [u8]>,
 }
 
-impl<'b> Reader<'_, 'b> {
+impl<'b> Reader<'b> {
     /// Reads the next value. Replies come from our own commands, so they are well-formed; anything else
     /// becomes nil.
-    fn value(&mut self) -> mlua::Result<Value> {
-        match self.line() {
-            Some((mark, line)) if self.depth < DEPTH_MAX => {
-                self.depth += 1;
-                let value = self.value_of(mark, line);
-                self.depth -= 1;
-                value
-            }
-            _ => {
-                // The position of the next value is unknown.
-                self.rest = &[];
-                Ok(Value::Nil)
-            }
+    fn value<'s>(&self, slot: Slot<'s>, depth: usize) -> Filled<'s> {
+        let Some((mark, line)) = self.line().filter(|_| depth < DEPTH_MAX) else {
+            // The position of the next value is unknown.
+            self.rest.set(&[]);
+            return slot.nil();
+        };
+        match mark {
+            // Integers become doubles, the only numbers of Lua 5.1.
+            b':' => slot.number(parse_i64(line).unwrap_or(-1) as f64),
+            b'$' => match length(line) {
+                Some(length) => slot.text(self.bytes(length)),
+                None => slot.boolean(false),
+            },
+            _ => self.other(slot, (mark, line), depth + 1),
         }
     }
 
-    fn value_of(&mut self, mark: u8, line: &[u8]) -> mlua::Result<Value> {
-        let number = || parse_i64(line).unwrap_or(-1);
-        Ok(match mark {
-            b':' => integer(number()),
-            b'$' => match usize::try_from(number()) {
-                Ok(length) => Value::String(self.lua.create_string(self.bytes(length))?),
-                Err(_) => Value::Boolean(false),
-            },
-            b'+' => self.field("ok", Value::String(self.lua.create_string(line)?))?,
-            b'-' => {
-                let table = raise::error_table(self.lua, line, true)?;
-                Value::Table(table)
-            }
-            b'*' | b'>' => match usize::try_from(number()) {
-                Ok(length) => Value::Table(self.array(length)?),
-                Err(_) => Value::Boolean(false),
-            },
-            b'%' => {
-                let map = self.map(number())?;
-                self.field("map", Value::Table(map))?
-            }
-            b'~' => {
-                let set = self.set(number())?;
-                self.field("set", Value::Table(set))?
-            }
-            b',' => self.field("double", Value::Number(parse_f64(line).unwrap_or(f64::NAN)))?,
-            b'(' => self.field("big_number", Value::String(self.lua.create_string(line)?))?,
-            b'#' => Value::Boolean(line == b"t"),
-            b'=' => self.verbatim(number())?,
+    /// Reads a value that is neither an integer nor a string. Its elements have this depth.
+    #[inline(never)]
+    fn other<'s>(&self, mut slot: Slot<'s>, (mark, line): (u8, &[u8]), depth: usize) -> Filled<'s> {
+        let count = length(line).unwrap_or(0);
+        match mark {
+            b'+' => field(slot, "ok", |slot| slot.text(line)),
+            b'-' => slot.table((0, 2), |table| {
+                table.field("err", |slot| slot.text(line));
+                table.field(COUNTED, |slot| slot.boolean(true));
+            }),
+            b'*' | b'>' if length(line).is_none() => slot.boolean(false),
+            b'*' | b'>' => self.array(slot, count, depth),
+            b'%' => field(slot, "map", |slot| self.map(slot, count, depth)),
+            b'~' => field(slot, "set", |slot| self.set(slot, count, depth)),
+            b',' => field(slot, "double", |slot| slot.number(parse_f64(line).unwrap_or(f64::NAN))),
+            b'(' => field(slot, "big_number", |slot| slot.text(line)),
+            b'#' => slot.boolean(line == b"t"),
+            b'=' => field(slot, "verbatim_string", |slot| self.verbatim(slot, count)),
             b'|' => {
-                self.map(number())?;
-                self.value()?
+                slot.discard(|slot| self.map(slot, count, depth));
+                self.value(slot, depth)
             }
-            _ => Value::Nil,
-        })
+            _ => slot.nil(),
+        }
     }
 
-    fn line(&mut self) -> Option<(u8, &'b [u8])> {
-        let end = memchr::memchr(b'\r', self.rest)?;
-        let (line, rest) = (&self.rest[..end], self.rest.get(end + 2..)?);
-        self.rest = rest;
-        let (mark, line) = line.split_first()?;
-        Some((*mark, line))
+    #[inline]
+    fn line(&self) -> Option<(u8, &'b [u8])> {
+        let (mark, rest) = self.rest.get().split_first()?;
+        let end = rest.iter().position(|byte| *byte == b'\r')?;
+        self.rest.set(rest.get(end + 2..)?);
+        Some((*mark, &rest[..end]))
     }
 
-    fn bytes(&mut self, length: usize) -> &'b [u8] {
-        let (bytes, rest) = self.rest.split_at_checked(length).unwrap_or((self.rest, &[]));
-        self.rest = rest.get(2..).unwrap_or_default();
+    fn bytes(&self, length: usize) -> &'b [u8] {
+        let (bytes, rest) = self.rest.get().split_at_checked(length).unwrap_or((self.rest.get(), &[]));
+        self.rest.set(rest.get(2..).unwrap_or_default());
         bytes
     }
 
-    fn field(&self, name: &str, value: Value) -> mlua::Result<Value> {
-        let table = self.lua.create_table_with_capacity(0, 1)?;
-        table.raw_set(name, value)?;
-        Ok(Value::Table(table))
+    /// The numbers from 1 to `count`, as long as the reply goes on.
+    fn places(&self, count: usize) -> impl Iterator<Item = usize> {
+        (1..count + 1).take_while(|_| !self.rest.get().is_empty())
     }
 
-    fn array(&mut self, length: usize) -> mlua::Result<Table> {
-        let table = self.lua.create_table_with_capacity(length.min(self.rest.len()), 0)?;
-        for at in 1..=length {
-            if self.rest.is_empty() {
-                break;
-            }
-            let value = self.value()?;
-            table.raw_set(at, value)?;
-        }
-        Ok(table)
+    fn array<'s>(&self, slot: Slot<'s>, count: usize, depth: usize) -> Filled<'s> {
+        slot.table((count.min(self.rest.get().len()), 0), |table| {
+            self.places(count).for_each(|at| table.element(at, |slot| self.value(slot, depth)));
+        })
     }
 
-    fn map(&mut self, length: i64) -> mlua::Result<Table> {
-        let table = self.lua.create_table()?;
-        for _ in 0..length {
-            if self.rest.is_empty() {
-                break;
+    fn map<'s>(&self, slot: Slot<'s>, count: usize, depth: usize) -> Filled<'s> {
+        slot.table((0, 0), |table| {
+            for _ in self.places(count) {
+                table.pair(|slot| self.value(slot, depth), |slot| self.value(slot, depth));
             }
-            let (key, value) = (self.value()?, self.value()?);
-            if !key.is_nil() {
-                table.raw_set(key, value)?;
-            }
-        }
-        Ok(table)
+        })
     }
 
-    fn set(&mut self, length: i64) -> mlua::Result<Table> {
-        let table = self.lua.create_table()?;
-        for _ in 0..length {
-            if self.rest.is_empty() {
-                break;
+    fn set<'s>(&self, slot: Slot<'s>, count: usize, depth: usize) -> Filled<'s> {
+        slot.table((0, 0), |table| {
+            for _ in self.places(count) {
+                table.pair(|slot| self.value(slot, depth), |slot| slot.boolean(true));
             }
-            let member = self.value()?;
-            if !member.is_nil() {
-                table.raw_set(member, true)?;
-            }
-        }
-        Ok(table)
+        })
     }
 
-    fn verbatim(&mut self, length: i64) -> mlua::Result<Value> {
-        let bytes = self.bytes(usize::try_from(length).unwrap_or_default());
+    fn verbatim<'s>(&self, slot: Slot<'s>, length: usize) -> Filled<'s> {
+        let bytes = self.bytes(length);
         let (format, text) = bytes.split_at_checked(4).unwrap_or((b"txt:", bytes));
-        let table = self.lua.create_table_with_capacity(0, 2)?;
-        table.raw_set("format", self.lua.create_string(&format[..3])?)?;
-        table.raw_set("string", self.lua.create_string(text)?)?;
-        self.field("verbatim_string", Value::Table(table))
+        slot.table((0, 2), |table| {
+            table.field("format", |slot| slot.text(&format[..3]));
+            table.field("string", |slot| slot.text(text));
+        })
     }
 }
 
-/// Integers become doubles, the only numbers of Lua 5.1.
-fn integer(value: i64) -> Value {
-    Value::Number(value as f64)
+/// The length in the first line of a value. `None` for null.
+fn length(line: &[u8]) -> Option<usize> {
+    usize::try_from(parse_i64(line)?).ok()
+}
+
+/// A table with one field.
+fn field<'s>(slot: Slot<'s>, name: &str, value: impl FnOnce(Slot<'_>) -> Filled<'_>) -> Filled<'s> {
+    slot.table((0, 1), |table| table.field(name, value))
 }
 
 /// Writes a script's result as a reply, and returns the errors in it. `versions` are the protocol versions of
 /// the client and of the script.
 pub(super) fn write_result(
     out: &mut Vec<u8>,
-    value: &Value,
-    versions: (Version, Version),
-) -> mlua::Result<Errors> {
-    let mut writer = Writer::new(out, versions);
-    writer.value(value, 0)?;
-    Ok(writer.errors)
+    value: Seen<'_>,
+    (client, script): (Version, Version),
+) -> Errors {
+    let mut writer = Writer { reply: Reply::new(out, client), script, errors: Errors::default() };
+    writer.value(value, 0);
+    writer.errors
 }
 
-/// Writes an array of these values. None of them may be nil.
-pub(super) fn write_row(
-    out: &mut Vec<u8>,
-    row: &[Value],
-    versions: (Version, Version),
-) -> mlua::Result<Errors> {
-    let mut writer = Writer::new(out, versions);
-    writer.reply.array(row.len());
-    row.iter().try_for_each(|value| writer.value(value, 1))?;
-    Ok(writer.errors)
-}
+/// The fields that make a table something other than an array. The first one with a fitting value counts.
+const SPECIAL_FIELDS: [&str; 7] = ["err", "ok", "double", "map", "set", "big_number", "verbatim_string"];
 
 struct Writer<'a> {
     reply: Reply<'a>,
@@ -183,23 +152,17 @@ struct Writer<'a> {
     errors: Errors,
 }
 
-impl<'a> Writer<'a> {
-    fn new(out: &'a mut Vec<u8>, (client, script): (Version, Version)) -> Writer<'a> {
-        Writer { reply: Reply::new(out, client), script, errors: Errors::default() }
-    }
-
-    fn value(&mut self, value: &Value, depth: usize) -> mlua::Result<()> {
+impl Writer<'_> {
+    fn value(&mut self, value: Seen<'_>, depth: usize) {
         match value {
-            Value::String(text) => self.reply.bulk(&text.as_bytes()),
-            Value::Integer(number) => self.reply.integer(*number),
-            Value::Number(number) => self.reply.integer(truncated(*number)),
-            Value::Boolean(truth) if self.script == Version::Resp3 => self.reply.boolean(*truth),
-            Value::Boolean(true) => self.reply.integer(1),
-            Value::Table(_) if depth >= DEPTH_MAX => self.error(b"ERR reached lua stack limit", false),
-            Value::Table(table) => self.table(table, depth)?,
+            Seen::Text(text) => self.reply.bulk(text),
+            Seen::Number(number) => self.reply.integer(truncated(number)),
+            Seen::Boolean(truth) if self.script == Version::Resp3 => self.reply.boolean(truth),
+            Seen::Boolean(true) => self.reply.integer(1),
+            Seen::Table(_) if depth >= DEPTH_MAX => self.error(b"ERR reached lua stack limit", false),
+            Seen::Table(table) => self.table(&table, depth + 1),
             _ => self.reply.null(),
         }
-        Ok(())
     }
 
     fn error(&mut self, text: &[u8], is_counted: bool) {
@@ -210,86 +173,80 @@ impl<'a> Writer<'a> {
         }
     }
 
-    fn table(&mut self, table: &Table, depth: usize) -> mlua::Result<()> {
-        // The common case: a plain array.
-        if table.raw_len() > 0 && !has_fields(table)? {
-            return self.array(table, depth);
+    /// Writes a table, whose elements have this depth.
+    #[inline(never)]
+    fn table(&mut self, table: &SeenTable<'_>, depth: usize) {
+        let special = |name: &&str| table.field(name, |value| self.special(table, (*name, value), depth));
+        if is_short_array(table) || !SPECIAL_FIELDS.iter().any(special) {
+            self.array(table, depth);
         }
-        if let Value::String(text) = table.raw_get::<Value>("err")? {
-            self.error(&text.as_bytes(), raise::is_counted(table)?);
-        } else if let Value::String(text) = table.raw_get::<Value>("ok")? {
-            self.reply.simple_bytes(&text.as_bytes());
-        } else if let Some(number) = real(&table.raw_get("double")?) {
-            self.reply.double(number);
-        } else if let Value::Table(map) = table.raw_get::<Value>("map")? {
-            self.map(&map, depth)?;
-        } else if let Value::Table(set) = table.raw_get::<Value>("set")? {
-            self.set(&set, depth)?;
-        } else if let Value::String(digits) = table.raw_get::<Value>("big_number")? {
-            let digits: String = digits.to_string_lossy().replace(['\r', '\n'], " ");
-            self.reply.big_number(&digits);
-        } else if let Value::Table(text) = table.raw_get::<Value>("verbatim_string")?
-            && let (Value::String(format), Value::String(text)) =
-                (text.raw_get("format")?, text.raw_get("string")?)
-        {
-            let format = format.to_string_lossy();
-            let format = if format.len() == 3 && format.is_ascii() { format.as_str() } else { "txt" };
-            self.reply.verbatim(format, &text.as_bytes());
-        } else {
-            self.array(table, depth)?;
+    }
+
+    /// Writes a table by one of its special fields. Returns false if the value does not fit the field.
+    fn special(&mut self, table: &SeenTable<'_>, field: (&str, Seen<'_>), depth: usize) -> bool {
+        match field {
+            ("err", Seen::Text(text)) => {
+                self.error(text, table.field(COUNTED, |mark| matches!(mark, Seen::Boolean(true))));
+            }
+            ("ok", Seen::Text(text)) => self.reply.simple_bytes(text),
+            ("double", Seen::Number(number)) => self.reply.double(number),
+            ("map", Seen::Table(map)) => self.map(&map, depth),
+            ("set", Seen::Table(set)) => self.set(&set, depth),
+            ("big_number", Seen::Text(digits)) => {
+                self.reply.big_number(&String::from_utf8_lossy(digits).replace(['\r', '\n'], " "));
+            }
+            ("verbatim_string", Seen::Table(parts)) => {
+                return parts
+                    .field("format", |format| parts.field("string", |text| self.verbatim(format, text)));
+            }
+            _ => return false,
         }
-        Ok(())
+        true
+    }
+
+    /// Returns false if the format or the text is no string.
+    fn verbatim(&mut self, format: Seen<'_>, text: Seen<'_>) -> bool {
+        let (Seen::Text(format), Seen::Text(text)) = (format, text) else { return false };
+        let format = str::from_utf8(format).ok().filter(|format| format.len() == 3 && format.is_ascii());
+        self.reply.verbatim(format.unwrap_or("txt"), text);
+        true
     }
 
     /// Writes the elements before the first nil.
-    fn array(&mut self, table: &Table, depth: usize) -> mlua::Result<()> {
+    fn array(&mut self, table: &SeenTable<'_>, depth: usize) {
         let mark = self.reply.deferred_array();
-        let mut length = 0;
-        loop {
-            let value: Value = table.raw_get(length + 1)?;
-            if value.is_nil() {
-                break;
-            }
-            self.value(&value, depth + 1)?;
-            length += 1;
-        }
+        let mut write = |value: Seen<'_>| (!matches!(value, Seen::Nil)).then(|| self.value(value, depth));
+        let length = (1..).map_while(|at| table.element(at, &mut write)).count();
         self.reply.close(mark, length);
-        Ok(())
     }
 
-    fn map(&mut self, map: &Table, depth: usize) -> mlua::Result<()> {
-        let mark = self.reply.deferred_map();
-        let mut length = 0;
-        for pair in map.pairs::<Value, Value>() {
-            let (key, value) = pair?;
-            self.value(&key, depth + 1)?;
-            self.value(&value, depth + 1)?;
+    fn map(&mut self, map: &SeenTable<'_>, depth: usize) {
+        let (mark, mut length) = (self.reply.deferred_map(), 0);
+        map.each_pair(|key, value| {
+            self.value(key, depth);
+            self.value(value, depth);
             length += 1;
-        }
+        });
         self.reply.close(mark, length);
-        Ok(())
     }
 
-    fn set(&mut self, set: &Table, depth: usize) -> mlua::Result<()> {
-        let mark = self.reply.deferred_set();
-        let mut length = 0;
-        for pair in set.pairs::<Value, Value>() {
-            self.value(&pair?.0, depth + 1)?;
+    fn set(&mut self, set: &SeenTable<'_>, depth: usize) {
+        let (mark, mut length) = (self.reply.deferred_set(), 0);
+        set.each_pair(|member, _| {
+            self.value(member, depth);
             length += 1;
-        }
+        });
         self.reply.close(mark, length);
-        Ok(())
     }
 }
 
-/// Whether a table has one of the fields with a special meaning.
-fn has_fields(table: &Table) -> mlua::Result<bool> {
-    for name in ["err", "ok", "double", "map", "set", "big_number", "verbatim_string"] {
-        if table.raw_get::<Value>(name)? != Value::Nil {
-            return Ok(true);
-        }
+/// Whether a table has a few elements and no fields.
+fn is_short_array(table: &SeenTable<'_>) -> bool {
+    let mut is_array = (1..=SHORT_ARRAY_MAX).contains(&table.border());
+    if is_array {
+        table.each_pair(|key, _| is_array &= matches!(key, Seen::Number(_)));
     }
-    Ok(false)
+    is_array
 }
 
 /// Converts as C does on x86: a number out of range becomes the smallest integer.
@@ -298,14 +255,5 @@ fn truncated(number: f64) -> i64 {
         number as i64
     } else {
         i64::MIN
-    }
-}
-
-/// A number as a double. mlua returns one without a fraction as an integer.
-fn real(value: &Value) -> Option<f64> {
-    match value {
-        Value::Number(number) => Some(*number),
-        Value::Integer(number) => Some(*number as f64),
-        _ => None,
     }
 }

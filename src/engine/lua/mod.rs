@@ -33,6 +33,7 @@ mod raise;
 mod random;
 mod redis;
 mod register;
+mod stack;
 mod structs;
 mod vm;
 

@@ -9,8 +9,6 @@ local getmetatable, setmetatable, setfenv, xpcall = getmetatable, setmetatable, 
 local native = { pairs = pairs, pcall = pcall, loadstring = loadstring, load = load, insert = table.insert }
 local sub, resume, wrap = string.sub, coroutine.resume, coroutine.wrap
 local script_globals, shared_string_metatable
--- KEYS, and ARGV for each number of arguments, which `enter_few` uses again for scripts with one key.
-local kept_keys, kept_arguments = {}, { [0] = {}, {}, {}, {}, {} }
 local READONLY = 'Attempt to modify a readonly table'
 
 -- For each read-only table, the table with its content.
@@ -62,9 +60,6 @@ end
 
 function shared.setmetatable(t, m)
   if behind[t] then error(READONLY, 0) end
-  for n = 0, 4 do
-    if t == kept_keys or t == kept_arguments[n] then kept_keys, kept_arguments[n] = {}, {} end
-  end
   return setmetatable(t, m)
 end
 
@@ -201,90 +196,27 @@ for name, value in native.pairs(api) do
 end
 loading = setmetatable({ redis = readonly(setmetatable(loading, absent)) }, absent)
 
--- The error of a failed run: its text, source and line, and whether the statistics have counted it already.
-local function failed(v)
-  if type(v) ~= 'table' then v = { err = 'ERR ' .. tostring(take(v)) } end
-  local err = rawget(v, 'err')
+-- The handler for errors that end a run. It returns the text, the source and the line, and whether the statistics have counted
+-- the error already.
+local function report(e)
+  e = explain(e)
+  local err = rawget(e, 'err')
   if type(err) == 'number' then err = tostring(err) end
   if type(err) ~= 'string' then err = 'ERR unknown error' end
-  return err, rawget(v, 'source') or '', rawget(v, 'line') or 0, rawget(v, 'ignore_error_stats_update') == true
-end
-
--- The result of a run, in at most five values. An array of one to four elements: its length and the elements. Any other result:
--- 0 and the result. An error: -1 and the values of `failed`.
-local function ended(ok, v)
-  if not ok then return -1, failed(v) end
-  if type(v) ~= 'table' or getmetatable(v) ~= nil then return 0, v end
-  local a, b, c, d = v[1], v[2], v[3], v[4]
-  if a == nil or v.err ~= nil or v.ok ~= nil or v.double ~= nil or v.map ~= nil or v.set ~= nil or v.big_number ~= nil
-    or v.verbatim_string ~= nil then
-    return 0, v
-  end
-  if b == nil then return 1, a end
-  if c == nil then return 2, a, b end
-  if d == nil then return 3, a, b, c end
-  if v[5] == nil then return 4, a, b, c, d end
-  return 0, v
-end
-
--- Runs a script with one key and `n` arguments, at most four. KEYS and ARGV of the script before are used again, unless it has
--- added elements to them.
-local function enter_few(f, key, n, a, b, c, d)
-  local keys, arguments = kept_keys, kept_arguments[n]
-  if keys[1] == nil or next(keys, 1) ~= nil then
-    keys = { key }
-    kept_keys = keys
-  else
-    keys[1] = key
-  end
-  if n == 0 then
-    if next(arguments) ~= nil then
-      arguments = {}
-      kept_arguments[0] = arguments
-    end
-  elseif arguments[n] == nil or next(arguments, n) ~= nil then
-    -- A constructor allocates the right size at once.
-    if n == 1 then arguments = { a } elseif n == 2 then arguments = { a, b } else arguments = { a, b, c, d } end
-    kept_arguments[n] = arguments
-  else
-    arguments[1] = a
-    if n > 1 then arguments[2] = b end
-    if n > 2 then arguments[3] = c end
-    if n > 3 then arguments[4] = d end
-  end
-  script_inner.KEYS, script_inner.ARGV = keys, arguments
-  return ended(xpcall(f, explain))
-end
-
-local function enter(f, keys, ...)
-  if keys == 0 then
-    script_inner.KEYS, script_inner.ARGV = {}, { ... }
-  else
-    local names = { ... }
-    for i = keys + 1, select('#', ...) do names[i] = nil end
-    script_inner.KEYS, script_inner.ARGV = names, { select(keys + 1, ...) }
-  end
-  return ended(xpcall(f, explain))
-end
-
-local function enter_with(f, keys, arguments)
-  script_inner.KEYS, script_inner.ARGV = keys, arguments
-  return ended(xpcall(f, explain))
-end
-
-local function enter_function(f, keys, arguments)
-  return ended(xpcall(function() return f(keys, arguments) end, explain))
+  return { err, rawget(e, 'source'), rawget(e, 'line'), rawget(e, 'ignore_error_stats_update') }
 end
 
 -- A script that never assigns to globals gets the table with their content, since reading that one is faster.
 local function into_scripts(f)
   return setfenv(f, raw.assigns(string.dump(f)) and script_globals or script_inner)
 end
+
+-- Runs a library. Returns nothing, or the report of its error.
 local function load_library(f)
   library_seen.__index = loading
-  local ok, v = xpcall(setfenv(f, library_globals), explain)
+  local ok, failure = xpcall(setfenv(f, library_globals), report)
   library_seen.__index = library_inner
-  return ended(ok, ok and nil or v)
+  if not ok then return failure end
 end
 
-return enter_few, enter, enter_with, enter_function, into_scripts, load_library
+return script_inner, report, into_scripts, load_library

@@ -8,7 +8,7 @@ use mlua::{Error, Lua, Value};
 
 /// The field that marks an error table whose failure has been counted. Scripts can see it, so it has Redis's
 /// name.
-const COUNTED: &str = "ignore_error_stats_update";
+pub(super) const COUNTED: &str = "ignore_error_stats_update";
 
 /// An error that a script has not seen yet.
 #[derive(Debug)]
@@ -76,9 +76,4 @@ pub(super) fn error_table(lua: &Lua, text: &[u8], is_counted: bool) -> mlua::Res
         table.raw_set(COUNTED, true)?;
     }
     Ok(table)
-}
-
-/// Whether an error table has the mark of a counted failure.
-pub(super) fn is_counted(table: &mlua::Table) -> mlua::Result<bool> {
-    Ok(table.raw_get::<Value>(COUNTED)? == Value::Boolean(true))
 }

@@ -2,7 +2,7 @@
 
 use std::cell::{Ref, RefCell};
 
-use mlua::{Function, MultiValue, Table, Value};
+use mlua::{Function, Lua, MultiValue, RegistryKey, Table, Value};
 
 use super::exchange::{Exchange, LibraryFunction};
 use super::{CodeId, raise};
@@ -10,7 +10,7 @@ use super::{CodeId, raise};
 /// Compiled scripts and functions, by their [`CodeId`].
 #[derive(Default)]
 pub(super) struct Registry {
-    codes: RefCell<Vec<Option<Function>>>,
+    codes: RefCell<Vec<Option<RegistryKey>>>,
     free: RefCell<Vec<CodeId>>,
     /// Functions that the library being loaded has registered so far.
     registered: RefCell<Vec<LibraryFunction>>,
@@ -26,27 +26,28 @@ struct Description {
 
 impl Registry {
     /// Stores a function and returns its number.
-    pub fn keep(&self, function: Function) -> CodeId {
+    pub fn keep(&self, lua: &Lua, function: Function) -> mlua::Result<CodeId> {
+        let function = lua.create_registry_value(function)?;
         let mut codes = self.codes.borrow_mut();
         let code = self.free.borrow_mut().pop().unwrap_or_else(|| {
             codes.push(None);
             codes.len() - 1
         });
         codes[code] = Some(function);
-        code
+        Ok(code)
     }
 
     /// Releases a function. Its number may be used again.
-    pub fn forget(&self, code: CodeId) {
-        if let Some(place) = self.codes.borrow_mut().get_mut(code)
-            && place.take().is_some()
-        {
-            self.free.borrow_mut().push(code);
-        }
+    pub fn forget(&self, lua: &Lua, code: CodeId) -> mlua::Result<()> {
+        let Some(function) = self.codes.borrow_mut().get_mut(code).and_then(Option::take) else {
+            return Ok(());
+        };
+        self.free.borrow_mut().push(code);
+        lua.remove_registry_value(function)
     }
 
     /// Borrows a stored function. Nothing may be stored or released until the borrow ends.
-    pub fn get(&self, code: CodeId) -> Option<Ref<'_, Function>> {
+    pub fn get(&self, code: CodeId) -> Option<Ref<'_, RegistryKey>> {
         Ref::filter_map(self.codes.borrow(), |codes| codes.get(code)?.as_ref()).ok()
     }
 
@@ -56,7 +57,7 @@ impl Registry {
     }
 
     /// `redis.register_function`.
-    pub fn register(&self, words: &MultiValue, exchange: &Exchange) -> mlua::Result<()> {
+    pub fn register(&self, lua: &Lua, words: &MultiValue, exchange: &Exchange) -> mlua::Result<()> {
         if !exchange.loading.get() {
             let text = "ERR redis.register_function can only be called on FUNCTION LOAD command";
             return Err(raise::table(text));
@@ -71,7 +72,7 @@ impl Registry {
             return Err(raise::table("ERR Function already exists in the library"));
         }
         let Description { name, description, flags, callback } = described;
-        let code = self.keep(callback);
+        let code = self.keep(lua, callback)?;
         self.registered.borrow_mut().push(LibraryFunction { name, description, flags, code });
         Ok(())
     }

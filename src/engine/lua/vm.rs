@@ -3,22 +3,20 @@
 use std::rc::Rc;
 
 use corosensei::Yielder;
+use mlua::state::{GcIncParams, GcMode};
 use mlua::{
-    Either, Function, HookTriggers, Lua, LuaOptions, LuaString, MultiValue, StdLib, Table, Value, Variadic,
+    Function, HookTriggers, Lua, LuaOptions, LuaString, MultiValue, RegistryKey, StdLib, Table, Value,
     VmState,
 };
-
-use mlua::state::{GcIncParams, GcMode};
 use seawall_base::protocol::reply::Version;
 
 use super::bridge::{self, Bridge};
-use super::exchange::{Exchange, Order, Outcome, Pause, REPLICATE_ALL, Thrown};
+use super::exchange::{Exchange, Order, Outcome, Pause, REPLICATE_ALL, Run, Thrown};
 use super::random::Random;
 use super::register::Registry;
+use super::stack::{Filled, Seen, Slot, Stack};
 use super::{bit, call, cjson, cmsgpack, convert, globals, raise, redis, structs};
 
-/// Above this number, keys and arguments are passed in tables, because Lua's stack is limited.
-const WORDS_ON_STACK_MAX: usize = 64;
 /// A garbage collection starts when memory use has reached this percentage of the use after the last one. It
 /// is twice Lua's default, since scripts leave little garbage, and most of the memory to scan belongs to the
 /// machine.
@@ -28,40 +26,25 @@ const SLICE: &str = "slice";
 /// The name of the chunk `prelude.lua`.
 const PRELUDE: &str = "=seawall";
 
-/// Scripts with one key and at most this many arguments reuse the tables KEYS and ARGV.
-const FEW_ARGUMENTS: usize = 4;
-
-/// How a run ended, as a number and four values:
-///
-/// - -1: it failed. The values are the error, the chunk's name, the line, and whether the error was counted.
-/// - 0: the first value is the result.
-/// - More: the result is a short plain array with this number of elements, which are the values.
-type Ended = (i32, [Value; 4]);
-/// An [`Ended`] as Lua returns it.
-type EndedValues = (i32, Value, Value, Value, Value);
-
 /// The means to switch from the Lua side to the driver.
 pub(super) type Way = Yielder<Order, Pause>;
 
-/// The functions of `prelude.lua` that run scripts.
-struct Doors {
-    /// Runs a script with one key. Takes the script, the key, the number of arguments, and up to four
-    /// arguments.
-    enter_few: Function,
-    /// Runs a script. Takes the script, the number of keys, and all keys and arguments.
-    enter: Function,
-    /// Runs a script. Takes the script, a table of keys and a table of arguments.
-    enter_with: Function,
-    enter_function: Function,
+/// What `prelude.lua` returns.
+struct Prelude {
+    /// The table with the globals of scripts.
+    script_globals: RegistryKey,
+    /// The handler for errors that end a run. It makes what [`thrown`] reads.
+    report: RegistryKey,
     into_scripts: Function,
-    load_library: Function,
+    load_library: RegistryKey,
 }
 
 struct Vm<'a> {
     lua: &'a Lua,
+    stack: Stack<'a>,
     exchange: &'a Exchange,
     registry: Rc<Registry>,
-    doors: Doors,
+    prelude: Prelude,
 }
 
 /// Runs the Lua side from the first order to the last.
@@ -93,10 +76,13 @@ fn serve(lua: &Lua, way: &Way, exchange: &Rc<Exchange>) -> mlua::Result<()> {
         redis::fill(lua, &api, exchange)?;
         raw.raw_set("redis", api)?;
         fill(lua, &raw, (exchange, &registry, &random))?;
-        let doors = lua.load(include_str!("prelude.lua")).set_name(PRELUDE).call(raw)?;
-        let (enter_few, enter, enter_with, enter_function, into_scripts, load_library) = doors;
-        let doors = Doors { enter_few, enter, enter_with, enter_function, into_scripts, load_library };
-        let vm = Vm { lua, exchange, registry, doors };
+        let returned = lua.load(include_str!("prelude.lua")).set_name(PRELUDE).call(raw)?;
+        let (script_globals, report, into_scripts, load_library) = returned;
+        let prelude = Prelude { script_globals, report, into_scripts, load_library };
+        // SAFETY: only the loop of `Vm::serve` uses it, between two orders' calls of Lua.
+        #[allow(unsafe_code, reason = "for the same reason as in `stack`")]
+        let stack = unsafe { Stack::main(lua)? };
+        let mut vm = Vm { lua, stack, exchange, registry, prelude };
         lua.gc_set_mode(GcMode::Incremental(GcIncParams::default().pause(GC_PAUSE_PERCENT)));
         vm.watch(false)?;
         vm.serve(way)
@@ -118,7 +104,7 @@ fn fill(
     let inside = exchange.clone();
     raw.raw_set("clock", lua.create_function(move |_, ()| Ok(inside.time_us.get() as f64 / 1e6))?)?;
     let (inside, known) = (exchange.clone(), registry.clone());
-    let register = move |_: &Lua, words: MultiValue| known.register(&words, &inside);
+    let register = move |lua: &Lua, words: MultiValue| known.register(lua, &words, &inside);
     raw.raw_set("register_function", lua.create_function(register)?)?;
     raw.raw_set("error_text", lua.create_function(|lua, text: LuaString| redis::error_text(lua, &text))?)?;
     raw.raw_set("chunk_name", lua.create_function(|lua, name: LuaString| redis::chunk_name(lua, &name))?)?;
@@ -154,17 +140,17 @@ fn place(lua: &Lua) -> (Option<String>, Option<usize>) {
 }
 
 impl Vm<'_> {
-    fn serve(&self, way: &Way) -> mlua::Result<()> {
+    fn serve(&mut self, way: &Way) -> mlua::Result<()> {
         let mut order = way.suspend(Pause::Idle);
         loop {
             self.exchange.slices.set(0);
             let outcome = match order {
                 Order::End => return Ok(()),
                 Order::Compile => Some(self.compile()?),
-                Order::Run => Some(self.run()?),
+                Order::Run => Some(self.run()),
                 Order::Load => Some(self.load()?),
                 Order::Forget(code) => {
-                    self.registry.forget(code);
+                    self.registry.forget(self.lua, code)?;
                     None
                 }
                 Order::Collect => {
@@ -195,8 +181,8 @@ impl Vm<'_> {
         let source = self.exchange.source.borrow();
         Ok(match self.function(&source, "@user_script")? {
             Ok(function) => {
-                self.doors.into_scripts.call::<()>(&function)?;
-                Outcome::Compiled(self.registry.keep(function))
+                self.prelude.into_scripts.call::<()>(&function)?;
+                Outcome::Compiled(self.registry.keep(self.lua, function)?)
             }
             Err(text) => Outcome::NotCompiled(text),
         })
@@ -217,127 +203,90 @@ impl Vm<'_> {
         }
     }
 
-    fn run(&self) -> mlua::Result<Outcome> {
+    fn run(&mut self) -> Outcome {
         let exchange = self.exchange;
         exchange.version.set(Version::Resp2);
         exchange.replication.set(REPLICATE_ALL);
+        // The words stay borrowed while the script runs. The next run is prepared only after this one has
+        // ended.
         let run = exchange.run.borrow();
         exchange.time_us.set(run.time_us);
         let Some(function) = self.registry.get(run.code) else {
-            return Ok(Outcome::NotCompiled(b"no such script".to_vec()));
+            return Outcome::NotCompiled(b"no such script".to_vec());
         };
-        let version = run.version;
-        // The words stay borrowed while the script runs. The next run is prepared only after this one has
-        // ended.
-        let ended: mlua::Result<Ended> = if run.is_function || run.words.len() > WORDS_ON_STACK_MAX {
-            let door = if run.is_function { &self.doors.enter_function } else { &self.doors.enter_with };
-            door.call::<EndedValues>((&*function, self.tables(&run)?)).map(gathered)
-        } else {
-            self.enter(&function, &run)
-        };
-        drop(run);
-        match ended {
-            Ok(ended) => self.ended(ended, version),
-            Err(error) => Ok(Outcome::Thrown(escaped(&error))),
+        if !run.is_function {
+            self.stack.change(&self.prelude.script_globals, |globals| {
+                globals.field("KEYS", |slot| words(slot, &run, true));
+                globals.field("ARGV", |slot| words(slot, &run, false));
+            });
         }
+        let (called, count) = ((&*function, &self.prelude.report), if run.is_function { 2 } else { 0 });
+        self.stack.call(
+            called,
+            count,
+            |at, slot| words(slot, &run, at == 0),
+            |ended| outcome(ended, &run, exchange),
+        )
     }
 
-    fn enter(&self, function: &Function, run: &super::Run) -> mlua::Result<Ended> {
-        let mut words = run.words.words().map(|word| self.word(word));
-        let arguments = run.words.len() - run.keys;
-        let ended: EndedValues = if run.keys == 1 && arguments <= FEW_ARGUMENTS {
-            let mut next = || words.next().transpose();
-            let (key, a, b, c, d) = (next()?, next()?, next()?, next()?, next()?);
-            self.doors.enter_few.call((function, key, arguments, a, b, c, d))?
-        } else {
-            let words = words.collect::<mlua::Result<Variadic<_>>>()?;
-            self.doors.enter.call((function, run.keys, words))?
-        };
-        Ok(gathered(ended))
-    }
-
-    /// Passes a word as `&str` if it is UTF-8, because that is the fastest way.
-    fn word<'w>(&self, word: &'w [u8]) -> mlua::Result<Either<&'w str, LuaString>> {
-        Ok(match std::str::from_utf8(word) {
-            Ok(text) => Either::Left(text),
-            Err(_) => Either::Right(self.lua.create_string(word)?),
-        })
-    }
-
-    fn tables(&self, run: &super::Run) -> mlua::Result<Variadic<Table>> {
-        let count = run.words.len();
-        let keys = self.lua.create_table_with_capacity(run.keys, 0)?;
-        let arguments = self.lua.create_table_with_capacity(count - run.keys, 0)?;
-        for (i, word) in run.words.words().enumerate() {
-            let table = if i < run.keys { &keys } else { &arguments };
-            table.raw_push(self.lua.create_string(word)?)?;
-        }
-        Ok(Variadic::from(vec![keys, arguments]))
-    }
-
-    /// Writes the result as a reply, or returns the error.
-    fn ended(&self, (elements, values): Ended, version: Version) -> mlua::Result<Outcome> {
-        let Ok(elements) = usize::try_from(elements) else {
-            return Ok(Outcome::Thrown(thrown(&values)));
-        };
-        let mut result = self.exchange.result.borrow_mut();
-        result.clear();
-        let versions = (version, self.exchange.version.get());
-        let errors = match values.get(..elements) {
-            Some(row) if elements > 0 => convert::write_row(&mut result, row, versions)?,
-            _ => convert::write_result(&mut result, &values[0], versions)?,
-        };
-        Ok(Outcome::Returned(errors))
-    }
-
-    fn load(&self) -> mlua::Result<Outcome> {
-        let function = match self.function(&self.exchange.source.borrow(), "@user_function")? {
-            Ok(function) => function,
+    fn load(&mut self) -> mlua::Result<Outcome> {
+        let library = match self.function(&self.exchange.source.borrow(), "@user_function")? {
+            Ok(function) => self.lua.create_registry_value(function)?,
             Err(text) => return Ok(Outcome::NotCompiled(text)),
         };
         self.exchange.loading.set(true);
-        let ended: mlua::Result<EndedValues> = self.doors.load_library.call(function);
-        self.exchange.loading.set(false);
-        let registered = self.registry.take_registered();
-        let (elements, values) = match ended {
-            Ok(ended) => gathered(ended),
-            Err(error) => {
-                registered.iter().for_each(|function| self.registry.forget(function.code));
-                return Ok(Outcome::Thrown(escaped(&error)));
-            }
+        let failure = |ended: Result<Seen<'_>, Seen<'_>>| match ended {
+            Ok(Seen::Nil) => None,
+            Ok(report) | Err(report) => Some(thrown(report)),
         };
-        if elements < 0 {
-            registered.iter().for_each(|function| self.registry.forget(function.code));
-            return Ok(Outcome::Thrown(thrown(&values)));
-        }
-        Ok(Outcome::Loaded(registered))
+        let called = (&self.prelude.load_library, &self.prelude.report);
+        let failure = self.stack.call(called, 1, |_, slot| slot.kept(&library), failure);
+        self.exchange.loading.set(false);
+        self.lua.remove_registry_value(library)?;
+        let registered = self.registry.take_registered();
+        let Some(failure) = failure else { return Ok(Outcome::Loaded(registered)) };
+        registered.iter().try_for_each(|function| self.registry.forget(self.lua, function.code))?;
+        Ok(Outcome::Thrown(failure))
     }
 }
 
-/// An error that `prelude.lua` could not catch, such as one in its own error handler.
-fn escaped(error: &mlua::Error) -> Thrown {
-    let text = match error.downcast_ref::<raise::Raised>() {
-        Some(raised) => raised.to_string(),
-        None => format!("ERR {error}"),
-    };
-    Thrown { text: text.into_bytes(), place: None, counted: false }
+/// The table of a run's keys, or of its other arguments.
+fn words<'s>(slot: Slot<'s>, run: &Run, are_keys: bool) -> Filled<'s> {
+    let (first, count) = if are_keys { (0, run.keys) } else { (run.keys, run.words.len() - run.keys) };
+    slot.table((count, 0), |table| {
+        for (at, word) in (1..count + 1).zip(run.words.words().skip(first)) {
+            table.element(at, |slot| slot.text(word));
+        }
+    })
 }
 
-fn gathered((elements, a, b, c, d): EndedValues) -> Ended {
-    (elements, [a, b, c, d])
+/// Writes the result of a run as a reply, or reads the report of its error.
+fn outcome(ended: Result<Seen<'_>, Seen<'_>>, run: &Run, exchange: &Exchange) -> Outcome {
+    let mut result = exchange.result.borrow_mut();
+    result.clear();
+    match ended {
+        Ok(value) => Outcome::Returned(convert::write_result(
+            &mut result,
+            value,
+            (run.version, exchange.version.get()),
+        )),
+        Err(report) => Outcome::Thrown(thrown(report)),
+    }
 }
 
-/// Makes a [`Thrown`] from the four values of a failure, see [`Ended`].
-fn thrown([text, source, line, counted]: &[Value; 4]) -> Thrown {
-    let bytes = |value: &Value| match value {
-        Value::String(text) => text.as_bytes().to_vec(),
-        _ => Vec::new(),
+/// Reads what `report` in `prelude.lua` has returned. If that has failed too, Lua gives a text.
+#[cold]
+fn thrown(report: Seen<'_>) -> Thrown {
+    let bytes = |value: Seen<'_>| if let Seen::Text(text) = value { text.to_vec() } else { Vec::new() };
+    let Seen::Table(report) = report else {
+        return Thrown { text: [b"ERR ".to_vec(), bytes(report)].concat(), place: None, counted: false };
     };
-    let source = bytes(source);
+    let source = report.element(2, bytes);
+    let line = report.element(3, |line| if let Seen::Number(line) = line { line as i64 } else { 0 });
     Thrown {
-        text: bytes(text),
-        place: (!source.is_empty()).then(|| (source, line.as_i64().unwrap_or_default())),
-        counted: matches!(counted, Value::Boolean(true)),
+        text: report.element(1, bytes),
+        place: (!source.is_empty()).then_some((source, line)),
+        counted: report.element(4, |mark| matches!(mark, Seen::Boolean(true))),
     }
 }
 

@@ -29,6 +29,7 @@ impl Engine {
             scripts.evaluated += 1;
         }
         scripts.text_bytes += text.len();
+        scripts.with_shebang += usize::from(shebang.is_some());
         let used = scripts.runs;
         scripts.measure();
         scripts.cache.insert(sha, Script { text: text.into(), code, shebang, loaded, used });

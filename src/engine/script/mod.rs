@@ -42,14 +42,12 @@ impl Sha {
 
     /// Parses 40 hexadecimal digits in upper or lower case.
     pub fn parse(text: &[u8]) -> Option<Sha> {
-        let mut bytes = [0; 20];
-        if text.len() != 40 {
-            return None;
+        let (pairs, mut bytes, mut all) = (<&[u8; 40]>::try_from(text).ok()?.as_chunks::<2>().0, [0; 20], 0);
+        for (byte, pair) in bytes.iter_mut().zip(pairs) {
+            let [high, low] = pair.map(|digit| DIGITS[usize::from(digit)]);
+            (*byte, all) = (high << 4 | low, all | high | low);
         }
-        for (byte, pair) in bytes.iter_mut().zip(text.chunks_exact(2)) {
-            *byte = digit(pair[0])? << 4 | digit(pair[1])?;
-        }
-        Some(Sha(bytes))
+        (all < 16).then_some(Sha(bytes))
     }
 
     /// The SHA-1 as 40 digits in lower case.
@@ -58,15 +56,17 @@ impl Sha {
     }
 }
 
-#[inline]
-fn digit(byte: u8) -> Option<u8> {
-    match byte {
-        b'0'..=b'9' => Some(byte - b'0'),
-        b'a'..=b'f' => Some(byte - b'a' + 10),
-        b'A'..=b'F' => Some(byte - b'A' + 10),
-        _ => None,
+/// The value of each byte as a hexadecimal digit; above 15 if it is none.
+const DIGITS: [u8; 256] = {
+    let (mut values, mut byte) = ([u8::MAX; 256], 0);
+    while byte < values.len() {
+        if let Some(value) = (byte as u8 as char).to_digit(16) {
+            values[byte] = value as u8;
+        }
+        byte += 1;
     }
-}
+    values
+};
 
 /// A cached script.
 #[derive(Debug)]
@@ -87,6 +87,8 @@ pub struct Scripts {
     machine: Option<Machine>,
     cache: BTreeMap<Sha, Script>,
     evaluated: usize,
+    /// The number of cached scripts that have a shebang.
+    with_shebang: usize,
     runs: u64,
     libraries: Libraries,
     suspended: Option<Box<Suspended>>,
@@ -198,6 +200,7 @@ impl Scripts {
         match command {
             // A script with a malformed shebang is refused when it runs.
             "eval" | "eval_ro" => Shebang::of_script(what).ok()?,
+            "evalsha" | "evalsha_ro" if self.with_shebang == 0 => None,
             "evalsha" | "evalsha_ro" => self.cache.get(&Sha::parse(what)?)?.shebang,
             _ => self.libraries.shebang(what),
         }
@@ -216,6 +219,7 @@ impl Scripts {
         let Some(script) = self.cache.remove(&sha) else { return };
         self.text_bytes -= script.text.len();
         self.evaluated -= usize::from(!script.loaded);
+        self.with_shebang -= usize::from(script.shebang.is_some());
         if let Some(machine) = &mut self.machine {
             machine.forget(script.code);
         }

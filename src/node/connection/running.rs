@@ -113,6 +113,7 @@ impl<R: Runtime> Connection<R> {
         prepared.extend(batch.iter(input).map(|request| engine.prepare(db, request)));
         if prepared.len() > 1 {
             engine.prefetch_all(db, prepared);
+            engine.prefetch_elements(db, batch, input, prepared);
         }
         let mut at: Now = now::<R>();
         // Requests for votes arrive together if many primaries fail at once. One save covers them all.

@@ -16,6 +16,7 @@ use source::{Named, Source, is_below, sources};
 const UNSAFE: &[(&str, &str)] = &[
     ("src/runtime/tokio/allocator.rs", "implements `GlobalAlloc`"),
     ("src/engine/lua/bridge.rs", "passes an engine's borrow through Lua"),
+    ("src/engine/lua/stack.rs", "passes values on Lua's stack"),
     ("src/engine/lua/vm.rs", "switches the collector of a Lua state"),
     ("src/data/types/shared.rs", "lets snapshots read a value that its owner changes between two looks"),
     ("src/data/types/stream/mod.rs", "reads text that the stream itself has written"),

@@ -45,6 +45,11 @@ impl Large {
         self.table.memory_bytes() + self.expiries.len() * EXPIRY_BYTES
     }
 
+    /// The table of fields.
+    pub(in crate::types) fn table(&self) -> &Walked {
+        &self.table
+    }
+
     pub(in crate::types) fn soonest(&self) -> Option<i64> {
         self.expiries.first().map(|(at_ms, _)| *at_ms)
     }
@@ -53,6 +58,7 @@ impl Large {
         self.expiries.range(..(now_ms, 0)).count()
     }
 
+    #[inline]
     pub(super) fn find(&self, field: &[u8]) -> Option<Field<'_>> {
         self.table.get(self.hash_key.hash(field), field).map(field_of)
     }
@@ -77,6 +83,7 @@ impl Large {
         self.set(field.name.text(&mut name), field.value.text(&mut value), expiry);
     }
 
+    #[inline]
     pub(super) fn set(&mut self, field: &[u8], value: &[u8], expiry: Expiry) -> bool {
         let hash = self.hash_key.hash(field);
         let old = self.table.set(hash, field, stored(value), expiry);

@@ -117,6 +117,7 @@ impl Payload for Hash {
         }
     }
 
+    #[inline]
     fn pack(self) -> Result<(u8, Vec<u8>), Hash> {
         match self {
             Hash::Small(pack) => Ok((0, pack.into_bytes())),
@@ -207,6 +208,7 @@ impl<'a> HashRef<'a> {
 
     /// Calls `each` for the fields that have not expired. Those of a small hash come in the order in which
     /// they were added.
+    #[inline]
     pub fn each(self, now_ms: i64, mut each: impl FnMut(Field<'_>)) {
         match self {
             HashRef::Small(pack) => Plain(pack).iter().for_each(each),
@@ -311,7 +313,6 @@ impl Hash {
         }
     }
 
-    #[cold]
     /// Turns the hash into a large one at once if `fields` fields are about to be added and that is too many
     /// for a small one.
     pub fn expect(&mut self, fields: usize, growth: Growth) {
@@ -320,6 +321,7 @@ impl Hash {
         }
     }
 
+    #[cold]
     fn make_large(&mut self, hash_key: HashKey) -> Edit<'_, Large> {
         if !matches!(self, Hash::Large(_)) {
             let mut large = Large::new(hash_key);

@@ -115,8 +115,10 @@ pub(super) fn set_plain(pack: &mut Listpack, field: &[u8], value: &[u8], fields_
         return None;
     }
     pack.reserve(bytes);
-    pack.push_back(name);
-    pack.push_back(value);
+    pack.push_with(|tail| {
+        tail.push(name);
+        tail.push(value);
+    });
     Some(true)
 }
 

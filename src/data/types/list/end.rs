@@ -20,12 +20,13 @@ pub(super) fn push_to(pack: &mut Listpack, end: End, item: Item<'_>) {
     }
 }
 
-/// Removes the first or last element, if there is one.
+/// Calls `visit` for the first or last element and removes it. There must be one.
 #[inline]
-pub(super) fn pop_from(pack: &mut Listpack, end: End) {
+pub(super) fn pop_from(pack: &mut Listpack, end: End, visit: impl FnOnce(Item<'_>)) {
     let view = pack.view();
     let place = if end == End::Front { Some(view.start()) } else { view.prev(view.end()) };
     if let Some(place) = place {
+        visit(view.get(place));
         pack.remove(place);
     }
 }

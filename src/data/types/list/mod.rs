@@ -198,21 +198,21 @@ impl List {
         if count == 0 {
             return;
         }
-        self.view().take(end, 0, count, visit);
-        match end {
-            _ if count == 1 => self.pop_one(end),
-            End::Front => self.remove(0..count),
-            End::Back => self.remove(len - count..len),
+        if count == 1 {
+            self.pop_one(end, visit);
+        } else {
+            self.view().take(end, 0, count, visit);
+            self.remove(if end == End::Front { 0..count } else { len - count..len });
         }
         self.shrink(limits);
     }
 
-    /// Removes the first or last element. The list must not be empty.
+    /// Calls `visit` for the first or last element and removes it. The list must not be empty.
     #[inline]
-    fn pop_one(&mut self, end: End) {
+    fn pop_one(&mut self, end: End, visit: impl FnMut(Item<'_>)) {
         match self {
-            List::Small(pack) => pop_from(pack, end),
-            List::Large(list) => list.edit().pop(end),
+            List::Small(pack) => pop_from(pack, end, visit),
+            List::Large(list) => list.edit().pop(end, visit),
         }
     }
 
@@ -220,11 +220,10 @@ impl List {
     /// same. The list must not be empty.
     pub fn rotate(&mut self, from: End, to: End, limits: Limits, mut visit: impl FnMut(Item<'_>)) {
         let mut text = Vec::new();
-        self.view().take(from, 0, 1, |item| {
+        self.pop_one(from, |item| {
             visit(item);
             text = item.to_vec();
         });
-        self.pop_one(from);
         self.push(to, std::iter::once(text.as_slice()), limits);
         self.shrink(limits);
     }

@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 
 use super::end::End;
-use crate::types::listpack::{Item, Listpack, ListpackRef};
+use crate::types::listpack::{Item, Listpack, ListpackRef, Spaced};
 use crate::types::{lzf, size_class};
 
 /// Shorter nodes are not compressed.
@@ -13,20 +13,13 @@ const SAVED_BYTES_MIN: usize = 8;
 /// A compressed node begins with the length of the uncompressed listpack, which takes this many bytes.
 const LENGTH_BYTES: usize = 4;
 
+/// A node of a large list. It has no elements only while the list is being changed.
 #[derive(Clone, Debug)]
-enum Body {
-    Packed(Listpack),
-    /// The uncompressed length, then the compressed bytes of a listpack.
-    Compressed(Box<[u8]>),
+pub(super) enum Node {
+    Packed(Spaced),
+    /// The uncompressed length, then the compressed bytes of a listpack; and the number of elements.
+    Compressed(Box<[u8]>, u32),
     Plain(Box<[u8]>),
-}
-
-/// A node of a large list.
-#[derive(Clone, Debug)]
-pub(super) struct Node {
-    body: Body,
-    /// The number of elements. It is 0 only while the list is being changed.
-    count: u32,
 }
 
 /// The contents of a node, for reading.
@@ -40,12 +33,11 @@ pub enum Content<'a> {
 
 impl Node {
     pub(super) fn packed(pack: Listpack) -> Node {
-        let count = pack.view().len() as u32;
-        Node { body: Body::Packed(pack), count }
+        Node::Packed(pack.into())
     }
 
     pub(super) fn plain(text: &[u8]) -> Node {
-        Node { body: Body::Plain(text.into()), count: 1 }
+        Node::Plain(text.into())
     }
 
     /// Creates a listpack node with one element.
@@ -53,89 +45,92 @@ impl Node {
         let item = Item::of(text);
         let mut pack = Listpack::with_capacity(item.packed_bytes());
         pack.push_back(item);
-        Node { body: Body::Packed(pack), count: 1 }
+        Node::packed(pack)
     }
 
     #[inline]
     pub(super) fn count(&self) -> usize {
-        self.count as usize
+        match self {
+            Node::Packed(pack) => pack.count(),
+            Node::Compressed(_, count) => *count as usize,
+            Node::Plain(_) => 1,
+        }
     }
 
     /// The bytes of the uncompressed listpack, or of the text.
     #[inline]
     pub(super) fn bytes(&self) -> usize {
-        match &self.body {
-            Body::Packed(pack) => pack.view().bytes().len(),
-            Body::Compressed(compressed) => uncompressed_bytes(compressed),
-            Body::Plain(text) => text.len(),
+        match self {
+            Node::Packed(pack) => pack.view().bytes().len(),
+            Node::Compressed(compressed, _) => uncompressed_bytes(compressed),
+            Node::Plain(text) => text.len(),
         }
     }
 
     #[inline]
     pub(super) fn memory_bytes(&self) -> usize {
-        match &self.body {
-            Body::Packed(pack) => pack.memory_bytes(),
-            Body::Compressed(bytes) | Body::Plain(bytes) => size_class(bytes.len()),
+        match self {
+            Node::Packed(pack) => pack.memory_bytes(),
+            Node::Compressed(bytes, _) | Node::Plain(bytes) => size_class(bytes.len()),
         }
     }
 
     #[inline]
     pub(super) fn is_plain(&self) -> bool {
-        matches!(self.body, Body::Plain(_))
+        matches!(self, Node::Plain(_))
     }
 
     #[cfg(test)]
     pub(super) fn is_compressed(&self) -> bool {
-        matches!(self.body, Body::Compressed(_))
+        matches!(self, Node::Compressed(..))
     }
 
     /// The contents of the node. A compressed node is decompressed into `buffer`.
     #[inline]
     pub(super) fn content<'a>(&'a self, buffer: &'a mut Vec<u8>) -> Content<'a> {
-        match &self.body {
-            Body::Packed(pack) => Content::Packed(pack.view()),
-            Body::Plain(text) => Content::Plain(text),
-            Body::Compressed(compressed) => {
+        match self {
+            Node::Packed(pack) => Content::Packed(pack.view()),
+            Node::Plain(text) => Content::Plain(text),
+            Node::Compressed(compressed, _) => {
                 uncompress(compressed, buffer);
                 Content::Packed(ListpackRef::trusted(buffer))
             }
         }
     }
 
-    /// Changes the listpack, which is not compressed afterwards. `None` if the node is a single long text.
+    /// The listpack, to be changed. It is not compressed afterwards. `None` if the node is a single long text.
     #[inline]
-    pub(super) fn edit<R>(&mut self, edit: impl FnOnce(&mut Listpack) -> R) -> Option<R> {
-        self.uncompress();
-        let Body::Packed(pack) = &mut self.body else { return None };
-        let result = edit(pack);
-        self.count = pack.view().len() as u32;
-        Some(result)
+    pub(super) fn pack_mut(&mut self) -> Option<&mut Spaced> {
+        if matches!(self, Node::Compressed(..)) {
+            self.uncompress();
+        }
+        if let Node::Packed(pack) = self { Some(pack) } else { None }
     }
 
     /// The listpack. `None` if it is compressed, or if the node is a single long text.
     pub(super) fn into_pack(self) -> Option<Listpack> {
-        if let Body::Packed(pack) = self.body { Some(pack) } else { None }
+        if let Node::Packed(pack) = self { Some(pack.into()) } else { None }
     }
 
     /// Compresses the listpack if that saves enough. Otherwise releases unused memory.
     pub(super) fn compress(&mut self) {
-        let Body::Packed(pack) = &mut self.body else { return };
-        pack.shrink();
+        let Node::Packed(pack) = self else { return };
+        pack.edit(Listpack::shrink);
         let bytes = pack.view().bytes();
         if bytes.len() < COMPRESSED_BYTES_MIN {
             return;
         }
         if let Some(compressed) = lzf::compress(bytes, bytes.len() - SAVED_BYTES_MIN - LENGTH_BYTES) {
             let length = (bytes.len() as u32).to_le_bytes();
-            self.body = Body::Compressed([&length, compressed.as_slice()].concat().into());
+            *self = Node::Compressed([&length, compressed.as_slice()].concat().into(), pack.count() as u32);
         }
     }
 
     pub(super) fn uncompress(&mut self) {
-        if let Body::Compressed(compressed) = &self.body {
+        if let Node::Compressed(compressed, _) = self {
             let mut bytes = Vec::new();
             uncompress(compressed, &mut bytes);
-            self.body = Body::Packed(Listpack::from_bytes(bytes));
+            *self = Node::packed(Listpack::from_bytes(bytes));
         }
     }
 }

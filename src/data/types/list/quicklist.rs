@@ -15,11 +15,11 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::ops::{ControlFlow, Range};
 
-use super::end::{End, pop_from, push_to};
+use super::end::End;
 use super::limits::Limits;
 use super::node::{Content, Node};
 use super::walk::{Next, Walk};
-use crate::types::listpack::{Item, Listpack};
+use crate::types::listpack::{Item, Listpack, Spaced};
 use crate::types::shared::Shared;
 use crate::types::size_class;
 
@@ -98,7 +98,10 @@ impl Quicklist {
         let at = self.outermost(end);
         if self.accepts(at, text.len()) {
             let item = Item::of(text);
-            self.edit(at, |pack| push_to(pack, end, item));
+            self.change(at, |pack| match end {
+                End::Front => pack.push_front(item),
+                End::Back => pack.push_back(item),
+            });
         } else {
             self.add_node(end, Node::for_text(text, self.limits));
         }
@@ -180,16 +183,26 @@ impl Quicklist {
         self.nodes.iter().enumerate().find_map(find)
     }
 
-    /// Removes the first or last element. The list must not be empty.
+    /// Calls `visit` for the first or last element and removes it. The list must not be empty.
     #[inline]
-    pub(super) fn pop(&mut self, end: End) {
-        let at = if end == End::Front { 0 } else { self.nodes.len() - 1 };
+    pub(super) fn pop(&mut self, end: End, mut visit: impl FnMut(Item<'_>)) {
+        let at = self.outermost(end);
         if self.nodes[at].count() == 1 {
-            self.take_node(at);
-            self.settle(at..at);
-        } else {
-            self.edit(at, |pack| pop_from(pack, end));
+            return self.pop_node(at, &mut visit);
         }
+        self.change(at, |pack| match end {
+            End::Front => pack.pop_front(visit),
+            End::Back => pack.pop_back(visit),
+        });
+    }
+
+    /// Calls `visit` for the only element of a node, and removes the node.
+    fn pop_node(&mut self, at: usize, visit: &mut dyn FnMut(Item<'_>)) {
+        match self.take_node(at).content(&mut Vec::new()) {
+            Content::Packed(pack) => visit(pack.get(pack.start())),
+            Content::Plain(text) => visit(Item::Bytes(text)),
+        }
+        self.settle(at..at);
     }
 
     /// Removes the elements at a range of positions, which must exist.
@@ -230,17 +243,23 @@ impl Quicklist {
 
     /// Changes the listpack of a node, and updates the sums over all nodes. `None` if the node is a single
     /// long text.
-    #[inline]
     pub(super) fn edit<R>(&mut self, at: usize, edit: impl FnOnce(&mut Listpack) -> R) -> Option<R> {
+        self.change(at, |pack| pack.edit(edit))
+    }
+
+    /// [`Quicklist::edit`] for changes at the ends of the node.
+    #[inline]
+    fn change<R>(&mut self, at: usize, change: impl FnOnce(&mut Spaced) -> R) -> Option<R> {
         let node = &mut self.nodes[at];
         if let Some(walk) = self.walk.get_mut() {
             walk.before_change(at, node);
         }
         let (count, bytes) = (node.count(), node.memory_bytes());
-        let result = node.edit(edit);
-        self.count = self.count - count + node.count();
-        self.bytes = self.bytes - bytes + node.memory_bytes();
-        result
+        let pack = node.pack_mut()?;
+        let result = change(pack);
+        self.count = self.count - count + pack.count();
+        self.bytes = self.bytes - bytes + pack.memory_bytes();
+        Some(result)
     }
 
     pub(super) fn insert_node(&mut self, at: usize, node: Node) {

@@ -163,6 +163,7 @@ fn grows_at_the_limit_and_returns_below_half_of_it() {
 fn nodes_are_full_and_little_room_is_lost() {
     let list = numbers(100_000, Limits::new(-2, 0));
     let bytes = list.memory_bytes();
+    assert_eq!(size_of::<super::node::Node>(), 32);
     assert!((1_800_000..1_900_000).contains(&bytes), "{bytes} bytes for elements of 18");
 }
 

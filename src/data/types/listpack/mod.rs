@@ -14,19 +14,23 @@
 //! A *place* is the offset of an element from the beginning. Guarantee: every [`Listpack`], and every
 //! [`ListpackRef`] made by [`ListpackRef::parse`], is well formed. So reading it never leaves its bytes.
 
+mod element;
+mod spaced;
+#[cfg(test)]
+mod tests;
+
 use seawall_base::text::number::parse_i64;
 
+pub use spaced::Spaced;
+
 use crate::types::size_class;
+use element::{back_bytes, checked_size, int_bytes, read, read_back, string_head_bytes};
 
 /// The offset of the first element.
 const HEADER_BYTES: usize = 6;
 const END: u8 = 0xFF;
 /// The value in the header when the number of elements does not fit there.
 const UNCOUNTED: u16 = u16::MAX;
-/// The most bytes that come before the bytes of a string, or that an integer takes: an encoding byte and
-/// eight bytes.
-const HEAD_BYTES_MAX: usize = 9;
-const BACK_BYTES_MAX: usize = 5;
 /// The greatest length of a listpack in bytes, given by the size of its header field.
 pub const BYTES_MAX: usize = u32::MAX as usize;
 
@@ -69,12 +73,16 @@ impl<'a> Item<'a> {
     }
 
     /// The bytes that the element takes in a listpack.
+    #[inline]
     pub fn packed_bytes(self) -> usize {
-        let body = match self {
-            Item::Int(number) => int_bytes(number),
-            Item::Bytes(bytes) => string_head_bytes(bytes.len()) + bytes.len(),
-        };
-        body + back_bytes(body)
+        match self {
+            Item::Int(number) => int_bytes(number) + 1,
+            Item::Bytes(bytes) if bytes.len() <= element::SHORT_BYTES_MAX => bytes.len() + 2,
+            Item::Bytes(bytes) => {
+                let body = string_head_bytes(bytes.len()) + bytes.len();
+                body + back_bytes(body)
+            }
+        }
     }
 }
 
@@ -134,7 +142,7 @@ impl Listpack {
     /// Adds an element at the end.
     #[inline]
     pub fn push_back(&mut self, item: Item<'_>) {
-        self.insert(self.0.len() - 1, item);
+        self.push_with(|tail| tail.push(item));
     }
 
     /// Adds an element at the beginning.
@@ -146,20 +154,25 @@ impl Listpack {
     /// Inserts an element before the one at `place`, or at the end if that is [`ListpackRef::end`]. The new
     /// element is at `place` afterwards.
     pub fn insert(&mut self, place: usize, item: Item<'_>) {
-        self.splice(place, 0, Some(item));
+        self.splice(place, 0, item);
         self.count(1);
     }
 
     /// Replaces the element at a place.
+    #[inline]
     pub fn replace(&mut self, place: usize, item: Item<'_>) {
         let old = self.view().size(place);
-        self.splice(place, old, Some(item));
+        if old == item.packed_bytes() {
+            element::write(item, &mut self.0[place..place + old]);
+        } else {
+            self.splice(place, old, item);
+        }
     }
 
     /// Removes the element at a place. The next element is there afterwards.
     pub fn remove(&mut self, place: usize) {
-        let old = self.view().size(place);
-        self.splice(place, old, None);
+        self.0.drain(place..self.view().next(place));
+        self.set_total();
         self.count(-1);
     }
 
@@ -205,35 +218,21 @@ impl Listpack {
         self.count(count as isize);
     }
 
-    /// Appends elements. The header is updated only once, which is faster than adding them one by one.
+    /// Appends elements.
     pub fn push_all<'i>(&mut self, items: impl Iterator<Item = Item<'i>>) {
+        self.push_with(|tail| items.for_each(|item| tail.push(item)));
+    }
+
+    /// Appends the elements that `push` adds. The header is updated only once.
+    #[inline]
+    pub fn push_with(&mut self, push: impl FnOnce(&mut Tail<'_>)) {
         self.0.pop();
-        let mut added = 0;
-        for item in items {
-            self.push_raw(item);
-            added += 1;
-        }
-        self.reserve(1);
+        let mut tail = Tail { bytes: &mut self.0, added: 0 };
+        push(&mut tail);
+        let added = tail.added;
         self.0.push(END);
         self.set_total();
         self.count(added);
-    }
-
-    /// Appends the bytes of an element. The end byte must have been removed before.
-    #[inline]
-    fn push_raw(&mut self, item: Item<'_>) {
-        let mut head = [0; HEAD_BYTES_MAX];
-        let (head_len, body): (usize, &[u8]) = match item {
-            Item::Int(number) => (write_int(number, &mut head), &[]),
-            Item::Bytes(bytes) => (write_string_head(bytes.len(), &mut head), bytes),
-        };
-        let mut back = [0; BACK_BYTES_MAX];
-        let back_len = write_back(head_len + body.len(), &mut back);
-        // Includes the end byte, so that no other allocation is needed for it.
-        self.reserve(head_len + body.len() + back_len + 1);
-        self.0.extend_from_slice(&head[..head_len]);
-        self.0.extend_from_slice(body);
-        self.0.extend_from_slice(&back[..back_len]);
     }
 
     /// Releases unused memory if that is more than half of the allocation.
@@ -251,61 +250,83 @@ impl Listpack {
         }
     }
 
-    /// Replaces `old` bytes at a place by the bytes of an element, if there is one.
-    fn splice(&mut self, place: usize, old: usize, item: Option<Item<'_>>) {
-        let Some(item) = item else {
-            self.0.drain(place..place + old);
-            self.set_total();
-            return;
-        };
-        let mut head = [0; HEAD_BYTES_MAX];
-        let (head_len, body): (usize, &[u8]) = match item {
-            Item::Int(number) => (write_int(number, &mut head), &[]),
-            Item::Bytes(bytes) => (write_string_head(bytes.len(), &mut head), bytes),
-        };
-        let size = head_len + body.len();
-        let mut back = [0; BACK_BYTES_MAX];
-        let back_len = write_back(size, &mut back);
-        let new = size + back_len;
-        let before = self.0.len();
+    /// Replaces `old` bytes at a place by the bytes of an element.
+    fn splice(&mut self, place: usize, old: usize, item: Item<'_>) {
+        let (new, before) = (item.packed_bytes(), self.0.len());
         if new > old {
             self.reserve(new - old);
             self.0.resize(before + new - old, 0);
         }
-        if new != old {
-            self.0.copy_within(place + old..before, place + new);
-        }
+        self.0.copy_within(place + old..before, place + new);
         self.0.truncate(before - old + new);
-        let room = &mut self.0[place..place + new];
-        room[..head_len].copy_from_slice(&head[..head_len]);
-        room[head_len..size].copy_from_slice(body);
-        room[size..].copy_from_slice(&back[..back_len]);
+        element::write(item, &mut self.0[place..place + new]);
         self.set_total();
     }
 
-    /// Reserves space for `extra` bytes. The new capacity is a whole size class, because a smaller one would
-    /// not save memory.
+    /// Reserves space for `extra` bytes.
+    #[inline]
     pub fn reserve(&mut self, extra: usize) {
-        let wanted = self.0.len() + extra;
-        if wanted > self.0.capacity() {
-            self.0.reserve_exact(size_class(wanted) - self.0.len());
-        }
+        reserve(&mut self.0, extra);
     }
 
+    #[inline]
     fn set_total(&mut self) {
-        // Callers keep a listpack far below 4 GiB (`BYTES_MAX`).
-        let total = u32::try_from(self.0.len()).expect("a listpack stays below 4 GiB");
-        self.0[..4].copy_from_slice(&total.to_le_bytes());
+        set_total(&mut self.0);
     }
 
+    #[inline]
     fn count(&mut self, change: isize) {
         let view = self.view();
-        let known = view.counted();
         // The elements have already been changed, so counting gives the new number.
-        let count = known.map_or_else(|| view.iter().count(), |count| count.saturating_add_signed(change));
-        let count = u16::try_from(count).unwrap_or(UNCOUNTED);
-        self.0[4..6].copy_from_slice(&count.to_le_bytes());
+        let count = view.counted().map_or_else(|| view.recount(), |count| count.wrapping_add_signed(change));
+        set_count(&mut self.0, count);
     }
+}
+
+/// The end of a listpack while [`Listpack::push_with`] appends to it.
+#[derive(Debug)]
+pub struct Tail<'a> {
+    /// The listpack without its end byte.
+    bytes: &'a mut Vec<u8>,
+    added: isize,
+}
+
+impl Tail<'_> {
+    /// Appends an element.
+    #[inline(always)]
+    pub fn push(&mut self, item: Item<'_>) {
+        // Includes the end byte, so that no other allocation is needed for it.
+        reserve(self.bytes, item.packed_bytes() + 1);
+        element::append(item, self.bytes);
+        self.added += 1;
+    }
+}
+
+/// Reserves space for `extra` bytes. A new capacity is a whole size class, because a smaller one would not
+/// save memory.
+#[inline]
+fn reserve(bytes: &mut Vec<u8>, extra: usize) {
+    #[cold]
+    fn grow(bytes: &mut Vec<u8>, extra: usize) {
+        bytes.reserve_exact(size_class(bytes.len() + extra) - bytes.len());
+    }
+    if extra > bytes.capacity() - bytes.len() {
+        grow(bytes, extra);
+    }
+}
+
+/// Writes the length of a listpack into its header.
+#[inline]
+fn set_total(pack: &mut [u8]) {
+    // Callers keep a listpack far below 4 GiB (`BYTES_MAX`).
+    let total = u32::try_from(pack.len()).expect("a listpack stays below 4 GiB");
+    pack[..4].copy_from_slice(&total.to_le_bytes());
+}
+
+/// Writes the number of elements into the header of a listpack.
+#[inline]
+fn set_count(pack: &mut [u8], count: usize) {
+    pack[4..HEADER_BYTES].copy_from_slice(&u16::try_from(count).unwrap_or(UNCOUNTED).to_le_bytes());
 }
 
 impl<'a> ListpackRef<'a> {
@@ -347,15 +368,22 @@ impl<'a> ListpackRef<'a> {
         self.0
     }
 
+    #[inline]
     fn counted(self) -> Option<usize> {
-        let count = u16::from_le_bytes([self.0[4], self.0[5]]);
+        let header = &self.0[..HEADER_BYTES];
+        let count = u16::from_le_bytes([header[4], header[5]]);
         (count != UNCOUNTED).then_some(usize::from(count))
+    }
+
+    #[cold]
+    fn recount(self) -> usize {
+        self.iter().count()
     }
 
     /// The number of elements. From 65535 elements on, they must be counted each time.
     #[inline]
     pub fn len(self) -> usize {
-        self.counted().unwrap_or_else(|| self.iter().count())
+        self.counted().unwrap_or_else(|| self.recount())
     }
 
     /// Whether there are no elements.
@@ -385,8 +413,7 @@ impl<'a> ListpackRef<'a> {
     /// The bytes that the element at a place takes.
     #[inline]
     fn size(self, place: usize) -> usize {
-        let body = body_bytes(&self.0[place..]);
-        body + back_bytes(body)
+        element::size(&self.0[place..])
     }
 
     /// The place after an element.
@@ -438,16 +465,21 @@ impl<'a> ListpackRef<'a> {
 
     /// The place of the first element with this text, from a place on. After each element that it checks, it
     /// skips `skip` elements. With 1 it only checks the names in a sequence of names and values.
+    #[inline]
     pub fn find(self, from: usize, text: &[u8], skip: usize) -> Option<usize> {
-        let wanted = Item::of(text);
-        let mut place = from;
-        while place < self.end() {
-            if self.get(place) == wanted {
-                return Some(place);
+        self.find_item(from, Item::of(text), skip)
+    }
+
+    /// [`ListpackRef::find`] for an element in the form that [`Item::of`] gives it.
+    #[inline(always)]
+    pub fn find_item(self, from: usize, wanted: Item<'_>, skip: usize) -> Option<usize> {
+        let mut rest = &self.0[from..];
+        while rest[0] != END {
+            if element::is(rest, wanted) {
+                return Some(self.0.len() - rest.len());
             }
-            place = self.next(place);
-            for _ in 0..skip {
-                place = self.next(place);
+            for _ in 0..skip + 1 {
+                rest = &rest[element::size(rest)..];
             }
         }
         None
@@ -477,26 +509,15 @@ pub struct Iter<'a> {
 impl<'a> Iterator for Iter<'a> {
     type Item = Item<'a>;
 
-    #[inline]
+    #[inline(always)]
     fn next(&mut self) -> Option<Item<'a>> {
         if self.front >= self.back {
             return None;
         }
         let bytes = &self.pack.0[self.front..];
-        let head = bytes[0];
-        // Fast path for short texts, which are most common. Their first byte says everything.
-        if head & 0xC0 == 0x80 {
-            let behind = 1 + usize::from(head & 0x3F);
-            self.front += behind + 1;
-            return Some(Item::Bytes(&bytes[1..behind]));
-        }
-        if head < 0x80 {
-            self.front += 2;
-            return Some(Item::Int(i64::from(head)));
-        }
-        let body = body_bytes(bytes);
-        self.front += body + back_bytes(body);
-        Some(read(bytes))
+        let (item, size) = element::read_sized(bytes);
+        self.front += size;
+        Some(item)
     }
 }
 
@@ -510,173 +531,3 @@ impl<'a> DoubleEndedIterator for Iter<'a> {
         Some(self.pack.get(self.back))
     }
 }
-
-/// Reads the element whose bytes begin here.
-#[inline]
-fn read(bytes: &[u8]) -> Item<'_> {
-    let int = |n: usize| {
-        let mut wide = [0; 8];
-        wide[8 - n..].copy_from_slice(&bytes[1..=n]);
-        i64::from_le_bytes(wide) >> (64 - 8 * n)
-    };
-    match bytes[0] {
-        small @ 0..=0x7F => Item::Int(i64::from(small)),
-        head @ 0x80..=0xBF => Item::Bytes(&bytes[1..1 + usize::from(head & 0x3F)]),
-        head @ 0xC0..=0xDF => {
-            let raw = i64::from(head & 0x1F) << 8 | i64::from(bytes[1]);
-            Item::Int(raw << 51 >> 51)
-        }
-        head @ 0xE0..=0xEF => {
-            let len = usize::from(head & 0x0F) << 8 | usize::from(bytes[1]);
-            Item::Bytes(&bytes[2..2 + len])
-        }
-        0xF0 => {
-            let len = u32::from_le_bytes([bytes[1], bytes[2], bytes[3], bytes[4]]) as usize;
-            Item::Bytes(&bytes[5..5 + len])
-        }
-        0xF1 => Item::Int(int(2)),
-        0xF2 => Item::Int(int(3)),
-        0xF3 => Item::Int(int(4)),
-        _ => Item::Int(int(8)),
-    }
-}
-
-/// The bytes of the element that begins here, without its length written backwards.
-#[inline]
-fn body_bytes(bytes: &[u8]) -> usize {
-    match bytes[0] {
-        0..=0x7F => 1,
-        head @ 0x80..=0xBF => 1 + usize::from(head & 0x3F),
-        0xC0..=0xDF => 2,
-        head @ 0xE0..=0xEF => 2 + (usize::from(head & 0x0F) << 8 | usize::from(bytes[1])),
-        0xF0 => 5 + u32::from_le_bytes([bytes[1], bytes[2], bytes[3], bytes[4]]) as usize,
-        0xF1 => 3,
-        0xF2 => 4,
-        0xF3 => 5,
-        _ => 9,
-    }
-}
-
-/// The bytes of the whole element that begins here. `None` if it is malformed or does not end within `bytes`.
-#[inline]
-fn checked_size(bytes: &[u8]) -> Option<usize> {
-    let head = *bytes.first()?;
-    if !matches!(head, 0xE0..=0xF0 | 0xF5..) {
-        // Nearly all elements are short. Then the length written backwards is a single byte.
-        let body = body_bytes(bytes);
-        return (usize::from(*bytes.get(body)?) == body).then_some(body + 1);
-    }
-    checked_long_size(bytes)
-}
-
-#[inline(never)]
-fn checked_long_size(bytes: &[u8]) -> Option<usize> {
-    let head = match *bytes.first()? {
-        0xE0..=0xEF => 2,
-        0xF0 => 5,
-        0xF5.. => return None,
-        _ => 1,
-    };
-    bytes.get(..head)?;
-    let body = body_bytes(bytes);
-    let all = body.checked_add(back_bytes(body))?;
-    let whole = bytes.get(..all)?;
-    let mut back = [0; BACK_BYTES_MAX];
-    let written = write_back(body, &mut back);
-    whole.ends_with(&back[..written]).then_some(all)
-}
-
-/// The bytes that an integer takes, without its length written backwards.
-fn int_bytes(number: i64) -> usize {
-    match number {
-        0..=127 => 1,
-        -4096..=4095 => 2,
-        -32768..=32767 => 3,
-        -8388608..=8388607 => 4,
-        -2147483648..=2147483647 => 5,
-        _ => 9,
-    }
-}
-
-fn write_int(number: i64, head: &mut [u8; HEAD_BYTES_MAX]) -> usize {
-    let size = int_bytes(number);
-    match size {
-        1 => head[0] = number as u8,
-        2 => {
-            let raw = (number & 0x1FFF) as u16;
-            head[..2].copy_from_slice(&(0xC000 | raw).to_be_bytes());
-        }
-        _ => {
-            head[0] = match size {
-                3 => 0xF1,
-                4 => 0xF2,
-                5 => 0xF3,
-                _ => 0xF4,
-            };
-            head[1..size].copy_from_slice(&number.to_le_bytes()[..size - 1]);
-        }
-    }
-    size
-}
-
-fn string_head_bytes(len: usize) -> usize {
-    match len {
-        0..=63 => 1,
-        64..=4095 => 2,
-        _ => 5,
-    }
-}
-
-fn write_string_head(len: usize, head: &mut [u8; HEAD_BYTES_MAX]) -> usize {
-    let size = string_head_bytes(len);
-    match size {
-        1 => head[0] = 0x80 | len as u8,
-        2 => head[..2].copy_from_slice(&(0xE000 | len as u16).to_be_bytes()),
-        _ => {
-            head[0] = 0xF0;
-            head[1..5].copy_from_slice(&(len as u32).to_le_bytes());
-        }
-    }
-    size
-}
-
-/// The bytes that a length written backwards takes. The limits are those of the original implementation. From
-/// two bytes on, it uses one byte more than needed for the greatest number of each width.
-#[inline]
-fn back_bytes(body: usize) -> usize {
-    match body {
-        0..=127 => 1,
-        128..=16382 => 2,
-        16383..=2097150 => 3,
-        2097151..=268435454 => 4,
-        _ => 5,
-    }
-}
-
-/// Writes a length so that it can be read backwards. Each byte holds seven bits, the highest first. In every
-/// byte but the first, the high bit says that more bytes come before it.
-fn write_back(body: usize, back: &mut [u8; BACK_BYTES_MAX]) -> usize {
-    let size = back_bytes(body);
-    for (i, byte) in back[..size].iter_mut().enumerate() {
-        let bits = (body >> (7 * (size - 1 - i)) & 0x7F) as u8;
-        *byte = if i == 0 { bits } else { bits | 0x80 };
-    }
-    size
-}
-
-/// Reads a length that was written backwards and ends where `bytes` ends.
-#[inline]
-fn read_back(bytes: &[u8]) -> usize {
-    let (mut body, mut shift) = (0, 0);
-    for byte in bytes.iter().rev().take(BACK_BYTES_MAX) {
-        body |= usize::from(byte & 0x7F) << shift;
-        if byte & 0x80 == 0 {
-            break;
-        }
-        shift += 7;
-    }
-    body
-}
-
-#[cfg(test)]
-mod tests;

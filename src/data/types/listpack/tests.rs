@@ -3,7 +3,7 @@
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-use super::{Item, Listpack, ListpackRef};
+use super::{Item, Listpack, ListpackRef, Spaced};
 
 /// Texts around the lengths at which the encoding changes, and integers around the limits of their encodings.
 fn text() -> impl Strategy<Value = Vec<u8>> {
@@ -103,6 +103,35 @@ proptest! {
             }
             prop_assert!(view.seek(model.len() as i64).is_none());
         }
+    }
+
+    #[test]
+    fn space_at_the_front_changes_neither_bytes_nor_memory(
+        steps in vec((any::<bool>(), proptest::option::weighted(0.6, text())), 0..80),
+    ) {
+        let (mut pack, mut spaced) = (Listpack::new(), Spaced::from(Listpack::new()));
+        for (at_front, text) in steps {
+            let outermost = pack.view().seek(if at_front { 0 } else { -1 });
+            match (text.as_deref().map(Item::of), outermost) {
+                (Some(item), _) if at_front => {
+                    pack.push_front(item);
+                    spaced.push_front(item);
+                }
+                (Some(item), _) => {
+                    pack.push_back(item);
+                    spaced.push_back(item);
+                }
+                (None, Some(place)) => {
+                    let visit = |item: Item<'_>| assert_eq!(item, pack.view().get(place));
+                    if at_front { spaced.pop_front(visit) } else { spaced.pop_back(visit) }
+                    pack.remove(place);
+                }
+                (None, None) => spaced.edit(|_| ()),
+            }
+            prop_assert_eq!(spaced.view(), pack.view());
+            prop_assert_eq!((spaced.count(), spaced.memory_bytes()), (pack.view().len(), pack.memory_bytes()));
+        }
+        prop_assert_eq!(Listpack::from(spaced), pack);
     }
 
     #[test]

@@ -49,6 +49,7 @@ impl Popped {
 impl Set {
     /// Prepares for `count` new members by changing to a form that can hold them. `first` is the first of
     /// them. `secret` is for the table that the set may become.
+    #[inline]
     pub fn expect(&mut self, first: &[u8], count: usize, limits: &Limits, secret: HashKey) {
         let fits = match self {
             Set::Ints(ints) if ints.view().is_empty() => {

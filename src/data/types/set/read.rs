@@ -16,14 +16,7 @@ const DRAWN_SHARE: usize = 3;
 
 /// The place of a member in a listpack.
 pub(super) fn place_of(pack: ListpackRef<'_>, member: Item<'_>) -> Option<usize> {
-    let mut place = pack.start();
-    while place < pack.end() {
-        if pack.get(place) == member {
-            return Some(place);
-        }
-        place = pack.next(place);
-    }
-    None
+    pack.find_item(pack.start(), member, 0)
 }
 
 impl<'a> SetRef<'a> {

@@ -12,6 +12,7 @@
 //! | member | its length |
 
 use crate::types::size_class;
+use crate::types::table::prefetch_value;
 
 const UNIT_BYTES: usize = 8;
 const PAGE_UNITS: usize = 1 << PAGE_BITS;
@@ -21,6 +22,8 @@ const HEAD_BYTES: usize = 9;
 /// The longest member that is stored in its cell.
 const INLINE_BYTES_MAX: usize = 254;
 const ELSEWHERE: u8 = 255;
+/// The size of a small cell. It may lie across two cache lines.
+const PREFETCHED_BYTES: usize = 32;
 /// The number of cell sizes, in units, from 0 to the longest.
 const SIZES: usize = (HEAD_BYTES + INLINE_BYTES_MAX).div_ceil(UNIT_BYTES) + 1;
 
@@ -70,10 +73,14 @@ impl Arena {
     }
 
     /// Bytes allocated, by size class.
+    #[inline]
     pub(super) fn memory_bytes(&self) -> usize {
-        self.page_bytes
+        let pages = self.page_bytes + size_class(self.pages.capacity() * size_of::<Vec<u8>>());
+        if self.long.capacity() == 0 {
+            return pages;
+        }
+        pages
             + self.long_bytes
-            + size_class(self.pages.capacity() * size_of::<Vec<u8>>())
             + size_class(self.long.capacity() * size_of::<Box<[u8]>>())
             + size_class(self.long_free.capacity() * size_of::<u32>())
     }
@@ -113,11 +120,27 @@ impl Arena {
     /// The member of a cell.
     #[inline]
     pub(super) fn member(&self, id: CellId) -> &[u8] {
-        let cell = &self.pages[id.page()][id.offset() + 8..];
-        match cell[0] {
-            ELSEWHERE => &self.long[long_place(cell)],
-            len => &cell[1..=usize::from(len)],
-        }
+        self.element(id).0
+    }
+
+    /// The member and the score of a cell.
+    #[inline]
+    pub(super) fn element(&self, id: CellId) -> (&[u8], f64) {
+        let cell = &self.pages[id.page()][id.offset()..];
+        let ([score @ .., len], body) = cell.split_first_chunk::<HEAD_BYTES>().expect("a cell has a head");
+        let member: &[u8] = match *len {
+            ELSEWHERE => &self.long[long_place(&cell[8..])],
+            len => &body[..usize::from(len)],
+        };
+        (member, f64::from_le_bytes(*score))
+    }
+
+    /// Prefetches as many bytes of a cell as a small one has.
+    #[inline]
+    pub(super) fn prefetch(&self, id: CellId) {
+        let cell = &self.pages[id.page()][id.offset()..];
+        prefetch_value(&cell[0]);
+        cell.get(PREFETCHED_BYTES - 1).into_iter().for_each(prefetch_value);
     }
 
     /// Frees a cell.

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::large::Large;
-use super::tree::At;
+use super::tree::Cells;
 use super::{SortedSetRef, small};
 use crate::types::View;
 use crate::types::listpack::{Item, ListpackRef};
@@ -36,11 +36,12 @@ pub struct Elements<'a> {
 #[derive(Clone, Debug)]
 enum Walk<'a> {
     Small { pack: ListpackRef<'a>, place: usize },
-    Large { large: &'a Large, at: At },
+    Large { large: &'a Large, cells: Cells<'a> },
     Over,
 }
 
 impl<'a> Elements<'a> {
+    #[inline]
     pub(super) fn new(set: SortedSetRef<'a>, ranks: Range<usize>, reverse: bool) -> Elements<'a> {
         let end = ranks.end.min(set.len());
         let left = end.saturating_sub(ranks.start);
@@ -52,7 +53,7 @@ impl<'a> Elements<'a> {
             SortedSetRef::Small(pack) => {
                 Walk::Small { pack, place: pack.seek(2 * first as i64).unwrap_or(pack.end()) }
             }
-            SortedSetRef::Large(large) => Walk::Large { large, at: large.at_rank(first) },
+            SortedSetRef::Large(large) => Walk::Large { large, cells: large.cells_from(first, reverse) },
         };
         Elements { walk, left, reverse }
     }
@@ -61,7 +62,7 @@ impl<'a> Elements<'a> {
 impl<'a> Iterator for Elements<'a> {
     type Item = Element<'a>;
 
-    #[inline]
+    #[inline(always)]
     fn next(&mut self) -> Option<Element<'a>> {
         self.left = self.left.checked_sub(1)?;
         match &mut self.walk {
@@ -77,17 +78,15 @@ impl<'a> Iterator for Elements<'a> {
                 };
                 Some(element)
             }
-            Walk::Large { large, at } => {
-                let (member, score) = large.element(*at);
-                if let Some(next) = large.step(*at, self.reverse) {
-                    *at = next;
-                }
+            Walk::Large { large, cells } => {
+                let (member, score) = large.element(cells.next()?);
                 Some(Element { member: Element::bytes(member), score })
             }
             Walk::Over => None,
         }
     }
 
+    #[inline]
     fn size_hint(&self) -> (usize, Option<usize>) {
         (self.left, Some(self.left))
     }

@@ -6,6 +6,7 @@
 //! of each. Further cells go to an overflow bucket.
 
 use super::arena::{Arena, CellId};
+use crate::types::table::prefetch_value;
 use crate::types::{HashKey, size_class};
 
 const SLOTS: usize = 10;
@@ -29,8 +30,15 @@ struct Bucket {
 impl Bucket {
     const EMPTY: Bucket = Bucket { cells: [CellId::NONE; SLOTS], link: 0, tags: [0; SLOTS] };
 
+    #[inline]
     fn free_slot(&self) -> Option<usize> {
         self.cells.iter().position(|cell| *cell == CellId::NONE)
+    }
+
+    /// Whether a slot has this tag. It may be a free one. Without a branch, the compiler compares all at once.
+    #[inline]
+    fn has_tag(&self, tag: u16) -> bool {
+        self.tags.iter().fold(false, |found, other| found | (*other == tag))
     }
 
     fn is_empty(&self) -> bool {
@@ -46,10 +54,12 @@ struct Buckets {
 }
 
 impl Buckets {
+    #[inline]
     fn get(&self, index: usize) -> &Bucket {
         &self.chunks[index / CHUNK][index % CHUNK]
     }
 
+    #[inline]
     fn get_mut(&mut self, index: usize) -> &mut Bucket {
         &mut self.chunks[index / CHUNK][index % CHUNK]
     }
@@ -117,6 +127,8 @@ pub(super) struct Index {
     /// The numbers of unused overflow buckets.
     overflow_free: Vec<u32>,
     len: usize,
+    /// Bytes allocated, by size class.
+    bytes: usize,
     hash_key: HashKey,
 }
 
@@ -129,16 +141,28 @@ impl std::fmt::Debug for Index {
 impl Index {
     pub(super) fn new(hash_key: HashKey) -> Index {
         let (main, overflow) = (Buckets::default(), Buckets::default());
-        Index { main, overflow, overflow_free: Vec::new(), len: 0, hash_key }
+        Index { main, overflow, overflow_free: Vec::new(), len: 0, bytes: 0, hash_key }
     }
 
     /// The number of members.
+    #[inline]
     pub(super) fn len(&self) -> usize {
         self.len
     }
 
     /// Bytes allocated, by size class.
+    #[inline]
     pub(super) fn memory_bytes(&self) -> usize {
+        debug_assert_eq!(self.bytes, self.allocated_bytes());
+        self.bytes
+    }
+
+    /// Must be called after buckets were added or freed.
+    pub(super) fn measure(&mut self) {
+        self.bytes = self.allocated_bytes();
+    }
+
+    fn allocated_bytes(&self) -> usize {
         self.main.memory_bytes()
             + self.overflow.memory_bytes()
             + size_class(self.overflow_free.capacity() * size_of::<u32>())
@@ -156,10 +180,31 @@ impl Index {
         self.search(hash, |cell| arena.member(cell) == member).map(|(_, cell)| cell)
     }
 
+    /// Prefetches the bucket that a hash belongs to.
+    #[inline]
+    pub(super) fn prefetch_bucket(&self, hash: u64) {
+        if self.main.len != 0 {
+            prefetch_value(self.main.get(self.bucket_of(hash)));
+        }
+    }
+
+    /// Prefetches the cell with the tag of this hash, or else the overflow bucket.
+    #[inline]
+    pub(super) fn prefetch_cell(&self, hash: u64, arena: &Arena) {
+        let Some(first) = (self.main.len != 0).then(|| BucketAt::Main(self.bucket_of(hash))) else { return };
+        let bucket = self.bucket(first);
+        match (bucket.tags.iter().position(|tag| *tag == tag_of(hash)), self.next(first)) {
+            (Some(slot), _) => arena.prefetch(bucket.cells[slot]),
+            (None, Some(overflow)) => prefetch_value(self.bucket(overflow)),
+            (None, None) => {}
+        }
+    }
+
     /// Adds a cell whose member is not in the table yet.
     pub(super) fn insert(&mut self, hash: u64, cell: CellId, arena: &Arena) {
         if self.main.len == 0 {
             self.main.push();
+            self.measure();
         }
         self.put(self.bucket_of(hash), cell, tag_of(hash));
         self.len += 1;
@@ -207,10 +252,13 @@ impl Index {
     pub(super) fn dismantle(&mut self, chunks: usize) -> bool {
         self.len = 0;
         let overflow_gone = self.overflow.dismantle(chunks);
-        self.main.dismantle(chunks) && overflow_gone
+        let main_gone = self.main.dismantle(chunks);
+        self.measure();
+        main_gone && overflow_gone
     }
 
     /// `2^level - 1`, where `2^level` is the highest power of two that is not above the number of buckets.
+    #[inline]
     fn mask(&self) -> usize {
         (1 << self.main.len.ilog2()) - 1
     }
@@ -230,6 +278,7 @@ impl Index {
         mask.count_ones() + u32::from(index < parted || index > mask)
     }
 
+    #[inline]
     fn bucket(&self, at: BucketAt) -> &Bucket {
         match at {
             BucketAt::Main(index) => self.main.get(index),
@@ -237,6 +286,7 @@ impl Index {
         }
     }
 
+    #[inline]
     fn bucket_mut(&mut self, at: BucketAt) -> &mut Bucket {
         match at {
             BucketAt::Main(index) => self.main.get_mut(index),
@@ -244,6 +294,7 @@ impl Index {
         }
     }
 
+    #[inline]
     fn next(&self, at: BucketAt) -> Option<BucketAt> {
         let link = self.bucket(at).link;
         (link != 0).then(|| BucketAt::Overflow(link as usize - 1))
@@ -258,10 +309,12 @@ impl Index {
         let mut at = BucketAt::Main(self.bucket_of(hash));
         loop {
             let bucket = self.bucket(at);
-            for slot in 0..SLOTS {
-                let cell = bucket.cells[slot];
-                if bucket.tags[slot] == tag && cell != CellId::NONE && is_wanted(cell) {
-                    return Some((Place { bucket: at, slot }, cell));
+            if bucket.has_tag(tag) {
+                for slot in (0..SLOTS).filter(|slot| bucket.tags[*slot] == tag) {
+                    let cell = bucket.cells[slot];
+                    if cell != CellId::NONE && is_wanted(cell) {
+                        return Some((Place { bucket: at, slot }, cell));
+                    }
                 }
             }
             at = self.next(at)?;
@@ -269,6 +322,7 @@ impl Index {
     }
 
     /// Puts a cell at the first free position of a chain.
+    #[inline]
     fn put(&mut self, index: usize, cell: CellId, tag: u16) {
         let mut at = BucketAt::Main(index);
         loop {
@@ -289,6 +343,7 @@ impl Index {
         let number = self.overflow_free.pop().map_or(self.overflow.len, |number| number as usize);
         if number == self.overflow.len {
             self.overflow.push();
+            self.measure();
         }
         // The number fits: there are fewer buckets than cells, whose numbers have 32 bits.
         self.bucket_mut(last).link = number as u32 + 1;
@@ -316,32 +371,35 @@ impl Index {
         {
             self.bucket_mut(before).link = 0;
             self.free_overflow(number);
+            self.measure();
         }
     }
 
-    fn free_overflow(&mut self, number: usize) {
-        *self.overflow.get_mut(number) = Bucket::EMPTY;
+    /// Frees an overflow bucket, and returns what it held.
+    fn free_overflow(&mut self, number: usize) -> Bucket {
+        let held = std::mem::replace(self.overflow.get_mut(number), Bucket::EMPTY);
         self.overflow_free.push(number as u32);
         if self.overflow_free.len() == self.overflow.len {
             self.overflow = Buckets::default();
             self.overflow_free = Vec::new();
         }
+        held
     }
 
-    /// Removes all cells from a chain and returns them with their tags.
-    fn drain(&mut self, index: usize) -> Vec<(CellId, u16)> {
-        let mut drained = Vec::with_capacity(2 * SLOTS);
-        let mut at = Some(BucketAt::Main(index));
-        while let Some(bucket) = at {
-            at = self.next(bucket);
-            let taken = std::mem::replace(self.bucket_mut(bucket), Bucket::EMPTY);
-            let cells = taken.cells.into_iter().zip(taken.tags);
-            drained.extend(cells.filter(|(cell, _)| *cell != CellId::NONE));
-            if let BucketAt::Overflow(number) = bucket {
-                self.free_overflow(number);
+    /// Empties the chain of a bucket, and puts each of its cells into the bucket that `to` names for it.
+    fn redistribute(&mut self, index: usize, to: impl Fn(&Index, CellId, u16) -> usize) {
+        let mut taken = std::mem::replace(self.main.get_mut(index), Bucket::EMPTY);
+        loop {
+            // The overflow bucket is freed first, so that the cells can use it again.
+            let next = (taken.link as usize).checked_sub(1).map(|number| self.free_overflow(number));
+            for (cell, tag) in
+                taken.cells.into_iter().zip(taken.tags).filter(|(cell, _)| *cell != CellId::NONE)
+            {
+                self.put(to(self, cell, tag), cell, tag);
             }
+            let Some(next) = next else { return };
+            taken = next;
         }
-        drained
     }
 
     /// Adds a bucket, and distributes the cells of its buddy between the two.
@@ -350,22 +408,23 @@ impl Index {
         let last = self.main.len - 1;
         let level = last.ilog2();
         let buddy = last & !(1 << level);
-        for (cell, tag) in self.drain(buddy) {
+        self.redistribute(buddy, |index, cell, tag| {
             let moves = match level.checked_sub(TAG_SHIFT).filter(|bit| *bit < u16::BITS) {
                 Some(bit) => tag >> bit & 1 == 1,
-                None => self.hash(arena.member(cell)) >> level & 1 == 1,
+                None => index.hash(arena.member(cell)) >> level & 1 == 1,
             };
-            self.put(if moves { last } else { buddy }, cell, tag);
-        }
+            if moves { last } else { buddy }
+        });
+        self.measure();
     }
 
     /// Removes the last bucket. Its cells move to its buddy.
     fn join(&mut self) {
         let last = self.main.len - 1;
-        let cells = self.drain(last);
-        self.main.pop();
         let buddy = last & !(1 << last.ilog2());
-        cells.into_iter().for_each(|(cell, tag)| self.put(buddy, cell, tag));
+        self.redistribute(last, |_, _, _| buddy);
+        self.main.pop();
+        self.measure();
     }
 }
 

@@ -7,7 +7,7 @@ use std::fmt;
 use super::Element;
 use super::arena::{Arena, CellId};
 use super::index::Index;
-use super::tree::{At, Cut, Tree};
+use super::tree::{Cells, Cut, Tree};
 use super::walk::Walk;
 use crate::types::HashKey;
 use crate::types::shared::Shared;
@@ -23,8 +23,11 @@ pub struct Large {
 
 impl Clone for Large {
     fn clone(&self) -> Large {
-        let (arena, index, tree) = (self.arena.clone(), self.index.clone(), self.tree.clone());
-        Large { arena, index, tree, walk: RefCell::default() }
+        let (mut index, mut tree) = (self.index.clone(), self.tree.clone());
+        // The copies have no unused space.
+        index.measure();
+        tree.measure();
+        Large { arena: self.arena.clone(), index, tree, walk: RefCell::default() }
     }
 }
 
@@ -60,6 +63,24 @@ impl Large {
         let cells_gone = self.arena.dismantle(elements / 2048 + 1);
         let index_gone = self.index.dismantle(elements / 2048 + 1);
         self.tree.dismantle(elements / 32 + 1) && cells_gone && index_gone
+    }
+
+    /// The hash of a member.
+    #[inline]
+    pub(in crate::types) fn hash_of(&self, member: &[u8]) -> u64 {
+        self.index.hash(member)
+    }
+
+    /// Prefetches the bucket of a member with this hash.
+    #[inline]
+    pub(in crate::types) fn prefetch_bucket(&self, hash: u64) {
+        self.index.prefetch_bucket(hash);
+    }
+
+    /// Prefetches the cell that a member with this hash probably has, according to its bucket.
+    #[inline]
+    pub(in crate::types) fn prefetch_cell(&self, hash: u64) {
+        self.index.prefetch_cell(hash, &self.arena);
     }
 
     pub(super) fn score(&self, member: &[u8]) -> Option<f64> {
@@ -108,13 +129,7 @@ impl Large {
             walk.before_leave(cell, member, old);
             walk.after_enter(cell, member, new);
         }
-        if self.tree.rescore(old, member, new, &self.arena) {
-            self.arena.set_score(cell, new);
-        } else {
-            self.tree.remove(old, member, &self.arena);
-            self.arena.set_score(cell, new);
-            self.tree.insert(cell, &self.arena);
-        }
+        self.tree.rescore(cell, new, &mut self.arena);
     }
 
     /// Removes a member and returns its score. `None` if it does not exist.
@@ -145,21 +160,16 @@ impl Large {
         }
     }
 
-    /// The position of the element with this rank, which must be below the length.
-    pub(super) fn at_rank(&self, rank: usize) -> At {
-        self.tree.at_rank(rank)
+    /// The cells from the one with this rank on, which must be below the length, to either end.
+    #[inline]
+    pub(super) fn cells_from(&self, rank: usize, reverse: bool) -> Cells<'_> {
+        self.tree.cells_from(rank, reverse)
     }
 
-    /// The position after this one, or before it if `reverse` is true.
+    /// The member and the score of a cell.
     #[inline]
-    pub(super) fn step(&self, at: At, reverse: bool) -> Option<At> {
-        if reverse { self.tree.prev(at) } else { self.tree.next(at) }
-    }
-
-    #[inline]
-    pub(super) fn element(&self, at: At) -> (&[u8], f64) {
-        let cell = self.tree.cell(at);
-        (self.arena.member(cell), self.arena.score(cell))
+    pub(super) fn element(&self, cell: CellId) -> (&[u8], f64) {
+        self.arena.element(cell)
     }
 
     /// Calls `each` for the elements of one bucket and returns the next cursor. A walk begins at cursor 0 and
@@ -203,17 +213,16 @@ impl Large {
             None => self.len(),
             Some((score, member)) => self.rank(Cut::Element { score: *score, member, after: false }),
         };
-        let mut at = ahead.checked_sub(1).map(|rank| self.at_rank(rank));
+        let cells = ahead.checked_sub(1).map(|rank| self.cells_from(rank, true));
         let mut last = None;
-        for _ in 0..elements {
-            let Some(here) = at else { break };
-            let (member, score) = self.element(here);
-            if !walk.new.remove(&self.tree.cell(here)) {
+        for cell in cells.into_iter().flatten().take(elements) {
+            let (member, score) = self.element(cell);
+            if !walk.new.remove(&cell) {
                 each(Element { member: Element::bytes(member), score });
             }
-            (last, at) = (Some((score, member)), self.step(here, true));
+            last = Some((score, member));
         }
-        walk.over = walk.over || at.is_none();
+        walk.over = walk.over || ahead <= elements;
         if let Some((score, member)) = last {
             walk.position = Some((score, member.into()));
         }

@@ -33,6 +33,14 @@ pub(super) struct Entry {
     pub(super) cell: CellId,
 }
 
+/// A position in the order that is searched for.
+pub(super) trait Search {
+    /// The head of its score, if it has one.
+    fn head(&self) -> Option<u32>;
+    /// Whether it is after a cell.
+    fn is_after_cell(&self, cell: CellId) -> bool;
+}
+
 /// A leaf of the tree: cells in order, and the neighbouring leaves.
 #[derive(Clone, Debug)]
 pub(super) struct Leaf {
@@ -91,10 +99,16 @@ pub(super) trait Row: Sized {
 }
 
 impl Leaf {
-    /// The index of the first cell for which `is_before` is false.
+    /// The number of cells before a cut.
     #[inline]
-    pub(super) fn partition(&self, is_before: impl Fn(Entry) -> bool) -> usize {
-        partition(0, self.len(), |i| is_before(self.get(i)))
+    pub(super) fn partition(&self, cut: &impl Search) -> usize {
+        partition(&self.heads[..self.len()], self.cells(), cut)
+    }
+
+    /// The cells in order.
+    #[inline]
+    pub(super) fn cells(&self) -> &[CellId] {
+        &self.cells[..self.len()]
     }
 
     /// Replaces the head of a cell.
@@ -139,32 +153,45 @@ impl Row for Leaf {
     fn truncate(&mut self, len: usize) {
         self.len = len as u16;
     }
+
+    fn move_tail(&mut self, at: usize, to: &mut Leaf) {
+        let (from, end) = (at..self.len(), to.len() + self.len() - at);
+        to.heads[usize::from(to.len)..end].copy_from_slice(&self.heads[from.clone()]);
+        to.cells[usize::from(to.len)..end].copy_from_slice(&self.cells[from]);
+        (self.len, to.len) = (at as u16, end as u16);
+    }
 }
 
 impl Inner {
     /// The child in which to continue a search: the last whose separator is before the cut, otherwise the
     /// first.
     #[inline]
-    pub(super) fn child_for(&self, is_before: impl Fn(Entry) -> bool) -> usize {
-        partition(1, self.len(), |i| is_before(Entry { head: self.heads[i], cell: self.cells[i] })) - 1
+    pub(super) fn child_for(&self, cut: &impl Search) -> usize {
+        partition(&self.heads[1..self.len()], &self.cells[1..self.len()], cut)
     }
 
     /// The child that holds the cell with a rank within this node, and the rank within that child.
-    pub(super) fn child_of_rank(&self, mut rank: usize) -> (usize, usize) {
-        for (at, count) in self.counts[..self.len()].iter().enumerate() {
-            if rank < *count as usize {
-                return (at, rank);
-            }
-            rank -= *count as usize;
+    #[inline]
+    pub(super) fn child_of_rank(&self, rank: usize) -> (usize, usize) {
+        /// This many children are passed with one comparison.
+        const STRIDE: usize = 8;
+        let (mut at, mut rank) = (0, rank as u32);
+        for counts in self.counts[..self.len()].as_chunks::<STRIDE>().0 {
+            let Some(rest) = rank.checked_sub(counts.iter().sum()) else { break };
+            (at, rank) = (at + STRIDE, rest);
         }
         // Callers only ask for ranks below the node's count.
-        unreachable!("the rank is below the count")
+        while let Some(rest) = rank.checked_sub(self.counts[at]) {
+            (at, rank) = (at + 1, rest);
+        }
+        (at, rank as usize)
     }
 
     /// The number of cells below the children before `at`.
     #[inline]
     pub(super) fn count_before(&self, at: usize) -> usize {
-        self.counts[..at].iter().map(|count| *count as usize).sum()
+        // The sum fits: the numbers of cells have 32 bits.
+        self.counts[..at].iter().sum::<u32>() as usize
     }
 
     /// The number of cells below this node.
@@ -241,17 +268,17 @@ fn open<T: Copy>(row: &mut [T], len: usize, at: usize, item: T) {
     row[at] = item;
 }
 
-/// The first index from `low` to `high` for which `is_before` is false. It must be true for all indexes
-/// before that one.
+/// The number of cells before a cut. Only cells whose head is that of the cut are read.
 #[inline]
-fn partition(mut low: usize, mut high: usize, is_before: impl Fn(usize) -> bool) -> usize {
-    while low < high {
-        let middle = (low + high) / 2;
-        if is_before(middle) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
+fn partition(heads: &[u32], cells: &[CellId], cut: &impl Search) -> usize {
+    let Some(head) = cut.head() else { return cells.partition_point(|cell| cut.is_after_cell(*cell)) };
+    let below = heads.partition_point(|other| *other < head);
+    if heads.get(below) != Some(&head) {
+        return below;
     }
-    low
+    let equal = match heads.get(below + 1) {
+        Some(next) if *next == head => heads[below..].partition_point(|other| *other == head),
+        _ => 1,
+    };
+    below + cells[below..below + equal].partition_point(|cell| cut.is_after_cell(*cell))
 }

@@ -11,8 +11,9 @@
 //! read the cells.
 
 use super::arena::{Arena, CellId};
-use super::node::{Child, Entry, INNER_MAX, Inner, LEAF_MAX, Leaf, NO_LEAF, Row, head_of};
+use super::node::{Child, Entry, INNER_MAX, Inner, LEAF_MAX, Leaf, NO_LEAF, Row, Search, head_of};
 use crate::types::size_class;
+use crate::types::table::prefetch_value;
 
 /// The most levels above the leaves. This is far more than 2^32 cells need.
 const HEIGHT_MAX: usize = 12;
@@ -70,27 +71,37 @@ impl Cut<'_> {
 struct Probe<'a> {
     cut: Cut<'a>,
     head: Option<u32>,
+    arena: &'a Arena,
 }
 
 impl<'a> Probe<'a> {
-    fn new(cut: Cut<'a>) -> Probe<'a> {
+    #[inline]
+    fn new(cut: Cut<'a>, arena: &'a Arena) -> Probe<'a> {
         let head = match cut {
             Cut::Score { score, .. } | Cut::Element { score, .. } => Some(head_of(score)),
             _ => None,
         };
-        Probe { cut, head }
+        Probe { cut, head, arena }
     }
 
     #[inline]
-    fn is_after(&self, entry: Entry, arena: &Arena) -> bool {
+    fn is_after(&self, entry: Entry) -> bool {
         match self.head {
             Some(head) if head != entry.head => entry.head < head,
-            Some(_) if let Cut::Score { score, after } = self.cut => {
-                let of = arena.score(entry.cell);
-                of < score || (after && of == score)
-            }
-            _ => self.cut.is_after(arena.score(entry.cell), arena.member(entry.cell)),
+            _ => self.is_after_cell(entry.cell),
         }
+    }
+}
+
+impl Search for Probe<'_> {
+    #[inline]
+    fn head(&self) -> Option<u32> {
+        self.head
+    }
+
+    fn is_after_cell(&self, cell: CellId) -> bool {
+        let (member, score) = self.arena.element(cell);
+        self.cut.is_after(score, member)
     }
 }
 
@@ -193,9 +204,33 @@ impl Path {
 
 /// The position of a cell in the tree.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct At {
+struct At {
     leaf: u32,
     index: usize,
+}
+
+/// Iterates over cells in order or in reverse order.
+#[derive(Clone, Debug)]
+pub(super) struct Cells<'a> {
+    leaves: &'a Nodes<Leaf>,
+    leaf: &'a Leaf,
+    /// The cells of the leaf that are still to come.
+    rest: std::slice::Iter<'a, CellId>,
+    reverse: bool,
+}
+
+impl Iterator for Cells<'_> {
+    type Item = CellId;
+
+    #[inline]
+    fn next(&mut self) -> Option<CellId> {
+        if self.rest.len() == 0 {
+            let next = if self.reverse { self.leaf.prev } else { self.leaf.next };
+            self.leaf = (next != NO_LEAF).then(|| self.leaves.get(next))?;
+            self.rest = self.leaf.cells().iter();
+        }
+        if self.reverse { self.rest.next_back() } else { self.rest.next() }.copied()
+    }
 }
 
 /// A B+-tree of cells.
@@ -207,13 +242,15 @@ pub(super) struct Tree {
     /// The number of levels above the leaves.
     height: usize,
     len: usize,
+    /// Bytes allocated, by size class.
+    bytes: usize,
 }
 
 impl Tree {
     pub(super) fn new() -> Tree {
         let mut leaves = Nodes::new();
         let root = leaves.add();
-        Tree { leaves, inners: Nodes::new(), root, height: 0, len: 0 }
+        Tree { bytes: leaves.memory_bytes(), leaves, inners: Nodes::new(), root, height: 0, len: 0 }
     }
 
     #[cfg(test)]
@@ -222,8 +259,15 @@ impl Tree {
     }
 
     /// Bytes allocated, by size class.
+    #[inline]
     pub(super) fn memory_bytes(&self) -> usize {
-        self.leaves.memory_bytes() + self.inners.memory_bytes()
+        debug_assert_eq!(self.bytes, self.leaves.memory_bytes() + self.inners.memory_bytes());
+        self.bytes
+    }
+
+    /// Must be called after nodes were added or freed.
+    pub(super) fn measure(&mut self) {
+        self.bytes = self.leaves.memory_bytes() + self.inners.memory_bytes();
     }
 
     /// Frees up to `leaves` leaves. Returns true when nothing is left. The tree must not be used for anything
@@ -231,56 +275,40 @@ impl Tree {
     pub(super) fn dismantle(&mut self, leaves: usize) -> bool {
         self.len = 0;
         let inners_gone = self.inners.dismantle(leaves);
-        self.leaves.dismantle(leaves) && inners_gone
+        let leaves_gone = self.leaves.dismantle(leaves);
+        self.measure();
+        leaves_gone && inners_gone
     }
 
     /// The number of elements before a cut.
     pub(super) fn rank(&self, cut: Cut<'_>, arena: &Arena) -> usize {
-        let (probe, mut node, mut rank) = (Probe::new(cut), self.root, 0);
+        let (probe, mut node, mut rank) = (Probe::new(cut, arena), self.root, 0);
         for _ in 0..self.height {
             let inner = self.inners.get(node);
-            let child = inner.child_for(|entry| probe.is_after(entry, arena));
+            let child = inner.child_for(&probe);
             rank += inner.count_before(child);
             node = inner.node(child);
         }
-        rank + self.leaves.get(node).partition(|entry| probe.is_after(entry, arena))
-    }
-
-    /// The position of the cell with this rank, which must be below the length.
-    pub(super) fn at_rank(&self, rank: usize) -> At {
-        let (_, at) = self.path_of_rank(rank);
-        at
+        rank + self.leaves.get(node).partition(&probe)
     }
 
     /// The cell at a position.
     #[inline]
-    pub(super) fn cell(&self, at: At) -> CellId {
+    fn cell(&self, at: At) -> CellId {
         self.leaves.get(at.leaf).get(at.index).cell
     }
 
-    /// The next position. `None` for the last one.
-    #[inline]
-    pub(super) fn next(&self, at: At) -> Option<At> {
-        let leaf = self.leaves.get(at.leaf);
-        if at.index + 1 < leaf.len() {
-            return Some(At { index: at.index + 1, ..at });
-        }
-        (leaf.next != NO_LEAF).then_some(At { leaf: leaf.next, index: 0 })
-    }
-
-    /// The previous position. `None` for the first one.
-    #[inline]
-    pub(super) fn prev(&self, at: At) -> Option<At> {
-        if at.index > 0 {
-            return Some(At { index: at.index - 1, ..at });
-        }
-        let prev = self.leaves.get(at.leaf).prev;
-        (prev != NO_LEAF).then(|| At { leaf: prev, index: self.leaves.get(prev).len() - 1 })
+    /// The cells from the one with this rank on, which must be below the length, to either end.
+    pub(super) fn cells_from(&self, rank: usize, reverse: bool) -> Cells<'_> {
+        let At { leaf, index } = self.descend_to_rank(rank, |_, _| ());
+        let leaf = self.leaves.get(leaf);
+        let rest = if reverse { &leaf.cells()[..=index] } else { &leaf.cells()[index..] };
+        Cells { leaves: &self.leaves, leaf, rest: rest.iter(), reverse }
     }
 
     /// Adds a cell that is not in the tree yet.
     pub(super) fn insert(&mut self, cell: CellId, arena: &Arena) {
-        let (score, member) = (arena.score(cell), arena.member(cell));
+        let (member, score) = arena.element(cell);
         let (path, mut at) = self.path_behind(Cut::Element { score, member, after: true }, arena);
         self.count(&path, 1);
         self.len += 1;
@@ -293,6 +321,7 @@ impl Tree {
             }
             self.leaves.get_mut(at.leaf).insert(at.index, entry);
             self.admit_leaf(&path, right);
+            self.measure();
         } else {
             self.leaves.get_mut(at.leaf).insert(at.index, entry);
         }
@@ -308,53 +337,63 @@ impl Tree {
 
     /// Removes and returns the cell with this rank, which must be below the length.
     pub(super) fn remove_rank(&mut self, rank: usize) -> CellId {
-        let (path, at) = self.path_of_rank(rank);
+        let mut path = Path::ROOT;
+        let at = self.descend_to_rank(rank, |node, child| path.push(node, child));
         let cell = self.cell(at);
         self.take(&path, at);
         cell
     }
 
-    /// Updates the head of an element's score, if the new score does not change the order. Returns false if
-    /// it does, or if that is not known. The cell must still have the old score.
-    pub(super) fn rescore(&mut self, old: f64, member: &[u8], new: f64, arena: &Arena) -> bool {
-        let (_, at) = self.path_behind(Cut::Element { score: old, member, after: true }, arena);
-        let (index, leaf) = (at.index - 1, self.leaves.get(at.leaf));
-        // The neighbour would be in another leaf. Looking there is not worth it.
-        if index == 0 || at.index == leaf.len() {
-            return false;
-        }
-        let probe = Probe::new(Cut::Element { score: new, member, after: false });
-        let stays = probe.is_after(leaf.get(index - 1), arena) && !probe.is_after(leaf.get(index + 1), arena);
+    /// Gives a cell another score, and moves it if that changes the order.
+    pub(super) fn rescore(&mut self, cell: CellId, new: f64, arena: &mut Arena) {
+        let (member, score) = arena.element(cell);
+        let (path, behind) = self.path_behind(Cut::Element { score, member, after: true }, arena);
+        let (at, leaf) = (At { index: behind.index - 1, ..behind }, self.leaves.get(behind.leaf));
+        let probe = Probe::new(Cut::Element { score: new, member, after: false }, arena);
+        // Looking at a neighbour in another leaf is not worth it.
+        let stays = at.index > 0
+            && behind.index < leaf.len()
+            && probe.is_after(leaf.get(at.index - 1))
+            && !probe.is_after(leaf.get(behind.index));
+        arena.set_score(cell, new);
         if stays {
-            self.leaves.get_mut(at.leaf).set_head(index, head_of(new));
+            self.leaves.get_mut(at.leaf).set_head(at.index, head_of(new));
+        } else {
+            self.take(&path, at);
+            self.insert(cell, arena);
         }
-        stays
     }
 
     /// The path to the leaf that contains a cut, and the position after the cut in that leaf.
+    #[inline(always)]
     fn path_behind(&self, cut: Cut<'_>, arena: &Arena) -> (Path, At) {
-        let (probe, mut path, mut node) = (Probe::new(cut), Path::ROOT, self.root);
+        let (probe, mut path, mut node) = (Probe::new(cut, arena), Path::ROOT, self.root);
         for _ in 0..self.height {
             let inner = self.inners.get(node);
-            let child = inner.child_for(|entry| probe.is_after(entry, arena));
+            let child = inner.child_for(&probe);
             path.push(node, child);
             node = inner.node(child);
         }
-        let index = self.leaves.get(node).partition(|entry| probe.is_after(entry, arena));
-        (path, At { leaf: node, index })
+        let leaf = self.leaves.get(node);
+        // A change reads most of the leaf, which is seldom in the cache if the set is large.
+        prefetch_value(leaf);
+        (path, At { leaf: node, index: leaf.partition(&probe) })
     }
 
-    fn path_of_rank(&self, mut rank: usize) -> (Path, At) {
-        let (mut path, mut node) = (Path::ROOT, self.root);
+    /// Finds the cell with a rank, and calls `step` with each inner node on the way and the child taken there.
+    #[inline]
+    fn descend_to_rank(&self, mut rank: usize, mut step: impl FnMut(u32, usize)) -> At {
+        let mut node = self.root;
         for _ in 0..self.height {
             let inner = self.inners.get(node);
             let (child, within) = inner.child_of_rank(rank);
-            path.push(node, child);
+            step(node, child);
             (node, rank) = (inner.node(child), within);
         }
-        (path, At { leaf: node, index: rank })
+        At { leaf: node, index: rank }
     }
 
+    #[inline]
     fn count(&mut self, path: &Path, change: i32) {
         for (node, child) in path.up() {
             self.inners.get_mut(node).count_change(child, change);
@@ -443,6 +482,7 @@ impl Tree {
         }
         if len < LEAF_MAX / 4 {
             self.mend(path);
+            self.measure();
         }
     }
 
@@ -535,16 +575,14 @@ impl Tree {
     /// Checks the invariants.
     #[cfg(test)]
     pub(super) fn check(&self, arena: &Arena) {
-        let mut at = (self.len > 0).then(|| self.at_rank(0));
-        let (mut seen, mut before): (usize, Option<(f64, Vec<u8>)>) = (0, None);
-        while let Some(here) = at {
-            let cell = self.cell(here);
-            assert_eq!(self.leaves.get(here.leaf).get(here.index).head, head_of(arena.score(cell)));
-            let this = (arena.score(cell), arena.member(cell).to_vec());
-            assert!(before.is_none_or(|before| before < this), "cells are in order");
-            (before, seen, at) = (Some(this), seen + 1, self.next(here));
+        let cells: Vec<CellId> = if self.len > 0 { self.cells_from(0, false).collect() } else { Vec::new() };
+        let element = |cell: &CellId| (arena.score(*cell), arena.member(*cell));
+        assert!(cells.iter().map(element).is_sorted_by(|a, b| a < b), "cells are in order");
+        assert_eq!(cells.len(), self.len);
+        for leaf in self.leaves.nodes.iter().flatten() {
+            let mut entries = (0..leaf.len()).map(|at| leaf.get(at));
+            assert!(entries.all(|entry| entry.head == head_of(arena.score(entry.cell))));
         }
-        assert_eq!(seen, self.len);
         assert_eq!(self.check_below(self.root, self.height).0, self.len);
     }
 

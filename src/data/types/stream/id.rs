@@ -30,6 +30,7 @@ impl StreamId {
     pub const MAX: StreamId = StreamId { ms: u64::MAX, seq: u64::MAX };
 
     /// The next ID. `None` after the greatest.
+    #[inline]
     pub fn next(self) -> Option<StreamId> {
         match self.seq.checked_add(1) {
             Some(seq) => Some(StreamId { seq, ..self }),
@@ -68,11 +69,13 @@ impl StreamId {
     }
 
     /// The form in which the ID is stored in a node: the difference to `base`, the node's first ID.
+    #[inline]
     pub(super) fn delta(self, base: StreamId) -> (i64, i64) {
         (self.ms.wrapping_sub(base.ms) as i64, self.seq.wrapping_sub(base.seq) as i64)
     }
 
     /// Makes an ID from the difference that [`StreamId::delta`] returned.
+    #[inline]
     pub(super) fn from_delta(base: StreamId, (ms, seq): (i64, i64)) -> StreamId {
         StreamId { ms: base.ms.wrapping_add(ms as u64), seq: base.seq.wrapping_add(seq as u64) }
     }

@@ -82,11 +82,13 @@ impl Log {
     }
 
     /// Bytes allocated, by size class.
+    #[inline]
     pub fn memory_bytes(&self) -> usize {
         self.nodes.memory_bytes() + self.passed.as_ref().map_or(0, |passed| passed.memory_bytes())
     }
 
     /// The ID that an entry would get if it were added now.
+    #[inline]
     pub fn next_id(&self, wanted: WantedId, now_ms: i64) -> Result<StreamId, IdError> {
         let last = self.figures.last_id;
         if last == StreamId::MAX {
@@ -108,7 +110,7 @@ impl Log {
     pub fn append<'w>(
         &mut self,
         id: StreamId,
-        words: impl Iterator<Item = &'w [u8]> + Clone,
+        words: impl ExactSizeIterator<Item = &'w [u8]> + Clone,
         limits: NodeLimits,
     ) {
         debug_assert!(id > self.figures.last_id);

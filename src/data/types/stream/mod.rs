@@ -84,12 +84,14 @@ pub struct LogEdit<'a>(Edit<'a, Parts>);
 impl Deref for LogEdit<'_> {
     type Target = Log;
 
+    #[inline]
     fn deref(&self) -> &Log {
         &self.0.log
     }
 }
 
 impl DerefMut for LogEdit<'_> {
+    #[inline]
     fn deref_mut(&mut self) -> &mut Log {
         &mut self.0.log
     }
@@ -101,12 +103,14 @@ pub struct GroupsEdit<'a>(Edit<'a, Parts>);
 impl Deref for GroupsEdit<'_> {
     type Target = Groups;
 
+    #[inline]
     fn deref(&self) -> &Groups {
         &self.0.groups
     }
 }
 
 impl DerefMut for GroupsEdit<'_> {
+    #[inline]
     fn deref_mut(&mut self) -> &mut Groups {
         &mut self.0.groups
     }
@@ -118,12 +122,14 @@ pub struct ProducersEdit<'a>(Edit<'a, Parts>);
 impl Deref for ProducersEdit<'_> {
     type Target = Producers;
 
+    #[inline]
     fn deref(&self) -> &Producers {
         &self.0.producers
     }
 }
 
 impl DerefMut for ProducersEdit<'_> {
+    #[inline]
     fn deref_mut(&mut self) -> &mut Producers {
         &mut self.0.producers
     }
@@ -148,11 +154,13 @@ pub enum StreamPart<'a> {
 
 impl Stream {
     /// The entries.
+    #[inline]
     pub fn log(&self) -> &Log {
         &self.0.log
     }
 
     /// The entries, to be changed.
+    #[inline]
     pub fn log_mut(&mut self) -> LogEdit<'_> {
         LogEdit(self.0.edit())
     }

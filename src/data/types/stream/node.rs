@@ -65,27 +65,32 @@ pub struct Entry<'a> {
 impl<'a> Entry<'a> {
     /// The number of fields. Each has a value.
     #[allow(clippy::len_without_is_empty, reason = "an entry has a field")]
+    #[inline]
     pub fn len(&self) -> usize {
         self.fields
     }
 
     /// Fields and values in turn. There are twice as many as [`Entry::len`].
+    #[inline]
     pub fn words(&self) -> Words<'a> {
         let names = (self.flags & SAME_FIELDS != 0).then(|| self.pack.iter_from(self.names));
         let words = self.pack.iter_from(self.body);
         Words { names, words, left: self.fields * 2 }
     }
 
+    #[inline]
     pub(super) fn is_deleted(&self) -> bool {
         self.flags & DELETED != 0
     }
 
     /// The number of elements with names and values.
+    #[inline]
     fn body_len(&self) -> usize {
         if self.flags & SAME_FIELDS != 0 { self.fields } else { self.fields * 2 }
     }
 
     /// The place after the entry.
+    #[inline]
     pub(super) fn end(&self) -> usize {
         (0..=self.body_len()).fold(self.body, |place, _| self.pack.next(place))
     }
@@ -151,6 +156,7 @@ impl<'a> NodeRef<'a> {
     }
 
     /// The bytes of the format.
+    #[inline]
     pub fn bytes(self) -> &'a [u8] {
         self.pack.bytes()
     }
@@ -178,6 +184,7 @@ impl<'a> NodeRef<'a> {
     }
 
     /// Whether an entry begins at a place. The place must be where the previous entry ends.
+    #[inline]
     pub(super) fn has_entry(self, place: usize) -> bool {
         place < self.pack.end()
     }
@@ -244,50 +251,64 @@ impl<'a> NodeRef<'a> {
 }
 
 /// Creates a node with its first entry.
-pub(super) fn create<'w>(id: StreamId, words: impl Iterator<Item = &'w [u8]> + Clone) -> Listpack {
-    let fields = words.clone().count() / 2;
+pub(super) fn create<'w>(id: StreamId, words: impl ExactSizeIterator<Item = &'w [u8]> + Clone) -> Listpack {
+    let fields = words.len() / 2;
     let names = words.clone().step_by(2).map(Item::of);
     let head = [Item::Int(1), Item::Int(0), Item::Int(fields as i64)];
     let mut pack = Listpack::new();
     pack.push_all(head.into_iter().chain(names).chain([Item::Int(0)]));
-    push_entry(&mut pack, id.delta(id), true, fields, words);
+    push_entry(&mut pack, id.delta(id), true, words);
     pack
 }
 
 /// Appends an entry.
+#[inline]
 pub(super) fn append<'w>(
     base: StreamId,
     pack: &mut Listpack,
     id: StreamId,
-    words: impl Iterator<Item = &'w [u8]> + Clone,
+    words: impl ExactSizeIterator<Item = &'w [u8]> + Clone,
 ) {
-    let fields = words.clone().count() / 2;
-    let node = NodeRef { base, pack: pack.view() };
-    let (start, live) = (pack.view().start(), integer(pack.view().get(pack.view().start())));
-    let same = has_fields(node.pack, fields, words.clone().step_by(2));
+    let (start, mut master) = (pack.view().start(), pack.view().iter());
+    let (live, _deleted) = (master.next().map_or(0, integer), master.next());
+    let same = has_fields(master, words.clone());
     pack.replace(start, Item::Int(live + 1));
-    push_entry(pack, id.delta(base), same, fields, words);
+    push_entry(pack, id.delta(base), same, words);
 }
 
-/// Whether these are the master fields.
-fn has_fields<'w>(pack: ListpackRef<'_>, fields: usize, mut names: impl Iterator<Item = &'w [u8]>) -> bool {
-    let mut theirs = pack.iter_from(pack.next(pack.next(pack.start())));
-    theirs.next() == Some(Item::Int(fields as i64)) && names.all(|name| theirs.next() == Some(Item::of(name)))
+/// Whether an entry has the master fields. `master` begins at their number.
+#[inline]
+fn has_fields<'w>(mut master: Iter<'_>, mut words: impl ExactSizeIterator<Item = &'w [u8]>) -> bool {
+    let mut same = master.next() == Some(Item::Int(words.len() as i64 / 2));
+    while same && let (Some(name), Some(_value)) = (words.next(), words.next()) {
+        same = master.next() == Some(Item::of(name));
+    }
+    same
 }
 
+#[inline]
 fn push_entry<'w>(
     pack: &mut Listpack,
     (ms, seq): (i64, i64),
     same: bool,
-    fields: usize,
-    words: impl Iterator<Item = &'w [u8]>,
+    mut words: impl ExactSizeIterator<Item = &'w [u8]>,
 ) {
-    let flags = if same { SAME_FIELDS } else { 0 };
-    let elements = ENTRY_HEAD + if same { fields } else { 1 + 2 * fields };
-    let head = [flags, ms, seq].into_iter().chain((!same).then_some(fields as i64)).map(Item::Int);
-    // With the master fields, only every second word is stored: the values.
-    let body = words.skip(usize::from(same)).step_by(1 + usize::from(same)).map(Item::of);
-    pack.push_all(head.chain(body).chain([Item::Int(elements as i64)]));
+    let fields = words.len() / 2;
+    pack.push_with(|tail| {
+        tail.push(Item::Int(if same { SAME_FIELDS } else { 0 }));
+        tail.push(Item::Int(ms));
+        tail.push(Item::Int(seq));
+        if !same {
+            tail.push(Item::Int(fields as i64));
+        }
+        while let (Some(name), Some(value)) = (words.next(), words.next()) {
+            if !same {
+                tail.push(Item::of(name));
+            }
+            tail.push(Item::of(value));
+        }
+        tail.push(Item::Int((ENTRY_HEAD + if same { fields } else { 1 + 2 * fields }) as i64));
+    });
 }
 
 /// Marks the entry at a place as deleted. The places of other entries do not change. The caller must then

@@ -55,6 +55,7 @@ impl Nodes {
         self.closed.first_key_value().map(node).or(self.last())
     }
 
+    #[inline]
     pub(super) fn last(&self) -> Option<NodeRef<'_>> {
         self.tail.as_ref().map(|(base, pack)| node((base, pack)))
     }
@@ -76,6 +77,7 @@ impl Nodes {
     }
 
     /// Changes the last node, if there is one.
+    #[inline]
     pub(super) fn edit_last<R>(&mut self, edit: impl FnOnce(StreamId, &mut Listpack) -> R) -> Option<R> {
         let (base, pack) = self.tail.as_mut()?;
         if let Some(walk) = self.walk.get_mut() {

@@ -28,6 +28,7 @@ const NODE_HEAD_BYTES: usize = 12;
 const CHILDREN_BYTES: usize = 12 * size_of::<usize>();
 
 /// Bytes allocated, by size class, for a map with `len` entries of `entry_bytes` bytes.
+#[inline]
 pub(super) const fn map_bytes(len: usize, entry_bytes: usize) -> usize {
     let node = NODE_HEAD_BYTES + NODE_ENTRIES * entry_bytes;
     match len {

@@ -85,6 +85,11 @@ impl SlotSet {
     pub(super) fn len(self) -> usize {
         self.0.count_ones() as usize
     }
+
+    #[inline]
+    pub(super) fn contains(self, index: usize) -> bool {
+        index < SLOTS && self.0 >> (8 * index + 7) & 1 == 1
+    }
 }
 
 impl Iterator for SlotSet {

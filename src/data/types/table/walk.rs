@@ -8,7 +8,7 @@
 //! A *cursor* is a position with its bits reversed again. This keeps cursors small in small tables.
 #![allow(unsafe_code)]
 
-use super::bucket::SLOTS;
+use super::bucket::{LINK, SLOTS};
 use super::chain::{self, Place};
 use super::directory::CHUNK;
 use super::handle::{EntryRef, OwnedEntry};
@@ -159,17 +159,31 @@ impl<V: Payload> Table<V> {
         if self.len == 0 {
             return None;
         }
-        // Rejection sampling: a bucket's probability is proportional to its number of entries. After 100
-        // rejections, the first entry found is good enough.
+        // Rejection sampling: each place of each chain is equally likely. After 100 empty ones, the first entry
+        // found is good enough.
         for _ in 0..100 {
-            let index = below(random(), self.directory.len());
-            let rank = below(random(), SAMPLED_CHAIN_MAX);
-            if rank < self.directory.count(index).0 {
-                return self.nth(index, rank);
+            let drawn = below(random(), self.directory.len() * SAMPLED_CHAIN_MAX);
+            if let Some(place) = self.filled_place(drawn / SAMPLED_CHAIN_MAX, drawn % SAMPLED_CHAIN_MAX) {
+                return Some(place);
             }
         }
         let start = below(random(), self.directory.len());
         self.circle(start).find_map(|index| self.nth(index, 0))
+    }
+
+    /// The place with this number in the chain of bucket `index`, if it holds an entry. Links have no number.
+    #[inline]
+    fn filled_place(&self, index: usize, mut number: usize) -> Option<Place> {
+        let mut bucket = self.directory.bucket(index);
+        // SAFETY: the chain is alive and unchanged while the table is borrowed.
+        unsafe {
+            while number >= LINK
+                && let Some(next) = (*bucket).link()
+            {
+                (bucket, number) = (next, number - LINK);
+            }
+            (*bucket).occupied().contains(number).then_some(Place { bucket, index: number })
+        }
     }
 
     /// A random entry with an expiry. Chunks of 1024 buckets are chosen exactly in proportion to their number

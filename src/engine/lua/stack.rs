@@ -1,0 +1,323 @@
+//! Values on Lua's stack: the arguments and results of scripts and of the commands that they call.
+//!
+//! mlua keeps each string and table that it passes in a table of its own and counts references to it, which
+//! would cost a short script most of its time. Here values stay on the stack, and closures bound how long.
+//!
+//! What must hold:
+//!
+//! - Every function leaves the stack as high as it was, except that a [`Slot`] is filled with one value.
+//! - Nothing here raises a Lua error: all access is raw, mlua's allocator ends the process if memory is
+//!   lacking, and scripts cannot make values with finalizers.
+#![allow(unsafe_code)]
+
+use std::ffi::c_int;
+use std::marker::PhantomData;
+
+use mlua::ffi::{self, lua_State};
+use mlua::{Lua, RegistryKey};
+
+/// A lifetime that is neither shortened nor lengthened. It ties a [`Filled`] to its [`Slot`].
+type Brand<'s> = PhantomData<*mut &'s ()>;
+
+/// The stack of a Lua thread that is running Rust code.
+pub(super) struct Stack<'a> {
+    state: *mut lua_State,
+    lua: PhantomData<&'a Lua>,
+}
+
+/// The place above the top of the stack, for which there is room.
+pub(super) struct Slot<'s> {
+    state: *mut lua_State,
+    brand: Brand<'s>,
+}
+
+/// Proof that a [`Slot`] has got its value.
+pub(super) struct Filled<'s>(Brand<'s>);
+
+/// A table on top of the stack, to be changed.
+pub(super) struct TopTable<'a>(Stack<'a>);
+
+/// A value on the stack.
+pub(super) enum Seen<'a> {
+    Nil,
+    Boolean(bool),
+    Number(f64),
+    Text(&'a [u8]),
+    Table(SeenTable<'a>),
+    /// A function, a coroutine or user data.
+    Other,
+}
+
+/// A table on the stack, to be read.
+pub(super) struct SeenTable<'a> {
+    stack: Stack<'a>,
+    /// Its index, counted from the bottom.
+    at: c_int,
+}
+
+impl<'a> Stack<'a> {
+    /// The stack of the main thread.
+    ///
+    /// # Safety
+    /// It may only be used while no Lua code and no other user of the stack is under way.
+    pub unsafe fn main(lua: &'a Lua) -> mlua::Result<Stack<'a>> {
+        let mut main = std::ptr::null_mut();
+        // SAFETY: the closure does not touch the stack, and the state lives as long as `lua`.
+        unsafe { lua.exec_raw::<()>((), |state| main = state).map(|()| Stack::of(main)) }
+    }
+
+    /// # Safety
+    /// The state must be that of a C function which is running during `'a`, or the main thread's.
+    #[inline]
+    pub unsafe fn of(state: *mut lua_State) -> Stack<'a> {
+        Stack { state, lua: PhantomData }
+    }
+
+    /// Makes room for this many more values.
+    #[inline]
+    fn reserve(&self, values: c_int) {
+        // SAFETY: the state is alive.
+        let has_room = unsafe { ffi::lua_checkstack(self.state, values) } != 0;
+        assert!(has_room, "the nesting of values is limited far below Lua's 8000 places");
+    }
+
+    /// Pushes one value, for which there must be room.
+    #[inline]
+    fn fill(&self, fill: impl FnOnce(Slot<'_>) -> Filled<'_>) {
+        fill(Slot { state: self.state, brand: PhantomData });
+    }
+
+    /// Replaces all values by one, the result of a C function.
+    #[inline]
+    pub fn leave(self, fill: impl FnOnce(Slot<'_>) -> Filled<'_>) {
+        // SAFETY: `self` is consumed, so no value is borrowed. A C function has room for twenty values.
+        unsafe { ffi::lua_settop(self.state, 0) };
+        self.fill(fill);
+    }
+
+    /// The values from the bottom up: the arguments of a C function.
+    #[inline]
+    pub fn values(&self) -> impl Iterator<Item = Seen<'_>> {
+        // SAFETY: the indexes are those of values, which only `leave` removes.
+        unsafe { (1..ffi::lua_gettop(self.state) + 1).map(|at| self.seen(at)) }
+    }
+
+    /// # Safety
+    /// There must be a value at the positive index `at`, which stays while the result is used.
+    #[inline]
+    unsafe fn seen(&self, at: c_int) -> Seen<'_> {
+        let state = self.state;
+        // SAFETY: the value is read as the type that it has. A string lives as long as it is on the stack.
+        unsafe {
+            match ffi::lua_type(state, at) {
+                ffi::LUA_TSTRING => {
+                    let mut length = 0;
+                    let text = ffi::lua_tolstring(state, at, &mut length);
+                    Seen::Text(std::slice::from_raw_parts(text.cast(), length))
+                }
+                ffi::LUA_TNUMBER => Seen::Number(ffi::lua_tonumber(state, at)),
+                ffi::LUA_TTABLE => Seen::Table(SeenTable { stack: Stack::of(state), at }),
+                ffi::LUA_TBOOLEAN => Seen::Boolean(ffi::lua_toboolean(state, at) != 0),
+                ffi::LUA_TNIL => Seen::Nil,
+                _ => Seen::Other,
+            }
+        }
+    }
+
+    /// Shows the value on top, and pops it.
+    ///
+    /// # Safety
+    /// The caller must have pushed that value.
+    #[inline]
+    unsafe fn pop<R>(&self, look: impl FnOnce(Seen<'_>) -> R) -> R {
+        // SAFETY: the value cannot outlive `look`, and nothing else has borrowed it.
+        unsafe {
+            let top = ffi::lua_gettop(self.state);
+            let result = look(self.seen(top));
+            ffi::lua_settop(self.state, top - 1);
+            result
+        }
+    }
+
+    /// Changes a table of the registry. Does nothing if the key names something else.
+    #[inline]
+    pub fn change(&mut self, table: &RegistryKey, change: impl FnOnce(&mut TopTable<'_>)) {
+        self.reserve(3);
+        self.fill(|slot| slot.kept(table));
+        // SAFETY: there is room for a key and a value above the table, which is popped afterwards.
+        unsafe {
+            if ffi::lua_type(self.state, -1) == ffi::LUA_TTABLE {
+                change(&mut TopTable(Stack::of(self.state)));
+            }
+            ffi::lua_settop(self.state, -2);
+        }
+    }
+
+    /// Calls a function with `count` arguments, and shows its first result. If it fails, what `handler` has made
+    /// of the error is shown instead.
+    #[inline]
+    pub fn call<R>(
+        &mut self,
+        (function, handler): (&RegistryKey, &RegistryKey),
+        count: u8,
+        mut argument: impl FnMut(u8, Slot<'_>) -> Filled<'_>,
+        look: impl FnOnce(Result<Seen<'_>, Seen<'_>>) -> R,
+    ) -> R {
+        self.reserve(c_int::from(count) + 2);
+        self.fill(|slot| slot.kept(handler));
+        self.fill(|slot| slot.kept(function));
+        (0..count).for_each(|at| self.fill(|slot| argument(at, slot)));
+        // SAFETY: the call catches all errors, and replaces the function and its arguments by one value. That is
+        // popped, and then the handler.
+        unsafe {
+            let has_failed = ffi::lua_pcall(self.state, count.into(), 1, -2 - c_int::from(count)) != 0;
+            let result = self.pop(|value| look(if has_failed { Err(value) } else { Ok(value) }));
+            ffi::lua_settop(self.state, -2);
+            result
+        }
+    }
+}
+
+impl<'s> Slot<'s> {
+    #[inline]
+    pub fn nil(self) -> Filled<'s> {
+        // SAFETY: a slot has room.
+        unsafe { ffi::lua_pushnil(self.state) };
+        Filled(self.brand)
+    }
+
+    #[inline]
+    pub fn boolean(self, truth: bool) -> Filled<'s> {
+        // SAFETY: a slot has room.
+        unsafe { ffi::lua_pushboolean(self.state, truth.into()) };
+        Filled(self.brand)
+    }
+
+    #[inline]
+    pub fn number(self, number: f64) -> Filled<'s> {
+        // SAFETY: a slot has room.
+        unsafe { ffi::lua_pushnumber(self.state, number) };
+        Filled(self.brand)
+    }
+
+    #[inline]
+    pub fn text(self, text: &[u8]) -> Filled<'s> {
+        // SAFETY: a slot has room, and Lua copies the bytes.
+        unsafe { ffi::lua_pushlstring_(self.state, text.as_ptr().cast(), text.len()) };
+        Filled(self.brand)
+    }
+
+    /// A value of the registry.
+    #[inline]
+    pub fn kept(self, key: &RegistryKey) -> Filled<'s> {
+        // SAFETY: a slot has room, and any number may be looked up in the registry.
+        unsafe { ffi::lua_rawgeti_(self.state, ffi::LUA_REGISTRYINDEX, key.id()) };
+        Filled(self.brand)
+    }
+
+    /// A new table, with memory for this many elements and other fields.
+    #[inline]
+    pub fn table(self, (elements, fields): (usize, u8), fill: impl FnOnce(&mut TopTable<'_>)) -> Filled<'s> {
+        // SAFETY: a slot has room, and its state is that of a stack.
+        let stack = unsafe {
+            ffi::lua_createtable(self.state, c_int::try_from(elements).unwrap_or(0), fields.into());
+            Stack::of(self.state)
+        };
+        stack.reserve(2);
+        fill(&mut TopTable(stack));
+        Filled(self.brand)
+    }
+
+    /// Makes a value and drops it again.
+    pub fn discard(&mut self, fill: impl FnOnce(Slot<'_>) -> Filled<'_>) {
+        // SAFETY: a slot has room, and the value that is popped is the one just pushed.
+        unsafe {
+            Stack::of(self.state).fill(fill);
+            ffi::lua_settop(self.state, -2);
+        }
+    }
+}
+
+impl TopTable<'_> {
+    /// Sets the element with this index. The first one is 1.
+    #[inline]
+    pub fn element(&mut self, at: usize, value: impl FnOnce(Slot<'_>) -> Filled<'_>) {
+        self.0.fill(value);
+        // SAFETY: the table is below the value, which is popped.
+        unsafe { ffi::lua_rawseti_(self.0.state, -2, c_int::try_from(at).unwrap_or(c_int::MAX)) };
+    }
+
+    /// Sets a field.
+    #[inline]
+    pub fn field(&mut self, name: &str, value: impl FnOnce(Slot<'_>) -> Filled<'_>) {
+        self.0.fill(|slot| slot.text(name.as_bytes()));
+        self.0.fill(value);
+        // SAFETY: the table is below the key and the value, which are popped. A string is a valid key.
+        unsafe { ffi::lua_rawset(self.0.state, -3) };
+    }
+
+    /// Sets the value of any key. Does nothing for nil and NaN, which cannot be keys.
+    pub fn pair(
+        &mut self,
+        key: impl FnOnce(Slot<'_>) -> Filled<'_>,
+        value: impl FnOnce(Slot<'_>) -> Filled<'_>,
+    ) {
+        let state = self.0.state;
+        self.0.fill(key);
+        self.0.fill(value);
+        // SAFETY: the table is below the key and the value, which are popped. Only NaN differs from itself.
+        unsafe {
+            match ffi::lua_type(state, -2) != ffi::LUA_TNIL && ffi::lua_rawequal(state, -2, -2) != 0 {
+                true => ffi::lua_rawset(state, -3),
+                false => ffi::lua_settop(state, -3),
+            }
+        }
+    }
+}
+
+impl SeenTable<'_> {
+    /// What `#` gives for the table.
+    pub fn border(&self) -> usize {
+        // SAFETY: the table is at this index.
+        unsafe { ffi::lua_objlen(self.stack.state, self.at) }
+    }
+
+    /// Shows the element with this index. The first one is 1.
+    #[inline]
+    pub fn element<R>(&self, at: usize, look: impl FnOnce(Seen<'_>) -> R) -> R {
+        self.stack.reserve(1);
+        // SAFETY: the table is at this index, and there is room for the element.
+        unsafe {
+            ffi::lua_rawgeti_(self.stack.state, self.at, c_int::try_from(at).unwrap_or(c_int::MAX));
+            self.stack.pop(look)
+        }
+    }
+
+    /// Shows the value of a field.
+    #[inline]
+    pub fn field<R>(&self, name: &str, look: impl FnOnce(Seen<'_>) -> R) -> R {
+        self.stack.reserve(1);
+        self.stack.fill(|slot| slot.text(name.as_bytes()));
+        // SAFETY: the table is at this index, and the value replaces the name.
+        unsafe {
+            ffi::lua_rawget_(self.stack.state, self.at);
+            self.stack.pop(look)
+        }
+    }
+
+    /// Shows all keys with their values.
+    #[inline]
+    pub fn each_pair(&self, mut look: impl FnMut(Seen<'_>, Seen<'_>)) {
+        let stack = &self.stack;
+        stack.reserve(2);
+        stack.fill(|slot| slot.nil());
+        // SAFETY: the table is at this index, and nothing changes it meanwhile. Each step replaces the key on
+        // top by the next key and its value. The last one only pops the key.
+        unsafe {
+            let key = ffi::lua_gettop(stack.state);
+            while ffi::lua_next(stack.state, self.at) != 0 {
+                stack.pop(|value| look(stack.seen(key), value));
+            }
+        }
+    }
+}
