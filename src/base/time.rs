@@ -18,6 +18,7 @@ impl Add<Duration> for Monotonic {
 impl Sub for Monotonic {
     type Output = Duration;
     /// The time from `earlier` to `self`; zero if it is negative.
+    #[inline]
     fn sub(self, earlier: Monotonic) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
@@ -30,8 +31,13 @@ pub struct UnixTime(pub i64);
 
 impl UnixTime {
     /// Milliseconds since 1970, rounded down. This is the unit of expiry.
+    #[inline]
     pub fn millis(self) -> i64 {
-        self.0.div_euclid(1000)
+        // Unsigned division is cheaper.
+        match u64::try_from(self.0) {
+            Ok(micros) => (micros / 1000) as i64,
+            Err(_) => !(!self.0 / 1000),
+        }
     }
 
     /// Seconds since 1970, rounded down.

@@ -115,6 +115,7 @@ impl std::fmt::Debug for Stored {
 
 impl Deref for Config {
     type Target = Settings;
+    #[inline]
     fn deref(&self) -> &Settings {
         &self.settings
     }

@@ -23,7 +23,7 @@ use std::fmt;
 
 use seawall_base::protocol::client::{DecodeLimits, Decoder, Value, encode};
 use seawall_base::protocol::reply::Version;
-use seawall_base::protocol::request::Request;
+use seawall_base::protocol::request::{Batch, Request};
 use seawall_base::text::quote::write_quoted;
 use seawall_base::time::{Now, UnixTime};
 
@@ -73,9 +73,18 @@ impl Engine {
     }
 
     /// [`Engine::prepare`] for a command that has already happened.
-    #[inline]
     pub fn prepare_applied(&self, db: usize, request: Request<'_>) -> Prepared {
         self.prepare_found(self.table.find_original(request.arg(0)), db, request)
+    }
+
+    /// [`Engine::prepare_all`] for the first `count` commands of a batch, which have already happened.
+    pub fn prepare_all_applied(
+        &self,
+        db: usize,
+        (batch, count, input): (&Batch, usize, &[u8]),
+        prepared: &mut Vec<Prepared>,
+    ) {
+        self.prepare_all_found(|name| self.table.find_original(name), db, (batch, count, input), prepared);
     }
 
     /// Checks whether a command that has already happened can be run here.

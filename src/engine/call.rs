@@ -7,79 +7,64 @@
 //! the AOF and the replicas as it came, unless the handler calls [`Call::propagate`] with other commands.
 
 mod edit;
+mod finding;
 mod lookup;
 mod module;
 mod report;
 
 pub use edit::{Around, Edited};
+pub(super) use finding::Times;
 pub use lookup::LookupFlags;
 
-use seawall_base::protocol::reply::{Gaps, Reply};
+use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::protocol::request::Request;
 use seawall_base::text::number;
 use seawall_base::time::Now;
-use seawall_data::keyspace::{Database, Key};
+use seawall_data::keyspace::{Database, Key, Unhashed};
 
 use super::failure::Failure;
+use super::running::Source;
 use super::session::{Session, SessionHandle};
 use super::table::CommandId;
 use super::{Call, Engine, Flow};
 
-/// What a handler leaves beside its reply.
-pub(super) struct Finished {
-    pub flow: Flow,
-    /// The handler has called `propagate` itself, so the request is not propagated as it came.
-    pub is_propagated: bool,
-    /// The reply contains errors, which have been counted.
-    pub has_failed: bool,
-    /// The large values that the reply leaves out, to be sent without copying.
-    pub gaps: Gaps,
-}
+/// How many keys of one request are hashed and prefetched together.
+const KEYS_AHEAD: usize = 12;
 
 impl<'a> Call<'a> {
-    #[inline]
+    /// A call for a request of this client. [`Call::turn_to`] must follow.
+    #[inline(always)]
     pub(super) fn new(
         engine: &'a mut Engine,
-        client: SessionHandle,
-        request: Request<'a>,
-        reply: Reply<'a>,
+        (client, request): (SessionHandle, Request<'a>),
+        (version, source): (Version, Source),
+        out: &'a mut Vec<u8>,
         now: Now,
     ) -> Self {
+        let session = &engine.sessions[client];
+        let has_gaps = engine.gaps.are_filled && engine.nesting == 0 && source == Source::Client;
         Call {
-            engine,
             client,
             request,
-            reply,
+            reply: Reply::new(out, version).with_gaps(has_gaps),
             now,
-            db: 0,
-            touch: true,
+            times: Times::at(now, engine),
+            db: session.db,
+            touch: !session.no_touch,
             hashed: (0, None),
-            flow: Flow::Continue,
+            flow: None,
             is_propagated: false,
             has_failed: false,
+            engine,
         }
     }
 
-    /// Notes the hash and the hash slot of a key, which is this argument of the request.
-    #[inline]
-    pub(super) fn set_key(&mut self, argument: usize, hashed: Option<(u64, u16)>) {
-        self.hashed = (argument, hashed);
-    }
-
-    #[inline]
-    pub(super) fn select(&mut self, db: usize, no_touch: bool) {
-        self.db = db;
-        self.touch = !no_touch;
-    }
-
-    #[inline]
-    pub(super) fn finish(self) -> Finished {
-        Finished {
-            flow: self.flow,
-            is_propagated: self.is_propagated,
-            has_failed: self.has_failed,
-            gaps: self.reply.into_gaps(),
-        }
+    /// Notes the hash and the hash slot of the request's first key, which is this argument. A call whose command has
+    /// left nothing but its reply may go on with another request.
+    #[inline(always)]
+    pub(super) fn turn_to(&mut self, first_key: usize, key: Option<(u64, u16)>) {
+        self.hashed = (first_key, key);
+        self.is_propagated = false;
     }
 
     /// Counts the command as failed, although the handler has written its own reply.
@@ -104,6 +89,7 @@ impl<'a> Call<'a> {
     }
 
     /// The number of arguments, the command's name included.
+    #[inline]
     pub fn len(&self) -> usize {
         self.request.len()
     }
@@ -120,26 +106,79 @@ impl<'a> Call<'a> {
     }
 
     /// Whether argument `i` is this word, in upper or lower case.
+    #[inline(always)]
     pub fn arg_is(&self, i: usize, word: &str) -> bool {
         self.request.arg(i).eq_ignore_ascii_case(word.as_bytes())
     }
 
     /// Argument `i` as a 64-bit integer.
+    #[inline]
     pub fn integer(&self, i: usize) -> Result<i64, Failure> {
         number::parse_i64(self.request.arg(i)).ok_or(Failure::NOT_INTEGER)
     }
 
     /// Argument `i` as a key. The first key has been hashed already.
-    #[inline]
+    #[inline(always)]
     pub fn key(&self, i: usize) -> Key<'a> {
         let bytes = self.request.arg(i);
-        match self.hashed {
-            (at, Some((hash, slot))) if at == i => Key { bytes, hash, slot },
-            _ => self.engine.keyspace.hasher().key(bytes),
+        let (hash, slot) = match self.hashed {
+            (at, Some(known)) if at == i => known,
+            _ => self.hash(bytes),
+        };
+        Key { bytes, hash, slot }
+    }
+
+    #[inline(never)]
+    fn hash(&self, bytes: &[u8]) -> (u64, u16) {
+        let key = self.engine.keyspace.hasher().key(bytes);
+        (key.hash, key.slot)
+    }
+
+    /// Calls `each` for these arguments, with their indexes and as keys. Some keys are hashed and prefetched together,
+    /// so a command with many keys does not wait for the memory of each.
+    #[inline(always)]
+    pub fn for_each_key(
+        &mut self,
+        mut indexes: impl Iterator<Item = usize>,
+        mut each: impl FnMut(&mut Self, usize, &Key<'a>),
+    ) {
+        let mut keys = [(0, Key { bytes: &[], hash: 0, slot: 0 }); KEYS_AHEAD];
+        loop {
+            let count = self.fetch_keys(&mut indexes, &mut keys);
+            for (i, key) in &keys[..count] {
+                each(self, *i, key);
+            }
+            if count < KEYS_AHEAD {
+                return;
+            }
         }
     }
 
+    /// Fills `keys` with the next arguments. Returns how many there were.
+    #[inline(always)]
+    fn fetch_keys(
+        &self,
+        indexes: impl Iterator<Item = usize>,
+        keys: &mut [(usize, Key<'a>); KEYS_AHEAD],
+    ) -> usize {
+        let (keyspace, request, mut count) = (&self.engine.keyspace, self.request, 0);
+        let database = &keyspace.databases[self.db];
+        let mut note = |i, key| {
+            keys[count] = (i, key);
+            count += 1;
+        };
+        let mut unhashed = Unhashed::default();
+        for i in indexes.take(KEYS_AHEAD) {
+            unhashed.push(i, request.arg(i), keyspace.hasher(), &mut note);
+        }
+        unhashed.finish(keyspace.hasher(), note);
+        keys[..count].iter().for_each(|(_, key)| database.prefetch_bucket(key));
+        keys[..count].iter().for_each(|(_, key)| database.prefetch_entry(key));
+        count
+    }
+
     /// The index of the selected database.
+    #[inline]
     pub fn db_index(&self) -> usize {
         self.db
     }
@@ -160,7 +199,7 @@ impl<'a> Call<'a> {
     /// not be used for that, since it then lies before every expiry.
     #[inline]
     pub fn stamp_ms(&self) -> i64 {
-        self.engine.persistence.replaying().unwrap_or(self.now.wall.millis())
+        self.times.stamp_ms
     }
 
     /// The longest string that may be created, in bytes. There is no limit for commands from an AOF or the
@@ -182,7 +221,7 @@ impl<'a> Call<'a> {
 
     /// Asks the node to do something after this command.
     pub fn then(&mut self, flow: Flow) {
-        self.flow = flow;
+        self.flow = flow.into_stop();
     }
 
     fn found(&self) -> Option<CommandId> {

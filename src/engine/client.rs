@@ -7,6 +7,7 @@ pub struct SessionHandle(pub(super) u32);
 impl SessionHandle {
     /// A small number, unique among the sessions that exist. The node uses it as an index for its own data
     /// about clients.
+    #[inline]
     pub fn index(self) -> usize {
         self.0 as usize
     }

@@ -18,24 +18,14 @@ use super::table::Row;
 use super::{Engine, Prepared};
 
 impl Engine {
-    /// Called for every request. While both features are off, it is one branch.
+    /// Whether one of the two features is on.
     #[inline(always)]
-    pub(super) fn count_cost(
-        &mut self,
-        client: SessionHandle,
-        request: Request<'_>,
-        prepared: Prepared,
-        elapsed: Duration,
-        now: Now,
-    ) {
-        if self.hot_keys.is_tracking() | self.config.cluster.slot_stats.counts_commands() {
-            self.charge(client, request, prepared, elapsed, now);
-        }
+    pub(super) fn charges_costs(&self) -> bool {
+        self.hot_keys.is_tracking() || self.config.cluster.slot_stats.counts_commands()
     }
 
     #[cold]
-    #[inline(never)]
-    fn charge(
+    pub(super) fn charge(
         &mut self,
         client: SessionHandle,
         request: Request<'_>,

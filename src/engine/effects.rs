@@ -22,7 +22,8 @@
 
 mod stream;
 
-use seawall_base::protocol::client::encode;
+use seawall_base::protocol::client::{encode, encode_argument, encode_count};
+use seawall_base::protocol::request::Arguments;
 use seawall_ha::replication::Blocks;
 
 use stream::Copied;
@@ -219,6 +220,7 @@ impl Effects {
         }
     }
 
+    #[inline(never)]
     fn wrap_batch(&mut self) {
         self.stream.insert(self.batch_start, b"*1\r\n$5\r\nMULTI\r\n");
         encode(self.stream.out(), &[b"EXEC"]);
@@ -236,17 +238,54 @@ impl Effects {
     }
 
     /// Adds a command to the open batch. Readers run it in database `db`.
+    #[inline]
     pub fn push(&mut self, db: usize, arguments: &[&[u8]]) {
         self.push_for(Audience::ALL, db, arguments);
     }
 
     /// [`Effects::push`] for a command that only some readers get.
+    #[inline]
     pub fn push_for(&mut self, audience: Audience, db: usize, arguments: &[&[u8]]) {
+        self.add(audience, db, arguments.len(), arguments.iter().copied());
+    }
+
+    /// [`Effects::push`] for a command with this name and the further arguments of a request.
+    #[inline]
+    pub(crate) fn push_request(&mut self, db: usize, name: &[u8], rest: Arguments<'_>) {
+        self.add(Audience::ALL, db, 1 + rest.len(), std::iter::once(name).chain(rest));
+    }
+
+    /// [`Effects::push`] with a number as a further argument. It is only converted if effects are collected.
+    #[inline]
+    pub(crate) fn push_with_number(&mut self, db: usize, arguments: &[&[u8]], number: i64) {
+        let mut digits = itoa::Buffer::new();
+        let last = if self.wanted() { digits.format(number).as_bytes() } else { b"" };
+        self.add(Audience::ALL, db, arguments.len() + 1, arguments.iter().copied().chain([last]));
+    }
+
+    #[inline]
+    fn add<'a>(
+        &mut self,
+        audience: Audience,
+        db: usize,
+        count: usize,
+        arguments: impl Iterator<Item = &'a [u8]>,
+    ) {
         self.writes += u64::from(audience.log);
         let audience = audience.and(self.audience);
-        if audience.and(self.collected) == Audience::NONE {
-            return;
+        if audience.and(self.collected) != Audience::NONE {
+            self.encode(audience, db, count, arguments);
         }
+    }
+
+    #[inline(never)]
+    fn encode<'a>(
+        &mut self,
+        audience: Audience,
+        db: usize,
+        count: usize,
+        arguments: impl Iterator<Item = &'a [u8]>,
+    ) {
         let bytes = self.stream.out();
         if self.selected != Some(db) {
             let mut text = itoa::Buffer::new();
@@ -254,13 +293,14 @@ impl Effects {
             self.selected = Some(db);
         }
         let start = bytes.len();
-        if audience != Audience::ALL {
-            encode(bytes, arguments);
-            self.stream.mark(start, audience);
-        } else if self.copied.is_some() {
-            self.stream.encode_with(&mut self.copied, arguments);
+        if audience == Audience::ALL && self.copied.is_some() {
+            self.stream.encode_with(&mut self.copied, &arguments.collect::<Vec<_>>());
         } else {
-            encode(bytes, arguments);
+            encode_count(bytes, count);
+            arguments.for_each(|argument| encode_argument(bytes, argument));
+        }
+        if audience != Audience::ALL {
+            self.stream.mark(start, audience);
         }
         self.batch_commands += 1;
     }

@@ -8,6 +8,8 @@ mod removing;
 
 use seawall_data::keyspace::ExpireStep;
 
+pub(crate) use removing::is_due;
+
 /// The position of the expiry cycle, and what it has seen.
 #[derive(Debug, Default)]
 pub(super) struct ExpiryCycle {

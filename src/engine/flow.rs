@@ -37,7 +37,20 @@ pub enum Flow {
     SilentJob(Job),
 }
 
+/// A flow in one word, for the path that every request takes. `None` stands for [`Flow::Continue`].
+pub(super) type Stop = Option<Box<Flow>>;
+
 impl Flow {
+    #[inline]
+    pub(super) fn of(stop: Stop) -> Flow {
+        stop.map_or(Flow::Continue, |flow| *flow)
+    }
+
+    #[inline]
+    pub(super) fn into_stop(self) -> Stop {
+        (!matches!(self, Flow::Continue)).then(|| Box::new(self))
+    }
+
     /// How long the node is going to sleep. This counts as time that the command takes, although its handler
     /// has returned.
     #[inline]

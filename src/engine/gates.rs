@@ -8,7 +8,8 @@
 //! command's flags, since EXEC and scripts do more than their flags say. `Command::keys_of` finds the
 //! request's keys, and what it does with each. It costs nothing until a gate calls it.
 //!
-//! To add a gate, write its function here and call it at its place in these functions.
+//! To add a gate, write its function here and call it at its place in these functions. If it looks at more
+//! than whether a plain request reads or writes, `pipeline.rs` must call it too.
 
 use seawall_base::protocol::reply::Version;
 use seawall_base::protocol::request::Request;
@@ -91,7 +92,7 @@ pub(super) fn resolve<'t>(
     if !row.subcommands.is_empty() && request.len() > 1 {
         return Err(unknown_subcommand(row, request));
     }
-    if !row.command.arity_fits(request.len()) {
+    if !row.arguments.contains(&request.len()) {
         return Err(Failure::arity(row.command.name));
     }
     Ok(row)

@@ -10,10 +10,11 @@
 //!
 //! A request takes these steps:
 //!
-//! - [`Engine::prepare`] looks up the command, hashes the first key and prefetches its bucket. A batch of
-//!   pipelined requests is prepared together.
+//! - [`Engine::prepare`] looks up the command, hashes the first key and prefetches its bucket.
 //! - [`Engine::run`] checks the gates, calls the handler and collects the effects.
 //! - [`Engine::finish`] notes how long the request took, and serves clients that waited for its changes.
+//!
+//! [`Engine::prepare_all`] and [`Engine::run_all`] do that for a pipeline, with less work for each request.
 //!
 //! A handler cannot wait. For what takes time, [`Engine::run`] returns a [`Flow`].
 //!
@@ -28,6 +29,7 @@
 //! - A request's effects are recorded before its reply is handed to the node.
 
 pub mod access;
+mod admit;
 pub mod aof;
 mod apply;
 pub mod backup;
@@ -45,6 +47,7 @@ mod costs;
 mod debug;
 pub mod effects;
 mod eviction_policy;
+mod execute;
 mod failure;
 mod fields;
 pub mod figures;
@@ -62,6 +65,7 @@ mod io_threads;
 pub mod key_flags;
 mod key_range;
 mod key_spec;
+mod laps;
 mod long_read;
 mod lookup;
 pub mod lua;
@@ -76,6 +80,7 @@ pub mod observation;
 mod pause;
 mod pending;
 pub mod persistence;
+mod pipeline;
 mod prefetch;
 mod prefetch_elements;
 mod prepared;
@@ -94,6 +99,7 @@ pub mod shards;
 pub mod shutdown;
 pub mod stats;
 pub mod table;
+mod timing;
 pub mod tracking;
 mod transaction;
 mod wait;
@@ -111,6 +117,7 @@ pub use flow::{BackupJob, Flow, Job, Reload};
 pub use identity::{Identity, REDIS_VERSION, SEAWALL_VERSION, address_text, is_local, random_id};
 pub use io_threads::{IoThreadFaults, IoThreads};
 pub use key_range::KeyRange;
+pub use laps::Laps;
 pub use long_read::LongRead;
 pub use lookup::Lookup;
 pub use memory::ReplicationMemory;
@@ -119,6 +126,7 @@ pub use nested::Nested;
 pub use notify::Class;
 pub use pause::{Pause, PausePurpose, PauseScope};
 pub use pending::{Queued, Transaction, Watch};
+pub use pipeline::Requests;
 pub use prepared::Prepared;
 #[allow(deprecated, reason = "programs of earlier versions use it")]
 pub use released::LaneFaults;
@@ -235,7 +243,7 @@ pub struct Engine {
     pub io_threads: IoThreads,
     /// Changes of the data since the start (Redis's `dirty`).
     pub changes: u64,
-    /// Reads the node's monotonic clock. It measures requests that run inside others or for clients that
+    /// Reads the node's stopwatch. It measures requests that run inside others or for clients that
     /// waited. No decision may depend on it.
     pub stopwatch: fn() -> Monotonic,
     /// The node's source of secrets. The engine's own generator has a seed of only 64 bits.
@@ -283,9 +291,10 @@ pub struct Call<'a> {
     pub now: Now,
     db: usize,
     touch: bool,
+    times: call::Times,
     /// The argument whose hash is known already, with its hash and hash slot.
     hashed: (usize, Option<(u64, u16)>),
-    flow: Flow,
+    flow: flow::Stop,
     is_propagated: bool,
     has_failed: bool,
 }

@@ -45,9 +45,21 @@ fn is_plain(row: &Row) -> bool {
 pub(super) fn prepare(
     table: &CommandTable,
     hasher: &Hasher,
-    mut id: CommandId,
+    id: CommandId,
     request: Request<'_>,
 ) -> Prepared {
+    let (id, key) = resolve(table, id, &request);
+    let key = key.map(|key| hasher.key(key));
+    Prepared { command: Some(id), key: key.map(|key| (key.hash, key.slot)) }
+}
+
+/// Finds the sub-command and the first key.
+#[inline(always)]
+pub(super) fn resolve<'a>(
+    table: &CommandTable,
+    mut id: CommandId,
+    request: &Request<'a>,
+) -> (CommandId, Option<&'a [u8]>) {
     let mut row = table.row(id);
     if !row.subcommands.is_empty()
         && request.len() > 1
@@ -55,7 +67,5 @@ pub(super) fn prepare(
     {
         (id, row) = (sub, table.row(sub));
     }
-    let has_key = row.first_key != 0 && row.first_key < request.len();
-    let key = has_key.then(|| hasher.key(request.arg(row.first_key)));
-    Prepared { command: Some(id), key: key.map(|key| (key.hash, key.slot)) }
+    (id, if row.first_key == 0 { None } else { request.get(row.first_key) })
 }

@@ -99,7 +99,7 @@ impl Engine {
     /// Memory that a command has added beyond the limit is freed before the next command, however many keys
     /// that costs. Otherwise a few large values among many small keys would grow faster than eviction can
     /// free.
-    #[cold]
+    #[inline(never)]
     pub(super) fn make_room(&mut self, needs_memory: bool, now: Now) -> Result<(), Failure> {
         // Requests that run while a script is suspended must neither remove data that the script uses, nor
         // lift the limit for the scripts that follow in its transaction.
@@ -115,7 +115,7 @@ impl Engine {
         if self.pause.active(now.mono).is_some() || self.leaves_memory_to_primary() {
             return true;
         }
-        if self.exceeds_limit(0) {
+        if !self.garbage.is_empty() && self.exceeds_limit(0) {
             // Memory that waits to be freed counts as used. It is freed first, so that no key is evicted for
             // it.
             self.free_garbage();

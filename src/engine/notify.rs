@@ -55,16 +55,27 @@ pub enum Class {
 impl Engine {
     /// Must be called after a key was changed, created or removed. `by` is the client whose command did it,
     /// or `None` if the key expired or was evicted.
-    #[inline]
+    #[inline(always)]
     pub fn key_changed(&mut self, db: usize, key: &Key<'_>, by: Option<SessionHandle>) {
+        if !self.migrations.is_empty()
+            || self.tracking.is_on()
+            || !self.waiting.is_empty()
+            || !self.watchers.is_empty()
+        {
+            self.tell_of_change(db, *key, by);
+        }
+    }
+
+    #[inline(never)]
+    fn tell_of_change(&mut self, db: usize, key: Key<'_>, by: Option<SessionHandle>) {
         if !self.migrations.is_empty() {
             self.migrations.note_change(db, key.bytes);
         }
-        self.tell_clients_of_change(db, key, by);
+        self.tell_clients_of_change(db, &key, by);
     }
 
     /// The part of [`Engine::key_changed`] for clients that track, await or watch the key.
-    #[inline]
+    #[inline(always)]
     pub(super) fn tell_clients_of_change(&mut self, db: usize, key: &Key<'_>, by: Option<SessionHandle>) {
         if self.tracking.is_on() {
             self.tracked_key_changed(key.bytes, by);
@@ -110,7 +121,7 @@ impl Engine {
     }
 
     /// Publishes a keyspace notification, if its class is enabled.
-    #[inline]
+    #[inline(always)]
     pub fn key_event(&mut self, db: usize, class: Class, event: &'static str, key: &Key<'_>) {
         if self.config.notify_keyspace_events.has(class as u8) {
             self.publish_event(db, event, key.bytes);

@@ -7,6 +7,7 @@ use super::command::Command;
 use super::prepared::{CommandId, Prepared};
 
 /// A request that has passed the gates.
+#[derive(Clone, Copy)]
 pub(super) struct Running {
     pub client: SessionHandle,
     pub command: &'static Command,

@@ -4,6 +4,8 @@
 //! import `commands/`, and a test can pass other commands. `rename-command` only changes the names that
 //! clients use. The AOF and the replication stream contain the original names.
 
+use std::ops::Range;
+
 use seawall_data::dump::TypeLoaders;
 use seawall_data::types::module::ValueType;
 
@@ -24,10 +26,35 @@ pub struct Row {
     pub has_one_key: bool,
     /// The sub-commands.
     pub subcommands: Vec<CommandId>,
+    /// The numbers of arguments that the arity allows.
+    pub(super) arguments: Range<usize>,
+    pub(super) plain: Plain,
+}
+
+/// The kind of a plain command. Such a command only reads or writes its keys, and all of a kind are alike for the gates
+/// that look at the state of the node or of the client. The numbers are bits.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Plain {
+    No = 0,
+    Reads = 1,
+    Writes = 2,
+}
+
+impl Plain {
+    fn of(command: &Command, flags: u32) -> Plain {
+        const IGNORED: u32 = Flag::Fast.bit() | Flag::DenyOom.bit() | Flag::MovableKeys.bit();
+        match flags & !IGNORED {
+            _ if command.keys.is_empty() || !command.subcommands.is_empty() => Plain::No,
+            flags if flags == Flag::ReadOnly.bit() => Plain::Reads,
+            flags if flags == Flag::Write.bit() => Plain::Writes,
+            _ => Plain::No,
+        }
+    }
 }
 
 impl Row {
     /// Whether the command has this flag.
+    #[inline]
     pub fn has(&self, flag: Flag) -> bool {
         self.flags & flag.bit() != 0
     }
@@ -62,10 +89,11 @@ struct Place {
     length: u16,
     /// Index into the names. [`u16::MAX`] means that the place is empty.
     name: u16,
+    command: CommandId,
 }
 
 impl Place {
-    const EMPTY: Place = Place { start: 0, length: 0, name: u16::MAX };
+    const EMPTY: Place = Place { start: 0, length: 0, name: u16::MAX, command: 0 };
 
     #[inline]
     fn is_empty(&self) -> bool {
@@ -103,7 +131,18 @@ impl CommandTable {
             _ => 0,
         };
         let has_one_key = matches!(command.keys, [KeySpec { find: Find::Range { last: 0, .. }, .. }]);
-        self.rows.push(Row { command, flags, first_key, has_one_key, subcommands: Vec::new() });
+        let fewest = command.arity.unsigned_abs() as usize;
+        let arguments = fewest..if command.arity < 0 { usize::MAX } else { fewest + 1 };
+        let plain = Plain::of(command, flags);
+        self.rows.push(Row {
+            command,
+            flags,
+            first_key,
+            has_one_key,
+            subcommands: Vec::new(),
+            arguments,
+            plain,
+        });
         self.add_module_of(command);
         for sub in command.subcommands {
             let sub = self.add(sub);
@@ -175,7 +214,7 @@ impl CommandTable {
     }
 
     /// Finds a command by the name that clients use, in upper or lower case.
-    #[inline]
+    #[inline(always)]
     pub fn find(&self, name: &[u8]) -> Option<CommandId> {
         self.names.find(name)
     }
@@ -234,44 +273,49 @@ impl Names {
     fn rebuild(&mut self) {
         let places = (self.names.len() * 4).next_power_of_two().max(16);
         self.index = vec![Place::EMPTY; places];
-        for (i, (name, _)) in self.names.iter().enumerate() {
+        for (i, (name, command)) in self.names.iter().enumerate() {
             let start = start_of(name);
             let mut at = place_of(start, name.len()) & (places - 1);
             while !self.index[at].is_empty() {
                 at = (at + 1) & (places - 1);
             }
-            self.index[at] = Place { start, length: name.len() as u16, name: i as u16 };
+            self.index[at] = Place { start, length: name.len() as u16, name: i as u16, command: *command };
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn find(&self, name: &[u8]) -> Option<CommandId> {
         let mask = self.index.len().checked_sub(1)?;
         let start = start_of(name);
         let mut at = place_of(start, name.len()) & mask;
         loop {
             let place = &self.index[at];
+            let is_alike = place.start == start && usize::from(place.length) == name.len();
             if place.is_empty() {
                 return None;
             }
-            if place.start == start && usize::from(place.length) == name.len() {
-                let (known, id) = &self.names[usize::from(place.name)];
-                if name.len() <= START_BYTES || known.eq_ignore_ascii_case(name) {
-                    return Some(*id);
-                }
+            if is_alike && (name.len() <= START_BYTES || self.is_whole_name(place, name)) {
+                return Some(place.command);
             }
             at = (at + 1) & mask;
         }
     }
+
+    #[inline(never)]
+    fn is_whole_name(&self, place: &Place, name: &[u8]) -> bool {
+        self.names[usize::from(place.name)].0.eq_ignore_ascii_case(name)
+    }
 }
 
 /// The first bytes of a name in lower case, padded with zeros.
-#[inline]
+#[inline(always)]
 fn start_of(name: &[u8]) -> u64 {
-    let start = match name {
-        [a, b, c] => u64::from(*a) | u64::from(*b) << 8 | u64::from(*c) << 16,
-        [a, b, c, d] => u64::from(u32::from_le_bytes([*a, *b, *c, *d])),
-        [a, b, c, d, e, f, g, h, ..] => u64::from_le_bytes([*a, *b, *c, *d, *e, *f, *g, *h]),
+    let half = |bytes: &[u8; 4]| u64::from(u32::from_le_bytes(*bytes));
+    let start = match (name, name.first_chunk(), name.last_chunk()) {
+        (&[a, b, c, d, e, f, g, h, ..], ..) => u64::from_le_bytes([a, b, c, d, e, f, g, h]),
+        // The halves overlap.
+        (_, Some(first), Some(last)) => half(first) | half(last) << (8 * (name.len() - 4)),
+        (&[a, b, c], ..) => half(&[a, b, c, 0]),
         _ => name.iter().rev().fold(0, |start, byte| start << 8 | u64::from(*byte)),
     };
     lower_case(start)

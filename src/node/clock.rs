@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::engine::Laps;
 use crate::runtime::{Now, Runtime};
 
 /// Longest interval between checks of conditions that wake no task. It is the same as in Redis.
@@ -13,10 +14,8 @@ pub(super) fn now<R: Runtime>() -> Now {
     Now { mono: R::now(), wall: R::wall_clock() }
 }
 
-/// The time after a request that began at `before`. The wall clock is read only about every 130 µs, which saves most
-/// requests a second reading.
+/// Begins to time requests that have arrived.
 #[inline]
-pub(super) fn later<R: Runtime>(before: Now) -> Now {
-    let mono = R::now();
-    Now { mono, wall: if mono.0 >> 17 == before.mono.0 >> 17 { before.wall } else { R::wall_clock() } }
+pub(super) fn laps<R: Runtime>() -> Laps {
+    Laps::begin(now::<R>, R::stopwatch)
 }

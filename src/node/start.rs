@@ -36,7 +36,7 @@ impl<R: Runtime> Node<R> {
         let http_listeners = http::open::<R>(&config)?;
         info!("Server initialized");
         let mut engine = Engine::new(config, table, identity, R::random());
-        engine.stopwatch = R::now;
+        engine.stopwatch = R::stopwatch;
         engine.entropy = Some(R::random);
         engine.io_threads.faults = faults.lanes;
         engine.accounts.faults = faults.access;

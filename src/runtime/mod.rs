@@ -163,6 +163,11 @@ pub trait Runtime: Sized + 'static {
 
     /// Reads this node's monotonic clock.
     fn now() -> Monotonic;
+    /// Reads a clock that measures how long commands take, and may be cheaper than [`Runtime::now`]. Its readings
+    /// can only be compared with each other.
+    fn stopwatch() -> Monotonic {
+        Self::now()
+    }
     /// Reads this node's wall clock.
     fn wall_clock() -> UnixTime;
     /// Returns 64 random bits, unpredictable enough for seeds and secrets.

@@ -10,7 +10,7 @@ use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_mai
 use seawall::commands;
 use seawall::config::Config;
 use seawall::engine::session::{SessionHandle, User};
-use seawall::engine::{Engine, Identity, Prepared};
+use seawall::engine::{Engine, Identity, Laps, Prepared, Requests};
 use seawall::protocol::{Batch, Limits, Parser, encode};
 use seawall::runtime::{Address, Monotonic, Now, UnixTime};
 
@@ -57,12 +57,10 @@ impl Machine {
     fn run(&mut self, Pipeline { input, batch }: &Pipeline) -> &[u8] {
         let Machine { engine, client, prepared, output } = self;
         output.clear();
-        prepared.clear();
-        prepared.extend(batch.iter(input).map(|request| engine.prepare(0, request)));
-        prepared.iter().for_each(|prepared| engine.prefetch(0, prepared));
-        for (request, prepared) in batch.iter(input).zip(prepared) {
-            engine.run(*client, request, *prepared, output, NOW);
-        }
+        engine.prepare_all(0, batch, input, prepared);
+        let requests = Requests { batch, input, prepared, range: 0..batch.len(), out_bytes_max: usize::MAX };
+        let mut laps = Laps::begin(|| NOW, Default::default);
+        assert!(engine.run_all(*client, requests, output, &mut laps).is_none());
         output
     }
 }

@@ -10,7 +10,7 @@ use seawall::commands;
 use seawall::config::Config;
 use seawall::engine::burst::{Burst, Found};
 use seawall::engine::session::{SessionHandle, User};
-use seawall::engine::{Engine, Identity, Lookup};
+use seawall::engine::{Engine, Identity, Laps, Lookup};
 use seawall::protocol::encode;
 use seawall::runtime::tokio::Tokio;
 use seawall::runtime::{Address, Now, Runtime};
@@ -65,16 +65,13 @@ impl Machine {
     }
 
     fn run(&mut self) -> Duration {
-        let (begun, mut now) = (Tokio::now(), now());
+        let begun = Tokio::now();
         self.engine.prefetch_burst(&self.burst);
+        let mut laps = Laps::begin(now, Tokio::stopwatch);
         for part in self.burst.parts() {
-            assert!(
-                self.engine
-                    .run_part(&mut self.burst, part, &mut now, |at| Now { mono: Tokio::now(), ..at })
-                    .is_none()
-            );
+            assert!(self.engine.run_part(&mut self.burst, part, &mut laps).is_none());
         }
-        now.mono - begun
+        Tokio::now() - begun
     }
 }
 

@@ -5,6 +5,7 @@
 //!
 //! This module does not know what a command means, and does not read or write sockets.
 
+mod append;
 pub mod client;
 pub mod error;
 pub mod reply;

@@ -9,6 +9,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use super::append;
 use crate::text;
 
 /// The RESP version of a session.
@@ -71,7 +72,7 @@ impl<'a> Reply<'a> {
     }
 
     /// If `allowed`, [`Reply::shared`] may leave gaps. The caller must then take them with
-    /// [`Reply::into_gaps`].
+    /// [`Reply::take_gaps`].
     #[inline]
     pub fn with_gaps(mut self, allowed: bool) -> Reply<'a> {
         self.may_have_gaps = allowed;
@@ -84,10 +85,16 @@ impl<'a> Reply<'a> {
         self.may_have_gaps
     }
 
+    /// Whether a large string was shared instead of copied.
+    #[inline]
+    pub fn has_gaps(&self) -> bool {
+        self.gaps.is_some()
+    }
+
     /// The gaps, ordered by position.
     #[inline]
-    pub fn into_gaps(self) -> Gaps {
-        self.gaps
+    pub fn take_gaps(&mut self) -> Gaps {
+        self.gaps.take()
     }
 
     /// The protocol version in use.
@@ -153,17 +160,13 @@ impl<'a> Reply<'a> {
     /// Writes an integer.
     #[inline]
     pub fn integer(&mut self, value: i64) {
-        self.number(b':', value);
+        append::line(self.out, b':', value);
     }
 
     /// Writes a bulk string.
     #[inline]
     pub fn bulk(&mut self, bytes: &[u8]) {
-        // Reserve memory for all three parts at once. A length has at most 20 digits.
-        self.out.reserve(bytes.len() + 32);
-        self.length(b'$', bytes.len());
-        self.out.extend_from_slice(bytes);
-        self.out.extend_from_slice(b"\r\n");
+        append::bulk(self.out, bytes);
     }
 
     /// Writes a part of a large string as a bulk string. If gaps are allowed it is not copied.
@@ -171,8 +174,7 @@ impl<'a> Reply<'a> {
         if !self.may_have_gaps {
             return self.bulk(&string[part]);
         }
-        let header = format!("${}\r\n", part.len());
-        self.out.extend_from_slice(header.as_bytes());
+        self.length(b'$', part.len());
         self.gaps.get_or_insert_default().push(Gap { at: self.out.len(), string, part });
         self.out.extend_from_slice(b"\r\n");
     }
@@ -333,6 +335,7 @@ impl<'a> Reply<'a> {
         }
     }
 
+    #[inline]
     fn aggregate(&mut self, aggregate: Aggregate, length: usize) {
         match (aggregate, self.version) {
             (Aggregate::Map, Version::Resp2) => self.length(b'*', length * 2),
@@ -358,24 +361,7 @@ impl<'a> Reply<'a> {
 
     #[inline]
     fn length(&mut self, mark: u8, length: usize) {
-        self.number(mark, length as i64);
-    }
-
-    /// Writes a line with a number. Numbers with one or two digits are the most frequent and have fast paths.
-    #[inline]
-    fn number(&mut self, mark: u8, value: i64) {
-        match value {
-            0..10 => self.out.extend_from_slice(&[mark, b'0' + value as u8, b'\r', b'\n']),
-            10..100 => {
-                let (tens, ones) = (value as u8 / 10, value as u8 % 10);
-                self.out.extend_from_slice(&[mark, b'0' + tens, b'0' + ones, b'\r', b'\n']);
-            }
-            _ => {
-                self.out.push(mark);
-                self.out.extend_from_slice(itoa::Buffer::new().format(value).as_bytes());
-                self.out.extend_from_slice(b"\r\n");
-            }
-        }
+        append::line(self.out, mark, length as i64);
     }
 }
 

@@ -1,12 +1,13 @@
 //! GET, SET, and the older commands that are now options of SET. Also GETDEL, GETEX and DELIFEQ.
 
-use seawall_data::keyspace::{Entry, Key, NewValue, Occupied, Value};
+use seawall_base::protocol::reply::Reply;
+use seawall_data::keyspace::{Entry, EntryRef, Key, NewValue, Occupied, Value};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, INSERT, OW, RM, RO, RW, UPDATE, VARIABLE_FLAGS};
 use seawall_engine::{Call, Class, Failure};
 
 use super::options::{Condition, Lifetime, Options};
-use super::value::{answer, equals, stored};
+use super::value::{answer, equals, store, stored};
 use crate::expiry::{self, Term};
 
 const BASE: Command = Command { group: Group::String, categories: &[Category::String], ..Command::DEFAULT };
@@ -48,8 +49,9 @@ pub(super) const SET: Command = Command {
 };
 
 fn set(call: &mut Call<'_>) -> Result<(), Failure> {
-    let options = Options::parse(call, 3)?;
-    let stored = assign(call, 2, options, "set")?;
+    let mut options = Options::default();
+    options.parse_from(call, 3)?;
+    let stored = assign(call, 2, &options, "set")?;
     match (options.get, stored) {
         (true, _) => {}
         (false, true) => call.reply.ok(),
@@ -64,40 +66,22 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
 fn assign<'a>(
     call: &mut Call<'a>,
     value: usize,
-    options: Options<'a>,
+    options: &Options<'a>,
     command: &'static str,
 ) -> Result<bool, Failure> {
     let expiry_ms = options.lifetime.expiry_ms(call, command)?;
     let (key, text, clock) = (call.key(1), call.arg(value), call.new_clock());
     let taken = call.may_take_argument(value);
-    let new_value = || if taken { NewValue::Heap(Vec::new()) } else { stored(text) };
     let (entry, reply) = call.write(&key);
-    let found = matches!(entry, Entry::Occupied(_));
-    let (mut replaced, mut was_object) = (None, false);
-    let admitted = match entry {
-        Entry::Occupied(mut occupied) => {
-            let old = occupied.entry().value();
-            if options.get {
-                answer(reply, occupied.entry())?;
-            }
-            let admitted = options.admit(Some(old))?;
-            if admitted {
-                was_object = matches!(old, Value::Object(_));
-                replaced = occupied.set(new_value(), options.lifetime.expiry(expiry_ms));
-            }
-            admitted
-        }
-        Entry::Vacant(vacant) => {
-            if options.get {
-                reply.null();
-            }
-            let admitted = options.admit(None)?;
-            if admitted {
-                vacant.insert(new_value(), expiry_ms, clock);
-            }
-            admitted
-        }
-    };
+    let old = if let Entry::Occupied(occupied) = &entry { Some(occupied.entry()) } else { None };
+    let (found, was_object) = (old.is_some(), old.is_some_and(|old| old.is_object()));
+    let admitted = options.is_unconditional() || check_old(reply, old, options)?;
+    let (expiry, new_value) =
+        (
+            options.lifetime.expiry(expiry_ms),
+            || if taken { NewValue::Heap(Vec::new()) } else { stored(text) },
+        );
+    let replaced = if admitted { store(entry, new_value(), expiry, clock) } else { None };
     call.engine.discard_value(replaced);
     if options.get {
         call.looked_up(&key, found);
@@ -115,18 +99,33 @@ fn assign<'a>(
     Ok(admitted)
 }
 
+/// Replies with the old value if the options ask for it. Returns whether their conditions are met.
+#[inline(never)]
+fn check_old(
+    reply: &mut Reply<'_>,
+    old: Option<EntryRef<'_>>,
+    options: &Options<'_>,
+) -> Result<bool, Failure> {
+    match old {
+        Some(old) if options.get => answer(reply, old)?,
+        None if options.get => reply.null(),
+        _ => {}
+    }
+    options.admit(old.map(|old| old.value()))
+}
+
 /// Propagates what SET did, if the request itself cannot be propagated. The expiry becomes absolute, and
 /// conditions on the old value are left out.
 fn propagate_set(
     call: &mut Call<'_>,
     key: &Key<'_>,
     text: &[u8],
-    options: Options<'_>,
+    options: &Options<'_>,
     expiry_ms: Option<i64>,
 ) {
     if let Some(at_ms) = expiry_ms {
         call.event(Class::Generic, "expire", key);
-        call.propagate(&[b"SET", key.bytes, text, b"PXAT", itoa::Buffer::new().format(at_ms).as_bytes()]);
+        call.propagate_with_number(&[b"SET", key.bytes, text, b"PXAT"], at_ms);
     } else if options.get || options.condition.is_of_value() {
         let parts: [&[u8]; 4] = [b"SET", key.bytes, text, b"KEEPTTL"];
         let keeps = options.lifetime == Lifetime::Keep;
@@ -147,7 +146,7 @@ pub(super) const SETNX: Command = Command {
 
 fn setnx(call: &mut Call<'_>) -> Result<(), Failure> {
     let options = Options { condition: Condition::Absent, ..Options::default() };
-    let stored = assign(call, 2, options, "setnx")?;
+    let stored = assign(call, 2, &options, "setnx")?;
     call.reply.integer(i64::from(stored));
     Ok(())
 }
@@ -178,7 +177,7 @@ pub(super) const PSETEX: Command = Command {
 
 fn set_for(call: &mut Call<'_>, term: Term, command: &'static str) -> Result<(), Failure> {
     let options = Options { lifetime: Lifetime::Until(term, 2), ..Options::default() };
-    assign(call, 3, options, command)?;
+    assign(call, 3, &options, command)?;
     call.reply.ok();
     Ok(())
 }
@@ -195,7 +194,7 @@ pub(super) const GETSET: Command = Command {
 };
 
 fn getset(call: &mut Call<'_>) -> Result<(), Failure> {
-    assign(call, 2, Options { get: true, ..Options::default() }, "getset")?;
+    assign(call, 2, &Options { get: true, ..Options::default() }, "getset")?;
     Ok(())
 }
 

@@ -1,12 +1,12 @@
 //! MGET, MSET, MSETNX and MSETEX.
 
-use seawall_data::keyspace::{Entry, Expiry, Key, NewValue, Value};
+use seawall_data::keyspace::{Entry, Expiry, Key, NewValue};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, INSERT, OW, RO, UPDATE};
 use seawall_engine::{Call, Class, Failure, LookupFlags};
 
 use super::options::{Condition, Lifetime, Options};
-use super::value::{answer, stored};
+use super::value::{answer, store, stored};
 
 const BASE: Command = Command {
     group: Group::String,
@@ -29,13 +29,12 @@ pub(super) const MGET: Command = Command {
 
 fn mget(call: &mut Call<'_>) -> Result<(), Failure> {
     call.reply.array(call.len() - 1);
-    for i in 1..call.len() {
-        let key = call.key(i);
-        let (entry, reply) = call.read(&key);
+    call.for_each_key(1..call.len(), |call, _, key| {
+        let (entry, reply) = call.read(key);
         if entry.is_none_or(|entry| answer(reply, entry).is_err()) {
             call.reply.null();
         }
-    }
+    });
     Ok(())
 }
 
@@ -54,9 +53,7 @@ pub(super) const MSET: Command = Command {
 
 fn mset(call: &mut Call<'_>) -> Result<(), Failure> {
     check_pairs(call, "mset")?;
-    for i in (1..call.len()).step_by(2) {
-        put(call, i, Expiry::Clear);
-    }
+    put_all(call);
     call.reply.ok();
     Ok(())
 }
@@ -65,22 +62,19 @@ fn check_pairs(call: &Call<'_>, command: &str) -> Result<(), Failure> {
     if call.len() % 2 == 1 { Ok(()) } else { Err(Failure::arity(command)) }
 }
 
+fn put_all(call: &mut Call<'_>) {
+    call.for_each_key((1..call.len()).step_by(2), |call, i, key| put(call, i, *key, Expiry::Clear));
+}
+
 /// Sets the key in argument `i` to the value in the next argument.
-fn put<'a>(call: &mut Call<'a>, i: usize, expiry: Expiry) -> Key<'a> {
-    let (key, clock, text) = (call.key(i), call.new_clock(), call.arg(i + 1));
+fn put<'a>(call: &mut Call<'a>, i: usize, key: Key<'a>, expiry: Expiry) {
+    let (clock, text) = (call.new_clock(), call.arg(i + 1));
     let taken = call.may_take_argument(i + 1);
     let value = if taken { NewValue::Heap(Vec::new()) } else { stored(text) };
     let entry = call.entry(&key);
     let created = matches!(entry, Entry::Vacant(_));
-    let was_object =
-        matches!(&entry, Entry::Occupied(old) if matches!(old.entry().value(), Value::Object(_)));
-    let old = match entry {
-        Entry::Occupied(mut occupied) => occupied.set(value, expiry),
-        Entry::Vacant(vacant) => {
-            vacant.insert(value, expiry.after(None), clock);
-            None
-        }
-    };
+    let was_object = matches!(&entry, Entry::Occupied(old) if old.entry().is_object());
+    let old = store(entry, value, expiry, clock);
     if taken {
         call.take_argument(i + 1, &key);
     }
@@ -95,7 +89,6 @@ fn put<'a>(call: &mut Call<'a>, i: usize, expiry: Expiry) -> Key<'a> {
         call.event(Class::Generic, "expire", &key);
     }
     call.changed(Class::String, "set", &key);
-    key
 }
 
 pub(super) const MSETNX: Command = Command {
@@ -115,9 +108,7 @@ fn msetnx(call: &mut Call<'_>) -> Result<(), Failure> {
     let end = call.len();
     let free = all(call, 1..end, Condition::Absent)?;
     if free {
-        for i in (1..end).step_by(2) {
-            put(call, i, Expiry::Clear);
-        }
+        put_all(call);
     }
     call.reply.integer(i64::from(free));
     Ok(())
@@ -156,7 +147,8 @@ pub(super) const MSETEX: Command = Command {
 
 fn msetex(call: &mut Call<'_>) -> Result<(), Failure> {
     let pairs = 2..msetex_end(call)?;
-    let options = Options::parse(call, pairs.end)?;
+    let mut options = Options::default();
+    options.parse_from(call, pairs.end)?;
     if options.get || options.condition.is_of_value() {
         return Err(Failure::SYNTAX);
     }
@@ -164,7 +156,8 @@ fn msetex(call: &mut Call<'_>) -> Result<(), Failure> {
     let admitted = all(call, pairs.clone(), options.condition)?;
     if admitted {
         for i in pairs.step_by(2) {
-            let key = put(call, i, options.lifetime.expiry(expiry_ms));
+            let key = call.key(i);
+            put(call, i, key, options.lifetime.expiry(expiry_ms));
             propagate_put(call, &key, i, options.lifetime, expiry_ms);
         }
     }

@@ -44,6 +44,7 @@ impl<'a> Condition<'a> {
 
     /// Whether the condition depends on the old value. Older servers do not know such conditions, so they are
     /// not propagated.
+    #[inline]
     pub(super) fn is_of_value(self) -> bool {
         !matches!(self, Condition::Always | Condition::Absent | Condition::Present)
     }
@@ -125,7 +126,7 @@ impl Lifetime {
     }
 
     /// The new expiry in Unix milliseconds, if the options contain one. `command` is named in the error.
-    #[inline]
+    #[inline(always)]
     pub(super) fn expiry_ms(self, call: &Call<'_>, command: &'static str) -> Result<Option<i64>, Failure> {
         let Lifetime::Until(term, argument) = self else { return Ok(None) };
         let amount = call.integer(argument)?;
@@ -156,6 +157,13 @@ pub(super) struct Options<'a> {
 }
 
 impl<'a> Options<'a> {
+    /// Whether the old value does not matter.
+    #[inline]
+    pub(super) fn is_unconditional(&self) -> bool {
+        // There is no `presence` without a `condition`.
+        !self.get && matches!(self.condition, Condition::Always)
+    }
+
     /// Whether the conditions allow to replace `old`. `None` stands for a missing key.
     #[inline(always)]
     pub(super) fn admit(&self, old: Option<Value<'_>>) -> Result<bool, Failure> {
@@ -164,29 +172,28 @@ impl<'a> Options<'a> {
 
     /// Parses the options of SET from argument `i` on.
     #[inline(always)]
-    pub(super) fn parse(call: &Call<'a>, mut i: usize) -> Result<Options<'a>, Failure> {
-        let mut options = Options::default();
+    pub(super) fn parse_from(&mut self, call: &Call<'a>, mut i: usize) -> Result<(), Failure> {
         while i < call.len() {
-            i += options.take(call, i)?;
+            i += self.take(call, i)?;
         }
-        Ok(options)
+        Ok(())
     }
 
     /// Parses the option at argument `i`. Returns the number of arguments that it takes.
     fn take(&mut self, call: &Call<'a>, i: usize) -> Result<usize, Failure> {
-        let taken = if call.arg_is(i, "get") {
-            self.get = true;
-            1
+        let taken = if let taken @ 1.. = self.lifetime.take_term(call, i) {
+            taken
         } else if call.arg_is(i, "nx") {
             self.demand_presence(Condition::Absent)
         } else if call.arg_is(i, "xx") {
             self.demand_presence(Condition::Present)
-        } else if let Some(condition) = Condition::of_value(call, i) {
-            2 * demand(&mut self.condition, condition)
+        } else if call.arg_is(i, "get") {
+            self.get = true;
+            1
         } else if call.arg_is(i, "keepttl") {
             usize::from(self.lifetime.agree(Lifetime::Keep))
         } else {
-            self.lifetime.take_term(call, i)
+            Condition::of_value(call, i).map_or(0, |condition| 2 * demand(&mut self.condition, condition))
         };
         if taken == 0 { Err(Failure::SYNTAX) } else { Ok(taken) }
     }

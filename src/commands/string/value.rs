@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::text::number::{INTEGER_BYTES_MAX, parse_i64};
-use seawall_data::keyspace::{EntryRef, NewValue, Value};
+use seawall_data::keyspace::{Entry, EntryRef, Expiry, NewValue, Object, Value};
 use seawall_engine::Failure;
 
 /// Replies with a string of at least this length share its memory. Below it, copying costs less than the
@@ -12,12 +12,29 @@ use seawall_engine::Failure;
 const SHARED_BYTES_MIN: usize = 256 * 1024;
 
 /// The form in which a string is stored: as an integer if it is one in canonical form.
-#[inline]
+#[inline(always)]
 pub(super) fn stored(text: &[u8]) -> NewValue<'_> {
     if text.len() > INTEGER_BYTES_MAX {
         return NewValue::Bytes(text);
     }
     parse_i64(text).map_or(NewValue::Bytes(text), NewValue::Int)
+}
+
+/// Stores a value whether or not the key exists. Returns the old value if it may be large.
+#[inline(always)]
+pub(super) fn store(
+    entry: Entry<'_>,
+    value: NewValue<'_>,
+    expiry: Expiry,
+    clock: u32,
+) -> Option<Box<Object>> {
+    match entry {
+        Entry::Occupied(mut occupied) => occupied.set(value, expiry),
+        Entry::Vacant(vacant) => {
+            vacant.insert(value, expiry.after(None), clock);
+            None
+        }
+    }
 }
 
 /// Replies with the string in an entry. Fails if the entry holds another type.

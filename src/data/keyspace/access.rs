@@ -40,11 +40,13 @@ impl Access {
     pub fn clock_on_access(self, clock: u32, now_ms: i64, random: impl FnOnce() -> u64) -> u32 {
         match self {
             Access::Lru => seconds(now_ms),
-            Access::Lfu { log_factor, .. } => {
-                let counter = self.frequency(clock, now_ms);
-                minutes(now_ms) << 8 | grown(counter, log_factor, random)
-            }
+            Access::Lfu { log_factor, .. } => self.counted(clock, log_factor, now_ms, random),
         }
+    }
+
+    #[inline(never)]
+    fn counted(self, clock: u32, log_factor: u32, now_ms: i64, random: impl FnOnce() -> u64) -> u32 {
+        minutes(now_ms) << 8 | grown(self.frequency(clock, now_ms), log_factor, random)
     }
 
     /// The seconds since an entry with this clock was last used. Always 0 under LFU, where the clock does not

@@ -41,10 +41,12 @@ impl Database {
         Self { tables, ledger, fields, producers, hash_key }
     }
 
+    #[inline]
     fn slots(&self) -> Option<&Slots> {
         self.ledger.as_ref().and_then(|ledger| ledger.slots.as_ref())
     }
 
+    #[inline]
     fn terms(&self) -> Option<&Terms> {
         self.ledger.as_ref().and_then(|ledger| ledger.terms.as_ref())
     }
@@ -66,6 +68,7 @@ impl Database {
     }
 
     /// The number of keys that have an expiry.
+    #[inline]
     pub fn volatile_len(&self) -> usize {
         self.slots().map_or_else(|| self.tables[0].volatile_len(), |slots| slots.volatile.len)
     }
@@ -173,13 +176,13 @@ impl Database {
     }
 
     /// The entry of a key, even if it has expired. To record an access, use [`EntryRef::set_clock`].
-    #[inline]
+    #[inline(always)]
     pub fn get(&self, key: &Key<'_>) -> Option<EntryRef<'_>> {
         self.table(key).get(key.hash, key.bytes)
     }
 
     /// The entry of a key, or its absence, ready to be changed without a second lookup.
-    #[inline]
+    #[inline(always)]
     pub fn entry<'a>(&'a mut self, key: &Key<'a>) -> Entry<'a> {
         Entry::new(&mut self.tables[usize::from(key.slot)], self.ledger.as_deref_mut(), *key)
     }
@@ -209,7 +212,7 @@ impl Database {
     /// Whether a hash field may have expired. A cheap check that may be true when no field has expired.
     #[inline]
     pub fn fields_may_be_due(&self, now_ms: i64) -> bool {
-        !self.fields.is_empty() && self.fields.is_due(now_ms)
+        self.fields.is_due(now_ms)
     }
 
     /// Adds a key to the indexes if it holds a hash whose fields have TTLs, a stream with idempotent IDs, or a value

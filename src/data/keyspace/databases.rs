@@ -1,13 +1,14 @@
 //! All databases of a node together.
 
 use super::database::Database;
+use super::database_list::Databases;
 use super::key::Hasher;
 use super::snapshot::{Shown, SnapshotStep};
 
 /// All databases of a node. They hash keys with the same secret.
 pub struct Keyspace {
     /// The databases; the index is the number that SELECT takes.
-    pub databases: Vec<Database>,
+    pub databases: Databases,
     hasher: Hasher,
 }
 
@@ -18,6 +19,7 @@ impl Keyspace {
     }
 
     /// The hasher that makes the keys for all databases.
+    #[inline]
     pub fn hasher(&self) -> &Hasher {
         &self.hasher
     }
@@ -34,7 +36,7 @@ impl Keyspace {
         // The parts of one value must not be mixed with other entries, even if SWAPDB has reordered the
         // databases. So a database that is in the middle of a value goes first.
         let within = self.databases.iter().position(Database::snapshot_is_within_value);
-        for database in &mut self.databases[within.unwrap_or_default()..] {
+        for database in self.databases.iter_mut().skip(within.unwrap_or_default()) {
             let label = database.snapshot_label().unwrap_or_default();
             let step = database.snapshot_step(buckets, |shown| sink(label, shown));
             if step != SnapshotStep::Done {
@@ -55,7 +57,8 @@ impl Keyspace {
     }
 
     /// Bytes allocated by all databases, by size class.
+    #[inline]
     pub fn memory_bytes(&self) -> usize {
-        self.databases.iter().map(Database::memory_bytes).sum()
+        self.databases.memory_bytes()
     }
 }

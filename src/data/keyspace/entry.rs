@@ -14,7 +14,7 @@ pub enum Entry<'a> {
 }
 
 impl<'a> Entry<'a> {
-    #[inline]
+    #[inline(always)]
     pub(super) fn new(table: &'a mut Table, ledger: Option<&'a mut Ledger>, key: Key<'a>) -> Self {
         match table.entry(key.hash, key.bytes) {
             table::Entry::Occupied(inner) => {
@@ -50,32 +50,44 @@ impl<'a> Occupied<'a> {
 
     /// Overwrites the value. This happens in place if the entry's size class stays the same. Returns the old
     /// object if it had an allocation of its own: it may be large, so the caller should free it in slices.
-    #[inline]
     #[must_use = "a large value must not be freed at once"]
+    #[inline(always)]
     pub fn set(&mut self, value: NewValue<'_>, expiry: Expiry) -> Option<Box<Object>> {
-        self.replace(|inner| inner.set(value, expiry))
+        let before = self.before_replacement();
+        let old = self.inner.set(value, expiry);
+        self.after_change(before);
+        old
     }
 
     /// Overwrites the value with an integer. The expiry stays.
-    #[inline]
+    #[inline(always)]
     pub fn set_int(&mut self, number: i64) {
-        self.replace(|inner| inner.set_int(number));
+        drop(self.set(NewValue::Int(number), Expiry::Keep));
     }
 
     /// Edits a string in place. Its encoding is `raw` afterwards, and it keeps the capacity that the edit
     /// left. Check the type first: if the value is an object, it is lost, and `edit` gets an empty string.
     pub fn with_bytes<R>(&mut self, edit: impl FnOnce(&mut Vec<u8>) -> R) -> R {
-        self.replace(|inner| inner.with_bytes(edit))
+        let before = self.before_replacement();
+        let result = self.inner.with_bytes(edit);
+        self.after_change(before);
+        result
     }
 
     /// Edits an object in place. `None` if the value is a string or an object of another type.
+    #[inline]
     pub fn edit<K: Kind, R>(&mut self, edit: impl FnOnce(&mut K) -> R) -> Option<R> {
-        self.change(|inner| inner.with_object(|object| K::of_mut(object).map(edit))).flatten()
+        let before = self.before_change();
+        let result = self.inner.with_object(|object| K::of_mut(object).map(edit));
+        self.after_change(before);
+        result.flatten()
     }
 
     /// Sets or clears the expiry (Unix time in milliseconds).
     pub fn set_expiry(&mut self, expiry: Option<i64>) {
-        self.change(|inner| inner.set_expiry(expiry));
+        let before = self.before_change();
+        self.inner.set_expiry(expiry);
+        self.after_change(before);
     }
 
     /// Removes the entry from the database and returns it.
@@ -92,25 +104,27 @@ impl<'a> Occupied<'a> {
         self.inner.into_value()
     }
 
-    /// [`Occupied::change`] for a change by which an object is lost.
-    #[inline]
-    fn replace<R>(&mut self, change: impl FnOnce(&mut table::Occupied<'a, Object>) -> R) -> R {
-        if let Some(ledger) = self.ledger.as_deref_mut() {
-            ledger.before_loss(self.slot, self.hash, self.inner.entry());
-        }
-        self.change(change)
+    /// [`Occupied::before_change`] for a change by which an object is lost.
+    #[inline(always)]
+    fn before_replacement(&mut self) -> Option<Figures> {
+        self.ledger.as_deref_mut()?.before_loss(self.slot, self.hash, self.inner.entry());
+        self.before_change()
     }
 
-    #[inline]
-    fn change<R>(&mut self, change: impl FnOnce(&mut table::Occupied<'a, Object>) -> R) -> R {
-        let Some(ledger) = self.ledger.as_deref_mut() else { return change(&mut self.inner) };
-        if ledger.before_change(self.slot, self.hash, self.inner.entry()) {
+    /// Tells the ledger, if there is one. The result is for [`Occupied::after_change`], which must follow.
+    #[inline(always)]
+    fn before_change(&mut self) -> Option<Figures> {
+        if self.ledger.as_deref_mut()?.before_change(self.slot, self.hash, self.inner.entry()) {
             self.inner.set_mark(true);
         }
-        let before = Figures::of_entries(self.inner.table());
-        let result = change(&mut self.inner);
-        ledger.after_change(self.slot, before, Figures::of_entries(self.inner.table()));
-        result
+        Some(Figures::of_entries(self.inner.table()))
+    }
+
+    #[inline(always)]
+    fn after_change(&mut self, before: Option<Figures>) {
+        if let (Some(before), Some(ledger)) = (before, self.ledger.as_deref_mut()) {
+            ledger.after_change(self.slot, before, Figures::of_entries(self.inner.table()));
+        }
     }
 }
 

@@ -125,7 +125,7 @@ impl Pool {
         // Every round finds at least one candidate that still exists, so a few rounds are enough. The limit
         // only shows that the loop ends.
         for _ in 0..=POOL_LEN {
-            for (number, database) in databases.iter().enumerate() {
+            for (number, database) in databases.iter().enumerate().filter(|(_, it)| may_give(it, rules)) {
                 self.populate(number, database, rules, now_ms, &mut random);
             }
             while let Some(candidate) = self.candidates.pop() {
@@ -179,7 +179,10 @@ impl Pool {
     }
 
     fn offer(&mut self, score: u64, database: usize, key: &[u8]) {
-        let known = |known: &Candidate| known.victim.database == database && known.victim.key == key;
+        // Keys often begin alike, and seldom end alike.
+        let known = |Candidate { victim, .. }: &Candidate| {
+            victim.key.last() == key.last() && victim.database == database && victim.key == key
+        };
         if let Some(old) = self.candidates.iter().position(known) {
             self.candidates.remove(old);
         }

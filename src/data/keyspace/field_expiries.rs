@@ -41,12 +41,7 @@ impl FieldExpiries {
         self.soonest < now_ms
     }
 
-    /// Whether the index has no elements.
     #[inline]
-    pub(super) fn is_empty(&self) -> bool {
-        self.soonest == i64::MAX
-    }
-
     pub(super) fn memory_bytes(&self) -> usize {
         self.elements.len() * ELEMENT_BYTES
     }

@@ -54,17 +54,58 @@ impl Hasher {
     /// Hashes a key.
     #[inline]
     pub fn key<'a>(&self, bytes: &'a [u8]) -> Key<'a> {
-        let slot = if self.cluster { hash_slot(bytes) } else { 0 };
-        Key { bytes, hash: self.hash_key.hash(bytes), slot }
+        Key { bytes, hash: self.hash_key.hash(bytes), slot: self.slot(bytes) }
+    }
+
+    #[inline]
+    fn slot(&self, bytes: &[u8]) -> u16 {
+        if self.cluster { hash_slot(bytes) } else { 0 }
     }
 
     /// Whether keys have hash slots.
+    #[inline]
     pub fn is_cluster(&self) -> bool {
         self.cluster
     }
 
     /// The secret, for tables that hold keys made by this hasher.
+    #[inline]
     pub fn hash_key(&self) -> HashKey {
         self.hash_key
+    }
+}
+
+/// Collects keys to hash four at a time. Each comes with an index, and is passed on with it, in their order.
+#[derive(Default)]
+pub struct Unhashed<'a> {
+    indexes: [usize; 4],
+    texts: [&'a [u8]; 4],
+    count: usize,
+}
+
+impl<'a> Unhashed<'a> {
+    /// Adds a key. `each` gets it and those before it if there are four.
+    #[inline(always)]
+    pub fn push(
+        &mut self,
+        index: usize,
+        bytes: &'a [u8],
+        hasher: &Hasher,
+        mut each: impl FnMut(usize, Key<'a>),
+    ) {
+        (self.indexes[self.count % 4], self.texts[self.count % 4]) = (index, bytes);
+        self.count += 1;
+        if self.count.is_multiple_of(4) {
+            let hashes = hasher.hash_key.hash_four(&self.texts);
+            for (i, hash) in hashes.into_iter().enumerate() {
+                each(self.indexes[i], Key { bytes: self.texts[i], hash, slot: hasher.slot(self.texts[i]) });
+            }
+        }
+    }
+
+    /// Passes the last keys to `each`.
+    #[inline(always)]
+    pub fn finish(self, hasher: &Hasher, mut each: impl FnMut(usize, Key<'a>)) {
+        (0..self.count % 4).for_each(|i| each(self.indexes[i], hasher.key(self.texts[i])));
     }
 }

@@ -13,6 +13,7 @@
 pub mod access;
 mod cleared;
 pub mod database;
+mod database_list;
 mod databases;
 pub mod digest;
 pub mod entry;
@@ -37,8 +38,9 @@ pub use crate::types::{
 pub use access::Access;
 pub use cleared::{Cleared, FREED_AT_ONCE_MAX, Removed, is_large, is_large_object};
 pub use database::{Database, DueFields, StillSearching};
+pub use database_list::Databases;
 pub use databases::Keyspace;
 pub use entry::{Entry, Occupied, Vacant};
 pub use eviction::{Policy, Victim};
-pub use key::{Hasher, Key, Place, SLOT_COUNT, hash_slot};
+pub use key::{Hasher, Key, Place, SLOT_COUNT, Unhashed, hash_slot};
 pub use snapshot::{Begun, Shown, SnapshotStep};

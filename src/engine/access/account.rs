@@ -14,7 +14,7 @@ pub struct Account {
     pub name: Vec<u8>,
     /// The user's rules.
     pub rules: Arc<User>,
-    pub(super) is_unrestricted: bool,
+    pub(crate) is_unrestricted: bool,
     /// For each selector.
     pub(super) allowed: Vec<Commands>,
     /// For each command.

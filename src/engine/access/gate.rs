@@ -28,7 +28,7 @@ pub(crate) enum Moment {
 }
 
 /// Whether the client's user may run the request. If not, [`Engine::deny`] has the error.
-#[inline]
+#[inline(always)]
 pub(crate) fn is_permitted(admission: &Admission<'_>) -> bool {
     let &Admission { engine, client, session, request, prepared, .. } = admission;
     let (user, id) = (session.shown_user(), prepared.command.unwrap_or_default());

@@ -1,13 +1,12 @@
 //! Runs the requests of a burst.
 
 use seawall_base::protocol::reply::Gap;
-use seawall_base::time::Now;
 use seawall_data::types::table::prefetch_value;
 
 use super::{Burst, Interruption};
 use crate::lookup::Lookup;
 use crate::session::{Closing, SessionHandle, Traffic};
-use crate::{Engine, Flow};
+use crate::{Engine, Flow, Laps, Requests};
 
 /// With more replies at once, or a larger transaction, a client could be near one of its limits. They are
 /// checked by the engine's own thread.
@@ -38,15 +37,9 @@ impl Engine {
         self.stats.requests_in_bursts += burst.requests() as u64;
     }
 
-    /// Runs one client's requests. `now` advances by `clock` after each.
+    /// Runs one client's requests.
     #[inline]
-    pub fn run_part(
-        &mut self,
-        burst: &mut Burst,
-        part: usize,
-        now: &mut Now,
-        clock: impl Fn(Now) -> Now,
-    ) -> Option<Interruption> {
+    pub fn run_part(&mut self, burst: &mut Burst, part: usize, laps: &mut Laps) -> Option<Interruption> {
         let client = burst.client(part);
         let start = burst.output.len();
         let received = burst.parts[part].rest.start;
@@ -56,7 +49,7 @@ impl Engine {
         }
         self.move_outbox(client, &mut burst.output);
         self.fill_gaps(true);
-        let flow = self.run_requests(burst, part, start, now, clock);
+        let flow = self.run_requests(burst, part, start, laps);
         self.fill_gaps(false);
         let interruption = self.interruption(client, flow, &mut burst.output, start);
         // The reply of a blocked client goes to its outbox, which a message in the bulletin would overtake.
@@ -85,25 +78,26 @@ impl Engine {
         burst: &mut Burst,
         part: usize,
         start: usize,
-        now: &mut Now,
-        clock: impl Fn(Now) -> Now,
+        laps: &mut Laps,
     ) -> Option<Flow> {
         let Burst { input, batch, prepared, parts, output } = burst;
         let part = &mut parts[part];
-        for index in part.requests.clone() {
-            let request = batch.request(index, input);
-            let flow = self.run(part.client, request, prepared[index], output, *now);
-            let end = clock(*now);
-            self.finish(part.client, request, prepared[index], end.mono - now.mono, *now);
-            *now = end;
-            if !matches!(flow, Flow::Paused(_)) {
-                part.rest.start = batch.end(index);
-            }
-            if !matches!(flow, Flow::Continue) || self.has_gaps() || output.len() - start > CLIENT_BYTES_MAX {
-                return Some(flow);
-            }
+        let (range, out_bytes_max) = (part.requests.clone(), start + CLIENT_BYTES_MAX + 1);
+        let stopped = self.run_all(
+            part.client,
+            Requests { batch, input, prepared, range, out_bytes_max },
+            output,
+            laps,
+        );
+        let end = match stopped {
+            None => part.requests.end,
+            Some((index, Flow::Paused(_))) => index,
+            Some((index, _)) => index + 1,
+        };
+        if end > part.requests.start {
+            part.rest.start = batch.end(end - 1);
         }
-        None
+        stopped.map(|(_, flow)| flow)
     }
 
     #[inline]

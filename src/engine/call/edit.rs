@@ -7,6 +7,7 @@ use seawall_base::time::Now;
 use seawall_config::Config;
 use seawall_data::keyspace::{Entry, HashKey, Key, Kind, NewValue, Removed, Value};
 
+use super::finding::{self, Found};
 use crate::Call;
 use crate::failure::Failure;
 use crate::notify::Class;
@@ -46,25 +47,17 @@ pub struct Edited<R> {
 impl<'a> Call<'a> {
     /// Looks up a key for a writing command. One lookup serves to read, change, remove or insert. An expired
     /// key does not exist, and the access clock is set.
-    #[inline]
+    #[inline(always)]
     pub fn entry<'k>(&'k mut self, key: &Key<'k>) -> Entry<'k> {
         self.write(key).0
     }
 
     /// Like [`Call::entry`], but also returns the reply, so that a handler can answer with the value that it
     /// overwrites.
-    #[inline]
+    #[inline(always)]
     pub fn write<'k>(&'k mut self, key: &Key<'k>) -> (Entry<'k>, &'k mut Reply<'a>) {
-        let engine = &mut *self.engine;
-        engine.expire_before_write(self.db, key, self.now);
-        let now_ms = engine.persistence.replaying().unwrap_or(self.now.wall.millis());
-        let mut entry = engine.keyspace.databases[self.db].entry(key);
-        if let (Entry::Occupied(occupied), true) = (&mut entry, self.touch) {
-            let (clock, now_ms) = (occupied.entry().clock(), now_ms);
-            let random = &mut engine.random;
-            occupied.set_clock(engine.access.clock_on_access(clock, now_ms, || random.next_u64()));
-        }
-        (entry, &mut self.reply)
+        let (entry, around) = self.around(key);
+        (entry, around.reply)
     }
 
     /// Changes a value of this type in place, with one lookup. `None` if the key does not exist; fails if it
@@ -122,26 +115,15 @@ impl<'a> Call<'a> {
     }
 
     /// [`Call::write`] with all that an edit may need beside the value.
-    #[inline]
+    #[inline(always)]
     fn around<'k>(&'k mut self, key: &Key<'k>) -> (Entry<'k>, Around<'k, 'a>) {
-        let engine = &mut *self.engine;
-        engine.expire_before_write(self.db, key, self.now);
-        let now_ms = engine.persistence.replaying().unwrap_or(self.now.wall.millis());
-        let hash_key = engine.keyspace.hasher().hash_key();
-        let mut entry = engine.keyspace.databases[self.db].entry(key);
-        if let (Entry::Occupied(occupied), true) = (&mut entry, self.touch) {
-            let (clock, now_ms) = (occupied.entry().clock(), now_ms);
-            let random = &mut engine.random;
-            occupied.set_clock(engine.access.clock_on_access(clock, now_ms, || random.next_u64()));
+        let hash_key = self.engine.keyspace.hasher().hash_key();
+        let Found { entry, config, access, random } =
+            finding::to_write(self.engine, (self.db, key), &self.now, self.times.now_ms);
+        if let (Entry::Occupied(occupied), true) = (&entry, self.touch) {
+            self.times.touch(occupied.entry(), access, random);
         }
-        let around = Around {
-            reply: &mut self.reply,
-            config: &engine.config,
-            now: self.now,
-            hash_key,
-            random: &mut engine.random,
-        };
-        (entry, around)
+        (entry, Around { reply: &mut self.reply, config, now: self.now, hash_key, random })
     }
 
     /// Sets a key to a value of this type without a TTL, whatever it held before. A large old value is freed
@@ -185,6 +167,6 @@ impl<'a> Call<'a> {
     /// The access clock for an entry that is created or overwritten now.
     #[inline]
     pub fn new_clock(&self) -> u32 {
-        self.engine.access.clock_on_create(self.stamp_ms())
+        self.times.new_clock
     }
 }

@@ -2,12 +2,11 @@
 
 use std::ops::BitOr;
 
-use rand_chacha::ChaCha8Rng;
-use rand_core::Rng;
 use seawall_base::protocol::reply::Reply;
 use seawall_base::time::Now;
-use seawall_data::keyspace::{Access, EntryRef, Key, Kind, Value};
+use seawall_data::keyspace::{EntryRef, Key, Kind, Value};
 
+use super::finding::{self, Found, Times};
 use crate::failure::Failure;
 use crate::notify::Class;
 use crate::{Call, Engine};
@@ -44,7 +43,7 @@ impl BitOr for LookupFlags {
 impl<'a> Call<'a> {
     /// Looks up a key for a command that reads its value: [`Call::lookup`] with all flags, except that
     /// CLIENT NO-TOUCH is obeyed.
-    #[inline]
+    #[inline(always)]
     pub fn read(&mut self, key: &Key<'_>) -> (Option<EntryRef<'_>>, &mut Reply<'a>) {
         let touch = if self.touch { LookupFlags::TOUCH } else { LookupFlags::NONE };
         self.lookup(key, LookupFlags::COUNT | LookupFlags::KEYMISS | touch)
@@ -65,7 +64,7 @@ impl<'a> Call<'a> {
         key: &Key<'_>,
         flags: LookupFlags,
     ) -> (Option<EntryRef<'_>>, &mut Reply<'a>) {
-        (find(self.engine, db, key, self.now, flags), &mut self.reply)
+        (find(self.engine, (db, key), (&self.now, &self.times), flags), &mut self.reply)
     }
 
     /// Sets the access clock of a key that a writing command has read but not changed, unless the client has
@@ -81,8 +80,7 @@ impl<'a> Call<'a> {
             && self.engine.config.maxmemory_policy.counts_reads()
             && let Some(entry) = self.engine.keyspace.databases[db].get(key)
         {
-            let now_ms = self.engine.persistence.replaying().unwrap_or(self.now.wall.millis());
-            set_clock(&entry, self.engine.access, now_ms, &mut self.engine.random);
+            self.times.touch(entry, &self.engine.access, &mut self.engine.random);
         }
     }
 
@@ -109,32 +107,48 @@ impl<'a> Call<'a> {
 #[inline(always)]
 fn find<'e>(
     engine: &'e mut Engine,
-    db: usize,
-    key: &Key<'_>,
-    now: Now,
+    (db, key): (usize, &Key<'_>),
+    (now, times): (&Now, &Times),
     flags: LookupFlags,
 ) -> Option<EntryRef<'e>> {
-    let gone = engine.expire_if_due(db, key, now);
-    if flags.has(LookupFlags::KEYMISS) && engine.config.notify_keyspace_events.has(Class::KeyMiss as u8) {
-        // This needs a lookup of its own, but the event is rarely enabled.
-        if gone || engine.keyspace.databases[db].get(key).is_none() {
-            engine.key_event(db, Class::KeyMiss, "keymiss", key);
+    match finding::to_read(engine, (db, key), times.now_ms, flags.has(LookupFlags::COUNT)) {
+        Ok(Found { entry, config, access, random }) => {
+            if flags.has(LookupFlags::TOUCH) && config.maxmemory_policy.counts_reads() {
+                times.touch(entry, access, random);
+            }
+            Some(entry)
+        }
+        Err((engine, true)) => find_after_expiry(engine, (db, *key), (now, times), flags),
+        Err((engine, false)) => {
+            note_miss(engine, db, key, flags);
+            None
         }
     }
-    let entry = if gone { None } else { engine.keyspace.databases[db].get(key) };
-    if flags.has(LookupFlags::COUNT) {
-        engine.stats.count_lookup(entry.is_some());
+}
+
+#[cold]
+fn find_after_expiry<'e>(
+    engine: &'e mut Engine,
+    (db, key): (usize, Key<'_>),
+    (now, times): (&Now, &Times),
+    flags: LookupFlags,
+) -> Option<EntryRef<'e>> {
+    if engine.expire_if_due(db, &key, *now) || engine.keyspace.databases[db].get(&key).is_none() {
+        note_miss(engine, db, &key, flags);
+        return None;
     }
-    let entry = entry?;
+    engine.stats.keyspace_hits += u64::from(flags.has(LookupFlags::COUNT));
+    let entry = engine.keyspace.databases[db].get(&key)?;
     if flags.has(LookupFlags::TOUCH) && engine.config.maxmemory_policy.counts_reads() {
-        let now_ms = engine.persistence.replaying().unwrap_or(now.wall.millis());
-        set_clock(&entry, engine.access, now_ms, &mut engine.random);
+        times.touch(entry, &engine.access, &mut engine.random);
     }
     Some(entry)
 }
 
-/// Sets the access clock of an entry that is used now.
-#[inline]
-fn set_clock(entry: &EntryRef<'_>, access: Access, now_ms: i64, random: &mut ChaCha8Rng) {
-    entry.set_clock(access.clock_on_access(entry.clock(), now_ms, || random.next_u64()));
+#[inline(always)]
+fn note_miss(engine: &mut Engine, db: usize, key: &Key<'_>, flags: LookupFlags) {
+    if flags.has(LookupFlags::KEYMISS) {
+        engine.key_event(db, Class::KeyMiss, "keymiss", key);
+    }
+    engine.stats.keyspace_misses += u64::from(flags.has(LookupFlags::COUNT));
 }

@@ -9,14 +9,14 @@ use crate::notify::Class;
 impl<'a> Call<'a> {
     /// Reports that the command has changed a key. The AOF, replicas, WATCH, client tracking and keyspace
     /// notifications depend on it.
-    #[inline]
+    #[inline(always)]
     pub fn changed(&mut self, class: Class, event: &'static str, key: &Key<'_>) {
         self.changed_in(self.db, class, event, key);
     }
 
     /// Like [`Call::changed`] for a command that may have created the key. In that case the event `new` is
     /// reported first.
-    #[inline]
+    #[inline(always)]
     pub fn written(&mut self, created: bool, class: Class, event: &'static str, key: &Key<'_>) {
         if created {
             self.event(Class::New, "new", key);
@@ -25,7 +25,7 @@ impl<'a> Call<'a> {
     }
 
     /// Reports that the value of a key in this database was replaced as a whole.
-    #[inline]
+    #[inline(always)]
     pub fn overwritten(&mut self, db: usize, key: &Key<'_>, changes_type: bool) {
         self.event_in(db, Class::Overwritten, "overwritten", key);
         if changes_type {
@@ -56,7 +56,7 @@ impl<'a> Call<'a> {
     }
 
     /// [`Call::changed`] in another database.
-    #[inline]
+    #[inline(always)]
     pub fn changed_in(&mut self, db: usize, class: Class, event: &'static str, key: &Key<'_>) {
         self.engine.changes += 1;
         self.engine.key_changed(db, key, Some(self.client));
@@ -91,9 +91,17 @@ impl<'a> Call<'a> {
 
     /// Propagates this command to the AOF and the replicas instead of the request as it came. Several calls
     /// propagate several commands.
+    #[inline]
     pub fn propagate(&mut self, arguments: &[&[u8]]) {
         self.is_propagated = true;
         self.engine.effects.push(self.db, arguments);
+    }
+
+    /// [`Call::propagate`] for a command whose last argument is a number, such as a time.
+    #[inline]
+    pub fn propagate_with_number(&mut self, arguments: &[&[u8]], number: i64) {
+        self.is_propagated = true;
+        self.engine.effects.push_with_number(self.db, arguments, number);
     }
 
     /// [`Call::propagate`] for the AOF only, if replicas get another form of the command.

@@ -2,7 +2,7 @@
 
 use seawall_base::time::Now;
 use seawall_base::tuned;
-use seawall_data::keyspace::{ExpireLimits, Key};
+use seawall_data::keyspace::{EntryRef, ExpireLimits, Key};
 
 use super::ExpiryProgress;
 use crate::fields::FIELDS_AT_ACCESS_MAX;
@@ -13,32 +13,31 @@ const STEP_KEYS_MAX: usize = 20;
 
 const STEP_BUCKETS_MAX: usize = 400;
 
+/// Whether an entry has expired.
+#[inline(always)]
+pub(crate) fn is_due(entry: EntryRef<'_>, now_ms: i64) -> bool {
+    entry.expiry().is_some_and(|expiry_ms| expiry_ms < now_ms)
+}
+
 impl Engine {
     /// Removes a key if it has expired. True if it does not exist for the client: it was removed, or it is
     /// hidden by a pause or on a replica.
-    #[inline]
     pub fn expire_if_due(&mut self, db: usize, key: &Key<'_>, now: Now) -> bool {
         if self.keyspace.databases[db].fields_may_be_due(now.wall.millis()) {
             self.expire_fields(db, key, now, FIELDS_AT_ACCESS_MAX);
         }
         let database = &self.keyspace.databases[db];
-        if database.volatile_len() == 0 {
-            return false;
-        }
-        let due = |expiry_ms: i64| expiry_ms < now.wall.millis();
-        if !database.get(key).and_then(|entry| entry.expiry()).is_some_and(due) {
-            return false;
-        }
-        if self.pause.active(now.mono).is_none() && !self.hides_expired() {
+        let is_due =
+            database.volatile_len() > 0 && database.get(key).is_some_and(|it| is_due(it, now.wall.millis()));
+        if is_due && self.pause.active(now.mono).is_none() && !self.hides_expired() {
             self.remove_expired(db, key);
         }
-        true
+        is_due
     }
 
     /// Removes an expired key before a command writes to it. True if it had expired. A write must not find a
     /// key that is only hidden. That can happen on a writable replica, and in a script or transaction that
     /// continues although writes are delayed.
-    #[inline]
     pub fn expire_before_write(&mut self, db: usize, key: &Key<'_>, now: Now) -> bool {
         let is_due = self.expire_if_due(db, key, now);
         if is_due {

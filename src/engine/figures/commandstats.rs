@@ -37,7 +37,7 @@ fn commands<'a>(view: &View<'a>) -> Vec<Member<'a>> {
 }
 
 fn calls(stats: &CommandStats) -> Vec<Value<'static>> {
-    let micros = stats.duration.as_micros();
+    let micros = stats.duration().as_micros();
     let per_call = if stats.calls == 0 { 0.0 } else { micros as f64 / stats.calls as f64 };
     vec![
         stats.calls.into(),

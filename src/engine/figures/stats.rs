@@ -112,7 +112,7 @@ fn thread_time(view: &View<'_>) -> Duration {
 }
 
 fn command_time(view: &View<'_>) -> Duration {
-    view.stats.commands.iter().map(|command| command.duration).sum()
+    view.stats.commands.iter().map(|command| command.duration()).sum()
 }
 
 fn micros_per_cycle(view: &View<'_>) -> u64 {

@@ -17,7 +17,7 @@ const EMPTY_DATABASES_MAX: usize = 16;
 const OF_COMMAND: [Reading<CommandStats>; 4] = [
     ("commands_total", "The calls of a command.", |it| it.calls.into()),
     ("commands_duration_seconds_total", "Its execution time.", |it| {
-        decimal(it.duration.as_micros() as f64 / 1e6)
+        decimal(it.duration().as_micros() as f64 / 1e6)
     }),
     ("commands_rejected_calls_total", "Its calls that were refused.", |it| it.rejected.into()),
     ("commands_failed_calls_total", "Its calls that ended with an error.", |it| it.failed.into()),
@@ -92,7 +92,7 @@ fn latencies(page: &mut Page, view: &View<'_>) {
         {
             page.sample(&[command, ("quantile", &names[at])], decimal(durations.percentile_us(*percent)));
         }
-        page.sample_of("_sum", &[command], stats.duration.as_micros());
+        page.sample_of("_sum", &[command], stats.duration().as_micros());
         page.sample_of("_count", &[command], stats.calls);
     }
 }

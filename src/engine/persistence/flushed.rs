@@ -22,6 +22,12 @@ impl Engine {
         }
     }
 
+    /// Whether [`Engine::hold_reply_of_flush`] may have work.
+    #[inline]
+    pub(crate) fn has_flushed(&self) -> bool {
+        self.persistence.has_flushed
+    }
+
     /// Called when a client's request has ended. Its reply begins at `start`. If the request, its transaction
     /// or its script has flushed all data, the reply is held back until the RDB file has been replaced.
     #[inline]

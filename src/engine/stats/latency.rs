@@ -1,19 +1,10 @@
-//! Data for the LATENCY commands: the slow moments of each kind of event, and a histogram of each command's
-//! run times.
+//! Data for the LATENCY commands: the slow moments of each kind of event.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use hdrhistogram::Histogram;
-
 /// The maximum number of slow moments that are kept for an event, as in Redis.
 const SAMPLES_MAX: usize = 160;
-/// The largest duration in a histogram, in nanoseconds. Longer ones count as this.
-const NANOS_MAX: u64 = 1_000_000_000;
-/// The precision of a histogram, in significant decimal digits.
-const DIGITS: u8 = 2;
-/// The first limit in [`Durations::cumulative`]. Each following limit is twice the one before.
-const FIRST_LIMIT_NANOS: u64 = 1024;
 
 /// The slow moments of one event.
 #[derive(Clone, Debug, Default)]
@@ -77,65 +68,9 @@ impl LatencyMonitor {
     }
 }
 
-/// A histogram of a command's run times.
-#[derive(Clone, Debug)]
-pub struct Durations(Histogram<u64>);
-
-impl Default for Durations {
-    fn default() -> Self {
-        // This fails only if the bounds or the number of digits are out of range.
-        Durations(Histogram::new_with_bounds(1, NANOS_MAX, DIGITS).expect("constant bounds are in range"))
-    }
-}
-
-impl Durations {
-    /// Adds a run time.
-    #[inline]
-    pub fn record(&mut self, duration: Duration) {
-        let nanos = u64::try_from(duration.as_nanos()).unwrap_or(NANOS_MAX);
-        self.0.saturating_record(nanos.clamp(1, NANOS_MAX));
-    }
-
-    /// The number of recorded runs.
-    pub fn count(&self) -> u64 {
-        self.0.len()
-    }
-
-    /// The run time that `percent` of the runs did not exceed, in microseconds.
-    pub fn percentile_us(&self, percent: f64) -> f64 {
-        self.0.value_at_percentile(percent) as f64 / 1000.0
-    }
-
-    /// Limits in microseconds, each about twice the one before, with the number of runs that did not exceed
-    /// them. Limits that would add no runs are left out.
-    pub fn cumulative(&self) -> Vec<(u64, u64)> {
-        let (mut found, mut limit, mut before) = (Vec::new(), FIRST_LIMIT_NANOS, 0);
-        while before < self.count() {
-            let count = self.0.count_between(0, limit);
-            if count > before {
-                found.push((self.0.highest_equivalent(limit) / 1000, count));
-                before = count;
-            }
-            limit *= 2;
-        }
-        found
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn limits_are_those_that_redis_shows() {
-        let mut durations = Durations::default();
-        for us in [0, 1, 3, 9, 20, 50, 100, 200, 400, 1000, 1_000_000, 5_000_000] {
-            durations.record(Duration::from_micros(us));
-        }
-        let limits: Vec<u64> = durations.cumulative().into_iter().map(|(us, _)| us).collect();
-        assert_eq!(limits, [1, 4, 16, 33, 66, 132, 264, 528, 1056, 1_082_130]);
-        assert_eq!(durations.cumulative().last(), Some(&(1_082_130, 12)));
-    }
 
     #[test]
     fn a_second_has_one_moment_and_old_ones_go() {

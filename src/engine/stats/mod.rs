@@ -3,13 +3,15 @@
 
 mod command_log;
 mod cost;
+mod durations;
 mod latency;
 mod rate;
 mod top_keys;
 
 pub use command_log::{CommandLog, CommandLogEntry};
 pub use cost::{Cost, SlotCosts};
-pub use latency::{Durations, LatencyMonitor, Series};
+pub use durations::Durations;
+pub use latency::{LatencyMonitor, Series};
 pub use rate::Rate;
 pub use top_keys::TopKeys;
 
@@ -23,12 +25,19 @@ use seawall_base::time::Monotonic;
 pub struct CommandStats {
     /// The number of calls that ran.
     pub calls: u64,
-    /// The total run time.
-    pub duration: Duration,
+    /// The total run time in nanoseconds.
+    pub nanos: u64,
     /// The number of calls that were refused before they ran.
     pub rejected: u64,
     /// The number of calls that ran and replied with an error.
     pub failed: u64,
+}
+
+impl CommandStats {
+    /// The total run time.
+    pub fn duration(&self) -> Duration {
+        Duration::from_nanos(self.nanos)
+    }
 }
 
 /// The statistics of one thread that serves clients.

@@ -92,6 +92,11 @@ impl Batches {
         self.batch.request(index, input)
     }
 
+    /// All requests that were found.
+    pub fn requests(&self) -> &Batch {
+        &self.batch
+    }
+
     /// Passes the first `count` batches. Returns how many bytes the caller must drop from the front of the
     /// input before the next read.
     pub fn pass(&mut self, count: usize) -> usize {

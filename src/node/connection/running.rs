@@ -8,11 +8,11 @@ use tracing::debug;
 use super::reading::ROOM_BYTES_MAX;
 use super::{Connection, Event, Progress};
 use crate::engine::session::SessionHandle;
-use crate::engine::{Engine, Flow, Job};
-use crate::node::clock::{later, now};
+use crate::engine::{Engine, Flow, Job, Requests};
+use crate::node::clock::laps;
 use crate::node::scratch::Scratch;
 use crate::protocol::request::{Limits, Parser};
-use crate::runtime::{Now, Runtime};
+use crate::runtime::Runtime;
 
 /// After this many bytes of replies, they are sent and other tasks run before more requests do.
 const OUTPUT_BURST_BYTES: usize = 1024 * 1024;
@@ -108,28 +108,23 @@ impl<R: Runtime> Connection<R> {
         scratch: &mut Scratch,
     ) -> Option<(usize, Progress)> {
         let Scratch { batch, prepared, output, .. } = scratch;
-        let db = engine.sessions[self.client].db;
-        prepared.clear();
-        prepared.extend(batch.iter(input).map(|request| engine.prepare(db, request)));
-        if prepared.len() > 1 {
-            engine.prefetch_all(db, prepared);
-            engine.prefetch_elements(db, batch, input, prepared);
-        }
-        let mut at: Now = now::<R>();
+        engine.prepare_all(engine.sessions[self.client].db, batch, input, prepared);
+        let (mut laps, mut next) = (laps::<R>(), 0);
         // Requests for votes arrive together if many primaries fail at once. One save covers them all.
         let mut saves = Vec::new();
         let is_alike = |i: usize| i + 1 < prepared.len() && prepared[i + 1].command == prepared[i].command;
-        for (i, request) in batch.iter(input).enumerate() {
-            let flow = engine.run(self.client, request, prepared[i], output, at);
-            let end = later::<R>(at);
-            engine.finish(self.client, request, prepared[i], end.mono - at.mono + flow.sleeps(), at);
-            at = end;
+        loop {
+            // While there are saves, each request is looked at.
+            let out_bytes_max = if saves.is_empty() { OUTPUT_BURST_BYTES } else { 0 };
+            let requests = Requests { batch, input, prepared, range: next..batch.len(), out_bytes_max };
+            let (i, flow) = engine.run_all(self.client, requests, output, &mut laps)?;
+            next = i + 1;
             let mut stop = match flow {
                 Flow::Continue
                     if output.len() < OUTPUT_BURST_BYTES
                         && !engine.has_gaps()
                         && !engine.wants_argument()
-                        && (saves.is_empty() || is_alike(i)) =>
+                        && is_alike(i) =>
                 {
                     continue;
                 }
@@ -164,7 +159,6 @@ impl<R: Runtime> Connection<R> {
             }
             return Some((batch.end(i), stop.map_or(Progress::Done, Progress::Stopped)));
         }
-        None
     }
 
     /// Called when there are many replies. Ends the connection if they exceed the limit, and otherwise lets

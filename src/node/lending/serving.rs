@@ -8,11 +8,11 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use super::loans::Loans;
 use crate::engine::Engine;
 use crate::engine::burst::Burst;
-use crate::node::clock::{later, now};
+use crate::node::clock::laps;
 use crate::node::gate::{self, Gate};
 use crate::node::io_thread::{Order, Report};
 use crate::node::shared::Shared;
-use crate::runtime::{Now, Runtime};
+use crate::runtime::Runtime;
 
 /// After this time, replies leave. Bursts within it share one write to the AOF.
 const TURN: Duration = Duration::from_micros(100);
@@ -50,15 +50,12 @@ fn handle_reports<R: Runtime>(
 ) {
     let engine = &mut *shared.engine.borrow_mut();
     let loans = &mut *shared.loans.borrow_mut();
-    let mut now = now::<R>();
-    let end = now.mono + TURN;
-    while now.mono < end
+    let end = R::stopwatch() + TURN;
+    while R::stopwatch() < end
         && let Some((thread, report)) = reports.next()
     {
         match report {
-            Report::Requests(burst) => {
-                answered.push((thread, run_burst::<R>(engine, loans, burst, &mut now)))
-            }
+            Report::Requests(burst) => answered.push((thread, run_burst::<R>(engine, loans, burst))),
             Report::Stuck(client) => _ = loans.recall(client),
             Report::Returned(client, leftovers) => {
                 _ = loans.recall(client).map(|recall| recall.leftovers = Some(leftovers));
@@ -68,14 +65,9 @@ fn handle_reports<R: Runtime>(
     }
 }
 
-fn run_burst<R: Runtime>(
-    engine: &mut Engine,
-    loans: &mut Loans,
-    mut burst: Box<Burst>,
-    now: &mut Now,
-) -> Box<Burst> {
+fn run_burst<R: Runtime>(engine: &mut Engine, loans: &mut Loans, mut burst: Box<Burst>) -> Box<Burst> {
     engine.prefetch_burst(&burst);
-    *now = later::<R>(*now);
+    let mut laps = laps::<R>();
     for part in burst.parts() {
         let client = burst.client(part);
         let is_killed = engine.sessions.get(client).is_some_and(|session| session.closing.is_some());
@@ -86,7 +78,7 @@ fn run_burst<R: Runtime>(
         };
         if !may_run {
             loans.recall(client);
-        } else if let Some(interruption) = engine.run_part(&mut burst, part, now, later::<R>) {
+        } else if let Some(interruption) = engine.run_part(&mut burst, part, &mut laps) {
             loans.interrupt(client, interruption);
         }
     }

@@ -20,6 +20,7 @@ mod permissions;
 mod pool;
 mod process;
 mod program;
+mod stopwatch;
 pub mod supervisor;
 
 pub use disk::DiskFile;
@@ -32,7 +33,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use nix::sys::time::TimeSpec;
 use nix::time::{ClockId, clock_gettime};
@@ -71,16 +72,20 @@ impl Runtime for Tokio {
 
     #[inline]
     fn now() -> Monotonic {
-        // Read for every command, and `Instant::now()` takes one and a half times as long. Every supported
-        // system has this clock.
+        // `Instant::now()` takes one and a half times as long. Every supported system has these clocks.
         let now = clock_gettime(MONOTONIC_CLOCK).unwrap_or(TimeSpec::new(0, 0));
         Monotonic(now.tv_sec() as u64 * 1_000_000_000 + now.tv_nsec() as u64)
     }
 
     #[inline]
+    fn stopwatch() -> Monotonic {
+        stopwatch::read(Self::now)
+    }
+
+    #[inline]
     fn wall_clock() -> UnixTime {
-        let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
-        UnixTime(since.map_or_else(|e| -(e.duration().as_micros() as i64), |d| d.as_micros() as i64))
+        let now = clock_gettime(ClockId::CLOCK_REALTIME).unwrap_or(TimeSpec::new(0, 0));
+        UnixTime(now.tv_sec() * 1_000_000 + now.tv_nsec() / 1000)
     }
 
     fn random() -> u64 {

@@ -15,6 +15,10 @@ use source::{Named, Source, is_below, sources};
 /// Every file or directory with `unsafe` code, and why it is needed.
 const UNSAFE: &[(&str, &str)] = &[
     ("src/runtime/tokio/allocator.rs", "implements `GlobalAlloc`"),
+    ("src/runtime/tokio/stopwatch.rs", "reads the processor's time stamp counter"),
+    ("src/base/protocol/append.rs", "writes replies into the spare capacity of their buffer"),
+    ("src/data/types/hash_key/four.rs", "hashes four keys at once with AVX2"),
+    ("src/engine/call/finding.rs", "borrows the engine again where a lookup has found an expired key"),
     ("src/engine/lua/bridge.rs", "passes an engine's borrow through Lua"),
     ("src/engine/lua/stack.rs", "passes values on Lua's stack"),
     ("src/engine/lua/vm.rs", "switches the collector of a Lua state"),

@@ -11,7 +11,7 @@ pub use decoder::{DecodeError, DecodeLimits, Decoder};
 pub use greeting::Greeting;
 pub use value::Value;
 
-use crate::text::number::write_u64;
+use super::append;
 
 /// For an argument of at least this size, memory is reserved at once, together with as much for what follows.
 const LARGE_BYTES: usize = 16 * 1024;
@@ -25,28 +25,22 @@ pub fn encode<A: AsRef<[u8]>>(out: &mut Vec<u8>, arguments: &[A]) {
 }
 
 /// Begins a request. The arguments must follow, each by [`encode_argument`].
+#[inline]
 pub fn encode_count(out: &mut Vec<u8>, arguments: usize) {
-    encode_length(out, b'*', arguments);
+    append::line(out, b'*', arguments as i64);
 }
 
 /// Appends an argument to a request that [`encode_count`] has begun.
+#[inline]
 pub fn encode_argument(out: &mut Vec<u8>, argument: &[u8]) {
     if argument.len() >= LARGE_BYTES {
         // The additional space keeps the line break from growing a full buffer, which could copy it.
         out.reserve(argument.len() + LARGE_BYTES);
     }
-    begin_argument(out, argument.len());
-    out.extend_from_slice(argument);
-    out.extend_from_slice(b"\r\n");
+    append::bulk(out, argument);
 }
 
 /// Begins an argument by writing its length. The caller must then append its bytes and a line break.
 pub fn begin_argument(out: &mut Vec<u8>, bytes: usize) {
-    encode_length(out, b'$', bytes);
-}
-
-fn encode_length(out: &mut Vec<u8>, mark: u8, length: usize) {
-    out.push(mark);
-    write_u64(out, length as u64);
-    out.extend_from_slice(b"\r\n");
+    append::line(out, b'$', bytes as i64);
 }

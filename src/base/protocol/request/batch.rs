@@ -38,6 +38,7 @@ pub struct Batch {
 
 impl Batch {
     /// The number of requests.
+    #[inline]
     pub fn len(&self) -> usize {
         self.requests.len()
     }
@@ -94,6 +95,7 @@ impl Batch {
     }
 
     /// The position in the input after request `index`.
+    #[inline]
     pub fn end(&self, index: usize) -> usize {
         self.requests[index].input_end
     }
@@ -111,8 +113,8 @@ impl Batch {
     pub fn push_request(&mut self, count: usize, span: std::ops::Range<usize>) {
         debug_assert!(count > 0, "a request has a name");
         let end = self.places.len();
-        let first = end.saturating_sub(count);
-        let (wire_bytes, input_end) = (span.len(), span.end);
+        let first = end - count;
+        let (wire_bytes, input_end) = (span.end - span.start, span.end);
         self.requests.push(Shape { first, end, wire_bytes, input_end, inline: false });
     }
 

@@ -29,6 +29,9 @@ const UNAUTHENTICATED_BULK_BYTES_MAX: usize = 16 * 1024;
 /// The minimum length of an argument that is read into a buffer of its own.
 const LARGE_BYTES_MIN: usize = 64 * 1024;
 
+/// The largest number that [`short_length`] reads.
+const SHORT_NUMBER_MAX: usize = 999;
+
 /// Limits for what a client may send.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
@@ -105,7 +108,6 @@ impl Parser {
         Parser::default().parse_from(input, start, limits, usize::MAX, batch)
     }
 
-    #[inline(always)]
     fn parse_from(
         &mut self,
         input: &[u8],
@@ -114,7 +116,14 @@ impl Parser {
         batch_max: usize,
         batch: &mut Batch,
     ) -> Parsed {
+        let allows_small = limits.authenticated && limits.bulk_bytes_max >= SHORT_NUMBER_MAX;
         while consumed < input.len() && batch.len() < batch_max {
+            if allows_small && self.split.is_none() && self.searched == 0 {
+                consumed = parse_small(input, consumed, batch_max, batch);
+                if consumed == input.len() || batch.len() == batch_max {
+                    break;
+                }
+            }
             let index = batch.len();
             match self.parse_one(input, consumed, limits, batch) {
                 Ok(Some(end)) => {
@@ -174,7 +183,6 @@ impl Parser {
     }
 
     /// Parses the request at `start`. Returns its end, or `None` if it is unfinished.
-    #[inline(always)]
     fn parse_one(
         &mut self,
         input: &[u8],
@@ -274,7 +282,7 @@ impl Parser {
         line: Line,
     ) -> Result<Option<(i64, usize)>, ProtocolError> {
         match short_length(&input[at..], line.mark()) {
-            Some((value, line_bytes)) => Ok(Some((value, at + line_bytes))),
+            Some((value, line_bytes)) => Ok(Some((value as i64, at + line_bytes))),
             None => self.length_of_any_size(input, start, at, line),
         }
     }
@@ -375,27 +383,50 @@ impl Line {
     }
 }
 
+/// Parses requests from `start` on while they are complete, and all their numbers are short. These need no check of
+/// limits and no state. Returns where the first other request begins.
+#[inline(never)]
+fn parse_small(input: &[u8], mut start: usize, batch_max: usize, batch: &mut Batch) -> usize {
+    while batch.len() < batch_max {
+        let first = batch.places.len();
+        let Some(end) = small_arguments(input, start, &mut batch.places) else {
+            batch.places.truncate(first);
+            break;
+        };
+        batch.push_request(batch.places.len() - first, start..end);
+        start = end;
+    }
+    start
+}
+
+/// Adds the arguments of the request at `start`, and returns its end.
+#[inline(always)]
+fn small_arguments(input: &[u8], start: usize, places: &mut Vec<Place>) -> Option<usize> {
+    let (count, line_bytes) = short_length(input.get(start..)?, b'*').filter(|(count, _)| *count > 0)?;
+    let mut at = start + line_bytes;
+    for _ in 0..count {
+        let (length, line_bytes) = short_length(input.get(at..)?, b'$')?;
+        places.push(Place { start: at + line_bytes, length });
+        at += line_bytes + length + 2;
+    }
+    (at <= input.len()).then_some(at)
+}
+
 /// A fast path for a line with a number of one to three digits, which nearly all lines have. It needs at
 /// least six bytes of input. Returns the number and the length of the line in bytes.
 #[inline(always)]
-fn short_length(line: &[u8], mark: u8) -> Option<(i64, usize)> {
-    let &[first, a, b, c, d, _] = line.first_chunk::<6>()?;
-    let digit = |byte: u8| byte.wrapping_sub(b'0');
-    if first != mark || digit(a) > 9 {
-        return None;
+fn short_length(line: &[u8], mark: u8) -> Option<(usize, usize)> {
+    let line = line.first_chunk::<6>()?;
+    let digit = |at: usize| Some(usize::from(line[at]).wrapping_sub(usize::from(b'0'))).filter(|it| *it <= 9);
+    let first = digit(1).filter(|_| line[0] == mark)?;
+    if line[2] == b'\r' {
+        return Some((first, 4));
     }
-    let value = i64::from(digit(a));
-    if b == b'\r' {
-        return Some((value, 4));
+    let two = first * 10 + digit(2).filter(|_| first != 0)?;
+    if line[3] == b'\r' {
+        return Some((two, 5));
     }
-    if value == 0 || digit(b) > 9 {
-        return None;
-    }
-    let value = value * 10 + i64::from(digit(b));
-    if c == b'\r' {
-        return Some((value, 5));
-    }
-    (digit(c) <= 9 && d == b'\r').then(|| (value * 10 + i64::from(digit(c)), 6))
+    (line[4] == b'\r').then_some((two * 10 + digit(3)?, 6))
 }
 
 /// Checks the number of arguments. `None` means that there are none, so that there is no request.

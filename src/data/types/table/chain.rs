@@ -128,30 +128,30 @@ unsafe fn fill_hole(first: *mut Bucket, hole: Place, overflow: &mut usize) {
     }
 }
 
-/// Empties a chain. `each` gets every cell, and the overflow buckets are freed.
+/// Empties a chain, and returns what its first bucket held. The caller must [take](take_overflow) the others.
 ///
 /// # Safety
-/// The contract in the head of this module applies. `each` must not touch this chain.
-pub(super) unsafe fn drain(first: *mut Bucket, overflow: &mut usize, mut each: impl FnMut(Cell)) {
-    // SAFETY: the chain is alive and held exclusively. Every overflow bucket is freed after its link has been
-    // read.
+/// The contract in the head of this module applies.
+#[inline]
+pub(super) unsafe fn take_first(first: *mut Bucket) -> Bucket {
+    // SAFETY: the caller holds the bucket exclusively. It is left as all zeros, which is an empty bucket.
     unsafe {
-        let mut link = drain_bucket(first, &mut each);
-        while let Some(bucket) = link {
-            link = drain_bucket(bucket, &mut each);
-            dealloc(bucket.cast(), Layout::new::<Bucket>());
-            *overflow -= 1;
-        }
+        let old = ptr::read(first);
+        ptr::write_bytes(first, 0, 1);
+        old
     }
 }
 
-/// Empties one bucket and returns its link.
-unsafe fn drain_bucket(bucket: *mut Bucket, each: &mut impl FnMut(Cell)) -> Option<*mut Bucket> {
-    // SAFETY: the caller holds the bucket exclusively. It is left as all zeros, which is an empty bucket.
+/// Frees an overflow bucket, and returns what it held.
+///
+/// # Safety
+/// `bucket` must be the link of a bucket that was taken, and must not be used afterwards.
+pub(super) unsafe fn take_overflow(bucket: *mut Bucket, overflow: &mut usize) -> Bucket {
+    *overflow -= 1;
+    // SAFETY: `extend` allocated it with this layout, and it is read before it is freed.
     unsafe {
         let old = ptr::read(bucket);
-        ptr::write_bytes(bucket, 0, 1);
-        old.occupied().for_each(|index| each(old.cell(index)));
-        old.link()
+        dealloc(bucket.cast(), Layout::new::<Bucket>());
+        old
     }
 }

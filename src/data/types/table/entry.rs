@@ -125,7 +125,7 @@ impl<V: Payload> RawEntry<V> {
     }
 
     /// Creates an entry that belongs to no table yet.
-    #[inline]
+    #[inline(always)]
     pub(super) fn create(
         key: &[u8],
         value: Stored<'_, V>,
@@ -210,6 +210,13 @@ impl<V: Payload> RawEntry<V> {
         self.flags() & MARK != 0
     }
 
+    /// Whether the value is an object, packed or not.
+    #[inline]
+    pub(super) fn is_object(self) -> bool {
+        let flags = self.flags();
+        flags & KIND == OBJECT || flags & KIND == EMBEDDED && flags >> TAG_AT != 0
+    }
+
     pub(super) fn set_mark(self, mark: bool) {
         let flags = self.flags() & !MARK | if mark { MARK } else { 0 };
         self.set_head(flags, self.clock());
@@ -226,15 +233,14 @@ impl<V: Payload> RawEntry<V> {
         unsafe { at.cast::<u32>().read_unaligned() as usize }
     }
 
-    #[inline]
+    #[inline(always)]
     fn shape(self) -> Shape {
         let flags = self.flags();
-        let value_len = match flags & KIND {
+        let value_len = if flags & KIND == EMBEDDED {
             // SAFETY: the length of an embedded value is in the byte before the key.
-            EMBEDDED => usize::from(unsafe { self.part(layout::key_at(flags) - 1).read() }),
-            HEAP => size_of::<HeapParts>(),
-            INT if flags >> TAG_AT != 0 => 0,
-            _ => 8,
+            usize::from(unsafe { self.part(layout::key_at(flags) - 1).read() })
+        } else {
+            layout::fixed_value_len(flags)
         };
         Shape { flags, key_len: self.key_len(flags), value_len }
     }
@@ -260,7 +266,7 @@ impl<V: Payload> RawEntry<V> {
 
     /// # Safety
     /// The entry must not be freed or rewritten during `'a`.
-    #[inline]
+    #[inline(always)]
     pub(super) unsafe fn value<'a>(self) -> Value<'a, V::Ref<'a>>
     where
         V: 'a,
@@ -269,16 +275,16 @@ impl<V: Payload> RawEntry<V> {
         let at = self.part(shape.value_at());
         // SAFETY: the kind says what was written here, and the caller guarantees that it does not change.
         unsafe {
+            if shape.flags & KIND == EMBEDDED {
+                let bytes = std::slice::from_raw_parts(at, shape.value_len);
+                return match shape.flags >> TAG_AT {
+                    0 => Value::Bytes(bytes),
+                    tag => Value::Object(V::view_packed(tag, bytes)),
+                };
+            }
             match shape.flags & KIND {
                 INT if shape.value_len == 0 => Value::Bytes(b""),
                 INT => Value::Int(at.cast::<i64>().read_unaligned()),
-                EMBEDDED => {
-                    let bytes = std::slice::from_raw_parts(at, shape.value_len);
-                    match shape.flags >> TAG_AT {
-                        0 => Value::Bytes(bytes),
-                        tag => Value::Object(V::view_packed(tag, bytes)),
-                    }
-                }
                 HEAP => {
                     let parts = at.cast::<HeapParts>().read_unaligned();
                     Value::Bytes(std::slice::from_raw_parts(parts.at, parts.len))
@@ -304,7 +310,7 @@ impl<V: Payload> RawEntry<V> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn write_value(self, shape: Shape, value: Stored<'_, V>) {
         let at = self.part(shape.value_at());
         // SAFETY: the shape was made from this value, so there is space for it. A `Stored::Embedded` never
@@ -338,6 +344,45 @@ impl<V: Payload> RawEntry<V> {
         }
     }
 
+    /// Overwrites value and expiry, if the old and the new value lie within the entry and its size class stays the
+    /// same. Otherwise it does nothing and returns false.
+    #[inline(always)]
+    pub(super) fn overwrite(self, value: &NewValue<'_, V>, expiry: Option<i64>) -> bool {
+        match *value {
+            NewValue::Int(number) => self.overwrite_with(Stored::Int(number), expiry),
+            NewValue::Bytes(bytes) if (1..=layout::EMBEDDED_BYTES_MAX).contains(&bytes.len()) => {
+                self.overwrite_with(Stored::Embedded(bytes), expiry)
+            }
+            _ => false,
+        }
+    }
+
+    /// [`RawEntry::overwrite`] for a value that lies within its entry.
+    #[inline(always)]
+    pub(super) fn overwrite_with(self, value: Stored<'_, V>, expiry: Option<i64>) -> bool {
+        let old = self.shape();
+        let flags = old.flags & (MARK | LONG_KEY) | value.kind() | if expiry.is_some() { EXPIRY } else { 0 };
+        let new = Shape { flags, key_len: old.key_len, value_len: value.len() };
+        debug_assert!(flags & KIND < HEAP);
+        let fits = old.flags & KIND < HEAP
+            && (new.size() == old.size() || new.class(Self::HEAD_BYTES) == old.class(Self::HEAD_BYTES));
+        if fits {
+            self.write_over(old, new, value, expiry);
+        }
+        fits
+    }
+
+    /// Writes another value and expiry. Both shapes have the same size class, and the old value owns nothing.
+    #[inline(always)]
+    fn write_over(self, old: Shape, new: Shape, value: Stored<'_, V>, expiry: Option<i64>) {
+        if new.key_at() != old.key_at() {
+            // SAFETY: both ranges lie within the allocation.
+            unsafe { ptr::copy(self.part(old.key_at()), self.part(new.key_at()), new.key_len) };
+        }
+        self.write_head(new, expiry, self.clock());
+        self.write_value(new, value);
+    }
+
     /// Overwrites value and expiry. The entry may move. Then the old pointer is invalid.
     #[inline]
     pub(super) fn replace(self, value: Stored<'_, V>, expiry: Option<i64>) -> Self {
@@ -351,12 +396,7 @@ impl<V: Payload> RawEntry<V> {
             return entry;
         }
         self.drop_value(old);
-        if new.key_at() != old.key_at() {
-            // SAFETY: both ranges lie within the allocation, and a value that was there has been dropped.
-            unsafe { ptr::copy(self.part(old.key_at()), self.part(new.key_at()), new.key_len) };
-        }
-        self.write_head(new, expiry, self.clock());
-        self.write_value(new, value);
+        self.write_over(old, new, value, expiry);
         self
     }
 
@@ -460,11 +500,12 @@ impl<V: Payload> RawEntry<V> {
     ///
     /// # Safety
     /// The caller must hold the entry exclusively during `'a`.
+    #[inline]
     pub(super) unsafe fn object_mut<'a>(self) -> Option<&'a mut V> {
-        let shape = self.shape();
+        let flags = self.flags();
+        let at = || self.part(layout::key_at(flags) + self.key_len(flags));
         // SAFETY: the pointer of a Box is here, and the caller holds the entry exclusively.
-        (shape.flags & KIND == OBJECT)
-            .then(|| unsafe { &mut *self.part(shape.value_at()).cast::<*mut V>().read_unaligned() })
+        (flags & KIND == OBJECT).then(|| unsafe { &mut *at().cast::<*mut V>().read_unaligned() })
     }
 
     /// Bytes allocated for the entry and its value, by size class.

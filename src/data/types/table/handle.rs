@@ -39,10 +39,16 @@ impl<'a, V: Payload> EntryRef<'a, V> {
     }
 
     /// The value.
-    #[inline]
+    #[inline(always)]
     pub fn value(&self) -> Value<'a, V::Ref<'a>> {
         // SAFETY: the entry is not rewritten during 'a.
         unsafe { self.raw.value() }
+    }
+
+    /// Whether the value is not a string.
+    #[inline]
+    pub fn is_object(&self) -> bool {
+        self.raw.is_object()
     }
 
     /// When it expires: Unix time in milliseconds.

@@ -13,6 +13,7 @@
 //! flags hold a tag, the bytes of a small object (`Payload::pack`). An entry is allocated with exactly its
 //! size class. So new contents of the same class can be written in place.
 
+use super::heap::HeapParts;
 use crate::types::size_class;
 
 pub(super) const INT: u8 = 0;
@@ -71,6 +72,13 @@ pub(super) const fn tail_at(flags: u8) -> usize {
 #[inline]
 pub(super) const fn key_at(flags: u8) -> usize {
     KEY_AT[(flags & ALL) as usize] as usize
+}
+
+/// The bytes that a value takes within its entry, unless it is embedded.
+#[inline]
+pub(super) fn fixed_value_len(flags: u8) -> usize {
+    const BY_KIND: [u8; 4] = [8, 0, size_of::<HeapParts>() as u8, 8];
+    if flags & !ALL | flags & KIND == NOTHING { 0 } else { usize::from(BY_KIND[usize::from(flags & KIND)]) }
 }
 
 /// Everything that decides the layout of an entry.

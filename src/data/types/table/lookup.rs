@@ -32,7 +32,7 @@ pub struct Vacant<'a, V: Payload> {
 
 impl<V: Payload> Table<V> {
     /// Looks up a key, to change or create its entry.
-    #[inline]
+    #[inline(always)]
     pub fn entry<'a>(&'a mut self, hash: u64, key: &'a [u8]) -> Entry<'a, V> {
         match self.find(hash, key) {
             Some(place) => Entry::Occupied(Occupied { table: self, place, hash }),
@@ -73,10 +73,21 @@ impl<'a, V: Payload> Occupied<'a, V> {
 
     /// Overwrites the value. This happens in place if the entry's size class stays the same. Returns the old
     /// object if it had an allocation of its own: it may be large, so the caller should free it in slices.
-    #[inline]
+    #[inline(always)]
     pub fn set(&mut self, value: NewValue<'_, V>, expiry: Expiry) -> Option<Box<V>> {
         let raw = self.raw();
-        let expiry = expiry.after(raw.expiry());
+        let (was_volatile, expiry) = (raw.expiry().is_some(), expiry.after(raw.expiry()));
+        if !raw.overwrite(&value, expiry) {
+            return self.set_anew(value, expiry);
+        }
+        if was_volatile != expiry.is_some() {
+            self.flip_volatile(!was_volatile);
+        }
+        None
+    }
+
+    #[inline(never)]
+    fn set_anew(&mut self, value: NewValue<'_, V>, expiry: Option<i64>) -> Option<Box<V>> {
         let mut old = None;
         self.rewrite(|raw| {
             old = raw.take_object();
@@ -86,7 +97,7 @@ impl<'a, V: Payload> Occupied<'a, V> {
     }
 
     /// Overwrites the value with an integer. The expiry stays.
-    #[inline]
+    #[inline(always)]
     pub fn set_int(&mut self, number: i64) {
         drop(self.set(NewValue::Int(number), Expiry::Keep));
     }
@@ -129,36 +140,46 @@ impl<'a, V: Payload> Occupied<'a, V> {
     /// Edits the object in place. `None` if the value is a string.
     #[inline]
     pub fn with_object<R>(&mut self, edit: impl FnOnce(&mut V) -> R) -> Option<R> {
-        // SAFETY: the bytes are copied before the entry is rewritten.
-        if let Some((tag, bytes)) = unsafe { self.raw().packed() } {
-            let mut buffer = std::mem::take(&mut self.table.scratch);
-            buffer.clear();
-            buffer.extend_from_slice(bytes);
-            return Some(self.with_packed(tag, buffer, edit));
-        }
-        let mut result = None;
-        self.rewrite(|raw| {
-            // SAFETY: the table is held exclusively, and the reference ends with this statement.
-            result = unsafe { raw.object_mut() }.map(edit);
-            raw
-        });
-        result
+        let raw = self.raw();
+        // SAFETY: the table is held exclusively, and the reference is not used after the edit.
+        let Some(object) = (unsafe { raw.object_mut() }) else { return self.with_packed(edit) };
+        let bytes = object.memory_bytes();
+        let result = edit(object);
+        // The difference may be negative, so the arithmetic wraps.
+        self.table.entry_bytes =
+            self.table.entry_bytes.wrapping_add(object.memory_bytes().wrapping_sub(bytes));
+        Some(result)
     }
 
-    /// Edits a small object whose bytes are in `buffer`. Writes it back into the entry if it is still small.
-    /// Otherwise it gets an allocation of its own.
-    fn with_packed<R>(&mut self, tag: u8, buffer: Vec<u8>, edit: impl FnOnce(&mut V) -> R) -> R {
-        let mut object = V::unpack(tag, buffer);
+    /// Edits a small object in a buffer. `None` for other values.
+    fn with_packed<R>(&mut self, edit: impl FnOnce(&mut V) -> R) -> Option<R> {
+        let mut object = self.unpack()?;
         let result = edit(&mut object);
+        self.pack(object);
+        Some(result)
+    }
+
+    fn unpack(&mut self) -> Option<V> {
+        // SAFETY: the bytes are copied before the entry is rewritten.
+        let (tag, bytes) = unsafe { self.raw().packed() }?;
+        let mut buffer = std::mem::take(&mut self.table.scratch);
+        buffer.clear();
+        buffer.extend_from_slice(bytes);
+        Some(V::unpack(tag, buffer))
+    }
+
+    /// Writes an object back into the entry if it is still small. Otherwise it gets an allocation of its own.
+    fn pack(&mut self, object: V) {
         let expiry = self.raw().expiry();
         match Stored::object(object) {
             Stored::Packed(tag, bytes) => {
-                self.rewrite(|raw| raw.replace(Stored::PackedRef(tag, &bytes), expiry));
+                if !self.raw().overwrite_with(Stored::PackedRef(tag, &bytes), expiry) {
+                    self.rewrite(|raw| raw.replace(Stored::PackedRef(tag, &bytes), expiry));
+                }
                 self.table.scratch = bytes;
             }
             stored => self.rewrite(|raw| raw.replace(stored, expiry)),
         }
-        result
     }
 
     /// Lets `change` rewrite the entry, and updates what the table and the bucket record about it.

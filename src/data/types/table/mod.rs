@@ -17,8 +17,8 @@
 //!
 //! The modules, from the bottom up:
 //!
-//! - `layout`: the bytes of an entry
 //! - `heap`: strings with an allocation of their own
+//! - `layout`: the bytes of an entry
 //! - `entry`: raw entries
 //! - `handle`: safe views of entries, for other modules
 //! - `bucket`: one cache line of a table

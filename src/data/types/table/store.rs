@@ -98,7 +98,7 @@ impl<V: Payload> Table<V> {
     }
 
     /// The entry of a key.
-    #[inline]
+    #[inline(always)]
     pub fn get(&self, hash: u64, key: &[u8]) -> Option<EntryRef<'_, V>> {
         let place = self.find(hash, key)?;
         // SAFETY: the place was just found, and the entry stays while the table is borrowed.
@@ -161,7 +161,7 @@ impl<V: Payload> Table<V> {
     }
 
     /// Finds where a key's entry is.
-    #[inline]
+    #[inline(always)]
     pub(super) fn find(&self, hash: u64, key: &[u8]) -> Option<Place> {
         if self.len == 0 {
             return None;
@@ -289,11 +289,10 @@ impl<V: Payload> Table<V> {
         self.directory.grow();
         let (last, buddy) = (self.directory.len() - 1, self.directory.buddy_of_last());
         let level = last.ilog2();
-        let cells = self.drain(buddy);
-        for cell in cells {
-            let moves = cell.hash_bit(level).unwrap_or_else(|| self.rehash(cell) >> level & 1 == 1);
-            self.push(if moves { last } else { buddy }, cell);
-        }
+        self.redistribute(buddy, |table, cell| {
+            let moves = cell.hash_bit(level).unwrap_or_else(|| table.rehash(cell) >> level & 1 == 1);
+            if moves { last } else { buddy }
+        });
     }
 
     /// Removes the last bucket. Its entries move to its buddy.
@@ -301,24 +300,33 @@ impl<V: Payload> Table<V> {
     fn merge(&mut self) {
         let (last, buddy) = (self.directory.len() - 1, self.directory.buddy_of_last());
         if last != buddy {
-            let cells = self.drain(last);
-            cells.into_iter().for_each(|cell| self.push(buddy, cell));
+            self.redistribute(last, |_, _| buddy);
             self.directory.shrink();
         } else if self.len == 0 {
             self.directory.shrink();
         }
     }
 
-    /// Removes all cells from the chain of bucket `index` and returns them.
-    fn drain(&mut self, index: usize) -> Vec<Cell> {
-        let mut cells = Vec::with_capacity(16);
-        // SAFETY: the table is held exclusively, and the closure touches no chain.
-        unsafe {
-            chain::drain(self.directory.bucket(index), &mut self.directory.overflow, |cell| cells.push(cell));
+    /// Moves each cell of bucket `index` to the bucket that `target` names, which may be the same.
+    #[inline]
+    fn redistribute(&mut self, index: usize, target: impl Fn(&Self, Cell) -> usize) {
+        self.drain(index, |table, cell| table.push(target(table, cell), cell));
+    }
+
+    /// Empties the chain of bucket `index`, and then passes its cells to `each`.
+    #[inline]
+    fn drain(&mut self, index: usize, mut each: impl FnMut(&mut Self, Cell)) {
+        // SAFETY: the table is held exclusively.
+        let mut bucket = unsafe { chain::take_first(self.directory.bucket(index)) };
+        loop {
+            if bucket.volatile_len() > 0 {
+                self.directory.count_volatile(index, -(bucket.volatile_len() as isize));
+            }
+            bucket.occupied().for_each(|place| each(self, bucket.cell(place)));
+            let Some(next) = bucket.link() else { return };
+            // SAFETY: the only link to this overflow bucket is in a bucket that has left the table.
+            bucket = unsafe { chain::take_overflow(next, &mut self.directory.overflow) };
         }
-        let volatile = cells.iter().filter(|cell| cell.volatile).count();
-        self.directory.count_volatile(index, -(volatile as isize));
-        cells
     }
 
     #[cold]
@@ -348,16 +356,15 @@ impl<V: Payload> Table<V> {
     /// may free it or keep it.
     pub fn take_apart(&mut self, buckets: usize, mut each: impl FnMut(OwnedEntry<V>)) -> bool {
         for _ in 0..buckets.min(self.directory.len()) {
-            let cells = self.drain(self.directory.len() - 1);
-            for cell in cells {
+            self.drain(self.directory.len() - 1, |table, cell| {
                 // SAFETY: the cell has been removed from its chain, so nothing else refers to the entry.
                 let entry = unsafe { RawEntry::<V>::from_pointer(cell.entry()) };
-                self.len -= 1;
-                self.volatile -= usize::from(cell.volatile);
-                self.entry_bytes -= entry.memory_bytes();
+                table.len -= 1;
+                table.volatile -= usize::from(cell.volatile);
+                table.entry_bytes -= entry.memory_bytes();
                 // SAFETY: nothing else owns the entry, because its cell is no longer in the table.
                 each(unsafe { OwnedEntry::new(entry) });
-            }
+            });
             self.directory.shrink();
         }
         self.directory.len() == 0

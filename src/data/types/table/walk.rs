@@ -217,6 +217,7 @@ impl<V: Payload> Table<V> {
         let mut left = count.min(self.len);
         let start = below(random(), self.directory.len());
         for index in self.circle(start).take(count.saturating_mul(10)) {
+            self.prefetch_entries(index);
             self.visit(index, |_, entry| {
                 if left > 0 {
                     left -= 1;

@@ -8,11 +8,11 @@ use std::time::Duration;
 use seawall_base::{sometimes, tuned};
 
 use crate::engine::session::SessionHandle;
-use crate::engine::{Engine, Prepared, Unapplied};
-use crate::node::clock::now;
+use crate::engine::{Engine, Laps, Prepared, Unapplied};
+use crate::node::clock::laps;
 use crate::protocol::request::Request;
 use crate::replication::{Batches, Malformed};
-use crate::runtime::{Now, Runtime};
+use crate::runtime::Runtime;
 
 /// Maximum number of requests that are looked up together.
 const BATCH_MAX: usize = 256;
@@ -48,13 +48,13 @@ impl Applier {
     ) -> (usize, Result<bool, Unapplied>) {
         self.prepare(engine, client, input);
         let Applier { batches, prepared, replies } = self;
-        let begun = now::<R>();
-        let (mut at, mut done, mut end, mut outcome) = (begun, 0, 0, Ok(false));
+        let mut laps = laps::<R>();
+        let (begun, mut done, mut end, mut outcome) = (laps.now(), 0, 0, Ok(false));
         for span in batches.whole() {
             let requests = span.commands().map(|index| (batches.request(index, input), prepared[index]));
-            engine.begin_batch(at);
-            let applied = apply_batch::<R>(engine, client, requests, replies, &mut at);
-            engine.end_batch(at);
+            engine.begin_batch(laps.now());
+            let applied = apply_batch(engine, client, requests, replies, &mut laps);
+            engine.end_batch(laps.now());
             match applied {
                 Ok(false) => {}
                 Ok(true) => outcome = Ok(true),
@@ -64,7 +64,7 @@ impl Applier {
                 }
             }
             (done, end) = (done + 1, span.end);
-            if at.mono - begun.mono > SLICE {
+            if laps.now().mono - begun.mono > SLICE {
                 sometimes!("replica: slice of the stream ends by time");
                 break;
             }
@@ -77,24 +77,18 @@ impl Applier {
     fn prepare(&mut self, engine: &mut Engine, client: SessionHandle, input: &[u8]) {
         let count = self.batches.whole().last().map_or(0, |last| last.requests.end);
         let db = engine.sessions[client].db;
-        self.prepared.clear();
-        self.prepared
-            .extend((0..count).map(|index| engine.prepare_applied(db, self.batches.request(index, input))));
-        if count > 1 {
-            engine.prefetch_all(db, &self.prepared);
-        }
+        engine.prepare_all_applied(db, (self.batches.requests(), count, input), &mut self.prepared);
     }
 }
 
 /// Applies a command or a whole transaction. Returns whether the primary has asked for this node's offset.
-/// Sets `at` to the time afterwards.
 #[inline]
-fn apply_batch<'a, R: Runtime>(
+fn apply_batch<'a>(
     engine: &mut Engine,
     client: SessionHandle,
     requests: impl ExactSizeIterator<Item = (Request<'a>, Prepared)> + Clone,
     replies: &mut Vec<u8>,
-    at: &mut Now,
+    laps: &mut Laps,
 ) -> Result<bool, Unapplied> {
     if requests.len() > 1 {
         // If one command of a transaction is unknown here, none of them is applied.
@@ -107,25 +101,24 @@ fn apply_batch<'a, R: Runtime>(
             continue;
         }
         replies.clear();
-        apply_one::<R>(engine, client, request, prepared, replies, at)?;
+        apply_one(engine, client, request, prepared, replies, laps)?;
     }
     Ok(is_asked)
 }
 
-/// Applies one command, and counts it in the statistics like a client's. Sets `at` to the time afterwards.
+/// Applies one command, and counts it in the statistics like a client's.
 #[inline]
-fn apply_one<R: Runtime>(
+fn apply_one(
     engine: &mut Engine,
     client: SessionHandle,
     request: Request<'_>,
     prepared: Prepared,
     replies: &mut Vec<u8>,
-    at: &mut Now,
+    laps: &mut Laps,
 ) -> Result<(), Unapplied> {
-    engine.apply(client, request, prepared, replies, *at)?;
-    let end = R::now();
-    engine.count_time(client, request, prepared, end - at.mono, *at);
-    at.mono = end;
+    let at = laps.now();
+    engine.apply(client, request, prepared, replies, at)?;
+    engine.count_nanos(client, &request, &prepared, laps.end_one(|| ()), &at);
     Ok(())
 }
 
