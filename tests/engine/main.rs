@@ -11,6 +11,7 @@ mod group_core;
 mod hot_keys;
 mod info_fields;
 mod permissions;
+mod pipelines;
 mod purity;
 mod reference;
 mod spans;

@@ -522,7 +522,7 @@ fn large() -> [super::Object; 5] {
 #[test]
 fn a_writer_saves_only_what_it_changes() {
     let mut world = World::new();
-    let [database, _] = &mut world.keyspace.databases[..] else { panic!("two databases") };
+    let [database, _] = &mut *world.keyspace.databases else { panic!("two databases") };
     for (key, object) in (0..).zip(large()) {
         if let Entry::Vacant(vacant) = database.entry(&world.hasher.key(&[key])) {
             vacant.insert(NewValue::Object(object), None, 0);
@@ -560,7 +560,7 @@ fn edit<K: Kind, R>(entry: &mut Entry<'_>, edit: impl FnOnce(&mut K) -> R) {
 #[test]
 fn a_value_that_nobody_else_has_counts_as_held_until_it_is_freed() {
     let mut world = World::new();
-    let [database, _] = &mut world.keyspace.databases[..] else { panic!("two databases") };
+    let [database, _] = &mut *world.keyspace.databases else { panic!("two databases") };
     for object in large() {
         let key = world.hasher.key(b"key");
         if let Entry::Vacant(vacant) = database.entry(&key) {
@@ -585,7 +585,7 @@ fn a_value_that_nobody_else_has_counts_as_held_until_it_is_freed() {
 #[test]
 fn a_long_string_is_shown_in_parts_as_it_was() {
     let mut world = World::new();
-    let [database, _] = &mut world.keyspace.databases[..] else { panic!("two databases") };
+    let [database, _] = &mut *world.keyspace.databases else { panic!("two databases") };
     let (key, other) = (world.hasher.key(b"changed"), world.hasher.key(b"kept"));
     let text: Vec<u8> = (0..3 << 20).map(|number: u32| (number % 251) as u8).collect();
     for key in [&key, &other] {

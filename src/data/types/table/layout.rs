@@ -78,7 +78,7 @@ pub(super) const fn key_at(flags: u8) -> usize {
 #[inline]
 pub(super) fn fixed_value_len(flags: u8) -> usize {
     const BY_KIND: [u8; 4] = [8, 0, size_of::<HeapParts>() as u8, 8];
-    if flags & !ALL | flags & KIND == NOTHING { 0 } else { usize::from(BY_KIND[usize::from(flags & KIND)]) }
+    if flags & (!ALL | KIND) == NOTHING { 0 } else { usize::from(BY_KIND[usize::from(flags & KIND)]) }
 }
 
 /// Everything that decides the layout of an entry.

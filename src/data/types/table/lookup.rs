@@ -96,12 +96,6 @@ impl<'a, V: Payload> Occupied<'a, V> {
         old
     }
 
-    /// Overwrites the value with an integer. The expiry stays.
-    #[inline(always)]
-    pub fn set_int(&mut self, number: i64) {
-        drop(self.set(NewValue::Int(number), Expiry::Keep));
-    }
-
     /// Sets or clears the expiry (Unix time in milliseconds).
     pub fn set_expiry(&mut self, expiry: Option<i64>) {
         self.rewrite(|raw| raw.set_expiry(expiry));
