@@ -13,7 +13,6 @@ mod module;
 mod report;
 
 pub use edit::{Around, Edited};
-pub(super) use finding::Times;
 pub use lookup::LookupFlags;
 
 use seawall_base::protocol::reply::{Reply, Version};
@@ -26,6 +25,7 @@ use super::failure::Failure;
 use super::running::Source;
 use super::session::{Session, SessionHandle};
 use super::table::CommandId;
+use super::times::Times;
 use super::{Call, Engine, Flow};
 
 /// How many keys of one request are hashed and prefetched together.
@@ -48,7 +48,7 @@ impl<'a> Call<'a> {
             request,
             reply: Reply::new(out, version).with_gaps(has_gaps),
             now,
-            times: Times::at(now, engine),
+            times: Times::at(now, engine.persistence.replaying(), engine.access),
             db: session.db,
             touch: !session.no_touch,
             hashed: (0, None),

@@ -99,6 +99,7 @@ pub mod shards;
 pub mod shutdown;
 pub mod stats;
 pub mod table;
+mod times;
 mod timing;
 pub mod tracking;
 mod transaction;
@@ -291,7 +292,7 @@ pub struct Call<'a> {
     pub now: Now,
     db: usize,
     touch: bool,
-    times: call::Times,
+    times: times::Times,
     /// The argument whose hash is known already, with its hash and hash slot.
     hashed: (usize, Option<(u64, u16)>),
     flow: flow::Stop,

@@ -6,42 +6,12 @@
 #![allow(unsafe_code)]
 
 use rand_chacha::ChaCha8Rng;
-use rand_core::Rng;
 use seawall_base::time::Now;
 use seawall_config::Config;
 use seawall_data::keyspace::{Access, Entry, EntryRef, Key};
 
 use crate::Engine;
 use crate::expiry::is_due;
-
-/// The time of a command, in the forms that lookups need. They are computed once for many commands.
-#[derive(Clone, Copy)]
-pub(crate) struct Times {
-    /// The wall clock in milliseconds. What expires before it does not exist.
-    pub now_ms: i64,
-    /// See [`Call::stamp_ms`](crate::Call::stamp_ms).
-    pub stamp_ms: i64,
-    /// The access clock of a new entry.
-    pub new_clock: u32,
-}
-
-impl Times {
-    #[inline]
-    pub(super) fn at(now: Now, engine: &Engine) -> Times {
-        let now_ms = now.wall.millis();
-        let stamp_ms = engine.persistence.replaying().unwrap_or(now_ms);
-        Times { now_ms, stamp_ms, new_clock: engine.access.clock_on_create(stamp_ms) }
-    }
-
-    /// Sets the access clock of an entry that is used at this time.
-    #[inline(always)]
-    pub(super) fn touch(&self, entry: EntryRef<'_>, access: &Access, random: &mut ChaCha8Rng) {
-        entry.set_clock(match access {
-            Access::Lru => self.new_clock,
-            Access::Lfu { .. } => access.clock_on_access(entry.clock(), self.stamp_ms, || random.next_u64()),
-        });
-    }
-}
 
 /// What a lookup has found, with the parts of the engine that its caller needs beside it.
 pub(super) struct Found<'e, E> {

@@ -6,9 +6,10 @@ use seawall_base::protocol::reply::Reply;
 use seawall_base::time::Now;
 use seawall_data::keyspace::{EntryRef, Key, Kind, Value};
 
-use super::finding::{self, Found, Times};
+use super::finding::{self, Found};
 use crate::failure::Failure;
 use crate::notify::Class;
+use crate::times::Times;
 use crate::{Call, Engine};
 
 /// What [`Call::lookup`] does besides finding the key. Flags are combined with `|`.
