@@ -43,6 +43,7 @@ impl Engine {
         keys.finish(hasher, |index, key| note_key(&mut prepared[index], &key, database, hasher));
         if count > 1 {
             self.prefetch_all(db, prepared);
+            self.prefetch_elements(db, batch, input, prepared);
         }
     }
 

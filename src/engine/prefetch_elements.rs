@@ -12,7 +12,7 @@ const RUN_MIN: usize = 4;
 impl Engine {
     /// Prefetches the elements that runs of requests with the same key name. `prepared` belongs to the first
     /// requests of the batch.
-    pub fn prefetch_elements(&self, db: usize, batch: &Batch, input: &[u8], prepared: &[Prepared]) {
+    pub(super) fn prefetch_elements(&self, db: usize, batch: &Batch, input: &[u8], prepared: &[Prepared]) {
         let mut first = 0;
         // Most batches have no runs, so only every few requests are compared.
         while let Some([one, .., other]) = prepared.get(first..first + RUN_MIN) {
