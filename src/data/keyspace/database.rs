@@ -84,7 +84,9 @@ impl Database {
     /// The part of [`memory_bytes`](Self::memory_bytes) that is neither keys nor values: first the bytes of
     /// the tables, then those of the indexes of hash fields, idempotent IDs and terms.
     pub fn overhead_bytes(&self) -> (usize, usize) {
-        let tables: usize = self.tables.iter().map(Table::overhead_bytes).sum();
+        let tables =
+            self.slots().map_or_else(|| self.tables[0].overhead_bytes(), |slots| slots.overhead_bytes);
+        debug_assert_eq!(tables, self.tables.iter().map(Table::overhead_bytes).sum::<usize>());
         (self.empty_bytes() + tables, self.index_bytes())
     }
 

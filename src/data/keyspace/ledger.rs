@@ -20,18 +20,29 @@ pub(super) struct Figures {
     len: usize,
     volatile: usize,
     bytes: usize,
+    overhead_bytes: usize,
 }
 
 impl Figures {
     #[inline]
     pub(super) fn of(table: &Table) -> Self {
-        Self { len: table.len(), volatile: table.volatile_len(), bytes: table.memory_bytes() }
+        Self {
+            len: table.len(),
+            volatile: table.volatile_len(),
+            bytes: table.memory_bytes(),
+            overhead_bytes: table.overhead_bytes(),
+        }
     }
 
     /// Only the counts that can change while no entry comes or goes.
     #[inline]
     pub(super) fn of_entries(table: &Table) -> Self {
-        Self { len: 0, volatile: table.volatile_len(), bytes: table.memory_bytes() - table.overhead_bytes() }
+        Self {
+            len: 0,
+            volatile: table.volatile_len(),
+            bytes: table.memory_bytes() - table.overhead_bytes(),
+            overhead_bytes: 0,
+        }
     }
 }
 
@@ -67,5 +78,7 @@ impl Ledger {
             slots.volatile.count(slot, after.volatile.wrapping_sub(before.volatile) as isize);
         }
         slots.bytes = slots.bytes.wrapping_add(after.bytes.wrapping_sub(before.bytes));
+        slots.overhead_bytes =
+            slots.overhead_bytes.wrapping_add(after.overhead_bytes.wrapping_sub(before.overhead_bytes));
     }
 }
