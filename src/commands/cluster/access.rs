@@ -6,7 +6,7 @@ use seawall_engine::{Call, Failure, Flow, Job};
 use seawall_ha::cluster::{Change, Cluster, NO_CHANGE};
 
 /// Clients and tools find out by this error that a server is not in a cluster.
-const DISABLED: Failure = Failure::fixed("ERR This instance has cluster support disabled");
+pub(super) const DISABLED: Failure = Failure::fixed("ERR This instance has cluster support disabled");
 
 pub(super) fn enabled<'a>(call: &'a Call<'_>) -> Result<&'a Cluster, Failure> {
     call.engine.cluster.as_deref().ok_or(DISABLED)

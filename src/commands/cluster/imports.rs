@@ -68,11 +68,8 @@ pub(super) fn flushslot(call: &mut Call<'_>) -> Result<(), Failure> {
 
 pub(super) fn trimslots(call: &mut Call<'_>) -> Result<(), Failure> {
     // The bus may not have told a replica yet that its primary has given the slots away.
-    let served = if call.engine.is_applying() {
-        SlotSet::default()
-    } else {
-        (*enabled(call)?.my_head().slots).clone()
-    };
+    let served =
+        if call.engine.is_applying() { SlotSet::default() } else { enabled(call)?.my_head().slots.clone() };
     let bounds: Vec<&[u8]> = call.request.iter_from(3).collect();
     if !call.arg_is(1, "ranges") || call.integer(2)?.checked_mul(2) != Some(bounds.len() as i64) {
         return Err(Failure::SYNTAX);

@@ -1,11 +1,11 @@
 //! The subcommands that describe nodes, shards and links.
 
-use seawall_base::protocol::reply::Reply;
+use seawall_base::protocol::reply::{Reply, Version};
 use seawall_config::EndpointType;
 use seawall_engine::{Call, Failure};
 use seawall_ha::cluster::{Cluster, Link, Member, NodeId};
 
-use super::access::{enabled, show};
+use super::access::{DISABLED, enabled, show};
 
 pub(super) fn myid(call: &mut Call<'_>) -> Result<(), Failure> {
     show(call, |cluster, reply| reply.bulk(cluster.myself().id.as_bytes()))
@@ -46,24 +46,32 @@ pub(super) fn count_failure_reports(call: &mut Call<'_>) -> Result<(), Failure> 
 }
 
 pub(super) fn slots(call: &mut Call<'_>) -> Result<(), Failure> {
-    let uses_tls = call.session().is_encrypted;
+    let (uses_tls, version) = (call.session().is_encrypted, call.reply.version());
     let preferred = call.engine.config.cluster.preferred_endpoint_type;
-    show(call, |cluster, reply| {
-        let mut ranges: Vec<_> = cluster
-            .voters()
-            .flat_map(|owner| owner.slots.ranges().map(move |range| (range, owner)))
-            .collect();
-        ranges.sort_unstable_by_key(|(range, _)| *range.start());
-        list(reply, ranges, |reply, (range, owner)| {
-            let replicas = || cluster.replicas_of(owner.id).filter(|replica| health(replica) == "online");
-            reply.array(3 + replicas().count());
-            [range.start(), range.end()].into_iter().for_each(|slot| reply.integer((*slot).into()));
-            [owner]
-                .into_iter()
-                .chain(replicas())
-                .for_each(|member| write_server(cluster, member, preferred, uses_tls, reply));
-        });
-    })
+    let form = u8::from(uses_tls) << 1 | u8::from(version == Version::Resp3);
+    call.engine.refresh_cluster(call.now);
+    let cluster = call.engine.cluster.as_mut().ok_or(DISABLED)?;
+    call.reply.raw(cluster.slots_reply(form, |cluster| {
+        let mut bytes = Vec::new();
+        write_slots(cluster, preferred, uses_tls, &mut Reply::new(&mut bytes, version));
+        bytes
+    }));
+    Ok(())
+}
+
+fn write_slots(cluster: &Cluster, preferred: EndpointType, uses_tls: bool, reply: &mut Reply<'_>) {
+    let mut ranges: Vec<_> =
+        cluster.voters().flat_map(|owner| owner.slots.ranges().map(move |range| (range, owner))).collect();
+    ranges.sort_unstable_by_key(|(range, _)| *range.start());
+    list(reply, ranges, |reply, (range, owner)| {
+        let replicas = || cluster.replicas_of(owner.id).filter(|replica| health(replica) == "online");
+        reply.array(3 + replicas().count());
+        [range.start(), range.end()].into_iter().for_each(|slot| reply.integer((*slot).into()));
+        [owner]
+            .into_iter()
+            .chain(replicas())
+            .for_each(|member| write_server(cluster, member, preferred, uses_tls, reply));
+    });
 }
 
 pub(super) fn local(call: &mut Call<'_>) -> Result<(), Failure> {

@@ -51,7 +51,7 @@ impl Engine {
         let (imports, head) = (&mut self.imports, cluster.my_head());
         let is_primary = cluster.myself().is_primary() && !self.replication.is_replica();
         imports.untrimmed = imports.untrimmed.or(&imports.slots_of_primary.without(&head.slots));
-        imports.slots_of_primary = if is_primary { SlotSet::default() } else { (*head.slots).clone() };
+        imports.slots_of_primary = if is_primary { SlotSet::default() } else { head.slots.clone() };
         imports.primary_since = is_primary.then(|| imports.primary_since.unwrap_or(now.mono));
         let is_settled = |slot: &u16| {
             head.slots.contains(*slot)

@@ -29,11 +29,14 @@ impl fmt::Display for Address {
 
 /// Whether a text fits into messages and nodes.conf as the address of a node.
 pub fn is_host(text: &str) -> bool {
-    text.len() < HOST_BYTES && text.split([':', '%']).all(is_name)
+    text.len() < HOST_BYTES && text.bytes().all(|byte| is_plain(byte) || b":%".contains(&byte))
 }
 
 /// Whether a text fits into nodes.conf as a host name or the name of a node.
 pub(super) fn is_name(text: &str) -> bool {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._/".contains(&byte);
     text.len() <= NAME_BYTES_MAX && text.bytes().all(is_plain)
+}
+
+fn is_plain(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_' | b'/')
 }

@@ -64,7 +64,8 @@ impl Cluster {
         self.forgotten.clear();
         self.has_foreign_data = false;
         self.service = Service::default();
-        self.myself_mut().shard = NodeId::random(&mut self.random);
+        self.last_replaced = None;
+        self.members.edit(self.id, |myself| myself.shard = NodeId::random(&mut self.random));
         if is_hard {
             self.change_identity();
         }
@@ -72,7 +73,7 @@ impl Cluster {
 
     fn change_identity(&mut self) {
         let id = NodeId::random(&mut self.random);
-        self.members = [(id, Member { id, config_epoch: 0, ..self.myself().clone() })].into();
+        self.members.restart_as(Member { id, config_epoch: 0, ..self.myself().clone() });
         self.id = id;
         self.current_epoch = 0;
         self.vote_epoch = 0;

@@ -51,9 +51,7 @@ impl Cluster {
             Some(primary) => self.note_replica(id, primary, claim),
             None => {
                 self.note_primary(id, claim.epoch, &claim.slots);
-                self.members
-                    .entry(id)
-                    .and_modify(|member| *member.disclaimed = member.slots.without(&claim.slots));
+                self.members.update(id, |member| member.disclaimed = member.slots.without(&claim.slots));
                 self.resolve_collision(id, claim);
             }
         }
@@ -61,7 +59,7 @@ impl Cluster {
 
     /// The PING waits for the next tick. Two nodes that disagree would otherwise ask each other without a break.
     fn ask_again(&mut self, id: NodeId) {
-        self.members.entry(id).and_modify(|member| member.contact.is_in_doubt = true);
+        self.members.update(id, |member| member.contact.is_in_doubt = true);
     }
 
     fn note_replica(&mut self, id: NodeId, primary: NodeId, claim: &Claim) {
@@ -71,7 +69,7 @@ impl Cluster {
             self.on_update(primary, claim.epoch, &claim.slots);
         }
         self.set_role(id, Role::Replica(Some(primary)));
-        self.members.entry(id).and_modify(|member| member.config_epoch = claim.epoch);
+        self.members.edit(id, |member| member.config_epoch = claim.epoch);
     }
 
     pub(super) fn set_role(&mut self, id: NodeId, role: Role) {
@@ -80,14 +78,14 @@ impl Cluster {
         else {
             return;
         };
-        self.members.entry(id).and_modify(|member| {
+        self.members.set_slots(id, SlotSet::default());
+        self.members.edit(id, |member| {
             member.had_replicas = member.primary().is_some();
             member.shard = shard;
             member.role = role;
             member.changed_at = self.now.mono;
             member.voted_out = None;
-            *member.slots = SlotSet::default();
-            *member.disclaimed = SlotSet::default();
+            member.disclaimed = SlotSet::default();
         });
         if role == Role::Replica(Some(self.id)) {
             // It knows that its slots are gone. If it claims them again, it has been elected.
@@ -132,17 +130,19 @@ impl Cluster {
     }
 
     pub(super) fn set_config_epoch(&mut self, id: NodeId, epoch: u64) {
-        if let Some(member) = self.members.get_mut(&id).filter(|member| member.config_epoch != epoch) {
-            member.config_epoch = epoch;
-            member.changed_at = self.now.mono;
-            member.voted_out.take_if(|vote| vote.is_forced);
+        if self.member(id).is_some_and(|member| member.config_epoch != epoch) {
+            self.members.edit(id, |member| {
+                member.config_epoch = epoch;
+                member.changed_at = self.now.mono;
+                member.voted_out.take_if(|vote| vote.is_forced);
+            });
             self.changed();
         }
     }
 
     /// The claimed slots that go to the claimant.
     fn won_by(&self, id: NodeId, epoch: u64, claimed: &SlotSet) -> SlotSet {
-        let rivals = self.voters().filter(|owner| owner.config_epoch >= epoch);
+        let rivals = self.members.owners_of(claimed).into_iter().filter(|owner| owner.config_epoch >= epoch);
         rivals.fold(claimed.without(&self.members[&id].slots), |won, owner| won.without(&claimed_by(owner)))
     }
 
@@ -152,18 +152,23 @@ impl Cluster {
             to.is_none_or(|to| self.member(to).is_some_and(Member::is_primary)),
             "only primaries own slots"
         );
-        let mut replaced = Vec::new();
-        for member in
-            self.members.values_mut().filter(|member| Some(member.id) == to || member.slots.overlaps(slots))
-        {
-            *member.slots =
-                if Some(member.id) == to { member.slots.or(slots) } else { member.slots.without(slots) };
-            *member.disclaimed = member.disclaimed.without(slots);
-            member.changed_at = self.now.mono;
-            replaced.extend(to.filter(|_| member.slots.is_empty()).map(|to| (member.id, to)));
+        let owners = self.members.owners_of(slots).into_iter().map(|owner| owner.id);
+        for former in owners.filter(|id| Some(*id) != to).collect::<Vec<_>>() {
+            self.change_slots(former, slots, SlotSet::without);
+            if let Some(to) = to.filter(|_| !self.members[&former].is_voter()) {
+                self.pass_migrations(former, to);
+            }
         }
-        replaced.into_iter().for_each(|(former, to)| self.pass_migrations(former, to));
+        to.into_iter().for_each(|to| self.change_slots(to, slots, SlotSet::or));
         self.changed();
+    }
+
+    fn change_slots(&mut self, id: NodeId, slots: &SlotSet, change: fn(&SlotSet, &SlotSet) -> SlotSet) {
+        let Some(member) = self.members.get_mut(id) else { return };
+        member.disclaimed = member.disclaimed.without(slots);
+        member.changed_at = self.now.mono;
+        let changed = change(&member.slots, slots);
+        self.members.set_slots(id, changed);
     }
 
     /// This node's shard has lost slots to a node. A successor has got them by a failover.
@@ -235,8 +240,8 @@ impl Cluster {
 
     /// An owner whose epoch is higher than that of a claim on its slots.
     pub(super) fn newer_owner(&self, claim: &Claim) -> Option<&Member> {
-        let mut newer = self.voters().filter(|owner| owner.config_epoch > claim.epoch);
-        newer.find(|owner| owner.slots.overlaps(&claim.slots) && claimed_by(owner).overlaps(&claim.slots))
+        let mut owners = self.members.owners_of(&claim.slots).into_iter();
+        owners.find(|owner| owner.config_epoch > claim.epoch && claimed_by(owner).overlaps(&claim.slots))
     }
 
     /// Tells the sender of an outdated claim which node owns the slots.
@@ -244,7 +249,7 @@ impl Cluster {
         // This node's own claim is in the header of each message, once it is on disk.
         let is_third = |owner: &&Member| owner.id != self.id && owner.id != header.sender;
         if let Some(owner) = self.newer_owner(&header.claim).filter(is_third) {
-            let slots = Box::new(claimed_by(owner));
+            let slots = claimed_by(owner);
             sometimes!("cluster: outdated claim is corrected");
             self.send_on(
                 link,
@@ -288,7 +293,7 @@ fn claimed_by(member: &Member) -> SlotSet {
 
 fn has_other_slots(member: &Member, claim: &Claim) -> bool {
     match member.disclaimed.is_empty() {
-        true => claim.primary.is_none() && *member.slots != claim.slots,
+        true => claim.primary.is_none() && member.slots != claim.slots,
         false => claimed_by(member) != claim.slots,
     }
 }

@@ -28,6 +28,9 @@ const ELECTION_MIN: Duration = Duration::from_secs(2);
 /// Voters that have not answered are asked again after this time.
 const ASK_AGAIN: Duration = Duration::from_millis(300);
 
+/// Reasons name at most this number of nodes.
+const LISTED_MAX: usize = 16;
+
 /// Why a replica wants to replace its primary.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Cause {
@@ -115,22 +118,24 @@ impl Cluster {
     }
 
     /// Time enough for a round of messages.
-    fn step(&self) -> Duration {
+    pub(super) fn step(&self) -> Duration {
         (self.timeout() / 30).clamp(TICK, STEP_MAX)
     }
 
     /// Schedules an election. If several primaries have failed, their shards take turns, since a voter has one vote
-    /// in an epoch.
+    /// in an epoch. In a large cluster [`Cluster::has_turn`] decides that later.
     fn stand(&mut self, cause: Cause, lost_elections: u32) -> Candidacy {
         let step = self.step();
         let head = self.my_head().id;
-        let turn = self.voters().filter(|voter| voter.has_failed() && voter.id < head).count() as u32;
+        let ahead =
+            self.members.census().down_voters.range(..head).filter(|id| self.members[*id].has_failed());
+        let turn = if self.is_large() { 0 } else { ahead.count() as u32 };
         let delay = match cause {
             Cause::Request => self.jitter(step * lost_elections),
             _ => step * (1 + turn) + self.jitter(step * (1 + lost_elections.min(10))),
         };
         // The replicas of the shard need each other's final offsets.
-        self.others(|member| self.is_in_my_shard(member)).into_iter().for_each(|id| self.ping(id));
+        self.shard_mates().into_iter().for_each(|id| self.ping(id));
         Candidacy { starts_at: self.now.mono + delay, lost_elections, election: None }
     }
 
@@ -153,7 +158,11 @@ impl Cluster {
 
     fn begin_election_if_due(&mut self, cause: Cause, starts_at: Monotonic) -> Option<Election> {
         let rank = if cause == Cause::Request { 0 } else { self.rank() };
-        if self.now.mono < starts_at + RANK_DELAY * rank {
+        let is_due = match self.is_large() && cause != Cause::Request {
+            true => self.has_turn(starts_at, RANK_DELAY * rank),
+            false => self.now.mono >= starts_at + RANK_DELAY * rank,
+        };
+        if !is_due {
             return None;
         }
         self.begin_epoch();
@@ -252,5 +261,10 @@ pub(super) fn is_of_same_stream(primary: &Member, replica: Option<Status>) -> bo
 }
 
 fn list<'a>(ids: impl IntoIterator<Item = &'a NodeId>) -> String {
-    ids.into_iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ")
+    let mut ids = ids.into_iter();
+    let listed = ids.by_ref().take(LISTED_MAX).map(NodeId::to_string).collect::<Vec<_>>().join(" ");
+    match ids.count() {
+        0 => listed,
+        more => format!("{listed} and {more} more"),
+    }
 }

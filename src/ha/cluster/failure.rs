@@ -1,22 +1,25 @@
 //! Which nodes have failed: in this node's own view (PFAIL), and by agreement of the voters (FAIL).
 
 use seawall_base::sometimes;
+use seawall_base::time::Monotonic;
 use tracing::{debug, info};
 
 use super::id::NodeId;
-use super::member::{Health, Member};
+use super::member::{Health, Member, Number};
 use super::message::{Body, Status};
 use super::state::Cluster;
 
 impl Cluster {
     pub(super) fn detect_failures(&mut self) {
-        for id in self.others(|member| member.health == Health::Up && self.is_silent(member)) {
+        for id in self.in_turn(|member| member.health == Health::Up && self.is_silent(member)) {
             debug!("NODE {id} possibly failing.");
             self.set_health(id, Health::Suspected);
             sometimes!("cluster: node is suspected");
             // Gossip that is stuck on this link would be outdated, and could bring forgotten nodes back.
             self.members[&id].contact.inbound.into_iter().for_each(|link| self.close(link));
-            self.due.announcement |= self.myself().is_voter();
+            if self.myself().is_voter() {
+                self.note_news();
+            }
             self.fail_if_agreed(id);
         }
     }
@@ -28,22 +31,64 @@ impl Cluster {
 
     /// The number of other voters that have said lately that they suspect a node.
     pub fn failure_reports(&self, member: &Member) -> usize {
-        let recent = member.reports.iter().filter(|(_, at)| self.age(**at) <= 2 * self.timeout());
-        recent.filter(|(id, _)| self.member(**id).is_some_and(Member::is_voter)).count()
+        member.reports.iter().filter(|(voter, at)| self.is_valid_report(**voter, **at)).count()
     }
 
-    pub(super) fn fail_if_agreed(&mut self, id: NodeId) {
-        let Some(member) = self.member(id).filter(|member| !member.has_failed()) else { return };
+    fn is_valid_report(&self, voter: Number, at: Monotonic) -> bool {
+        self.age(at) <= 2 * self.timeout() && self.members.visit(voter).is_voter()
+    }
+
+    /// Gossip says that a node is suspected, or has failed. `voter` is the sender, if it is one.
+    pub(super) fn on_report(&mut self, voter: Option<Number>, id: NodeId, has_failed: bool) {
+        let is_large = self.is_large();
+        let is_open = |member: &&mut Member| member.id != self.id && !(is_large && member.has_failed());
+        let Some(member) = self.members.get_mut(id).filter(is_open) else { return };
+        member.reports.extend(voter.map(|voter| (voter, self.now.mono)));
+        // Only a few nodes send FAIL, so one that has missed it must learn of it otherwise.
+        if is_large && has_failed && voter.is_some() && self.misses(&self.members[&id]) {
+            info!("Marking node {id} as failing (a primary has done so).");
+            self.set_health(id, Health::Failed(self.now.mono));
+            self.tell_failure(id);
+        } else {
+            self.fail_if_agreed(id);
+        }
+    }
+
+    /// Whether a node is of no use to this one. A replica may still reach a primary that the majority has lost.
+    fn misses(&self, member: &Member) -> bool {
+        member.health == Health::Suspected
+            || self.myself().primary() == Some(member.id) && member.says(Status::LACKS_LEASE)
+    }
+
+    fn fail_if_agreed(&mut self, id: NodeId) {
+        let Some(member) = self.member(id).filter(|it| !it.has_failed() && self.misses(it)) else { return };
         let is_suspected = member.health == Health::Suspected;
-        let agreeing = self.failure_reports(member) + usize::from(is_suspected && self.myself().is_voter());
-        // A replica may still reach a primary that the majority has lost.
-        let is_useless = self.myself().primary() == Some(id) && member.says(Status::LACKS_LEASE);
-        if (is_suspected || is_useless) && agreeing >= self.quorum() {
+        let needed = self.quorum() - usize::from(is_suspected && self.myself().is_voter());
+        if member.reports.len() >= needed && self.drop_invalid_reports(id) >= needed {
             info!("Marking node {id} as failing (quorum reached).");
             sometimes!("cluster: replica fails a primary that it can reach", !is_suspected);
             sometimes!("cluster: node is marked as failed");
             self.set_health(id, Health::Failed(self.now.mono));
+            self.tell_failure(id);
+        }
+    }
+
+    /// Returns how many are left. They are not looked at again before they could be a majority.
+    fn drop_invalid_reports(&mut self, id: NodeId) -> usize {
+        let mut reports = self.members.update(id, |it| std::mem::take(&mut it.reports)).unwrap_or_default();
+        reports.retain(|voter, at| self.is_valid_report(*voter, *at));
+        let left = reports.len();
+        self.members.update(id, |member| member.reports = reports);
+        left
+    }
+
+    fn tell_failure(&mut self, id: NodeId) {
+        let is_voter = self.myself().is_voter();
+        if !self.is_large() || is_voter && self.collected_by(self.id).any(|member| member.id == id) {
             self.broadcast(Body::Fail(id));
+        } else if is_voter {
+            let replicas: Vec<NodeId> = self.replicas_of(id).map(|replica| replica.id).collect();
+            self.send(&replicas, &self.message(Body::Fail(id)));
         }
     }
 
@@ -77,11 +122,17 @@ impl Cluster {
 
     /// Whether no voter has been heard that is of another kind. Those vote without regard to leases.
     pub(super) fn is_all_seawall(&self) -> bool {
-        self.voters().all(|voter| voter.status.is_some() || voter.contact.answered_at.is_none())
+        self.members.census().foreign_voters == 0
     }
 
     fn set_health(&mut self, id: NodeId, health: Health) {
-        self.members.entry(id).and_modify(|member| member.health = health);
+        let drops_reports = self.is_large() && matches!(health, Health::Failed(_));
+        self.members.edit(id, |member| {
+            member.health = health;
+            if drops_reports {
+                member.reports.clear();
+            }
+        });
         self.due.save = true;
     }
 }

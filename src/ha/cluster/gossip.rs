@@ -8,13 +8,15 @@ use tracing::{info, warn};
 use super::address::Address;
 use super::id::NodeId;
 use super::link::LinkId;
-use super::member::{Health, Member, Role};
-use super::message::{Ban, Gossip, GossipEntry, Header, node_flag};
+use super::member::{Health, Member, Number, Role};
+use super::message::{Ban, Gossip, GossipEntry, Header, RawAddress, node_flag};
 use super::state::Cluster;
 
 /// The limits on gossip entries in one message: about random nodes, and about suspected ones.
 const RANDOM_ENTRIES_MAX: usize = 20;
 const SUSPECTS_MAX: usize = 64;
+/// The random nodes are chosen among this number of members.
+const CANDIDATES_MAX: usize = 3 * RANDOM_ENTRIES_MAX;
 /// Further entries of a message are ignored. Redis sends one for each tenth node, and one for each suspected node.
 const GOSSIP_ENTRIES_MAX: usize = 2048;
 const HANDSHAKE_MIN: Duration = Duration::from_secs(1);
@@ -38,14 +40,13 @@ impl Cluster {
     fn add(&mut self, member: Member) {
         if self.members.len() < MEMBERS_MAX {
             let id = member.id;
-            self.members.insert(id, member);
+            self.members.insert(member);
             self.dial(id);
         }
     }
 
     pub(super) fn remove(&mut self, id: NodeId) {
-        debug_assert!(id != self.id, "a node never forgets itself");
-        let Some(Member { contact, handshake_since, .. }) = self.members.remove(&id) else { return };
+        let Some(Member { contact, handshake_since, .. }) = self.members.remove(id) else { return };
         [contact.outbound, contact.inbound].into_iter().flatten().for_each(|link| self.close(link));
         self.open.retain(|_, open| open.partner() != id);
         if handshake_since.is_none() {
@@ -57,6 +58,9 @@ impl Cluster {
         let now = self.now.mono;
         let limit = self.timeout().max(HANDSHAKE_MIN);
         self.forgotten.retain(|_, until| now < *until);
+        if self.members.census().handshakes == 0 {
+            return;
+        }
         for id in self.others(|member| member.handshake_since.is_some_and(|since| now - since > limit)) {
             warn!(
                 "Handshake with {} timed out: its cluster bus port does not answer",
@@ -82,7 +86,7 @@ impl Cluster {
         dialled: Address,
         header: &Header,
     ) -> bool {
-        let Some(member) = self.members.get_mut(&expected) else { return false };
+        let Some(member) = self.member(expected) else { return false };
         if !member.has_joined() {
             return self.end_handshake(link, expected, dialled, header);
         }
@@ -90,7 +94,8 @@ impl Cluster {
             self.set_address(expected, dialled);
             return true;
         }
-        if dialled == member.address && !std::mem::replace(&mut member.is_displaced, true) {
+        if dialled == member.address && !member.is_displaced {
+            self.members.edit(expected, |member| member.is_displaced = true);
             warn!("Node {} answers at {dialled} instead of {expected}", header.sender);
             sometimes!("cluster: another node answers at an address");
         }
@@ -100,18 +105,18 @@ impl Cluster {
 
     fn end_handshake(&mut self, link: LinkId, made_up: NodeId, dialled: Address, header: &Header) -> bool {
         let id = header.sender;
-        if self.members.contains_key(&id) {
+        if self.members.contains(id) {
             self.remove(made_up);
             sometimes!("cluster: handshake meets a known node");
-            self.members.entry(id).and_modify(|known| known.gossiped_address = Some(dialled));
+            self.members.update(id, |known| known.gossiped_address = Some(dialled));
             return false;
         }
-        let Some(member) = self.members.remove(&made_up) else { return false };
+        let Some(member) = self.members.remove(made_up) else { return false };
         info!("Handshake with node {id} at {dialled} completed");
-        self.members.insert(id, Member { id, handshake_since: None, ..member });
+        self.members.insert(Member { id, handshake_since: None, ..member });
         self.links.entry(link).and_modify(|link| link.member = Some(id));
         self.forgotten.remove(&id);
-        self.due.announcement = true;
+        self.note_news();
         self.changed();
         true
     }
@@ -137,13 +142,14 @@ impl Cluster {
     }
 
     fn set_address(&mut self, id: NodeId, address: Address) {
-        let Some(member) = self.members.get_mut(&id) else { return };
-        member.is_displaced = false;
+        let Some(member) = self.member(id).filter(|it| it.is_displaced || it.address != address) else {
+            return;
+        };
         if member.address != address {
             info!("Address updated for node {id}, now {address}");
-            member.address = address;
             self.due.save = true;
         }
+        self.members.edit(id, |member| (member.address, member.is_displaced) = (address, false));
     }
 
     /// The address in nodes.conf may be from before a move, so the first node of the cluster that connects
@@ -159,7 +165,7 @@ impl Cluster {
 
     pub(super) fn on_gossip(&mut self, sender: NodeId, gossip: &Gossip) {
         for Ban { id, seconds } in &gossip.forgotten {
-            if ![self.id, self.my_head().id, sender].contains(id) && self.members.contains_key(id) {
+            if ![self.id, self.my_head().id, sender].contains(id) && self.members.contains(*id) {
                 self.ban(*id, Duration::from_secs(*seconds));
                 sometimes!("cluster: node is forgotten by gossip");
             }
@@ -168,7 +174,8 @@ impl Cluster {
         let new: Vec<&GossipEntry> = entries.iter().filter(|entry| self.is_new(entry)).collect();
         let room = if new.is_empty() { 0 } else { self.make_room_for_gossip() };
         new.into_iter().take(room).for_each(|entry| self.add_from_gossip(entry));
-        entries.iter().for_each(|entry| self.on_gossip_entry(sender, entry));
+        let voter = self.members.number_of(sender).filter(|number| self.members.numbered(*number).is_voter());
+        entries.iter().for_each(|entry| self.on_gossip_entry(voter, entry));
     }
 
     /// Forgets a node, and ignores gossip about it for some time.
@@ -183,49 +190,57 @@ impl Cluster {
         let is_usable = flags
             & (node_flag::NO_ADDRESS | node_flag::HANDSHAKE | node_flag::FAILED | node_flag::SUSPECTED)
             == 0;
-        is_usable && !self.members.contains_key(id) && !self.forgotten.contains_key(id)
+        is_usable && !self.members.contains(*id) && !self.forgotten.contains_key(id)
     }
 
     fn add_from_gossip(&mut self, GossipEntry { id, address, flags, .. }: &GossipEntry) {
-        if !self.members.contains_key(id) {
+        if !self.members.contains(*id) {
             let role = if flags & node_flag::REPLICA == 0 { Role::Primary } else { Role::Replica(None) };
-            self.add(Member { role, is_unheard: true, ..Member::new(*id, address.clone(), self.now.mono) });
-            self.due.announcement = true;
+            self.add(Member { role, is_unheard: true, ..Member::new(*id, address.read(), self.now.mono) });
+            self.note_news();
             self.changed();
         }
     }
 
-    fn on_gossip_entry(&mut self, sender: NodeId, entry: &GossipEntry) {
-        let Some(member) = self.members.get_mut(&entry.id).filter(|member| member.id != self.id) else {
+    /// `voter` is the sender, if it is one.
+    fn on_gossip_entry(&mut self, voter: Option<Number>, entry: &GossipEntry) {
+        if entry.flags & (node_flag::SUSPECTED | node_flag::FAILED) != 0 {
+            return self.on_report(voter, entry.id, entry.flags & node_flag::FAILED != 0);
+        }
+        let vouches = self.is_large() && self.is_past(entry.pong_received_seconds);
+        let Some(member) = self.members.get_mut(entry.id).filter(|member| member.id != self.id) else {
             return;
         };
-        if entry.flags & (node_flag::SUSPECTED | node_flag::FAILED) != 0 {
-            member.reports.insert(sender, self.now.mono);
-            return self.fail_if_agreed(entry.id);
+        voter.iter().for_each(|voter| _ = member.reports.remove(voter));
+        if vouches {
+            member.contact.vouched_seconds = member.contact.vouched_seconds.max(entry.pong_received_seconds);
         }
-        member.reports.remove(&sender);
-        if member.contact.awaited_since.is_some() && entry.address != member.address {
-            member.gossiped_address = Some(entry.address.clone());
+        if member.contact.awaited_since.is_some() && entry.address.read() != member.address {
+            member.gossiped_address = Some(entry.address.read());
             sometimes!("cluster: gossip names another address");
         }
     }
 
     pub(super) fn note_names(&mut self, sender: NodeId, gossip: &Gossip) {
-        let Some(member) = self.members.get_mut(&sender) else { return };
+        let Some(member) = self.members.get_mut(sender) else { return };
         let shard = gossip.shard.unwrap_or(member.shard);
         member.knows_shards = gossip.shard.is_some() || member.status.is_some();
         if (&member.hostname, &member.nodename, member.shard) != (&gossip.hostname, &gossip.nodename, shard) {
-            member.hostname = gossip.hostname.clone();
-            member.nodename = gossip.nodename.clone();
-            member.shard = shard;
+            self.members.edit(sender, |member| {
+                member.hostname = gossip.hostname.clone();
+                member.nodename = gossip.nodename.clone();
+                member.shard = shard;
+            });
             self.due.save = true;
         }
     }
 
     /// Redis 7.0 logs a warning for each extension but the host name, so it gets no others.
     pub(super) fn gossip_for(&mut self, receiver: NodeId) -> Gossip {
-        let entries =
-            self.choose_subjects(receiver).iter().map(|id| self.gossip_entry(&self.members[id])).collect();
+        let starts =
+            [self.members.len(), self.members.census().suspects.len()].map(|all| self.random_below(all));
+        let mut entries = Vec::with_capacity(RANDOM_ENTRIES_MAX);
+        self.subjects(receiver, starts).for_each(|member| entries.push(self.gossip_entry(member)));
         let mut gossip = Gossip { entries, hostname: self.myself().hostname.clone(), ..Gossip::default() };
         if self.member(receiver).is_some_and(|member| member.knows_shards) {
             let forgotten = self
@@ -239,17 +254,20 @@ impl Cluster {
         gossip
     }
 
-    fn choose_subjects(&mut self, receiver: NodeId) -> Vec<NodeId> {
-        let is_news = |member: &Member| member.health != Health::Up || member.contact.answered_at.is_some();
-        let subjects = self.others(|member| member.id != receiver && member.has_joined() && is_news(member));
-        let (suspects, rest) =
-            subjects.into_iter().partition(|id| self.members[id].health == Health::Suspected);
-        let wanted = (self.members.len() / 10).clamp(3, RANDOM_ENTRIES_MAX);
-        [self.sample(rest, wanted), self.sample(suspects, SUSPECTS_MAX)].concat()
-    }
-
-    fn sample(&mut self, mut ids: Vec<NodeId>, count: usize) -> Vec<NodeId> {
-        (0..count.min(ids.len())).map(|_| ids.swap_remove(self.random_below(ids.len()))).collect()
+    /// The nodes of which a message tells: some members and some suspects, each from a random place on.
+    fn subjects(&self, receiver: NodeId, [member, suspect]: [usize; 2]) -> impl Iterator<Item = &Member> {
+        let is_news = |member: &&Member| match member.health {
+            Health::Up => member.contact.answered_at.is_some(),
+            Health::Suspected => false,
+            Health::Failed(_) => true,
+        };
+        let is_third =
+            move |member: &&Member| member.id != receiver && member.id != self.id && member.has_joined();
+        let random = self.members.round_from(member).take(CANDIDATES_MAX).filter(is_news).filter(is_third);
+        let suspects = &self.members.census().suspects;
+        let suspects = (suspect..suspects.len()).chain(0..suspect).map(|at| self.members.visit(suspects[at]));
+        let down = suspects.take(SUSPECTS_MAX).chain(self.concerns_of(receiver)).filter(is_third);
+        random.take((self.members.len() / 10).clamp(3, RANDOM_ENTRIES_MAX)).chain(down)
     }
 
     fn gossip_entry(&self, member: &Member) -> GossipEntry {
@@ -257,8 +275,8 @@ impl Cluster {
         GossipEntry {
             id: member.id,
             ping_sent_seconds: seconds(member.contact.awaited_since),
-            pong_received_seconds: seconds(member.contact.answered_at),
-            address: member.address.clone(),
+            pong_received_seconds: seconds(member.contact.answered_at).max(member.contact.vouched_seconds),
+            address: RawAddress::of(&member.address),
             flags: member.flags(),
         }
     }

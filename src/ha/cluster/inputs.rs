@@ -10,6 +10,7 @@ use tracing::{info, warn};
 use super::address::{BUS_PORT_OFFSET, is_host, is_name};
 use super::effect::Effect;
 use super::local::Local;
+use super::member::Member;
 use super::state::Cluster;
 
 /// The time between two calls of [`Cluster::tick`].
@@ -28,8 +29,11 @@ impl Cluster {
         }
         // All servers hide a replica with the offset 0 from clients.
         let offset = local.offset.filter(|_| !self.has_foreign_data && !local.is_loading).unwrap_or(0);
-        let before = std::mem::replace(&mut self.myself_mut().offset, offset);
-        self.due.announcement |= (before == 0) != (offset == 0) && !self.myself().is_primary();
+        let before = self.myself().offset;
+        if offset != before {
+            self.members.update(self.id, |myself| myself.offset = offset);
+            self.due.announcement |= (before == 0 || offset == 0) && !self.myself().is_primary();
+        }
     }
 
     fn configure(&mut self, config: &Config) {
@@ -48,23 +52,27 @@ impl Cluster {
         let host = self.announced_host().map(str::to_owned);
         // The bus stays where it is if CONFIG SET changes the client port.
         let bus_port = *self.listens_on.get_or_insert(Cluster::bus_port(config).unwrap_or(0));
-        let myself = self.myself_mut();
-        (myself.address.port, myself.address.other_port) = ports;
-        myself.address.bus_port = first_set(settings.announce_bus_port, bus_port);
-        myself.address.host = host.unwrap_or_else(|| myself.address.host.clone());
-        myself.hostname = settings.announce_hostname.clone();
-        myself.nodename =
-            Some(settings.announce_nodename.clone()).filter(|name| is_name(name)).unwrap_or_default();
-        myself.never_fails_over = settings.replica_no_failover;
+        self.members.edit(self.id, |myself| {
+            (myself.address.port, myself.address.other_port) = ports;
+            myself.address.bus_port = first_set(settings.announce_bus_port, bus_port);
+            myself.address.host = host.unwrap_or_else(|| myself.address.host.clone());
+            myself.hostname = settings.announce_hostname.clone();
+            myself.nodename =
+                Some(settings.announce_nodename.clone()).filter(|name| is_name(name)).unwrap_or_default();
+            myself.never_fails_over = settings.replica_no_failover;
+        });
     }
 
     /// Sets `tls-cluster`, which decides by which of its ports a node is known. nodes.conf is read as if it were off.
     pub fn use_tls(&mut self, is_on: bool) {
         if std::mem::replace(&mut self.settings.tls, is_on) != is_on {
-            let addresses = self.members.values_mut().map(|member| &mut member.address);
-            addresses
-                .filter(|at| at.other_port != 0)
-                .for_each(|at| std::mem::swap(&mut at.port, &mut at.other_port));
+            for id in self.members().map(|member| member.id).collect::<Vec<_>>() {
+                self.members.edit(id, |Member { address, .. }| {
+                    if address.other_port != 0 {
+                        std::mem::swap(&mut address.port, &mut address.other_port);
+                    }
+                });
+            }
         }
     }
 
@@ -82,6 +90,7 @@ impl Cluster {
     /// Does what depends on time.
     pub fn tick(&mut self) {
         self.ticks += 1;
+        self.due.is_tick = true;
         self.expire_members();
         self.keep_links();
         self.limit_unknown_links();
@@ -93,12 +102,16 @@ impl Cluster {
         if self.ticks.is_multiple_of(TICKS_PER_SECOND) {
             self.each_second();
         }
-        if self.due.announcement || self.due.announced_flags != self.status().flags {
+        // Voters compare the streams of replicas, and in a large cluster hear rarely from them otherwise.
+        let has_new_stream = self.is_large() && self.due.announced_stream != self.local.stream;
+        if self.due.announcement || has_new_stream || self.due.announced_flags != self.status().flags {
             self.announce();
         }
     }
 
     fn each_second(&mut self) {
+        self.assert_invariants();
+        self.tell_news();
         self.ping_one();
         self.expire_imports();
         self.resign_if_empty();
@@ -115,12 +128,15 @@ impl Cluster {
         self.continue_candidacy();
         self.send_vote();
         self.update_service();
+        self.due.is_tick = false;
     }
 
     /// What has to be done outside, in this order.
     pub fn take_effects(&mut self) -> Vec<Effect> {
         if self.saves.begin() || self.saves.retry(self.now.mono) {
-            self.assert_invariants();
+            if !self.is_large() {
+                self.assert_invariants();
+            }
             self.saving_claim = self.claim();
             self.due.save = false;
             self.effects.push(Effect::Save(self.nodes_conf()));

@@ -22,6 +22,7 @@ impl Cluster {
         let mut link = Link::new(self.now);
         link.ends = Some(Ends { local, remote });
         let id = self.add_link(link);
+        self.unknown_accepted.insert(id);
         self.limit_unknown_links();
         id
     }
@@ -36,8 +37,9 @@ impl Cluster {
     /// Closes a link, or takes note that it has ended.
     pub fn close(&mut self, id: LinkId) {
         let Some(link) = self.links.remove(&id) else { return };
+        self.unknown_accepted.remove(&id);
         self.effects.push(Effect::Attend(id));
-        if let Some(Member { contact, .. }) = link.member.and_then(|member| self.members.get_mut(&member)) {
+        if let Some(Member { contact, .. }) = link.member.and_then(|member| self.members.get_mut(member)) {
             contact.outbound.take_if(|own| *own == id);
             contact.inbound.take_if(|own| *own == id);
         }
@@ -57,7 +59,7 @@ impl Cluster {
 
     /// Notes which node has opened a link. An earlier link of that node is closed.
     pub(super) fn bind_inbound(&mut self, id: LinkId, sender: NodeId) {
-        let Some((link, member)) = self.links.get_mut(&id).zip(self.members.get_mut(&sender)) else { return };
+        let Some((link, member)) = self.links.get_mut(&id).zip(self.members.get_mut(sender)) else { return };
         if link.member.is_none() {
             link.member = Some(sender);
             member.is_invited = false;
@@ -66,13 +68,19 @@ impl Cluster {
     }
 
     pub(super) fn keep_links(&mut self) {
+        if self.ticks.is_multiple_of(self.ticks_per_round() as u64) {
+            self.close_stuck_links();
+        }
+        let mut due = self.in_turn(|member| self.is_dial_due(member) && member.id != self.id);
+        self.limit_redials(&mut due);
+        due.into_iter().for_each(|id| self.dial(id));
+    }
+
+    fn close_stuck_links(&mut self) {
         let stuck =
             self.links.iter().filter(|(_, link)| self.is_stuck(link) || buggify!("cluster: drops a link"));
         for id in stuck.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.close(id);
-        }
-        for id in self.others(|member| self.is_dial_due(member)) {
-            self.dial(id);
         }
     }
 
@@ -95,7 +103,7 @@ impl Cluster {
     pub(super) fn dial(&mut self, id: NodeId) {
         let now = self.now.mono;
         let tries_gossip = self.random_below(2) == 0;
-        let Some(member) = self.members.get_mut(&id) else { return };
+        let Some(member) = self.members.get_mut(id) else { return };
         // A node that cannot even be dialled must come under suspicion, too.
         member.contact.awaited_since.get_or_insert(now);
         member.contact.dialled_at = Some(now);
@@ -108,21 +116,25 @@ impl Cluster {
         link.member = Some(id);
         link.dialled = Some(address.clone());
         let link = self.add_link(link);
-        self.members.entry(id).and_modify(|member| member.contact.outbound = Some(link));
+        self.members.update(id, |member| member.contact.outbound = Some(link));
         self.effects.push(Effect::Open(link, address.host, address.bus_port));
     }
 
     pub(super) fn ping_due(&mut self) {
         let voter_period = self.voter_ping_period();
-        let period = |member: &Member| match member.is_voter() {
-            true => voter_period,
-            false => self.timeout() / if self.is_in_my_shard(member) { 4 } else { 2 },
+        let is_older =
+            |member: &Member, period| member.contact.answered_at.is_none_or(|at| self.age(at) >= period);
+        let is_due = |member: &Member| match member.is_voter() {
+            _ if member.contact.is_in_doubt => true,
+            _ if self.trusts_gossip_about(member) => {
+                is_older(member, self.timeout() / 2) && !self.is_vouched_for(member)
+            }
+            true => is_older(member, voter_period),
+            false => is_older(member, self.timeout() / if self.is_in_my_shard(member) { 4 } else { 2 }),
         };
-        let is_due = |member: &Member| {
-            member.contact.is_in_doubt
-                || member.contact.answered_at.is_none_or(|at| self.age(at) >= period(member))
-        };
-        for id in self.others(|member| member.contact.awaited_since.is_none() && is_due(member)) {
+        let is_idle =
+            |member: &Member| member.contact.awaited_since.is_none() && member.contact.outbound.is_some();
+        for id in self.in_turn(|member| is_idle(member) && is_due(member)) {
             self.ping(id);
         }
     }

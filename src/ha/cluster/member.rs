@@ -10,6 +10,9 @@ use super::link::LinkId;
 use super::message::{Status, node_flag};
 use super::slots::SlotSet;
 
+/// The place of a member among all. It changes only when another member is removed.
+pub(super) type Number = u16;
+
 /// Whether a node is a primary or a replica.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Role {
@@ -50,11 +53,11 @@ pub struct Member {
     /// The version of its claim on slots. A replica sends that of its primary.
     pub config_epoch: u64,
     /// The slots that it owns.
-    pub slots: Box<SlotSet>,
+    pub slots: SlotSet,
     /// Its replication offset.
     pub offset: u64,
     /// The slots among its own that it has stopped claiming. Any other node may have them.
-    pub(super) disclaimed: Box<SlotSet>,
+    pub(super) disclaimed: SlotSet,
     /// When its role or slots last changed here. Messages that were sent earlier may say otherwise.
     pub(super) changed_at: Monotonic,
     /// Since when its true ID has been awaited.
@@ -80,7 +83,7 @@ pub struct Member {
     /// Whether it reads CLUSTER SETSLOT in the replication stream, as Valkey does.
     pub(super) replicates_slots: bool,
     /// The voters that suspect it, and when they last said so.
-    pub(super) reports: BTreeMap<NodeId, Monotonic>,
+    pub(super) reports: BTreeMap<Number, Monotonic>,
     /// The last vote of this node to replace it.
     pub(super) voted_out: Option<Dismissal>,
     pub(super) contact: Contact,
@@ -111,6 +114,8 @@ pub(super) struct Contact {
     pub heard_at: Monotonic,
     /// When the last PING was sent whose answer counts for the lease.
     pub granted_at: Option<Monotonic>,
+    /// When another node last had its answer, in Unix seconds. Only large clusters note it.
+    pub vouched_seconds: u32,
 }
 
 impl Member {
@@ -124,9 +129,9 @@ impl Member {
             role: Role::Primary,
             health: Health::Up,
             config_epoch: 0,
-            slots: Box::default(),
+            slots: SlotSet::default(),
             offset: 0,
-            disclaimed: Box::default(),
+            disclaimed: SlotSet::default(),
             changed_at: now,
             handshake_since: None,
             is_invited: false,

@@ -10,6 +10,7 @@
 //! |---|---|
 //! | `id`, `slots`, `address`, `member`, `link`, `local`, `attempt`, `effect`, `faults` | the parts of the state |
 //! | `message`, `nodes_conf` | the formats of the bus and of the file |
+//! | `members`, `census` | all known nodes, with indexes and counts |
 //! | `state` | the state, and questions about it |
 //! | `inputs` | ticks and saves, and what follows each input |
 //! | `linking`, `sending`, `receiving` | links, and the messages on them |
@@ -22,13 +23,16 @@
 //! | `handover`, `resuming` | CLUSTER FAILOVER, and what follows if it times out |
 //! | `restart` | a primary that starts without its data |
 //! | `orphans` | replicas move to primaries that have none |
+//! | `large` | the rules of clusters with many nodes |
 //! | `admin`, `resharding` | what operators ask for |
 //! | `overview` | shards and failovers, for the status page and traces |
+//! | `views` | the kept reply to CLUSTER SLOTS |
 //! | `redirect` | where a request is served |
 
 mod address;
 mod admin;
 mod attempt;
+mod census;
 mod claims;
 mod effect;
 mod election;
@@ -38,10 +42,12 @@ mod gossip;
 mod handover;
 mod id;
 mod inputs;
+mod large;
 mod link;
 mod linking;
 mod local;
 mod member;
+mod members;
 pub mod message;
 mod nodes_conf;
 mod orphans;
@@ -58,6 +64,7 @@ mod state;
 mod strangers;
 #[cfg(test)]
 mod tests;
+mod views;
 mod voting;
 
 pub use address::{Address, BUS_PORT_OFFSET, is_host};

@@ -20,25 +20,34 @@ impl Cluster {
     }
 
     pub(super) fn help_orphans(&mut self) {
-        let working = self.working_replicas();
-        let now = self.now.mono;
-        for member in self.members.values_mut() {
-            let count = working.get(&member.id);
-            member.had_replicas |= count.is_some();
-            let is_orphan = member.is_voter()
-                && !member.has_failed()
-                && member.had_replicas
-                && count.is_none_or(|count| *count == 0);
-            member.orphaned_since = is_orphan.then(|| member.orphaned_since.unwrap_or(now));
-        }
-        let orphan = self
-            .members()
-            .find(|member| member.orphaned_since.is_some_and(|since| now - since > ORPHAN_DELAY));
-        if let Some(orphan) = orphan.map(|orphan| orphan.id).filter(|_| self.is_spare(&working)) {
+        let has_changed = |member: &Member| {
+            self.is_orphan(member) != member.orphaned_since.is_some()
+                || !member.had_replicas && self.replicas_of(member.id).next().is_some()
+        };
+        let watched = self.in_turn(|member| member.orphaned_since.is_some() || has_changed(member));
+        watched.iter().for_each(|id| self.note_replicas(*id));
+        let has_waited =
+            |id: &NodeId| self.members[id].orphaned_since.is_some_and(|since| self.age(since) > ORPHAN_DELAY);
+        if let Some(orphan) = watched.into_iter().find(has_waited).filter(|_| self.is_spare()) {
             warn!("Migrating to orphaned master {orphan}");
             sometimes!("cluster: replica migrates to an orphaned primary");
             self.follow(orphan, false);
         }
+    }
+
+    fn is_orphan(&self, member: &Member) -> bool {
+        member.is_voter()
+            && !member.has_failed()
+            && member.had_replicas
+            && self.replicas_of(member.id).all(Member::has_failed)
+    }
+
+    fn note_replicas(&mut self, id: NodeId) {
+        let has_replicas = self.replicas_of(id).next().is_some();
+        self.members.update(id, |member| member.had_replicas |= has_replicas);
+        let member = &self.members[&id];
+        let since = self.is_orphan(member).then(|| member.orphaned_since.unwrap_or(self.now.mono));
+        self.members.update(id, |member| member.orphaned_since = since);
     }
 
     /// For each primary with replicas, the number of those that have not failed.
@@ -51,15 +60,24 @@ impl Cluster {
     }
 
     /// Only one replica moves: the one with the smallest ID in the shards that have the most.
-    fn is_spare(&self, working: &BTreeMap<NodeId, usize>) -> bool {
-        let most = working.values().copied().max().unwrap_or(0);
-        let is_among_most = |member: &&Member| {
-            !member.has_failed() && member.primary().is_some_and(|id| working[&id] == most)
-        };
+    fn is_spare(&self) -> bool {
+        let own = self
+            .myself()
+            .primary()
+            .map_or(0, |id| self.replicas_of(id).filter(|it| !it.has_failed()).count());
         self.settings.allow_replica_migration
             && self.service.down.is_none()
             && self.candidacy.is_none()
-            && most > self.settings.migration_barrier.max(1)
-            && self.members().find(is_among_most).is_some_and(|first| first.id == self.id)
+            && own > self.settings.migration_barrier.max(1)
+            && self.first_spare() == Some(self.id)
+    }
+
+    fn first_spare(&self) -> Option<NodeId> {
+        let working = self.working_replicas();
+        let most = working.values().copied().max()?;
+        let is_among_most = |member: &&Member| {
+            !member.has_failed() && member.primary().is_some_and(|id| working[&id] == most)
+        };
+        self.members().find(is_among_most).map(|member| member.id)
     }
 }

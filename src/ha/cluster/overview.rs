@@ -87,7 +87,8 @@ impl Cluster {
             report: format!("The primary {} has failed, and is not replaced yet.", self.address_of(failed)),
             ..self.failure_of(failed)
         };
-        self.voters().filter(|voter| voter.has_failed()).map(running).collect()
+        let down = self.members.census().down_voters.iter().map(|id| &self.members[id]);
+        down.filter(|voter| voter.has_failed()).map(running).collect()
     }
 
     /// A replica is about to get the slots of its primary. Only that replica knows the cause.
@@ -110,6 +111,7 @@ impl Cluster {
         };
         record.add_stage(if former.has_failed() { "election" } else { "handover" }, self.now.wall);
         record.end(Outcome::Done);
+        self.last_replaced = Some((former.id, self.now.mono));
         self.report.failovers.push(record);
     }
 

@@ -3,6 +3,7 @@
 use seawall_base::time::Monotonic;
 
 use super::link::LinkId;
+use super::member::Member;
 use super::message::{Body, Gossip, Header, Message, Published, Status, node_flag};
 use super::state::Cluster;
 
@@ -17,10 +18,12 @@ impl Cluster {
         }
         let asked_at = if matches!(body, Body::Pong(_)) { self.match_answer(link, header) } else { None };
         let is_known = self.knows(header.sender);
-        self.links.entry(link).and_modify(|link| link.is_known |= is_known);
+        if is_known {
+            self.note_known(link);
+        }
         if let Body::Publish(published) = body {
             // Later messages may have overtaken it, so its header is outdated.
-            self.members.get_mut(&header.sender)?.contact.heard_at = self.now.mono;
+            self.members.get_mut(header.sender)?.contact.heard_at = self.now.mono;
             return is_known.then_some(*published);
         } else if is_known {
             self.note_sender(link, header);
@@ -45,29 +48,31 @@ impl Cluster {
         let next = link.pings.front().copied();
         let dialled = link.dialled.clone()?;
         self.identify(id, expected, dialled, header).then_some(())?;
-        let contact = &mut self.members.get_mut(&header.sender)?.contact;
-        contact.awaited_since = next;
-        contact.answered_at = Some(self.now.mono);
-        if header.status.is_none_or(|status| status.flags & Status::WITHHOLDS_LEASE == 0) {
-            contact.granted_at = Some(asked_at);
-        }
+        self.members.update(header.sender, |Member { contact, .. }| {
+            contact.awaited_since = next;
+            contact.answered_at = Some(self.now.mono);
+            if header.status.is_none_or(|status| status.flags & Status::WITHHOLDS_LEASE == 0) {
+                contact.granted_at = Some(asked_at);
+            }
+        })?;
         Some(asked_at)
     }
 
     fn note_sender(&mut self, link: LinkId, header: &Header) {
         self.bind_inbound(link, header.sender);
         self.note_epoch(header.current_epoch.max(header.claim.epoch));
-        let Some(sender) = self.members.get_mut(&header.sender) else { return };
-        sender.offset = header.offset;
-        sender.status = header.status;
-        sender.contact.heard_at = self.now.mono;
-        sender.is_unheard = false;
-        let never_fails_over = header.node_flags & node_flag::NO_FAILOVER != 0;
-        // After a restart the flag in nodes.conf decides whether this node waits for that replica.
-        self.due.save |=
-            std::mem::replace(&mut sender.never_fails_over, never_fails_over) != never_fails_over;
-        sender.replicates_slots =
-            header.status.is_some() || header.node_flags & node_flag::LIGHT_HEADERS != 0;
+        self.members.update(header.sender, |sender| {
+            sender.offset = header.offset;
+            sender.status = header.status;
+            sender.contact.heard_at = self.now.mono;
+            sender.is_unheard = false;
+            let never_fails_over = header.node_flags & node_flag::NO_FAILOVER != 0;
+            // After a restart the flag in nodes.conf decides whether this node waits for that replica.
+            self.due.save |=
+                std::mem::replace(&mut sender.never_fails_over, never_fails_over) != never_fails_over;
+            sender.replicates_slots =
+                header.status.is_some() || header.node_flags & node_flag::LIGHT_HEADERS != 0;
+        });
     }
 
     fn on_message_of_member(

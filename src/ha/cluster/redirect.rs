@@ -99,10 +99,7 @@ impl Cluster {
 
     /// The error that the client gets.
     pub fn explain(&self, redirect: Redirect, uses_tls: bool) -> String {
-        let place = |id| {
-            self.member(id)
-                .map(|member| format!("{}:{}", self.endpoint(member), self.port_for(member, uses_tls)))
-        };
+        let towards = |code, slot, id| self.redirection(code, slot, id, uses_tls);
         match redirect {
             Redirect::Unowned => "CLUSTERDOWN Hash slot not served".into(),
             Redirect::CrossSlot => "CROSSSLOT Keys in request don't hash to the same slot".into(),
@@ -111,9 +108,16 @@ impl Cluster {
                 "CLUSTERDOWN The cluster is down and only accepts read commands".into()
             }
             Redirect::TryAgain => "TRYAGAIN Multiple keys request during rehashing of slot".into(),
-            Redirect::Ask(slot, id) => format!("ASK {slot} {}", place(id).unwrap_or_default()),
-            Redirect::Moved(slot, id) => format!("MOVED {slot} {}", place(id).unwrap_or_default()),
+            Redirect::Ask(slot, id) => towards("ASK", slot, id),
+            Redirect::Moved(slot, id) => towards("MOVED", slot, id),
         }
+    }
+
+    fn redirection(&self, code: &str, slot: u16, id: NodeId, uses_tls: bool) -> String {
+        let Some(node) = self.member(id) else { return format!("{code} {slot} ") };
+        let (mut slot_digits, mut port_digits) = (itoa::Buffer::new(), itoa::Buffer::new());
+        let port = port_digits.format(self.port_for(node, uses_tls));
+        [code, " ", slot_digits.format(slot), " ", self.endpoint(node), ":", port].concat()
     }
 
     /// A node's port with TLS, or that without. `None` if it has none.

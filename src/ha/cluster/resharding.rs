@@ -134,7 +134,8 @@ impl Cluster {
         let now = self.now.mono;
         let limit = self.election_time();
         self.imported.retain(|_, Import { source, ended_at }| {
-            let answered_at = self.members.get(source).map_or(Some(now), |source| source.contact.answered_at);
+            let answered_at =
+                self.members.get(*source).map_or(Some(now), |source| source.contact.answered_at);
             answered_at.is_none_or(|at| at - *ended_at < limit)
         });
     }

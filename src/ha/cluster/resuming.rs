@@ -29,7 +29,10 @@ impl Cluster {
     pub(super) fn continue_expired_handover(&mut self) {
         let Some(mut expired) = self.service.expired_handover.take() else { return };
         // A lone voter has no other to ask.
-        if self.myself().is_voter() && self.quorum() > 1 && !self.may_resume(&mut expired) {
+        if self.myself().is_voter()
+            && self.quorum() > 1
+            && !(self.may_pass() && self.may_resume(&mut expired))
+        {
             self.service.expired_handover = Some(expired);
         }
     }

@@ -26,7 +26,7 @@ impl Cluster {
     /// This node's role and slots, as they are in memory.
     pub(super) fn claim(&self) -> Claim {
         let head = self.my_head();
-        Claim { primary: self.myself().primary(), epoch: head.config_epoch, slots: (*head.slots).clone() }
+        Claim { primary: self.myself().primary(), epoch: head.config_epoch, slots: head.slots.clone() }
     }
 
     /// The claim for messages. What this node gives up is told at once, and what it gains when that is on disk.
@@ -36,7 +36,7 @@ impl Cluster {
         let saved = &self.saved_claim;
         if !myself.is_primary() {
             self.claim()
-        } else if saved.slots == *myself.slots {
+        } else if saved.slots == myself.slots {
             saved.clone()
         } else {
             Claim { slots: saved.slots.and(&myself.slots), ..*saved }
@@ -130,7 +130,7 @@ impl Cluster {
         let Some(link) = self.link_to(id) else { return };
         let gossip = self.gossip_for(id);
         let now = self.now.mono;
-        let Some((member, line)) = self.members.get_mut(&id).zip(self.links.get_mut(&link)) else { return };
+        let Some((member, line)) = self.members.get_mut(id).zip(self.links.get_mut(&link)) else { return };
         // After the handshake, only an answer on this link shows that the address is still that node's.
         let is_verified = member.contact.answered_at.is_some_and(|at| at >= line.created_at.mono);
         let invites = member.is_invited && (is_verified || !member.has_joined());
@@ -157,13 +157,14 @@ impl Cluster {
     pub(super) fn announce(&mut self) {
         self.due.announcement = false;
         self.due.announced_flags = self.status().flags;
+        self.due.announced_stream = self.local.stream;
         self.others(Member::has_joined).into_iter().for_each(|id| self.ping(id));
     }
 
     /// Passes a client's message on to all nodes, or to those of this shard.
     pub fn publish(&mut self, published: Published<'_>) {
-        let is_wanted = |member: &Member| !published.is_sharded || self.is_in_my_shard(member);
-        let receivers = self.others(|member| member.has_joined() && is_wanted(member));
+        let receivers =
+            if published.is_sharded { self.shard_mates() } else { self.others(Member::has_joined) };
         if !receivers.is_empty() {
             self.send(&receivers, &self.message(Body::Publish(published)));
         }

@@ -107,7 +107,8 @@ impl Cluster {
     /// With two voters, no replica is elected without the vote of its primary. So a lease, once granted, lasts until the
     /// other voter is suspected.
     fn is_one_of_two(&self) -> bool {
-        self.voters().count() == 2 && self.voters().all(|voter| voter.health == Health::Up)
+        let census = self.members.census();
+        census.voters == 2 && census.down_voters.is_empty()
     }
 
     /// The number of replicas that could replace this node after a partition. One that had gone before does not count:
@@ -121,9 +122,7 @@ impl Cluster {
 
     /// The last moment after which a majority has heard this node as a primary.
     fn confirmed_at(&self) -> Option<Monotonic> {
-        let mut times: Vec<Monotonic> = self.voters().filter_map(|voter| voter.contact.granted_at).collect();
-        times.sort_unstable();
-        let at = times.into_iter().rev().nth(self.quorum() - 2)?;
+        let at = self.members.census().confirmed_at()?;
         (at >= self.service.lease_from && self.saved_claim.primary.is_none()).then_some(at)
     }
 
@@ -148,11 +147,12 @@ impl Cluster {
     }
 
     fn isolation(&self) -> Option<&'static str> {
+        let census = self.members.census();
         if self.ticks == 0 {
             Some(STARTING)
-        } else if self.voters().next().is_none() {
+        } else if census.voters == 0 {
             Some("no slots are assigned")
-        } else if self.voters().filter(|voter| voter.health == Health::Up).count() < self.quorum() {
+        } else if census.voters - census.down_voters.len() < self.quorum() {
             Some("a majority of the primaries cannot be reached")
         } else {
             self.has_lost_lease(self.now.mono).then_some(UNCONFIRMED)
@@ -160,13 +160,13 @@ impl Cluster {
     }
 
     fn gap(&self) -> Option<&'static str> {
+        let census = self.members.census();
         if !self.settings.require_full_coverage {
             None
-        } else if self.voters().any(Member::has_failed) {
+        } else if census.failed_voters > 0 {
             Some("a primary has failed and is not replaced yet")
         } else {
-            let assigned: usize = self.voters().map(|voter| voter.slots.len()).sum();
-            (assigned < SLOT_COUNT.into()).then_some("not all slots are assigned")
+            (census.assigned_slots < SLOT_COUNT.into()).then_some("not all slots are assigned")
         }
     }
 
@@ -182,9 +182,14 @@ impl Cluster {
         let limit = self.late_after();
         let is_prompt =
             |voter: &&Member| voter.contact.awaited_since.is_none_or(|since| self.age(since) < limit);
-        let is_cut_off =
-            self.local.worst_replica_lag >= limit && self.voters().filter(is_prompt).count() < self.quorum();
-        let is_fenced = is_cut_off && self.service.lease_until.is_some() && self.service.down.is_none();
+        self.service.is_cut_off = self.local.worst_replica_lag >= limit
+            && if self.may_pass() {
+                self.voters().filter(is_prompt).count() < self.quorum()
+            } else {
+                self.service.is_cut_off
+            };
+        let is_fenced =
+            self.service.is_cut_off && self.service.lease_until.is_some() && self.service.down.is_none();
         if is_fenced && !self.service.is_fenced {
             warn!("Writes wait: a replica and a majority of the primaries are late with their answers");
             sometimes!("cluster: fence begins");
@@ -206,6 +211,6 @@ impl Cluster {
         if self.has_lease(self.now.mono) && self.local.worst_replica_lag < TICK {
             return usual;
         }
-        usual.min((self.late_after() / 4).max(PROBE_SPACING * self.voters().count() as u32))
+        usual.min((self.late_after() / 4).max(PROBE_SPACING * self.members.census().voters as u32))
     }
 }

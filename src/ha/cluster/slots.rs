@@ -1,11 +1,10 @@
 //! Sets of hash slots.
 //!
-//! Each node's slots are a bitmap, and there is no table from slot to owner. So a message is compared with
-//! what is known in one step, and a request with one key tests one bit. Only redirections search for the
-//! owner.
+//! A set is a bitmap without the empty words at its ends. So a request with one key tests one bit, and the few slots
+//! of a node in a large cluster take few bytes and few steps.
 
 use std::fmt;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use seawall_base::hash_slot::SLOT_COUNT;
 
@@ -31,39 +30,51 @@ impl OpenSlot {
 }
 
 /// A set of hash slots. All slots given to it must be below [`SLOT_COUNT`].
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, Default)]
 pub struct SlotSet {
-    len: usize,
-    words: [u64; WORDS],
-}
-
-impl Default for SlotSet {
-    fn default() -> SlotSet {
-        SlotSet { len: 0, words: [0; WORDS] }
-    }
+    len: u16,
+    /// The place of `words` in the whole bitmap; 0 if there are none.
+    first: u16,
+    /// Neither the first nor the last is 0.
+    words: Vec<u64>,
 }
 
 impl SlotSet {
     /// The length of a set on the bus.
     pub(super) const BYTES: usize = WORDS * 8;
 
-    fn of_words(word: impl FnMut(usize) -> u64) -> SlotSet {
-        let words: [u64; WORDS] = std::array::from_fn(word);
-        SlotSet { len: words.iter().map(|word| word.count_ones() as usize).sum(), words }
+    /// All words outside `span` are 0.
+    fn of_words(span: Range<usize>, word: impl Fn(usize) -> u64) -> SlotSet {
+        let Some(first) = span.clone().find(|i| word(*i) != 0) else { return SlotSet::default() };
+        let last = span.rev().find(|i| word(*i) != 0).unwrap_or(first);
+        let words: Vec<u64> = (first..last + 1).map(word).collect();
+        SlotSet { len: words.iter().map(|word| word.count_ones() as u16).sum(), first: first as u16, words }
+    }
+
+    fn span(&self) -> Range<usize> {
+        usize::from(self.first)..usize::from(self.first) + self.words.len()
+    }
+
+    #[inline]
+    fn word(&self, i: usize) -> u64 {
+        self.words.get(i.wrapping_sub(self.first.into())).copied().unwrap_or(0)
     }
 
     pub(super) fn from_bytes(bytes: &[u8; SlotSet::BYTES]) -> SlotSet {
         let (words, _) = bytes.as_chunks();
-        SlotSet::of_words(|i| u64::from_le_bytes(words[i]))
+        SlotSet::of_words(0..WORDS, |i| u64::from_le_bytes(words[i]))
     }
 
     pub(super) fn write(&self, out: &mut Vec<u8>) {
-        out.extend_from_slice(self.words.map(u64::to_le_bytes).as_flattened());
+        let start = out.len();
+        out.resize(start + self.span().start * 8, 0);
+        self.words.iter().for_each(|word| out.extend(word.to_le_bytes()));
+        out.resize(start + SlotSet::BYTES, 0);
     }
 
     /// The number of slots.
     pub fn len(&self) -> usize {
-        self.len
+        self.len.into()
     }
 
     /// Whether it has no slot.
@@ -74,41 +85,54 @@ impl SlotSet {
     /// Whether it has this slot.
     #[inline]
     pub fn contains(&self, slot: u16) -> bool {
-        self.words[usize::from(slot / 64) % WORDS] >> (slot % 64) & 1 != 0
+        self.word(usize::from(slot / 64)) >> (slot % 64) & 1 != 0
     }
 
     /// Adds a slot. False if it was there.
     pub fn insert(&mut self, slot: u16) -> bool {
-        let is_new = !self.contains(slot);
-        self.words[usize::from(slot / 64)] |= 1 << (slot % 64);
-        self.len += usize::from(is_new);
+        let (is_new, place, bit) = (!self.contains(slot), slot / 64, 1 << (slot % 64));
+        if self.span().contains(&place.into()) {
+            self.words[usize::from(place - self.first)] |= bit;
+            self.len += u16::from(is_new);
+        } else {
+            *self = self.or(&SlotSet { len: 1, first: place, words: vec![bit] });
+        }
         is_new
     }
 
     /// Removes a slot, if it is there.
     pub fn remove(&mut self, slot: u16) {
-        self.len -= usize::from(self.contains(slot));
-        self.words[usize::from(slot / 64)] &= !(1 << (slot % 64));
+        if self.contains(slot) {
+            let word = &mut self.words[usize::from(slot / 64 - self.first)];
+            *word &= !(1 << (slot % 64));
+            self.len -= 1;
+            if *word == 0 {
+                *self = SlotSet::of_words(self.span(), |i| self.word(i));
+            }
+        }
     }
 
     /// The slots that are in both sets.
     pub fn and(&self, other: &SlotSet) -> SlotSet {
-        SlotSet::of_words(|i| self.words[i] & other.words[i])
+        SlotSet::of_words(self.span(), |i| self.word(i) & other.word(i))
     }
 
     /// The slots that are in either set.
     pub fn or(&self, other: &SlotSet) -> SlotSet {
-        SlotSet::of_words(|i| self.words[i] | other.words[i])
+        let (own, theirs) = (self.span(), other.span());
+        SlotSet::of_words(own.start.min(theirs.start)..own.end.max(theirs.end), |i| {
+            self.word(i) | other.word(i)
+        })
     }
 
     /// The slots that are not in `other`.
     pub fn without(&self, other: &SlotSet) -> SlotSet {
-        SlotSet::of_words(|i| self.words[i] & !other.words[i])
+        SlotSet::of_words(self.span(), |i| self.word(i) & !other.word(i))
     }
 
     /// Whether a slot is in both sets.
     pub fn overlaps(&self, other: &SlotSet) -> bool {
-        !self.is_empty() && self.words.iter().zip(&other.words).fold(0, |any, (a, b)| any | a & b) != 0
+        self.span().any(|i| self.word(i) & other.word(i) != 0)
     }
 
     /// The runs of consecutive slots, in rising order.
@@ -116,7 +140,7 @@ impl SlotSet {
         let mut end = 0;
         std::iter::from_fn(move || {
             let start = self.next(end, true)?;
-            end = self.next(start, false).unwrap_or(SLOT_COUNT);
+            end = self.next(start, false).unwrap_or(self.span().end as u16 * 64);
             Some(start..=end - 1)
         })
     }
@@ -126,10 +150,11 @@ impl SlotSet {
         self.ranges().flatten()
     }
 
-    /// The first slot from `from` on that is in the set, or that is not.
+    /// The first slot from `from` on that is in the set, or that is not. Only `words` is searched.
     fn next(&self, from: u16, is_in: bool) -> Option<u16> {
         let first = usize::from(from / 64);
-        self.words.iter().enumerate().skip(first).find_map(|(i, word)| {
+        (first.max(self.span().start)..self.span().end).find_map(|i| {
+            let word = self.word(i);
             let mask = if i == first { u64::MAX << (from % 64) } else { u64::MAX };
             let found = if is_in { word & mask } else { !word & mask };
             (found != 0).then(|| i as u16 * 64 + found.trailing_zeros() as u16)

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use foldhash::fast::FixedState;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
 use seawall_base::saves::{Change, Saves};
@@ -17,9 +18,11 @@ use super::id::NodeId;
 use super::link::{Link, LinkId};
 use super::local::Local;
 use super::member::Member;
+use super::members::Members;
 use super::message::{Claim, KIND_NAMES};
 use super::service::STARTING;
 use super::slots::{OpenSlot, SlotSet};
+use super::views::KeptReplies;
 use crate::overview::FailoverRecord;
 
 /// Longer timeouts mean the same, and their multiples could overflow.
@@ -50,7 +53,9 @@ pub struct Cluster {
     /// Always empty in production; tests set it to verify the checkers.
     pub faults: ClusterFaults,
     pub(super) id: NodeId,
-    pub(super) members: BTreeMap<NodeId, Member>,
+    pub(super) members: Members,
+    /// The links that other nodes have opened, and on which no node of the cluster has spoken.
+    pub(super) unknown_accepted: BTreeSet<LinkId>,
     /// Nodes that gossip must not bring back until this time.
     pub(super) forgotten: BTreeMap<NodeId, Monotonic>,
     /// Slots that were imported a short while ago.
@@ -60,6 +65,8 @@ pub struct Cluster {
     /// The claim in the save that is under way.
     pub(super) saving_claim: Claim,
     pub(super) service: Service,
+    /// The last primary that has been replaced, and when this node learnt of that.
+    pub(super) last_replaced: Option<(NodeId, Monotonic)>,
     pub(super) candidacy: Option<Candidacy>,
     /// The vote of `vote_epoch`, unless it was given before a restart.
     pub(super) vote: Option<Vote>,
@@ -77,6 +84,7 @@ pub struct Cluster {
     pub(super) has_seen_own_host: bool,
     /// The port of the bus.
     pub(super) listens_on: Option<u16>,
+    pub(super) slots_replies: KeptReplies,
     pub(super) due: Due,
     pub(super) settings: ClusterSettings,
     pub(super) repl_ping_period: Duration,
@@ -128,6 +136,8 @@ pub(super) struct Service {
     pub rejoins_at: Monotonic,
     /// Writes wait, because they would probably be lost.
     pub is_fenced: bool,
+    /// A replica and a majority are late with their answers.
+    pub is_cut_off: bool,
     pub expired_handover: Option<ExpiredHandover>,
     /// Since when it has waited for a replica to replace it, because it has started without data.
     pub empty_since: Option<Monotonic>,
@@ -155,6 +165,12 @@ pub(super) struct Due {
     pub announcement: bool,
     /// The status flags in the last announcement.
     pub announced_flags: u8,
+    /// The replication stream in the last announcement.
+    pub announced_stream: u32,
+    /// The voters get a message within a second.
+    pub news: bool,
+    /// The input from which conclusions are drawn is a tick.
+    pub is_tick: bool,
     /// nodes.conf is saved within a second.
     pub save: bool,
     /// Requests may now be served elsewhere than before.
@@ -179,7 +195,8 @@ impl Cluster {
             dropped_kind: None,
             faults: ClusterFaults::default(),
             id,
-            members: BTreeMap::from([(id, myself)]),
+            members: Members::new(myself, FixedState::with_seed(seed)),
+            unknown_accepted: BTreeSet::new(),
             forgotten: BTreeMap::new(),
             imported: BTreeMap::new(),
             saved_claim: Claim::default(),
@@ -188,6 +205,7 @@ impl Cluster {
                 down: Some(Outage { reason: STARTING, since: now.mono }),
                 ..Service::default()
             },
+            last_replaced: None,
             candidacy: None,
             vote: None,
             request: None,
@@ -198,6 +216,7 @@ impl Cluster {
             refused_at: None,
             has_seen_own_host: false,
             listens_on: None,
+            slots_replies: KeptReplies::default(),
             due: Due::default(),
             settings: ClusterSettings::default(),
             repl_ping_period: Duration::ZERO,
@@ -212,21 +231,22 @@ impl Cluster {
 
     /// This node.
     pub fn myself(&self) -> &Member {
-        &self.members[&self.id]
-    }
-
-    pub(super) fn myself_mut(&mut self) -> &mut Member {
-        self.members.get_mut(&self.id).expect("a node never forgets itself")
+        self.members.myself()
     }
 
     /// The node with this ID.
     pub fn member(&self, id: NodeId) -> Option<&Member> {
-        self.members.get(&id)
+        self.members.get(id)
     }
 
     /// All known nodes, by ID.
     pub fn members(&self) -> impl Iterator<Item = &Member> {
-        self.members.values()
+        self.members.iter()
+    }
+
+    /// How many members all passes over them have visited. It measures work where time cannot, as in a simulation.
+    pub fn visited_members(&self) -> u64 {
+        self.members.visits()
     }
 
     /// The IDs of the other nodes that meet a condition.
@@ -244,12 +264,12 @@ impl Cluster {
 
     /// The number of voters that is a majority.
     pub fn quorum(&self) -> usize {
-        self.voters().count() / 2 + 1
+        self.members.census().voters / 2 + 1
     }
 
     /// The replicas of a primary.
     pub fn replicas_of(&self, primary: NodeId) -> impl Iterator<Item = &Member> {
-        self.members().filter(move |member| member.primary() == Some(primary))
+        self.members.replicas_of(primary)
     }
 
     /// The primary that this node follows.
@@ -271,9 +291,20 @@ impl Cluster {
         member.primary().unwrap_or(member.id) == self.myself().primary().unwrap_or(self.id)
     }
 
+    /// The nodes of this node's shard, with itself.
+    pub(super) fn my_shard(&self) -> impl Iterator<Item = &Member> {
+        let head = self.myself().primary().unwrap_or(self.id);
+        self.member(head).filter(|head| head.primary().is_none()).into_iter().chain(self.replicas_of(head))
+    }
+
+    /// The IDs of the other nodes of this node's shard.
+    pub(super) fn shard_mates(&self) -> Vec<NodeId> {
+        self.my_shard().map(|member| member.id).filter(|id| *id != self.id).collect()
+    }
+
     /// The owner of a slot.
     pub fn owner(&self, slot: u16) -> Option<&Member> {
-        self.voters().find(|member| member.slots.contains(slot))
+        self.members.owner(slot)
     }
 
     /// `cluster-node-timeout`
@@ -301,16 +332,12 @@ impl Cluster {
     /// Checks the invariants, in builds with assertions. Loading nodes.conf would silently repair a violation.
     pub(super) fn assert_invariants(&self) {
         debug_assert!(self.has_highest_epoch(), "no epoch is above the current one");
-        debug_assert!(self.voters().all(Member::is_primary), "only primaries own slots");
-        debug_assert!(
-            self.voters().fold(SlotSet::default(), |all, voter| all.or(&voter.slots)).len()
-                == self.voters().map(|voter| voter.slots.len()).sum::<usize>(),
-            "no slot has two owners"
-        );
+        self.members.assert_invariants();
     }
 
     pub(super) fn has_highest_epoch(&self) -> bool {
-        self.members().map(|member| member.config_epoch).fold(self.vote_epoch, u64::max) <= self.current_epoch
+        self.members.uncounted().map(|member| member.config_epoch).fold(self.vote_epoch, u64::max)
+            <= self.current_epoch
     }
 
     /// Notes a change of roles, slots or epochs. It is saved at once.

@@ -29,10 +29,11 @@ const WARNING_PERIOD: Duration = Duration::from_secs(10);
 impl Cluster {
     /// A link holds the beginning of a message. It is closed if its sender may not send that much.
     pub fn note_input(&mut self, id: LinkId, input: &[u8]) {
-        let is_known = message::sender(input).is_some_and(|sender| self.knows(sender));
+        if message::sender(input).is_some_and(|sender| self.knows(sender)) {
+            self.note_known(id);
+        }
         let Some(link) = self.links.get_mut(&id) else { return };
         link.input_bytes = input.len();
-        link.is_known = link.is_known || is_known;
         if link.is_known || input.len() < message::SENDER_END {
             return;
         }
@@ -46,6 +47,13 @@ impl Cluster {
     /// Whether this is another node of the cluster.
     pub(super) fn knows(&self, id: NodeId) -> bool {
         id != self.id && self.member(id).is_some_and(Member::has_joined)
+    }
+
+    /// A node of the cluster has spoken on a link.
+    pub(super) fn note_known(&mut self, id: LinkId) {
+        if self.links.get_mut(&id).is_some_and(|link| !std::mem::replace(&mut link.is_known, true)) {
+            self.unknown_accepted.remove(&id);
+        }
     }
 
     fn unknown_links(&self) -> impl Iterator<Item = (&LinkId, &Link)> {
@@ -62,10 +70,10 @@ impl Cluster {
 
     /// Closes the oldest ones. A node speaks as soon as it has connected, so idle links cannot keep it out.
     pub(super) fn limit_unknown_links(&mut self) {
-        let accepted = self.unknown_links().filter(|(_, link)| link.dialled.is_none());
-        let accepted: Vec<LinkId> = accepted.map(|(id, _)| *id).collect();
-        for id in &accepted[..accepted.len().saturating_sub(self.unknown_links_max())] {
-            self.refuse(*id, "too many links have no known sender");
+        while self.unknown_accepted.len() > self.unknown_links_max()
+            && let Some(oldest) = self.unknown_accepted.pop_first()
+        {
+            self.refuse(oldest, "too many links have no known sender");
         }
     }
 
@@ -89,12 +97,12 @@ impl Cluster {
 
     /// How many nodes gossip may add now. At the limit, those make room that have not answered for a node timeout.
     pub(super) fn make_room_for_gossip(&mut self) -> usize {
-        if self.members().filter(|member| member.is_unheard).count() >= self.unheard_max() {
+        if self.members.census().unheard >= self.unheard_max() {
             let is_dead =
                 |member: &Member| member.is_unheard && member.health != Health::Up && !member.is_voter();
             self.others(is_dead).into_iter().for_each(|id| self.remove(id));
         }
-        self.unheard_max().saturating_sub(self.members().filter(|member| member.is_unheard).count())
+        self.unheard_max().saturating_sub(self.members.census().unheard)
     }
 
     fn refuse(&mut self, link: LinkId, why: &str) {

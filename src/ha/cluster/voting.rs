@@ -107,7 +107,7 @@ impl Cluster {
         sometimes!("cluster: votes");
         let until = self.now.mono + self.election_time();
         let is_forced = header.flags & flag::FORCED != 0;
-        if let Some(primary) = header.claim.primary.and_then(|id| self.members.get_mut(&id)) {
+        if let Some(primary) = header.claim.primary.and_then(|id| self.members.get_mut(id)) {
             primary.voted_out = Some(Dismissal { candidate, until, is_forced });
         }
         info!("Failover auth granted to {candidate} for epoch {}", self.vote_epoch);

@@ -46,7 +46,7 @@ struct Peer {
     address: Address,
     primary: Option<NodeId>,
     /// The epoch and the slots, if it has slots.
-    claim: Option<(u64, Box<SlotSet>)>,
+    claim: Option<(u64, SlotSet)>,
 }
 
 type ClusterView = (u64, BTreeMap<u16, OpenSlot>, Vec<Peer>);

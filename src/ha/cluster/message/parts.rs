@@ -1,12 +1,14 @@
 //! What a message consists of.
 
-use crate::cluster::address::Address;
+use crate::cluster::address::{Address, HOST_BYTES};
 use crate::cluster::id::NodeId;
 use crate::cluster::slots::SlotSet;
 
 pub(super) const SIGNATURE: &[u8; 4] = b"RCmb";
 pub(super) const VERSION: u16 = 1;
 pub(super) const HEADER_BYTES: usize = 2256;
+/// The length of a [`GossipEntry`].
+pub(super) const ENTRY_BYTES: usize = 104;
 /// The bytes of the header between the number of extensions and the [`Status`].
 pub(super) const UNUSED_BYTES: usize = 22;
 /// Begins a [`Status`].
@@ -101,8 +103,17 @@ pub(in crate::cluster) struct GossipEntry {
     pub id: NodeId,
     pub ping_sent_seconds: u32,
     pub pong_received_seconds: u32,
-    pub address: Address,
+    pub address: RawAddress,
     pub flags: u16,
+}
+
+/// An address as it is in a gossip entry. Most are never looked at, so its host is neither checked nor allocated.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::cluster) struct RawAddress {
+    pub(super) host: [u8; HOST_BYTES],
+    pub(super) port: u16,
+    pub(super) other_port: u16,
+    pub(super) bus_port: u16,
 }
 
 /// A node that CLUSTER FORGET has removed, and for how long gossip must not bring it back.
@@ -146,7 +157,7 @@ pub(in crate::cluster) enum Body<'a> {
     Update {
         owner: NodeId,
         epoch: u64,
-        slots: Box<SlotSet>,
+        slots: SlotSet,
     },
     /// A replica asks its primary to pause writes.
     HandoverRequest,

@@ -49,6 +49,13 @@ impl<'a> Message<'a> {
     }
 }
 
+impl RawAddress {
+    pub fn read(&self) -> Address {
+        let RawAddress { host, port, other_port, bus_port } = *self;
+        Address { host: text(&host, is_host), port, other_port, bus_port }
+    }
+}
+
 /// What the header says about the body.
 #[derive(Clone, Copy)]
 struct Contents {
@@ -97,7 +104,7 @@ impl<'a> Input<'a> {
             4 | 10 => Body::Publish(self.published(contents.kind == 10)?),
             5 => Body::VoteRequest,
             6 => Body::Vote,
-            7 => Body::Update { epoch: self.u64()?, owner: self.id()?, slots: Box::new(self.slots()?) },
+            7 => Body::Update { epoch: self.u64()?, owner: self.id()?, slots: self.slots()? },
             8 => Body::HandoverRequest,
             _ => return None,
         })
@@ -112,8 +119,9 @@ impl<'a> Input<'a> {
     /// A damaged gossip entry is left out. The rest of the message still shows that its sender is alive.
     fn gossip(&mut self, contents: Contents) -> Option<Gossip> {
         let mut gossip = Gossip::default();
+        gossip.entries.reserve(usize::from(contents.entries).min(self.0.len() / ENTRY_BYTES));
         for _ in 0..contents.entries {
-            gossip.entries.extend(Input(self.take(104)?).gossip_entry());
+            gossip.entries.extend(Input(self.take(ENTRY_BYTES)?).gossip_entry());
         }
         (0..contents.extensions).try_for_each(|_| self.extension(&mut gossip))?;
         Some(gossip)
@@ -123,11 +131,11 @@ impl<'a> Input<'a> {
         let id = self.id()?;
         let ping_sent_seconds = self.u32()?;
         let pong_received_seconds = self.u32()?;
-        let host = self.host()?;
+        let host = *self.array()?;
         let port = self.u16()?;
         let bus_port = self.u16()?;
         let flags = self.u16()?;
-        let address = Address { host, port, other_port: self.u16()?, bus_port };
+        let address = RawAddress { host, port, other_port: self.u16()?, bus_port };
         Some(GossipEntry { id, ping_sent_seconds, pong_received_seconds, address, flags })
     }
 

@@ -1,14 +1,17 @@
 //! Writes messages.
 
 use super::parts::*;
-use crate::cluster::address::HOST_BYTES;
+use crate::cluster::address::{Address, HOST_BYTES};
 use crate::cluster::id::NodeId;
 
 impl Message<'_> {
     /// The message as it is sent.
     pub fn to_bytes(&self) -> Vec<u8> {
-        let mut out = Vec::with_capacity(2 * HEADER_BYTES);
+        let entries = self.body.gossip().map_or(0, |gossip| gossip.entries.len());
         let extensions = self.body.gossip().map(extensions).unwrap_or_default();
+        let extension_bytes: usize =
+            extensions.iter().map(|(_, data)| 8 + data.len().next_multiple_of(8)).sum();
+        let mut out = Vec::with_capacity(HEADER_BYTES + entries * ENTRY_BYTES + extension_bytes);
         self.write_header(&mut out, extensions.len() as u16);
         write_body(&mut out, &self.body);
         extensions.iter().for_each(|(kind, data)| write_extension(&mut out, *kind, data));
@@ -31,6 +34,14 @@ impl Message<'_> {
         write_status(out, self.header.status);
         write_shorts(out, &[address.other_port, address.bus_port, *node_flags]);
         out.extend([u8::from(self.header.is_down), self.header.flags, 0, 0]);
+    }
+}
+
+impl RawAddress {
+    pub fn of(&Address { ref host, port, other_port, bus_port }: &Address) -> RawAddress {
+        let (mut padded, length) = ([0; HOST_BYTES], host.len().min(HOST_BYTES));
+        padded[..length].copy_from_slice(&host.as_bytes()[..length]);
+        RawAddress { host: padded, port, other_port, bus_port }
     }
 }
 
@@ -65,7 +76,7 @@ fn write_gossip_entry(out: &mut Vec<u8>, entry: &GossipEntry) {
     out.extend(entry.id.as_bytes());
     out.extend(entry.ping_sent_seconds.to_be_bytes());
     out.extend(entry.pong_received_seconds.to_be_bytes());
-    write_padded(out, entry.address.host.as_bytes(), HOST_BYTES);
+    out.extend_from_slice(&entry.address.host);
     write_shorts(
         out,
         &[entry.address.port, entry.address.bus_port, entry.flags, entry.address.other_port, 0],
@@ -92,7 +103,7 @@ fn write_extension(out: &mut Vec<u8>, kind: u16, data: &[u8]) {
 }
 
 fn write_shorts(out: &mut Vec<u8>, numbers: &[u16]) {
-    out.extend(numbers.iter().flat_map(|number| number.to_be_bytes()));
+    numbers.iter().for_each(|number| out.extend(number.to_be_bytes()));
 }
 
 fn write_padded(out: &mut Vec<u8>, bytes: &[u8], length: usize) {

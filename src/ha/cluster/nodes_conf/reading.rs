@@ -39,15 +39,17 @@ impl Cluster {
         Ok(cluster)
     }
 
-    fn adopt(&mut self, file: File) -> Result<(), String> {
-        self.id = file.myself.ok_or("no line has the flag 'myself'")?;
-        self.members = file.members;
+    fn adopt(&mut self, mut file: File) -> Result<(), String> {
+        let myself =
+            file.myself.and_then(|id| file.members.remove(&id)).ok_or("no line has the flag 'myself'")?;
+        self.id = myself.id;
+        self.members.restart_as(Member { health: Health::Up, ..myself });
+        file.members.into_values().for_each(|member| self.members.insert(member));
         self.open = file.open;
         self.vote_epoch = file.vote_epoch;
         let epochs = self.members().map(|member| member.config_epoch);
         self.current_epoch = epochs.fold(file.current_epoch.max(file.vote_epoch), u64::max);
-        self.open.retain(|_, open| self.members.contains_key(&open.partner()));
-        self.myself_mut().health = Health::Up;
+        self.open.retain(|_, open| self.members.contains(open.partner()));
         if !self.myself().is_primary() && self.my_primary().is_none() {
             warn!(
                 "This node is a replica, and the cluster config file does not describe its primary. Unless the other \

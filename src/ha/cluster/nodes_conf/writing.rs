@@ -7,19 +7,41 @@ use crate::cluster::message::node_flag;
 use crate::cluster::slots::OpenSlot;
 use crate::cluster::state::Cluster;
 
+const USUAL_LINE_BYTES: usize = 224;
+
 impl Cluster {
-    /// The content of nodes.conf.
+    /// The content of nodes.conf. The lines of other nodes are kept until those change.
     pub fn nodes_conf(&self) -> String {
-        let joined = self.members().filter(|member| member.has_joined());
-        let lines: String = joined
-            .map(|member| self.line(member, member.address.port, &self.stored_names(member)) + "\n")
-            .collect();
-        format!("{lines}vars currentEpoch {} lastVoteEpoch {}\n", self.current_epoch, self.vote_epoch)
+        let mut text = String::with_capacity(self.members.len() * USUAL_LINE_BYTES);
+        for (member, kept) in self.members.lines() {
+            if std::ptr::eq(member, self.myself()) {
+                text += &self.stored_line(member);
+            } else {
+                let line = kept.get_or_init(|| self.stored_line(member).into());
+                debug_assert!(
+                    self.is_large() || **line == self.stored_line(member),
+                    "a kept line is up to date"
+                );
+                text += line;
+            }
+        }
+        text + &format!("vars currentEpoch {} lastVoteEpoch {}\n", self.current_epoch, self.vote_epoch)
     }
 
     /// A node's line in CLUSTER NODES.
     pub fn describe(&self, member: &Member, uses_tls: bool) -> String {
-        self.line(member, self.port_for(member, uses_tls), &labelled(",", &member.hostname))
+        let Member { contact, .. } = member;
+        let times =
+            [contact.awaited_since, contact.answered_at].map(|at| at.map_or(0, |at| self.unix_ms(at)));
+        let (port, names) = (self.port_for(member, uses_tls), labelled(",", &member.hostname));
+        self.line(member, port, &names, times, self.link_to(member.id).is_some())
+    }
+
+    /// It has no times and no link, as after a start. It is empty during a handshake.
+    fn stored_line(&self, member: &Member) -> String {
+        let line =
+            || self.line(member, member.address.port, &self.stored_names(member), [0, 0], false) + "\n";
+        if member.has_joined() { line() } else { String::new() }
     }
 
     /// Other servers refuse a file in which a replica has another shard ID than its primary.
@@ -30,15 +52,20 @@ impl Cluster {
         format!(",{},{other}-port={}{nodename},shard-id={shard}", member.hostname, member.address.other_port)
     }
 
-    fn line(&self, member: &Member, port: u16, names: &str) -> String {
-        let Member { id, contact, .. } = member;
+    fn line(
+        &self,
+        member: &Member,
+        port: u16,
+        names: &str,
+        [ping, pong]: [i64; 2],
+        is_linked: bool,
+    ) -> String {
+        let id = &member.id;
         let address = Address { port, ..member.address.clone() };
         // Redis 8 does not start as a replica without the ID of a primary.
-        let primary = member.primary().filter(|primary| self.members.contains_key(primary) || *id == self.id);
+        let primary = member.primary().filter(|primary| self.members.contains(*primary) || *id == self.id);
         let primary = primary.map_or("-".into(), |id| id.to_string());
-        let [ping, pong] =
-            [contact.awaited_since, contact.answered_at].map(|at| at.map_or(0, |at| self.unix_ms(at)));
-        let link = if *id == self.id || self.link_to(*id).is_some() { "connected" } else { "disconnected" };
+        let link = if *id == self.id || is_linked { "connected" } else { "disconnected" };
         let flags = self.flag_names(member);
         let epoch = self.head_of(member).config_epoch;
         let slots = self.slot_words(member);

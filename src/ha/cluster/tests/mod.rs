@@ -1,6 +1,8 @@
 //! Tests of the formats, and of orders of messages that random runs seldom meet.
 
 mod formats;
+mod indexes;
+mod large;
 mod orders;
 mod restart;
 mod service;

@@ -59,7 +59,7 @@ fn a_primary_waits_for_the_voter_that_may_have_heard_the_winner() {
     trial.silent.push(3);
     trial.tick(15);
     assert!(!serves(&trial));
-    let slots = Box::new(claim_of_winner().header.claim.slots);
+    let slots = claim_of_winner().header.claim.slots;
     trial.receive(&from(3, Body::Update { owner: id(4), epoch: 4, slots }));
     assert_eq!(trial.cluster.myself().primary(), Some(id(4)));
 }

@@ -1,0 +1,153 @@
+//! The rules of large clusters. They bound what a node sends and does, also when hundreds of nodes fail at once.
+//! None of them changes when a lease ends, or when a vote is given.
+//!
+//! | | small cluster | large cluster |
+//! |---|---|---|
+//! | a tick looks at | all nodes | its shard, and a share of the others |
+//! | a node that does not answer is dialled | at each tick, until it is suspected | within a budget |
+//! | outside the shard and the lease, a node is pinged | twice or four times in a node timeout | when gossip no longer vouches for it |
+//! | a new node or suspicion is told to | all nodes, at the next tick | the voters, once a second |
+//! | FAIL is sent to all by | each node that counts a majority | the failed node's collectors |
+//! | failed shards stand for election | at fixed distances | each when the one before has won |
+//!
+//! A message has room for only some suspicions. So each node has *collectors*: the next working voters in the order
+//! of IDs. Every message to a collector tells of the nodes for which it collects, so it is the first to count a majority.
+
+use std::ops::Bound;
+use std::time::Duration;
+
+use seawall_base::time::Monotonic;
+
+use super::id::NodeId;
+use super::inputs::TICK;
+use super::member::{Health, Member};
+use super::state::Cluster;
+
+/// A cluster with more nodes is large.
+const SMALL_MAX: usize = 32;
+/// The attempts in one tick to reach nodes that have not been heard since the last attempt.
+const REDIALS_MAX: usize = 16;
+const COLLECTORS: usize = 2;
+/// A voter collects for at most this number of nodes.
+const COLLECTED_MAX: usize = 64;
+/// The clock of a node that vouches for another may be ahead by this time.
+const CLOCK_LEAD_MS: i64 = 500;
+
+impl Cluster {
+    pub(super) fn is_large(&self) -> bool {
+        self.members.len() > SMALL_MAX
+    }
+
+    /// Whether a conclusion that needs a pass over the members is drawn from this input.
+    pub(super) fn may_pass(&self) -> bool {
+        self.due.is_tick || !self.is_large()
+    }
+
+    /// The number of ticks in which each node and link is looked at once.
+    pub(super) fn ticks_per_round(&self) -> usize {
+        self.members.len().div_ceil(SMALL_MAX).min(self.step().div_duration_f64(TICK) as usize).max(1)
+    }
+
+    /// The nodes at which this tick looks, and which meet a condition. This node may be among them.
+    pub(super) fn in_turn(&self, is_wanted: impl Fn(&Member) -> bool) -> Vec<NodeId> {
+        let (ticks, all) = (self.ticks_per_round(), self.members.len());
+        if ticks == 1 {
+            return self.members().filter(|member| is_wanted(member)).map(|member| member.id).collect();
+        }
+        let [first, end] = [0, 1].map(|next| (self.ticks as usize % ticks + next) * all / ticks);
+        let share = self.members.round_from(first).take(end - first).filter(|member| is_wanted(member));
+        let share = share.filter(|member| !self.is_in_my_shard(member));
+        self.my_shard().filter(|member| is_wanted(member)).chain(share).map(|member| member.id).collect()
+    }
+
+    /// Of the nodes that were dialled in vain, leaves those that have waited longest.
+    pub(super) fn limit_redials(&self, due: &mut Vec<NodeId>) {
+        let tried_at = |id: &NodeId| {
+            let contact = &self.members[id].contact;
+            contact.dialled_at.filter(|at| *at >= contact.heard_at)
+        };
+        if self.is_large() && due.len() > REDIALS_MAX {
+            due.sort_by_cached_key(tried_at);
+            due.truncate(due.partition_point(|id| tried_at(id).is_none()) + REDIALS_MAX);
+        }
+    }
+
+    /// Whether this node leaves it to gossip to show that a node is alive.
+    pub(super) fn trusts_gossip_about(&self, member: &Member) -> bool {
+        let is_for_lease = member.is_voter() && self.myself().is_voter();
+        self.is_large() && !is_for_lease && !self.is_in_my_shard(member)
+    }
+
+    /// Whether another node has had its answer lately. Each node is still pinged once in two node timeouts, so that its
+    /// link is not closed as idle, and its offset is known.
+    pub(super) fn is_vouched_for(&self, Member { contact, health, .. }: &Member) -> bool {
+        let age_ms = self.now.wall.millis() - i64::from(contact.vouched_seconds) * 1000;
+        *health == Health::Up
+            && age_ms < (self.timeout() / 2).as_millis() as i64
+            && self.is_past(contact.vouched_seconds)
+            && contact.answered_at.is_some_and(|at| self.age(at) < 2 * self.timeout())
+    }
+
+    /// Whether a time from gossip has come, by this node's clock.
+    pub(super) fn is_past(&self, unix_seconds: u32) -> bool {
+        i64::from(unix_seconds) * 1000 <= self.now.wall.millis() + CLOCK_LEAD_MS
+    }
+
+    /// This node has learnt of a node, or suspects one.
+    pub(super) fn note_news(&mut self) {
+        if self.is_large() { self.due.news = true } else { self.due.announcement = true }
+    }
+
+    pub(super) fn tell_news(&mut self) {
+        if std::mem::take(&mut self.due.news) {
+            self.others(Member::is_voter).into_iter().for_each(|id| self.ping(id));
+        }
+    }
+
+    /// The nodes that are suspected or have failed, and for which a voter collects.
+    pub(super) fn collected_by(&self, voter: NodeId) -> impl Iterator<Item = &Member> {
+        let mut passed = 0;
+        let nearest = self.members.before(voter).take(COLLECTED_MAX).take_while(move |member| {
+            passed += usize::from(member.is_voter() && self.is_working(member));
+            passed < COLLECTORS
+        });
+        nearest.filter(|member| member.health != Health::Up)
+    }
+
+    /// Nodes that fail together are suspected one after the other. None of them may count as another's collector meanwhile.
+    fn is_working(&self, Member { health, contact, .. }: &Member) -> bool {
+        *health == Health::Up
+            && contact.awaited_since.is_none_or(|since| self.age(since) < self.timeout() / 2)
+    }
+
+    /// The nodes that are down, and of which each message to this receiver tells.
+    pub(super) fn concerns_of(&self, receiver: NodeId) -> Vec<&Member> {
+        let census = self.members.census();
+        let is_calm = census.suspects.is_empty() && census.down_voters.is_empty();
+        match self.member(receiver).filter(|_| self.is_large() && !is_calm) {
+            Some(voter) if voter.is_voter() => self.collected_by(receiver).collect(),
+            Some(other) => Vec::from_iter(Some(self.head_of(other)).filter(|head| head.health != Health::Up)),
+            None => Vec::new(),
+        }
+    }
+
+    /// Whether this replica may stand. From `since` or the last failover on, each shard before its own gets one step.
+    pub(super) fn has_turn(&self, since: Monotonic, delay: Duration) -> bool {
+        let replaced_at = self.last_replaced.map(|(_, at)| at);
+        let from = since.max(replaced_at.unwrap_or_default()) + delay;
+        let steps = self.age(from).div_duration_f64(self.step()) as usize;
+        (self.may_pass() || replaced_at == Some(self.now.mono))
+            && self.now.mono >= from
+            && self.shards_ahead().nth(steps).is_none()
+    }
+
+    /// The primaries that are down and can be replaced, from the last one that was replaced up to this replica's.
+    /// So a shard that does not use its turn delays the others only once.
+    fn shards_ahead(&self) -> impl Iterator<Item = &NodeId> {
+        let (down, own) = (&self.members.census().down_voters, self.my_head().id);
+        let last = self.last_replaced.map_or(Bound::Unbounded, |(id, _)| Bound::Excluded(id));
+        let may_stand = |replica: &Member| replica.health == Health::Up && !replica.never_fails_over;
+        let round = down.range((last, Bound::Unbounded)).chain(down).take(down.len());
+        round.take_while(move |id| **id != own).filter(move |id| self.replicas_of(**id).any(may_stand))
+    }
+}

@@ -1,0 +1,87 @@
+//! One node among 20 primaries with a replica each. Node 20 follows node 0, and so on.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use seawall_base::time::Now;
+use seawall_config::Config;
+
+use crate::cluster::message::{Body, Gossip, GossipEntry, RawAddress, node_flag};
+use crate::cluster::{Address, Cluster, Health, Local, NodeId, TICK};
+
+const SHARDS: usize = 20;
+const HOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
+
+fn id(node: usize) -> NodeId {
+    NodeId::parse(format!("{node:040}").as_bytes()).unwrap()
+}
+
+fn load(myself: usize) -> Cluster {
+    let line = |node: usize| {
+        let (place, flag) =
+            (format!("{} 127.0.0.1:{}", id(node), 7000 + node), if node == myself { "myself," } else { "" });
+        match node.checked_sub(SHARDS) {
+            None => format!("{place} {flag}master - 0 0 {node} connected {node}\n"),
+            Some(shard) => format!("{place} {flag}slave {} 0 0 {shard} connected\n", id(shard)),
+        }
+    };
+    Cluster::load((0..2 * SHARDS).map(line).collect::<String>().as_bytes(), 1, Now::default()).unwrap()
+}
+
+/// It has run for longer than the node timeout, and no node has answered.
+fn suspecting_all(node: usize) -> Cluster {
+    let (mut cluster, mut config, mut now) = (load(node), Config::default(), Now::default());
+    config.cluster.node_timeout_ms = 500;
+    for _ in 0..8 {
+        now.mono = now.mono + TICK;
+        cluster.observe(&config, Local::default(), now);
+        cluster.tick();
+        cluster.conclude();
+    }
+    cluster
+}
+
+fn report(cluster: &mut Cluster, sender: usize, subject: usize, flags: u16) {
+    let (id, address) = (id(subject), RawAddress::of(&Address::default()));
+    let entries = vec![GossipEntry { id, ping_sent_seconds: 0, pong_received_seconds: 0, address, flags }];
+    let link = cluster.accepted(HOST, HOST);
+    cluster.received(
+        link,
+        &load(sender).message(Body::Pong(Gossip { entries, ..Gossip::default() })).to_bytes(),
+    );
+}
+
+fn has_failed(cluster: &Cluster, node: usize) -> bool {
+    cluster.member(id(node)).unwrap().has_failed()
+}
+
+#[test]
+fn a_replica_that_has_missed_the_fail_learns_of_it_from_one_voter() {
+    let mut replica = suspecting_all(SHARDS);
+    report(&mut replica, SHARDS + 1, 0, node_flag::FAILED);
+    report(&mut replica, 1, 0, node_flag::SUSPECTED);
+    assert!(!has_failed(&replica, 0));
+    report(&mut replica, 1, 0, node_flag::FAILED);
+    assert!(has_failed(&replica, 0));
+}
+
+#[test]
+fn gossip_alone_fails_no_node_that_is_not_suspected() {
+    let mut voter = load(1);
+    (2..SHARDS).for_each(|sender| report(&mut voter, sender, 0, node_flag::FAILED));
+    assert!(!has_failed(&voter, 0));
+}
+
+#[test]
+fn only_collectors_send_fail_to_all_and_other_voters_to_the_replica() {
+    for (node, receivers) in [(1, 39), (2, 39), (3, 1), (SHARDS + 5, 0)] {
+        let mut cluster = suspecting_all(node);
+        (1..SHARDS).for_each(|voter| {
+            _ = cluster
+                .members
+                .edit(id(voter), |it| (it.health, it.contact.awaited_since) = (Health::Up, None))
+        });
+        (9..SHARDS).for_each(|sender| report(&mut cluster, sender, 0, node_flag::SUSPECTED));
+        assert!(has_failed(&cluster, 0));
+        assert_eq!(cluster.report.sent[usize::from(Body::Fail(id(0)).kind())], receivers, "node {node}");
+    }
+}
