@@ -13,5 +13,7 @@ pub fn list() -> Result<ExitCode, String> {
     Bug::ALL
         .iter()
         .for_each(|bug| print_line!("  {:29} {} Found by {}.", bug.name(), bug.about(), bug.scenario()));
+    print_line!("Scenarios that run only if named:");
+    scenario::ON_DEMAND.iter().for_each(|scenario| print_line!("  {:29} {}", scenario.name, scenario.about));
     Ok(ExitCode::SUCCESS)
 }

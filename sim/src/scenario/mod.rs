@@ -95,7 +95,7 @@ impl fmt::Debug for Scenario {
     }
 }
 
-/// All scenarios.
+/// All scenarios of a sweep.
 pub const ALL: &[Scenario] = &[
     single_node::SCENARIO,
     data_types::SCENARIO,
@@ -134,6 +134,7 @@ pub const ALL: &[Scenario] = &[
     cluster::HANDOVERS,
     cluster::MOVES,
     cluster::MEMBERSHIP,
+    cluster::size::SCENARIO,
     written::operators::SENTINEL,
     written::operators::CLUSTER,
     cluster::wild::SCENARIO,
@@ -152,9 +153,12 @@ pub const ALL: &[Scenario] = &[
     written::swarm::SCENARIO,
 ];
 
+/// The scenarios that take too long for a sweep of all. They run only if they are named.
+pub const ON_DEMAND: &[Scenario] = &[cluster::size::OF_200, cluster::size::OF_1000, cluster::size::OF_2000];
+
 /// The scenario of this name.
 pub fn find(name: &str) -> Option<&'static Scenario> {
-    ALL.iter().find(|scenario| scenario.name == name)
+    ALL.iter().chain(ON_DEMAND).find(|scenario| scenario.name == name)
 }
 
 impl Report {

@@ -9,6 +9,7 @@ mod limits;
 mod membership;
 mod moves;
 mod run;
+pub(super) mod size;
 pub(super) mod wild;
 
 use super::metered::{Seen, judge};
