@@ -14,7 +14,9 @@ const RECOVERY_MAX: Duration = Duration::from_secs(120);
 const CALM_MAX: Duration = Duration::from_millis(3750);
 /// The limits on what any node does, on average over a run. Visits are beyond those for the message's gossip.
 const VISITS_PER_MESSAGE_MAX: f64 = 16.0;
-const BYTES_PER_SECOND_AND_NODE_MAX: f64 = 8000.0;
+const BYTES_PER_SECOND_AND_NODE_MAX: f64 = 5000.0;
+/// A primary whose replica lags sends up to 100 more PINGs a second, and answers those of others.
+const PROBE_BYTES_PER_SECOND_MAX: f64 = 500_000.0;
 const REDIALS_PER_SECOND_MAX: f64 = 160.0;
 const SAVES_PER_FAILOVER_MAX: f64 = 4.0;
 
@@ -152,7 +154,11 @@ impl Figures {
         let (nodes, seconds) = (self.nodes as f64, self.duration.as_secs_f64());
         let limits = [
             ("visits too many members", self.visits_per_message, VISITS_PER_MESSAGE_MAX),
-            ("sends too much", self.bytes_per_second, BYTES_PER_SECOND_AND_NODE_MAX * nodes),
+            (
+                "sends too much",
+                self.bytes_per_second,
+                BYTES_PER_SECOND_AND_NODE_MAX * nodes + PROBE_BYTES_PER_SECOND_MAX,
+            ),
             ("dials too often", self.dials, 2.0 * nodes + REDIALS_PER_SECOND_MAX * seconds),
             ("saves too often", self.saves, seconds + SAVES_PER_FAILOVER_MAX * self.failovers as f64),
         ];
