@@ -256,6 +256,28 @@ impl TopTable<'_> {
         unsafe { ffi::lua_rawset(self.0.state, -3) };
     }
 
+    /// Sets a field to an array, in which `fill` must set the elements from 1 to `count`. If the field holds
+    /// such an array already, that is used again, which spares Lua's collector.
+    #[inline]
+    pub fn array_field(&mut self, name: &str, count: usize, fill: impl FnOnce(&mut TopTable<'_>)) {
+        let (stack, state) = (&self.0, self.0.state);
+        stack.reserve(4);
+        stack.fill(|slot| slot.text(name.as_bytes()));
+        // SAFETY: above this table are the name and the field's value, with room for two more. Both are popped.
+        unsafe {
+            ffi::lua_pushvalue(state, -1);
+            ffi::lua_rawget_(state, -3);
+            if matches!(stack.seen(ffi::lua_gettop(state)), Seen::Table(old) if old.is_array_of(count)) {
+                fill(&mut TopTable(Stack::of(state)));
+                ffi::lua_settop(state, -3);
+            } else {
+                ffi::lua_settop(state, -2);
+                stack.fill(|slot| slot.table((count, 0), fill));
+                ffi::lua_rawset(state, -3);
+            }
+        }
+    }
+
     /// Sets the value of any key. Does nothing for nil and NaN, which cannot be keys.
     pub fn pair(
         &mut self,
@@ -280,6 +302,23 @@ impl SeenTable<'_> {
     pub fn border(&self) -> usize {
         // SAFETY: the table is at this index.
         unsafe { ffi::lua_objlen(self.stack.state, self.at) }
+    }
+
+    /// Whether the table has no metatable, and its keys are the numbers from 1 to `count` in this order.
+    fn is_array_of(&self, count: usize) -> bool {
+        self.stack.reserve(1);
+        // SAFETY: the table is at this index. There is room for its metatable, which is popped if it has one.
+        unsafe {
+            if ffi::lua_getmetatable(self.stack.state, self.at) != 0 {
+                return self.stack.pop(|_| false);
+            }
+        }
+        let (mut keys, mut are_in_order) = (0, true);
+        self.each_pair(|key, _| {
+            keys += 1;
+            are_in_order &= matches!(key, Seen::Number(at) if at == keys as f64);
+        });
+        are_in_order && keys == count
     }
 
     /// Shows the element with this index. The first one is 1.

@@ -1,5 +1,6 @@
 //! The Lua side of the machine: the Lua state, and the loop that executes orders.
 
+use std::ops::Range;
 use std::rc::Rc;
 
 use corosensei::Yielder;
@@ -14,7 +15,7 @@ use super::bridge::{self, Bridge};
 use super::exchange::{Exchange, Order, Outcome, Pause, REPLICATE_ALL, Run, Thrown};
 use super::random::Random;
 use super::register::Registry;
-use super::stack::{Filled, Seen, Slot, Stack};
+use super::stack::{Filled, Seen, Slot, Stack, TopTable};
 use super::{bit, call, cjson, cmsgpack, convert, globals, raise, redis, structs};
 
 /// A garbage collection starts when memory use has reached this percentage of the use after the last one. It
@@ -214,17 +215,18 @@ impl Vm<'_> {
         let Some(function) = self.registry.get(run.code) else {
             return Outcome::NotCompiled(b"no such script".to_vec());
         };
+        let (keys, others) = (0..run.keys, run.keys..run.words.len());
         if !run.is_function {
             self.stack.change(&self.prelude.script_globals, |globals| {
-                globals.field("KEYS", |slot| words(slot, &run, true));
-                globals.field("ARGV", |slot| words(slot, &run, false));
+                globals.array_field("KEYS", keys.len(), |table| set_words(table, &run, keys.clone()));
+                globals.array_field("ARGV", others.len(), |table| set_words(table, &run, others.clone()));
             });
         }
         let (called, count) = ((&*function, &self.prelude.report), if run.is_function { 2 } else { 0 });
         self.stack.call(
             called,
             count,
-            |at, slot| words(slot, &run, at == 0),
+            |at, slot| words(slot, &run, if at == 0 { keys.clone() } else { others.clone() }),
             |ended| outcome(ended, &run, exchange),
         )
     }
@@ -250,14 +252,16 @@ impl Vm<'_> {
     }
 }
 
-/// The table of a run's keys, or of its other arguments.
-fn words<'s>(slot: Slot<'s>, run: &Run, are_keys: bool) -> Filled<'s> {
-    let (first, count) = if are_keys { (0, run.keys) } else { (run.keys, run.words.len() - run.keys) };
-    slot.table((count, 0), |table| {
-        for (at, word) in (1..count + 1).zip(run.words.words().skip(first)) {
-            table.element(at, |slot| slot.text(word));
-        }
-    })
+/// A new table with some words of a run.
+fn words<'s>(slot: Slot<'s>, run: &Run, range: Range<usize>) -> Filled<'s> {
+    slot.table((range.len(), 0), |table| set_words(table, run, range))
+}
+
+/// Makes some words of a run the elements of a table.
+fn set_words(table: &mut TopTable<'_>, run: &Run, range: Range<usize>) {
+    for (at, word) in (1..range.len() + 1).zip(run.words.words().skip(range.start)) {
+        table.element(at, |slot| slot.text(word));
+    }
 }
 
 /// Writes the result of a run as a reply, or reads the report of its error.

@@ -43,8 +43,8 @@ impl Sha {
     /// Parses 40 hexadecimal digits in upper or lower case.
     pub fn parse(text: &[u8]) -> Option<Sha> {
         let (pairs, mut bytes, mut all) = (<&[u8; 40]>::try_from(text).ok()?.as_chunks::<2>().0, [0; 20], 0);
-        for (byte, pair) in bytes.iter_mut().zip(pairs) {
-            let [high, low] = pair.map(|digit| DIGITS[usize::from(digit)]);
+        for (byte, [high, low]) in bytes.iter_mut().zip(pairs) {
+            let (high, low) = (DIGITS[usize::from(*high)], DIGITS[usize::from(*low)]);
             (*byte, all) = (high << 4 | low, all | high | low);
         }
         (all < 16).then_some(Sha(bytes))
