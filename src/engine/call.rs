@@ -8,6 +8,7 @@
 
 mod edit;
 mod finding;
+mod keys;
 mod lookup;
 mod module;
 mod report;
@@ -19,7 +20,7 @@ use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::protocol::request::Request;
 use seawall_base::text::number;
 use seawall_base::time::Now;
-use seawall_data::keyspace::{Database, Key, Unhashed};
+use seawall_data::keyspace::{Database, Key};
 
 use super::failure::Failure;
 use super::running::Source;
@@ -27,9 +28,6 @@ use super::session::{Session, SessionHandle};
 use super::table::CommandId;
 use super::times::Times;
 use super::{Call, Engine, Flow};
-
-/// How many keys of one request are hashed and prefetched together.
-const KEYS_AHEAD: usize = 12;
 
 impl<'a> Call<'a> {
     /// A call for a request of this client. [`Call::turn_to`] must follow.
@@ -132,49 +130,6 @@ impl<'a> Call<'a> {
     fn hash(&self, bytes: &[u8]) -> (u64, u16) {
         let key = self.engine.keyspace.hasher().key(bytes);
         (key.hash, key.slot)
-    }
-
-    /// Calls `each` for these arguments, with their indexes and as keys. Some keys are hashed and prefetched together,
-    /// so a command with many keys does not wait for the memory of each.
-    #[inline(always)]
-    pub fn for_each_key(
-        &mut self,
-        mut indexes: impl Iterator<Item = usize>,
-        mut each: impl FnMut(&mut Self, usize, &Key<'a>),
-    ) {
-        let mut keys = [(0, Key { bytes: &[], hash: 0, slot: 0 }); KEYS_AHEAD];
-        loop {
-            let count = self.fetch_keys(&mut indexes, &mut keys);
-            for (i, key) in &keys[..count] {
-                each(self, *i, key);
-            }
-            if count < KEYS_AHEAD {
-                return;
-            }
-        }
-    }
-
-    /// Fills `keys` with the next arguments. Returns how many there were.
-    #[inline(always)]
-    fn fetch_keys(
-        &self,
-        indexes: impl Iterator<Item = usize>,
-        keys: &mut [(usize, Key<'a>); KEYS_AHEAD],
-    ) -> usize {
-        let (keyspace, request, mut count) = (&self.engine.keyspace, self.request, 0);
-        let database = &keyspace.databases[self.db];
-        let mut note = |i, key| {
-            keys[count] = (i, key);
-            count += 1;
-        };
-        let mut unhashed = Unhashed::default();
-        for i in indexes.take(KEYS_AHEAD) {
-            unhashed.push(i, request.arg(i), keyspace.hasher(), &mut note);
-        }
-        unhashed.finish(keyspace.hasher(), note);
-        keys[..count].iter().for_each(|(_, key)| database.prefetch_bucket(key));
-        keys[..count].iter().for_each(|(_, key)| database.prefetch_entry(key));
-        count
     }
 
     /// The index of the selected database.

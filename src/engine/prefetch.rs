@@ -75,9 +75,7 @@ impl Engine {
         if self.keyspace.hasher().is_cluster() {
             keys().for_each(|key| database.prefetch_bucket(&key));
         }
-        for key in keys() {
-            database.prefetch_entry(&key);
-        }
+        database.prefetch_entries(keys());
     }
 }
 

@@ -13,6 +13,8 @@ const READ_BYTES: usize = 16 * 1024;
 
 /// Maximum number of spare buffers for held replies.
 const SPARE_MAX: usize = 64;
+/// A buffer that has grown beyond this size is not kept as a spare one.
+const SPARE_BYTES_MAX: usize = 64 * 1024;
 
 /// Buffers for the connection that is being served. All connections share them, since only one is served at a
 /// time. So idle connections stay small, and the buffers stay in the cache.
@@ -40,7 +42,7 @@ impl Scratch {
 
     /// Returns an empty buffer that came from [`Scratch::lend_output`].
     pub fn take_back(&mut self, buffer: Vec<u8>) {
-        if self.spare.len() < SPARE_MAX && buffer.capacity() <= 2 * READ_BYTES {
+        if self.spare.len() < SPARE_MAX && buffer.capacity() <= SPARE_BYTES_MAX {
             self.spare.push(buffer);
         }
     }

@@ -16,7 +16,7 @@ const PLAIN: &[&str] = &[
     "GET a",
     "GET b",
     "GET",
-    "MGET a b c d e a b c d e a b c d e",
+    "MGET a b c d e a b c d e a b c d e a b c d",
     "SET a 1",
     "SET b text PX 5",
     "SET b old PXAT 1",

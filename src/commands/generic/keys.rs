@@ -42,15 +42,14 @@ pub(super) const UNLINK: Command = Command {
 
 fn remove_all(call: &mut Call<'_>) -> Result<(), Failure> {
     let mut removed = 0;
-    for i in 1..call.len() {
-        let key = call.key(i);
+    call.for_each_key(1, |call, _, key| {
         // DEL and UNLINK free memory in the same way: small values at once, large ones in slices.
-        if let Some(gone) = call.remove(&key) {
+        if let Some(gone) = call.remove(key) {
             call.engine.discard(gone);
-            call.changed(Class::Generic, "del", &key);
+            call.changed(Class::Generic, "del", key);
             removed += 1;
         }
-    }
+    });
     call.reply.integer(removed);
     Ok(())
 }
@@ -64,11 +63,12 @@ pub(super) const EXISTS: Command = Command {
 };
 
 fn exists(call: &mut Call<'_>) -> Result<(), Failure> {
-    let mut found = 0;
-    for i in 1..call.len() {
-        let key = call.key(i);
-        found += i64::from(call.lookup(&key, LookupFlags::COUNT | LookupFlags::KEYMISS).0.is_some());
-    }
+    count_existing(call, LookupFlags::NONE)
+}
+
+fn count_existing(call: &mut Call<'_>, flags: LookupFlags) -> Result<(), Failure> {
+    let (mut found, flags) = (0, flags | LookupFlags::COUNT | LookupFlags::KEYMISS);
+    call.for_each_key(1, |call, _, key| found += i64::from(call.lookup(key, flags).0.is_some()));
     call.reply.integer(found);
     Ok(())
 }
@@ -83,15 +83,7 @@ pub(super) const TOUCH: Command = Command {
 };
 
 fn touch(call: &mut Call<'_>) -> Result<(), Failure> {
-    let mut found = 0;
-    for i in 1..call.len() {
-        let key = call.key(i);
-        found += i64::from(
-            call.lookup(&key, LookupFlags::COUNT | LookupFlags::KEYMISS | LookupFlags::TOUCH).0.is_some(),
-        );
-    }
-    call.reply.integer(found);
-    Ok(())
+    count_existing(call, LookupFlags::TOUCH)
 }
 
 pub(super) const TYPE: Command = Command {

@@ -29,7 +29,7 @@ pub(super) const MGET: Command = Command {
 
 fn mget(call: &mut Call<'_>) -> Result<(), Failure> {
     call.reply.array(call.len() - 1);
-    call.for_each_key(1..call.len(), |call, _, key| {
+    call.for_each_key(1, |call, _, key| {
         let (entry, reply) = call.read(key);
         if entry.is_none_or(|entry| answer(reply, entry).is_err()) {
             call.reply.null();
@@ -63,7 +63,7 @@ fn check_pairs(call: &Call<'_>, command: &str) -> Result<(), Failure> {
 }
 
 fn put_all(call: &mut Call<'_>) {
-    call.for_each_key((1..call.len()).step_by(2), |call, i, key| put(call, i, *key, Expiry::Clear));
+    call.for_each_key(2, |call, i, key| put(call, i, *key, Expiry::Clear));
 }
 
 /// Sets the key in argument `i` to the value in the next argument.

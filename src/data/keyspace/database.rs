@@ -16,6 +16,9 @@ use crate::types::{EntryRef, HashKey, ObjectRef, OwnedEntry, Table, Value, size_
 /// The number of low bits of a SCAN cursor that hold the hash slot, in a cluster.
 const SLOT_BITS: u32 = SLOT_COUNT.trailing_zeros();
 
+/// How many keys of a batch are followed into overflow buckets. About one in seven is there.
+const OVERFLOWED_MAX: usize = 24;
+
 /// One database. All methods that take a [`Key`] need one made by the hasher that the database was created
 /// with.
 pub struct Database {
@@ -175,6 +178,19 @@ impl Database {
     #[inline]
     pub fn prefetch_entry(&self, key: &Key<'_>) {
         self.table(key).prefetch_entry(key.hash);
+    }
+
+    /// [`Database::prefetch_entry`] for a batch of keys. Those in overflow buckets get a third pass.
+    #[inline(always)]
+    pub fn prefetch_entries<'k>(&self, keys: impl Iterator<Item = Key<'k>>) {
+        let (mut overflowed, mut count) = ([None; OVERFLOWED_MAX], 0);
+        for key in keys {
+            if self.table(&key).prefetch_entry(key.hash) && count < OVERFLOWED_MAX {
+                overflowed[count] = Some((self.table(&key), key.hash));
+                count += 1;
+            }
+        }
+        overflowed[..count].iter().flatten().for_each(|(table, hash)| table.prefetch_overflowed(*hash));
     }
 
     /// The entry of a key, even if it has expired. To record an access, use [`EntryRef::set_clock`].

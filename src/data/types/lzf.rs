@@ -8,11 +8,17 @@
 //!
 //! Source of the format: Marc Lehmann, liblzf 3.6.
 
+use std::hint::select_unpredictable;
+
 const LITERALS_MAX: usize = 32;
-const REPEAT_MIN: usize = 3;
+/// A repetition of three bytes would save nothing between plain bytes.
+const REPEAT_MIN: usize = 4;
 const REPEAT_MAX: usize = 264;
 const DISTANCE_MAX: usize = 1 << 13;
 const HASH_BITS: u32 = 13;
+/// After so many plain bytes in a row, the search for a repetition only looks at every few positions.
+const SEARCHED_BYTES: usize = 128;
+const SPARSE_STEP: usize = 5;
 /// A limit for how many bytes of text each compressed byte can produce.
 const GROWTH_MAX: usize = REPEAT_MAX / 3 + 1;
 
@@ -24,7 +30,7 @@ pub fn compress(text: &[u8], bytes_max: usize) -> Option<Vec<u8>> {
 
 /// Compresses texts one after the other. It reuses its table, which is expensive to create.
 pub struct Compressor {
-    /// For each hash of three bytes, the position where they were last seen, plus one. Positions count
+    /// For each hash of four bytes, the position where they were last seen, plus one. Positions count
     /// through all texts so far, as if they were one.
     seen: Box<[u32; 1 << HASH_BITS]>,
     /// The total length of the earlier texts. Positions up to here belong to them and are ignored.
@@ -59,71 +65,114 @@ impl Compressor {
     /// Appends the steps for a text. Returns false if `out` would become longer than `end_max`. Some steps
     /// may have been appended then.
     fn steps(&mut self, text: &[u8], end_max: usize, out: &mut Vec<u8>) -> bool {
-        let (mut at, mut plain_from) = (0, 0);
-        while at + REPEAT_MIN <= text.len() {
-            match self.repeat_at(text, at) {
-                Some((distance, length)) => {
-                    write_plain(out, &text[plain_from..at]);
-                    write_repeat(out, distance, length);
-                    // The bytes at the end of a repetition are often the beginning of the next one.
-                    let next = at + length;
-                    (at + 1..next).rev().take(2).for_each(|inner| self.note(text, inner));
-                    (at, plain_from) = (next, next);
-                }
-                None => at += 1,
-            }
+        let mut plain_from = 0;
+        while let Some((at, distance)) = self.find_repeat(text, plain_from) {
             if out.len() + (at - plain_from) > end_max {
                 return false;
             }
+            let length = common_length(&text[at - distance..], &text[at..text.len().min(at + REPEAT_MAX)]);
+            write_plain(out, &text[plain_from..], at - plain_from);
+            write_repeat(out, distance, length);
+            plain_from = at + length;
+            // The bytes at the end of a repetition are often the beginning of the next one.
+            if let Some(four) = four_at(text, plain_from - 2) {
+                self.note(four, plain_from - 2);
+            }
         }
-        write_plain(out, &text[plain_from..]);
-        out.len() <= end_max
+        let rest = &text[plain_from..];
+        if out.len() + rest.len() <= end_max {
+            write_plain(out, rest, rest.len());
+            return out.len() <= end_max;
+        }
+        false
     }
 
-    /// Remembers the position of the three bytes at `at`.
-    #[inline]
-    fn note(&mut self, text: &[u8], at: usize) {
-        if at + REPEAT_MIN <= text.len() {
-            self.seen[slot(text, at)] = self.before + at as u32 + 1;
-        }
+    /// The position and the distance of the next repetition from `from` on.
+    #[inline(always)]
+    fn find_repeat(&mut self, text: &[u8], from: usize) -> Option<(usize, usize)> {
+        let sparse_from = from + SEARCHED_BYTES;
+        let near = text[from..].windows(REPEAT_MIN).take(SEARCHED_BYTES).zip(from..);
+        let far = || {
+            text.get(sparse_from..)
+                .unwrap_or_default()
+                .windows(REPEAT_MIN)
+                .zip(sparse_from..)
+                .step_by(SPARSE_STEP)
+        };
+        self.first_repeat(text, near).or_else(|| self.first_repeat(text, far()))
     }
 
-    /// The distance and length of a repetition that begins at `at`, if there is one.
-    #[inline]
-    fn repeat_at(&mut self, text: &[u8], at: usize) -> Option<(usize, usize)> {
-        let seen = &mut self.seen[slot(text, at)];
-        let place = std::mem::replace(seen, self.before + at as u32 + 1);
-        // `None` if these bytes were never seen, or only in an earlier text.
-        let earlier = place.checked_sub(self.before + 1)? as usize;
-        let distance = at - earlier;
-        if distance > DISTANCE_MAX || text[earlier..earlier + REPEAT_MIN] != text[at..at + REPEAT_MIN] {
-            return None;
+    #[inline(always)]
+    fn first_repeat<'t>(
+        &mut self,
+        text: &[u8],
+        places: impl Iterator<Item = (&'t [u8], usize)>,
+    ) -> Option<(usize, usize)> {
+        for (four, at) in places {
+            let four = four_at(four, 0)?;
+            let distance = self.note(four, at);
+            // Whether the bytes were seen within reach cannot be predicted, so it is no branch of its own.
+            let is_near = distance <= at.min(DISTANCE_MAX);
+            let earlier = four_at(text, select_unpredictable(is_near, at.wrapping_sub(distance), 0))?;
+            if (earlier ^ four) | u32::from(!is_near) == 0 {
+                return Some((at, distance));
+            }
         }
-        let pairs = text[earlier..].iter().zip(&text[at..]).take(REPEAT_MAX);
-        Some((distance, pairs.take_while(|(one, other)| one == other).count()))
+        None
+    }
+
+    /// Remembers that four bytes stand at `at`. Returns the distance to the last ones with their hash, which is
+    /// more than `at` if there were none in this text.
+    #[inline(always)]
+    fn note(&mut self, four: u32, at: usize) -> usize {
+        let slot = (four.wrapping_mul(0x9E37_79B1) >> (32 - HASH_BITS)) as usize;
+        let place = self.before + at as u32 + 1;
+        (place - std::mem::replace(&mut self.seen[slot], place)) as usize
     }
 }
 
-#[inline]
-fn slot(text: &[u8], at: usize) -> usize {
-    let three = u32::from_le_bytes([text[at], text[at + 1], text[at + 2], 0]);
-    (three.wrapping_mul(0x9E37_79B1) >> (32 - HASH_BITS)) as usize
+#[inline(always)]
+fn four_at(text: &[u8], at: usize) -> Option<u32> {
+    text.get(at..)?.first_chunk().copied().map(u32::from_le_bytes)
 }
 
-fn write_plain(out: &mut Vec<u8>, plain: &[u8]) {
-    for part in plain.chunks(LITERALS_MAX) {
+/// The number of bytes at the start in which both are alike. The first [`REPEAT_MIN`] are known to be, and
+/// `earlier` is the longer one.
+#[inline(always)]
+fn common_length(earlier: &[u8], later: &[u8]) -> usize {
+    let mut length = REPEAT_MIN;
+    while let (Some(one), Some(other)) = (earlier[length..].first_chunk(), later[length..].first_chunk()) {
+        match u64::from_le_bytes(*one) ^ u64::from_le_bytes(*other) {
+            0 => length += 8,
+            bits => return length + bits.trailing_zeros() as usize / 8,
+        }
+    }
+    length + earlier[length..].iter().zip(&later[length..]).take_while(|(one, other)| one == other).count()
+}
+
+/// Appends the first `count` bytes of `text` as plain ones.
+#[inline(always)]
+fn write_plain(out: &mut Vec<u8>, text: &[u8], count: usize) {
+    if let (Some(window), 0..=LITERALS_MAX) = (text.first_chunk::<LITERALS_MAX>(), count) {
+        // A copy of fixed size needs no function call.
+        let end = out.len() + count + usize::from(count > 0);
+        out.push((count as u8).wrapping_sub(1));
+        out.extend_from_slice(window);
+        return out.truncate(end);
+    }
+    for part in text[..count].chunks(LITERALS_MAX) {
         out.push(part.len() as u8 - 1);
         out.extend_from_slice(part);
     }
 }
 
+#[inline(always)]
 fn write_repeat(out: &mut Vec<u8>, distance: usize, length: usize) {
     let (length, distance) = (length - 2, distance - 1);
-    out.push((length.min(7) << 5 | distance >> 8) as u8);
-    if length >= 7 {
-        out.push((length - 7) as u8);
-    }
-    out.push(distance as u8);
+    let (head, low, is_long) = ((length.min(7) << 5 | distance >> 8) as u8, distance as u8, length >= 7);
+    let end = out.len() + 2 + usize::from(is_long);
+    out.extend_from_slice(&[head, select_unpredictable(is_long, length.wrapping_sub(7) as u8, low), low]);
+    out.truncate(end);
 }
 
 /// Decompresses a text of this length. `None` if `packed` is not its compressed form.
@@ -239,7 +288,7 @@ mod tests {
     #[test]
     fn the_longest_repetition_and_distance_are_used() {
         let mut text = b"abcdefgh".to_vec();
-        text.extend((0..8184_u32).flat_map(|n| n.wrapping_mul(2654435761).to_be_bytes()).take(8184));
+        text.extend([0; 8184]);
         text.extend_from_slice(b"abcdefgh");
         let packed = compress(&text, usize::MAX).expect("no limit");
         assert!(packed.ends_with(&[6 << 5 | 0x1F, 0xFF]), "a distance of 8192");

@@ -30,7 +30,7 @@ impl ObjectRef<'_> {
         };
         if table.len() >= ELEMENTS_MIN {
             let hashes = names.map(|name| table.hash_of(name));
-            in_two_steps(hashes, |hash| table.prefetch_bucket(hash), |hash| table.prefetch_entry(hash));
+            in_two_steps(hashes, |hash| table.prefetch_bucket(hash), |hash| _ = table.prefetch_entry(hash));
         }
     }
 }

@@ -23,6 +23,8 @@ const OUTPUT_KEPT_BYTES: usize = 256 * 1024;
 /// Larger replies are sent before other clients are read. If they were held, they would drop out of the
 /// cache.
 const HELD_BYTES_MAX: usize = 16 * 1024;
+/// The same while effects wait. Sending then also costs a write to the AOF and to each replica.
+const HELD_WITH_EFFECTS_BYTES_MAX: usize = 64 * 1024;
 /// The limit on unsent replies before a client has authenticated.
 const UNAUTHENTICATED_BYTES_MAX: usize = 256 * 1024;
 
@@ -80,10 +82,12 @@ impl<R: Runtime> Connection<R> {
     /// Replies are also held if a request has closed another connection. That connection ends first, so that
     /// it is closed when the client gets its reply.
     fn may_hold(&self, scratch: &Scratch, progress: &Progress, follows_other: bool) -> bool {
+        let has_effects = !self.shared.engine.borrow().effects.is_empty();
+        let bytes_max = if has_effects { HELD_WITH_EFFECTS_BYTES_MAX } else { HELD_BYTES_MAX };
         (follows_other || self.has_killed)
             && matches!(progress, Progress::Done)
             && !self.ending
-            && (1..=HELD_BYTES_MAX).contains(&scratch.output.len())
+            && (1..=bytes_max).contains(&scratch.output.len())
             && self.output.unsent() == 0
             && !self.shared.faults.group.errors_pass
     }

@@ -12,12 +12,16 @@ use crate::keyspace::SnapshotStep;
 use crate::node::options::Faults;
 use crate::persistence::aof::BaseForm;
 use crate::replication::{Needs, Parts};
-use crate::runtime::Runtime;
+use crate::runtime::{Monotonic, Runtime};
 
-/// Number of hash table buckets in one step. The clock is read after each step.
+/// Maximum number of hash table buckets in one step. The clock is read after each step.
 const BUCKETS: usize = 16;
-/// Maximum duration of a slice, during which clients wait.
-const SLICE: Duration = Duration::from_micros(300);
+/// Steps have fewer buckets while they give more bytes than this, which take about 20 µs to compress.
+const STEP_BYTES: usize = 8 * 1024;
+/// Clients wait during a slice. It takes as long as they have had since the last one, within these limits. So few
+/// clients are hardly delayed, and many do not keep the snapshot from ending.
+const SLICE_MIN: Duration = Duration::from_micros(40);
+const SLICE_MAX: Duration = Duration::from_micros(300);
 /// Maximum number of steps in a slice. Needed in simulations in which code takes no time.
 pub(super) const STEPS_MAX: usize = 64;
 /// A slice ends when this many bytes have collected.
@@ -29,6 +33,10 @@ pub(in crate::node) struct Snapshot {
     head: SaveHead,
     parts: Parts,
     faults: Faults,
+    /// The number of buckets in the next step.
+    buckets: usize,
+    /// When the last slice ended, by the stopwatch.
+    paused_at: Monotonic,
 }
 
 impl Snapshot {
@@ -45,27 +53,35 @@ impl Snapshot {
         if !parts.functions {
             head.libraries.clear();
         }
-        Snapshot { form: Form::begin(form, engine, &head, parts.reads, header), head, parts, faults }
+        let form = Form::begin(form, engine, &head, parts.reads, header);
+        Snapshot { form, head, parts, faults, buckets: 1, paused_at: Monotonic::default() }
     }
 
     /// Does one slice of the work.
     pub fn slice<R: Runtime>(&mut self, engine: &mut Engine) -> SnapshotStep {
-        let started = R::now();
-        let access = engine.saves_use().then(|| engine.access());
+        let started = R::stopwatch();
+        let end = started + (started - self.paused_at).clamp(SLICE_MIN, SLICE_MAX);
         for _ in 0..tuned!(STEPS_MAX, 1..=4) {
-            let step = engine.save_step(tuned!(BUCKETS, 1..=4), |database, shown| {
-                if self.parts.data {
-                    self.form.show(&self.head, database, shown, access, self.faults.forget_expiry);
-                }
-            });
-            if step == SnapshotStep::Done
-                || self.form.buffered() >= WAITING_BYTES_MAX
-                || R::now() - started > SLICE
+            let step = self.step(engine);
+            self.paused_at = R::stopwatch();
+            if step == SnapshotStep::Done || self.form.buffered() >= WAITING_BYTES_MAX || self.paused_at > end
             {
                 return step;
             }
         }
         SnapshotStep::More
+    }
+
+    fn step(&mut self, engine: &mut Engine) -> SnapshotStep {
+        let (access, before) = (engine.saves_use().then(|| engine.access()), self.form.buffered());
+        let step = engine.save_step(self.buckets, |database, shown| {
+            if self.parts.data {
+                self.form.show(&self.head, database, shown, access, self.faults.forget_expiry);
+            }
+        });
+        let fitting = self.buckets * STEP_BYTES / self.form.buffered().saturating_sub(before).max(1);
+        self.buckets = fitting.clamp(1, tuned!(BUCKETS, 1..=4).min(2 * self.buckets));
+        step
     }
 
     /// Number of bytes that can be [taken](Self::take).

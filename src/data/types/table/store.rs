@@ -141,22 +141,25 @@ impl<V: Payload> Table<V> {
 
     /// Prefetches the entry that a key probably has, according to its bucket. It fetches as many bytes as a
     /// small entry has. The processor fetches the rest by itself when the entry is read.
+    ///
+    /// Returns true if it has prefetched an overflow bucket instead. [`Table::prefetch_overflowed`] may follow later.
     #[inline]
-    pub fn prefetch_entry(&self, hash: u64) {
-        if self.len == 0 {
-            return;
-        }
+    pub fn prefetch_entry(&self, hash: u64) -> bool {
         // SAFETY: the bucket is alive while the table is borrowed.
-        let bucket = unsafe { &*self.directory.bucket(self.directory.index_of(hash)) };
-        for index in bucket.matching(print_of(hash)) {
-            if bucket.tag_matches(index, hash) {
-                prefetch(bucket.entry(index));
-                prefetch(bucket.entry(index).wrapping_add(ENTRY_BYTES_PREFETCHED - 1));
-                return;
+        self.len != 0
+            && prefetch_from(unsafe { &*self.directory.bucket(self.directory.index_of(hash)) }, hash)
+    }
+
+    /// [`Table::prefetch_entry`] for the first overflow bucket.
+    #[inline]
+    pub fn prefetch_overflowed(&self, hash: u64) {
+        // SAFETY: the buckets of the chain are alive while the table is borrowed.
+        unsafe {
+            if self.len != 0
+                && let Some(overflow) = (*self.directory.bucket(self.directory.index_of(hash))).link()
+            {
+                prefetch_from(&*overflow, hash);
             }
-        }
-        if let Some(overflow) = bucket.link() {
-            prefetch(overflow.cast());
         }
     }
 
@@ -375,6 +378,17 @@ impl<V: Payload> Drop for Table<V> {
     fn drop(&mut self) {
         self.dismantle(usize::MAX);
     }
+}
+
+/// Prefetches the entry with this hash, or else the next bucket. Returns whether it is the next bucket.
+#[inline(always)]
+fn prefetch_from(bucket: &Bucket, hash: u64) -> bool {
+    if let Some(index) = bucket.matching(print_of(hash)).find(|index| bucket.tag_matches(*index, hash)) {
+        prefetch(bucket.entry(index));
+        prefetch(bucket.entry(index).wrapping_add(ENTRY_BYTES_PREFETCHED - 1));
+        return false;
+    }
+    bucket.link().inspect(|overflow| prefetch(overflow.cast())).is_some()
 }
 
 /// How many bytes of an entry a lookup prefetches: the size of a small entry. It may lie across two cache
