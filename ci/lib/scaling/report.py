@@ -85,7 +85,7 @@ def table(title, rows):
 
 def remarks(rows):
     for row in rows:
-        if row["threads"] > 1 and row.get("busy_threads", 2) <= 1:
+        if row["threads"] > 1 and row.get("busy_threads", 2) <= 1 and row.get("io_cpu_us", 0) <= row["main_cpu_us"]:
             yield f"{row['server']} used only one of its {row['threads']} threads, so that row says nothing about I/O threads."
 
 
