@@ -27,8 +27,9 @@ const EVICT_PERCENT: u32 = 10;
 const EVICT_STEPS_MAX: usize = 200;
 /// Minimum number of clients checked for idleness in a tick. All clients are checked within a second.
 const CLIENTS_MIN: usize = 5;
-/// Without commands, the memory of the process is read only once in so many ticks.
-const IDLE_MEMORY_TICKS: u64 = 10;
+/// The memory of the process is read once in so many ticks, and whenever `used_memory` has changed by so many bytes.
+const MEMORY_TICKS: u64 = 10;
+const MEMORY_CHANGE_BYTES: usize = 1 << 20;
 
 /// A sentinel has no data, and few clients.
 const SENTINEL_TICK: Duration = Duration::from_secs(1);

@@ -42,12 +42,15 @@ impl Sha {
 
     /// Parses 40 hexadecimal digits in upper or lower case.
     pub fn parse(text: &[u8]) -> Option<Sha> {
-        let (pairs, mut bytes, mut all) = (<&[u8; 40]>::try_from(text).ok()?.as_chunks::<2>().0, [0; 20], 0);
-        for (byte, [high, low]) in bytes.iter_mut().zip(pairs) {
-            let (high, low) = (DIGITS[usize::from(*high)], DIGITS[usize::from(*low)]);
-            (*byte, all) = (high << 4 | low, all | high | low);
+        // Without branches, the compiler treats many digits at once.
+        let text = <&[u8; 40]>::try_from(text).ok()?;
+        let is_digit = |byte: u8| (byte.wrapping_sub(b'0') < 10) | ((byte | 0x20).wrapping_sub(b'a') < 6);
+        let value = |byte: u8| (byte & 15) + 9 * (byte >> 6 & 1);
+        let mut bytes = [0; 20];
+        for (byte, [high, low]) in bytes.iter_mut().zip(text.as_chunks::<2>().0) {
+            *byte = value(*high) << 4 | value(*low);
         }
-        (all < 16).then_some(Sha(bytes))
+        text.iter().fold(true, |all, byte| all & is_digit(*byte)).then_some(Sha(bytes))
     }
 
     /// The SHA-1 as 40 digits in lower case.
@@ -55,18 +58,6 @@ impl Sha {
         self.0.iter().map(|byte| format!("{byte:02x}")).collect()
     }
 }
-
-/// The value of each byte as a hexadecimal digit; above 15 if it is none.
-const DIGITS: [u8; 256] = {
-    let (mut values, mut byte) = ([u8::MAX; 256], 0);
-    while byte < values.len() {
-        if let Some(value) = (byte as u8 as char).to_digit(16) {
-            values[byte] = value as u8;
-        }
-        byte += 1;
-    }
-    values
-};
 
 /// A cached script.
 #[derive(Debug)]
