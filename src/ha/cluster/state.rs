@@ -22,7 +22,6 @@ use super::members::Members;
 use super::message::{Claim, KIND_NAMES};
 use super::service::STARTING;
 use super::slots::{OpenSlot, SlotSet};
-use super::views::KeptReplies;
 use crate::overview::FailoverRecord;
 
 /// Longer timeouts mean the same, and their multiples could overflow.
@@ -156,6 +155,14 @@ pub(super) struct Import {
     /// The primary of the shard from which the slot has come.
     pub source: NodeId,
     pub ended_at: Monotonic,
+}
+
+/// A reply in the forms in which clients have asked for it.
+#[derive(Debug, Default)]
+pub(super) struct KeptReplies {
+    /// That of the members when they were written.
+    pub version: u64,
+    pub by_form: Vec<(u8, Vec<u8>)>,
 }
 
 /// Work that is collected, so that many changes cause it only once.

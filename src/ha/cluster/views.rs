@@ -1,13 +1,6 @@
 //! Replies that describe the whole cluster, kept until it changes.
 
-use super::state::Cluster;
-
-/// A reply in the forms in which clients have asked for it.
-#[derive(Debug, Default)]
-pub(super) struct KeptReplies {
-    version: u64,
-    by_form: Vec<(u8, Vec<u8>)>,
-}
+use super::state::{Cluster, KeptReplies};
 
 impl Cluster {
     /// The reply to CLUSTER SLOTS. `write` is called only if there is none of this form since the last change of slots,
