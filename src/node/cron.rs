@@ -38,7 +38,7 @@ const SENTINEL_TICK: Duration = Duration::from_secs(1);
 pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
     // It has logged its error. The node serves with the threads that it has.
     let _ = fit_threads(&shared);
-    let (mut ticks, mut commands) = (0, 0);
+    let (mut ticks, mut used_bytes) = (0, 0);
     loop {
         let tick = tick_length(&shared.engine.borrow());
         R::sleep(tick).await;
@@ -59,7 +59,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         link::step_failover(&shared);
         free_garbage(&shared);
         let at = now::<R>();
-        read_memory::<R>(&mut shared.engine.borrow_mut(), ticks, &mut commands);
+        read_memory::<R>(&mut shared.engine.borrow_mut(), ticks, &mut used_bytes);
         housekeeping(&shared, ticks, at);
         shared.traces.tick(&shared, at.mono);
         if let Some(balancer) = &mut *shared.balancer.borrow_mut() {
@@ -131,11 +131,12 @@ fn free_garbage<R: Runtime>(shared: &Rc<Shared<R>>) {
     });
 }
 
-/// The allocator's figures cost more with each thread. An idle server would spend most of its time on them.
-fn read_memory<R: Runtime>(engine: &mut Engine, ticks: u64, commands: &mut u64) {
-    let is_idle = std::mem::replace(commands, engine.stats.total_commands_processed) == *commands;
-    if !is_idle || ticks.is_multiple_of(IDLE_MEMORY_TICKS) {
-        engine.process_memory = R::process_memory();
+/// The allocator's figures cost as much as hundreds of commands, and more with each thread. `used_bytes` is
+/// `used_memory` at the last reading.
+fn read_memory<R: Runtime>(engine: &mut Engine, ticks: u64, used_bytes: &mut usize) {
+    let used = engine.used_memory();
+    if used.abs_diff(*used_bytes) >= MEMORY_CHANGE_BYTES || ticks.is_multiple_of(MEMORY_TICKS) {
+        (engine.process_memory, *used_bytes) = (R::process_memory(), used);
     }
 }
 

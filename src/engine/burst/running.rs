@@ -33,6 +33,7 @@ impl Engine {
         prefetch_value(&burst.parts[..]);
         burst.prepared.iter().for_each(|prepared| self.prefetch_first(session.db, prepared));
         self.prefetch_all(session.db, &burst.prepared);
+        self.prefetch_elements(session.db, &burst.batch, &burst.input, &burst.prepared);
         self.stats.bursts += 1;
         self.stats.requests_in_bursts += burst.requests() as u64;
     }
