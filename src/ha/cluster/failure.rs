@@ -45,10 +45,11 @@ impl Cluster {
         let Some(member) = self.members.get_mut(id).filter(is_open) else { return };
         member.reports.extend(voter.map(|voter| (voter, self.now.mono)));
         // Only a few nodes send FAIL, so one that has missed it must learn of it otherwise.
-        if is_large && has_failed && voter.is_some() && self.misses(&self.members[&id]) {
+        // One voter's mark may be outdated. So it is not passed on, and a collector waits for a majority.
+        let is_marked = is_large && has_failed && voter.is_some();
+        if is_marked && self.misses(&self.members[&id]) && !self.collects_for(id) {
             info!("Marking node {id} as failing (a primary has done so).");
             self.set_health(id, Health::Failed(self.now.mono));
-            self.tell_failure(id);
         } else {
             self.fail_if_agreed(id);
         }
@@ -84,7 +85,7 @@ impl Cluster {
 
     fn tell_failure(&mut self, id: NodeId) {
         let is_voter = self.myself().is_voter();
-        if !self.is_large() || is_voter && self.collected_by(self.id).any(|member| member.id == id) {
+        if !self.is_large() || self.collects_for(id) {
             self.broadcast(Body::Fail(id));
         } else if is_voter {
             let replicas: Vec<NodeId> = self.replicas_of(id).map(|replica| replica.id).collect();

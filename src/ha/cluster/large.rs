@@ -114,6 +114,11 @@ impl Cluster {
         nearest.filter(|member| member.health != Health::Up)
     }
 
+    /// Whether this node is a collector of a node that is down.
+    pub(super) fn collects_for(&self, id: NodeId) -> bool {
+        self.myself().is_voter() && self.collected_by(self.id).any(|member| member.id == id)
+    }
+
     /// Nodes that fail together are suspected one after the other. None of them may count as another's collector meanwhile.
     fn is_working(&self, Member { health, contact, .. }: &Member) -> bool {
         *health == Health::Up

@@ -40,6 +40,18 @@ fn suspecting_all(node: usize) -> Cluster {
     cluster
 }
 
+fn suspecting_first_voter(node: usize) -> Cluster {
+    let mut cluster = suspecting_all(node);
+    for voter in 1..SHARDS {
+        cluster.members.edit(id(voter), |it| (it.health, it.contact.awaited_since) = (Health::Up, None));
+    }
+    cluster
+}
+
+fn sent_fails(cluster: &Cluster) -> u64 {
+    cluster.report.sent[usize::from(Body::Fail(id(0)).kind())]
+}
+
 fn report(cluster: &mut Cluster, sender: usize, subject: usize, flags: u16) {
     let (id, address) = (id(subject), RawAddress::of(&Address::default()));
     let entries = vec![GossipEntry { id, ping_sent_seconds: 0, pong_received_seconds: 0, address, flags }];
@@ -74,14 +86,18 @@ fn gossip_alone_fails_no_node_that_is_not_suspected() {
 #[test]
 fn only_collectors_send_fail_to_all_and_other_voters_to_the_replica() {
     for (node, receivers) in [(1, 39), (2, 39), (3, 1), (SHARDS + 5, 0)] {
-        let mut cluster = suspecting_all(node);
-        (1..SHARDS).for_each(|voter| {
-            _ = cluster
-                .members
-                .edit(id(voter), |it| (it.health, it.contact.awaited_since) = (Health::Up, None))
-        });
+        let mut cluster = suspecting_first_voter(node);
         (9..SHARDS).for_each(|sender| report(&mut cluster, sender, 0, node_flag::SUSPECTED));
         assert!(has_failed(&cluster, 0));
-        assert_eq!(cluster.report.sent[usize::from(Body::Fail(id(0)).kind())], receivers, "node {node}");
+        assert_eq!(sent_fails(&cluster), receivers, "node {node}");
+    }
+}
+
+#[test]
+fn no_fail_is_sent_on_the_word_of_one_voter() {
+    for (node, is_collector) in [(1, true), (3, false)] {
+        let mut cluster = suspecting_first_voter(node);
+        report(&mut cluster, 9, 0, node_flag::FAILED);
+        assert_eq!((has_failed(&cluster, 0), sent_fails(&cluster)), (!is_collector, 0), "node {node}");
     }
 }
