@@ -88,8 +88,28 @@ impl Cluster {
         if !self.is_large() || self.collects_for(id) {
             self.broadcast(Body::Fail(id));
         } else if is_voter {
-            let replicas: Vec<NodeId> = self.replicas_of(id).map(|replica| replica.id).collect();
+            self.tell_replicas(id, |replica| replica.status.is_some());
+            self.due.untold_failures.insert(id);
+        }
+    }
+
+    fn tell_replicas(&mut self, id: NodeId, is_wanted: impl Fn(&Member) -> bool) {
+        let replicas: Vec<NodeId> = self.replicas_of(id).filter(|it| is_wanted(it)).map(|it| it.id).collect();
+        if !replicas.is_empty() {
             self.send(&replicas, &self.message(Body::Fail(id)));
+        }
+    }
+
+    /// A replica of Redis or Valkey asks for votes once, and then waits for four node timeouts. It must not learn of
+    /// the failure before the voters do, so the collectors get half a node timeout to tell all.
+    pub(super) fn tell_foreign_replicas(&mut self) {
+        for id in std::mem::take(&mut self.due.untold_failures) {
+            let Some(Health::Failed(since)) = self.member(id).map(|member| member.health) else { continue };
+            if self.age(since) < self.timeout() / 2 {
+                self.due.untold_failures.insert(id);
+            } else {
+                self.tell_replicas(id, |replica| replica.status.is_none());
+            }
         }
     }
 

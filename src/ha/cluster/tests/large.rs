@@ -29,15 +29,20 @@ fn load(myself: usize) -> Cluster {
 
 /// It has run for longer than the node timeout, and no node has answered.
 fn suspecting_all(node: usize) -> Cluster {
-    let (mut cluster, mut config, mut now) = (load(node), Config::default(), Now::default());
+    let mut cluster = load(node);
+    run(&mut cluster, 8);
+    cluster
+}
+
+fn run(cluster: &mut Cluster, ticks: usize) {
+    let (mut config, mut now) = (Config::default(), cluster.now);
     config.cluster.node_timeout_ms = 500;
-    for _ in 0..8 {
+    for _ in 0..ticks {
         now.mono = now.mono + TICK;
         cluster.observe(&config, Local::default(), now);
         cluster.tick();
         cluster.conclude();
     }
-    cluster
 }
 
 fn suspecting_first_voter(node: usize) -> Cluster {
@@ -87,6 +92,7 @@ fn gossip_alone_fails_no_node_that_is_not_suspected() {
 fn only_collectors_send_fail_to_all_and_other_voters_to_the_replica() {
     for (node, receivers) in [(1, 39), (2, 39), (3, 1), (SHARDS + 5, 0)] {
         let mut cluster = suspecting_first_voter(node);
+        report(&mut cluster, SHARDS, 0, node_flag::SUSPECTED);
         (9..SHARDS).for_each(|sender| report(&mut cluster, sender, 0, node_flag::SUSPECTED));
         assert!(has_failed(&cluster, 0));
         assert_eq!(sent_fails(&cluster), receivers, "node {node}");
@@ -99,5 +105,16 @@ fn no_fail_is_sent_on_the_word_of_one_voter() {
         let mut cluster = suspecting_first_voter(node);
         report(&mut cluster, 9, 0, node_flag::FAILED);
         assert_eq!((has_failed(&cluster, 0), sent_fails(&cluster)), (!is_collector, 0), "node {node}");
+    }
+}
+
+#[test]
+fn a_replica_of_another_kind_is_told_once_and_after_the_voters() {
+    let mut voter = suspecting_first_voter(3);
+    (9..SHARDS).for_each(|sender| report(&mut voter, sender, 0, node_flag::SUSPECTED));
+    assert!(has_failed(&voter, 0));
+    for (ticks, sent) in [(2, 0), (10, 1), (10, 1)] {
+        run(&mut voter, ticks);
+        assert_eq!(sent_fails(&voter), sent);
     }
 }
