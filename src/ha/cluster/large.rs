@@ -150,9 +150,14 @@ impl Cluster {
     /// So a shard that does not use its turn delays the others only once.
     fn shards_ahead(&self) -> impl Iterator<Item = &NodeId> {
         let (down, own) = (&self.members.census().down_voters, self.my_head().id);
-        let last = self.last_replaced.map_or(Bound::Unbounded, |(id, _)| Bound::Excluded(id));
+        let last = self.last_replaced.map(|(id, _)| id);
+        // This replica's primary need not be down: it may have started without its data.
+        let place = move |id: NodeId| (Some(id) <= last, id);
         let may_stand = |replica: &Member| replica.health == Health::Up && !replica.never_fails_over;
-        let round = down.range((last, Bound::Unbounded)).chain(down).take(down.len());
-        round.take_while(move |id| **id != own).filter(move |id| self.replicas_of(**id).any(may_stand))
+        let first = last.map_or(Bound::Unbounded, Bound::Excluded);
+        let round = down.range((first, Bound::Unbounded)).chain(down).take(down.len());
+        round
+            .take_while(move |id| place(**id) < place(own))
+            .filter(move |id| self.replicas_of(**id).any(may_stand))
     }
 }

@@ -1,6 +1,7 @@
 //! One node among 20 primaries with a replica each. Node 20 follows node 0, and so on.
 
 use std::net::{IpAddr, Ipv4Addr};
+use std::time::Duration;
 
 use seawall_base::time::Now;
 use seawall_config::Config;
@@ -116,5 +117,19 @@ fn a_replica_of_another_kind_is_told_once_and_after_the_voters() {
     for (ticks, sent) in [(2, 0), (10, 1), (10, 1)] {
         run(&mut voter, ticks);
         assert_eq!(sent_fails(&voter), sent);
+    }
+}
+
+#[test]
+fn a_shard_keeps_its_place_in_the_order_while_its_primary_is_up() {
+    for (last, has_turn) in [(None, false), (Some(2), true), (Some(5), false), (Some(7), false)] {
+        let mut replica = load(SHARDS + 5);
+        let now = replica.now.mono;
+        for voter in [1, 8, 9] {
+            replica.members.edit(id(voter), |it| it.health = Health::Failed(now));
+        }
+        replica.last_replaced = last.map(|node| (id(node), now));
+        replica.due.is_tick = true;
+        assert_eq!(replica.has_turn(now, Duration::ZERO), has_turn, "after {last:?}");
     }
 }
