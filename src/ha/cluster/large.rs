@@ -107,11 +107,11 @@ impl Cluster {
     /// The nodes that are suspected or have failed, and for which a voter collects.
     pub(super) fn collected_by(&self, voter: NodeId) -> impl Iterator<Item = &Member> {
         let mut passed = 0;
-        let nearest = self.members.before(voter).take(COLLECTED_MAX).take_while(move |member| {
+        let nearest = self.members.before(voter).take_while(move |member| {
             passed += usize::from(member.is_voter() && self.is_working(member));
             passed < COLLECTORS
         });
-        nearest.filter(|member| member.health != Health::Up)
+        nearest.filter(|member| member.health != Health::Up).take(COLLECTED_MAX)
     }
 
     /// Whether this node is a collector of a node that is down.

@@ -7,7 +7,7 @@ use seawall_base::time::Now;
 use seawall_config::Config;
 
 use crate::cluster::message::{Body, Gossip, GossipEntry, RawAddress, node_flag};
-use crate::cluster::{Address, Cluster, Health, Local, NodeId, TICK};
+use crate::cluster::{Address, Cluster, Health, Local, Member, NodeId, Role, TICK};
 
 const SHARDS: usize = 20;
 const HOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
@@ -132,4 +132,16 @@ fn a_shard_keeps_its_place_in_the_order_while_its_primary_is_up() {
         replica.due.is_tick = true;
         assert_eq!(replica.has_turn(now, Duration::ZERO), has_turn, "after {last:?}");
     }
+}
+
+#[test]
+fn a_node_has_collectors_however_many_replicas_come_between() {
+    let mut cluster = load(0);
+    let now = cluster.now.mono;
+    for node in 2 * SHARDS..200 {
+        let role = Role::Replica(Some(id(1)));
+        cluster.members.insert(Member { role, ..Member::new(id(node), Address::default(), now) });
+    }
+    cluster.members.edit(id(SHARDS - 1), |it| it.health = Health::Suspected);
+    assert!(cluster.collects_for(id(SHARDS - 1)));
 }
