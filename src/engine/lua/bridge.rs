@@ -51,7 +51,9 @@ unsafe extern "C-unwind" fn call(state: *mut lua_State) -> i32 {
         }
         Some(text) => refuse(bridge.exchange, text),
     }
-    if bridge.exchange.reply.borrow().starts_with(b"-") {
+    // SAFETY: nothing changes the reply before the next call. A guard would stay borrowed for good if Lua raised.
+    let reply: &[u8] = unsafe { &*bridge.exchange.reply.as_ptr() };
+    if reply.starts_with(b"-") {
         // SAFETY: Lua guarantees a C function room for this value. If the call raises, nothing here needs to be
         // dropped.
         unsafe {
@@ -59,7 +61,7 @@ unsafe extern "C-unwind" fn call(state: *mut lua_State) -> i32 {
             ffi::lua_call(state, 0, 1);
         }
     } else {
-        stack.leave(|slot| convert::read_reply(slot, &bridge.exchange.reply.borrow()));
+        stack.leave(|slot| convert::read_reply(slot, reply));
     }
     1
 }

@@ -10,7 +10,8 @@ use super::vm::Way;
 
 /// Raises the driver's reply, which is an error. `protected` means `redis.pcall`, which returns it instead.
 pub(super) fn end(lua: &Lua, exchange: &Exchange, protected: bool) -> mlua::Result<Value> {
-    let (reply, is_counted) = (exchange.reply.borrow(), !exchange.is_refused.take());
+    // Lua may raise while it makes a table, and a guard would then stay borrowed for good.
+    let (reply, is_counted) = (exchange.reply.borrow().clone(), !exchange.is_refused.take());
     let line = reply.strip_prefix(b"-").unwrap_or(&reply);
     let text = line.strip_suffix(b"\r\n").unwrap_or(line);
     match (protected, is_counted) {

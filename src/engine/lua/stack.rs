@@ -6,8 +6,10 @@
 //! What must hold:
 //!
 //! - Every function leaves the stack as high as it was, except that a [`Slot`] is filled with one value.
-//! - Nothing here raises a Lua error: all access is raw, mlua's allocator ends the process if memory is
-//!   lacking, and scripts cannot make values with finalizers.
+//! - Outside a script nothing here raises a Lua error: all access is raw, and mlua's allocator ends the process
+//!   if memory is lacking.
+//! - Within a script, making a string or a table may raise one: the collector may call the finalizer of one of
+//!   mlua's error objects when calls are nested to Lua's limit. So nothing that needs to be dropped may be held then.
 #![allow(unsafe_code)]
 
 use std::ffi::c_int;
