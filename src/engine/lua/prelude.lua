@@ -34,8 +34,8 @@ function shared.next(t, k)
 end
 
 function shared.pairs(t)
-  local inner = behind[t]
-  if inner then return next, inner, nil end
+  -- The table with the content must not reach the script, which could change it.
+  if behind[t] then return shared.next, t, nil end
   if type(t) ~= 'table' then
     error("bad argument #1 to 'pairs' (table expected, got " .. (t == nil and 'nil' or type(t)) .. ')', 2)
   end
