@@ -88,32 +88,36 @@ impl Cluster {
         if !self.is_large() || self.collects_for(id) {
             self.broadcast(Body::Fail(id));
         } else if is_voter {
-            self.tell_replicas(id, |replica| replica.status.is_some());
-            self.due.untold_failures.insert(id);
+            self.tell_own_replicas(id);
+            let wait = self.timeout() / 4 + self.jitter(self.timeout() / 4);
+            self.due.untold_failures.insert(id, self.now.mono + wait);
         }
     }
 
-    fn tell_replicas(&mut self, id: NodeId, is_wanted: impl Fn(&Member) -> bool) {
-        let replicas: Vec<NodeId> = self.replicas_of(id).filter(|it| is_wanted(it)).map(|it| it.id).collect();
+    /// A replica of Redis or Valkey asks for votes once, and then waits for four node timeouts. So it must not learn
+    /// of the failure before the voters do.
+    fn tell_own_replicas(&mut self, id: NodeId) {
+        let replicas: Vec<NodeId> =
+            self.replicas_of(id).filter(|it| it.status.is_some()).map(|it| it.id).collect();
         if !replicas.is_empty() {
             self.send(&replicas, &self.message(Body::Fail(id)));
         }
     }
 
-    /// A replica of Redis or Valkey asks for votes once, and then waits for four node timeouts. It must not learn of
-    /// the failure before the voters do, so the collectors get half a node timeout to tell all.
-    pub(super) fn tell_foreign_replicas(&mut self) {
-        for id in std::mem::take(&mut self.due.untold_failures) {
-            let Some(Health::Failed(since)) = self.member(id).map(|member| member.health) else { continue };
-            if self.age(since) < self.timeout() / 2 {
-                self.due.untold_failures.insert(id);
-            } else {
-                self.tell_replicas(id, |replica| replica.status.is_none());
+    /// The collectors may still reach the failed node, or be cut off themselves. Each voter waits for them for another
+    /// time, so the first one that sends FAIL spares most of the others.
+    pub(super) fn tell_overdue_failures(&mut self) {
+        let now = self.now.mono;
+        let overdue: Vec<_> = self.due.untold_failures.extract_if(.., |_, due_at| *due_at <= now).collect();
+        for (id, _) in overdue {
+            if self.member(id).is_some_and(Member::has_failed) {
+                self.broadcast(Body::Fail(id));
             }
         }
     }
 
     pub(super) fn on_fail(&mut self, sender: NodeId, id: NodeId) {
+        self.due.untold_failures.remove(&id);
         if id != self.id && self.member(id).is_some_and(|member| !member.has_failed()) {
             info!("FAIL message received from {sender} about {id}");
             sometimes!("cluster: learns of a failure");

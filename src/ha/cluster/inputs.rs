@@ -112,7 +112,7 @@ impl Cluster {
     fn each_second(&mut self) {
         self.assert_invariants();
         self.tell_news();
-        self.tell_foreign_replicas();
+        self.tell_overdue_failures();
         self.ping_one();
         self.expire_imports();
         self.resign_if_empty();

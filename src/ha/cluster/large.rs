@@ -7,7 +7,7 @@
 //! | a node that does not answer is dialled | at each tick, until it is suspected | within a budget |
 //! | outside the shard and the lease, a node is pinged | twice or four times in a node timeout | when gossip no longer vouches for it |
 //! | a new node or suspicion is told to | all nodes, at the next tick | the voters, once a second |
-//! | FAIL is sent to all by | each node that counts a majority | the failed node's collectors |
+//! | FAIL is sent to all by | each node that counts a majority | the failed node's collectors, or later another voter |
 //! | failed shards stand for election | at fixed distances | each when the one before has won |
 //!
 //! A message has room for only some suspicions. So each node has *collectors*: the next working voters in the order

@@ -176,8 +176,8 @@ pub(super) struct Due {
     pub announced_stream: u32,
     /// The voters get a message within a second.
     pub news: bool,
-    /// Failed nodes whose replicas of other kinds have not been sent FAIL.
-    pub untold_failures: BTreeSet<NodeId>,
+    /// Nodes that this voter has marked as failed, each with the time at which it sends FAIL unless another has.
+    pub untold_failures: BTreeMap<NodeId, Monotonic>,
     /// The input from which conclusions are drawn is a tick.
     pub is_tick: bool,
     /// nodes.conf is saved within a second.

@@ -110,13 +110,18 @@ fn no_fail_is_sent_on_the_word_of_one_voter() {
 }
 
 #[test]
-fn a_replica_of_another_kind_is_told_once_and_after_the_voters() {
-    let mut voter = suspecting_first_voter(3);
-    (9..SHARDS).for_each(|sender| report(&mut voter, sender, 0, node_flag::SUSPECTED));
-    assert!(has_failed(&voter, 0));
-    for (ticks, sent) in [(2, 0), (10, 1), (10, 1)] {
-        run(&mut voter, ticks);
-        assert_eq!(sent_fails(&voter), sent);
+fn another_voter_sends_fail_once_if_the_collectors_do_not() {
+    for (has_heard, later) in [(false, 39), (true, 0)] {
+        let mut voter = suspecting_first_voter(3);
+        (9..SHARDS).for_each(|sender| report(&mut voter, sender, 0, node_flag::SUSPECTED));
+        assert!(has_failed(&voter, 0));
+        if has_heard {
+            voter.on_fail(id(1), id(0));
+        }
+        for (ticks, sent) in [(1, 0), (4, later), (4, later)] {
+            run(&mut voter, ticks);
+            assert_eq!(sent_fails(&voter), sent, "after {ticks} more ticks");
+        }
     }
 }
 
