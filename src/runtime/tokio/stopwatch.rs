@@ -44,11 +44,12 @@ impl Rate {
         (1 << 29..=1 << 33).contains(&nanos_per_tick).then_some(Rate { since, nanos_per_tick })
     }
 
+    /// `None` if the counter was reset, as it may be when the machine is suspended or the process is restored.
     #[inline]
-    fn time_at(&self, ticks: u64) -> Monotonic {
+    fn time_at(&self, ticks: u64) -> Option<Monotonic> {
         let nanos =
-            (u128::from(ticks.saturating_sub(self.since.ticks)) * u128::from(self.nanos_per_tick)) >> 32;
-        Monotonic(self.since.at.0 + nanos as u64)
+            (u128::from(ticks.checked_sub(self.since.ticks)?) * u128::from(self.nanos_per_tick)) >> 32;
+        Some(Monotonic(self.since.at.0 + nanos as u64))
     }
 }
 
@@ -56,7 +57,7 @@ impl Rate {
 #[inline]
 pub(super) fn read(system: fn() -> Monotonic) -> Monotonic {
     match RATE.get() {
-        Some(rate) => rate.time_at(ticks()),
+        Some(rate) => rate.time_at(ticks()).unwrap_or_else(system),
         None => read_and_measure(system),
     }
 }
@@ -100,7 +101,8 @@ mod tests {
     fn the_counter_continues_the_systems_clock_for_years() {
         let rate = Rate::between(reading(7, SECOND), reading(7 + 2 * SECOND, 2 * SECOND)).unwrap();
         let years = 10 * 365 * 86_400 * SECOND;
-        assert_eq!(rate.time_at(7 + 2 * SECOND + 2 * years), Monotonic(2 * SECOND + years));
+        assert_eq!(rate.time_at(7 + 2 * SECOND + 2 * years), Some(Monotonic(2 * SECOND + years)));
+        assert_eq!(rate.time_at(SECOND), None);
     }
 
     #[test]
