@@ -2,6 +2,7 @@
 
 use mlua::{Lua, MultiValue, Table};
 
+use super::callback;
 use super::random::number;
 
 /// Makes the library's table.
@@ -18,13 +19,13 @@ pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
     shift(lua, &bit, "arshift", |x, n| (x as i32 >> n) as u32)?;
     shift(lua, &bit, "rol", u32::rotate_left)?;
     shift(lua, &bit, "ror", u32::rotate_right)?;
-    bit.raw_set("tohex", lua.create_function(|lua, words: MultiValue| tohex(lua, &words))?)?;
+    bit.raw_set("tohex", callback::new(lua, |lua, words: MultiValue| tohex(lua, &words))?)?;
     Ok(bit)
 }
 
 fn unary(lua: &Lua, bit: &Table, name: &'static str, f: fn(u32) -> u32) -> mlua::Result<()> {
     let operation = move |lua: &Lua, words: MultiValue| Ok(f(word(lua, &words, 0, name)?) as i32);
-    bit.raw_set(name, lua.create_function(operation)?)
+    bit.raw_set(name, callback::new(lua, operation)?)
 }
 
 fn fold(lua: &Lua, bit: &Table, name: &'static str, f: fn(u32, u32) -> u32) -> mlua::Result<()> {
@@ -35,7 +36,7 @@ fn fold(lua: &Lua, bit: &Table, name: &'static str, f: fn(u32, u32) -> u32) -> m
         }
         Ok(result as i32)
     };
-    bit.raw_set(name, lua.create_function(operation)?)
+    bit.raw_set(name, callback::new(lua, operation)?)
 }
 
 fn shift(lua: &Lua, bit: &Table, name: &'static str, f: fn(u32, u32) -> u32) -> mlua::Result<()> {
@@ -43,7 +44,7 @@ fn shift(lua: &Lua, bit: &Table, name: &'static str, f: fn(u32, u32) -> u32) -> 
         let (x, n) = (word(lua, &words, 0, name)?, word(lua, &words, 1, name)?);
         Ok(f(x, n & 31) as i32)
     };
-    bit.raw_set(name, lua.create_function(operation)?)
+    bit.raw_set(name, callback::new(lua, operation)?)
 }
 
 /// An argument as a 32-bit integer: rounded to the nearest integer, then cut to the lowest 32 bits.

@@ -3,8 +3,8 @@
 
 use mlua::{Lua, MultiValue, Table, Value};
 
-use super::raise;
 use super::random::{bytes, number};
+use super::{callback, raise};
 
 /// Maximum nesting of packed tables. Deeper ones become nil.
 const PACK_DEPTH_MAX: usize = 16;
@@ -14,11 +14,10 @@ const UNPACK_DEPTH_MAX: usize = 2000;
 /// Makes the library's table.
 pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
     let table = lua.create_table()?;
-    table.raw_set("pack", lua.create_function(|lua, words: MultiValue| pack(lua, &words))?)?;
-    table.raw_set("unpack", lua.create_function(|lua, words: MultiValue| unpack(lua, &words))?)?;
-    table.raw_set("unpack_one", lua.create_function(|lua, words: MultiValue| unpack_one(lua, &words))?)?;
-    table
-        .raw_set("unpack_limit", lua.create_function(|lua, words: MultiValue| unpack_limit(lua, &words))?)?;
+    table.raw_set("pack", callback::new(lua, |lua, words: MultiValue| pack(lua, &words))?)?;
+    table.raw_set("unpack", callback::new(lua, |lua, words: MultiValue| unpack(lua, &words))?)?;
+    table.raw_set("unpack_one", callback::new(lua, |lua, words: MultiValue| unpack_one(lua, &words))?)?;
+    table.raw_set("unpack_limit", callback::new(lua, |lua, words: MultiValue| unpack_limit(lua, &words))?)?;
     table.raw_set("_NAME", "cmsgpack")?;
     table.raw_set("_VERSION", "lua-cmsgpack 0.4.0")?;
     table.raw_set("_COPYRIGHT", "Copyright (C) 2012, Redis Ltd.")?;

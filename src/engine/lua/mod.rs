@@ -23,6 +23,7 @@
 mod bit;
 mod bridge;
 mod call;
+mod callback;
 mod cjson;
 mod cmsgpack;
 mod convert;

@@ -3,13 +3,19 @@
 -- Lua 5.1 has no read-only tables. So scripts get an empty table in place of each shared one. Its metatable forwards reads and
 -- refuses writes. Lua functions that ignore metatables are replaced by versions that know these tables.
 local raw = ...
-local take, where = raw.take, raw.where
+local where = raw.where
 local error, type, tostring, select, next, rawget, rawset = error, type, tostring, select, next, rawget, rawset
 local getmetatable, setmetatable, setfenv, xpcall = getmetatable, setmetatable, setfenv, xpcall
 local native = { pairs = pairs, pcall = pcall, loadstring = loadstring, load = load, insert = table.insert }
 local sub, resume, wrap = string.sub, coroutine.resume, coroutine.wrap
 local script_globals, shared_string_metatable
 local READONLY = 'Attempt to modify a readonly table'
+
+-- Turns an error object of the server into a Lua value. Other errors need no call of Rust, which fails at Lua's limits of depth.
+local function take(e)
+  if type(e) == 'userdata' then return raw.take(e) end
+  return e
+end
 
 -- For each read-only table, the table with its content.
 local behind = {}

@@ -6,7 +6,7 @@ use mlua::{Lua, LuaString, MultiValue, Table, Value};
 use seawall_base::protocol::reply::Version;
 
 use super::exchange::{Exchange, REPLICATE_ALL};
-use super::raise;
+use super::{callback, raise};
 
 /// The Redis version that scripts see: the one whose features they can rely on.
 const VERSION: (&str, u32) = ("8.8.0", 0x0008_0800);
@@ -28,12 +28,12 @@ pub(super) fn fill(lua: &Lua, api: &Table, exchange: &Rc<Exchange>) -> mlua::Res
     }
     api.raw_set("REDIS_VERSION", VERSION.0)?;
     api.raw_set("REDIS_VERSION_NUM", VERSION.1)?;
-    api.raw_set("sha1hex", lua.create_function(|lua, words: MultiValue| sha1hex(lua, &words))?)?;
-    api.raw_set("log", lua.create_function(|lua, words: MultiValue| log(lua, &words))?)?;
+    api.raw_set("sha1hex", callback::new(lua, |lua, words: MultiValue| sha1hex(lua, &words))?)?;
+    api.raw_set("log", callback::new(lua, |lua, words: MultiValue| log(lua, &words))?)?;
     let inside = exchange.clone();
-    api.raw_set("setresp", lua.create_function(move |_, words: MultiValue| setresp(&words, &inside))?)?;
+    api.raw_set("setresp", callback::new(lua, move |_, words: MultiValue| setresp(&words, &inside))?)?;
     let inside = exchange.clone();
-    api.raw_set("set_repl", lua.create_function(move |_, words: MultiValue| set_repl(&words, &inside))?)
+    api.raw_set("set_repl", callback::new(lua, move |_, words: MultiValue| set_repl(&words, &inside))?)
 }
 
 fn sha1hex(lua: &Lua, words: &MultiValue) -> mlua::Result<String> {

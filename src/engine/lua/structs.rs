@@ -3,8 +3,8 @@
 
 use mlua::{IntoLua, Lua, MultiValue, Table, Value};
 
-use super::raise;
 use super::random::{bytes, number};
+use super::{callback, raise};
 
 /// Maximum size of the formats `i` and `I`.
 const INTEGER_BYTES_MAX: usize = 32;
@@ -14,9 +14,9 @@ const ALIGNMENT: usize = 8;
 /// Makes the library's table.
 pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
     let table = lua.create_table()?;
-    table.raw_set("pack", lua.create_function(|lua, words: MultiValue| pack(lua, &words))?)?;
-    table.raw_set("unpack", lua.create_function(|lua, words: MultiValue| unpack(lua, &words))?)?;
-    table.raw_set("size", lua.create_function(|lua, words: MultiValue| size(lua, &words))?)?;
+    table.raw_set("pack", callback::new(lua, |lua, words: MultiValue| pack(lua, &words))?)?;
+    table.raw_set("unpack", callback::new(lua, |lua, words: MultiValue| unpack(lua, &words))?)?;
+    table.raw_set("size", callback::new(lua, |lua, words: MultiValue| size(lua, &words))?)?;
     Ok(table)
 }
 

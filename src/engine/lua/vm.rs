@@ -16,14 +16,12 @@ use super::exchange::{Exchange, Order, Outcome, Pause, REPLICATE_ALL, Run, Throw
 use super::random::Random;
 use super::register::Registry;
 use super::stack::{Filled, Seen, Slot, Stack, TopTable};
-use super::{bit, call, cjson, cmsgpack, convert, globals, raise, redis, structs};
+use super::{bit, call, callback, cjson, cmsgpack, convert, globals, raise, redis, structs};
 
 /// A garbage collection starts when memory use has reached this percentage of the use after the last one. It
 /// is twice Lua's default, since scripts leave little garbage, and most of the memory to scan belongs to the
 /// machine.
 const GC_PAUSE_PERCENT: i32 = 400;
-/// The name in Lua's registry of the function that stops a script after a slice.
-const SLICE: &str = "slice";
 /// The name of the chunk `prelude.lua`.
 const PRELUDE: &str = "=seawall";
 
@@ -58,6 +56,7 @@ pub(super) fn live(way: &Way, exchange: &Rc<Exchange>) {
 
 fn serve(lua: &Lua, way: &Way, exchange: &Rc<Exchange>) -> mlua::Result<()> {
     lua.set_app_data(exchange.clone());
+    lua.set_app_data(std::ptr::from_ref(way));
     let (registry, random) = (Rc::new(Registry::default()), Rc::new(Random::default()));
     let bridge = Bridge { way, exchange };
     lua.scope(|scope| {
@@ -65,15 +64,14 @@ fn serve(lua: &Lua, way: &Way, exchange: &Rc<Exchange>) -> mlua::Result<()> {
         let api = lua.create_table()?;
         for (name, protected) in [("call", false), ("pcall", true)] {
             let end = scope.create_function(move |lua: &Lua, ()| call::end(lua, exchange, protected))?;
+            let end = callback::guarded(lua, end)?;
             // SAFETY: no script runs after `serve` has ended, and the bridge lives until then.
             #[allow(unsafe_code, reason = "for the same reason as in `bridge`")]
             let function = unsafe { bridge::function(lua, &bridge, end)? };
             api.raw_set(name, function)?;
         }
         let asks = |_: &Lua, words: MultiValue| call::may_call(&words, (way, exchange));
-        api.raw_set("acl_check_cmd", scope.create_function(asks)?)?;
-        let stop = |_: &Lua, ()| Ok(way.suspend(Pause::Slice) == Order::Kill);
-        lua.set_named_registry_value(SLICE, scope.create_function(stop)?)?;
+        api.raw_set("acl_check_cmd", callback::guarded(lua, scope.create_function(asks)?)?)?;
         redis::fill(lua, &api, exchange)?;
         raw.raw_set("redis", api)?;
         fill(lua, &raw, (exchange, &registry, &random))?;
@@ -96,22 +94,22 @@ fn fill(
     raw: &Table,
     (exchange, registry, random): (&Rc<Exchange>, &Rc<Registry>, &Rc<Random>),
 ) -> mlua::Result<()> {
-    raw.raw_set("take", lua.create_function(|lua, value: Value| raise::shown(lua, value))?)?;
-    raw.raw_set("where", lua.create_function(|lua, ()| Ok(place(lua)))?)?;
+    raw.raw_set("take", callback::new(lua, |lua, value: Value| raise::shown(lua, value))?)?;
+    raw.raw_set("where", callback::new(lua, |lua, ()| Ok(place(lua)))?)?;
     let generator = random.clone();
-    raw.raw_set("random", lua.create_function(move |lua, a: MultiValue| generator.random(lua, &a))?)?;
+    raw.raw_set("random", callback::new(lua, move |lua, a: MultiValue| generator.random(lua, &a))?)?;
     let generator = random.clone();
-    raw.raw_set("randomseed", lua.create_function(move |lua, a: MultiValue| generator.randomseed(lua, &a))?)?;
+    raw.raw_set("randomseed", callback::new(lua, move |lua, a: MultiValue| generator.randomseed(lua, &a))?)?;
     let inside = exchange.clone();
-    raw.raw_set("clock", lua.create_function(move |_, ()| Ok(inside.time_us.get() as f64 / 1e6))?)?;
+    raw.raw_set("clock", callback::new(lua, move |_, ()| Ok(inside.time_us.get() as f64 / 1e6))?)?;
     let (inside, known) = (exchange.clone(), registry.clone());
     let register = move |lua: &Lua, words: MultiValue| known.register(lua, &words, &inside);
-    raw.raw_set("register_function", lua.create_function(register)?)?;
-    raw.raw_set("error_text", lua.create_function(|lua, text: LuaString| redis::error_text(lua, &text))?)?;
-    raw.raw_set("chunk_name", lua.create_function(|lua, name: LuaString| redis::chunk_name(lua, &name))?)?;
+    raw.raw_set("register_function", callback::new(lua, register)?)?;
+    raw.raw_set("error_text", callback::new(lua, |lua, text: LuaString| redis::error_text(lua, &text))?)?;
+    raw.raw_set("chunk_name", callback::new(lua, |lua, name: LuaString| redis::chunk_name(lua, &name))?)?;
     raw.raw_set(
         "assigns",
-        lua.create_function(|_, dumped: LuaString| Ok(globals::assigns(&dumped.as_bytes())))?,
+        callback::new(lua, |_, dumped: LuaString| Ok(globals::assigns(&dumped.as_bytes())))?,
     )?;
     let concat = lua.globals().get::<Table>("table")?.get::<Function>("concat")?;
     raw.raw_set("concat", concat)?;
@@ -306,6 +304,8 @@ fn watch(lua: &Lua, every: u32) -> mlua::Result<()> {
 
 /// Called by the hook after a number of instructions. The count continues from script to script, so the first
 /// call in a script does not mean that it has run for a whole slice.
+///
+/// The hook runs at any depth of calls, so it must not call Lua or make Lua values (see [`callback`]).
 fn look_up(lua: &Lua, exchange: &Exchange) -> mlua::Result<VmState> {
     if exchange.killed.get() {
         return Err(killed());
@@ -318,13 +318,21 @@ fn look_up(lua: &Lua, exchange: &Exchange) -> mlua::Result<VmState> {
     if exchange.slices.get() < 2 {
         return Ok(VmState::Continue);
     }
-    let stop: Function = lua.named_registry_value(SLICE)?;
-    if stop.call::<bool>(())? {
+    if end_slice(lua) == Order::Kill {
         exchange.killed.set(true);
         watch(lua, 1)?;
         return Err(killed());
     }
     Ok(VmState::Continue)
+}
+
+/// Switches to the driver at the end of a slice, and returns its order.
+fn end_slice(lua: &Lua) -> Order {
+    let Some(way) = lua.app_data_ref::<*const Way>().map(|way| *way) else { return Order::Go };
+    // SAFETY: `serve` has stored the address, and the way outlives the Lua state.
+    #[allow(unsafe_code, reason = "mlua's hook cannot borrow")]
+    let way = unsafe { &*way };
+    way.suspend(Pause::Slice)
 }
 
 /// The error in a killed script. As in Redis, FUNCTION KILL causes the same text.

@@ -20,6 +20,7 @@ const UNSAFE: &[(&str, &str)] = &[
     ("src/data/types/hash_key/four.rs", "hashes four keys at once with AVX2"),
     ("src/engine/call/finding.rs", "borrows the engine again where a lookup has found an expired key"),
     ("src/engine/lua/bridge.rs", "passes an engine's borrow through Lua"),
+    ("src/engine/lua/callback.rs", "checks Lua's limits of depth before mlua is entered"),
     ("src/engine/lua/stack.rs", "passes values on Lua's stack"),
     ("src/engine/lua/vm.rs", "switches the collector of a Lua state"),
     ("src/data/types/shared.rs", "lets snapshots read a value that its owner changes between two looks"),

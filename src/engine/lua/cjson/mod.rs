@@ -13,7 +13,7 @@ use std::rc::Rc;
 
 use mlua::{Lua, MultiValue, Table, Value};
 
-use super::raise;
+use super::{callback, raise};
 
 /// Upper limit for the depth that a script may set, because the machine's stack is limited.
 const DEPTH_MAX: i64 = 2000;
@@ -63,7 +63,7 @@ pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
     let table = lua.create_table()?;
     let add = |name: &str, function: fn(&Lua, &MultiValue, &Settings) -> mlua::Result<MultiValue>| {
         let settings = settings.clone();
-        let function = lua.create_function(move |lua, words: MultiValue| function(lua, &words, &settings))?;
+        let function = callback::new(lua, move |lua, words: MultiValue| function(lua, &words, &settings))?;
         table.raw_set(name, function)
     };
     add("encode", |lua, words, settings| {
@@ -90,7 +90,7 @@ pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
         truth(lua, words, &s.decode_invalid, "decode_invalid_numbers")
     })?;
     add("encode_invalid_numbers", encode_invalid_numbers)?;
-    table.raw_set("new", lua.create_function(|lua, ()| library(lua))?)?;
+    table.raw_set("new", callback::new(lua, |lua, ()| library(lua))?)?;
     table.raw_set("null", Value::NULL)?;
     table.raw_set("_NAME", "cjson")?;
     table.raw_set("_VERSION", "2.1.0")?;
