@@ -91,8 +91,14 @@ class Server:
 
     def serves(self) -> bool:
         if not self.alive():
-            raise Failed(f"{self.name} ended at its start with {self.process.returncode}; its log: {self.log}")
+            raise Failed(f"{self.name} ended at its start with {self.process.returncode}; {self.end_of_log()}")
         return bool(self.call("PING") == "PONG")
+
+    def end_of_log(self) -> str:
+        """For the text of a failure, since a log in a temporary directory is gone when that is read."""
+        with open(self.log, errors="replace") as log:
+            lines = log.read().strip().splitlines()[-5:]
+        return "\n  ".join([f"its log {self.log} ends with:", *lines]) if lines else "its log is empty"
 
     def alive(self) -> bool:
         return self.process.poll() is None

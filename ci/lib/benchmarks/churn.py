@@ -17,6 +17,7 @@ import argparse, sys, time
 from lib.benchmarks import memory
 from lib.resp import Refused, encode
 from lib.servers import exit_on_signals
+from lib.waiting import Failed
 
 MEGABYTE = 1 << 20
 LIMIT_MB = 100
@@ -92,8 +93,11 @@ def main():
     for way in options.only.split(","):
         row, notes = "", []
         for number, (name, command) in enumerate(servers):
-            with memory.running(" ".join([command, *(LIMIT if way == "evict" else [])])) as server:
-                early, most, speed, refused = churn(server, way, sizes, options.seconds)
+            try:
+                with memory.running(" ".join([command, *(LIMIT if way == "evict" else [])])) as server:
+                    early, most, speed, refused = churn(server, way, sizes, options.seconds)
+            except Failed as error:
+                sys.exit(f"ci/churn: {error}")
             # Where keys are evicted, memory grows up to its limit first.
             expected = max(early, LIMIT_MB if way == "evict" else 0)
             flat = flat and (number > 0 or most < max(2 * expected, expected + 50) and not refused)

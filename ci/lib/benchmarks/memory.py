@@ -49,10 +49,7 @@ CASES = {
 @contextlib.contextmanager
 def running(command):
     with tempfile.TemporaryDirectory() as folder:
-        try:
-            server = Server(command, command, os.path.join(folder, "server"))
-        except Failed:
-            sys.exit(f"{command}: does not listen")
+        server = Server(command, command, os.path.join(folder, "server"))
         try:
             yield server
         finally:
@@ -62,7 +59,7 @@ def running(command):
 def accept(replies):
     for reply in replies:
         if isinstance(reply, Refused):
-            sys.exit(f"refused: {reply}")
+            raise Failed(f"refused: {reply}")
 
 
 def used(server):
@@ -98,7 +95,10 @@ def main():
     print(f"{'bytes each: used (resident)':30}" + "".join(f"{name:>20}" for name, _ in servers) + "   ratios of the first")
     for case in options.only.split(","):
         what, make = CASES[case]
-        figures = [measure(command, make, options.keys) for _, command in servers]
+        try:
+            figures = [measure(command, make, options.keys) for _, command in servers]
+        except Failed as error:
+            sys.exit(f"ci/memory: {error}")
         row = "".join(f"{used:10.1f} ({resident:6.1f})" + " " for used, resident in figures)
         ratios = " ".join(f"{figures[0][0] / used:6.2f}" for used, _ in figures[1:])
         print(f"{case + ': ' + what:30} {row}  {ratios}", flush=True)

@@ -16,12 +16,13 @@ import argparse
 import json
 import resource
 import shutil
+import signal
 import sys
 import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
-from lib.arguments import named_command
+from lib.arguments import by_name, named_command, output_file
 from lib.cluster_size import measures
 from lib.cluster_size.messages import Node, cluster_of, nodes_conf
 from lib.cluster_size.mocks import NODE_TIMEOUT_S, Mocks, listening
@@ -81,10 +82,11 @@ def parsed() -> argparse.Namespace:
     add = parser.add_argument
     add("servers", metavar="NAME=COMMAND", nargs="+", type=named_command, help="a server, and its name in the results")
     add("--peers", metavar="N", type=int, default=990, help="mock nodes (default: 990)")
-    add("--json", metavar="FILE", type=Path, help="also write the results to this file")
+    add("--json", metavar="FILE", type=output_file, help="also write the results to this file")
     options = parser.parse_args()
     if options.peers not in PEERS:
         parser.error(f"--peers must be an even number from {PEERS[0]} to {PEERS[-1]}")
+    options.servers = by_name(parser, options.servers)
     return options
 
 
@@ -93,14 +95,19 @@ def main() -> None:
     exit_on_signals()
     _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
-    home = Path(tempfile.mkdtemp(prefix="cluster-size-"))
+    home, home_is_needed = Path(tempfile.mkdtemp(prefix="cluster-size-")), False
     try:
-        servers = enumerate(options.servers)
+        servers = enumerate(options.servers.items())
         results = {name: run(name, command, home / str(number), options.peers) for number, (name, command) in servers}
     except (Failed, Refused, OSError) as error:
         print(f"ci/cluster-size: {error}\nThe logs are in {home}.", file=sys.stderr)
+        home_is_needed = True
         sys.exit(2)
-    shutil.rmtree(home)
+    except KeyboardInterrupt:
+        sys.exit(128 + signal.SIGINT)
+    finally:
+        if not home_is_needed:
+            shutil.rmtree(home)
     print_table(results)
     if options.json:
         options.json.write_text(json.dumps({"peers": options.peers, "servers": results}, indent=2) + "\n")

@@ -2,6 +2,7 @@
 
 import asyncio
 import multiprocessing
+import signal
 import socket
 import time
 from collections import defaultdict
@@ -57,7 +58,7 @@ class Mocks:
         self.writers: defaultdict[Node, list[asyncio.StreamWriter]] = defaultdict(list)
         context = multiprocessing.get_context("fork")
         self.must_die = context.Event()
-        self.process = context.Process(target=lambda: asyncio.run(self.run(listeners)), daemon=True)
+        self.process = context.Process(target=self.main, args=[listeners], daemon=True)
         self.process.start()
         for listener in listeners:
             listener.close()
@@ -69,6 +70,12 @@ class Mocks:
     def end(self) -> None:
         self.process.kill()
         self.process.join()
+
+    def main(self, listeners: Sequence[socket.socket]) -> None:
+        # A signal to the whole process group ends the mocks at once, without a traceback for each link.
+        for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, signal.SIG_DFL)
+        asyncio.run(self.run(listeners))
 
     async def run(self, listeners: Sequence[socket.socket]) -> None:
         pairs = zip(self.nodes, listeners, strict=True)

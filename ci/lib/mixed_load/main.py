@@ -16,11 +16,11 @@ names it. That program also runs alone against any server: see its --help.
 
 import argparse
 import json
+import signal
 import sys
 from collections.abc import Mapping
-from pathlib import Path
 
-from lib.arguments import count, named_command, positive
+from lib.arguments import by_name, count, named_command, output_file, positive
 from lib.mixed_load import cpu, generator, latency
 from lib.resp import Refused
 from lib.servers import exit_on_signals
@@ -41,7 +41,7 @@ def print_table(title: str, by_server: Mapping[str, Mapping[str, float]]) -> Non
 
 def measure(options: argparse.Namespace) -> dict[str, dict[str, dict[str, float]]]:
     """The figures by test, server and name."""
-    commands, results = dict(options.servers), {}
+    commands, results = options.servers, {}
     generator.program()
     if options.only != "latency":
         results = cpu.measure(commands, options.scale)
@@ -60,8 +60,9 @@ def main() -> None:
     parser.add_argument("--scale", type=positive, default=1, metavar="F", help="multiplies maxmemory, requests and seconds")
     parser.add_argument("--rate", type=count, default=RATE, metavar="N", help=f"requests a second for latency ({RATE})")
     parser.add_argument("--rounds", type=count, default=ROUNDS, metavar="N", help=f"latency is the median of N runs ({ROUNDS})")
-    parser.add_argument("--json", type=Path, metavar="FILE", help="also writes the figures there")
+    parser.add_argument("--json", type=output_file, metavar="FILE", help="also writes the figures there")
     options = parser.parse_args()
+    options.servers = by_name(parser, options.servers)
     exit_on_signals()
     try:
         results = measure(options)
@@ -69,3 +70,5 @@ def main() -> None:
             options.json.write_text(json.dumps(results, indent=1) + "\n")
     except (Failed, Refused, OSError) as error:
         sys.exit(f"ci/mixed-load: {error}")
+    except KeyboardInterrupt:
+        sys.exit(128 + signal.SIGINT)

@@ -35,6 +35,7 @@ import os
 import platform
 import re
 import shlex
+import signal
 import subprocess
 import sys
 import time
@@ -42,7 +43,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from lib import programs
-from lib.arguments import named_command, positive
+from lib.arguments import by_name, named_command, positive
 from lib.group_costs.main import built
 from lib.performance import chart, commands, instructions, markdown, mixed, tools
 from lib.performance.figures import Peer, Result, Setup, Table
@@ -125,6 +126,8 @@ def rounded(results: object) -> object:
 def run_parts(options: argparse.Namespace) -> list[str]:
     """Returns the parts that have failed."""
     peers = find_peers(options.peers)
+    if taken := peers.keys() & options.builds.keys():
+        raise Failed(f"{taken.pop()!r} is the name of a peer")
     setup, failed = Setup(options.builds or {"Seawall": shlex.quote(built())}, peers, options.scale), []
     for part in options.parts or PARTS:
         try:
@@ -160,8 +163,10 @@ def parsed() -> argparse.Namespace:
         parser.error("--render takes neither parts nor servers")
     if options.json.suffix != ".json" or not options.json.parent.is_dir():
         parser.error("--json takes a name that ends with .json, in a directory that exists")
+    if options.render and not options.json.exists():
+        parser.error(f"{options.json} does not exist")
     options.parts = [word for word in options.words if isinstance(word, str)]
-    options.builds = dict(word for word in options.words if isinstance(word, tuple))
+    options.builds = by_name(parser, [word for word in options.words if isinstance(word, tuple)])
     return options
 
 
@@ -177,3 +182,5 @@ def main() -> None:
             raise Failed(f"these parts have failed: {', '.join(failed)}")
     except ERRORS as error:
         sys.exit(f"ci/performance: {error}")
+    except KeyboardInterrupt:
+        sys.exit(128 + signal.SIGINT)

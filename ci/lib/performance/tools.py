@@ -1,7 +1,9 @@
 """The parts that other commands of ci/ measure. Each runs one, and makes tables of its output."""
 
 import json
+import os
 import re
+import signal
 import subprocess
 import tempfile
 from typing import Any
@@ -15,10 +17,18 @@ NUMBER = r"[+-]?\d[\d,]*(?:\.\d+)?"
 
 def output_of(tool: str, *words: object, has_verdict: bool = False) -> str:
     """A tool with a verdict exits with status 1 if a figure misses its target. The figures count all the same."""
-    done = subprocess.run([ROOT / "ci" / tool, *map(str, words)], stdout=subprocess.PIPE, text=True, check=False)
-    if done.returncode not in ((0, 1) if has_verdict else (0,)):
-        raise Failed(f"ci/{tool} exited with {done.returncode}:\n{done.stdout[-2000:]}")
-    return done.stdout
+    command = [str(word) for word in (ROOT / "ci" / tool, *words)]
+    # If this command is interrupted, the tool gets one signal, and time to stop its servers.
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, start_new_session=True) as process:
+        try:
+            output, _ = process.communicate()
+        finally:
+            if process.poll() is None:
+                os.killpg(process.pid, signal.SIGTERM)
+                process.communicate()
+    if process.returncode not in ((0, 1) if has_verdict else (0,)):
+        raise Failed(f"ci/{tool} exited with {process.returncode}:\n{output[-2000:]}")
+    return output
 
 
 def numbers(pattern: str, output: str) -> list[float]:
