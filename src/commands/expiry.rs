@@ -38,7 +38,7 @@ impl Term {
 /// Reports that a key's expiry was set, to `expiry_ms` in Unix milliseconds.
 pub(super) fn was_set(call: &mut Call<'_>, key: &Key<'_>, expiry_ms: i64) {
     call.changed(Class::Generic, "expire", key);
-    call.propagate(&[b"PEXPIREAT", key.bytes, itoa::Buffer::new().format(expiry_ms).as_bytes()]);
+    call.propagate_with_number(&[b"PEXPIREAT", key.bytes], expiry_ms);
 }
 
 /// Reports that a key's expiry was removed.

@@ -50,7 +50,8 @@ impl Engine {
         self.nesting += 1;
         let flow = self.execute(request, running, out, now);
         self.nesting -= 1;
-        self.count_time(client, request, prepared, (self.stopwatch)() - begin, now);
+        let nanos = (self.stopwatch)().0.saturating_sub(begin.0);
+        self.count_nanos(client, &request, &prepared, nanos, &now);
         match flow {
             Flow::Job(job) => Some(job),
             Flow::Close => {

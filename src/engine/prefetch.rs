@@ -12,6 +12,16 @@ impl Engine {
         self.prepare_found(self.table.find(request.arg(0)), db, request)
     }
 
+    /// [`Engine::prepare`] for a request that runs at once, so that a prefetch would be of no use.
+    #[inline(always)]
+    pub(super) fn prepare_at_once(&self, request: Request<'_>) -> Prepared {
+        let name = request.name();
+        let found = if self.is_applying() { self.table.find_original(name) } else { self.table.find(name) };
+        found.map_or_else(Prepared::default, |id| {
+            lookup::prepare(&self.table, self.keyspace.hasher(), id, request)
+        })
+    }
+
     /// [`Engine::prepare`] for all requests of a batch, into `prepared`. It also prefetches their entries.
     pub fn prepare_all(&self, db: usize, batch: &Batch, input: &[u8], prepared: &mut Vec<Prepared>) {
         self.prepare_all_found(|name| self.table.find(name), db, (batch, batch.len(), input), prepared);

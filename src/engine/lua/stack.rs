@@ -78,8 +78,11 @@ impl<'a> Stack<'a> {
     /// Makes room for this many more values.
     #[inline]
     fn reserve(&self, values: c_int) {
-        // SAFETY: the state is alive.
-        let has_room = unsafe { ffi::lua_checkstack(self.state, values) } != 0;
+        // SAFETY: the state is alive. Lua gives each C function, and the main thread, `LUA_MINSTACK` places.
+        let has_room = unsafe {
+            ffi::lua_gettop(self.state) + values <= ffi::LUA_MINSTACK
+                || ffi::lua_checkstack(self.state, values) != 0
+        };
         assert!(has_room, "the nesting of values is limited far below Lua's 8000 places");
     }
 

@@ -42,21 +42,32 @@ impl Sha {
 
     /// Parses 40 hexadecimal digits in upper or lower case.
     pub fn parse(text: &[u8]) -> Option<Sha> {
-        // Without branches, the compiler treats many digits at once.
-        let text = <&[u8; 40]>::try_from(text).ok()?;
-        let is_digit = |byte: u8| (byte.wrapping_sub(b'0') < 10) | ((byte | 0x20).wrapping_sub(b'a') < 6);
-        let value = |byte: u8| (byte & 15) + 9 * (byte >> 6 & 1);
-        let mut bytes = [0; 20];
-        for (byte, [high, low]) in bytes.iter_mut().zip(text.as_chunks::<2>().0) {
-            *byte = value(*high) << 4 | value(*low);
+        let (words, mut bytes) = (<&[u8; 40]>::try_from(text).ok()?.as_chunks().0, [0; 20]);
+        for (four, word) in bytes.as_chunks_mut().0.iter_mut().zip(words) {
+            *four = of_hex_digits(u64::from_be_bytes(*word))?.to_be_bytes();
         }
-        text.iter().fold(true, |all, byte| all & is_digit(*byte)).then_some(Sha(bytes))
+        Some(Sha(bytes))
     }
 
     /// The SHA-1 as 40 digits in lower case.
     pub fn to_hex(self) -> String {
         self.0.iter().map(|byte| format!("{byte:02x}")).collect()
     }
+}
+
+/// The value of eight hexadecimal digits, one in each byte. All are converted at once.
+#[inline(always)]
+fn of_hex_digits(digits: u64) -> Option<u32> {
+    const ONES: u64 = 0x0101_0101_0101_0101;
+    // Sets the high bit of each ASCII byte from `first` to `last`.
+    let within = |bytes: u64, first: u64, last: u64| {
+        bytes.wrapping_add((0x80 - first) * ONES) & !bytes.wrapping_add((0x7f - last) * ONES)
+    };
+    let are_valid = (within(digits, 0x30, 0x39) | within(digits | (0x20 * ONES), 0x61, 0x66)) & !digits;
+    let values = (digits & (15 * ONES)) + 9 * ((digits >> 6) & ONES);
+    let pairs = (values | values >> 4) & 0x00ff_00ff_00ff_00ff;
+    let halves = (pairs | pairs >> 8) & 0x0000_ffff_0000_ffff;
+    (are_valid & (0x80 * ONES) == 0x80 * ONES).then_some((halves | halves >> 16) as u32)
 }
 
 /// A cached script.
@@ -226,6 +237,19 @@ impl Scripts {
         if let Some(sha) = oldest {
             self.forget(sha);
             self.evicted += 1;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_sha_has_only_hexadecimal_digits() {
+        for (at, byte) in (0..40).flat_map(|at| (0..=u8::MAX).map(move |byte| (at, byte))) {
+            let mut text = *b"0123456789abcdefABCDEF9f0a1234567890fFaA";
+            text[at] = byte;
+            let expected = byte.is_ascii_hexdigit().then(|| String::from_utf8_lossy(&text).to_lowercase());
+            assert_eq!(super::Sha::parse(&text).map(super::Sha::to_hex), expected);
         }
     }
 }

@@ -145,9 +145,7 @@ impl Engine {
         version: Version,
     ) {
         let (client, is_applying) = (running.client, self.is_applying());
-        let db = self.sessions[client].db;
-        let prepared =
-            if is_applying { self.prepare_applied(db, request) } else { self.prepare(db, request) };
+        let prepared = self.prepare_at_once(request);
         let may = match self.check_from_script(running, request, prepared) {
             Ok(()) => {
                 let how = Nested { version, source: Source::Script };
