@@ -37,6 +37,7 @@ pub(super) struct Worker {
     /// The key or channel of the present attempt, which no other uses.
     name: String,
     area: usize,
+    last_request: String,
     is_subscribed: bool,
 }
 
@@ -44,8 +45,17 @@ impl Worker {
     pub async fn run(sim: Simulation, number: usize, user: Rc<Versions>) -> Result<(), String> {
         let (random, client, admin) =
             (sim.random("worker", number as u64), connect(1).await?, administrator(1).await?);
-        let mut worker =
-            Worker { sim, random, user, client, admin, name: String::new(), area: 0, is_subscribed: false };
+        let mut worker = Worker {
+            sim,
+            random,
+            user,
+            client,
+            admin,
+            name: String::new(),
+            area: 0,
+            last_request: String::new(),
+            is_subscribed: false,
+        };
         for _ in 0..CONNECTIONS {
             worker.use_connection().await?;
             worker.client = connect(1).await?;
@@ -65,7 +75,14 @@ impl Worker {
                 self.sim.count("dismissed");
                 Ok(())
             }
-            Err(End::Closed(e)) => Err(format!("a client of {} is not served: {e}", self.user.name)),
+            Err(End::Closed(e)) => {
+                let clients = demand(&mut self.admin, "CLIENT LIST").await?;
+                let clients = String::from_utf8_lossy(clients.as_bytes().unwrap_or_default());
+                Err(format!(
+                    "a client of {} is not served after {}: {e}\n{clients}",
+                    self.user.name, self.last_request
+                ))
+            }
             Err(End::Broken(why)) => Err(why),
             Ok(()) => Ok(()),
         }
@@ -169,6 +186,7 @@ impl Worker {
     /// Returns the version of the rules from just before.
     async fn send(&mut self, line: &str) -> Result<usize, End> {
         let since = self.user.confirmed.get();
+        line.clone_into(&mut self.last_request);
         self.client
             .send(&[line.split(' ').map(Vec::from).collect()])
             .await
