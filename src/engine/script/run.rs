@@ -246,6 +246,8 @@ impl Engine {
         let Some(mut suspended) = self.scripts.suspended.take() else { return Flow::Continue };
         let machine = &mut suspended.machine;
         let step = if suspended.kill { machine.kill() } else { machine.go_on() };
+        // The commands that it calls are counted at once.
+        self.uncounted = false;
         let Some(outcome) = self.drive(machine, &mut suspended.running, step) else {
             self.scripts.suspended = Some(suspended);
             return Flow::Script;

@@ -178,5 +178,9 @@ impl Group {
         // It may be the server that is being examined. The end of that claim would remove it.
         self.claim.take_if(|claim| claim.id == id);
         self.switch(context, id, hello.config_epoch, "observer", now);
+        // The leader has just reached it. This sentinel may not have connected again since its restart, and must not
+        // replace it for that old silence.
+        self.servers.entry(id).and_modify(|server| server.contact.pulse.count_silence_from(now));
+        self.check_server_down(context, id, now);
     }
 }

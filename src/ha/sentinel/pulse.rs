@@ -58,6 +58,11 @@ impl Pulse {
         self.unanswered_since.get_or_insert(now);
     }
 
+    /// An earlier silence does not count.
+    pub(super) fn count_silence_from(&mut self, now: Monotonic) {
+        self.unanswered_since = self.unanswered_since.map(|_| now);
+    }
+
     /// Since when there has been no valid reply although there should have been one.
     pub(super) fn silent_since(&self) -> Option<Monotonic> {
         self.unanswered_since

@@ -24,6 +24,18 @@ fn a_configuration_that_names_an_unknown_replica_of_the_group_is_accepted() {
 }
 
 #[test]
+fn a_new_primary_is_not_down_for_its_silence_as_a_replica() {
+    let mut trial = Trial::new(2, "");
+    trial.kill(7001);
+    trial.pass(5);
+    trial.say(26001, 7001, 1);
+    let is_down = |trial: &Trial| trial.sentinel.groups["main"].primary().down_since.is_some();
+    assert_eq!((trial.primary(), is_down(&trial)), (7001, false), "{:#?}", trial.events);
+    trial.pass(5);
+    assert!(trial.has_seen("+sdown master main 127.0.0.1 7001"), "{:#?}", trial.events);
+}
+
+#[test]
 fn a_sentinel_that_knows_only_the_old_primary_accepts_the_one_that_it_follows() {
     let mut trial = Trial::starting(1, "");
     trial.servers.get_mut(&7001).unwrap().follows = None;
