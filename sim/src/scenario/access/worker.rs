@@ -66,7 +66,12 @@ impl Worker {
 
     async fn use_connection(&mut self) -> Result<(), String> {
         let since = self.user.confirmed.get();
-        let outcome = self.work().await;
+        let outcome = match self.work().await {
+            Err(End::Closed(e)) if e.kind() == io::ErrorKind::TimedOut => {
+                Err(End::Closed(self.probe(e).await))
+            }
+            outcome => outcome,
+        };
         let must_leave = |grants: &Grants| !grants.exists || self.is_subscribed && !grants.hears[self.area];
         match outcome {
             Err(End::Closed(e))
@@ -85,6 +90,15 @@ impl Worker {
             }
             Err(End::Broken(why)) => Err(why),
             Ok(()) => Ok(()),
+        }
+    }
+
+    /// A close with unread bytes sends one reset, which the network may lose. The client then learns of the
+    /// close only when it sends again.
+    async fn probe(&mut self, timeout: io::Error) -> io::Error {
+        match self.client.send(&[vec![b"PING".to_vec()]]).await {
+            Ok(()) => self.client.receive().await.err().unwrap_or(timeout),
+            Err(e) => e,
         }
     }
 
