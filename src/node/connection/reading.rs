@@ -67,8 +67,8 @@ impl<R: Runtime> Connection<R> {
             return Poll::Ready(Ok(self.end_of_input()));
         }
         self.received_bytes += length as u64;
+        self.yield_if(length == room || self.input.len() == self.input.capacity());
         let progress = self.run_kept(scratch);
-        self.yield_if(length == room);
         self.after_run(scratch, length, &progress, cx)?;
         Poll::Ready(Ok(progress))
     }
