@@ -2,56 +2,84 @@
 
 use mlua::{Lua, MultiValue, Table};
 
-use super::callback;
+use super::callback::{self, Direct};
 use super::random::number;
+use super::stack::{Seen, Stack};
+
+/// What a function computes from its arguments.
+enum Operation {
+    Unary(fn(u32) -> u32),
+    /// Combines one or more.
+    Fold(fn(u32, u32) -> u32),
+    /// The second is a number of bits below 32.
+    Shift(fn(u32, u32) -> u32),
+}
+
+static OPERATIONS: [(&str, Operation); 11] = [
+    ("tobit", Operation::Unary(|x| x)),
+    ("bnot", Operation::Unary(|x| !x)),
+    ("bswap", Operation::Unary(u32::swap_bytes)),
+    ("band", Operation::Fold(|a, b| a & b)),
+    ("bor", Operation::Fold(|a, b| a | b)),
+    ("bxor", Operation::Fold(|a, b| a ^ b)),
+    ("lshift", Operation::Shift(|x, n| x << n)),
+    ("rshift", Operation::Shift(|x, n| x >> n)),
+    ("arshift", Operation::Shift(|x, n| (x as i32 >> n) as u32)),
+    ("rol", Operation::Shift(u32::rotate_left)),
+    ("ror", Operation::Shift(u32::rotate_right)),
+];
 
 /// Makes the library's table.
 pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
     let bit = lua.create_table()?;
-    unary(lua, &bit, "tobit", |x| x)?;
-    unary(lua, &bit, "bnot", |x| !x)?;
-    unary(lua, &bit, "bswap", u32::swap_bytes)?;
-    fold(lua, &bit, "band", |a, b| a & b)?;
-    fold(lua, &bit, "bor", |a, b| a | b)?;
-    fold(lua, &bit, "bxor", |a, b| a ^ b)?;
-    shift(lua, &bit, "lshift", |x, n| x << n)?;
-    shift(lua, &bit, "rshift", |x, n| x >> n)?;
-    shift(lua, &bit, "arshift", |x, n| (x as i32 >> n) as u32)?;
-    shift(lua, &bit, "rol", u32::rotate_left)?;
-    shift(lua, &bit, "ror", u32::rotate_right)?;
+    for (name, operation) in &OPERATIONS {
+        let general = lua.create_function(move |lua, words: MultiValue| {
+            operation.apply(words.len(), |at| word(lua, &words, at, name))
+        })?;
+        bit.raw_set(*name, callback::direct(lua, operation, general)?)?;
+    }
     bit.raw_set("tohex", callback::new(lua, |lua, words: MultiValue| tohex(lua, &words))?)?;
     Ok(bit)
 }
 
-fn unary(lua: &Lua, bit: &Table, name: &'static str, f: fn(u32) -> u32) -> mlua::Result<()> {
-    let operation = move |lua: &Lua, words: MultiValue| Ok(f(word(lua, &words, 0, name)?) as i32);
-    bit.raw_set(name, callback::new(lua, operation)?)
+impl Operation {
+    /// The result for `count` arguments. `word` is asked for each one that is needed, in their order.
+    #[inline]
+    fn apply<E>(&self, count: usize, mut word: impl FnMut(usize) -> Result<u32, E>) -> Result<f64, E> {
+        let first = word(0)?;
+        let result = match self {
+            Operation::Unary(f) => f(first),
+            Operation::Fold(f) => (1..count).try_fold(first, |result, at| Ok(f(result, word(at)?)))?,
+            Operation::Shift(f) => f(first, word(1)? & 31),
+        };
+        Ok(f64::from(result as i32))
+    }
 }
 
-fn fold(lua: &Lua, bit: &Table, name: &'static str, f: fn(u32, u32) -> u32) -> mlua::Result<()> {
-    let operation = move |lua: &Lua, words: MultiValue| {
-        let mut result = word(lua, &words, 0, name)?;
-        for at in 1..words.len() {
-            result = f(result, word(lua, &words, at, name)?);
-        }
-        Ok(result as i32)
-    };
-    bit.raw_set(name, callback::new(lua, operation)?)
+impl Direct for Operation {
+    fn result(&self, arguments: &Stack<'_>) -> Option<f64> {
+        let mut values = arguments.values();
+        let count = values.len();
+        let next =
+            |_| if let Some(Seen::Number(number)) = values.next() { Ok(bits(number)) } else { Err(()) };
+        self.apply(count, next).ok()
+    }
 }
 
-fn shift(lua: &Lua, bit: &Table, name: &'static str, f: fn(u32, u32) -> u32) -> mlua::Result<()> {
-    let operation = move |lua: &Lua, words: MultiValue| {
-        let (x, n) = (word(lua, &words, 0, name)?, word(lua, &words, 1, name)?);
-        Ok(f(x, n & 31) as i32)
-    };
-    bit.raw_set(name, callback::new(lua, operation)?)
-}
-
-/// An argument as a 32-bit integer: rounded to the nearest integer, then cut to the lowest 32 bits.
 fn word(lua: &Lua, words: &MultiValue, at: usize, name: &str) -> mlua::Result<u32> {
+    number(lua, words, at, name).map(bits)
+}
+
+/// A number as a 32-bit integer: rounded to the nearest integer, then cut to the lowest 32 bits.
+#[inline]
+fn bits(number: f64) -> u32 {
     const RANGE: f64 = 4_294_967_296.0;
-    let rounded = number(lua, words, at, name)?.round_ties_even();
-    Ok(if rounded.is_finite() { rounded.rem_euclid(RANGE) as u32 } else { 0 })
+    let whole = number as i64;
+    match whole as f64 == number && whole != i64::MAX {
+        true => whole as u32,
+        false if number.is_finite() => number.round_ties_even().rem_euclid(RANGE) as u32,
+        false => 0,
+    }
 }
 
 fn tohex(lua: &Lua, words: &MultiValue) -> mlua::Result<String> {

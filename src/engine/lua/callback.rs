@@ -13,6 +13,14 @@
 use mlua::ffi::{self, lua_State};
 use mlua::{FromLuaMulti, Function, IntoLuaMulti, Lua};
 
+use super::stack::Stack;
+
+/// The usual case of a function whose result is a number. It reads the stack, which costs far less than mlua's call.
+pub(super) trait Direct {
+    /// The result for these arguments, or `None` if the general function has to look at them.
+    fn result(&self, arguments: &Stack<'_>) -> Option<f64>;
+}
+
 /// Makes a Lua function from a Rust function.
 pub(super) fn new<A: FromLuaMulti, R: IntoLuaMulti>(
     lua: &Lua,
@@ -35,6 +43,33 @@ pub(super) fn guarded(lua: &Lua, function: Function) -> mlua::Result<Function> {
             ffi::lua_pushcclosure(state, enter, 3);
         })
     }
+}
+
+/// Puts the usual case before a function that mlua has made.
+pub(super) fn direct<D: Direct>(lua: &Lua, usual: &'static D, general: Function) -> mlua::Result<Function> {
+    let guarded = guarded(lua, general)?;
+    // SAFETY: the guarded function is the only value on the stack. The closure takes its three upvalues, and the
+    // address. Then that function is removed.
+    unsafe {
+        lua.exec_raw(guarded, |state| {
+            (1..=3).for_each(|number| _ = ffi::lua_getupvalue(state, 1, number));
+            ffi::lua_pushlightuserdata(state, std::ptr::from_ref(usual).cast_mut().cast());
+            ffi::lua_pushcclosure(state, enter_direct::<D>, 4);
+            ffi::lua_remove(state, 1);
+        })
+    }
+}
+
+unsafe extern "C-unwind" fn enter_direct<D: Direct>(state: *mut lua_State) -> i32 {
+    // SAFETY: Lua has called this function. `direct` has given it the upvalues that `enter` expects, and the address
+    // of a `D` that is never dropped.
+    unsafe {
+        let (usual, stack) =
+            (&*ffi::lua_touserdata(state, ffi::lua_upvalueindex(4)).cast::<D>(), Stack::of(state));
+        let Some(number) = usual.result(&stack) else { return enter(state) };
+        stack.leave(|slot| slot.number(number));
+    }
+    1
 }
 
 /// Checks the limits, and runs mlua's function in the same Lua frame, so that it adds no level of calls.

@@ -4,12 +4,18 @@
 use mlua::{Lua, MultiValue, Table, Value};
 
 use super::random::{bytes, number};
+use super::stack::{self, BadKey, Filled, Seen, SeenTable, Slot, TopTable};
 use super::{callback, raise};
 
 /// Maximum nesting of packed tables. Deeper ones become nil.
 const PACK_DEPTH_MAX: usize = 16;
 /// Maximum nesting of unpacked arrays and maps.
 const UNPACK_DEPTH_MAX: usize = 2000;
+/// Most packed values fit into this without growing.
+const FIRST_BYTES: usize = 512;
+
+const KEY_IS_NIL: &str = "table index is nil";
+const KEY_IS_NAN: &str = "table index is NaN";
 
 /// Makes the library's table.
 pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
@@ -29,31 +35,31 @@ fn pack(lua: &Lua, words: &MultiValue) -> mlua::Result<Value> {
     if words.is_empty() {
         return Err(raise::argument(lua, 0, "pack", "MessagePack pack needs input."));
     }
-    let mut out = Vec::new();
+    let mut out = Vec::with_capacity(FIRST_BYTES);
     for word in words.iter() {
-        pack_value(&mut out, word, 0)?;
+        stack::show(lua, word, |value| pack_value(&mut out, &value, 0))?;
     }
     Ok(Value::String(lua.create_string(&out)?))
 }
 
-fn pack_value(out: &mut Vec<u8>, value: &Value, depth: usize) -> mlua::Result<()> {
+fn pack_value(out: &mut Vec<u8>, value: &Seen<'_>, depth: usize) {
     match value {
-        Value::Boolean(truth) => out.push(0xc2 | u8::from(*truth)),
-        Value::Integer(number) => pack_integer(out, *number),
-        Value::Number(number) => pack_number(out, *number),
-        Value::String(text) => {
-            let text = text.as_bytes();
+        Seen::Boolean(truth) => out.push(0xc2 | u8::from(*truth)),
+        Seen::Number(number) => pack_number(out, *number),
+        Seen::Text(text) => {
             match text.len() {
                 length @ 0..32 => out.push(0xa0 | length as u8),
                 length @ 32..256 => out.extend([0xd9, length as u8]),
                 length => head(out, length, 0xda),
             }
-            out.extend_from_slice(&text);
+            out.extend_from_slice(text);
         }
-        Value::Table(table) if depth < PACK_DEPTH_MAX => pack_table(out, table, depth)?,
+        Seen::Table(table) if depth < PACK_DEPTH_MAX => match table.indexes() {
+            Some((count, max)) if count == max => pack_array(out, table, count, depth + 1),
+            _ => pack_map(out, table, depth + 1),
+        },
         _ => out.push(0xc0),
     }
-    Ok(())
 }
 
 /// Writes a length in two or four bytes. `mark` is the type byte of the shorter form, `mark + 1` that of the
@@ -119,37 +125,22 @@ fn pack_number(out: &mut Vec<u8>, number: f64) {
     }
 }
 
-fn pack_table(out: &mut Vec<u8>, table: &Table, depth: usize) -> mlua::Result<()> {
-    let (mut count, mut is_array) = (0usize, true);
-    let mut max = 0;
-    for pair in table.pairs::<Value, Value>() {
-        let (key, _) = pair?;
-        count += 1;
-        match key {
-            Value::Integer(at) if at > 0 => max = max.max(at),
-            _ => is_array = false,
-        }
+fn pack_array(out: &mut Vec<u8>, table: &SeenTable<'_>, count: usize, depth: usize) {
+    match count {
+        0..16 => out.push(0x90 | count as u8),
+        _ => head(out, count, 0xdc),
     }
-    if is_array && max as usize == count {
-        match count {
-            0..16 => out.push(0x90 | count as u8),
-            _ => head(out, count, 0xdc),
-        }
-        for at in 1..=count {
-            pack_value(out, &table.raw_get(at)?, depth + 1)?;
-        }
-        return Ok(());
-    }
+    (1..=count).for_each(|at| table.element(at, |value| pack_value(out, &value, depth)));
+}
+
+fn pack_map(out: &mut Vec<u8>, table: &SeenTable<'_>, depth: usize) {
+    let mut count = 0;
+    table.each_pair(|_, _| count += 1);
     match count {
         0..16 => out.push(0x80 | count as u8),
         _ => head(out, count, 0xde),
     }
-    for pair in table.pairs::<Value, Value>() {
-        let (key, value) = pair?;
-        pack_value(out, &key, depth + 1)?;
-        pack_value(out, &value, depth + 1)?;
-    }
-    Ok(())
+    table.each_pair(|key, value| [key, value].iter().for_each(|it| pack_value(out, it, depth)));
 }
 
 fn unpack(lua: &Lua, words: &MultiValue) -> mlua::Result<MultiValue> {
@@ -191,43 +182,57 @@ fn unpack_some(lua: &Lua, data: &[u8], offset: f64, limit: f64) -> mlua::Result<
 
 /// Decodes up to `limit` values from `start`. Also returns the position after them.
 fn decode(lua: &Lua, data: &[u8], start: usize, limit: usize) -> mlua::Result<(Vec<Value>, usize)> {
-    let mut reader = Reader { lua, rest: &data[start..] };
+    let mut reader = Reader { rest: &data[start..], failure: None };
     let mut values = Vec::new();
     while !reader.rest.is_empty() && values.len() < limit {
-        values.push(reader.value(0)?);
+        values.push(stack::make(lua, |slot| reader.value(slot, 0))?);
+        match reader.failure {
+            // These are errors of Lua itself, which names no place within a C function.
+            Some(text @ (KEY_IS_NIL | KEY_IS_NAN)) => return Err(raise::text(text)),
+            Some(text) => return Err(raise::here(lua, text)),
+            None => {}
+        }
     }
     Ok((values, data.len() - reader.rest.len()))
 }
 
-struct Reader<'l, 'b> {
-    lua: &'l Lua,
-    rest: &'b [u8],
+/// A value that has been read, or the head of an array or a map with its length.
+enum Item<'b> {
+    Nil,
+    Boolean(bool),
+    Number(f64),
+    Text(&'b [u8]),
+    Array(usize),
+    Map(usize),
 }
 
-impl<'b> Reader<'_, 'b> {
-    fn bytes(&mut self, length: usize) -> mlua::Result<&'b [u8]> {
-        let missing = || raise::here(self.lua, "Missing bytes in input.");
-        let (bytes, rest) = self.rest.split_at_checked(length).ok_or_else(missing)?;
-        self.rest = rest;
-        Ok(bytes)
+struct Reader<'b> {
+    rest: &'b [u8],
+    /// The first error. From then on nothing is read.
+    failure: Option<&'static str>,
+}
+
+impl<'b> Reader<'b> {
+    fn bytes(&mut self, length: usize) -> Result<&'b [u8], &'static str> {
+        self.rest.split_off(..length).ok_or("Missing bytes in input.")
     }
 
     /// Reads a big-endian number of up to eight bytes.
-    fn number(&mut self, length: usize) -> mlua::Result<u64> {
+    fn number(&mut self, length: usize) -> Result<u64, &'static str> {
         Ok(self.bytes(length)?.iter().fold(0, |number, byte| number << 8 | u64::from(*byte)))
     }
 
-    fn value(&mut self, depth: usize) -> mlua::Result<Value> {
+    fn item(&mut self) -> Result<Item<'b>, &'static str> {
         let mark = self.bytes(1)?[0];
-        let real = Value::Number;
+        let real = Item::Number;
         Ok(match mark {
             0..0x80 => real(f64::from(mark)),
             0xe0.. => real(f64::from(mark as i8)),
-            0x80..0x90 => self.map(usize::from(mark & 15), depth)?,
-            0x90..0xa0 => self.array(usize::from(mark & 15), depth)?,
-            0xa0..0xc0 => self.string(usize::from(mark & 31))?,
-            0xc0 => Value::Nil,
-            0xc2 | 0xc3 => Value::Boolean(mark == 0xc3),
+            0x80..0x90 => Item::Map(usize::from(mark & 15)),
+            0x90..0xa0 => Item::Array(usize::from(mark & 15)),
+            0xa0..0xc0 => Item::Text(self.bytes(usize::from(mark & 31))?),
+            0xc0 => Item::Nil,
+            0xc2 | 0xc3 => Item::Boolean(mark == 0xc3),
             0xca => real(f64::from(f32::from_bits(self.number(4)? as u32))),
             0xcb => real(f64::from_bits(self.number(8)?)),
             0xcc..=0xcf => real(self.number(1 << (mark - 0xcc))? as f64),
@@ -236,54 +241,55 @@ impl<'b> Reader<'_, 'b> {
             0xd2 => real(f64::from(self.number(4)? as i32)),
             0xd3 => real(self.number(8)? as i64 as f64),
             0xd9..=0xdb => {
-                let length = self.number(1 << (mark - 0xd9))? as usize;
-                self.string(length)?
+                Item::Text(self.number(1 << (mark - 0xd9)).and_then(|it| self.bytes(it as usize))?)
             }
-            0xdc | 0xdd => {
-                let length = self.number(2 << (mark - 0xdc))? as usize;
-                self.array(length, depth)?
-            }
-            0xde | 0xdf => {
-                let length = self.number(2 << (mark - 0xde))? as usize;
-                self.map(length, depth)?
-            }
-            _ => return Err(raise::here(self.lua, "Bad data format in input.")),
+            0xdc | 0xdd => Item::Array(self.number(2 << (mark - 0xdc))? as usize),
+            0xde | 0xdf => Item::Map(self.number(2 << (mark - 0xde))? as usize),
+            _ => return Err("Bad data format in input."),
         })
     }
 
-    fn string(&mut self, length: usize) -> mlua::Result<Value> {
-        let bytes = self.bytes(length)?;
-        Ok(Value::String(self.lua.create_string(bytes)?))
-    }
-
-    fn deeper(&self, depth: usize) -> mlua::Result<usize> {
-        if depth >= UNPACK_DEPTH_MAX {
-            return Err(raise::here(self.lua, "stack overflow (in function mp_decode_to_lua_array)"));
+    fn value<'s>(&mut self, slot: Slot<'s>, depth: usize) -> Filled<'s> {
+        match self.failure.map_or_else(|| self.item(), Err) {
+            Ok(Item::Nil) => slot.nil(),
+            Ok(Item::Boolean(truth)) => slot.boolean(truth),
+            Ok(Item::Number(number)) => slot.number(number),
+            Ok(Item::Text(text)) => slot.text(text),
+            Ok(Item::Array(_) | Item::Map(_)) if depth >= UNPACK_DEPTH_MAX => {
+                self.fail(slot, "stack overflow (in function mp_decode_to_lua_array)")
+            }
+            Ok(Item::Array(length)) => slot.table((0, 0), |table| self.array(table, length, depth + 1)),
+            Ok(Item::Map(length)) => slot.table((0, 0), |table| self.map(table, length, depth + 1)),
+            Err(text) => self.fail(slot, text),
         }
-        Ok(depth + 1)
     }
 
-    fn array(&mut self, length: usize, depth: usize) -> mlua::Result<Value> {
-        let (table, depth) = (self.lua.create_table()?, self.deeper(depth)?);
+    fn fail<'s>(&mut self, slot: Slot<'s>, text: &'static str) -> Filled<'s> {
+        self.failure = Some(text);
+        slot.nil()
+    }
+
+    fn array(&mut self, table: &mut TopTable<'_>, length: usize, depth: usize) {
         for at in 1..=length {
-            let value = self.value(depth)?;
-            table.raw_set(at, value)?;
-        }
-        Ok(Value::Table(table))
-    }
-
-    fn map(&mut self, length: usize, depth: usize) -> mlua::Result<Value> {
-        let (table, depth) = (self.lua.create_table()?, self.deeper(depth)?);
-        for _ in 0..length {
-            let (key, value) = (self.value(depth)?, self.value(depth)?);
-            match key {
-                Value::Nil => return Err(raise::here(self.lua, "table index is nil")),
-                Value::Number(key) if key.is_nan() => {
-                    return Err(raise::here(self.lua, "table index is NaN"));
-                }
-                key => table.raw_set(key, value)?,
+            table.element(at, |slot| self.value(slot, depth));
+            if self.failure.is_some() {
+                return;
             }
         }
-        Ok(Value::Table(table))
+    }
+
+    fn map(&mut self, table: &mut TopTable<'_>, length: usize, depth: usize) {
+        for _ in 0..length {
+            let set =
+                table.pair_from(self, |it, slot| it.value(slot, depth), |it, slot| it.value(slot, depth));
+            self.failure = self.failure.or(match set {
+                Ok(()) => None,
+                Err(BadKey::Nil) => Some(KEY_IS_NIL),
+                Err(BadKey::NotANumber) => Some(KEY_IS_NAN),
+            });
+            if self.failure.is_some() {
+                return;
+            }
+        }
     }
 }

@@ -41,6 +41,11 @@ pub(super) fn counted(text: impl Into<Vec<u8>>) -> Error {
     Error::external(Raised::Counted(text.into()))
 }
 
+/// An error string as it is.
+pub(super) fn text(text: impl Into<Vec<u8>>) -> Error {
+    Error::external(Raised::Text(text.into()))
+}
+
 /// An error string that begins with the script's name and the line that called the Rust function.
 pub(super) fn here(lua: &Lua, text: impl AsRef<[u8]>) -> Error {
     let place = lua.inspect_stack(1, |frame| {

@@ -110,9 +110,7 @@ pub(super) fn chunk_name(lua: &Lua, name: &LuaString) -> mlua::Result<LuaString>
     }
     let line = bytes.split(|byte| *byte == b'\n').next().unwrap_or_default();
     let dots: &[u8] = if line.len() < bytes.len() { b"..." } else { b"" };
-    // Removes escape characters, which mark compiled code.
-    let line: Vec<u8> = line.iter().copied().filter(|byte| *byte != 27).collect();
-    lua.create_string([b"[string \"", line.as_slice(), dots, b"\"]"].concat())
+    lua.create_string([b"[string \"", line, dots, b"\"]"].concat())
 }
 
 /// A number, or a string that contains one.

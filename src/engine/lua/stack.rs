@@ -1,4 +1,4 @@
-//! Values on Lua's stack: the arguments and results of scripts and of the commands that they call.
+//! Values on Lua's stack: the arguments and results of scripts, and of the commands and libraries that they call.
 //!
 //! mlua keeps each string and table that it passes in a table of its own and counts references to it, which
 //! would cost a short script most of its time. Here values stay on the stack, and closures bound how long.
@@ -12,11 +12,12 @@
 //!   mlua's error objects when calls are nested to Lua's limit. So nothing that needs to be dropped may be held then.
 #![allow(unsafe_code)]
 
+use std::convert::Infallible;
 use std::ffi::c_int;
 use std::marker::PhantomData;
 
 use mlua::ffi::{self, lua_State};
-use mlua::{Lua, RegistryKey};
+use mlua::{Lua, RegistryKey, Value};
 
 /// A lifetime that is neither shortened nor lengthened. It ties a [`Filled`] to its [`Slot`].
 type Brand<'s> = PhantomData<*mut &'s ()>;
@@ -46,8 +47,17 @@ pub(super) enum Seen<'a> {
     Number(f64),
     Text(&'a [u8]),
     Table(SeenTable<'a>),
-    /// A function, a coroutine or user data.
-    Other,
+    /// `cjson.null`.
+    Null,
+    /// A function, a coroutine or user data, with Lua's name for its type.
+    Other(&'static str),
+}
+
+/// Why a value cannot be the key of a table.
+#[derive(Clone, Copy)]
+pub(super) enum BadKey {
+    Nil,
+    NotANumber,
 }
 
 /// A table on the stack, to be read.
@@ -55,6 +65,41 @@ pub(super) struct SeenTable<'a> {
     stack: Stack<'a>,
     /// Its index, counted from the bottom.
     at: c_int,
+}
+
+/// Shows a value that mlua holds.
+pub(super) fn show(lua: &Lua, value: &Value, look: impl FnOnce(Seen<'_>)) -> mlua::Result<()> {
+    // SAFETY: the closure runs as a C function, whose only argument is the value.
+    unsafe { lua.exec_raw(value, |state| Stack::of(state).pop(look)) }
+}
+
+/// Makes a value for mlua. If Lua raises meanwhile, the frames of `fill` are skipped and that error is returned.
+pub(super) fn make(lua: &Lua, fill: impl FnOnce(Slot<'_>) -> Filled<'_>) -> mlua::Result<Value> {
+    // SAFETY: the closure runs as a C function, which has room for a value.
+    unsafe { lua.exec_raw((), |state| Stack::of(state).fill(fill)) }
+}
+
+impl Seen<'_> {
+    /// Lua's name for its type.
+    pub fn type_name(&self) -> &'static str {
+        match self {
+            Seen::Nil => "nil",
+            Seen::Boolean(_) => "boolean",
+            Seen::Number(_) => "number",
+            Seen::Text(_) => "string",
+            Seen::Table(_) => "table",
+            Seen::Null => "userdata",
+            Seen::Other(name) => name,
+        }
+    }
+
+    /// The value as the index of an element: a whole number from 1.
+    #[inline]
+    pub fn index(&self) -> Option<usize> {
+        let Seen::Number(number) = *self else { return None };
+        let whole = number as i64;
+        (whole >= 1 && whole as f64 == number && whole != i64::MAX).then_some(whole as usize)
+    }
 }
 
 impl<'a> Stack<'a> {
@@ -102,7 +147,7 @@ impl<'a> Stack<'a> {
 
     /// The values from the bottom up: the arguments of a C function.
     #[inline]
-    pub fn values(&self) -> impl Iterator<Item = Seen<'_>> {
+    pub fn values(&self) -> impl ExactSizeIterator<Item = Seen<'_>> {
         // SAFETY: the indexes are those of values, which only `leave` removes.
         unsafe { (1..ffi::lua_gettop(self.state) + 1).map(|at| self.seen(at)) }
     }
@@ -124,7 +169,10 @@ impl<'a> Stack<'a> {
                 ffi::LUA_TTABLE => Seen::Table(SeenTable { stack: Stack::of(state), at }),
                 ffi::LUA_TBOOLEAN => Seen::Boolean(ffi::lua_toboolean(state, at) != 0),
                 ffi::LUA_TNIL => Seen::Nil,
-                _ => Seen::Other,
+                ffi::LUA_TLIGHTUSERDATA if ffi::lua_touserdata(state, at).is_null() => Seen::Null,
+                ffi::LUA_TFUNCTION => Seen::Other("function"),
+                ffi::LUA_TTHREAD => Seen::Other("thread"),
+                _ => Seen::Other("userdata"),
             }
         }
     }
@@ -188,6 +236,14 @@ impl<'s> Slot<'s> {
     pub fn nil(self) -> Filled<'s> {
         // SAFETY: a slot has room.
         unsafe { ffi::lua_pushnil(self.state) };
+        Filled(self.brand)
+    }
+
+    /// `cjson.null`.
+    #[inline]
+    pub fn null(self) -> Filled<'s> {
+        // SAFETY: a slot has room.
+        unsafe { ffi::lua_pushlightuserdata(self.state, std::ptr::null_mut()) };
         Filled(self.brand)
     }
 
@@ -289,15 +345,33 @@ impl TopTable<'_> {
         key: impl FnOnce(Slot<'_>) -> Filled<'_>,
         value: impl FnOnce(Slot<'_>) -> Filled<'_>,
     ) {
+        _ = self.pair_from(&mut (), |(), slot| key(slot), |(), slot| value(slot));
+    }
+
+    /// [`TopTable::pair`] for a key and a value that are read from one source.
+    #[inline]
+    pub fn pair_from<S>(
+        &mut self,
+        source: &mut S,
+        key: impl for<'s> FnOnce(&mut S, Slot<'s>) -> Filled<'s>,
+        value: impl for<'s> FnOnce(&mut S, Slot<'s>) -> Filled<'s>,
+    ) -> Result<(), BadKey> {
         let state = self.0.state;
-        self.0.fill(key);
-        self.0.fill(value);
-        // SAFETY: the table is below the key and the value, which are popped. Only NaN differs from itself.
+        self.0.fill(|slot| key(source, slot));
+        self.0.fill(|slot| value(source, slot));
+        // SAFETY: the table is below the key and the value, which are popped.
         unsafe {
-            match ffi::lua_type(state, -2) != ffi::LUA_TNIL && ffi::lua_rawequal(state, -2, -2) != 0 {
-                true => ffi::lua_rawset(state, -3),
-                false => ffi::lua_settop(state, -3),
+            let checked = match ffi::lua_type(state, -2) {
+                ffi::LUA_TNIL => Err(BadKey::Nil),
+                ffi::LUA_TNUMBER if ffi::lua_tonumber(state, -2).is_nan() => Err(BadKey::NotANumber),
+                _ => Ok(()),
+            };
+            if checked.is_ok() {
+                ffi::lua_rawset(state, -3)
+            } else {
+                ffi::lua_settop(state, -3)
             }
+            checked
         }
     }
 }
@@ -326,6 +400,14 @@ impl SeenTable<'_> {
         are_in_order && keys == count
     }
 
+    /// The number of keys and the largest one, if all are [indexes](Seen::index).
+    pub fn indexes(&self) -> Option<(usize, usize)> {
+        let (mut count, mut max) = (0, 0);
+        let mut add = |at: usize| (count, max) = (count + 1, max.max(at));
+        self.try_each_pair(|key, _| key.index().map(&mut add).ok_or(())).ok()?;
+        Some((count, max))
+    }
+
     /// Shows the element with this index. The first one is 1.
     #[inline]
     pub fn element<R>(&self, at: usize, look: impl FnOnce(Seen<'_>) -> R) -> R {
@@ -352,16 +434,31 @@ impl SeenTable<'_> {
     /// Shows all keys with their values.
     #[inline]
     pub fn each_pair(&self, mut look: impl FnMut(Seen<'_>, Seen<'_>)) {
+        let Ok(()) = self.try_each_pair::<Infallible>(|key, value| {
+            look(key, value);
+            Ok(())
+        });
+    }
+
+    /// Shows the keys with their values, until `look` fails.
+    #[inline]
+    pub fn try_each_pair<E>(
+        &self,
+        mut look: impl FnMut(Seen<'_>, Seen<'_>) -> Result<(), E>,
+    ) -> Result<(), E> {
         let stack = &self.stack;
         stack.reserve(2);
         stack.fill(|slot| slot.nil());
         // SAFETY: the table is at this index, and nothing changes it meanwhile. Each step replaces the key on
-        // top by the next key and its value. The last one only pops the key.
+        // top by the next key and its value. The last one only pops the key, and so does a failure.
         unsafe {
             let key = ffi::lua_gettop(stack.state);
             while ffi::lua_next(stack.state, self.at) != 0 {
-                stack.pop(|value| look(stack.seen(key), value));
+                if let Err(failure) = stack.pop(|value| look(stack.seen(key), value)) {
+                    return stack.pop(|_| Err(failure));
+                }
             }
         }
+        Ok(())
     }
 }

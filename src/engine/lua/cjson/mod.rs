@@ -7,6 +7,7 @@
 mod decode;
 mod encode;
 mod number;
+mod tokens;
 
 use std::cell::Cell;
 use std::rc::Rc;

@@ -1,7 +1,13 @@
 //! Numbers as `printf("%.14g")` writes them, and as `strtod` reads them.
 
+use seawall_base::text::write_i64;
+
 /// Writes a number with up to `digits` significant digits, without trailing zeros.
 pub(super) fn write(out: &mut Vec<u8>, value: f64, digits: usize) {
+    let whole = value as i64;
+    if (whole as f64).to_bits() == value.to_bits() && whole.unsigned_abs() < 10_u64.pow(digits as u32) {
+        return write_i64(out, whole);
+    }
     if !value.is_finite() {
         let sign = if value.is_sign_negative() { "-" } else { "" };
         let name = if value.is_nan() { "nan" } else { "inf" };
