@@ -179,8 +179,10 @@ impl Group {
         self.claim.take_if(|claim| claim.id == id);
         self.switch(context, id, hello.config_epoch, "observer", now);
         // The leader has just reached it. This sentinel may not have connected again since its restart, and must not
-        // replace it for that old silence.
-        self.servers.entry(id).and_modify(|server| server.contact.pulse.count_silence_from(now));
-        self.check_server_down(context, id, now);
+        // replace it for that old silence. As in Redis, no `-sdown` is told, since the server has not answered.
+        if let Some(server) = self.servers.get_mut(&id) {
+            server.contact.pulse.count_silence_from(now);
+            server.down_since = None;
+        }
     }
 }

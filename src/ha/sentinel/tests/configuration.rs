@@ -31,6 +31,7 @@ fn a_new_primary_is_not_down_for_its_silence_as_a_replica() {
     trial.say(26001, 7001, 1);
     let is_down = |trial: &Trial| trial.sentinel.groups["main"].primary().down_since.is_some();
     assert_eq!((trial.primary(), is_down(&trial)), (7001, false), "{:#?}", trial.events);
+    assert!(!trial.has_seen("-sdown master main 127.0.0.1 7001"), "{:#?}", trial.events);
     trial.pass(5);
     assert!(trial.has_seen("+sdown master main 127.0.0.1 7001"), "{:#?}", trial.events);
 }
