@@ -5,7 +5,8 @@
 //! limits. The `longjmp` would skip mlua's stack frames, and leave it with a pointer to a dead coroutine.
 //!
 //! So a function made here first calls an empty function, at the depth at which a finalizer would be called.
-//! At a limit this raises Lua's usual error before mlua is entered.
+//! At a limit this raises Lua's usual error before mlua is entered. What
+//! [`stack::make`](super::stack::make) runs is one level deeper, and in a protected call of its own.
 //!
 //! What must hold: every function that mlua makes passes through [`guarded`] before Lua gets it.
 #![allow(unsafe_code)]

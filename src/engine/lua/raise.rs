@@ -46,6 +46,14 @@ pub(super) fn text(text: impl Into<Vec<u8>>) -> Error {
     Error::external(Raised::Text(text.into()))
 }
 
+/// An error of Lua that mlua has caught, as Lua had raised it.
+pub(super) fn without_traceback(error: Error) -> Error {
+    match error {
+        Error::RuntimeError(whole) => text(whole.lines().next().unwrap_or_default()),
+        other => other,
+    }
+}
+
 /// An error string that begins with the script's name and the line that called the Rust function.
 pub(super) fn here(lua: &Lua, text: impl AsRef<[u8]>) -> Error {
     let place = lua.inspect_stack(1, |frame| {

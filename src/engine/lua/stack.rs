@@ -19,6 +19,8 @@ use std::marker::PhantomData;
 use mlua::ffi::{self, lua_State};
 use mlua::{Lua, RegistryKey, Value};
 
+use super::raise;
+
 /// A lifetime that is neither shortened nor lengthened. It ties a [`Filled`] to its [`Slot`].
 type Brand<'s> = PhantomData<*mut &'s ()>;
 
@@ -70,13 +72,13 @@ pub(super) struct SeenTable<'a> {
 /// Shows a value that mlua holds.
 pub(super) fn show(lua: &Lua, value: &Value, look: impl FnOnce(Seen<'_>)) -> mlua::Result<()> {
     // SAFETY: the closure runs as a C function, whose only argument is the value.
-    unsafe { lua.exec_raw(value, |state| Stack::of(state).pop(look)) }
+    unsafe { lua.exec_raw(value, |state| Stack::of(state).pop(look)) }.map_err(raise::without_traceback)
 }
 
 /// Makes a value for mlua. If Lua raises meanwhile, the frames of `fill` are skipped and that error is returned.
 pub(super) fn make(lua: &Lua, fill: impl FnOnce(Slot<'_>) -> Filled<'_>) -> mlua::Result<Value> {
     // SAFETY: the closure runs as a C function, which has room for a value.
-    unsafe { lua.exec_raw((), |state| Stack::of(state).fill(fill)) }
+    unsafe { lua.exec_raw((), |state| Stack::of(state).fill(fill)) }.map_err(raise::without_traceback)
 }
 
 impl Seen<'_> {

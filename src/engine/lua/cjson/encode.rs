@@ -86,9 +86,12 @@ impl Encoder<'_> {
         Ok(())
     }
 
-    /// The length of a table if it is an array: all keys are positive integers, and not too many are missing.
+    /// The length of a table if it is an array: all keys are positive integers of 32 bits, and not too many are
+    /// missing. So a table with timestamps as keys is an object.
     fn array_length(&self, table: &SeenTable<'_>) -> Result<Option<usize>, String> {
-        let Some((items, max)) = table.indexes() else { return Ok(None) };
+        let Some((items, max)) = table.indexes().filter(|(_, max)| *max <= i32::MAX as usize) else {
+            return Ok(None);
+        };
         let [ratio, safe] =
             [&self.settings.sparse_ratio, &self.settings.sparse_safe].map(|it| it.get() as usize);
         match ratio > 0 && max > items * ratio && max > safe {

@@ -61,7 +61,8 @@ impl<'a> Tokens<'a> {
             self.at += 1;
         }
         let start = self.at;
-        let Some(byte) = self.text.get(start) else { return (start, Token::End) };
+        // For cjson the text is a C string.
+        let Some(byte @ 1..) = self.text.get(start) else { return (start, Token::End) };
         let single = match byte {
             b'{' => Some(Token::ObjectBegin),
             b'}' => Some(Token::ObjectEnd),
