@@ -85,6 +85,7 @@ impl Engine {
             is_refusing: current.is_some() && self.is_refusing(),
             is_quiet: self.is_quiet() || cluster.faults.writes_in_handover,
             is_loading: self.is_loading_for_clients(),
+            is_shutting_down: self.shutdown.has_begun_last_write(),
             free_clients: (self.config.maxclients as usize).saturating_sub(self.sessions.len()),
             best_replica_lag,
             worst_replica_lag,

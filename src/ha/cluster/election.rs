@@ -99,6 +99,7 @@ impl Cluster {
         // One node timeout passes before any failure is noticed.
         let age_max = self.repl_ping_period + self.timeout() * (factor + 1);
         match self.in_step_at.filter(|_| self.local.offset.is_some()) {
+            _ if self.local.is_shutting_down => Some("this replica is shutting down"),
             _ if cause == Cause::Request => None,
             _ if self.settings.replica_no_failover => Some("cluster-replica-no-failover is set"),
             _ if cause == Cause::LostData || factor == 0 => None,

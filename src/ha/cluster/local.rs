@@ -21,6 +21,8 @@ pub struct Local {
     pub is_quiet: bool,
     /// It answers requests for keys with `LOADING`.
     pub is_loading: bool,
+    /// It writes its files for the last time, so they would lack a new replication ID.
+    pub is_shutting_down: bool,
     /// How many more clients `maxclients` admits. Each has a file descriptor set aside.
     pub free_clients: usize,
     /// For how long no replica has acknowledged a write.
