@@ -69,6 +69,8 @@ enum Phase {
     ChoosingReplica,
     /// A replica in the cluster was told at this time to take over.
     Electing(Monotonic),
+    /// The sentinels have promoted a replica, and the configuration file does not name it yet.
+    HandedOver,
     CatchingUp,
     Saving,
     /// The data has been saved, or need not be.
@@ -132,6 +134,8 @@ pub struct Situation {
 pub enum ShutdownStep {
     /// Call `step` again soon.
     Wait,
+    /// Rewrite the configuration file, if there is one, and call `step` again.
+    SaveRole,
     /// Abort the save under way, and call `step` again soon.
     AbortSave,
     /// Save the data, then report the outcome to [`ShutdownState::on_saved`].
@@ -249,6 +253,7 @@ impl ShutdownState {
         let step = match self.phase {
             Phase::Serving => ShutdownStep::Nothing,
             Phase::AskingSentinels(_) | Phase::ChoosingReplica | Phase::Electing(_) => ShutdownStep::Wait,
+            Phase::HandedOver => ShutdownStep::SaveRole,
             Phase::CatchingUp => self.catch_up(situation),
             // The node has not reported the outcome yet.
             Phase::Saving | Phase::Closing => ShutdownStep::Wait,
@@ -257,6 +262,7 @@ impl ShutdownState {
             Phase::Failed => ShutdownStep::Fail,
         };
         match step {
+            ShutdownStep::SaveRole => self.phase = Phase::CatchingUp,
             ShutdownStep::Save => self.phase = Phase::Saving,
             ShutdownStep::CloseAof => self.phase = Phase::Closing,
             ShutdownStep::Fail => self.serve_on(),

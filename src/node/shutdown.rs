@@ -8,8 +8,10 @@ use tokio::sync::oneshot;
 use tracing::{info, warn};
 
 use super::clock::now;
+use super::config_file::rewrite_config;
 use super::persistence;
 use super::shared::Shared;
+use crate::config::Config;
 use crate::engine::Engine;
 use crate::engine::shutdown::{Safeguards, Shutdown, ShutdownStep};
 use crate::node::effects::flush_effects;
@@ -73,6 +75,7 @@ async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>) {
                 shared.deliver();
                 R::sleep(POLL).await;
             }
+            ShutdownStep::SaveRole => save_role(&shared).await,
             ShutdownStep::AbortSave => {
                 persistence::abort_saves(&shared);
                 R::sleep(POLL).await;
@@ -120,6 +123,14 @@ async fn hand_over<R: Runtime>(shared: &Rc<Shared<R>>) {
     }
     while shared.engine.borrow().group.as_ref().is_some_and(|state| state.awaits_successor(R::now())) {
         R::sleep(POLL).await;
+    }
+}
+
+/// Writes the new primary into the configuration file. A failure is logged, and does not stop the shutdown.
+async fn save_role<R: Runtime>(shared: &Shared<R>) {
+    let path = shared.engine.borrow().identity.config_file.clone();
+    if !path.is_empty() {
+        rewrite_config(shared, &path, Config::rewrite, &mut Vec::new()).await;
     }
 }
 

@@ -47,7 +47,8 @@ impl Engine {
                 info!("A replica has taken over. The shutdown continues.");
                 // The other replicas get what they lack from the new primary.
                 (self.shutdown.election_until, self.shutdown.how.now) = (None, true);
-                Phase::CatchingUp
+                // The sentinels' CONFIG REWRITE would come too late, and this node would start as a second primary.
+                if self.shutdown.asks_sentinels() { Phase::HandedOver } else { Phase::CatchingUp }
             }
             Phase::AskingSentinels(asked_at) => self.ask_sentinels(asked_at, now),
             Phase::Electing(since) => self.await_election(since, now),
