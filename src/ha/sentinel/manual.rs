@@ -153,9 +153,25 @@ impl Group {
         self.set_stage(Stage::Handover { to: id }, now);
         self.explain_handover(context, id, now);
         sometimes!("sentinel: handover begins");
-        if let Err(reason) = self.tell_to_hand_over(context, id, now) {
-            self.fail_handover(context, id, reason, now);
+        match self.tell_to_hand_over(context, id, now) {
+            Ok(()) => {}
+            Err(_) if self.yields_to_other_handover() => {
+                self.abort(context, "-failover-abort-in-progress", now)
+            }
+            Err(reason) => self.fail_handover(context, id, reason, now),
         }
+    }
+
+    /// Whether a coordinated failover ends without a word to the primary, which has got no FAILOVER from this
+    /// sentinel. FAILOVER ABORT would give it its role back, though its replica may have taken over.
+    fn yields_to_other_handover(&self) -> bool {
+        let info = &self.primary().info;
+        let is_handing_over = !info.failover.is_empty() && info.failover != "no-failover";
+        self.is_coordinated() && (is_handing_over || info.role == Role::Replica)
+    }
+
+    fn is_coordinated(&self) -> bool {
+        self.failover.as_ref().is_some_and(|failover| failover.request == Some(Request::Coordinated))
     }
 
     /// Tells the primary to hand its role over to this replica. An error says why that is impossible.
@@ -263,9 +279,8 @@ impl Group {
         self.tell(context, Level::Warning, "-coordinated-failover", Subject::Primary, &format!("#{reason}"));
         self.explain_refusal(context, reason, now);
         sometimes!("sentinel: handover fails");
-        let is_coordinated = self.failover.as_ref().is_some_and(|f| f.request == Some(Request::Coordinated));
         self.ask_primary(context, &["FAILOVER", "ABORT"]);
-        if is_coordinated {
+        if self.is_coordinated() {
             self.ask_primary(context, &["CLIENT", "UNPAUSE"]);
             self.set_pause(None);
             self.abort(context, "-failover-abort-master-timeout", now);

@@ -103,3 +103,16 @@ fn a_primary_that_is_about_to_shut_down_hands_its_role_over() {
     assert_eq!((trial.primary(), trial.primaries()), (7001, vec![7001]), "{:#?}", trial.events);
     assert!(trial.has_seen("+vote-for-leader") && !trial.has_seen("+failover-state-send-slaveof-noone"));
 }
+
+#[test]
+fn a_coordinated_failover_does_not_abort_the_handover_of_another_sentinel() {
+    let mut trial = Trial::new(2, "");
+    // The primary has changed its role since this sentinel last asked it.
+    let primary = trial.server(7000);
+    primary.follows = Some(7001);
+    primary.is_paused = true;
+    assert_eq!(trial.request(Request::Coordinated), Ok(()));
+    trial.pass(2);
+    assert!(trial.has_seen("-failover-abort-in-progress"), "{:#?}", trial.events);
+    assert!(trial.servers[&7000].is_paused && !trial.has_seen("-coordinated-failover"));
+}
