@@ -20,7 +20,7 @@ impl Group {
     pub(super) fn change_membership(&mut self, now: Monotonic) {
         let Some(raft) = self.raft().filter(|raft| raft.may_change()) else { return };
         let (members, commit) = (self.membership(), raft.commit());
-        let changes = [Group::leaving, Group::arriving, Group::caught_up, Group::moved];
+        let changes = [Group::leaving, Group::arriving, Group::caught_up, Group::needless, Group::moved];
         let change =
             changes.iter().filter_map(|find| find(self, &members)).find(|(new, _)| self.is_viable(new));
         self.timers.earlier_commit = commit;
@@ -94,6 +94,17 @@ impl Group {
                 format!("{address} gets its vote"),
             ),
         })
+    }
+
+    /// A learner that is gone, while the voter that it was to replace is back. GROUP REMOVE would take both.
+    fn needless(&self, members: &Membership) -> Option<Change> {
+        let is_gone = |disk| self.links.answering().all(|(_, hello)| hello.disk != disk);
+        let has_voter = |address: &Address| {
+            members.iter().any(|it| it.is_voter && it.address == *address && self.is_up(it.disk))
+        };
+        let learner = members.iter().find(|it| !it.is_voter && is_gone(it.disk) && has_voter(&it.address))?;
+        let what = format!("the earlier disk of {} is back, so the new one is removed", learner.address);
+        Some((members.without(learner.disk), what))
     }
 
     /// A member whose address is no longer in the list, and that answers at one that is.
