@@ -69,6 +69,18 @@ fn outage(server: &Server, now: Monotonic) -> Option<Duration> {
     Some(silence + server.said_at.map_or(Duration::ZERO, |said| now - said))
 }
 
+/// Whether a promoted replica has all that another server is known to have of the primary's writes. Data of unknown
+/// age, from before a restart, count for less than the writes since a promotion.
+fn covers(promoted: &Server, other: &Server) -> bool {
+    let (stream, end) = (&promoted.info.streams[1], promoted.info.stream_end);
+    let is_outranked = other.has_restarted() && !promoted.has_restarted();
+    match &other.info.streams {
+        [own, _] if own == stream => other.info.offset <= end,
+        [_, before] if before == stream => is_outranked && other.info.stream_end <= end,
+        _ => is_outranked,
+    }
+}
+
 impl Group {
     /// All replicas as candidates, the best first. Excluded ones come last.
     pub(super) fn candidates(&self, now: Monotonic) -> Vec<Candidate> {
@@ -97,20 +109,17 @@ impl Group {
     pub(super) fn already_promoted(&self, now: Monotonic) -> Option<ServerId> {
         // After a start, only the replicas can tell the primary's replication ID.
         let stream = self.streams.first().or_else(|| self.last_stream(now))?;
-        let candidates = self.candidates(now);
-        let fit =
-            || candidates.iter().filter(|candidate| !matches!(candidate.standing, Standing::Excluded(_)));
+        let mut fit = self.candidates(now);
+        fit.retain(|candidate| !matches!(candidate.standing, Standing::Excluded(_)));
+        let servers = || fit.iter().map(|candidate| (candidate.id, &self.servers[&candidate.id]));
         let continues =
             |server: &Server| server.info.role == Role::Primary && server.info.streams[1] == *stream;
-        let promoted = fit().find(|candidate| continues(&self.servers[&candidate.id]))?.id;
-        let end = self.servers[&promoted].info.stream_end;
-        let is_covered = |other: &Candidate| {
-            other.id == promoted || self.servers[&other.id].info.streams[0] == *stream && other.offset <= end
-        };
         // A replica that restarts from its files as a primary looks promoted too. One that is down may have more.
-        let has_restarted = self.servers[&promoted].has_restarted();
-        let is_doubtful = has_restarted && !self.replicas().all(|(_, other)| other.is_reachable());
-        (!is_doubtful && fit().all(is_covered)).then_some(promoted)
+        let (id, promoted) =
+            servers().filter(|(_, it)| continues(it)).min_by_key(|(_, it)| it.has_restarted())?;
+        let is_doubtful = promoted.has_restarted() && !self.replicas().all(|(_, other)| other.is_reachable());
+        let has_all = servers().all(|(other, server)| other == id || covers(promoted, server));
+        (!is_doubtful && has_all).then_some(id)
     }
 
     /// The replication ID that the primary had when it failed. It may have restarted since it last answered a
