@@ -12,7 +12,8 @@ use crate::invariant::scene::{Phase, Scene, Sentinel, SentinelState};
 const PING_SLACK: Duration = millis(1200);
 /// An answer of another sentinel counts for 5 s.
 const ANSWER_LASTS: Duration = millis(6000);
-/// A primary counts as down for other reasons than silence after it has restarted or changed its role.
+/// A primary counts as down for other reasons than silence after it has restarted, changed its role, or
+/// answered PING with MISCONF.
 const CHANGE_LASTS: Duration = millis(15_000);
 
 pub(super) fn on_change(
@@ -55,8 +56,10 @@ fn check_down_after(scene: &Scene, number: usize, state: &SentinelState) -> Chec
     let (server, machine) = (&scene.servers[primary], scene.servers.len() + number);
     let is_recent = |at: Duration| !at.is_zero() && scene.ago(at) < CHANGE_LASTS;
     let is_refused = scene.replicas(primary).any(|(_, _, role)| role.is_refusing);
-    let is_usual = server.role.is_some_and(|role| role.is_primary() && !role.is_stopping);
-    let has_changed = is_recent(server.since.life) || is_recent(server.since.upstream);
+    let is_usual =
+        server.role.is_some_and(|role| role.is_primary() && !role.is_stopping && !role.has_disk_failure);
+    let has_changed =
+        [server.since.life, server.since.upstream, server.since.disk_failure].into_iter().any(is_recent);
     if !is_usual
         || is_refused
         || has_changed

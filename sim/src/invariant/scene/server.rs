@@ -62,6 +62,8 @@ pub(in crate::invariant) struct Role {
     pub is_stopping: bool,
     pub saving: Option<Purpose>,
     pub has_failed_save: bool,
+    /// Whether its disk makes it answer writes and PING with MISCONF.
+    pub has_disk_failure: bool,
     /// How the AOF is synced, if it protects writes.
     pub fsync: Option<AppendFsync>,
     pub shard: Option<Shard>,
@@ -127,6 +129,8 @@ impl Role {
             is_stopping: engine.shutdown.is_under_way(),
             saving: engine.persistence.saving_for(),
             has_failed_save: engine.persistence.has_failed(),
+            has_disk_failure: engine.aof.policy.refusal().is_some()
+                || engine.persistence.has_failed() && config.stop_writes_on_bgsave_error,
             fsync: is_protected.then_some(config.appendfsync),
             shard: engine.cluster.as_deref().map(Shard::of),
             parameters: Parameters::of(config),
@@ -149,6 +153,7 @@ pub(in crate::invariant) struct Since {
     pub pause: Duration,
     pub stopping: Duration,
     pub saving: Duration,
+    pub disk_failure: Duration,
     pub fsync: Duration,
     pub epoch: Duration,
     pub parameters: Duration,
@@ -187,6 +192,7 @@ impl Server {
         note(&mut since.pause, |one, other| one.is_paused == other.is_paused);
         note(&mut since.stopping, |one, other| one.is_stopping == other.is_stopping);
         note(&mut since.saving, |one, other| one.saving == other.saving);
+        note(&mut since.disk_failure, |one, other| one.has_disk_failure == other.has_disk_failure);
         note(&mut since.fsync, |one, other| one.fsync == other.fsync);
         note(&mut since.epoch, |one, other| one.shard == other.shard);
         note(&mut since.parameters, |one, other| one.parameters == other.parameters);
