@@ -60,7 +60,7 @@ impl Probe for SimProbe {
     }
 
     fn tune(&self, name: &'static str, small: RangeInclusive<u64>) -> Option<u64> {
-        on_points(|points| points.is_tuned()).filter(|is_tuned| *is_tuned)?;
+        on_points(|points| points.is_tuned).filter(|is_tuned| *is_tuned)?;
         // The process may have ended in this poll. Its constants must not change while its code still runs.
         let (node, _) = World::running_node().filter(|_| !is_observing())?;
         on_points(|points| points.is_server(node).then(|| points.tune(name, small)))??
@@ -118,6 +118,11 @@ pub(crate) fn end() -> BTreeMap<String, u64> {
 /// See [`Simulation::stress`](crate::Simulation::stress).
 pub(crate) fn stress() {
     on_points(Points::stress);
+}
+
+/// No limit is small in this run. No server may have started yet.
+pub(crate) fn keep_limits() {
+    on_points(|points| points.is_tuned = false);
 }
 
 /// Notes that the node whose code runs starts a server.

@@ -36,7 +36,7 @@ pub(super) struct Points {
     seeds: Seeds,
     /// Whether constants may be small, rare branches be taken, and code takes time.
     pub is_stressed: bool,
-    is_tuned: bool,
+    pub is_tuned: bool,
     /// The number of fault injectors that allow rare branches now.
     pub buggifiers: usize,
     /// For each node, by its number, whether it has started a server.
@@ -80,10 +80,6 @@ impl Points {
         let times = self.met.entry(name).or_default();
         *times += 1;
         *times
-    }
-
-    pub fn is_tuned(&self) -> bool {
-        self.is_tuned
     }
 
     /// The small value of a constant in a run that is tuned.
