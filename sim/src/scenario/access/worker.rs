@@ -106,7 +106,10 @@ impl Worker {
         let password = self.random.below(2);
         let login = format!("{} {} {password}", self.random.pick(&["AUTH", "HELLO 3 AUTH"]), self.user.name);
         if !self.attempt(&login, |grants| grants.is_on && grants.password == password).await? {
-            return self.attempt("PING", |_| false).await.map(drop);
+            self.attempt("PING", |_| false).await?;
+            // Otherwise all connections could be used up before the rules have changed.
+            pass(self.random.below(2 * PAUSE_MAX_MS)).await;
+            return Ok(());
         }
         while !self.is_subscribed {
             self.area = self.random.below(AREAS as u64) as usize;

@@ -124,7 +124,7 @@ async fn restart_all(run: &AnyRun, topology: Arrangement) -> Result<(), String> 
 /// Without sentinels, a cluster or a group it is the operator who hands the primary's role over.
 async fn restart_server(run: &AnyRun, topology: Arrangement, node: Number) -> Result<(), String> {
     if topology == Arrangement::Replicated && run.shared.primary.get() == node {
-        run.topology.hand_over((node + 1) % run.deployment.len()).await.ok_or("FAILOVER has failed")?;
+        hand_over(run, node, (node + 1) % run.deployment.len()).await?;
     }
     let mut client = Client::connect(address(node), STEP_MAX).await.map_err(|e| e.to_string())?;
     // There is a reply only if the node does not stop.
@@ -135,6 +135,17 @@ async fn restart_server(run: &AnyRun, topology: Arrangement, node: Number) -> Re
     run.shared.restart(node, Kept::All);
     run.sim.count("restart by /readyz");
     wait_until_ready(run, address(node)).await
+}
+
+/// After an earlier handover the heir may still follow the primary through another replica, which FAILOVER refuses.
+async fn hand_over(run: &AnyRun, primary: Number, heir: Number) -> Result<(), String> {
+    let is_direct = || {
+        let look = run.deployment.look(primary);
+        let is_fed = look.is_some_and(|look| look.streaming.iter().any(|(replica, _)| *replica == heir));
+        is_fed.then_some(()).ok_or(format!("node {heir} is no replica of node {primary}"))
+    };
+    run.shared.wait(STEP_MAX, "before FAILOVER", is_direct).await?;
+    run.topology.hand_over(heir).await.map(drop).ok_or("FAILOVER has failed".into())
 }
 
 async fn restart_sentinel(run: &AnyRun, Machine { id, .. }: Machine, number: usize) -> Result<(), String> {

@@ -14,7 +14,7 @@ use crate::node::persistence::aof_writer::AofWriter;
 use crate::persistence::aof::{AtomicBatch, Next, Reader, Torn};
 use crate::runtime::{File, OpenMode, Runtime};
 
-/// The size of one read from a file.
+/// The size of one read from a file. An entry is read whole, so a simulation's size must not be tiny: it has entries of 1 MB.
 const CHUNK_BYTES: usize = 64 << 10;
 /// A read of entries ends at the first checksum after this many bytes.
 const ENTRIES_BYTES: u64 = 256 << 10;
@@ -37,7 +37,7 @@ impl<R: Runtime> Cursor<R> {
     pub fn open(path: &Path, mode: OpenMode, position: u64) -> io::Result<Cursor<R>> {
         let file = R::open(path, mode)?;
         let reader = Reader::new(position, file.length()?);
-        Ok(Cursor { file, reader, buffer: vec![0; tuned!(CHUNK_BYTES, 16..=4096)] })
+        Ok(Cursor { file, reader, buffer: vec![0; tuned!(CHUNK_BYTES, 256..=4096)] })
     }
 
     /// Damage is an error of the kind `InvalidData`.
