@@ -70,16 +70,12 @@ fn word(lua: &Lua, words: &MultiValue, at: usize, name: &str) -> mlua::Result<u3
     number(lua, words, at, name).map(bits)
 }
 
-/// A number as a 32-bit integer: rounded to the nearest integer, then cut to the lowest 32 bits.
+/// A number as a 32-bit integer: rounded to the nearest integer, then cut to the lowest 32 bits. The sum leaves that
+/// integer in the mantissa. Beyond 2^51 other bits are there, as in Redis, and hashes in users' scripts depend on them.
 #[inline]
 fn bits(number: f64) -> u32 {
-    const RANGE: f64 = 4_294_967_296.0;
-    let whole = number as i64;
-    match whole as f64 == number && whole != i64::MAX {
-        true => whole as u32,
-        false if number.is_finite() => number.round_ties_even().rem_euclid(RANGE) as u32,
-        false => 0,
-    }
+    const BIAS: f64 = (3_u64 << 51) as f64;
+    (number + BIAS).to_bits() as u32
 }
 
 fn tohex(lua: &Lua, words: &MultiValue) -> mlua::Result<String> {

@@ -235,7 +235,8 @@ impl<'b> Reader<'b> {
             0xc2 | 0xc3 => Item::Boolean(mark == 0xc3),
             0xca => real(f64::from(f32::from_bits(self.number(4)? as u32))),
             0xcb => real(f64::from_bits(self.number(8)?)),
-            0xcc..=0xcf => real(self.number(1 << (mark - 0xcc))? as f64),
+            // As in Redis, an unsigned number from 2^63 on comes out negative.
+            0xcc..=0xcf => real(self.number(1 << (mark - 0xcc))? as i64 as f64),
             0xd0 => real(f64::from(self.number(1)? as i8)),
             0xd1 => real(f64::from(self.number(2)? as i16)),
             0xd2 => real(f64::from(self.number(4)? as i32)),
