@@ -20,6 +20,8 @@ use crate::runtime::{Now, Phase, Runtime};
 /// How often a shutdown checks whether replicas have caught up, a script has ended, or an aborted save has
 /// been cleaned up.
 const POLL: Duration = Duration::from_millis(2);
+/// A disk that hangs may be the reason for the shutdown, and must not hold it up.
+const REWRITE_MAX: Duration = Duration::from_secs(2);
 
 /// Begins a shutdown, or joins the present one.
 pub(super) fn begin<R: Runtime>(shared: &Rc<Shared<R>>, how: Shutdown, safeguards: Safeguards) {
@@ -129,8 +131,11 @@ async fn hand_over<R: Runtime>(shared: &Rc<Shared<R>>) {
 /// Writes the new primary into the configuration file. A failure is logged, and does not stop the shutdown.
 async fn save_role<R: Runtime>(shared: &Shared<R>) {
     let path = shared.engine.borrow().identity.config_file.clone();
-    if !path.is_empty() {
-        rewrite_config(shared, &path, Config::rewrite, &mut Vec::new()).await;
+    let rewrite = async { rewrite_config(shared, &path, Config::rewrite, &mut Vec::new()).await };
+    if !path.is_empty() && R::timeout(REWRITE_MAX, rewrite).await.is_err() {
+        warn!(
+            "The disk is too slow for CONFIG REWRITE. The configuration file may not name the new primary."
+        );
     }
 }
 
