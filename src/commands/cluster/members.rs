@@ -53,7 +53,7 @@ pub(super) fn failover(call: &mut Call<'_>) -> Result<(), Failure> {
         None => FailoverMode::Coordinated,
         Some(b"force") if call.engine.is_applying() => enabled(call)?.mode_of_order(),
         Some(b"force") => FailoverMode::Force,
-        Some(b"takeover") => FailoverMode::Takeover,
+        Some(b"takeover") => call.engine.may_be_promoted().map(|()| FailoverMode::Takeover)?,
         Some(_) => return Err(Failure::SYNTAX),
     };
     change(call, |cluster| cluster.fail_over(mode))

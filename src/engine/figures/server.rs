@@ -55,6 +55,12 @@ pub(super) const ROWS: &[Row] = &[
             view.engine.shutdown.asks_sentinels().then_some(1u64).into()
         }),
     ),
+    own(
+        "1 while a server that is shutting down writes its files for the last time. Absent otherwise.",
+        gauge("shutdown_last_write", Count, |view| {
+            view.engine.shutdown.has_begun_last_write().then_some(1u64).into()
+        }),
+    ),
     Row::Each(Family {
         prefix: "listener",
         label: "listener",

@@ -8,9 +8,18 @@ use seawall_ha::replication::Replica;
 use tracing::warn;
 
 use super::{Phase, Safeguards, Shutdown, ShutdownStep, Situation};
-use crate::{Engine, PausePurpose, PauseScope};
+use crate::{Engine, Failure, PausePurpose, PauseScope};
 
 impl Engine {
+    /// Refuses if this is a replica that writes its files for the last time. It would end at once as a primary, and
+    /// they would lack its new replication ID.
+    pub fn may_be_promoted(&self) -> Result<(), Failure> {
+        match self.replication.is_replica() && self.shutdown.has_begun_last_write() {
+            true => Err(Failure::fixed("ERR Can't become a master while shutting down.")),
+            false => Ok(()),
+        }
+    }
+
     /// A client or a signal asks for a shutdown. From now on writes wait. True if the node has to start a
     /// task for it. Call it only when all effects have been handed over.
     pub fn begin_shutdown(&mut self, how: Shutdown, now: Now) -> bool {

@@ -69,15 +69,14 @@ fn outage(server: &Server, now: Monotonic) -> Option<Duration> {
     Some(silence + server.said_at.map_or(Duration::ZERO, |said| now - said))
 }
 
-/// Whether a promoted replica has all that another server is known to have of the primary's writes. Data of unknown
-/// age, from before a restart, count for less than the writes since a promotion.
+/// Whether a promoted replica has all that another server has of the primary's writes. That one may have become a
+/// primary too, by a restart.
 fn covers(promoted: &Server, other: &Server) -> bool {
     let (stream, end) = (&promoted.info.streams[1], promoted.info.stream_end);
     let is_outranked = other.has_restarted() && !promoted.has_restarted();
     match &other.info.streams {
         [own, _] if own == stream => other.info.offset <= end,
-        [_, before] if before == stream => is_outranked && other.info.stream_end <= end,
-        _ => is_outranked,
+        [_, before] => before == stream && is_outranked && other.info.stream_end <= end,
     }
 }
 
@@ -192,6 +191,8 @@ impl Group {
             Standing::Excluded("no recent reply")
         } else if server.info.is_loading {
             Standing::Excluded("loading its data")
+        } else if server.info.is_ending {
+            Standing::Excluded("is shutting down")
         } else if self.follows_other_primary(id) {
             Standing::Excluded("follows another primary")
         } else if is_known && !has_our_data && had_data {

@@ -115,11 +115,15 @@ impl Group {
         // A replica that is silent, but not down yet, may have writes that a restarted one lacks.
         let awaits_silent = |id| is_missing && now - since < PATIENCE && self.servers[&id].has_restarted();
         let successor = self.successor(now);
+        // Roles may have changed again since an earlier reply.
+        if successor.is_some_and(|id| is_late(self.servers[&id].said_at) || is_late(self.primary().said_at)) {
+            if now - since >= PATIENCE {
+                self.abort(context, "-failover-abort-no-good-slave", now);
+            }
+            return;
+        }
         if let Some(id) = successor.or_else(|| self.already_promoted(now)) {
-            // Roles may have changed since an earlier reply. A server that does not answer is soon considered down.
-            let is_outdated =
-                is_late(self.servers[&id].said_at) || successor.is_some() && is_late(self.primary().said_at);
-            if awaits_silent(id) || is_outdated && now - since < PATIENCE {
+            if awaits_silent(id) {
                 return;
             }
             sometimes!("sentinel: adopts a server that is promoted already");

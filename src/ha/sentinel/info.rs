@@ -64,6 +64,8 @@ pub struct Info {
     pub is_syncing: bool,
     /// Whether it is about to shut down, and waits for a failover. Only Seawall's primaries do.
     pub wants_failover: bool,
+    /// Whether it writes its files for the last time, and refuses a promotion. Redis does not answer meanwhile.
+    pub is_ending: bool,
     /// The number of keys in all databases.
     pub keys: u64,
     /// Whether it is loading its data.
@@ -118,6 +120,7 @@ impl Info {
             "master_sync_completed" => self.is_unsynced = value == "0",
             "master_sync_in_progress" => self.is_syncing = value == "1",
             "shutdown_failover_requested" => self.wants_failover = value == "1",
+            "shutdown_last_write" => self.is_ending = value == "1",
             "slave_priority" => self.priority = value.parse().unwrap_or(100),
             "replica_announced" => self.is_announced = value != "0",
             "master_replid" => value.clone_into(&mut self.streams[0]),

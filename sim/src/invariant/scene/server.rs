@@ -130,7 +130,9 @@ impl Role {
             saving: engine.persistence.saving_for(),
             has_failed_save: engine.persistence.has_failed(),
             has_disk_failure: engine.aof.policy.refusal().is_some()
-                || engine.persistence.has_failed() && config.stop_writes_on_bgsave_error,
+                || engine.persistence.has_failed()
+                    && config.stop_writes_on_bgsave_error
+                    && !config.save.0.is_empty(),
             fsync: is_protected.then_some(config.appendfsync),
             shard: engine.cluster.as_deref().map(Shard::of),
             parameters: Parameters::of(config),

@@ -6,8 +6,6 @@ use seawall_engine::{Call, Failure, Flow, address_text};
 use seawall_ha::replication::{Answer, Refusal, ReplicationId};
 use tracing::{info, warn};
 
-use super::replicaof::may_be_promoted;
-
 const BASE: Command = Command {
     flags: &[Flag::Admin, Flag::NoScript, Flag::NoAsyncLoading, Flag::NoMulti],
     group: Group::Server,
@@ -72,7 +70,7 @@ fn take_over(call: &mut Call<'_>) -> Result<(), Failure> {
     if !call.arg(1).eq_ignore_ascii_case(id.as_bytes()) {
         return Err(Failure::fixed("ERR PSYNC FAILOVER replid must match my replid."));
     }
-    may_be_promoted(call)?;
+    call.engine.may_be_promoted()?;
     warn!("Failover request received for replid {id}.");
     // Promotion disconnects all replicas, so that they learn of the new replication ID. The old primary knows
     // of it already, so its connection is kept.

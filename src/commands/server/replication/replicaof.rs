@@ -30,7 +30,7 @@ fn replicaof(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::fixed("ERR REPLICAOF not allowed while failing over."));
     }
     if call.arg_is(1, "no") && call.arg_is(2, "one") {
-        may_be_promoted(call)?;
+        call.engine.may_be_promoted()?;
         call.then(Flow::Job(Job::Follow(None)));
         return Ok(());
     }
@@ -46,13 +46,4 @@ fn replicaof(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     call.then(Flow::Job(Job::Follow(Some((host, port)))));
     Ok(())
-}
-
-/// A replica that writes its files for the last time would end at once as a primary, and they would lack its new
-/// replication ID.
-pub(super) fn may_be_promoted(call: &Call<'_>) -> Result<(), Failure> {
-    match call.engine.replication.is_replica() && call.engine.shutdown.has_begun_last_write() {
-        true => Err(Failure::fixed("ERR Can't become a master while shutting down.")),
-        false => Ok(()),
-    }
 }
