@@ -43,6 +43,12 @@ impl Group {
             // After a start, the group's own servers have to answer first.
             return false;
         }
+        self.examine(context, hello, now);
+        false
+    }
+
+    /// Connects to the primary that a hello message names, unless another one is being examined.
+    fn examine(&mut self, context: &mut Context, hello: &Hello, now: Monotonic) {
         if self.claim.as_ref().is_some_and(|claim| now > claim.until) {
             self.drop_claim(context);
         }
@@ -53,7 +59,6 @@ impl Group {
                 Some(Claim { id, hello: hello.clone(), until: now + CLAIM_LASTS, is_refused: false });
             context.wake(now);
         }
-        false
     }
 
     /// Whether this sentinel has voted for the one that has led this failover.
@@ -114,7 +119,14 @@ impl Group {
             context.changed();
         } else if hello.config_epoch > self.config_epoch || !is_same && self.gives_way(context, hello, now) {
             self.adopt(context, hello, now);
+        } else if hello.config_epoch == self.config_epoch && self.is_worth_examining(&hello.primary) {
+            self.examine(context, hello, now);
         }
+    }
+
+    /// Whether an address is unknown, and not known to be one that the primary has left.
+    fn is_worth_examining(&self, named: &Address) -> bool {
+        self.find(named).is_none() && !self.primary().address.has_moved_from(named)
     }
 
     /// Whether the other configuration is valid although it is not newer. Files that name different primaries
@@ -122,8 +134,10 @@ impl Group {
     fn gives_way(&self, context: &Context, hello: &Hello, now: Monotonic) -> bool {
         let primary = self.primary();
         let named = self.find(&hello.primary).map(|id| &self.servers[&id]);
-        // The others may not have looked the host name up again yet.
+        // The others may not have looked the host name up again yet. After a start its earlier address is unknown.
+        let may_be_former = !primary.address.is_numeric() && !named.is_some_and(Server::is_reachable);
         let is_gone = primary.address.has_moved_from(&hello.primary)
+            || may_be_former
             || named.is_some_and(|named| named.down_since.is_some());
         let is_gone = is_gone && !context.faults.gives_way_to_old_address;
         let follows = primary.has_reported(now) && primary.follows(&hello.primary);

@@ -77,7 +77,9 @@ impl Group {
             true => self.options.failover_timeout,
             false => self.options.failover_timeout.min(4 * context.periods.publish),
         };
+        // A replica that is told to follow an empty primary copies it, and then no failover saves the data.
         !server.follows(&self.primary().address)
+            && !self.may_soon_be_refused(now)
             && now - server.follows_since > patience
             && self.is_certain_since(context, server.follows_since)
     }

@@ -48,6 +48,11 @@ impl Group {
         }
     }
 
+    /// Whether the primary has just restarted, so that it is not known yet if it has lost its data.
+    pub(super) fn may_soon_be_refused(&self, now: Monotonic) -> bool {
+        self.primary().restarted_at.is_some_and(|at| now - at < REFUSAL_BEGINS_WITHIN)
+    }
+
     /// How often a server is asked for INFO. More often while its state is about to change.
     fn info_period(&self, context: &Context, id: ServerId, now: Monotonic) -> Duration {
         let is_replica = id != self.primary;
@@ -55,7 +60,7 @@ impl Group {
         let is_changing = self.down_since.is_some()
             || self.failover.is_some()
             || self.is_primary_refused()
-            || self.primary().restarted_at.is_some_and(|at| now - at < REFUSAL_BEGINS_WITHIN)
+            || self.may_soon_be_refused(now)
             || is_replica && (!server.is_linked() || server.info.role == Role::Primary);
         if is_replica && is_changing {
             INFO_PERIOD_MIN.min(context.periods.info)

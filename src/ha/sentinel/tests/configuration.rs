@@ -98,6 +98,21 @@ fn sentinels_do_not_go_back_to_the_address_that_a_host_name_had_before() {
 }
 
 #[test]
+fn a_host_name_is_left_in_the_same_epoch_only_for_an_address_that_answers() {
+    for answers in [false, true] {
+        let mut trial = Trial::new(1, "");
+        let group = trial.sentinel.groups.get_mut("main").unwrap();
+        group.servers.get_mut(&group.primary).unwrap().address.host = "primary.example".to_owned();
+        if answers {
+            trial.servers.insert(7500, Server { stream: "a".repeat(40), ..Server::default() });
+        }
+        trial.named_elsewhere = Some((7500, 0));
+        trial.pass(15);
+        assert_eq!(trial.primary(), if answers { 7500 } else { 7000 }, "{:#?}", trial.events);
+    }
+}
+
+#[test]
 fn three_sentinels_that_name_three_primaries_in_one_epoch_come_to_agree() {
     let mut trial = Trial::new(2, "");
     trial.sentinel.context.id = "f".repeat(40);

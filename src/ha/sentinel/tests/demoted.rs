@@ -151,3 +151,24 @@ fn a_promotion_whose_sentinel_has_stopped_before_it_could_tell_is_kept() {
     trial.pass(5);
     assert_eq!((trial.primary(), trial.primaries()), (7002, vec![7002]), "{:#?}", trial.events);
 }
+
+#[test]
+fn a_stray_replica_is_not_told_to_follow_a_primary_that_has_just_restarted() {
+    let mut trial = Trial::new(2, "sentinel failover-timeout main 20000");
+    trial.server(7002).follows = Some(7001);
+    // It is seen with the next INFO, and is left alone for the time of a failover.
+    while !trial.sentinel.groups["main"]
+        .replicas()
+        .any(|(_, it)| it.info.follows.as_ref().is_some_and(|it| it.1 == 7001))
+    {
+        trial.pass_tenths(1);
+    }
+    trial.pass(18);
+    let old = trial.kill(7000);
+    trial.servers.insert(7000, Server { run: 1, stream: "b".repeat(40), keys: 1, ..old });
+    trial.server(7001).link_down = Some(1);
+    trial.pass(3);
+    assert!(!trial.has_seen("+fix-slave-config"), "{:#?}", trial.events);
+    trial.pass(12);
+    assert_eq!(trial.servers[&7002].follows, Some(7000), "nobody has refused it: {:#?}", trial.events);
+}
