@@ -81,7 +81,7 @@ impl Engine {
         state.is_some_and(|it| it.data == Data::Invalid || self.replication.stream.offset() > it.committed())
     }
 
-    fn has_committed_data(&self, state: &GroupState) -> bool {
+    pub(super) fn has_committed_data(&self, state: &GroupState) -> bool {
         state.data == Data::Current && self.replication.stream.offset() <= state.committed()
     }
 }

@@ -170,8 +170,9 @@ impl Engine {
     pub fn refresh_directory(&mut self, now: Now) -> Option<Directory> {
         self.observe_group(now);
         let state = self.group.as_ref()?;
-        let (mut directory, is_current) =
-            (state.group.directory(), matches!(state.data, Data::Current | Data::Absent));
+        // A deposed primary may have writes that its successor lacks. Its link is down until they are dropped.
+        let is_current = state.data == Data::Absent || self.has_committed_data(state);
+        let mut directory = state.group.directory();
         if !self.config.group.replica_reads {
             directory.followers.clear();
         }

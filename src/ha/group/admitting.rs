@@ -190,7 +190,7 @@ impl Group {
         }
         if self.timers.seen.primary.is_some()
             || self.is_misplaced()
-            || self.primary_hello().is_some()
+            || self.undeposed_primary_hello().is_some()
             || members.has_majority(|it| self.is_up(it))
         {
             return Err("ERR The group has a primary, or enough voters to elect one.");

@@ -56,6 +56,12 @@ impl Group {
         self.peers().filter(|hello| hello.is_primary).filter(is_own).max_by_key(|hello| hello.epoch)
     }
 
+    /// The same, unless the log shows that a later one was elected. A slow link may still deliver from the earlier one.
+    pub(super) fn undeposed_primary_hello(&self) -> Option<&Hello> {
+        let elected = self.raft().map_or(0, |raft| raft.log().end().epoch);
+        self.primary_hello().filter(|hello| hello.epoch >= elected)
+    }
+
     /// Whether the primary does not list this server. A removed member may not have that in its log.
     pub(super) fn is_removed(&self) -> bool {
         self.primary_hello().is_some_and(|hello| hello.members.get(self.disk()).is_none())

@@ -92,7 +92,7 @@ impl Group {
 
     /// The members by the primary's hello, or else by the own log.
     pub(super) fn known_members(&self) -> Membership {
-        let told = self.primary_hello().filter(|hello| hello.disk != self.disk());
+        let told = self.undeposed_primary_hello().filter(|hello| hello.disk != self.disk());
         told.map_or_else(|| self.membership(), |hello| hello.members.clone())
     }
 
