@@ -401,6 +401,11 @@ impl Simulation {
         });
     }
 
+    /// Whether the link from one node to another is cut.
+    pub fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
+        self.world.on_network(|network, _| network.links.settings(from, to).down)
+    }
+
     /// Whether no single link is cut, slow or otherwise changed.
     pub fn is_network_sound(&self) -> bool {
         self.world.on_network(|network, _| network.links.are_equal())

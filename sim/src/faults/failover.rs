@@ -28,6 +28,9 @@ impl FaultInjector {
             _ => vec!["FAILOVER", "TO", &host, "6379", "FORCE", "TIMEOUT", &timeout],
         };
         let is_forced = form == 3;
+        // A server that is a primary already, after an aborted failover for example, is not the successor.
+        let others: Vec<Number> =
+            (0..deployment.len()).filter(|node| *node != old && !self.is_primary(*node)).collect();
         let decided = deployment.now();
         self.busy.set(true);
         let order = async {
@@ -36,22 +39,23 @@ impl FaultInjector {
         };
         // The failover may have started although the reply is lost.
         let _ = order.await;
-        self.follow_failover(old, is_forced, decided).await;
+        self.follow_failover(old, &others, is_forced, decided).await;
         self.busy.set(false);
     }
 
-    /// Watches until another node is the primary, the old one has given up the failover, or the time is over.
-    async fn follow_failover(&self, old: Number, is_forced: bool, decided: Duration) {
+    fn is_primary(&self, node: Number) -> bool {
+        self.shared.deployment.look(node).is_some_and(|look| look.upstream.is_none())
+    }
+
+    /// Watches until one of the others is the primary, the old one has given up the failover, or the time is over.
+    async fn follow_failover(&self, old: Number, others: &[Number], is_forced: bool, decided: Duration) {
         let deployment = &self.shared.deployment;
         let abort_at = decided + self.millis(100, 4000);
         let give_up_at = decided + Duration::from_secs(6);
         let mut aborted = None;
         while deployment.now() < give_up_at {
-            let primaries =
-                (0..deployment.len()).filter(|node| *node != old && deployment.follows(*node).is_some());
-            let mut primaries =
-                primaries.filter(|node| deployment.look(*node).is_some_and(|look| look.upstream.is_none()));
-            if let Some(new) = primaries.next() {
+            let is_promoted = |node: &Number| deployment.follows(*node).is_some() && self.is_primary(*node);
+            if let Some(new) = others.iter().copied().find(is_promoted) {
                 self.handed_over(old, new, is_forced, aborted, decided);
                 return;
             }

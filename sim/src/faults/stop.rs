@@ -111,6 +111,8 @@ impl FaultInjector {
         // Data that are under way may still arrive.
         SimRuntime::sleep(self.millis(1, 400)).await;
         let successor = self.successor(victim, &last.look).filter(|_| is_primary && self.below(2) == 0);
+        // If another fault has started the node again, it has taken writes that no replica has.
+        let successor = successor.filter(|_| !deployment.is_up(victim));
         if let Some(successor) = successor {
             self.promote_after_stop(victim, successor, asked).await;
         }

@@ -41,6 +41,7 @@ use seawall::runtime::Runtime;
 use seawall_checker::durability::Effect;
 use seawall_checker::loss::Ledger;
 
+use crate::coverage::Counter;
 use crate::deployment::{Deployment, Look, Number};
 use crate::events::{Finding, Rule};
 use crate::observers::Moment;
@@ -203,6 +204,7 @@ impl Onlooker {
         }
         let view = View { now: deployment.now(), looks: &looks };
         self.note_changes(state, &view);
+        state.resync.note_resets(deployment.sim().counted(Counter::ResetsInjected));
         let all = view.now - state.compared >= DATA_PERIOD;
         if all {
             state.compared = view.now;

@@ -28,6 +28,8 @@ pub(super) struct Resync {
     /// The last time at which each node began to receive a replication stream, with the number of successive
     /// attempts at that offset.
     began: Vec<Option<Began>>,
+    /// How many connections faults have reset so far.
+    resets: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -60,6 +62,14 @@ impl Resync {
             changed: vec![Duration::ZERO; nodes],
             away_since: vec![Duration::ZERO; nodes],
             began: vec![None; nodes],
+            resets: 0,
+        }
+    }
+
+    /// An attempt that a fault may have ended says nothing about the stream.
+    pub fn note_resets(&mut self, resets: u64) {
+        if std::mem::replace(&mut self.resets, resets) != resets {
+            self.began.fill(None);
         }
     }
 

@@ -122,12 +122,13 @@ fn who_can_go_on_does() {
 }
 
 /// How often the invariant reports a replica that makes no progress. The replica stays at offset 30, and
-/// begins to receive streams at these offsets in quick succession.
-fn stuck(begins_at: [u64; 3]) -> usize {
+/// begins to receive streams at these offsets in quick succession. `resets` counts the reset connections at each.
+fn stuck(begins_at: [u64; 3], resets: [u64; 3]) -> usize {
     let mut resync = resync::Resync::new(2);
     let mut before: Vec<Option<Look>> = vec![Some(primary(1, 50)), Some(replica(1, 30, Link::Connect))];
     let mut broken = 0;
-    for (attempt, from) in (1..).zip(begins_at) {
+    for ((attempt, from), resets) in (1..).zip(begins_at).zip(resets) {
+        resync.note_resets(resets);
         for (moment, streaming) in [(0, vec![(1, from)]), (10, Vec::new())] {
             let looks = vec![Some(Look { streaming, ..primary(1, 50) }), Some(replica(1, 30, Link::Connect))];
             let view = View { now: at(1000 * attempt + moment), looks: &looks };
@@ -140,7 +141,8 @@ fn stuck(begins_at: [u64; 3]) -> usize {
 
 #[test]
 fn who_goes_on_gets_somewhere() {
-    assert_eq!(stuck([30, 30, 30]), 1, "the third time");
+    assert_eq!(stuck([30, 30, 30], [4, 4, 4]), 1, "the third time");
+    assert_eq!(stuck([30, 30, 30], [4, 4, 5]), 0, "a fault has ended the second attempt");
 }
 
 #[test]
@@ -161,5 +163,5 @@ fn who_follows_a_stream_knows_where_he_is() {
 /// first one was loaded.
 #[test]
 fn who_is_sent_a_newer_snapshot_each_time_is_not_stuck() {
-    assert_eq!(stuck([40, 45, 48]), 0);
+    assert_eq!(stuck([40, 45, 48], [0; 3]), 0);
 }

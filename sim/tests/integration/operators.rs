@@ -69,6 +69,15 @@ fn a_deployment_whose_sentinels_are_mostly_gone_does_not_serve() {
 }
 
 #[test]
+fn pods_that_end_behind_a_partition_leave_no_fence_once_they_are_forgotten() {
+    let played = play(
+        "nodes 5\nquorum 2\ndown-after-ms 3000\nrate 8\noperations 128\nfault partition primary at 2.6 for 1.6\n\
+         fault scale-down 5 at 3 for 0\nfault scale-down 3 at 3.3 for 0\nfault scale-down 2 at 3.6 for 0",
+    );
+    assert_eq!(played.faults.iter().filter(|line| line.ends_with("forgotten")).count(), 3, "{played}");
+}
+
+#[test]
 fn a_procedure_of_another_topology_is_refused() {
     for (topology, fault, needed) in
         [("cluster", "swap-roles", "sentinel"), ("sentinel", "restart-in-move", "cluster")]

@@ -311,6 +311,17 @@ fn a_primary_is_down_only_after_its_time() {
 }
 
 #[test]
+fn a_failed_disk_is_a_reason_to_be_down_only_for_a_while() {
+    bound(Rule::DownAfter, Stage::watched, [14_500, 15_500], |stage, time_ms| {
+        stage.change(0, |role| role.has_disk_failure = true);
+        stage.pass(1000);
+        stage.change(0, |role| role.has_disk_failure = false);
+        stage.pass(time_ms);
+        stage.think(0, |state| state.is_down = true);
+    });
+}
+
+#[test]
 fn a_failure_needs_a_quorum() {
     bound(Rule::Quorum, Stage::watched, [2, 1], |stage, agreeing| {
         stage.kill(0);

@@ -69,23 +69,22 @@ impl Pods {
     ) -> Done {
         let backup = self.make_backup(node, marker, setup).await?;
         SimRuntime::sleep(after).await;
-        let is_primary = self.is_primary(node);
+        let (is_primary, is_replica) = (self.is_primary(node), self.is_replica(node));
         self.stop(node).await;
         self.files(node).only(&[REDIS_CONF, NODES_CONF]).replace_all(self.sim(), self.machine(node));
         backup.put(self.sim(), self.machine(node));
         self.shared.restart(node, Kept::Nothing);
-        if !is_primary {
+        if is_replica {
             return Ok("started with the backup, as a replica".into());
         }
         let effects = vec![Effect::Append { key: marker.into(), element: b"backup".into() }];
         // No client has written it, and the loss meter must know where it comes from.
         self.shared.ledger.borrow_mut().begin(u32::MAX, node as u32, effects.clone(), self.shared.now());
-        self.record.order(Fact {
-            name: "the restored backup".into(),
-            effects,
-            is_there: true,
-            at: self.shared.now(),
-        });
+        // A server that another fault had ended may come back in either role.
+        if is_primary {
+            let name = "the restored backup".into();
+            self.record.order(Fact { name, effects, is_there: true, at: self.shared.now() });
+        }
         Ok("started with the backup".into())
     }
 

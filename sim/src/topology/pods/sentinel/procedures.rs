@@ -1,5 +1,6 @@
 //! What operators do to pods with sentinels. The harness's `nemesis/procedures.rs` takes the same steps.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use seawall::runtime::Runtime;
@@ -151,9 +152,12 @@ impl SentinelPods {
         if self.pods.deployment().members().len() == 1 {
             return Err("the last pod stays".into());
         }
+        let mut unaware = self.cut_from(node);
         self.switch_off(node).await;
+        unaware.extend(self.cut_from(node));
+        self.forget(node, &unaware).await;
         self.adopt_orphans(node).await;
-        Ok("was switched off".into())
+        Ok(if unaware.is_empty() { "was switched off" } else { "was switched off, and forgotten" }.into())
     }
 
     async fn swap_roles(&self, replica: Number) -> Done {
@@ -225,6 +229,24 @@ impl SentinelPods {
                 let primary = address(self.await_primary().await).ip().to_string();
                 _ = self.pods.order(node, &["REPLICAOF", &primary, "6379"]).await;
                 _ = self.pods.order(node, &["CONFIG", "REWRITE"]).await;
+            }
+        }
+    }
+
+    /// The sentinels of other pods that do not hear from this one.
+    fn cut_from(&self, node: Number) -> BTreeSet<Number> {
+        let (sim, machines) = (self.pods.sim(), self.sentinels.ids());
+        let is_cut = |sentinel: &Number| sim.is_cut(machines[node], machines[*sentinel]);
+        self.member_sentinels().into_iter().filter(is_cut).collect()
+    }
+
+    /// Tells sentinels that a pod is gone. To one that has not seen it shut down, it is still behind a partition.
+    async fn forget(&self, gone: Number, unaware: &BTreeSet<Number>) {
+        let own = self.sentinels_of(&[gone]).into_iter().map(sentinels::address);
+        for at in own.chain([address(gone)]) {
+            let words = ["SENTINEL", "FORGET", GROUP, &at.ip().to_string(), &at.port().to_string()];
+            for sentinel in unaware {
+                _ = call(sentinels::address(*sentinel), &words).await;
             }
         }
     }
