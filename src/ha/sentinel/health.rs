@@ -87,22 +87,30 @@ impl Group {
         server.is_reachable() && server.info.is_refusing && server.follows(&self.primary().address)
     }
 
-    /// Whether the primary answers and is refused, but not by this replica. The replica may have returned and
-    /// copied the primary since the election.
+    /// Whether a replica refuses the primary, or has the data of one that does and is not about to copy the primary.
+    fn keeps_lost_data(&self, server: &Server) -> bool {
+        let stream = &server.info.streams[0];
+        let is_chained = server.info.role == Role::Replica && !server.follows(&self.primary().address);
+        let has_the_same = |other: &Server| self.refuses_primary(other) && other.info.streams[0] == *stream;
+        self.refuses_primary(server) || is_chained && self.replicas().any(|(_, other)| has_the_same(other))
+    }
+
+    /// Whether the primary answers and is refused, but this replica has not kept the data. The replica may have
+    /// returned and copied the primary since the election.
     pub(super) fn is_needless(&self, replica: ServerId, now: Monotonic) -> bool {
         let primary = self.primary();
         let answers = primary.contact.link.is_open() && primary.contact.pulse.is_answering();
         let is_silent =
             primary.contact.pulse.silent_since().is_some_and(|since| now - since >= self.options.down_after);
         let serves = answers && !is_silent && primary.info.role == Role::Primary;
-        serves && self.is_primary_refused() && !self.refuses_primary(&self.servers[&replica])
+        serves && self.is_primary_refused() && !self.keeps_lost_data(&self.servers[&replica])
     }
 
     /// Whether a failover would save data that the primary has lost. The primary answers, so a failover to
     /// any other replica would only lose writes.
     fn has_lost_its_data(&self, now: Monotonic) -> bool {
         let saves_data = |best: &Candidate| {
-            !matches!(best.standing, Standing::Excluded(_)) && self.refuses_primary(&self.servers[&best.id])
+            !matches!(best.standing, Standing::Excluded(_)) && self.keeps_lost_data(&self.servers[&best.id])
         };
         // Another replica may have copied the primary since its last reply.
         let age_max = REPLY_AGE_MAX.min(now - self.primary().role_since);

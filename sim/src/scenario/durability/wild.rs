@@ -46,7 +46,8 @@ impl Run {
         contents.take();
         let is_answered = client.round().await.is_some();
         is_in_doubt.set(client.take_doubt() || is_in_doubt.get());
-        if is_answered && !is_in_doubt.get() {
+        // The last reply may arrive when the next process is loading already.
+        if is_answered && !is_in_doubt.get() && self.gate.get() {
             contents.replace(self.process.inspect(Contents::of));
         }
     }
