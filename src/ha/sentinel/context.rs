@@ -42,6 +42,8 @@ pub struct Peer {
     pub(super) address: Address,
     /// The connection to it.
     pub(super) contact: Contact,
+    /// Whether another sentinel has moved to its address since its last hello message.
+    pub(super) has_lost_address: bool,
 }
 
 /// What all groups of a sentinel share.
@@ -79,6 +81,8 @@ pub(super) struct Context {
     pub(super) faults: SentinelFaults,
     /// Sentinels whose address another one has now. They are forgotten in all groups.
     pub(super) replaced: Vec<String>,
+    /// Sentinels that have changed or lost their address. Their answers are forgotten in all groups.
+    pub(super) moved: Vec<String>,
     wake_at: Monotonic,
     random: ChaCha8Rng,
 }
@@ -103,6 +107,7 @@ impl Context {
             started: now,
             faults: SentinelFaults::default(),
             replaced: Vec::new(),
+            moved: Vec::new(),
             wake_at: now,
             random: ChaCha8Rng::seed_from_u64(seed),
         }

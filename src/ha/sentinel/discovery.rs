@@ -153,18 +153,10 @@ impl Group {
 
     /// Notes the sentinel itself, and its address.
     fn meet(&mut self, context: &mut Context, hello: &Hello, now: Monotonic) {
-        let known = context.peers.get(&hello.id).map(|peer| peer.address.is_same(&hello.address));
-        if known == Some(false)
-            && let Some(peer) = context.peers.get_mut(&hello.id)
-        {
-            peer.contact.link.close(&mut context.out);
-            peer.address = hello.address.clone();
-            sometimes!("sentinel: other sentinel has a new address");
-            context.changed();
-            self.tell(context, Level::Notice, "+sentinel-address-switch", Subject::Sentinel(&hello.id), "");
-        }
-        if known.is_none() {
-            context.add_peer(&hello.id, hello.address.clone(), now);
+        match context.peers.get(&hello.id) {
+            None => context.add_peer(&hello.id, hello.address.clone(), now),
+            Some(peer) if peer.is_at(&hello.address) => {}
+            Some(_) => self.move_peer(context, hello, now),
         }
         let is_new = !self.members.contains_key(&hello.id);
         let member = self.members.entry(hello.id.clone()).or_insert_with(|| Member::new(now));
@@ -175,6 +167,27 @@ impl Group {
             context.changed();
             self.tell(context, Level::Notice, "+sentinel", Subject::Sentinel(&hello.id), "");
         }
+    }
+
+    /// A known sentinel has another address now.
+    fn move_peer(&self, context: &mut Context, hello: &Hello, now: Monotonic) {
+        let Some(peer) = context.peers.get_mut(&hello.id) else { return };
+        peer.contact.link.close(&mut context.out);
+        peer.address = hello.address.clone();
+        peer.has_lost_address = false;
+        context.moved.push(hello.id.clone());
+        sometimes!("sentinel: other sentinel has a new address");
+        context.changed();
+        self.tell(context, Level::Notice, "+sentinel-address-switch", Subject::Sentinel(&hello.id), "");
+        for id in context.take_address_from_others(hello, now) {
+            self.tell(context, Level::Notice, "+sentinel-invalid-addr", Subject::Sentinel(&id), "");
+        }
+    }
+}
+
+impl Peer {
+    fn is_at(&self, address: &Address) -> bool {
+        !self.has_lost_address && self.address.is_same(address)
     }
 }
 
@@ -201,6 +214,29 @@ impl Context {
         self.replaced.extend(
             self.peers.iter().filter(|(_, peer)| peer.address.is_same(&address)).map(|(id, _)| id.clone()),
         );
-        self.peers.insert(id.to_owned(), Peer { address, contact: Contact::new(now) });
+        let peer = Peer { address, contact: Contact::new(now), has_lost_address: false };
+        self.peers.insert(id.to_owned(), peer);
+    }
+
+    /// Adds a sentinel that the file lists. Of several with one address, only the first is asked.
+    pub(super) fn restore_peer(&mut self, id: &str, address: Address, now: Monotonic) {
+        let has_lost_address = self.peers.iter().any(|(other, peer)| other != id && peer.is_at(&address));
+        self.peers.insert(id.to_owned(), Peer { address, contact: Contact::new(now), has_lost_address });
+    }
+
+    /// Stops asking the sentinels that are listed with the sender's address, or its votes would count for them
+    /// too. They stay listed, since they may run elsewhere. Returns their ids.
+    fn take_address_from_others(&mut self, hello: &Hello, now: Monotonic) -> Vec<String> {
+        let mut ids = Vec::new();
+        for (id, peer) in &mut self.peers {
+            if *id != hello.id && peer.is_at(&hello.address) {
+                peer.contact.link.close(&mut self.out);
+                peer.contact = Contact::new(now);
+                peer.has_lost_address = true;
+                ids.push(id.clone());
+            }
+        }
+        self.moved.extend(ids.iter().cloned());
+        ids
     }
 }

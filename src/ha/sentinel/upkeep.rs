@@ -182,10 +182,11 @@ impl Group {
 impl Context {
     /// Keeps the connections to the other sentinels, and sends PINGs. `down_after` is the shortest one of all
     /// groups. `own` has the ids that are listed with this sentinel's own address, as in a file that was copied
-    /// from another sentinel. They count as down, since their answers would be this sentinel's.
+    /// from another sentinel. They count as down, since their answers would be this sentinel's. So do those
+    /// that have lost their address.
     pub(super) fn keep_peer_connections(&mut self, down_after: Duration, own: &[String], now: Monotonic) {
         for (id, peer) in &mut self.peers {
-            if own.contains(id) {
+            if own.contains(id) || peer.has_lost_address {
                 if peer.contact.link.is_open() {
                     peer.contact.link.close(&mut self.out);
                     peer.contact = Contact::new(now);
