@@ -406,6 +406,13 @@ impl Simulation {
         self.world.on_network(|network, _| network.links.settings(from, to).down)
     }
 
+    /// How long a link that is or was throttled still needs for what it has been passed.
+    pub(crate) fn link_backlog(&self, from: NodeId, to: NodeId) -> Duration {
+        let nanos =
+            self.world.on_network(|network, env| network.links.drained_at(from, to).saturating_sub(env.now));
+        Duration::from_nanos(nanos)
+    }
+
     /// Whether no single link is cut, slow or otherwise changed.
     pub fn is_network_sound(&self) -> bool {
         self.world.on_network(|network, _| network.links.are_equal())

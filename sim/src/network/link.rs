@@ -30,6 +30,8 @@ struct Link {
     random: Random,
     /// When the last byte that was passed to a throttled link has left.
     busy_until: Nanos,
+    /// The same, also after the throttling has ended.
+    drained_at: Nanos,
 }
 
 /// All links of a world.
@@ -93,7 +95,13 @@ impl Links {
             Some(rate) => link.busy_until.max(now) + data.len() as u64 * 1_000_000_000 / rate.max(1),
         };
         link.busy_until = leaves;
+        link.drained_at = link.drained_at.max(leaves);
         (leaves, leaves + link.random.nanos(&latency) + delay.as_nanos() as Nanos)
+    }
+
+    /// When all segments will have left that were passed to the link until now.
+    pub fn drained_at(&self, from: NodeId, to: NodeId) -> Nanos {
+        self.links.get(&(from, to)).map_or(0, |link| link.drained_at)
     }
 
     /// Decides what happens to a segment that is due now.
@@ -130,6 +138,7 @@ impl Links {
             settings: None,
             random: seeds.stream("link", u64::from(from.0) << 32 | u64::from(to.0)),
             busy_until: 0,
+            drained_at: 0,
         })
     }
 }

@@ -116,12 +116,16 @@ impl Watcher {
         let is_paused = |id| sim.status(id) == Status::Paused;
         let paused = [deployment.ids(), sentinels.ids()]
             .map(|ids| ids.into_iter().map(is_paused).collect::<Vec<bool>>());
+        let now = deployment.now();
+        let is_slow = |id| World::current().on_disk(id, |disk, _| disk.troubled_until(now) > now);
+        let slow_disks: Vec<Number> = (0..looks.len()).filter(|node| is_slow(deployment.id(*node))).collect();
         let view = View {
-            now: deployment.now(),
+            now,
             looks,
             sights,
             is_network_sound: sim.is_network_sound(),
             paused: [&paused[0], &paused[1]],
+            slow_disks: &slow_disks,
         };
         self.rules.note_priorities(
             (0..looks.len()).map(|node| deployment.inspect(node, |engine| engine.config.replica_priority)),

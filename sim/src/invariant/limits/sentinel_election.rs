@@ -60,7 +60,11 @@ fn check_down_after(scene: &Scene, number: usize, state: &SentinelState) -> Chec
         server.role.is_some_and(|role| role.is_primary() && !role.is_stopping && !role.has_disk_failure);
     let has_changed =
         [server.since.life, server.since.upstream, server.since.disk_failure].into_iter().any(is_recent);
+    // The reply to PING waits for a slow sync of the AOF, as in Redis.
+    let waits_for_disk = server.role.is_some_and(|role| role.fsync.is_some())
+        && scene.ago(scene.conditions.disk_works_since(primary)) < PING_SLACK;
     if !is_usual
+        || waits_for_disk
         || is_refused
         || has_changed
         || scene.ago(scene.sentinels[number].steady_since) < ANSWER_LASTS

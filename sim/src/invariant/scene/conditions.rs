@@ -203,7 +203,12 @@ impl Conditions {
 
     /// Since when the process has run with a disk that is fast and does not fail.
     pub fn works_since(&self, machine: Machine) -> Duration {
-        self.runs_since(machine).max(self.machines[machine].disk_troubled_until)
+        self.runs_since(machine).max(self.disk_works_since(machine))
+    }
+
+    /// Since when the disk has been fast, and has not failed.
+    pub fn disk_works_since(&self, machine: Machine) -> Duration {
+        self.machines[machine].disk_troubled_until
     }
 
     pub fn cut_since(&self, from: Machine, to: Machine) -> Duration {

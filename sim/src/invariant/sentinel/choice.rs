@@ -113,7 +113,11 @@ impl Choice {
         // No sentinel can know of first writes that came after its last INFO.
         let seemed_empty =
             sight.keys == Some(0) && primary.empty_at.is_some_and(|at| primary.at - at < INFO_PERIOD);
-        if taken.keys == 0 && primary.keys > 0 && !seemed_empty {
+        // By an old `replicaof` line the primary has copied the empty server, and no other server has keys left.
+        let former = sight.primary.and_then(|primary| view.looks[primary].as_ref());
+        let is_all_gone = former.is_some_and(|look| look.id() == taken.id())
+            && view.looks.iter().flatten().all(|look| look.keys == 0);
+        if taken.keys == 0 && primary.keys > 0 && !seemed_empty && !is_all_gone {
             return Err(format!(
                 "node {chosen} is promoted without data, and the primary had {}",
                 primary.keys

@@ -37,6 +37,8 @@ pub(crate) struct View<'a> {
     pub is_network_sound: bool,
     /// Which servers and sentinels are stopped.
     pub paused: [&'a [bool]; 2],
+    /// The servers whose disk is slow.
+    pub slow_disks: &'a [Number],
 }
 
 impl View<'_> {

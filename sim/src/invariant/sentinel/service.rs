@@ -112,6 +112,8 @@ impl Service {
         match late {
             None => self.promoted = None,
             _ if !is_calm || !view.is_writable(node) => self.promoted = None,
+            // The server confirms its promotion when it has rewritten its configuration file, as in Redis.
+            _ if view.slow_disks.contains(&node) => self.promoted = None,
             Some((number, _)) if view.now - at > NAMING_MAX => {
                 let text = format!("sentinel {number} does not name node {node}, promoted at {at:?}");
                 return Err(NAMING.broken(text).sentinels([number]).since(at).into());

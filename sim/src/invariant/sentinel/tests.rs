@@ -77,6 +77,7 @@ fn judge(moments: &[Moment], saved: Saved) -> Result<(), String> {
             sights,
             is_network_sound: true,
             paused: [&[false; 3], &[false; 3]],
+            slow_disks: &[],
         };
         rules.check(&view, |_| Some(saved))?;
     }

@@ -87,11 +87,14 @@ fn copy_disk(run: &Run<Group>, from: Number, to: Number) {
 pub(super) fn wipe_majority(run: &Run<Group>) -> Pending<'_, Result<(), String>> {
     Box::pin(async {
         let survivor = run.shared.primary.get();
+        let mut backlog = Duration::ZERO;
         for node in run.topology.voters().into_iter().filter(|node| *node != survivor) {
+            // The primary hears a member until its last message has arrived.
+            backlog = backlog.max(run.sim.link_backlog(run.machine(node), run.machine(survivor)));
             apply::end_process(&run.sim, run.machine(node), Harm::Wipe);
             run.revive(node);
         }
-        run.pass(3 * timeout(run)).await?;
+        run.pass(backlog + 3 * timeout(run)).await?;
         if let Some(node) = run.topology.voters().into_iter().find(|node| run.topology.serves(*node)) {
             return Err(NO_MINORITY
                 .broken(format!("node {node} serves without a majority"))

@@ -251,6 +251,7 @@ impl Run {
             sights: &sights,
             is_network_sound: true,
             paused: [&[], &[]],
+            slow_disks: &[],
         };
         group.rules.borrow_mut().check_epochs(&view).map_err(|why| format!("group {number}: {why}"))?;
         self.fleet.of_group(number).into_iter().try_for_each(|place| self.judge_server(number, place))
