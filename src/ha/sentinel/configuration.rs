@@ -135,7 +135,9 @@ impl Group {
         let primary = self.primary();
         let named = self.find(&hello.primary).map(|id| &self.servers[&id]);
         // The others may not have looked the host name up again yet. After a start its earlier address is unknown.
-        let may_be_former = !primary.address.is_numeric() && !named.is_some_and(Server::is_reachable);
+        let answers = |server: &Server| server.is_reachable() && server.contact.pulse.read_until.is_some();
+        let may_be_former =
+            !primary.address.is_numeric() && primary.down_since.is_none() && !named.is_some_and(answers);
         let is_gone = primary.address.has_moved_from(&hello.primary)
             || may_be_former
             || named.is_some_and(|named| named.down_since.is_some());

@@ -81,8 +81,6 @@ pub(super) struct Context {
     pub(super) faults: SentinelFaults,
     /// Sentinels whose address another one has now. They are forgotten in all groups.
     pub(super) replaced: Vec<String>,
-    /// Sentinels that have changed or lost their address. Their answers are forgotten in all groups.
-    pub(super) moved: Vec<String>,
     wake_at: Monotonic,
     random: ChaCha8Rng,
 }
@@ -107,7 +105,6 @@ impl Context {
             started: now,
             faults: SentinelFaults::default(),
             replaced: Vec::new(),
-            moved: Vec::new(),
             wake_at: now,
             random: ChaCha8Rng::seed_from_u64(seed),
         }

@@ -153,9 +153,9 @@ impl Group {
 
     /// Notes the sentinel itself, and its address.
     fn meet(&mut self, context: &mut Context, hello: &Hello, now: Monotonic) {
-        match context.peers.get(&hello.id) {
+        match context.peers.get_mut(&hello.id) {
             None => context.add_peer(&hello.id, hello.address.clone(), now),
-            Some(peer) if peer.is_at(&hello.address) => {}
+            Some(peer) if peer.address.is_same(&hello.address) => peer.has_lost_address = false,
             Some(_) => self.move_peer(context, hello, now),
         }
         let is_new = !self.members.contains_key(&hello.id);
@@ -175,7 +175,6 @@ impl Group {
         peer.contact.link.close(&mut context.out);
         peer.address = hello.address.clone();
         peer.has_lost_address = false;
-        context.moved.push(hello.id.clone());
         sometimes!("sentinel: other sentinel has a new address");
         context.changed();
         self.tell(context, Level::Notice, "+sentinel-address-switch", Subject::Sentinel(&hello.id), "");
@@ -186,6 +185,11 @@ impl Group {
 }
 
 impl Peer {
+    /// Another sentinel to which there is no connection yet.
+    pub(super) fn new(address: Address, now: Monotonic) -> Peer {
+        Peer { address, contact: Contact::new(now), has_lost_address: false }
+    }
+
     fn is_at(&self, address: &Address) -> bool {
         !self.has_lost_address && self.address.is_same(address)
     }
@@ -203,6 +207,7 @@ impl Member {
             answer: None,
             asked_at: None,
             confirmed_at: None,
+            source: None,
         }
     }
 }
@@ -211,21 +216,13 @@ impl Context {
     /// Adds another sentinel. It replaces one that had the same address: that one has restarted with a new
     /// id.
     pub(super) fn add_peer(&mut self, id: &str, address: Address, now: Monotonic) {
-        self.replaced.extend(
-            self.peers.iter().filter(|(_, peer)| peer.address.is_same(&address)).map(|(id, _)| id.clone()),
-        );
-        let peer = Peer { address, contact: Contact::new(now), has_lost_address: false };
-        self.peers.insert(id.to_owned(), peer);
+        self.replaced
+            .extend(self.peers.iter().find(|(_, peer)| peer.is_at(&address)).map(|(id, _)| id.clone()));
+        self.peers.insert(id.to_owned(), Peer::new(address, now));
     }
 
-    /// Adds a sentinel that the file lists. Of several with one address, only the first is asked.
-    pub(super) fn restore_peer(&mut self, id: &str, address: Address, now: Monotonic) {
-        let has_lost_address = self.peers.iter().any(|(other, peer)| other != id && peer.is_at(&address));
-        self.peers.insert(id.to_owned(), Peer { address, contact: Contact::new(now), has_lost_address });
-    }
-
-    /// Stops asking the sentinels that are listed with the sender's address, or its votes would count for them
-    /// too. They stay listed, since they may run elsewhere. Returns their ids.
+    /// Stops asking the sentinels that are listed with the sender's address, since its replies would make them seem
+    /// to be up. They stay listed, since they may run elsewhere. Returns their ids.
     fn take_address_from_others(&mut self, hello: &Hello, now: Monotonic) -> Vec<String> {
         let mut ids = Vec::new();
         for (id, peer) in &mut self.peers {
@@ -236,7 +233,6 @@ impl Context {
                 ids.push(id.clone());
             }
         }
-        self.moved.extend(ids.iter().cloned());
         ids
     }
 }

@@ -82,7 +82,12 @@ impl Sentinel {
         let replicas: Vec<ServerId> = replicas.map(|(id, _)| id).collect();
         let is_there =
             |id: &&String| context.peers.get(*id).is_some_and(|peer| peer.address.is_same(address));
-        let sentinels: Vec<String> = group.members.keys().filter(is_there).cloned().collect();
+        let mut sentinels: Vec<String> = group.members.keys().filter(is_there).cloned().collect();
+        // The one that has taken the address from others is not the one that is gone.
+        let has_lost_it = |id: &String| context.peers[id].has_lost_address;
+        if sentinels.iter().any(has_lost_it) {
+            sentinels.retain(has_lost_it);
+        }
         replicas.iter().for_each(|id| group.forget_replica(context, *id));
         sentinels.iter().for_each(|id| group.forget_sentinel(context, id));
         self.drop_unused_peers();

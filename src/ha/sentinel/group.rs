@@ -1,6 +1,7 @@
 //! A group: a primary and its replicas, watched under one name.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -106,6 +107,8 @@ pub struct Member {
     pub(super) asked_at: Option<Monotonic>,
     /// When it was asked for its primary, if it then named the one of this group.
     pub(super) confirmed_at: Option<Monotonic>,
+    /// The IP address and port from which its answer and its confirmation came.
+    pub(super) source: Option<SocketAddr>,
 }
 
 /// Another sentinel names a primary that this one does not know.

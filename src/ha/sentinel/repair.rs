@@ -73,15 +73,23 @@ impl Group {
 
     fn is_stray(&self, context: &Context, server: &Server, now: Monotonic) -> bool {
         // One that was away during a failover still follows the old primary, and gets no data.
-        let patience = match server.is_linked() || server.info.is_syncing {
-            true => self.options.failover_timeout,
-            false => self.options.failover_timeout.min(4 * context.periods.publish),
-        };
+        let patience =
+            match server.is_linked() || server.info.is_syncing || self.may_have_lost_data_of(server) {
+                true => self.options.failover_timeout,
+                false => self.options.failover_timeout.min(4 * context.periods.publish),
+            };
         // A replica that is told to follow an empty primary copies it, and then no failover saves the data.
         !server.follows(&self.primary().address)
             && !self.may_soon_be_refused(now)
+            && !self.is_primary_refused()
             && now - server.follows_since > patience
             && self.is_certain_since(context, server.follows_since)
+    }
+
+    /// Whether the primary has fewer keys than this server, and does not continue its replication stream.
+    fn may_have_lost_data_of(&self, server: &Server) -> bool {
+        let primary = &self.primary().info;
+        primary.keys < server.info.keys && !primary.streams.contains(&server.info.streams[0])
     }
 
     /// Whether no other sentinel can know better. Those behind a partition can, if they are a majority.

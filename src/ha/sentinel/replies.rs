@@ -1,5 +1,7 @@
 //! Replies of servers and other sentinels: each goes to the handler of the request that it answers.
 
+use std::net::SocketAddr;
+
 use seawall_base::protocol::client::Value;
 use seawall_base::time::Monotonic;
 
@@ -22,17 +24,20 @@ impl Sentinel {
             group.tell(&mut self.context, Level::Warning, "-auth-refused", Subject::Sentinel(id), &error);
         }
         let Some(peer) = self.context.peers.get_mut(id) else { return };
+        let source = peer.address.ip.map(|ip| SocketAddr::new(ip, peer.address.port));
         match question {
             Some(Question::Ping(sent)) => peer.contact.on_pong(sent, &value, now),
             Some(Question::IsDown(name)) => {
                 let answer = parse_answer(&value, now);
                 if let (Some(group), Some(answer)) = (self.groups.get_mut(&name), answer) {
+                    group.note_source(id, source);
                     group.on_is_down_reply(&mut self.context, id, answer, now);
                     group.check_invariants(&self.context);
                 }
             }
             Some(Question::Primary(name, asked)) => {
                 if let Some(group) = self.groups.get_mut(&name) {
+                    group.note_source(id, source);
                     group.on_primary_reply(id, &value, asked);
                 }
             }
@@ -42,6 +47,19 @@ impl Sentinel {
 }
 
 impl Group {
+    /// Forgets what has come from this address under another id. Several entries can lead to one sentinel, by old
+    /// addresses or by host names, and it must count once.
+    fn note_source(&mut self, id: &str, source: Option<SocketAddr>) {
+        for (other, member) in &mut self.members {
+            let has_moved = other == id && member.source != source;
+            let is_double = other != id && member.source == source;
+            if has_moved || is_double {
+                (member.answer, member.confirmed_at) = (None, None);
+                member.source = source.filter(|_| has_moved);
+            }
+        }
+    }
+
     /// A server has answered a request.
     pub(super) fn on_reply(&mut self, context: &mut Context, id: ServerId, value: Value, now: Monotonic) {
         let Some(server) = self.servers.get_mut(&id) else { return };

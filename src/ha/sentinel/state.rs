@@ -308,13 +308,8 @@ impl Sentinel {
         }
     }
 
-    /// Forgets sentinels that a new one has replaced, and answers that came from a former address.
+    /// Forgets sentinels whose address a new one has now.
     fn drop_replaced(&mut self) {
-        for id in std::mem::take(&mut self.context.moved) {
-            for member in self.groups.values_mut().filter_map(|group| group.members.get_mut(&id)) {
-                (member.answer, member.confirmed_at) = (None, None);
-            }
-        }
         for id in std::mem::take(&mut self.context.replaced) {
             self.groups.values_mut().for_each(|group| drop(group.members.remove(&id)));
             self.context.drop_peer(&id);

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall::config::AppendFsync;
 use seawall::sentinel::Request;
 
 use super::millis;
@@ -60,8 +61,8 @@ fn check_down_after(scene: &Scene, number: usize, state: &SentinelState) -> Chec
         server.role.is_some_and(|role| role.is_primary() && !role.is_stopping && !role.has_disk_failure);
     let has_changed =
         [server.since.life, server.since.upstream, server.since.disk_failure].into_iter().any(is_recent);
-    // The reply to PING waits for a slow sync of the AOF, as in Redis.
-    let waits_for_disk = server.role.is_some_and(|role| role.fsync.is_some())
+    // The reply to PING waits for a slow sync with `appendfsync always`, as in Redis.
+    let waits_for_disk = server.role.is_some_and(|role| role.fsync == Some(AppendFsync::Always))
         && scene.ago(scene.conditions.disk_works_since(primary)) < PING_SLACK;
     if !is_usual
         || waits_for_disk

@@ -11,7 +11,7 @@ use tracing::warn;
 use super::UNKNOWN;
 use crate::sentinel::Sentinel;
 use crate::sentinel::address::Address;
-use crate::sentinel::context::Context;
+use crate::sentinel::context::{Context, Peer};
 use crate::sentinel::group::{Group, Member, Options, Vote};
 use crate::sentinel::hello::ID_DIGITS;
 
@@ -122,7 +122,7 @@ impl Group {
             // Sentinels before 2.8.4 had no ids in the file. The sentinel will be heard of again.
             ("known-sentinel", [_, _]) => {}
             ("known-sentinel", [host, port, id]) if *id != context.id.as_bytes() => {
-                context.restore_peer(text(id)?, address_of(host, port)?, now);
+                context.peers.insert(text(id)?.to_owned(), Peer::new(address_of(host, port)?, now));
                 self.members.insert(text(id)?.to_owned(), Member::new(now));
             }
             ("known-sentinel", [_, _, _]) => {}
