@@ -134,18 +134,26 @@ impl Group {
     fn gives_way(&self, context: &Context, hello: &Hello, now: Monotonic) -> bool {
         let primary = self.primary();
         let named = self.find(&hello.primary).map(|id| &self.servers[&id]);
-        // The others may not have looked the host name up again yet. After a start its earlier address is unknown.
-        let answers = |server: &Server| server.is_reachable() && server.contact.pulse.read_until.is_some();
-        let may_be_former =
-            !primary.address.is_numeric() && primary.down_since.is_none() && !named.is_some_and(answers);
-        let is_gone = primary.address.has_moved_from(&hello.primary)
-            || may_be_former
-            || named.is_some_and(|named| named.down_since.is_some());
-        let is_gone = is_gone && !context.faults.gives_way_to_old_address;
+        let is_gone = self.seems_gone(&hello.primary, named) && !context.faults.gives_way_to_old_address;
         let follows = primary.has_reported(now) && primary.follows(&hello.primary);
         let wins_tie = || named.is_some_and(|named| self.loses_tie(context, hello, named, now));
         hello.config_epoch == self.config_epoch
             && (follows || !is_gone && (self.is_named_by_most(hello, now) || wins_tie()))
+    }
+
+    /// Whether the primary that another sentinel names is a worse guess than this sentinel's own.
+    fn seems_gone(&self, address: &Address, named: Option<&Server>) -> bool {
+        let primary = self.primary();
+        if primary.address.ip.is_none() && primary.down_since.is_some() {
+            // The host name leads nowhere. Only with the others' address can this sentinel vote on a failover.
+            return false;
+        }
+        // The others may not have looked the host name up again yet. After a start its earlier address is unknown.
+        let answers = |server: &Server| server.is_reachable() && server.contact.pulse.read_until.is_some();
+        let may_be_former = !primary.address.is_numeric() && !named.is_some_and(answers);
+        primary.address.has_moved_from(address)
+            || may_be_former
+            || named.is_some_and(|named| named.down_since.is_some())
     }
 
     /// If this sentinel's primary cannot have a majority, one that serves beats one that does not. Among
