@@ -30,6 +30,7 @@ use super::invalid;
 use super::peek::Peek;
 use super::snapshot_body::Body;
 use crate::config::DisklessLoad;
+use crate::engine::Engine;
 use crate::engine::replication::following::Instead;
 use crate::node::clock::now;
 use crate::node::peer::Connection;
@@ -361,7 +362,9 @@ impl Turns {
             info!("MASTER <-> REPLICA sync: Waiting for a running script to end before replacing the data");
             sometimes!("replica: snapshot waits for a script");
         }
-        while shared.engine.borrow().is_data_in_use() {
+        // The last write of a shutdown would not get the new data into the files.
+        let must_wait = |engine: &Engine| engine.is_data_in_use() || engine.shutdown.has_begun_last_write();
+        while must_wait(&shared.engine.borrow()) {
             self.pass(connection).await;
             R::sleep(SLICE).await;
         }
