@@ -170,7 +170,8 @@ impl Operator {
                 answers.push((node, view));
             }
         }
-        if self.shared.primary.get() != old || self.busy.get() {
+        // When the clients have stopped, the data are about to be read.
+        if self.shared.primary.get() != old || self.busy.get() || self.shared.stop.get() {
             return;
         }
         let candidates = Candidates::new(answers.into_iter().filter(|(_, view)| is_candidate(view)));

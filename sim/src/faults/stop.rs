@@ -93,7 +93,12 @@ impl FaultInjector {
         });
         let asked = deployment.now();
         self.send(victim, order).await;
-        while deployment.is_up(victim) && deployment.now() < asked + PATIENCE {
+        // A slow last save may outlast the patience. Then nobody else would start the node again.
+        let is_ending =
+            || deployment.inspect(victim, |engine| engine.shutdown.has_begun_last_write()) == Some(true);
+        while deployment.is_up(victim)
+            && deployment.now() < asked + PATIENCE * if is_ending() { 2 } else { 1 }
+        {
             SimRuntime::sleep(Duration::from_millis(1)).await;
         }
         if deployment.is_up(victim) {

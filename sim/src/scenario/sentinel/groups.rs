@@ -146,6 +146,9 @@ impl Run {
         let primary = self.fleet.of_group(group)[0];
         // The servers have just been started.
         SimRuntime::sleep(Duration::from_millis(1)).await;
+        while self.fleet.look(primary).is_none() && self.sim.true_time() < ORDER_MAX {
+            SimRuntime::sleep(Duration::from_millis(1)).await;
+        }
         let mut client =
             Client::connect(self.fleet.servers[primary].address(), Duration::from_secs(1)).await?;
         client.call(&["SET", "owner", &group.to_string()]).await?;
