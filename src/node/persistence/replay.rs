@@ -15,7 +15,7 @@ use crate::engine::session::{SessionHandle, User};
 use crate::node::clock::now;
 use crate::node::shared::Shared;
 use crate::persistence::aof::{AtomicBatch, Corrupt, Entry, Manifest, Next, Reader, Torn};
-use crate::runtime::{Address, File, OpenMode, Runtime};
+use crate::runtime::{Address, File, Monotonic, OpenMode, Runtime};
 
 /// The first bytes of a file in RDB format.
 const DUMP_MAGIC: [&[u8]; 2] = [b"REDIS", b"VALKEY"];
@@ -123,6 +123,15 @@ async fn load_all<R: Runtime>(
     Ok(())
 }
 
+/// Lets other tasks run if the slice that began at this time is over.
+async fn share_time<R: Runtime>(slice: &mut Monotonic) {
+    if R::now() - *slice > SLICE {
+        sometimes!("load: slice of an AOF ends by time");
+        R::yield_now().await;
+        *slice = R::now();
+    }
+}
+
 /// A file that is being loaded.
 struct Loading<'a, R: Runtime> {
     shared: &'a Rc<Shared<R>>,
@@ -198,12 +207,10 @@ impl<R: Runtime> Loading<'_, R> {
                     }
                     Next::Later { .. } => return Ok(None),
                 }
-                if R::now() - slice > SLICE {
-                    sometimes!("load: slice of an AOF ends by time");
-                    R::yield_now().await;
-                    slice = R::now();
-                }
+                share_time::<R>(&mut slice).await;
             }
+            // One large command takes many reads.
+            share_time::<R>(&mut slice).await;
             self.shared.engine.borrow_mut().note_loaded(self.before + offset);
             if R::now() - said > PROGRESS {
                 said = R::now();
