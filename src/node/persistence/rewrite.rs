@@ -43,6 +43,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         }
         sometimes!("aof: rewrite fails", ended.is_err() && !was_abandoned);
         tell(&shared, task, ended.ok(), was_abandoned);
+        shared.deliver();
         collect(&shared).await;
         leave_if_off(&shared);
     }
@@ -90,6 +91,9 @@ fn tell<R: Runtime>(shared: &Rc<Shared<R>>, task: Task, base_bytes: Option<u64>,
         places::append(&mut engine, &mut log);
         execute(shared, &mut engine, &mut log);
     }
+    // The new files may make writes durable for which WAITAOF waits, and no sync need follow.
+    engine.note_copies();
+    engine.serve_waiting(now::<R>());
 }
 
 async fn rewrite<R: Runtime>(shared: &Rc<Shared<R>>, task: Task) -> io::Result<u64> {
