@@ -25,7 +25,7 @@ const BATCH: usize = 16;
 /// Minimum size of an entry: one byte each for encoding, key and value.
 const ENTRY_BYTES_MIN: u64 = 3;
 /// After this time other tasks run, so that clients are answered.
-pub(super) const SLICE: Duration = Duration::from_millis(5);
+pub(super) const SLICE: Duration = Duration::from_millis(3);
 /// Interval between progress messages in the log.
 pub(super) const PROGRESS: Duration = Duration::from_secs(5);
 
