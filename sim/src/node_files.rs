@@ -96,7 +96,7 @@ fn command<'a>(content: &'a [u8], at: &mut usize, frame: &mut Vec<u64>) -> Optio
     let mut name = None;
     for _ in 0..number(content, at, b'*', frame)? {
         let length = number(content, at, b'$', frame)?;
-        let argument = content.get(*at..*at + length)?;
+        let argument = &content.get(*at..*at + length + 2)?[..length];
         *at += length;
         frame.extend([*at as u64, *at as u64 + 1]);
         *at += 2;

@@ -93,9 +93,8 @@ impl FaultInjector {
         });
         let asked = deployment.now();
         self.send(victim, order).await;
-        // A slow last save may outlast the patience. Then nobody else would start the node again.
-        let is_ending =
-            || deployment.inspect(victim, |engine| engine.shutdown.has_begun_last_write()) == Some(true);
+        // A shutdown that a pause has delayed may outlast the patience. Then nobody else would start the node again.
+        let is_ending = || deployment.inspect(victim, |engine| engine.shutdown.is_under_way()) == Some(true);
         while deployment.is_up(victim)
             && deployment.now() < asked + PATIENCE * if is_ending() { 2 } else { 1 }
         {
