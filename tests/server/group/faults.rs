@@ -10,6 +10,8 @@ use crate::process::ok;
 fn each_member_applies_a_write_once_and_logs_nothing_for_that() {
     let members = Members::start("group-once");
     let (primary, followers) = members.settle();
+    // The primary's periodic PING is in the log too, and would move its end between two of the reads below.
+    members.server(primary).client().run(&["CONFIG SET repl-ping-replica-period 2000000000"]);
     members.server(primary).client().run_together(&vec!["INCR count".to_owned(); 100]);
     members.server(primary).client().run(&["SET last 1"]);
     let end = members.field(primary, "group_log_end_offset");
