@@ -24,7 +24,7 @@ pub(super) async fn run<R: Runtime>(
     shared.engine.borrow_mut().big_keys.enqueue(client, search);
     loop {
         match run_slice(shared, client, output) {
-            Step::More => R::yield_now().await,
+            Step::More => R::yield_between_slices().await,
             Step::Waiting => R::sleep(RECHECK).await,
             Step::Done => return,
         }

@@ -125,7 +125,7 @@ fn free_garbage<R: Runtime>(shared: &Rc<Shared<R>>) {
     let shared = shared.clone();
     R::spawn(async move {
         while shared.engine.borrow_mut().free_garbage() {
-            R::yield_now().await;
+            R::yield_between_slices().await;
         }
         shared.freeing.set(false);
     });

@@ -48,7 +48,7 @@ pub(super) async fn run<R: Runtime>(
         Job::AskShards(query) => shards::run(shared, &query, client, output).await,
         Job::LongRead => {
             while !shared.engine.borrow_mut().step_long_read(client, output) {
-                R::yield_now().await;
+                R::yield_between_slices().await;
             }
         }
         Job::Several(jobs) => {

@@ -181,14 +181,13 @@ pub trait Runtime: Sized + 'static {
     ) -> impl Future<Output = io::Result<T>> + 'static;
     /// Lets other tasks run and handles new network events before this task continues.
     fn yield_now() -> impl Future<Output = ()> + 'static {
-        let mut yielded = false;
-        std::future::poll_fn(move |cx| {
-            if std::mem::replace(&mut yielded, true) {
-                return Poll::Ready(());
-            }
-            cx.waker().wake_by_ref();
-            Poll::Pending
-        })
+        yield_to_ready()
+    }
+
+    /// Like [`Runtime::yield_now`], for long work. A connection runs twice for a request: it executes it, and sends
+    /// the reply after the other connections have executed theirs. The next slice should not come in between.
+    fn yield_between_slices() -> impl Future<Output = ()> + 'static {
+        Self::yield_now()
     }
 
     /// For a `poll` function that has more to do. Its task is polled again after other tasks and new network
@@ -385,4 +384,16 @@ pub trait Runtime: Sized + 'static {
         bytes.truncate(filled);
         Ok(bytes)
     }
+}
+
+/// Puts this task behind those that are ready to run.
+fn yield_to_ready() -> impl Future<Output = ()> + 'static {
+    let mut yielded = false;
+    std::future::poll_fn(move |cx| {
+        if std::mem::replace(&mut yielded, true) {
+            return Poll::Ready(());
+        }
+        cx.waker().wake_by_ref();
+        Poll::Pending
+    })
 }

@@ -307,6 +307,6 @@ async fn finish<R: Runtime>(mut dumping: Dumping) -> Vec<Vec<u8>> {
         if let Some(pieces) = dumping.step() {
             return pieces;
         }
-        R::yield_now().await;
+        R::yield_between_slices().await;
     }
 }

@@ -81,7 +81,7 @@ pub(in crate::node) async fn end<R: Runtime>(shared: &Rc<Shared<R>>, well: bool)
 /// Releases the old values that the engine has kept for a failed save.
 async fn clear_away<R: Runtime>(shared: &Rc<Shared<R>>) {
     while clear_slice(&mut shared.engine.borrow_mut()) != SnapshotStep::Done {
-        R::yield_now().await;
+        R::yield_between_slices().await;
     }
 }
 
@@ -185,7 +185,7 @@ pub(in crate::node) async fn write_parts<R: Runtime>(
             return writing.end().await;
         }
         sometimes!("rdb: save takes several slices");
-        R::yield_now().await;
+        R::yield_between_slices().await;
     }
 }
 

@@ -16,8 +16,8 @@ use crate::runtime::{Monotonic, Runtime};
 
 /// Maximum number of hash table buckets in one step. The clock is read after each step.
 const BUCKETS: usize = 16;
-/// Steps have fewer buckets while they give more bytes than this, which take about 20 µs to compress.
-const STEP_BYTES: usize = 8 * 1024;
+/// Steps have fewer buckets while they give more bytes than this, which take up to 70 µs to compress.
+const STEP_BYTES: usize = 4 * 1024;
 /// Clients wait during a slice. It takes as long as they have had since the last one, within these limits. So few
 /// clients are hardly delayed, and many do not keep the snapshot from ending.
 const SLICE_MIN: Duration = Duration::from_micros(40);

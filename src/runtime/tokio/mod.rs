@@ -48,6 +48,9 @@ const MONOTONIC_CLOCK: ClockId = ClockId::CLOCK_BOOTTIME;
 #[cfg(not(target_os = "linux"))]
 const MONOTONIC_CLOCK: ClockId = ClockId::CLOCK_MONOTONIC;
 
+/// After a longer yield a slice adds little to the clients' delay, and a second yield would halve the speed of long work.
+const SHORT_YIELD: Duration = Duration::from_micros(300);
+
 impl Tokio {
     /// Runs a node's main task to its end on this thread.
     pub fn run<T>(main: impl Future<Output = T> + 'static) -> io::Result<T>
@@ -107,6 +110,15 @@ impl Runtime for Tokio {
     fn yield_now() -> impl Future<Output = ()> + 'static {
         // If the task woke itself instead, tokio would run it dozens of times before it polls the network.
         ::tokio::task::yield_now()
+    }
+
+    async fn yield_between_slices() {
+        let began = Self::stopwatch();
+        Self::yield_now().await;
+        // tokio queues this task behind those with network events, but before their second run.
+        if Self::stopwatch() - began < SHORT_YIELD {
+            super::yield_to_ready().await;
+        }
     }
 
     fn cores() -> usize {
@@ -294,5 +306,35 @@ mod tests {
             turns.await.map_err(io::Error::other)
         });
         assert!(turns.unwrap().unwrap() <= 3);
+    }
+
+    /// Whether a slice of long work runs between the two runs of a connection for one request.
+    async fn slice_delays_reply() -> io::Result<bool> {
+        let (mut far, near) = std::os::unix::net::UnixStream::pair()?;
+        near.set_nonblocking(true)?;
+        let mut near = ::tokio::net::UnixStream::from_std(near)?;
+        let slices = Rc::new(Cell::new(0));
+        let counted = slices.clone();
+        let work = ::tokio::task::spawn_local(async move {
+            loop {
+                counted.set(counted.get() + 1);
+                Tokio::yield_between_slices().await;
+            }
+        });
+        let connection = ::tokio::task::spawn_local(async move {
+            far.write_all(b"x")?;
+            near.read_u8().await?;
+            let before = slices.get();
+            crate::runtime::yield_to_ready().await;
+            work.abort();
+            Ok(slices.get() > before)
+        });
+        connection.await?
+    }
+
+    #[test]
+    fn a_reply_is_sent_before_the_next_slice() {
+        // If the thread is preempted, the yield counts as long. So one of many requests is enough.
+        assert!((0..1000).any(|_| !Tokio::run(slice_delays_reply()).unwrap().unwrap()));
     }
 }

@@ -269,7 +269,7 @@ async fn stream<R: Runtime>(
             wake_takers(shared, transfer);
         }
         wait_for_room(shared, transfer).await?;
-        R::yield_now().await;
+        R::yield_between_slices().await;
     }
     snapshot.end();
     transfer.borrow_mut().end_with(snapshot.take(), mark);
