@@ -4,6 +4,7 @@
 //! |---|---|
 //! | a server of the group that is a primary | they adopt that one, by a failover that changes no role |
 //! | such a server that is empty, while another has keys | they fail over, since adopting it would wipe the keys |
+//! | such a server that it refuses, while no other has keys | it gets its role back |
 //! | a primary outside the group | they report it and wait, since a promotion would make a second primary |
 //! | itself, or no primary | it gets its role back if no replica can have more. Otherwise they fail over |
 //!
@@ -149,10 +150,14 @@ impl Group {
             }
     }
 
-    /// Gives the primary its role back, if it follows no primary and has all that any replica has.
+    /// Gives the primary its role back, if it gets no data from a primary and has all that any replica has.
     pub(super) fn restore_primary(&mut self, context: &mut Context, now: Monotonic) {
         let is_missing = self.failover.is_none() && self.is_demoted(context, now);
-        let is_best = || self.source_of(self.primary) == Source::Nowhere && self.has_lost_nothing(now);
+        let is_best = || match self.source_of(self.primary) {
+            Source::Nowhere => self.has_lost_nothing(now),
+            Source::Listed(_) => self.keeps_the_only_data(now),
+            Source::Outside | Source::Unknown => false,
+        };
         let is_due = is_missing && (is_best() || self.restores_by_mistake(context));
         if is_due && self.tell_to_follow(context, self.primary, None, now) {
             sometimes!("sentinel: primary gets its role back");
@@ -168,6 +173,16 @@ impl Group {
             Source::Listed(_) => context.faults.undoes_role_swap,
             Source::Unknown => false,
         }
+    }
+
+    /// Whether the primary refuses the server that it follows, and all other servers have just said that they are empty.
+    fn keeps_the_only_data(&self, now: Monotonic) -> bool {
+        let is_empty = |server: &Server| {
+            let is_known = server.is_reachable() && server.has_said_within(INFO_AGE_MAX, now);
+            is_known && !server.info.is_loading && server.info.keys == 0
+        };
+        let primary = &self.primary().info;
+        primary.is_refusing && primary.keys > 0 && self.replicas().all(|(_, server)| is_empty(server))
     }
 
     /// A replica that is down may have more, unless the primary's process is still the one that took the
