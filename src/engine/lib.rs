@@ -19,7 +19,7 @@
 //! A handler cannot wait. For what takes time, [`Engine::run`] returns a [`Flow`].
 //!
 //! The parts of the engine's state know nothing of the engine, so each can be read alone. Where such a part has
-//! work for the whole engine, that stands in a file of its own below it: `watch.rs` knows who watches which
+//! work for the whole engine, that stands in a file of its own beside it: `watch/mod.rs` knows who watches which
 //! key, and `watch/changes.rs` has the `impl Engine` that is called when a key changes.
 //!
 //! Guarantees:
@@ -28,117 +28,59 @@
 //! - A request runs to completion or is refused.
 //! - A request's effects are recorded before its reply is handed to the node.
 
-pub mod access;
-mod admit;
-pub mod aof;
-mod apply;
-pub mod backup;
-pub mod big_keys;
-mod blocking;
-pub mod burst;
-mod call;
-mod client;
-pub mod client_line;
-mod client_memory;
-mod cluster;
+mod clients;
 pub mod command;
-mod command_flags;
-mod costs;
 mod debug;
-pub mod effects;
-mod eviction_policy;
-mod execute;
-mod failure;
-mod fields;
-pub mod figures;
-mod flow;
-mod gaps;
-mod garbage;
-mod gates;
-mod given;
-pub mod group;
-pub mod hot_keys;
-mod identity;
-pub mod imports;
-mod intent;
-mod io_threads;
-pub mod key_flags;
-mod key_range;
-mod key_spec;
-mod laps;
-mod long_read;
-mod lookup;
-pub mod lua;
-mod memory;
-pub mod metrics;
-mod migration;
-pub mod module;
-mod monitor;
-mod nested;
-mod notify;
-pub mod observation;
-mod pause;
-mod pending;
-pub mod persistence;
-mod pipeline;
-mod prefetch;
-mod prefetch_elements;
-mod prepared;
-mod producers;
-pub mod pubsub;
+mod durability;
+mod keys;
+mod observability;
 mod released;
-pub mod replication;
-mod request_keys;
-mod run;
-mod running;
-mod script;
-pub mod secrets;
-mod sentinel;
-pub mod session;
-pub mod shards;
-pub mod shutdown;
-pub mod stats;
-pub mod table;
-mod times;
-mod timing;
-pub mod tracking;
-mod transaction;
-mod wait;
-mod watch;
+mod request;
+mod roles;
+mod scripting;
 
-mod expiry;
+pub use clients::{access, client_line, pubsub, session, tracking};
+#[doc(inline)]
+pub use command::{key_flags, module, secrets, table};
+pub use durability::{aof, backup, effects, persistence, shutdown};
+pub use observability::{big_keys, figures, hot_keys, metrics, observation, stats};
+pub use request::burst;
+pub use roles::{group, imports, replication, shards};
+pub use scripting::lua;
 
-pub use apply::Unapplied;
-pub use blocking::{Goal, Unblocked, WaitFigures};
-pub use call::{Around, Edited, LookupFlags};
+pub use clients::blocking::{Goal, Unblocked, WaitFigures};
+pub use clients::io_threads::{IoThreadFaults, IoThreads};
+pub use clients::pending::{Queued, Transaction, Watch};
+pub use clients::wait::{Blocked, Nothing, Wait};
+pub use clients::watch::WatchFigures;
+pub use command::call::{Around, Edited, LookupFlags};
+pub use command::failure::Failure;
+pub use command::flow::{BackupJob, Flow, Job, Reload};
+pub use command::key_range::KeyRange;
 pub use debug::DebugSwitches;
-pub use expiry::ExpiryProgress;
-pub use failure::Failure;
-pub use flow::{BackupJob, Flow, Job, Reload};
-pub use identity::{Identity, REDIS_VERSION, SEAWALL_VERSION, address_text, is_local, random_id};
-pub use io_threads::{IoThreadFaults, IoThreads};
-pub use key_range::KeyRange;
-pub use laps::Laps;
-pub use long_read::LongRead;
-pub use lookup::Lookup;
-pub use memory::ReplicationMemory;
-pub use migration::{Cargo, Migration, Migrations};
-pub use nested::Nested;
-pub use notify::Class;
-pub use pause::{Pause, PausePurpose, PauseScope};
-pub use pending::{Queued, Transaction, Watch};
-pub use pipeline::Requests;
-pub use prepared::Prepared;
+pub use durability::shutdown::Shutdown;
+pub use keys::expiry::ExpiryProgress;
+pub use keys::memory::ReplicationMemory;
+pub use keys::notify::Class;
+pub use observability::identity::{
+    Identity, REDIS_VERSION, SEAWALL_VERSION, address_text, is_local, random_id,
+};
 #[allow(deprecated, reason = "programs of earlier versions use it")]
 pub use released::LaneFaults;
-pub use running::Source;
-pub use script::{
+pub use request::apply::Unapplied;
+pub use request::laps::Laps;
+pub use request::long_read::LongRead;
+pub use request::lookup::Lookup;
+pub use request::nested::Nested;
+pub use request::pause::{Pause, PausePurpose, PauseScope};
+pub use request::pipeline::Requests;
+pub use request::prepared::Prepared;
+pub use request::running::Source;
+pub use request::transaction::Outcome;
+pub use roles::migration::{Cargo, Migration, Migrations};
+pub use scripting::script::{
     Existing, FLAG_NAMES, Kind, Libraries, Library, LongRun, Runnable, ScriptFigures, Scripts, Sha,
 };
-pub use shutdown::Shutdown;
-pub use transaction::Outcome;
-pub use wait::{Blocked, Nothing, Wait};
-pub use watch::WatchFigures;
 
 use std::time::Duration;
 
@@ -156,20 +98,20 @@ use seawall_ha::group::Directory;
 use seawall_ha::replication::{ReplicationId, Upstream};
 use seawall_ha::sentinel::Sentinel;
 
-use crate::stats::{CommandLog, LatencyMonitor, Stats};
+use observability::stats::{CommandLog, LatencyMonitor, Stats};
 
-use aof::AofState;
-use blocking::Queues;
-use effects::Effects;
-use garbage::Garbage;
-use persistence::Persistence;
-use pubsub::PubSub;
-use replication::Replication;
-use tracking::Tracking;
+use clients::blocking::Queues;
+use clients::pubsub::PubSub;
+use clients::tracking::Tracking;
+use durability::aof::AofState;
+use durability::effects::Effects;
+use durability::persistence::Persistence;
+use keys::garbage::Garbage;
+use roles::replication::Replication;
 
-use session::{Closing, Session, SessionHandle, Sessions};
-use table::CommandTable;
-use watch::Watchers;
+use clients::session::{Closing, Session, SessionHandle, Sessions};
+use clients::watch::Watchers;
+use command::table::CommandTable;
 
 /// Runs requests. It owns the data, the sessions, the configuration and the counters.
 pub struct Engine {
@@ -225,7 +167,7 @@ pub struct Engine {
     pub sentinel: Option<Box<Sentinel>>,
     /// What this node knows about its cluster, if it is part of one.
     pub cluster: Option<Box<Cluster>>,
-    shard: cluster::Shard,
+    shard: roles::cluster::Shard,
     /// This node's part in a group, if it has the parameter `group`.
     pub group: Option<Box<group::GroupState>>,
     /// What a member answers as a sentinel.
@@ -262,14 +204,14 @@ pub struct Engine {
     /// The last request must not be counted yet: its client waits, or it was queued.
     uncounted: bool,
     garbage: Garbage,
-    given: given::Given,
-    gaps: gaps::Gaps,
+    given: request::given::Given,
+    gaps: request::gaps::Gaps,
     /// Clients that wait for keys.
     waiting: Queues,
     watchers: Watchers,
     /// Scripts and functions.
     pub scripts: Scripts,
-    expiry: expiry::ExpiryCycle,
+    expiry: keys::expiry::ExpiryCycle,
     eviction: Pool,
     /// The keyspace's size in bytes when memory was last checked for a command.
     keyspace_bytes_seen: usize,
@@ -292,10 +234,10 @@ pub struct Call<'a> {
     pub now: Now,
     db: usize,
     touch: bool,
-    times: times::Times,
+    times: command::times::Times,
     /// The argument whose hash is known already, with its hash and hash slot.
     hashed: (usize, Option<(u64, u16)>),
-    flow: flow::Stop,
+    flow: command::flow::Stop,
     is_propagated: bool,
     has_failed: bool,
 }
@@ -338,7 +280,7 @@ impl Engine {
             following: replication::following::Following::default(),
             sentinel: None,
             cluster: None,
-            shard: cluster::Shard::default(),
+            shard: roles::cluster::Shard::default(),
             group: None,
             directory: None,
             migrations: Migrations::default(),
@@ -358,16 +300,16 @@ impl Engine {
             nesting: 0,
             uncounted: false,
             garbage: Garbage::default(),
-            given: given::Given::default(),
-            gaps: gaps::Gaps::default(),
+            given: request::given::Given::default(),
+            gaps: request::gaps::Gaps::default(),
             waiting: Queues::default(),
             watchers: Watchers::default(),
             scripts: Scripts::default(),
-            expiry: expiry::ExpiryCycle::default(),
+            expiry: keys::expiry::ExpiryCycle::default(),
             eviction: Pool::default(),
             keyspace_bytes_seen: 0,
             is_out_of_memory: false,
-            access: eviction_policy::access(&config),
+            access: keys::eviction_policy::access(&config),
             config,
         }
     }

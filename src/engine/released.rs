@@ -2,4 +2,4 @@
 
 /// Injected bugs of I/O threads.
 #[deprecated(note = "use `IoThreadFaults`")]
-pub type LaneFaults = super::IoThreadFaults;
+pub type LaneFaults = crate::IoThreadFaults;

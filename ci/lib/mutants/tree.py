@@ -14,15 +14,15 @@ from lib.programs import ROOT
 # The folders and files of each area. The first match counts.
 AREAS = {
     "raft": ("src/ha/group/raft/", "src/ha/group/log.rs", "src/ha/group/membership.rs", "src/ha/group/entry.rs"),
-    "group": ("src/ha/group/", "src/engine/group/", "src/node/group/", "src/node/persistence/group/"),
-    "replication": ("src/ha/replication/", "src/engine/replication/", "src/node/replication/"),
-    "persistence": ("src/data/persistence/", "src/engine/persistence", "src/engine/aof", "src/node/persistence/"),
-    "sentinel": ("src/ha/sentinel/", "src/engine/sentinel.rs", "src/node/sentinel/"),
-    "cluster": ("src/ha/cluster/", "src/engine/cluster/", "src/node/cluster/"),
+    "group": ("src/ha/group/", "src/engine/roles/group/", "src/node/group/", "src/node/persistence/group/"),
+    "replication": ("src/ha/replication/", "src/engine/roles/replication/", "src/node/replication/"),
+    "persistence": ("src/data/persistence/", "src/engine/durability/persistence", "src/engine/durability/aof", "src/node/persistence/"),
+    "sentinel": ("src/ha/sentinel/", "src/engine/roles/sentinel.rs", "src/node/sentinel/"),
+    "cluster": ("src/ha/cluster/", "src/engine/roles/cluster/", "src/node/cluster/"),
     "engine": ("src/engine/",),
 }
 # The Lua machine and the statistics are no part of the engine's rules.
-LEFT_OUT = re.compile(r"/tests?[/.]|_tests\.rs$|^src/engine/(lua|stats)/|/released\.rs$")
+LEFT_OUT = re.compile(r"/tests?[/.]|_tests\.rs$|^src/engine/(scripting/lua|observability/stats)/|/released\.rs$")
 HOOK = Path(__file__).with_name("switch.rs")
 
 

@@ -1,7 +1,7 @@
 //! Users and their rules, as ACL SETUSER and `user` lines give them, and the log of what was denied.
 //!
 //! Rules name commands by text. Which commands exist, and which keys a request has, is known to the engine
-//! (`engine/access/`). A password is hashed when its rule is read, and not kept.
+//! (`engine/clients/access/`). A password is hashed when its rule is read, and not kept.
 
 mod commands;
 mod limits;

@@ -42,22 +42,21 @@ const LAYERS: &[(&str, &str)] = &[
     ("text", ""),
 ];
 
-/// The layer of a module or file, by the first two names of its path below `src/`.
-fn layer_at<'a>(first: &'a str, second: &'a str) -> Option<&'a str> {
-    match (first, second) {
-        ("engine", "lua") => Some("script"),
-        ("engine", "stats") | ("config", "acl") | ("base", "protocol" | "text") => Some(second),
-        ("base", _)
-        | ("ha" | "data", "lib.rs")
-        | ("startup" | "check" | "features" | "tools" | "modules", _) => None,
-        ("ha" | "data", _) => Some(second.trim_end_matches(".rs")),
-        _ => Some(first),
+/// The layer of a module or file, by the first three names of its path below `src/`.
+fn layer_at(path: [&str; 3]) -> Option<&str> {
+    match path {
+        ["engine", "lua", _] | ["engine", "scripting", "lua"] => Some("script"),
+        ["engine", "stats", _] | ["engine", "observability", "stats"] => Some("stats"),
+        ["config", layer @ "acl", _] | ["base", layer @ ("protocol" | "text"), _] => Some(layer),
+        ["ha" | "data", "lib.rs", _] | ["base" | "startup" | "check" | "features" | "tools" | "modules", ..] => None,
+        ["ha" | "data", layer, _] => Some(layer.trim_end_matches(".rs")),
+        [layer, ..] => Some(layer),
     }
 }
 
 fn layer_of(source: &Source) -> Option<&str> {
     let mut names = source.file.split('/').skip(1);
-    layer_at(names.next()?, names.next()?)
+    layer_at([names.next()?, names.next()?, names.next().unwrap_or_default()])
 }
 
 /// The folder of the file's crate, unless that is `src/` itself.
@@ -69,14 +68,14 @@ fn imported<'a>(source: &'a Source, path: &'a [String]) -> Option<&'a str> {
     let name = |at: usize| path.get(at).map_or("", String::as_str);
     match (name(0), crate_of(source)) {
         _ if path.len() < 2 => None,
-        ("crate", Some(own)) => layer_at(own, name(1)),
-        ("crate", None) => layer_at(name(1), name(2)),
+        ("crate", Some(own)) => layer_at([own, name(1), name(2)]),
+        ("crate", None) => layer_at([name(1), name(2), name(3)]),
         // The table of all commands names those of the modules.
         (
             "seawall_json" | "seawall_sketches" | "seawall_timeseries" | "seawall_vectors" | "seawall_arrays",
             Some("commands"),
         ) => None,
-        (other, _) => layer_at(other.strip_prefix("seawall_")?, name(1)),
+        (other, _) => layer_at([other.strip_prefix("seawall_")?, name(1), name(2)]),
     }
 }
 

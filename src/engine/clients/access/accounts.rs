@@ -1,0 +1,86 @@
+//! All accounts, and how sessions refer to them.
+
+use std::collections::BTreeMap;
+
+use seawall_base::time::Monotonic;
+use seawall_config::acl::DEFAULT;
+use seawall_config::acl::log::Log;
+
+use super::account::Account;
+use crate::clients::client::User;
+
+/// The accounts of all users.
+#[derive(Debug, Default)]
+pub struct Accounts {
+    default: Account,
+    internal: Account,
+    removed: Account,
+    named: Vec<Account>,
+    places: BTreeMap<Vec<u8>, u32>,
+    free: Vec<u32>,
+    /// When clients last needed no password.
+    pub(super) open_at: Monotonic,
+    /// What was denied.
+    pub log: Log,
+    /// Always empty in production; tests set it to verify the checkers.
+    pub faults: AccessFaults,
+}
+
+/// Injected bugs of access control.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct AccessFaults {
+    /// EXEC does not check queued requests again.
+    pub trusts_queued: bool,
+    /// The request of a blocked client is not checked again when it can be served.
+    pub trusts_blocked: bool,
+    /// Subscribers stay when their user loses the channel.
+    pub keeps_subscribers: bool,
+}
+
+impl Accounts {
+    pub(super) fn with_internal(internal: Account) -> Accounts {
+        Accounts { internal, ..Accounts::default() }
+    }
+
+    /// The user with this name.
+    pub fn find(&self, name: &[u8]) -> Option<User> {
+        if name == DEFAULT { Some(User::Default) } else { self.places.get(name).copied().map(User::Named) }
+    }
+
+    /// Whether clients need no password.
+    #[inline]
+    pub fn is_open(&self) -> bool {
+        self.default.rules.is_open()
+    }
+
+    pub(super) fn place_of(&mut self, name: &[u8]) -> &mut Account {
+        if name == DEFAULT {
+            return &mut self.default;
+        }
+        let unused = || self.free.pop().unwrap_or(self.named.len() as u32);
+        let place = *self.places.entry(name.to_vec()).or_insert_with(unused) as usize;
+        self.named.resize_with(self.named.len().max(place + 1), Account::default);
+        &mut self.named[place]
+    }
+
+    pub(super) fn remove(&mut self, name: &[u8]) -> Option<User> {
+        let place = self.places.remove(name)?;
+        self.named[place as usize] = Account::default();
+        self.free.push(place);
+        Some(User::Named(place))
+    }
+}
+
+impl std::ops::Index<User> for Accounts {
+    type Output = Account;
+
+    #[inline]
+    fn index(&self, user: User) -> &Account {
+        match user {
+            User::Default => &self.default,
+            User::Named(place) => &self.named[place as usize],
+            User::Internal => &self.internal,
+            User::Removed => &self.removed,
+        }
+    }
+}

@@ -1,0 +1,199 @@
+//! A user's rules applied to the command table, and the decision about a request.
+//!
+//! The rules are applied when they change. For most requests the gate then reads one entry and compares one
+//! prefix. Permissions use the same `Command::keys_of` as Cluster, so it must find the keys that the handler
+//! really uses.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use seawall_base::protocol::request::Request;
+use seawall_config::acl::log::Reason;
+use seawall_config::acl::{Access, Allowed, Budget, Selector, User};
+
+use super::account::{Account, Commands, Shortcut};
+use super::needs;
+use crate::command::key_flags::VARIABLE_FLAGS;
+use crate::command::table::{CommandId, CommandTable, Row};
+use crate::command::{Command, Flag};
+
+impl Commands {
+    fn new(selector: &Selector, rows: &[Row], table: &CommandTable) -> Commands {
+        let mut commands = Commands::default();
+        for (id, allowed) in (0..).zip(rows.iter().map(|row| decide(selector, row.command, table))) {
+            commands.always.push(allowed == Allowed::Always);
+            if let Allowed::With(words) = allowed {
+                commands.first_arguments.extend(words.into_iter().map(|word| (id, word)));
+            }
+        }
+        commands
+    }
+
+    fn allows(&self, id: CommandId, request: Request<'_>) -> bool {
+        let is_first = |word| request.get(1).is_some_and(|first| first.eq_ignore_ascii_case(word));
+        self.always[id as usize] || self.first_arguments.iter().any(|(of, word)| *of == id && is_first(word))
+    }
+}
+
+/// A request, and where it would run.
+#[derive(Clone, Copy)]
+pub(super) struct Question<'a> {
+    pub id: CommandId,
+    pub command: &'static Command,
+    pub request: Request<'a>,
+    pub db: usize,
+    pub database_count: usize,
+}
+
+/// Why a request is not allowed.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Denial<'a> {
+    /// The kind of permission that is missing.
+    pub reason: Reason,
+    /// The number of keys or channels that were allowed before.
+    passed: usize,
+    /// The command, key, channel or database.
+    pub object: &'a [u8],
+}
+
+impl Account {
+    pub(super) fn new(name: &[u8], rules: Arc<User>, table: &CommandTable) -> Account {
+        let is_unrestricted = rules.root.is_unrestricted();
+        let rows = if is_unrestricted { &[] } else { table.rows() };
+        let allowed: Vec<_> =
+            rules.selectors().map(|selector| Commands::new(selector, rows, table)).collect();
+        let shortcuts =
+            rows.iter().zip(&allowed[0].always).map(|(row, may)| shortcut(&rules.root, row, *may)).collect();
+        Account { name: name.to_vec(), rules, is_unrestricted, allowed, shortcuts }
+    }
+
+    /// Why no selector allows a request. Of their reasons, it is the one that came furthest.
+    pub(super) fn denial<'a>(&self, question: Question<'a>) -> Option<Denial<'a>> {
+        let mut furthest = None;
+        for (_, denial) in self.answers(question) {
+            furthest = furthest.max(Some(denial?));
+        }
+        furthest.or(Some(question.denied(Reason::Command)))
+    }
+
+    /// Whether a selector allows the request, and also reading any key.
+    pub(super) fn allows_with_any_key(&self, question: Question<'_>) -> bool {
+        self.answers(question)
+            .any(|(selector, denial)| denial.is_none() && selector.keys.allows_pattern(b"*"))
+    }
+
+    /// Whether one selector allows the command, all these databases, and reading or writing the key. `None` stands
+    /// for a key that could be any.
+    pub(super) fn shows_key(&self, id: CommandId, databases: Range<usize>, key: Option<&[u8]>) -> bool {
+        let (any_use, mut budget) = (Access { reads: false, writes: false }, Budget::default());
+        let has_databases = |it: &Selector| {
+            it.databases.as_ref().is_none_or(|allowed| databases.clone().all(|db| allowed.contains(&db)))
+        };
+        let mut has_key = |it: &Selector| match key {
+            Some(key) => it.keys.allows_within(key, any_use, &mut budget),
+            None => it.keys.allows_pattern(b"*"),
+        };
+        let mut selectors = self.rules.selectors().zip(&self.allowed);
+        self.is_unrestricted
+            || selectors.any(|(it, allowed)| allowed.always[id as usize] && has_databases(it) && has_key(it))
+    }
+
+    /// Whether a selector allows this use of a key, by whatever command.
+    pub(super) fn allows_key(&self, key: &[u8], access: Access) -> bool {
+        let mut budget = Budget::default();
+        self.is_unrestricted
+            || self.rules.selectors().any(|it| it.keys.allows_within(key, access, &mut budget))
+    }
+
+    fn answers<'a>(&self, question: Question<'a>) -> impl Iterator<Item = (&Selector, Option<Denial<'a>>)> {
+        let mut budget = Budget::default();
+        self.rules.selectors().zip(&self.allowed).map(move |(selector, allowed)| match self.is_unrestricted {
+            true => (selector, None),
+            false => (selector, question.put_to(selector, allowed, &mut budget)),
+        })
+    }
+
+    /// Whether a subscription may stay.
+    pub(super) fn may_hear(&self, name: &[u8], is_pattern: bool) -> bool {
+        let mut budget = Budget::default();
+        self.rules.selectors().any(|selector| has_channel(selector, name, is_pattern, &mut budget))
+    }
+}
+
+impl<'a> Question<'a> {
+    fn put_to(self, selector: &Selector, allowed: &Commands, budget: &mut Budget) -> Option<Denial<'a>> {
+        // Each selector searches the arguments for keys.
+        if !budget.spend(self.request.len()) {
+            return Some(self.denied(Reason::Command));
+        }
+        self.denied_database(selector)
+            .or_else(|| (!allowed.allows(self.id, self.request)).then(|| self.denied(Reason::Command)))
+            .or_else(|| self.denied_key(selector, budget))
+            .or_else(|| self.denied_channel(selector, budget))
+    }
+
+    fn denied(self, reason: Reason) -> Denial<'a> {
+        Denial { reason, passed: 0, object: self.command.name.as_bytes() }
+    }
+
+    fn denied_database(self, selector: &Selector) -> Option<Denial<'a>> {
+        let databases = selector.databases.as_ref()?;
+        let lacks = |db| db < self.database_count && !databases.contains(&db);
+        if let Some((object, _)) = needs::databases(self.command, self.request).find(|(_, db)| lacks(*db)) {
+            return Some(Denial { object, ..self.denied(Reason::Database) });
+        }
+        let is_denied =
+            self.command.name == "flushall" || lacks(self.db) && needs::uses_selected(self.command);
+        is_denied.then(|| self.denied(Reason::Database))
+    }
+
+    fn denied_key(self, selector: &Selector, budget: &mut Budget) -> Option<Denial<'a>> {
+        let mut keys = needs::keys(self.command, self.request).enumerate();
+        let (passed, (object, _)) =
+            keys.find(|(_, (key, access))| !selector.keys.allows_within(key, *access, budget))?;
+        Some(Denial { reason: Reason::Key, passed, object })
+    }
+
+    fn denied_channel(self, selector: &Selector, budget: &mut Budget) -> Option<Denial<'a>> {
+        let mut channels = self.request.iter().skip(1).take(needs::channel_count(self.command)).enumerate();
+        let (passed, object) = channels
+            .find(|(_, name)| !has_channel(selector, name, self.command.name == "psubscribe", budget))?;
+        Some(Denial { reason: Reason::Channel, passed, object })
+    }
+}
+
+fn has_channel(selector: &Selector, name: &[u8], is_pattern: bool, budget: &mut Budget) -> bool {
+    if is_pattern {
+        budget.spend(name.len()) && selector.channels.allows_pattern(name)
+    } else {
+        selector.channels.allows_within(name, Access::FULL, budget)
+    }
+}
+
+/// Every user may log in again or leave. A sub-command is also in the categories of its command.
+fn decide(selector: &Selector, command: &Command, table: &CommandTable) -> Allowed {
+    if command.has(Flag::NoAuth) {
+        return Allowed::Always;
+    }
+    let parent =
+        table.find_original(command.parent_name().as_bytes()).map_or(command, |id| table.row(id).command);
+    let is_in = |name: &[u8]| table.category(name).is_some_and(|c| command.is_in(c) || parent.is_in(c));
+    selector.commands.decide(command.name.as_bytes(), is_in)
+}
+
+fn shortcut(root: &Selector, row: &Row, is_allowed: bool) -> Shortcut {
+    if !is_allowed || root.databases.is_some() || needs::channel_count(row.command) > 0 {
+        return Shortcut::None;
+    }
+    match row.command.keys {
+        keys if keys.is_empty() || root.keys.is_all() => Shortcut::Always,
+        [key] if row.has_one_key && row.first_key == 1 && !row.command.arity_fits(1) => {
+            Shortcut::Key(if key.flags.contains(VARIABLE_FLAGS) {
+                Access::FULL
+            } else {
+                needs::access(key.flags)
+            })
+        }
+        _ => Shortcut::None,
+    }
+}

@@ -1,0 +1,173 @@
+//! The gate of access control: the errors and log entries for requests that are denied.
+
+use std::ops::Range;
+
+use seawall_base::protocol::request::Request;
+use seawall_base::time::Now;
+use seawall_config::acl::Access;
+use seawall_config::acl::log::{Event, Reason};
+
+use super::decision::{Denial, Question};
+use crate::clients::client::{SessionHandle, User};
+use crate::command::table::CommandId;
+use crate::request::gates::Admission;
+use crate::{Call, Engine, Failure, Prepared};
+
+const RULES_CHANGED: &str = "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC \
+    call. This command is no longer allowed for the following reason: no permission";
+
+/// When a request is checked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Moment {
+    /// It has arrived, or its blocked client can be served.
+    Arrival,
+    /// EXEC runs it.
+    Exec,
+    /// A script calls it.
+    Script,
+}
+
+/// Whether the client's user may run the request. If not, [`Engine::deny`] has the error.
+#[inline(always)]
+pub(crate) fn is_permitted(admission: &Admission<'_>) -> bool {
+    let &Admission { engine, client, session, request, prepared, .. } = admission;
+    let (user, id) = (session.shown_user(), prepared.command.unwrap_or_default());
+    engine.accounts[user].allows_at_once(id, request) || engine.denial(user, client, id, request).is_none()
+}
+
+impl Engine {
+    /// Why a user may not run a request in the database of a client. `None` if it may.
+    #[inline(never)]
+    pub fn denial<'a>(
+        &self,
+        user: User,
+        client: SessionHandle,
+        id: CommandId,
+        request: Request<'a>,
+    ) -> Option<Denial<'a>> {
+        self.accounts[user].denial(self.question(client, id, request))
+    }
+
+    fn question<'a>(&self, client: SessionHandle, id: CommandId, request: Request<'a>) -> Question<'a> {
+        let (session, command) = (&self.sessions[client], self.table.row(id).command);
+        let db = session.transaction.as_ref().and_then(|open| open.selected).unwrap_or(session.db);
+        Question { id, command, request, db, database_count: self.keyspace.databases.len() }
+    }
+
+    /// Logs a request that is not permitted, and returns its error.
+    #[cold]
+    pub(crate) fn deny(
+        &mut self,
+        client: SessionHandle,
+        (request, prepared): (Request<'_>, Prepared),
+        moment: Moment,
+        now: Now,
+    ) -> Failure {
+        let (user, id) = (self.sessions[client].shown_user(), prepared.command.unwrap_or_default());
+        let Some(denial) = self.denial(user, client, id, request) else { return Failure::NO_AUTH };
+        if moment == Moment::Arrival {
+            self.sessions[client].last_command = self.table.row(id).command.name;
+        }
+        let name = &self.accounts[user].name;
+        let failure = denial.failure(name, moment);
+        self.log_denial(
+            client,
+            Event::new(denial.reason, self.context(client, moment), denial.object, name),
+            now,
+        );
+        failure
+    }
+
+    fn context(&self, client: SessionHandle, moment: Moment) -> &'static str {
+        match moment {
+            Moment::Script => "lua",
+            Moment::Arrival if self.sessions[client].transaction.is_none() => "toplevel",
+            _ => "multi",
+        }
+    }
+
+    pub(super) fn log_denial(&mut self, client: SessionHandle, event: Event, now: Now) {
+        self.stats.denials[event.reason as usize] += 1;
+        let line = self.client_line(client, 0, now);
+        self.accounts.log.add(event, line, now.wall.millis(), self.config.acllog_max_len as usize);
+    }
+
+    /// The command of a request. `None` if it or its sub-command is unknown.
+    pub fn command_of(&self, request: Request<'_>) -> Option<CommandId> {
+        self.prepare(0, request)
+            .command
+            .filter(|id| self.table.row(*id).subcommands.is_empty() || request.len() == 1)
+    }
+
+    /// Whether a command may tell a client of a key that is in one of these databases. `None` stands for a key that
+    /// could be any.
+    pub fn may_see_key(
+        &self,
+        client: SessionHandle,
+        command: CommandId,
+        databases: Range<usize>,
+        key: Option<&[u8]>,
+    ) -> bool {
+        self.accounts[self.sessions[client].shown_user()].shows_key(command, databases, key)
+    }
+
+    pub(crate) fn may_use_key(&self, client: SessionHandle, key: &[u8], access: Access) -> bool {
+        self.accounts[self.sessions[client].shown_user()].allows_key(key, access)
+    }
+
+    /// `redis.acl_check_cmd`: whether a client may run a request. `None` if there is no such command.
+    pub(crate) fn may_run(&self, client: SessionHandle, request: Request<'_>) -> Option<bool> {
+        let id = self.command_of(request)?;
+        Some(self.denial(self.sessions[client].shown_user(), client, id, request).is_none())
+    }
+}
+
+impl Call<'_> {
+    /// Whether the client may read a key. It is for keys that no key specification marks as read.
+    pub fn may_read_key(&self, key: &[u8]) -> bool {
+        self.is_applying() || self.engine.may_use_key(self.client, key, Access { reads: true, writes: false })
+    }
+
+    /// Whether the client may change a key. It is for keys that no key specification marks as changed.
+    pub fn may_write_key(&self, key: &[u8]) -> bool {
+        self.is_applying() || self.engine.may_use_key(self.client, key, Access { reads: false, writes: true })
+    }
+
+    /// Whether this command may read keys whose names depend on data.
+    pub fn may_read_any_key(&self) -> bool {
+        let (engine, user) = (&*self.engine, self.engine.sessions[self.client].shown_user());
+        let is_allowed =
+            |id| engine.accounts[user].allows_with_any_key(engine.question(self.client, id, self.request));
+        user == User::Internal || engine.command_of(self.request).is_some_and(is_allowed)
+    }
+}
+
+impl Denial<'_> {
+    /// What ACL DRYRUN says.
+    pub fn explained(&self, user: &[u8]) -> Vec<u8> {
+        let (before, after): (&[u8], &[u8]) = match self.reason {
+            Reason::Key => (b"access the '", b"' key"),
+            Reason::Channel => (b"access the '", b"' channel"),
+            Reason::Database => (b"access database ", b""),
+            _ => (b"run the '", b"' command"),
+        };
+        [b"User ", user, b" has no permissions to ", before, self.object, after].concat()
+    }
+
+    fn failure(&self, user: &[u8], moment: Moment) -> Failure {
+        let (text, in_transaction) = match self.reason {
+            Reason::Key => (b"No permissions to access a key".to_vec(), " to touch the specified keys"),
+            Reason::Channel => (
+                b"No permissions to access a channel".to_vec(),
+                " to access one of the channels used as arguments",
+            ),
+            Reason::Database => (b"No permissions to access database".to_vec(), ""),
+            _ => (self.explained(user), " to execute the command or subcommand"),
+        };
+        Failure::new(match moment {
+            Moment::Arrival => [b"NOPERM ", &text[..]].concat(),
+            Moment::Script => [b"ERR ACL failure in script: ", &text[..]].concat(),
+            Moment::Exec => [RULES_CHANGED, in_transaction].concat().into_bytes(),
+        })
+    }
+}

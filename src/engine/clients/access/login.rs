@@ -1,0 +1,96 @@
+//! How a client becomes a user, and the limits on it until then.
+//!
+//! While the default user needs no password, every new client is that user. Otherwise a client has no user until it has
+//! authenticated.
+
+use std::time::Duration;
+
+use seawall_base::time::{Monotonic, Now};
+use seawall_config::acl::PasswordHash;
+use seawall_config::acl::log::{Event, Reason};
+
+use crate::Engine;
+use crate::clients::client::{Closing, SessionHandle, User};
+use crate::clients::session::Session;
+
+/// The delay after a wrong password doubles with each one on a connection, this often.
+const DOUBLINGS_MAX: u8 = 5;
+
+impl Engine {
+    /// The user of a new client. `None` if it has to authenticate first.
+    pub fn initial_user(&self) -> Option<User> {
+        self.accounts.is_open().then_some(User::Default)
+    }
+
+    /// Whether a client has to authenticate before it may do anything else.
+    #[inline]
+    pub fn must_authenticate(&self, session: &Session) -> bool {
+        session.user.is_none() && !self.accounts.is_open()
+    }
+
+    /// Makes the client this user if the password fits. False if the client stays what it was.
+    pub fn authenticate(&mut self, client: SessionHandle, name: &[u8], password: &[u8]) -> bool {
+        if self.has_guessed_enough(client) {
+            return false;
+        }
+        // Also for an unknown name, so that the time does not tell which names exist.
+        let given = std::hint::black_box(PasswordHash::of(password));
+        let user = self.enabled(name).filter(|user| {
+            let rules = &self.accounts[*user].rules;
+            rules.takes_any_password || rules.has_password(given)
+        });
+        user.inspect(|user| self.sessions[client].user = Some(*user)).is_some()
+    }
+
+    /// The delays of a transaction add up, and its client cannot be closed meanwhile. So there they end at some point, and
+    /// from then on no password fits.
+    fn has_guessed_enough(&self, client: SessionHandle) -> bool {
+        self.nesting > 0
+            && self.sessions[client].wrong_passwords == DOUBLINGS_MAX
+            && self.config.auth_failure_delay_ms > 0
+    }
+
+    fn enabled(&self, name: &[u8]) -> Option<User> {
+        self.accounts.find(name).filter(|user| self.accounts[*user].rules.is_on)
+    }
+
+    /// Logs that `command` has failed to make a client this user. Returns how long its error has to wait.
+    pub fn note_wrong_password(
+        &mut self,
+        client: SessionHandle,
+        command: &[u8],
+        name: &[u8],
+        now: Now,
+    ) -> Duration {
+        let context = if self.nesting > 0 { "multi" } else { "toplevel" };
+        self.log_denial(client, Event::new(Reason::Auth, context, command, name), now);
+        let is_enough = self.has_guessed_enough(client);
+        let count = &mut self.sessions[client].wrong_passwords;
+        let doublings = std::mem::replace(count, DOUBLINGS_MAX.min(*count + 1));
+        Duration::from_millis(if is_enough { 0 } else { self.config.auth_failure_delay_ms << doublings })
+    }
+
+    /// Makes a new client the first enabled user among the names in its certificate (`tls-auth-clients-user`).
+    pub fn authenticate_certified(&mut self, client: SessionHandle, names: &[Vec<u8>], now: Now) {
+        if let Some(user) = names.iter().find_map(|name| self.enabled(name)) {
+            self.sessions[client].user = Some(user);
+        } else if let Some(name) = names.first() {
+            self.log_denial(client, Event::new(Reason::Certificate, "toplevel", b"", name), now);
+        }
+    }
+
+    /// Closes clients that have not authenticated within `auth-timeout`.
+    pub fn close_unauthenticated(&mut self, now: Monotonic) {
+        let limit = Duration::from_secs(self.config.auth_timeout_seconds.into());
+        if self.accounts.is_open() {
+            self.accounts.open_at = now;
+        }
+        if limit.is_zero() || now - self.accounts.open_at <= limit {
+            return;
+        }
+        let is_late = |session: &Session| session.user.is_none() && now - session.reset_at > limit;
+        let late: Vec<_> =
+            self.sessions.iter().filter(|(_, session)| is_late(session)).map(|(c, _)| c).collect();
+        late.into_iter().for_each(|client| self.close_session(client, Closing::Now));
+    }
+}

@@ -1,0 +1,32 @@
+//! Access control: which user a client is, and whether its requests are allowed.
+//!
+//! The rules stand in the configuration. [`Engine::refresh_users`](crate::Engine::refresh_users) must follow each change
+//! of them.
+//!
+//! | file | what it does |
+//! |---|---|
+//! | `names` | the commands and categories that rules may name |
+//! | `needs` | the keys, channels and databases of a request |
+//! | `account` | a user's permissions for each command |
+//! | `decision` | a user's rules applied to the command table; the decision about a request |
+//! | `accounts` | all accounts, and how sessions refer to them |
+//! | `gate` | the errors and log entries for requests that are denied |
+//! | `login` | passwords, certificates, and the limits on clients that have not logged in |
+//! | `http` | who may see metrics and the status page |
+//! | `changing` | what a change of the rules does to connected clients |
+
+mod account;
+mod accounts;
+mod changing;
+mod decision;
+pub(crate) mod gate;
+mod http;
+mod login;
+mod names;
+mod needs;
+
+pub use account::Account;
+pub use accounts::{AccessFaults, Accounts};
+pub use decision::Denial;
+pub use http::HttpRefusal;
+pub use names::is_absent;

@@ -1,0 +1,112 @@
+//! The line that describes a client in CLIENT LIST and ACL LOG.
+
+use std::io::Write;
+
+use seawall_base::address::Address;
+use seawall_base::protocol::reply::Version;
+use seawall_base::time::Now;
+
+use super::pubsub::Space;
+use super::session::{ClientRole, Closing, REPLY_BUFFER_BYTES, Session, SessionHandle};
+use crate::Engine;
+use crate::observability::identity::address_text;
+
+impl Engine {
+    /// Describes a client, without a line end. `request_bytes` is the size of the request that it runs.
+    pub fn client_line(&self, client: SessionHandle, request_bytes: usize, now: Now) -> Vec<u8> {
+        let (session, mut line) = (&self.sessions[client], Vec::new());
+        write_line(&mut line, session, &self.accounts[session.shown_user()].name, request_bytes, now);
+        line
+    }
+}
+
+/// Writes the fields of Redis 7.0 in its order, then those that 7.2 added.
+fn write_line(out: &mut Vec<u8>, session: &Session, user: &[u8], request_bytes: usize, now: Now) {
+    let traffic = &session.traffic;
+    let (age, idle) = (now.mono - session.connected.mono, now.mono - session.active.mono);
+    let waiting = traffic.output_bytes + session.outbox.len();
+    let mut line = Line { out };
+    line.field("id", session.id);
+    line.field("addr", address_text(&session.peer));
+    line.field("laddr", address_text(&session.local));
+    line.field("fd", session.descriptor);
+    line.text("name", &session.name);
+    line.field("age", age.as_secs());
+    line.field("idle", idle.as_secs());
+    line.field("flags", flags(session));
+    line.field("db", session.db);
+    for (name, space) in [("sub", Space::Channels), ("psub", Space::Patterns), ("ssub", Space::Shards)] {
+        line.field(name, session.subscriptions.as_ref().map_or(0, |subscriptions| subscriptions.len(space)));
+    }
+    let transaction = session.transaction.as_deref();
+    line.field("multi", transaction.map_or(-1, |transaction| transaction.len() as i64));
+    line.field("watch", session.watch.len());
+    line.field("qbuf", traffic.query_bytes);
+    line.field("qbuf-free", traffic.query_free_bytes);
+    line.field("argv-mem", request_bytes);
+    line.field("multi-mem", transaction.map_or(0, |transaction| transaction.memory_bytes()));
+    let (buffered, listed) = session.unsent_bytes();
+    line.field("rbs", buffered);
+    line.field("rbp", buffered);
+    line.field("obl", buffered);
+    line.field("oll", listed.div_ceil(REPLY_BUFFER_BYTES));
+    line.field("omem", listed);
+    // A replica's part of the shared replication buffer does not belong to its connection, but Redis adds it
+    // here.
+    let shared = if session.role == ClientRole::Replica { traffic.output_bytes } else { 0 };
+    line.field("tot-mem", session.memory_bytes() + shared);
+    line.field("events", if waiting > 0 { "rw" } else { "r" });
+    line.field("cmd", session.last_command);
+    line.text("user", user);
+    line.field("redir", session.redirect_id());
+    line.field("resp", if session.version == Version::Resp3 { 3 } else { 2 });
+    line.text("lib-name", &session.library_name);
+    line.text("lib-ver", &session.library_version);
+    line.end();
+}
+
+/// The letters of the field `flags`.
+pub fn flags(session: &Session) -> String {
+    let flags = [
+        ('O', session.monitor),
+        ('S', session.role == ClientRole::Replica),
+        ('M', session.role == ClientRole::Primary),
+        ('x', session.transaction.is_some()),
+        ('P', session.subscriptions.is_some()),
+        ('b', session.waiting || session.blocked.is_some()),
+        ('d', session.watch.changed),
+        ('c', session.closing == Some(Closing::AfterReply)),
+        ('A', session.closing == Some(Closing::Now)),
+        ('t', session.tracking.is_some()),
+        ('R', session.tracking.as_ref().is_some_and(|tracking| tracking.broken)),
+        ('B', session.tracking.as_ref().is_some_and(|tracking| tracking.broadcast)),
+        ('U', matches!(session.peer, Address::Unix(_))),
+        ('r', session.accepts_replica),
+        ('e', session.no_evict),
+        ('T', session.no_touch),
+    ];
+    let set: String = flags.into_iter().filter(|(_, set)| *set).map(|(flag, _)| flag).collect();
+    if set.is_empty() { "N".to_owned() } else { set }
+}
+
+/// Writes a line of `name=value` pairs.
+struct Line<'a> {
+    out: &'a mut Vec<u8>,
+}
+
+impl Line<'_> {
+    fn field(&mut self, name: &str, value: impl std::fmt::Display) {
+        // Writing to a vector cannot fail.
+        let _ = write!(self.out, "{name}={value} ");
+    }
+
+    fn text(&mut self, name: &str, value: &[u8]) {
+        for part in [name.as_bytes(), b"=", value, b" "] {
+            self.out.extend_from_slice(part);
+        }
+    }
+
+    fn end(self) {
+        self.out.pop();
+    }
+}

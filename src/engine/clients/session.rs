@@ -1,0 +1,405 @@
+//! What the engine knows about a client: its identity, its settings, and the data that waits for it.
+//!
+//! A session exists as long as its connection. The node owns the connection and the engine owns the session,
+//! so CLIENT LIST, CLIENT KILL and MONITOR need no socket.
+//!
+//! What other clients cause to be sent to a client (lines for MONITOR, published messages, invalidations)
+//! collects in its outbox. [`Engine::take_woken`](crate::Engine::take_woken) then names the client, and the
+//! node sends the outbox.
+
+use seawall_base::address::Address;
+use seawall_base::protocol::reply::Version;
+use seawall_base::time::{Monotonic, Now};
+use seawall_config::ClientClass;
+use seawall_data::dump::Restoring;
+
+use super::pending::{Transaction, Watch};
+use super::pubsub::Subscriptions;
+use super::tracking::ClientTracking;
+use super::wait::Blocked;
+use crate::observability::observation::spans::{RequestTrace, TracedRequest};
+use crate::request::long_read::Reading;
+use crate::roles::shards::Asking;
+
+pub use super::client::{ClientRole, Closing, ReplyMode, SessionHandle, Traffic, User};
+
+/// The size of a client's reply buffer in Redis, and of the blocks in the list that follows it.
+pub const REPLY_BUFFER_BYTES: usize = 16 * 1024;
+
+/// Where a write ends. The replication stream and the AOF count different bytes, and either may be off, so
+/// neither number follows from the other. One that is off keeps the number of the last write that it got.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct WritePosition {
+    /// The replication offset, which replicas acknowledge.
+    pub offset: u64,
+    /// The position in the AOF, which its syncs reach.
+    pub aof: u64,
+}
+
+/// A connected client.
+#[derive(Debug)]
+pub struct Session {
+    /// Unique for the life of the process, and rising.
+    pub id: u64,
+    /// The client's address.
+    pub peer: Address,
+    /// The address to which it connected.
+    pub local: Address,
+    /// The name from CLIENT SETNAME, or empty.
+    pub name: Vec<u8>,
+    /// The library name from CLIENT SETINFO LIB-NAME.
+    pub library_name: Vec<u8>,
+    /// The library version from CLIENT SETINFO LIB-VER.
+    pub library_version: Vec<u8>,
+    /// The index of the selected database, always less than `databases`.
+    pub db: usize,
+    /// The protocol version: RESP2 or RESP3.
+    pub version: Version,
+    /// The user as which the client has authenticated.
+    pub user: Option<User>,
+    /// When it connected, or last gave up its user by RESET. Its time to authenticate begins then.
+    pub reset_at: Monotonic,
+    /// The number of its wrong passwords, as far as they lengthen the delay.
+    pub(crate) wrong_passwords: u8,
+    /// The file descriptor of its socket. -1 for an internal client, as in Redis.
+    pub descriptor: i32,
+    /// Whether its socket is with an I/O thread, or on its way back.
+    pub is_lent: bool,
+    /// The I/O thread to which its socket was last lent, counted from 0.
+    pub(crate) io_thread: u8,
+    /// Whether it uses TLS.
+    pub is_encrypted: bool,
+    /// When it connected.
+    pub connected: Now,
+    /// When it last sent a command.
+    pub active: Now,
+    /// The full name of its last command.
+    pub last_command: &'static str,
+    /// The number of commands that the client has run.
+    pub commands: u64,
+    /// Whether the client gets every command that others run (MONITOR).
+    pub monitor: bool,
+    /// Whether the client is exempt from client eviction (CLIENT NO-EVICT).
+    pub no_evict: bool,
+    /// Whether its commands leave access clocks as they are (CLIENT NO-TOUCH).
+    pub no_touch: bool,
+    /// Whether a replica in a cluster serves its reads (READONLY).
+    pub accepts_replica: bool,
+    /// The number of the command that follows its last ASKING.
+    pub asking_for: u64,
+    /// The payload of its waiting RESTORE, as far as it has been decoded.
+    pub(crate) restoring: Option<Box<Restoring>>,
+    /// The number of the command that follows its last CLUSTER LOCAL.
+    pub(crate) local_for: Option<u64>,
+    /// Its query that other shards are answering.
+    pub(crate) asking: Option<Box<Asking>>,
+    /// Its read that goes on in slices.
+    pub(crate) reading: Option<Box<Reading>>,
+    /// Whether its next request waits for the end of a pause or a script.
+    pub waiting: bool,
+    /// The number of that request among all that were made to wait. They continue in this order.
+    pub place_in_line: u64,
+    /// The open transaction, if the client has sent MULTI.
+    pub transaction: Option<Box<Transaction>>,
+    /// The keys that it watches.
+    pub watch: Watch,
+    /// What it waits for, if it is blocked.
+    pub blocked: Option<Box<Blocked>>,
+    /// The state of CLIENT REPLY.
+    pub reply_mode: ReplyMode,
+    /// Set when the connection has to be closed.
+    pub closing: Option<Closing>,
+    /// The channels and patterns to which it has subscribed.
+    pub subscriptions: Option<Box<Subscriptions>>,
+    /// Whether it is an ordinary client, a replica or the primary.
+    pub role: ClientRole,
+    /// Where its last write ends: for WAIT, WAITAOF and the gate that its replies pass.
+    pub last_write: WritePosition,
+    /// The state of CLIENT TRACKING, if it is on.
+    pub tracking: Option<Box<ClientTracking>>,
+    /// Bytes that other clients have caused to be sent to it, and that the node has not taken yet.
+    pub outbox: Vec<u8>,
+    /// While its connection is lent: its messages in the bulletin. They come before the outbox.
+    pub share: Option<std::ops::Range<usize>>,
+    /// The figures of its connection.
+    pub traffic: Traffic,
+    /// While traces are on: what is known of its present request.
+    pub(crate) trace: Option<Box<RequestTrace>>,
+    /// The last of its requests that has got a span.
+    pub(crate) traced: Option<Box<TracedRequest>>,
+    /// Its part of [`Sessions::memory_bytes()`].
+    accounted_bytes: usize,
+}
+
+impl Session {
+    /// Restores the state of a new connection (RESET).
+    pub fn reset(&mut self, user: Option<User>) {
+        self.name.clear();
+        self.db = 0;
+        self.version = Version::Resp2;
+        if std::mem::replace(&mut self.user, user).is_some() {
+            self.reset_at = self.active.mono;
+        }
+        self.monitor = false;
+        self.no_evict = false;
+        self.no_touch = false;
+        self.accepts_replica = false;
+        self.reply_mode = ReplyMode::On;
+    }
+
+    /// Whether ASKING applies to the present request. It holds for one command, or for a whole transaction.
+    pub fn is_asking(&self) -> bool {
+        self.asking_for == self.commands || self.transaction.as_ref().is_some_and(|open| open.is_asking)
+    }
+
+    /// The user whose rules apply. As in Redis, it is `default` before the client has authenticated.
+    #[inline]
+    pub fn shown_user(&self) -> User {
+        self.user.unwrap_or(User::Default)
+    }
+
+    /// Whether it is a RESP2 client with subscriptions. Such a client gets every reply as a message, and may
+    /// use few commands.
+    #[inline]
+    pub fn is_subscriber(&self) -> bool {
+        self.subscriptions.is_some() && self.version == Version::Resp2
+    }
+
+    /// The id of the client that gets its invalidations: 0 for itself, -1 if tracking is off.
+    pub fn redirect_id(&self) -> i64 {
+        let Some(tracking) = &self.tracking else { return -1 };
+        tracking.redirect.map_or(0, |target| target.id as i64)
+    }
+
+    /// The class whose `client-output-buffer-limit` applies.
+    #[inline]
+    pub fn class(&self) -> ClientClass {
+        match self.role {
+            ClientRole::Replica => ClientClass::Replica,
+            _ if self.subscriptions.is_some() => ClientClass::PubSub,
+            _ => ClientClass::Normal,
+        }
+    }
+
+    /// When its blocking command times out. `None` if it is not blocked, or has no timeout.
+    pub fn blocked_until(&self) -> Option<Monotonic> {
+        self.blocked.as_ref().and_then(|blocked| blocked.deadline())
+    }
+
+    /// Bytes of replies that the socket has not taken yet: those that would be in Redis's reply buffer, and
+    /// those that would be in the list after it. A replica has no buffer.
+    pub fn unsent_bytes(&self) -> (usize, usize) {
+        let buffered = match self.role {
+            ClientRole::Replica => 0,
+            _ => self.traffic.output_bytes.min(REPLY_BUFFER_BYTES),
+        };
+        (buffered, self.traffic.output_bytes - buffered + self.outbox.capacity())
+    }
+
+    /// The memory of the connection's session and buffers in bytes, as far as the engine knows it.
+    pub fn memory_bytes(&self) -> usize {
+        // What a replica has not been sent yet is in the backlog, which all replicas share.
+        let output_bytes = if self.role == ClientRole::Replica { 0 } else { self.traffic.output_bytes };
+        size_of::<Session>()
+            + self.outbox.capacity()
+            + self.name.capacity()
+            + self.watch.memory_bytes()
+            + self.transaction.as_ref().map_or(0, |transaction| transaction.memory_bytes())
+            + self.blocked.as_ref().map_or(0, |blocked| blocked.memory_bytes())
+            + self.traffic.query_bytes
+            + self.traffic.query_free_bytes
+            + output_bytes
+            + self.subscriptions.as_ref().map_or(0, |subscriptions| subscriptions.memory_bytes())
+    }
+}
+
+/// The sessions of all connected clients.
+#[derive(Debug, Default)]
+pub struct Sessions {
+    /// The time of the last periodic work. It is exact enough for idle times, and saves reading a clock.
+    pub ticked_at: Monotonic,
+    /// The certificates for new connections. The node replaces them when it reads their files.
+    pub tls: std::rc::Rc<std::cell::RefCell<crate::observability::figures::TlsFigures>>,
+    places: Vec<Option<Session>>,
+    free: Vec<u32>,
+    last_id: u64,
+    /// The memory of all sessions, each as of its last [`Sessions::set_traffic`].
+    memory_bytes: usize,
+    /// As of the last [`Sessions::sample`].
+    sampled: ClientFigures,
+}
+
+/// With more clients INFO and metrics show sampled figures: a look at 10,000 takes over half a millisecond.
+const EXACT_CLIENTS_MAX: usize = 1000;
+
+/// The figures that need a look at each client.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ClientFigures {
+    pub replicas: usize,
+    /// Those whose requests a pause or a script has made wait.
+    pub held_back: usize,
+    pub input_bytes_max: usize,
+    pub output_bytes_max: usize,
+}
+
+impl Sessions {
+    /// Notes the largest buffers, and how many clients are replicas or held back. Call it once a second.
+    pub fn sample(&mut self) {
+        self.sampled = self.figures();
+    }
+
+    pub(crate) fn recent_figures(&self) -> ClientFigures {
+        if self.len() <= EXACT_CLIENTS_MAX { self.figures() } else { self.sampled }
+    }
+
+    fn figures(&self) -> ClientFigures {
+        self.iter().fold(ClientFigures::default(), |all, (_, it)| ClientFigures {
+            replicas: all.replicas + usize::from(it.role == ClientRole::Replica),
+            held_back: all.held_back + usize::from(it.waiting),
+            input_bytes_max: all.input_bytes_max.max(it.traffic.query_bytes + it.traffic.query_free_bytes),
+            output_bytes_max: all.output_bytes_max.max(it.traffic.output_bytes),
+        })
+    }
+
+    /// Opens a session for a new connection.
+    pub fn open(&mut self, peer: Address, local: Address, user: Option<User>, now: Now) -> SessionHandle {
+        self.last_id += 1;
+        let session = Session {
+            id: self.last_id,
+            peer,
+            local,
+            name: Vec::new(),
+            library_name: Vec::new(),
+            library_version: Vec::new(),
+            db: 0,
+            version: Version::Resp2,
+            user,
+            reset_at: now.mono,
+            wrong_passwords: 0,
+            descriptor: -1,
+            is_lent: false,
+            io_thread: 0,
+            is_encrypted: false,
+            connected: now,
+            active: now,
+            last_command: "NULL",
+            commands: 0,
+            monitor: false,
+            no_evict: false,
+            no_touch: false,
+            accepts_replica: false,
+            asking_for: 0,
+            restoring: None,
+            reading: None,
+            local_for: None,
+            asking: None,
+            waiting: false,
+            place_in_line: 0,
+            transaction: None,
+            watch: Watch::default(),
+            blocked: None,
+            reply_mode: ReplyMode::On,
+            closing: None,
+            subscriptions: None,
+            role: ClientRole::Ordinary,
+            last_write: WritePosition::default(),
+            tracking: None,
+            outbox: Vec::new(),
+            share: None,
+            traffic: Traffic::default(),
+            trace: None,
+            traced: None,
+            accounted_bytes: 0,
+        };
+        let place = self.free.pop().unwrap_or_else(|| {
+            self.places.push(None);
+            self.places.len() as u32 - 1
+        });
+        self.places[place as usize] = Some(session);
+        SessionHandle(place)
+    }
+
+    /// Removes a session.
+    pub fn close(&mut self, handle: SessionHandle) {
+        if let Some(session) = self.places[handle.index()].take() {
+            self.memory_bytes = self.memory_bytes.saturating_sub(session.accounted_bytes);
+            self.free.push(handle.0);
+        }
+    }
+
+    /// Updates the figures of a connection, and the memory that it counts for.
+    #[inline]
+    pub fn set_traffic(&mut self, handle: SessionHandle, traffic: Traffic) {
+        let session = &mut self[handle];
+        session.traffic = traffic;
+        let bytes = session.memory_bytes();
+        let before = std::mem::replace(&mut session.accounted_bytes, bytes);
+        self.memory_bytes = self.memory_bytes + bytes - before;
+    }
+
+    /// Has the processor fetch a session.
+    #[inline]
+    pub(crate) fn prefetch(&self, handle: SessionHandle) {
+        seawall_data::types::table::prefetch_value(&self.places[handle.index()]);
+    }
+
+    /// A client that is sending a long request, or getting replies or messages, is not idle.
+    #[inline]
+    pub fn note_transfer(&mut self, handle: SessionHandle) {
+        self[handle].active.mono = self[handle].active.mono.max(self.ticked_at);
+    }
+
+    /// The memory of all connections in bytes.
+    pub fn memory_bytes(&self) -> usize {
+        self.memory_bytes
+    }
+
+    /// All sessions, sorted by id.
+    pub fn by_id(&self) -> Vec<(SessionHandle, &Session)> {
+        let mut all: Vec<_> = self.iter().collect();
+        all.sort_by_key(|(_, session)| session.id);
+        all
+    }
+
+    /// All sessions.
+    pub fn iter(&self) -> impl Iterator<Item = (SessionHandle, &Session)> {
+        let place = |(i, session): (usize, &'_ Option<Session>)| (SessionHandle(i as u32), session.is_some());
+        self.places.iter().enumerate().map(place).filter(|(_, lives)| *lives).map(|(h, _)| (h, &self[h]))
+    }
+
+    /// The session with this handle, if there is one.
+    pub fn get(&self, handle: SessionHandle) -> Option<&Session> {
+        self.places.get(handle.index()).and_then(Option::as_ref)
+    }
+
+    /// The session with this id, if its client is still connected.
+    pub fn find(&self, id: u64) -> Option<SessionHandle> {
+        self.iter().find(|(_, session)| session.id == id).map(|(handle, _)| handle)
+    }
+
+    /// The number of sessions.
+    pub fn len(&self) -> usize {
+        self.places.len() - self.free.len()
+    }
+
+    /// Whether there are no sessions.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+}
+
+// A handle is valid as long as its session, so a missing session is a bug.
+impl std::ops::Index<SessionHandle> for Sessions {
+    type Output = Session;
+    #[inline]
+    fn index(&self, handle: SessionHandle) -> &Session {
+        self.places[handle.index()].as_ref().expect("a handle outlives its session")
+    }
+}
+
+impl std::ops::IndexMut<SessionHandle> for Sessions {
+    #[inline]
+    fn index_mut(&mut self, handle: SessionHandle) -> &mut Session {
+        self.places[handle.index()].as_mut().expect("a handle outlives its session")
+    }
+}

@@ -1,0 +1,103 @@
+//! Removes expired keys.
+
+use seawall_base::time::Now;
+use seawall_base::tuned;
+use seawall_data::keyspace::{EntryRef, ExpireLimits, Key};
+
+use super::ExpiryProgress;
+use crate::keys::fields::FIELDS_AT_ACCESS_MAX;
+use crate::{Class, Engine};
+
+/// The limits of one step. It costs about as much as one command.
+const STEP_KEYS_MAX: usize = 20;
+
+const STEP_BUCKETS_MAX: usize = 400;
+
+/// Whether an entry has expired.
+#[inline(always)]
+pub(crate) fn is_due(entry: EntryRef<'_>, now_ms: i64) -> bool {
+    entry.expiry().is_some_and(|expiry_ms| expiry_ms < now_ms)
+}
+
+impl Engine {
+    /// Removes a key if it has expired. True if it does not exist for the client: it was removed, or it is
+    /// hidden by a pause or on a replica.
+    pub fn expire_if_due(&mut self, db: usize, key: &Key<'_>, now: Now) -> bool {
+        if self.keyspace.databases[db].fields_may_be_due(now.wall.millis()) {
+            self.expire_fields(db, key, now, FIELDS_AT_ACCESS_MAX);
+        }
+        let database = &self.keyspace.databases[db];
+        let is_due =
+            database.volatile_len() > 0 && database.get(key).is_some_and(|it| is_due(it, now.wall.millis()));
+        if is_due && self.pause.active(now.mono).is_none() && !self.hides_expired() {
+            self.remove_expired(db, key);
+        }
+        is_due
+    }
+
+    /// Removes an expired key before a command writes to it. True if it had expired. A write must not find a
+    /// key that is only hidden. That can happen on a writable replica, and in a script or transaction that
+    /// continues although writes are delayed.
+    pub fn expire_before_write(&mut self, db: usize, key: &Key<'_>, now: Now) -> bool {
+        let is_due = self.expire_if_due(db, key, now);
+        if is_due {
+            // If the key is gone already, this is only a lookup.
+            self.remove_expired(db, key);
+        }
+        is_due
+    }
+
+    #[cold]
+    pub(crate) fn remove_expired(&mut self, db: usize, key: &Key<'_>) {
+        if let Some(removed) = self.keyspace.databases[db].remove(key) {
+            self.discard(removed);
+            self.key_event(db, Class::Expired, "expired", key);
+            self.key_changed(db, key, None);
+            self.stats.expired_keys += 1;
+            self.effects
+                .push(db, &[if self.config.lazyfree_lazy_expire { b"UNLINK" } else { b"DEL" }, key.bytes]);
+        }
+    }
+
+    /// The average TTL of a database's keys in milliseconds, as far as the expiry cycle has seen. 0 if it has
+    /// seen none.
+    pub fn average_ttl_ms(&self, db: usize) -> u64 {
+        let is_known = self.keyspace.databases[db].volatile_len() > 0;
+        if is_known { self.expiry.average_ttl_ms.get(db).map_or(0, |mean| *mean as u64) } else { 0 }
+    }
+
+    /// One step of the expiry cycle. The node repeats it while it finds many expired keys and has time.
+    pub fn expire_step(&mut self, now: Now) -> ExpiryProgress {
+        if !self.active_expire || self.is_script_suspended() || self.pause.active(now.mono).is_some() {
+            return ExpiryProgress { wrapped: true, ..ExpiryProgress::default() };
+        }
+        self.expire_producers_step(now);
+        if self.hides_expired() {
+            let expired = self.expire_own_step(now);
+            return ExpiryProgress { examined: expired, expired, wrapped: true };
+        }
+        let db = self.expiry.db;
+        let database = &self.keyspace.databases[db];
+        let mut due: Vec<Vec<u8>> = Vec::new();
+        let limits = ExpireLimits { buckets: STEP_BUCKETS_MAX, entries: tuned!(STEP_KEYS_MAX, 1..=3) };
+        let step = database.expire_step(self.expiry.cursor, now.wall.millis(), limits, |entry| {
+            due.push(entry.key().to_vec());
+        });
+        self.expiry.note_ttl(db, &step);
+        let fields_expired = self.expire_fields_step(db, now);
+        self.effects.begin();
+        for key in &due {
+            let key = self.keyspace.hasher().key(key);
+            self.remove_expired(db, &key);
+        }
+        self.effects.end();
+        self.serve_waiting(now);
+        self.expiry.cursor = step.cursor;
+        let wrapped = step.cursor == 0;
+        if wrapped {
+            self.expiry.db = (db + 1) % self.keyspace.databases.len();
+        }
+        let (examined, expired) = (step.volatile + fields_expired, due.len() + fields_expired);
+        ExpiryProgress { examined, expired, wrapped }
+    }
+}

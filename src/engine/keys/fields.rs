@@ -1,0 +1,142 @@
+//! Expiry of hash fields.
+//!
+//! An expired field does not exist for a command. Readers skip expired fields, so they only need the time. In
+//! addition, each lookup of a key first removes some of them, as many as a command has time for
+//! ([`Engine::expire_if_due`](crate::Engine::expire_if_due)).
+//!
+//! A writing command must first call [`Engine::expire_named_fields`] for the fields that it writes. The AOF
+//! and replicas apply effects without knowing the time, so an expired field must be deleted there before it
+//! is created again.
+//!
+//! [`Engine::expire_step`](crate::Engine::expire_step) removes expired fields of hashes that no command looks
+//! up. The effects get an HDEL. A hash without fields is removed with its key.
+//!
+//! Nothing is scanned to find them. Each hash knows its earliest expiry, and each database keeps an index of
+//! those (`keyspace/field_expiries.rs`). While no field is due, a lookup costs one comparison.
+
+use seawall_base::time::Now;
+use seawall_base::tuned;
+use seawall_data::keyspace::{DueFields, Entry, Hash, Key, Kind, ObjectRef, Value};
+
+use super::notify::Class;
+use crate::Engine;
+
+/// How many fields of a large hash a lookup of its key removes at most.
+pub(crate) const FIELDS_AT_ACCESS_MAX: usize = 128;
+/// How many fields one step of the expiry cycle removes, and how many keys it checks. It costs about as much
+/// as one command.
+const STEP_FIELDS_MAX: usize = 32;
+const STEP_KEYS_MAX: usize = 20;
+
+impl Engine {
+    /// Removes the expired fields of a key: all in a small hash, up to `count` in a large one. Returns how
+    /// many. While writes are delayed, it removes none.
+    #[cold]
+    pub(crate) fn expire_fields(&mut self, db: usize, key: &Key<'_>, now: Now, count: usize) -> usize {
+        if self.pause.active(now.mono).is_some() {
+            return 0;
+        }
+        let now_ms = now.wall.millis();
+        self.take_fields(db, key, now, |hash, gone| {
+            hash.expire(now_ms, count, |field| gone.push(field.to_vec()));
+        })
+    }
+
+    /// Removes those of these fields that have expired. A command must call this before it writes to fields.
+    #[inline]
+    pub fn expire_named_fields<'f>(
+        &mut self,
+        db: usize,
+        key: &Key<'_>,
+        fields: impl Iterator<Item = &'f [u8]>,
+        now: Now,
+    ) {
+        if self.keyspace.databases[db].fields_may_be_due(now.wall.millis()) {
+            let fields: Vec<&[u8]> = fields.collect();
+            self.expire_these_fields(db, key, &fields, now);
+        }
+    }
+
+    #[cold]
+    fn expire_these_fields(&mut self, db: usize, key: &Key<'_>, fields: &[&[u8]], now: Now) {
+        let now_ms = now.wall.millis();
+        self.expire_fields(db, key, now, FIELDS_AT_ACCESS_MAX);
+        self.take_fields(db, key, now, |hash, gone| {
+            let due = fields.iter().filter(|field| hash.take_due(field, now_ms));
+            gone.extend(due.map(|field| field.to_vec()));
+        });
+    }
+
+    /// Lets `take` remove fields from the hash at a key, if any have expired, and reports the change. Returns
+    /// how many were removed.
+    fn take_fields(
+        &mut self,
+        db: usize,
+        key: &Key<'_>,
+        now: Now,
+        take: impl FnOnce(&mut Hash, &mut Vec<Vec<u8>>),
+    ) -> usize {
+        if self.hides_expired() {
+            return 0;
+        }
+        let Entry::Occupied(mut occupied) = self.keyspace.databases[db].entry(key) else { return 0 };
+        // This is checked first, since an edit counts as a write, for which a snapshot may have to copy the
+        // value.
+        if !has_due(occupied.entry().value(), now.wall.millis()) {
+            return 0;
+        }
+        let mut gone = Vec::new();
+        let is_empty = occupied.edit(|hash: &mut Hash| {
+            take(hash, &mut gone);
+            hash.is_gone()
+        });
+        if is_empty == Some(true) {
+            drop(occupied.remove());
+        }
+        if !gone.is_empty() {
+            self.propagate_expired_fields(db, key, &gone, is_empty == Some(true));
+        }
+        gone.len()
+    }
+
+    fn propagate_expired_fields(&mut self, db: usize, key: &Key<'_>, gone: &[Vec<u8>], removed: bool) {
+        self.stats.expired_fields += gone.len() as u64;
+        let fields = gone.iter().map(Vec::as_slice);
+        let command: Vec<&[u8]> = [b"HDEL", key.bytes].into_iter().chain(fields).collect();
+        self.effects.push(db, &command);
+        // MIGRATE need not send the hash again: these fields expire at the target, too.
+        self.tell_clients_of_change(db, key, None);
+        self.key_event(db, Class::Hash, "hexpired", key);
+        if removed {
+            self.key_event(db, Class::Generic, "del", key);
+        }
+    }
+
+    /// One step of the expiry cycle for fields. Returns how many were removed.
+    pub(crate) fn expire_fields_step(&mut self, db: usize, now: Now) -> usize {
+        let mut taken = 0;
+        for _ in 0..tuned!(STEP_KEYS_MAX, 1..=2) {
+            match self.keyspace.databases[db].next_due_fields(now.wall.millis()) {
+                DueFields::None => break,
+                DueFields::Stale => continue,
+                DueFields::Of(key) => {
+                    let key = self.keyspace.hasher().key(&key);
+                    self.effects.begin();
+                    taken += self.expire_fields(db, &key, now, STEP_FIELDS_MAX - taken);
+                    self.effects.end();
+                }
+            }
+            if taken >= STEP_FIELDS_MAX {
+                break;
+            }
+        }
+        taken
+    }
+}
+
+fn has_due(value: Value<'_>, now_ms: i64) -> bool {
+    match value {
+        Value::Object(ObjectRef::Hash(hash)) => hash.soonest().is_some_and(|at_ms| at_ms < now_ms),
+        _ => false,
+    }
+}

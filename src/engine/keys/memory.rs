@@ -1,0 +1,248 @@
+//! Memory: how much the node uses, and eviction at `maxmemory`.
+//!
+//! The figure compared with `maxmemory` does not come from the allocator. It is the sum of the memory that
+//! keyspace, clients and other parts know to have allocated, and of what the process used at its start. So it
+//! is the same in every run of a simulation. INFO shows the allocator's own figures beside it.
+
+use rand_core::Rng;
+use seawall_base::time::Now;
+use seawall_config::MaxmemoryPolicy;
+use seawall_data::keyspace::eviction::Rules;
+use seawall_data::keyspace::{Access, Key, Victim};
+use seawall_ha::replication::Backlog;
+use tracing::warn;
+
+use super::eviction_policy::{access, policy};
+use crate::observability::stats::CommandLog;
+use crate::{Class, Engine, Failure};
+
+/// The number of keys that one command evicts at most, so that no client waits long because of memory that
+/// others have used. The next commands and the node's own steps continue.
+const EVICTIONS_MAX: usize = 64;
+
+/// The limit for `maxmemory-samples`. More samples would not give better choices, and with the largest value
+/// of the parameter a command would never end.
+const SAMPLES_MAX: usize = 64;
+
+/// The memory of the replication backlog in bytes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ReplicationMemory {
+    /// The part within `repl-backlog-size`, kept for partial resyncs.
+    pub backlog: usize,
+    /// The part beyond that, kept because a replica has not been sent it yet.
+    pub replicas: usize,
+}
+
+impl ReplicationMemory {
+    /// Both parts together.
+    pub fn total(self) -> usize {
+        self.backlog + self.replicas
+    }
+}
+
+impl Engine {
+    /// The memory in use in bytes: `used_memory` in INFO.
+    pub fn used_memory(&self) -> usize {
+        self.identity.startup_memory_bytes
+            + self.keyspace.memory_bytes()
+            + self.incoming_bytes()
+            + self.garbage.bytes()
+            + self.clients_memory()
+            + self.scripts.memory_bytes()
+            + self.tracking.memory_bytes()
+            + self.command_logs_memory()
+            + self.replication_memory().total()
+            + self.aof_memory()
+    }
+
+    /// Effects that wait to be written, and the entries of a group's log that are in memory.
+    pub(crate) fn aof_memory(&self) -> usize {
+        let raft = self.group.as_ref().and_then(|state| state.group.raft());
+        (self.aof.policy.held() + raft.map_or(0, |raft| raft.log().memory_bytes())) as usize
+    }
+
+    /// The part of the memory in use that does not count for `maxmemory`: data that replicas and the AOF have
+    /// not taken yet. Evicting keys would add to it.
+    pub fn memory_not_evictable(&self) -> usize {
+        self.replication_memory().replicas + self.aof_memory() + self.given.copied_bytes()
+    }
+
+    /// The memory of the replication backlog.
+    pub fn replication_memory(&self) -> ReplicationMemory {
+        let total = self.replication.backlog.as_ref().map_or(0, Backlog::memory_bytes);
+        let backlog = total.min(self.config.repl_backlog_size_bytes as usize);
+        match self.replication.replicas.is_empty() {
+            true => ReplicationMemory { backlog: total, replicas: 0 },
+            false => ReplicationMemory { backlog, replicas: total - backlog },
+        }
+    }
+
+    /// The memory of the slow log and the logs of large requests and replies, in bytes.
+    fn command_logs_memory(&self) -> usize {
+        [&self.slowlog, &self.large_requests, &self.large_replies].map(CommandLog::memory_bytes).iter().sum()
+    }
+
+    /// The memory of all clients in bytes.
+    pub fn clients_memory(&self) -> usize {
+        self.sessions.memory_bytes()
+    }
+
+    /// [`Engine::make_room`], if `maxmemory` is set.
+    #[inline]
+    pub(crate) fn make_room_if_limited(&mut self, needs_memory: bool, now: Now) -> Result<(), Failure> {
+        if self.config.maxmemory_bytes == 0 { Ok(()) } else { self.make_room(needs_memory, now) }
+    }
+
+    /// Evicts keys until `maxmemory` is met, as far as one command may do so. Fails if the command needs
+    /// memory, the limit is exceeded and nothing can be evicted.
+    ///
+    /// Memory that a command has added beyond the limit is freed before the next command, however many keys
+    /// that costs. Otherwise a few large values among many small keys would grow faster than eviction can
+    /// free.
+    #[inline(never)]
+    pub(crate) fn make_room(&mut self, needs_memory: bool, now: Now) -> Result<(), Failure> {
+        // Requests that run while a script is suspended must neither remove data that the script uses, nor
+        // lift the limit for the scripts that follow in its transaction.
+        if self.is_script_suspended() {
+            return Ok(());
+        }
+        self.is_out_of_memory = !self.evict_if_full(now);
+        if self.is_out_of_memory && needs_memory { Err(Failure::OOM) } else { Ok(()) }
+    }
+
+    /// Evicts keys if the limit is exceeded. False if it is exceeded and nothing can be evicted.
+    fn evict_if_full(&mut self, now: Now) -> bool {
+        if self.pause.active(now.mono).is_some() || self.leaves_memory_to_primary() {
+            return true;
+        }
+        if !self.garbage.is_empty() && self.exceeds_limit(0) {
+            // Memory that waits to be freed counts as used. It is freed first, so that no key is evicted for
+            // it.
+            self.free_garbage();
+        }
+        if !self.is_memory_full() {
+            self.stats.note_memory_full(false, now.mono);
+            self.keyspace_bytes_seen = self.keyspace.memory_bytes();
+            return true;
+        }
+        let begin = self.measure();
+        let found = self.evict_enough(now);
+        self.note_since("eviction-cycle", begin, now);
+        self.stats.note_memory_full(self.is_memory_full(), now.mono);
+        found
+    }
+
+    /// Evicts as many keys as one command may. False if nothing is left to evict and the limit is still
+    /// exceeded.
+    fn evict_enough(&mut self, now: Now) -> bool {
+        let mut evictions = 0;
+        let mut done = |engine: &Engine| {
+            evictions += 1;
+            let is_held = || engine.keyspace.memory_bytes() <= engine.keyspace_bytes_seen;
+            !engine.is_memory_full() || evictions > EVICTIONS_MAX && is_held()
+        };
+        let mut found = true;
+        while !done(self) && found {
+            found = self.evict_one(now);
+        }
+        self.keyspace_bytes_seen = self.keyspace.memory_bytes();
+        found
+    }
+
+    /// Whether keys have to be evicted: `maxmemory` is exceeded even without the memory that waits to be
+    /// freed.
+    pub(crate) fn is_memory_full(&self) -> bool {
+        self.exceeds_limit(self.garbage.bytes())
+    }
+
+    /// Whether more than `maxmemory` is used, without counting `without` bytes.
+    fn exceeds_limit(&self, without: usize) -> bool {
+        let limit = self.config.maxmemory_bytes;
+        let counted = || self.used_memory().saturating_sub(without + self.memory_not_evictable());
+        limit != 0 && counted() as u64 > limit
+    }
+
+    /// Logs a warning if a new `maxmemory` is less than the memory in use.
+    pub fn warn_of_low_limit(&self) {
+        if self.exceeds_limit(0) {
+            let used = self.used_memory().saturating_sub(self.memory_not_evictable());
+            warn!(
+                "WARNING: the new maxmemory value set via CONFIG SET ({}) is smaller than the current memory usage ({used}). This will \
+                 result in key eviction and/or the inability to accept new write commands depending on the maxmemory-policy.",
+                self.config.maxmemory_bytes
+            );
+        }
+    }
+
+    /// Evicts some keys between commands. True while more have to be evicted.
+    pub fn evict_step(&mut self, now: Now) -> bool {
+        let is_full = self.is_memory_full();
+        if !is_full {
+            self.stats.note_memory_full(false, now.mono);
+        }
+        is_full
+            && !self.leaves_memory_to_primary()
+            && !self.is_script_suspended()
+            && self.pause.active(now.mono).is_none()
+            && self.make_room(true, now).is_ok()
+            && self.is_memory_full()
+    }
+
+    /// Evicts one key. False if the policy allows none.
+    fn evict_one(&mut self, now: Now) -> bool {
+        let rules = Rules {
+            policy: policy(self.config.maxmemory_policy),
+            samples: (self.config.maxmemory_samples as usize).min(SAMPLES_MAX),
+            access: self.access,
+        };
+        let random = &mut self.random;
+        let victim = self.eviction.choose(
+            &self.keyspace.databases,
+            self.keyspace.hasher(),
+            rules,
+            now.wall.millis(),
+            || random.next_u64(),
+        );
+        let Some(Victim { database, key }) = victim else { return false };
+        self.evict(database, &key, now);
+        true
+    }
+
+    fn evict(&mut self, db: usize, key: &[u8], now: Now) {
+        let key: Key<'_> = self.keyspace.hasher().key(key);
+        let begin = self.measure();
+        if let Some(evicted) = self.keyspace.databases[db].remove(&key) {
+            self.discard(evicted);
+            self.note_since("eviction-del", begin, now);
+            self.key_event(db, Class::Evicted, "evicted", &key);
+            self.key_changed(db, &key, None);
+            self.stats.evicted_keys += 1;
+            let verb: &[u8] = if self.config.lazyfree_lazy_eviction { b"UNLINK" } else { b"DEL" };
+            self.effects.begin();
+            self.effects.push(db, &[verb, key.bytes]);
+            self.effects.end();
+        }
+    }
+
+    /// How the access clocks of entries are to be read: as LRU or LFU.
+    pub fn access(&self) -> Access {
+        self.access
+    }
+
+    /// Whether the `maxmemory-policy` uses access clocks, so that they are worth saving.
+    pub fn saves_use(&self) -> bool {
+        use MaxmemoryPolicy::{AllkeysLfu, AllkeysLrm, AllkeysLru, VolatileLfu, VolatileLrm, VolatileLru};
+        matches!(
+            self.config.maxmemory_policy,
+            AllkeysLfu | AllkeysLrm | AllkeysLru | VolatileLfu | VolatileLrm | VolatileLru
+        )
+    }
+
+    /// Applies a change of the memory parameters.
+    pub fn memory_policy_changed(&mut self) {
+        self.access = access(&self.config);
+        self.eviction.clear();
+        // The next command must not have to evict all that a lower limit requires.
+        self.keyspace_bytes_seen = self.keyspace.memory_bytes();
+    }
+}

@@ -1,0 +1,9 @@
+//! What happens to keys beside commands: expiry, eviction, freeing, and notifications of changes.
+
+pub(crate) mod eviction_policy;
+pub(crate) mod expiry;
+pub(crate) mod fields;
+pub(crate) mod garbage;
+pub(crate) mod memory;
+pub(crate) mod notify;
+pub(crate) mod producers;

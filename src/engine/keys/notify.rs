@@ -1,0 +1,182 @@
+//! Tells others about changes of keys: WATCH, tracking clients, blocked clients and subscribers to keyspace
+//! notifications.
+//!
+//! Handlers report changes with [`Call::changed`](crate::Call::changed) and
+//! [`Call::event`](crate::Call::event). An event is a message to the channel of its key,
+//! `__keyspace@DB__:KEY`, and to that of its name, `__keyevent@DB__:NAME`, if `notify-keyspace-events`
+//! selects them. These messages are not replicated, since replicas publish their own.
+
+use std::io::Write;
+
+use seawall_base::time::Now;
+use seawall_data::keyspace::{Cleared, Key};
+
+use crate::Engine;
+use crate::clients::pubsub::Space;
+use crate::clients::session::SessionHandle;
+
+/// The class of an event in `notify-keyspace-events`. The numbers are the positions of the classes' letters
+/// in [`KeyspaceEvents::LETTERS`](seawall_config::KeyspaceEvents::LETTERS).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[repr(u8)]
+pub enum Class {
+    /// `g`: DEL, EXPIRE, RENAME, ...
+    Generic = 0,
+    /// `$`: string commands.
+    String = 1,
+    /// `l`: list commands.
+    List = 2,
+    /// `s`: set commands.
+    Set = 3,
+    /// `h`: hash commands.
+    Hash = 4,
+    /// `z`: sorted set commands.
+    SortedSet = 5,
+    /// `x`: keys that have expired.
+    Expired = 6,
+    /// `e`: keys that were evicted.
+    Evicted = 7,
+    /// `t`: stream commands.
+    Stream = 8,
+    /// `d`: commands of modules.
+    Module = 9,
+    /// `n`: keys that were created.
+    New = 10,
+    /// `m`: lookups of keys that do not exist.
+    KeyMiss = 11,
+    /// `o`: keys whose value was replaced as a whole.
+    Overwritten = 14,
+    /// `c`: keys whose value was replaced by one of another type.
+    TypeChanged = 15,
+    /// `a`: array commands.
+    Array = 16,
+}
+
+impl Engine {
+    /// Must be called after a key was changed, created or removed. `by` is the client whose command did it,
+    /// or `None` if the key expired or was evicted.
+    #[inline(always)]
+    pub fn key_changed(&mut self, db: usize, key: &Key<'_>, by: Option<SessionHandle>) {
+        if !self.migrations.is_empty()
+            || self.tracking.is_on()
+            || !self.waiting.is_empty()
+            || !self.watchers.is_empty()
+        {
+            self.tell_of_change(db, *key, by);
+        }
+    }
+
+    #[inline(never)]
+    fn tell_of_change(&mut self, db: usize, key: Key<'_>, by: Option<SessionHandle>) {
+        if !self.migrations.is_empty() {
+            self.migrations.note_change(db, key.bytes);
+        }
+        self.tell_clients_of_change(db, &key, by);
+    }
+
+    /// The part of [`Engine::key_changed`] for clients that track, await or watch the key.
+    #[inline(always)]
+    pub(crate) fn tell_clients_of_change(&mut self, db: usize, key: &Key<'_>, by: Option<SessionHandle>) {
+        if self.tracking.is_on() {
+            self.tracked_key_changed(key.bytes, by);
+        }
+        if !self.waiting.is_empty() {
+            self.waiting.touch(db, key.bytes);
+        }
+        if !self.watchers.is_empty() {
+            self.touch_watched(db, key);
+        }
+    }
+
+    /// Empties a database. Returns its number of keys and its contents, or `None` if it was empty.
+    pub fn clear_database(&mut self, db: usize, now: Now) -> Option<(usize, Cleared)> {
+        self.big_keys.on_clear(db);
+        let keys = self.keyspace.databases[db].len();
+        if keys == 0 {
+            return None;
+        }
+        if !self.watchers.is_empty() {
+            self.touch_watched_database(db, None, now);
+        }
+        let cleared = self.keyspace.databases[db].clear();
+        self.changes += keys as u64;
+        self.waiting.touch_all(db);
+        self.migrations.note_replacement(db);
+        Some((keys, cleared))
+    }
+
+    /// Swaps two databases (SWAPDB).
+    pub fn swap_databases(&mut self, a: usize, b: usize, now: Now) {
+        if !self.watchers.is_empty() && a != b {
+            self.touch_watched_database(a, Some(b), now);
+            self.touch_watched_database(b, Some(a), now);
+        }
+        self.keyspace.swap(a, b);
+        self.big_keys.on_swap(a, b);
+        self.changes += 1;
+        self.waiting.touch_all(a);
+        self.waiting.touch_all(b);
+        self.migrations.note_replacement(a);
+        self.migrations.note_replacement(b);
+    }
+
+    /// Publishes a keyspace notification, if its class is enabled.
+    #[inline(always)]
+    pub fn key_event(&mut self, db: usize, class: Class, event: &'static str, key: &Key<'_>) {
+        if self.config.notify_keyspace_events.has(class as u8) {
+            self.publish_event(db, event, key.bytes);
+        }
+    }
+
+    #[cold]
+    fn publish_event(&mut self, db: usize, event: &'static str, key: &[u8]) {
+        let events = self.config.notify_keyspace_events;
+        if events.by_key() {
+            self.publish(Space::Channels, &channel("__keyspace@", db, key), event.as_bytes());
+        }
+        if events.by_event() {
+            self.publish(Space::Channels, &channel("__keyevent@", db, event.as_bytes()), key);
+        }
+    }
+}
+
+fn channel(start: &str, db: usize, end: &[u8]) -> Vec<u8> {
+    let mut channel = Vec::with_capacity(start.len() + end.len() + 8);
+    // Writing to memory cannot fail.
+    let _ = write!(channel, "{start}{db}__:");
+    channel.extend_from_slice(end);
+    channel
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Class;
+    use seawall_config::KeyspaceEvents;
+
+    #[test]
+    fn classes_are_at_the_places_of_their_letters() {
+        use Class::*;
+        let classes = [
+            (Generic, b'g'),
+            (String, b'$'),
+            (List, b'l'),
+            (Set, b's'),
+            (Hash, b'h'),
+            (SortedSet, b'z'),
+            (Expired, b'x'),
+            (Evicted, b'e'),
+            (Stream, b't'),
+            (Module, b'd'),
+            (Array, b'a'),
+            (New, b'n'),
+            (KeyMiss, b'm'),
+            (Overwritten, b'o'),
+            (TypeChanged, b'c'),
+        ];
+        for (class, letter) in classes {
+            assert_eq!(KeyspaceEvents::LETTERS[class as usize], letter, "{class:?}");
+            let selected = KeyspaceEvents::from_letters(&[letter, b'K']).unwrap();
+            assert!(classes.iter().all(|(other, _)| selected.has(*other as u8) == (*other == class)));
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! What only Seawall can tell: which writes are at risk, which wait, and what failovers have cost. Each figure is
+//! also a metric, with `seawall_` before its name.
+
+use std::time::Duration;
+
+use seawall_ha::overview::FailoverRecord;
+
+use super::Unit::{self, Bytes, Count, Seconds};
+use super::row::{Row, counter, flag, gauge, own};
+use super::{Family, Field, Kind, Member, Value, View};
+use crate::observability::observation::{DELAYS, LinkEnd};
+
+pub(super) const ROWS: &[Row] = &[
+    own(
+        "1 if `/readyz` answers 200.",
+        flag("ready", |view| view.engine.check_ready(view.now.mono).is_ok().into()),
+    ),
+    own(
+        "1 if `/primary` answers 200.",
+        flag("accepts_writes", |view| view.engine.check_primary(view.now.mono).is_ok().into()),
+    ),
+    own(
+        "On a primary with replicas: the writes that none of them has acknowledged. A failover may lose them.",
+        gauge("unreplicated_bytes", Bytes, |view| {
+            view.engine.unreplicated(view.now.mono).map(|it| it.0).into()
+        }),
+    ),
+    own(
+        "The age of the oldest write that no replica has acknowledged.",
+        gauge("unreplicated_seconds", Seconds, |view| {
+            view.engine.unreplicated(view.now.mono).map(|it| seconds(it.1)).into()
+        }),
+    ),
+    own(
+        "With an AOF that the server syncs: the writes that are not synced. A power loss may lose them.",
+        gauge("unsynced_bytes", Bytes, |view| view.engine.unsynced(view.now.mono).map(|it| it.0).into()),
+    ),
+    own(
+        "The age of the oldest write that is not synced.",
+        gauge("unsynced_seconds", Seconds, |view| {
+            view.engine.unsynced(view.now.mono).map(|it| seconds(it.1)).into()
+        }),
+    ),
+    Row::Each(Family {
+        prefix: "writes_delayed_",
+        label: "reason",
+        fields: &[Field { name: "", kind: Kind::Flag, unit: Unit::None }],
+        read: delays,
+    }),
+    Row::Each(Family {
+        prefix: "writes_delayed_seconds_total_",
+        label: "reason",
+        fields: &[Field { name: "", kind: Kind::Counter, unit: Seconds }],
+        read: delay_times,
+    }),
+    Row::Each(Family {
+        prefix: "failovers_total_",
+        label: "result",
+        fields: &[Field { name: "", kind: Kind::Counter, unit: Count }],
+        read: failovers,
+    }),
+    own(
+        "When the last failover that this node has seen in its own shard ended, in Unix seconds.",
+        gauge("last_failover_timestamp_seconds", Seconds, |view| {
+            last(view).and_then(|it| it.ended).map(|at| at.seconds()).into()
+        }),
+    ),
+    own(
+        "How long the last failover took, as far as this node has seen it.",
+        gauge("last_failover_duration_seconds", Seconds, |view| {
+            last(view).and_then(FailoverRecord::duration).map(seconds).into()
+        }),
+    ),
+    own(
+        "The bytes of the old primary's stream that the new one never got. Absent while that is not known.",
+        gauge("last_failover_lost_bytes_max", Bytes, |view| {
+            last(view).and_then(|it| it.lost_bytes_max).into()
+        }),
+    ),
+    own(
+        "On a primary in a cluster: how much longer it may serve without a confirmation by a majority.",
+        gauge("lease_remaining_seconds", Seconds, |view| {
+            view.engine.cluster.as_ref().and_then(|it| it.lease_remaining(view.now.mono)).map(seconds).into()
+        }),
+    ),
+    own(
+        "In a group: the part of this member's log that is not known to be committed.",
+        gauge("commit_lag_bytes", Bytes, |view| view.engine.commit_lag_bytes().into()),
+    ),
+    own(
+        "In a group: 1 if this member knows a primary.",
+        flag("group_has_primary", |view| {
+            view.engine.group.as_ref().map(|state| state.group.primary_address().is_some()).into()
+        }),
+    ),
+    own("In a group: its voters.", gauge("group_voters", Count, |view| voters(view).map(|it| it.0).into())),
+    own(
+        "In a group: the voters that answer this member, with itself.",
+        gauge("group_voters_up", Count, |view| voters(view).map(|it| it.1).into()),
+    ),
+    own(
+        "1 if sentinel.conf, nodes.conf or group.state cannot be saved. The node does not vote then.",
+        flag("config_unsaved", |view| view.engine.unsaved_state().map(|why| why.is_some()).into()),
+    ),
+    own(
+        "On a replica: 1 if it refuses the snapshot of a primary that has lost its data.",
+        flag("sync_refused", |view| {
+            view.engine.replication.is_replica().then(|| view.engine.is_refusing()).into()
+        }),
+    ),
+    own(
+        "On a replica: 1 if it cannot apply or store what its primary sends.",
+        flag("link_stopped", |view| {
+            view.engine
+                .replication
+                .is_replica()
+                .then(|| view.engine.observation.link_end == LinkEnd::Lasting)
+                .into()
+        }),
+    ),
+    own(
+        "The spans that exceeded a limit, or that the collector did not take.",
+        counter("spans_dropped_total", Count, |view| view.engine.observation.spans.dropped.into()),
+    ),
+];
+
+fn seconds(time: Duration) -> Value<'static> {
+    Value::Decimal(time.as_secs_f64(), 3)
+}
+
+fn last<'a>(view: &View<'a>) -> Option<&'a FailoverRecord> {
+    view.engine.observation.history.last.as_ref()
+}
+
+fn voters(view: &View<'_>) -> Option<(usize, usize)> {
+    view.engine.group.as_ref()?.group.voter_counts()
+}
+
+fn member(label: &'static str, value: Value<'static>) -> Member<'static> {
+    Member { label: label.into(), values: vec![value] }
+}
+
+fn delays<'a>(view: &View<'a>) -> Vec<Member<'a>> {
+    let present = view.engine.write_delay(view.now.mono);
+    DELAYS.iter().map(|reason| member(reason, (present == Some(reason)).into())).collect()
+}
+
+fn delay_times<'a>(view: &View<'a>) -> Vec<Member<'a>> {
+    let times = DELAYS.iter().zip(view.engine.observation.delayed);
+    times.map(|(reason, time)| member(reason, seconds(time))).collect()
+}
+
+fn failovers<'a>(view: &View<'a>) -> Vec<Member<'a>> {
+    let history = &view.engine.observation.history;
+    vec![member("done", history.done.into()), member("aborted", history.aborted.into())]
+}

@@ -1,0 +1,66 @@
+//! What figures are read from.
+
+use std::cell::OnceCell;
+
+use seawall_base::time::Now;
+use seawall_config::Config;
+
+use super::MemoryUse;
+use crate::clients::session::ClientFigures;
+use crate::durability::persistence::SaveFigures;
+use crate::observability::stats::Stats;
+use crate::{Engine, WaitFigures};
+
+/// The engine at one moment. What several figures need and takes time to compute is computed once, when the
+/// first of them is read.
+pub struct View<'a> {
+    /// The engine.
+    pub engine: &'a Engine,
+    /// Its parameters.
+    pub config: &'a Config,
+    /// Its counters.
+    pub stats: &'a Stats,
+    /// The time, which the engine itself does not know.
+    pub now: Now,
+    clients: OnceCell<ClientFigures>,
+    memory: OnceCell<MemoryUse>,
+    saves: OnceCell<SaveFigures>,
+    waits: OnceCell<WaitFigures>,
+}
+
+impl<'a> View<'a> {
+    /// The engine at this time.
+    pub fn new(engine: &'a Engine, now: Now) -> View<'a> {
+        View {
+            engine,
+            config: &engine.config,
+            stats: &engine.stats,
+            now,
+            clients: OnceCell::new(),
+            memory: OnceCell::new(),
+            saves: OnceCell::new(),
+            waits: OnceCell::new(),
+        }
+    }
+
+    pub(super) fn clients(&self) -> &ClientFigures {
+        self.clients.get_or_init(|| self.engine.sessions.recent_figures())
+    }
+
+    /// All clients but replicas.
+    pub(super) fn connected_clients(&self) -> usize {
+        self.engine.sessions.len().saturating_sub(self.clients().replicas)
+    }
+
+    pub(super) fn memory(&self) -> &MemoryUse {
+        self.memory.get_or_init(|| MemoryUse::of(self.engine))
+    }
+
+    pub(super) fn saves(&self) -> &SaveFigures {
+        self.saves.get_or_init(|| self.engine.save_figures())
+    }
+
+    pub(super) fn waits(&self) -> &WaitFigures {
+        self.waits.get_or_init(|| self.engine.wait_figures())
+    }
+}

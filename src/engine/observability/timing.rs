@@ -1,0 +1,147 @@
+//! Counts how long a command took, and adds it to the logs whose thresholds it exceeds.
+
+use std::time::Duration;
+
+use seawall_base::protocol::request::Request;
+use seawall_base::time::Now;
+
+use super::identity::address_text;
+use crate::clients::session::SessionHandle;
+use crate::command::Flag;
+use crate::command::secrets;
+use crate::command::table::CommandId;
+use crate::{Engine, Prepared};
+
+impl Engine {
+    /// Must be called after [`Engine::run`]. Notes how long the request took, then serves blocked clients
+    /// that waited for its changes.
+    pub fn finish(
+        &mut self,
+        client: SessionHandle,
+        request: Request<'_>,
+        prepared: Prepared,
+        elapsed: Duration,
+        now: Now,
+    ) {
+        self.count_time(client, request, prepared, elapsed, now);
+        self.serve_waiting(now);
+    }
+
+    /// Updates the command statistics, and adds the command to the slow log and the like.
+    pub fn count_time(
+        &mut self,
+        client: SessionHandle,
+        request: Request<'_>,
+        prepared: Prepared,
+        elapsed: Duration,
+        now: Now,
+    ) {
+        self.count_nanos(client, &request, &prepared, elapsed.as_nanos() as u64, &now);
+    }
+
+    /// [`Engine::count_time`] for the path that every request takes.
+    #[inline(always)]
+    pub fn count_nanos(
+        &mut self,
+        client: SessionHandle,
+        request: &Request<'_>,
+        prepared: &Prepared,
+        nanos: u64,
+        now: &Now,
+    ) {
+        let Some(id) = prepared.command else { return };
+        if self.uncounted {
+            return self.finish_later(client, Duration::from_nanos(nanos));
+        }
+        self.stats.commands[id as usize].nanos += nanos;
+        if self.config.latency_tracking {
+            self.stats.durations[id as usize].get_or_insert_default().record(nanos);
+        }
+        if self.is_for_a_log(request, nanos / 1000) {
+            self.log_command(client, *request, id, (nanos / 1000) as i64, *now);
+        }
+        if self.charges_costs()
+            || self.config.latency_monitor_threshold_ms != 0
+            || self.observation.spans.is_on
+        {
+            self.observe_time(client, (*request, *prepared), id, Duration::from_nanos(nanos), *now);
+        }
+    }
+
+    #[inline(always)]
+    fn is_for_a_log(&self, request: &Request<'_>, micros: u64) -> bool {
+        // A negative limit turns its log off. As an unsigned number it is beyond every figure.
+        let config = &self.config;
+        micros >= config.slowlog_log_slower_than_us as u64
+            || request.bytes() as u64 >= config.commandlog_request_larger_than_bytes as u64
+            || self.reply_bytes as u64 >= config.commandlog_reply_larger_than_bytes as u64
+    }
+
+    /// For HOTKEYS, CLUSTER SLOT-STATS, the latency monitor and traces.
+    #[inline(never)]
+    fn observe_time(
+        &mut self,
+        client: SessionHandle,
+        (request, prepared): (Request<'_>, Prepared),
+        id: CommandId,
+        elapsed: Duration,
+        now: Now,
+    ) {
+        if self.charges_costs() {
+            self.charge(client, request, prepared, elapsed, now);
+        }
+        let event = if self.table.row(id).has(Flag::Fast) { "fast-command" } else { "command" };
+        self.note_latency(event, elapsed, now);
+        if self.may_trace(client, elapsed.as_micros() as i64) {
+            self.trace_request(client, (id, request), elapsed, now);
+        }
+    }
+
+    #[cold]
+    fn finish_later(&mut self, client: SessionHandle, elapsed: Duration) {
+        if let Some(blocked) = &mut self.sessions[client].blocked {
+            blocked.ran += elapsed;
+            self.trace_blocking(client);
+        }
+    }
+
+    /// Adds a command to the logs whose thresholds it exceeds.
+    #[cold]
+    fn log_command(
+        &mut self,
+        client: SessionHandle,
+        request: Request<'_>,
+        id: CommandId,
+        micros: i64,
+        now: Now,
+    ) {
+        let row = self.table.row(id);
+        if row.has(Flag::SkipCommandLog) {
+            return;
+        }
+        let (session, config) = (&self.sessions[client], &self.config);
+        let words: Vec<&[u8]> = secrets::shown_words(row.command, request);
+        let large_request = (
+            request.bytes() as i64,
+            config.commandlog_request_larger_than_bytes,
+            config.commandlog_large_request_max_len,
+        );
+        let large_reply = (
+            self.reply_bytes as i64,
+            config.commandlog_reply_larger_than_bytes,
+            config.commandlog_large_reply_max_len,
+        );
+        self.slowlog.limit_entries(config.slowlog_entry_max_argc, config.slowlog_entry_max_string_bytes);
+        let logs = [
+            (&mut self.slowlog, (micros, config.slowlog_log_slower_than_us, config.slowlog_max_len)),
+            (&mut self.large_requests, large_request),
+            (&mut self.large_replies, large_reply),
+        ];
+        for (log, (figure, limit, length_max)) in logs {
+            if limit >= 0 && figure >= limit && length_max > 0 {
+                let who = (address_text(&session.peer), session.name.clone());
+                log.add(words.iter().copied(), who, (now.wall, figure as u64), length_max as usize);
+            }
+        }
+    }
+}

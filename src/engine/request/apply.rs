@@ -1,0 +1,270 @@
+//! Applies commands that have already happened: from the AOF, or from the replication stream of this node's
+//! primary.
+//!
+//! They are found by their original names, since `rename-command` is only for clients. No rule that protects
+//! a node from its clients applies to them: not those on memory, replicas and read-only data, not the limits
+//! for expiry times and string lengths, and not a script's flags and time slices.
+//!
+//! Nothing expires while they are applied: the stream says when a key is deleted.
+//!
+//! Each of these commands has succeeded where it came from. If one fails here, the data differs or the
+//! command is unknown. Nothing after it may be applied then, and [`Unapplied`] contains the reason. Only
+//! commands that provably changed nothing may fail:
+//!
+//! - Commands that never change data.
+//! - Commands of modules that Redis replicates although they have failed, such as BF.ADD on a full filter.
+//! - Scripts, which Redis up to version 6 replicates as a whole. If a script has written and then fails, it
+//!   did the same where it came from. But if it met something that depends on the node and not on the data,
+//!   such as an unknown command, it may not fail.
+//!
+//! Commands that only define an index of Redis's search are skipped, as such definitions are in an RDB file.
+
+use std::fmt;
+
+use seawall_base::protocol::client::{DecodeLimits, Decoder, Value, encode};
+use seawall_base::protocol::reply::Version;
+use seawall_base::protocol::request::{Batch, Request};
+use seawall_base::text::quote::write_quoted;
+use seawall_base::time::{Now, UnixTime};
+
+use super::gates;
+use super::running::{Running, Source};
+use crate::clients::session::SessionHandle;
+use crate::command::table::Row;
+use crate::command::{Flag, Group};
+use crate::{Engine, Failure, Flow, Prepared};
+
+/// How much of a command an error message repeats, in bytes.
+const SHOWN_BYTES_MAX: usize = 256;
+const UNKNOWN: Failure = Failure::fixed("ERR unknown command");
+const NOT_REPEATED: Failure = Failure::fixed("ERR not a command that can come from an AOF or a primary");
+
+/// Commands whose replies have no fixed order. Redis up to version 6 replicates scripts as a whole, and sorts
+/// these replies for them.
+const SORTED: [&str; 7] = ["hkeys", "hvals", "keys", "sdiff", "sinter", "smembers", "sunion"];
+
+/// What follows `FT.` in the commands of Redis's search that change no key.
+const OF_INDEXES: &str = "create _createifnx alter _alterifnx dropindex _dropindexifx aliasadd _aliasaddifnx aliasupdate \
+    aliasdel _aliasdelifx synupdate dictadd dictdel";
+
+/// Why a command that has already happened cannot be applied here. The text is one line.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Unapplied {
+    command: String,
+    error: String,
+    /// The command was not run, since this version does not know it or this form of it. The data is
+    /// unchanged.
+    pub is_unknown: bool,
+    /// The command selects a database. Without it, what follows would go to another database.
+    pub misplaces: bool,
+}
+
+impl fmt::Display for Unapplied {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Unapplied { command, error, .. } = self;
+        write!(f, "'{command}' cannot be applied: {error}")
+    }
+}
+
+impl Engine {
+    /// Whether the current command has already happened: it comes from the AOF or the primary.
+    #[inline]
+    pub fn is_applying(&self) -> bool {
+        self.persistence.replaying().is_some()
+    }
+
+    /// [`Engine::prepare`] for a command that has already happened.
+    pub fn prepare_applied(&self, db: usize, request: Request<'_>) -> Prepared {
+        self.prepare_found(self.table.find_original(request.arg(0)), db, request)
+    }
+
+    /// [`Engine::prepare_all`] for the first `count` commands of a batch, which have already happened.
+    pub fn prepare_all_applied(
+        &self,
+        db: usize,
+        (batch, count, input): (&Batch, usize, &[u8]),
+        prepared: &mut Vec<Prepared>,
+    ) {
+        self.prepare_all_found(|name| self.table.find_original(name), db, (batch, count, input), prepared);
+    }
+
+    /// Checks whether a command that has already happened can be run here.
+    pub fn check_applied(&self, request: Request<'_>, prepared: Prepared) -> Result<(), Unapplied> {
+        let refused = match gates::resolve(&self.table, prepared, request) {
+            Ok(row) if row.has(Flag::Admin) && !row.has(Flag::Write) && !is_for_cluster(row) => NOT_REPEATED,
+            Ok(_) => return Ok(()),
+            Err(_) if prepared.command.is_none() && is_of_an_index(request) => return Ok(()),
+            Err(_) if prepared.command.is_none() => UNKNOWN,
+            Err(failure) => failure,
+        };
+        Err(self.unapplied(request, &refused, true))
+    }
+
+    /// Prepares and applies a command that has already happened ([`Engine::apply`]).
+    pub fn replay(
+        &mut self,
+        client: SessionHandle,
+        request: Request<'_>,
+        out: &mut Vec<u8>,
+        now: Now,
+    ) -> Result<(), Unapplied> {
+        let prepared = self.prepare_applied(self.sessions[client].db, request);
+        self.apply(client, request, prepared, out, now)
+    }
+
+    /// Applies a command that has already happened, as this client. Its reply is written to `out`; callers
+    /// may ignore it.
+    pub fn apply(
+        &mut self,
+        client: SessionHandle,
+        request: Request<'_>,
+        prepared: Prepared,
+        out: &mut Vec<u8>,
+        now: Now,
+    ) -> Result<(), Unapplied> {
+        if let Err(unapplied) = self.check_applied(request, prepared) {
+            self.count_rejected(prepared, &UNKNOWN);
+            return Err(unapplied);
+        }
+        let Some(id) = prepared.command else {
+            self.skip_index_command(request);
+            return Ok(());
+        };
+        let (command, key) = (self.table.row(id).command, prepared.key);
+        let (version, source) = (Version::Resp2, Source::Client);
+        // No key has expired at this time.
+        let at = Now { mono: now.mono, wall: UnixTime(0) };
+        let (start, changes) = (out.len(), self.changes);
+        self.uncounted = false;
+        self.nesting += 1;
+        let flow = self.execute(request, Running { client, command, id, key, version, source }, out, at);
+        self.nesting -= 1;
+        let trace = std::mem::take(&mut self.following.script);
+        if let Some((inner, failure)) = trace.obstacle {
+            let error = Failure::new([b"in it, '", inner.as_bytes(), b"' failed: ", failure.text()].concat());
+            return Err(self.unapplied(request, &error, false));
+        }
+        if !matches!(flow, Flow::Continue | Flow::Blocked) {
+            return Err(self.unapplied(request, &NOT_REPEATED, false));
+        }
+        let Some(error) = out[start..].strip_prefix(b"-") else { return Ok(()) };
+        let has_changed = self.changes != changes || trace.has_published;
+        if may_fail(self.table.row(id), has_changed) {
+            return Ok(());
+        }
+        let error = Failure::new(error.trim_ascii_end());
+        Err(self.unapplied(request, &error, false))
+    }
+
+    #[cold]
+    fn skip_index_command(&self, request: Request<'_>) {
+        tracing::warn!("'{}' is skipped: Seawall keeps no search indexes", self.shown_in_log(request));
+    }
+
+    #[cold]
+    fn unapplied(&self, request: Request<'_>, failure: &Failure, is_unknown: bool) -> Unapplied {
+        // An error may repeat arguments.
+        let is_hidden = self.config.hide_user_data_from_log;
+        let mut error = one_line(if is_hidden { failure.code().as_bytes() } else { failure.text() });
+        if failure.text().ends_with(Failure::DB_INDEX.text()) {
+            let databases = self.keyspace.databases.len();
+            error.push_str(&format!(" (databases is set to {databases}, increase it)"));
+        }
+        let misplaces = request.name().eq_ignore_ascii_case(b"select");
+        Unapplied { command: self.shown_in_log(request), error, is_unknown, misplaces }
+    }
+
+    fn shown_in_log(&self, request: Request<'_>) -> String {
+        match self.config.hide_user_data_from_log {
+            true => format!("{} *redacted*", request.name()[..request.name().len().min(32)].escape_ascii()),
+            false => shown(request),
+        }
+    }
+
+    /// Notes a command that an applied script has called, and its reply.
+    pub(crate) fn note_script_call(&mut self, request: Request<'_>, prepared: Prepared, reply: &mut Vec<u8>) {
+        let row = prepared.command.map(|id| self.table.row(id));
+        if row.is_some_and(|row| SORTED.contains(&row.command.name)) {
+            sort(reply);
+        }
+        let is_out_of_range =
+            reply.strip_prefix(b"-").is_some_and(|error| error.starts_with(Failure::DB_INDEX.text()));
+        let failure = match row {
+            None => UNKNOWN,
+            Some(_) if is_out_of_range => Failure::DB_INDEX,
+            Some(row) => {
+                self.following.script.has_published |= row.has(Flag::PubSub);
+                return;
+            }
+        };
+        let command = self.shown_in_log(request);
+        self.following.script.obstacle.get_or_insert((command, failure));
+    }
+}
+
+/// Whether a command may fail, because it failed in the same way where it came from, or changed nothing
+/// there.
+fn may_fail(row: &Row, has_changed: bool) -> bool {
+    let runs_script = row.command.group == Group::Scripting && !row.has(Flag::Write);
+    let is_harmless = row.has(Flag::FailsInStream) && !has_changed;
+    is_harmless
+        || row.has(Flag::ReadOnly)
+        || row.has(Flag::PubSub)
+        || is_for_cluster(row)
+        || runs_script && has_changed
+}
+
+/// Whether the command changes only an index of Redis's search. With DD, dropping an index deletes its documents.
+fn is_of_an_index(request: Request<'_>) -> bool {
+    let name = request.name().to_ascii_lowercase();
+    let Some(name) = name.strip_prefix(b"ft.") else { return false };
+    let deletes = request.len() > 2 && request.arg(2).eq_ignore_ascii_case(b"dd");
+    OF_INDEXES.split(' ').any(|known| known.as_bytes() == name) && !deletes
+}
+
+/// Whether a primary in a cluster sends this command to its replicas. It changes no data.
+fn is_for_cluster(row: &Row) -> bool {
+    matches!(row.command.name, "cluster|setslot" | "cluster|failover" | "cluster|syncslots")
+}
+
+/// A command as one line, cut off if it is too long. Words with special characters are quoted.
+fn shown(request: Request<'_>) -> String {
+    let mut line = Vec::new();
+    for word in request.iter() {
+        if line.len() >= SHOWN_BYTES_MAX {
+            line.extend_from_slice(b" ...");
+            break;
+        }
+        if !line.is_empty() {
+            line.push(b' ');
+        }
+        let part = &word[..word.len().min(SHOWN_BYTES_MAX - line.len().min(SHOWN_BYTES_MAX - 1))];
+        if !part.is_empty() && part.iter().all(u8::is_ascii_graphic) {
+            line.extend_from_slice(part);
+        } else {
+            write_quoted(&mut line, part);
+        }
+        if part.len() < word.len() {
+            line.extend_from_slice(b"...");
+        }
+    }
+    String::from_utf8_lossy(&line).into_owned()
+}
+
+/// Sorts the strings of an encoded array. Any other reply stays as it is.
+fn sort(reply: &mut Vec<u8>) {
+    let mut decoder = Decoder::new(DecodeLimits::default());
+    decoder.feed(reply);
+    let Ok(Some(Value::Array(mut values))) = decoder.next() else { return };
+    if values.iter().all(|value| matches!(value, Value::Bulk(_))) {
+        values.sort_by(|a, b| a.as_bytes().cmp(&b.as_bytes()));
+        let words: Vec<&[u8]> = values.iter().filter_map(Value::as_bytes).collect();
+        reply.clear();
+        encode(reply, &words);
+    }
+}
+
+/// The error as one line. It may repeat arguments, which can contain any bytes.
+fn one_line(text: &[u8]) -> String {
+    String::from_utf8_lossy(text).chars().map(|c| if c.is_control() { ' ' } else { c }).collect()
+}

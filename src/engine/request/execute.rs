@@ -1,0 +1,167 @@
+//! Calls a command's handler, and passes on what it has done: to the effects, the statistics, and clients that track
+//! keys or run MONITOR.
+
+use seawall_base::protocol::request::Request;
+use seawall_base::time::Now;
+
+use super::running::{Running, Source};
+use crate::command::flow::Stop;
+use crate::command::secrets;
+use crate::command::table::CommandId;
+use crate::command::{Command, Flag};
+use crate::{Call, Engine, Failure, Flow};
+
+/// What is known when a handler has returned.
+#[derive(Clone, Copy)]
+pub(crate) struct Handled {
+    has_changed: bool,
+    /// Where the reply begins.
+    pub start: usize,
+}
+
+impl Engine {
+    /// Calls the handler. Its effects form an atomic batch.
+    #[inline(always)]
+    pub(crate) fn execute(
+        &mut self,
+        request: Request<'_>,
+        running: Running,
+        out: &mut Vec<u8>,
+        now: Now,
+    ) -> Flow {
+        Flow::of(self.execute_briefly(request, running, out, now))
+    }
+
+    /// [`Engine::execute`] with the flow in one word.
+    #[inline(always)]
+    pub(crate) fn execute_briefly(
+        &mut self,
+        request: Request<'_>,
+        Running { client, command, id, key, version, source }: Running,
+        out: &mut Vec<u8>,
+        now: Now,
+    ) -> Stop {
+        let first_key = self.table.row(id).first_key;
+        let mut call = Call::new(self, (client, request), (version, source), out, now);
+        call.turn_to(first_key, key);
+        match call.handle(id, command) {
+            (Ok(()), handled) if call.has_only_replied() => {
+                call.conclude_plainly(id, handled);
+                None
+            }
+            (result, handled) => call.conclude(id, source, result, handled),
+        }
+    }
+}
+
+impl Call<'_> {
+    /// Begins an atomic batch and calls the handler. [`Call::conclude`] must follow.
+    #[inline(always)]
+    pub(crate) fn handle(&mut self, id: CommandId, command: &Command) -> (Result<(), Failure>, Handled) {
+        let (start, before) = (self.reply.position(), self.engine.changes);
+        self.engine.stats.total_commands_processed += 1;
+        self.engine.stats.commands[id as usize].calls += 1;
+        self.engine.effects.begin();
+        let result = (command.handler)(self);
+        let has_changed = self.engine.changes != before;
+        if has_changed && !self.is_propagated && self.engine.effects.wanted() {
+            self.propagate_request(command);
+        }
+        (result, Handled { has_changed, start })
+    }
+
+    /// Propagates a command that has changed something as it came.
+    #[inline(never)]
+    fn propagate_request(&mut self, command: &Command) {
+        // The AOF and replicas need the original name: `rename-command` only applies to this node.
+        let is_renamed = self.engine.table.has_renamed();
+        let name = if is_renamed { command.parent_name().as_bytes() } else { self.request.name() };
+        self.engine.effects.push_request(self.db, name, self.request.iter_from(1));
+    }
+
+    /// Whether a command that has succeeded has left nothing but its reply and effects, and no client may have to hear of it. Then
+    /// [`Call::conclude_plainly`] is enough.
+    #[inline(always)]
+    pub(crate) fn has_only_replied(&self) -> bool {
+        self.flow.is_none()
+            && !self.has_failed
+            && !self.reply.has_gaps()
+            && !self.engine.tracking.is_on()
+            && self.engine.monitors == 0
+    }
+
+    #[inline(always)]
+    pub(crate) fn conclude_plainly(&mut self, id: CommandId, Handled { has_changed, start }: Handled) {
+        let engine = &mut *self.engine;
+        engine.reply_bytes = self.reply.position().saturating_sub(start);
+        engine.effects.end();
+        engine.settle_garbage(engine.nesting > 0);
+        if has_changed && engine.replication.is_replica() && engine.persistence.replaying().is_none() {
+            // The primary does not know what a client writes to a replica.
+            engine.note_own_expiries(self.client, self.request, id);
+        }
+        if has_changed && engine.effects.wanted() {
+            engine.note_write(self.client);
+        }
+    }
+
+    /// Ends the atomic batch, and writes the error if there is one. Returns what the node has to do.
+    #[inline(never)]
+    pub(crate) fn conclude(
+        &mut self,
+        id: CommandId,
+        source: Source,
+        result: Result<(), Failure>,
+        handled: Handled,
+    ) -> Stop {
+        let flow = self.flow.take();
+        if matches!(flow.as_deref(), Some(Flow::Script)) {
+            // The batch stays open until the script has ended.
+            self.engine.uncounted = true;
+            self.engine.note_suspended(id);
+            return flow;
+        }
+        self.conclude_plainly(id, handled);
+        self.engine.stats.commands[id as usize].failed += u64::from(self.has_failed || result.is_err());
+        if let Err(failure) = result {
+            self.replace_reply(handled.start, &failure);
+        }
+        if self.reply.has_gaps() {
+            self.engine.gaps.left = self.reply.take_gaps();
+            self.engine.reply_bytes += self.engine.gap_bytes();
+        }
+        if matches!(flow.as_deref(), Some(Flow::Blocked)) {
+            // The command counts when its client gets the reply.
+            self.engine.uncounted = true;
+            self.engine.stats.total_commands_processed -= 1;
+            self.engine.stats.commands[id as usize].calls -= 1;
+        }
+        self.tell_others(self.engine.table.row(id).command, source, flow.as_deref());
+        flow
+    }
+
+    /// An error replaces all that the handler has written so far.
+    fn replace_reply(&mut self, start: usize, failure: &Failure) {
+        self.engine.stats.count_error(failure.code());
+        drop(self.reply.take_gaps());
+        self.reply.rewind(start);
+        self.reply.error(failure.text());
+        self.engine.reply_bytes = self.reply.position() - start;
+    }
+
+    fn tell_others(&mut self, command: &'static Command, source: Source, flow: Option<&Flow>) {
+        if self.engine.tracking.is_on() && command.has(Flag::ReadOnly) {
+            self.engine.remember_reads(self.client, command, self.request);
+        }
+        // As in Redis, MONITOR shows neither administrative commands nor QUIT.
+        if self.engine.monitors > 0
+            && source != Source::Waiting
+            && !(command.has(Flag::SkipMonitor)
+                || command.has(Flag::Admin)
+                || matches!(flow, Some(Flow::Close)))
+        {
+            let words = secrets::shown_words(command, self.request);
+            self.engine.feed_monitors(self.client, &words, source, self.now);
+        }
+    }
+}

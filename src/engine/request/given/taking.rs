@@ -1,0 +1,98 @@
+//! Handing over an argument: the connection offers it, a command wants it.
+
+use seawall_base::protocol::request::Request;
+use seawall_data::keyspace::{Entry, Expiry, Key, NewValue, Value};
+use seawall_ha::replication::Blocks;
+
+use super::Wanted;
+use crate::clients::session::SessionHandle;
+use crate::{Call, Engine, Prepared};
+
+impl Engine {
+    /// Where to copy a large argument while it arrives, for the AOF and the replicas. To copy it all at once
+    /// would delay other clients. `None` if effects have no reader.
+    pub fn begin_copy(&self) -> Option<Blocks> {
+        let copy = self.effects.wanted().then(|| Blocks::counted(&self.given.copied_bytes))?;
+        let is_summed = self.effects.readers().log && self.config.aof_checksum;
+        Some(if is_summed { copy.with_checksum() } else { copy })
+    }
+
+    /// Announces that [`Engine::give_argument`] will be called after the next command, if that command wants
+    /// the argument. `input` is the buffer of the request and begins with the argument. `copy` is a copy of
+    /// it for the effects.
+    pub fn offer_argument(&mut self, input: &[u8], copy: Option<Blocks>) {
+        self.given.offered = true;
+        if let Some(copy) = copy.filter(|copy| copy.len() <= input.len()) {
+            self.effects.offer_copy(&input[..copy.len()], copy);
+        }
+    }
+
+    /// Ends the offer of [`Engine::offer_argument`]. Returns the copy, if it was not used.
+    pub fn withdraw_argument(&mut self) -> Option<Blocks> {
+        self.given.offered = false;
+        self.effects.withdraw_copy()
+    }
+
+    /// Whether a command waits for the argument.
+    pub fn wants_argument(&self) -> bool {
+        self.given.wanted.is_some()
+    }
+
+    /// Hands over the buffer that begins with the argument, and the copy that was not used.
+    pub fn give_argument(&mut self, buffer: Vec<u8>, copy: Option<Blocks>) {
+        match self.given.wanted.take() {
+            None => {}
+            Some(Wanted::Value { db, key, length }) => self.give_value(db, &key, length, buffer),
+            Some(Wanted::Queued { client, mut request, prepared, flags }) => {
+                request.fill(buffer);
+                if let Some(transaction) = &mut self.sessions[client].transaction {
+                    transaction.push(request, prepared, flags, copy);
+                }
+            }
+        }
+    }
+
+    fn give_value(&mut self, db: usize, key: &[u8], length: usize, mut buffer: Vec<u8>) {
+        buffer.truncate(length);
+        buffer.shrink_to_fit();
+        let key = self.keyspace.hasher().key(key);
+        // A client that was served after the command may have caused the key's eviction.
+        if let Entry::Occupied(mut occupied) = self.keyspace.databases[db].entry(&key)
+            && matches!(occupied.entry().value(), Value::Bytes(b""))
+        {
+            let replaced = occupied.set(NewValue::Heap(buffer), Expiry::Keep);
+            debug_assert!(replaced.is_none(), "an empty string was there");
+        }
+    }
+
+    /// Whether a request that is being queued gets its large argument later.
+    pub(crate) fn queues_later(
+        &mut self,
+        client: SessionHandle,
+        request: Request<'_>,
+        prepared: Prepared,
+        flags: u32,
+    ) -> bool {
+        let is_given = self.given.offered && request.has_leading();
+        if is_given {
+            let request = request.to_be_filled();
+            self.given.wanted = Some(Wanted::Queued { client, request, prepared, flags });
+        }
+        is_given
+    }
+}
+
+impl Call<'_> {
+    /// Whether argument `i` can be taken over as a value. The handler then stores an empty string and calls
+    /// [`Call::take_argument`].
+    #[inline]
+    pub fn may_take_argument(&self, i: usize) -> bool {
+        self.request.leads(i) && self.engine.given.offered
+    }
+
+    /// Has argument `i` stored at this key when the command has ended.
+    pub fn take_argument(&mut self, i: usize, key: &Key<'_>) {
+        let (db, key, length) = (self.db_index(), key.bytes.to_vec(), self.arg(i).len());
+        self.engine.given.wanted = Some(Wanted::Value { db, key, length });
+    }
+}

@@ -1,0 +1,29 @@
+//! Reads that take long. They work on clones of their values, so they show one moment, and other clients are served
+//! between their slices.
+
+mod stepping;
+
+use std::fmt::Debug;
+
+use seawall_base::protocol::reply::Reply;
+
+/// The rest of a reading command.
+pub trait LongRead: Debug {
+    /// Does about a quarter of a millisecond of work, measured by counting and not by time. True if the reply is complete.
+    ///
+    /// All steps write into one buffer, so a position or a deferred length stays valid from one to the next.
+    fn step(&mut self, reply: &mut Reply<'_>) -> bool;
+}
+
+/// A client's long read, and its reply so far.
+#[derive(Debug)]
+pub(crate) struct Reading {
+    read: Box<dyn LongRead>,
+    reply: Vec<u8>,
+}
+
+impl Reading {
+    pub(crate) fn of(read: Box<dyn LongRead>) -> Reading {
+        Reading { read, reply: Vec::new() }
+    }
+}

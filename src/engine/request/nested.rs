@@ -1,0 +1,83 @@
+//! Requests that run inside another: those of a transaction, and those that a script sends.
+//!
+//! They belong to the atomic batch of the outer request. Only the gates that depend on the request itself are
+//! checked for them. Those that depend on the client and the node were checked for the outer request. A
+//! script has its own rules for writes, memory and forbidden commands.
+
+use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::protocol::request::Request;
+use seawall_base::time::Now;
+
+use super::gates::{self, Admission};
+use super::running::{Running, Source};
+use crate::clients::access::gate::{Moment, is_permitted};
+use crate::clients::session::{Closing, SessionHandle};
+use crate::{Engine, Failure, Flow, Job, Prepared};
+
+/// How a request runs inside another.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Nested {
+    /// The protocol version of the reply.
+    pub version: Version,
+    /// Where the request comes from.
+    pub source: Source,
+}
+
+impl Engine {
+    /// Runs a request inside the one that is running, for `client` and in its selected database. The reply,
+    /// which may be an error, is appended to `out`. A command that would block replies as after a timeout.
+    ///
+    /// If the request needs the node, the job is returned. Then nothing is appended, and the caller has to
+    /// provide the job's reply.
+    pub fn run_nested(
+        &mut self,
+        client: SessionHandle,
+        request: Request<'_>,
+        prepared: Prepared,
+        out: &mut Vec<u8>,
+        now: Now,
+        how: Nested,
+    ) -> Option<Job> {
+        let running = match self.admit_nested(client, request, prepared, now, how) {
+            Ok(running) => running,
+            Err(failure) => {
+                self.count_rejected(prepared, &failure);
+                Reply::new(out, how.version).error(failure.text());
+                return None;
+            }
+        };
+        let begin = (self.stopwatch)();
+        self.nesting += 1;
+        let flow = self.execute(request, running, out, now);
+        self.nesting -= 1;
+        let nanos = (self.stopwatch)().0.saturating_sub(begin.0);
+        self.count_nanos(client, &request, &prepared, nanos, &now);
+        match flow {
+            Flow::Job(job) => Some(job),
+            Flow::Close => {
+                self.sessions[client].closing = Some(Closing::AfterReply);
+                None
+            }
+            _ => None,
+        }
+    }
+
+    /// Passes a request through the gates that were not checked for the outer one.
+    fn admit_nested(
+        &mut self,
+        client: SessionHandle,
+        request: Request<'_>,
+        prepared: Prepared,
+        now: Now,
+        how: Nested,
+    ) -> Result<Running, Failure> {
+        let row = gates::resolve(&self.table, prepared, request)?;
+        let admission = Admission::new(self, client, row, (request, prepared), now);
+        gates::protected(&admission)?;
+        // Permissions may have changed since the request was queued. Those of a script's request have just been checked.
+        if how.source != Source::Script && !is_permitted(&admission) && !self.accounts.faults.trusts_queued {
+            return Err(self.deny(client, (request, prepared), Moment::Exec, now));
+        }
+        Ok(admission.running(how.version, how.source))
+    }
+}

@@ -1,0 +1,236 @@
+//! Runs the requests of a pipeline, and spares most of them the work that would give the same result again.
+//!
+//! Most gates look only at the state of the node and of the client, and at whether a request reads or writes. A
+//! [plain](Plain) command changes none of that state. So once such a request has passed the gates, its kind is
+//! *cleared*, as long as only plain commands run and the time stays the same. Requests of a cleared kind share one
+//! [`Call`], and pass only the gates that look at their arguments or at memory.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use seawall_base::protocol::request::Batch;
+
+use super::gates::{self, Admission};
+use super::running::Source;
+use crate::clients::access::gate::is_permitted;
+use crate::clients::session::{ReplyMode, SessionHandle};
+use crate::command::flow::Stop;
+use crate::command::table::{CommandId, Plain};
+use crate::command::{Command, Flag};
+use crate::roles::cluster::gate::served_here;
+use crate::roles::group::gate::served_in_group;
+use crate::{Call, Engine, Flow, Laps, Prepared};
+
+/// Requests of one client that have been parsed and prepared.
+pub struct Requests<'a> {
+    /// The batch that has them, perhaps among others.
+    pub batch: &'a Batch,
+    /// The bytes from which the batch was parsed.
+    pub input: &'a [u8],
+    /// For each request of the batch.
+    pub prepared: &'a [Prepared],
+    /// The indexes in the batch of those that have not run.
+    pub range: Range<usize>,
+    /// No further request runs when the output has reached this length.
+    pub out_bytes_max: usize,
+}
+
+/// The kinds of plain requests that are cleared, as bits.
+#[derive(Clone, Copy, Default)]
+struct Cleared(u8);
+
+impl Cleared {
+    #[inline]
+    fn has(self, kind: Plain) -> bool {
+        self.0 & kind as u8 != 0
+    }
+}
+
+impl Engine {
+    /// Runs and [finishes](Engine::finish) requests until one needs the node: its flow is not [`Flow::Continue`], its
+    /// reply has gaps or fills the output, or it wants an argument. Returns its index and its flow.
+    pub fn run_all(
+        &mut self,
+        client: SessionHandle,
+        mut requests: Requests<'_>,
+        out: &mut Vec<u8>,
+        laps: &mut Laps,
+    ) -> Option<(usize, Flow)> {
+        let mut cleared = Cleared::default();
+        loop {
+            let ran = if cleared.0 == 0 {
+                None
+            } else {
+                self.run_cleared(&mut cleared, client, &mut requests, out, laps)
+            };
+            let (index, flow) = match ran {
+                Some(ran) => ran,
+                None => self.run_next(&mut cleared, client, &mut requests, out, laps)?,
+            };
+            let (request, prepared, now) =
+                (requests.batch.request(index, requests.input), requests.prepared[index], laps.now());
+            let nanos = laps.end_one(|| cleared = Cleared::default());
+            if flow.is_some()
+                || out.len() >= requests.out_bytes_max
+                || self.has_gaps()
+                || self.wants_argument()
+            {
+                let flow = Flow::of(flow);
+                self.finish(client, request, prepared, flow.sleeps() + Duration::from_nanos(nanos), now);
+                return Some((index, flow));
+            }
+            self.count_nanos(client, &request, &prepared, nanos, &now);
+            self.serve_waiting(now);
+        }
+    }
+
+    /// Runs the next request through all gates, and updates what is cleared. It still has to be finished.
+    #[inline(always)]
+    fn run_next(
+        &mut self,
+        cleared: &mut Cleared,
+        client: SessionHandle,
+        requests: &mut Requests<'_>,
+        out: &mut Vec<u8>,
+        laps: &Laps,
+    ) -> Option<(usize, Stop)> {
+        let index = requests.range.next()?;
+        let (request, prepared) = (requests.batch.request(index, requests.input), &requests.prepared[index]);
+        let is_last = requests.range.is_empty();
+        let may_clear = !is_last && self.gets_only_replies(client);
+        let (flow, has_run) = self.run_through_gates(client, &request, prepared, out, laps.now());
+        let kind = prepared
+            .command
+            .filter(|_| may_clear && has_run)
+            .map_or(Plain::No, |id| self.table.row(id).plain);
+        cleared.0 = if kind == Plain::No { 0 } else { cleared.0 | kind as u8 };
+        Some((index, flow))
+    }
+
+    /// Whether a client gets all its replies, and plain commands cannot cause other output for it.
+    fn gets_only_replies(&self, client: SessionHandle) -> bool {
+        let session = &self.sessions[client];
+        session.reply_mode == ReplyMode::On && session.subscriptions.is_none() && !self.tracking.is_on()
+    }
+
+    /// Runs and finishes requests while they are cleared. If one leaves more than its reply, it ends with that one,
+    /// which still has to be finished.
+    #[inline(never)]
+    fn run_cleared(
+        &mut self,
+        cleared: &mut Cleared,
+        client: SessionHandle,
+        requests: &mut Requests<'_>,
+        out: &mut Vec<u8>,
+        laps: &mut Laps,
+    ) -> Option<(usize, Stop)> {
+        let Requests { batch, input, prepared, out_bytes_max, .. } = *requests;
+        let (prepared, version) = (&prepared[..requests.range.end], self.sessions[client].version);
+        prepared.get(requests.range.start)?;
+        let (first, has_gates) =
+            (batch.request(requests.range.start, input), self.has_gates_of_requests(client));
+        let mut call = Call::new(self, (client, first), (version, Source::Client), out, laps.now());
+        loop {
+            let index = requests.range.start;
+            let prepared = prepared.get(index)?;
+            call.request = batch.request(index, input);
+            let (id, command) = call.admit_cleared(*cleared, has_gates, prepared)?;
+            requests.range.start += 1;
+            match call.handle(id, command) {
+                (Ok(()), handled) if call.lets_others_follow(out_bytes_max) => {
+                    call.conclude_plainly(id, handled)
+                }
+                (result, handled) => {
+                    let flow = call.conclude(id, Source::Client, result, handled);
+                    return Some((index, self.end_request(client, flow, out, handled.start)));
+                }
+            }
+            let nanos = laps.end_one(|| *cleared = Cleared::default());
+            call.engine.count_nanos(client, &call.request, prepared, nanos, &call.now);
+            call.engine.serve_waiting(call.now);
+        }
+    }
+
+    /// Whether there is work for one of the gates that look at more than the kind of a request.
+    fn has_gates_of_requests(&self, client: SessionHandle) -> bool {
+        !self.accounts[self.sessions[client].shown_user()].is_unrestricted
+            || self.cluster.is_some()
+            || self.group.is_some()
+            || !self.migrations.is_empty()
+            || self.config.maxmemory_bytes != 0
+    }
+}
+
+impl Call<'_> {
+    /// Begins the call's request if it is cleared. Otherwise it has to pass all gates, which decide about its error.
+    #[inline(always)]
+    fn admit_cleared(
+        &mut self,
+        cleared: Cleared,
+        has_gates: bool,
+        prepared: &Prepared,
+    ) -> Option<(CommandId, &'static Command)> {
+        let id = prepared.command?;
+        let row = self.engine.table.row(id);
+        if !cleared.has(row.plain) || !row.arguments.contains(&self.request.len()) {
+            return None;
+        }
+        let (command, first_key) = (row.command, row.first_key);
+        debug_assert!(
+            self.passes_gates_of_state(id, prepared),
+            "a plain command has changed what a gate looks at"
+        );
+        // ASKING holds for the request with a certain number.
+        let session = &mut self.engine.sessions[self.client];
+        session.commands += 1;
+        let earlier_name = std::mem::replace(&mut session.last_command, command.name);
+        if has_gates && !self.passes_gates_of_requests(id, prepared) {
+            let session = &mut self.engine.sessions[self.client];
+            (session.commands, session.last_command) = (session.commands - 1, earlier_name);
+            return None;
+        }
+        self.engine.uncounted = false;
+        self.turn_to(first_key, prepared.key);
+        Some((id, command))
+    }
+
+    #[inline(always)]
+    fn lets_others_follow(&self, out_bytes_max: usize) -> bool {
+        self.has_only_replied() && self.reply.position() < out_bytes_max && !self.engine.wants_argument()
+    }
+
+    #[inline(always)]
+    fn admission(&self, id: CommandId, prepared: &Prepared) -> Admission<'_> {
+        Admission::new(
+            self.engine,
+            self.client,
+            self.engine.table.row(id),
+            (self.request, *prepared),
+            self.now,
+        )
+    }
+
+    #[inline(never)]
+    fn passes_gates_of_requests(&mut self, id: CommandId, prepared: &Prepared) -> bool {
+        let admission = self.admission(id, prepared);
+        let needs_memory = admission.row.has(Flag::DenyOom);
+        is_permitted(&admission)
+            && matches!(served_here(&admission), Ok(false))
+            && matches!(served_in_group(&admission), Ok(false))
+            && !gates::waits_for_migration(&admission)
+            && self.engine.make_room_if_limited(needs_memory, self.now).is_ok()
+    }
+
+    /// The gates that a request of a cleared kind is spared.
+    fn passes_gates_of_state(&self, id: CommandId, prepared: &Prepared) -> bool {
+        let admission = self.admission(id, prepared);
+        let Admission { engine, client, session, intent, now, .. } = admission;
+        gates::authenticated(&admission).and(gates::allowed_by_state(&admission)).is_ok()
+            && session.transaction.is_none()
+            && gates::waits_for_script(&admission).is_none()
+            && engine.waits_for_pause(client, intent, now).is_none()
+            && !(intent.may_replicate() && engine.replication.holds_writers())
+            && engine.gets_only_replies(client)
+            && session.outbox.is_empty()
+    }
+}

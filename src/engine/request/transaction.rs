@@ -1,0 +1,219 @@
+//! MULTI and EXEC. After MULTI, requests are queued once they have passed the gates. EXEC runs them as one
+//! atomic batch, during which nothing else runs.
+//!
+//! ```text
+//! none --MULTI--> queueing --EXEC--> run | aborted (a watched key has changed) | refused (a request was)
+//!                 queueing --DISCARD, RESET--> none
+//! ```
+//!
+//! If a script within a transaction takes long, both are suspended together. The batch stays open, and the
+//! replies so far are kept. When the script has ended, the transaction continues.
+
+use seawall_base::protocol::request::Request;
+use seawall_base::text::number::parse_i64;
+use seawall_base::time::Now;
+
+use super::nested::Nested;
+use super::running::Source;
+use crate::clients::pending::{Left, Performance, Queued};
+use crate::clients::session::SessionHandle;
+use crate::command::Flag;
+use crate::roles::cluster::gate::is_redirection;
+use crate::{Call, Engine, Failure, Flow, Prepared};
+
+/// What EXEC has to do.
+#[derive(Debug)]
+pub enum Outcome {
+    /// No transaction has begun.
+    None,
+    /// A queued request was refused, so nothing runs.
+    Refused,
+    /// A watched key has changed, so nothing runs.
+    Changed,
+    /// These requests are to be run.
+    Run(Vec<Queued>),
+}
+
+impl Call<'_> {
+    /// Runs the queued requests of a transaction. If a script among them takes long, the transaction is
+    /// suspended with [`Flow::Script`].
+    pub fn perform(&mut self, queue: Vec<Queued>) {
+        // The queued requests are propagated instead.
+        self.propagate_nothing();
+        self.engine.scripts.batch_has_written = false;
+        let start = self.reply.position();
+        self.reply.array(queue.len());
+        let mut performance = Performance { queue: queue.into_iter(), jobs: Vec::new() };
+        let out = self.reply.out();
+        if self.engine.perform(self.client, &mut performance, out, start, self.now) {
+            if let Some(job) = performance.job(out, start) {
+                self.then(Flow::Job(job));
+            }
+        } else {
+            let (replies, request) = (out.split_off(start), self.request.to_owned());
+            self.engine.scripts.leave_transaction(Left { performance, replies, request, id: None });
+            self.then(Flow::Script);
+        }
+    }
+}
+
+impl Engine {
+    /// Queues a request in a client's transaction. If the transaction can no longer succeed, the request is
+    /// not kept.
+    #[cold]
+    pub(crate) fn queue(
+        &mut self,
+        client: SessionHandle,
+        request: Request<'_>,
+        prepared: Prepared,
+        out: &mut Vec<u8>,
+    ) {
+        let flags = prepared.command.map_or(0, |id| self.table.row(id).flags);
+        let session = &self.sessions[client];
+        let may_run = session.transaction.as_ref().is_some_and(|t| !t.refused && !session.watch.changed);
+        if may_run
+            && !self.queues_later(client, request, prepared, flags)
+            && let Some(transaction) = &mut self.sessions[client].transaction
+        {
+            transaction.push(request.iter().collect(), prepared, flags, None);
+        }
+        self.note_selection(client, request, prepared);
+        // The request counts when it runs.
+        self.uncounted = true;
+        out.extend_from_slice(b"+QUEUED\r\n");
+    }
+
+    fn note_selection(&mut self, client: SessionHandle, request: Request<'_>, prepared: Prepared) {
+        if prepared.command.is_some_and(|id| self.table.row(id).command.name == "select")
+            && let Some(transaction) = &mut self.sessions[client].transaction
+        {
+            let db = parse_i64(request.arg(1)).and_then(|db| usize::try_from(db).ok());
+            transaction.selected =
+                db.filter(|db| *db < self.keyspace.databases.len()).or(transaction.selected);
+        }
+    }
+
+    /// Called when a request was refused. If the client is in a transaction, EXEC will refuse to run it. If
+    /// EXEC itself was refused, the transaction ends, and the reply contains the reason.
+    pub(crate) fn refuse_transaction(
+        &mut self,
+        client: SessionHandle,
+        prepared: Prepared,
+        failure: Failure,
+    ) -> Failure {
+        let is_exec = prepared.command.is_some_and(|id| self.table.row(id).has(Flag::RunsQueue));
+        if is_exec {
+            self.drop_transaction(client);
+            if is_redirection(&failure) {
+                return failure;
+            }
+            let text = failure.text().strip_prefix(b"ERR ").unwrap_or(failure.text());
+            return Failure::new([b"EXECABORT Transaction discarded because of: ", text].concat());
+        }
+        if let Some(transaction) = &mut self.sessions[client].transaction {
+            transaction.refused = true;
+        }
+        failure
+    }
+
+    /// Continues a transaction whose reply begins at `start`. False if a script in it was suspended.
+    fn perform(
+        &mut self,
+        client: SessionHandle,
+        performance: &mut Performance,
+        out: &mut Vec<u8>,
+        start: usize,
+        now: Now,
+    ) -> bool {
+        for Queued { request, prepared, copy } in performance.queue.by_ref() {
+            let how = Nested { version: self.sessions[client].version, source: Source::Client };
+            let before = self.changes;
+            if request.request().has_leading() {
+                self.offer_argument(request.buffer(), copy);
+            }
+            let job = self.run_nested(client, request.request(), prepared, out, now, how);
+            self.withdraw_argument();
+            if self.wants_argument() {
+                self.give_argument(request.into_buffer(), None);
+            }
+            self.scripts.batch_has_written |= self.changes != before;
+            if self.is_script_suspended() {
+                return false;
+            }
+            performance.jobs.extend(job.map(|job| (job, out.len() - start)));
+        }
+        true
+    }
+
+    /// Continues a transaction whose script has ended. Its reply begins at `start`. `begun`: when the
+    /// transaction began.
+    pub(crate) fn resume_transaction(
+        &mut self,
+        client: SessionHandle,
+        mut left: Left,
+        out: &mut Vec<u8>,
+        start: usize,
+        (begun, now): (Now, Now),
+    ) -> Flow {
+        if !self.perform(client, &mut left.performance, out, start, begun) {
+            left.replies = out.split_off(start);
+            self.scripts.leave_transaction(left);
+            return Flow::Script;
+        }
+        self.effects.end();
+        self.uncounted = false;
+        let prepared = Prepared { command: left.id, key: None };
+        self.count_time(client, left.request.request(), prepared, now.mono - begun.mono, now);
+        if self.monitors > 0 {
+            self.feed_monitors(
+                client,
+                &left.request.request().iter().collect::<Vec<_>>(),
+                Source::Client,
+                now,
+            );
+        }
+        let job = left.performance.job(out, start);
+        match (job, self.apply_reply_mode(client, out, start)) {
+            (None, _) => Flow::Continue,
+            (Some(job), true) => Flow::Job(job),
+            (Some(job), false) => Flow::SilentJob(job),
+        }
+    }
+
+    /// Begins a transaction. False if the client has begun one already.
+    pub fn begin_transaction(&mut self, client: SessionHandle) -> bool {
+        let is_asking = self.sessions[client].is_asking();
+        let transaction = &mut self.sessions[client].transaction;
+        let begins = transaction.is_none();
+        transaction.get_or_insert_default().is_asking = is_asking;
+        begins
+    }
+
+    /// Drops a client's transaction and its watched keys. False if there was no transaction.
+    pub fn drop_transaction(&mut self, client: SessionHandle) -> bool {
+        let dropped = self.sessions[client].transaction.take();
+        self.unwatch(client);
+        dropped.is_some()
+    }
+
+    /// Ends a client's transaction, and returns whether and what EXEC has to run. No keys are watched any
+    /// more.
+    pub fn end_transaction(&mut self, client: SessionHandle, now: Now) -> Outcome {
+        if self.sessions[client].transaction.is_none() {
+            return Outcome::None;
+        }
+        let changed = self.is_watch_broken(client, now);
+        self.unwatch(client);
+        let session = &mut self.sessions[client];
+        if session.is_asking() {
+            // Scripts in the transaction need it.
+            session.asking_for = session.commands;
+        }
+        match session.transaction.take() {
+            None => Outcome::None,
+            Some(transaction) if transaction.refused => Outcome::Refused,
+            Some(_) if changed => Outcome::Changed,
+            Some(transaction) => Outcome::Run(transaction.queue),
+        }
+    }
+}

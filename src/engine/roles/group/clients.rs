@@ -1,0 +1,58 @@
+//! Clients of a member: whose output may be sent, and connections that other members need.
+
+use super::state::Conversion;
+use crate::Engine;
+use crate::clients::session::{Closing, SessionHandle};
+
+/// The connections that are accepted beyond `maxclients`.
+const SURPLUS_MAX: usize = 8;
+
+impl Engine {
+    /// Whether a client was connected when this member was deposed. Its replies may tell of writes that are lost.
+    pub fn is_deposed_client(&self, client: SessionHandle) -> bool {
+        let (state, session) = (self.group.as_ref(), self.sessions.get(client));
+        state.zip(session).is_some_and(|(state, session)| session.id <= state.deposed_until_id)
+    }
+
+    /// Whether a suspended script has effects. They are not in the log yet, so no round would cover the messages
+    /// that tell of them.
+    #[inline]
+    pub fn holds_messages(&self) -> bool {
+        self.group.is_some() && self.is_script_suspended() && self.effects.is_within_batch()
+    }
+
+    /// Whether a client gets messages about what other clients do.
+    pub fn is_listener(&self, client: SessionHandle) -> bool {
+        self.sessions
+            .get(client)
+            .is_some_and(|it| it.monitor || it.subscriptions.is_some() || it.tracking.is_some())
+    }
+
+    /// Lets the messages of a script be sent, after it has ended.
+    pub fn release_messages(&mut self) {
+        if self.group.is_some() {
+            let all = self.sessions.iter().map(|(client, _)| client);
+            let listeners: Vec<SessionHandle> = all.filter(|client| self.is_listener(*client)).collect();
+            listeners.into_iter().for_each(|client| self.wake(client));
+        }
+    }
+
+    /// Notes a connection beyond `maxclients`. It can only become a link. The oldest one gives way, so that idle
+    /// clients cannot keep members out.
+    pub fn add_surplus(&mut self, client: SessionHandle) {
+        let Some(state) = &mut self.group else { return };
+        state.surplus.retain(|id| self.sessions.find(*id).is_some());
+        state.surplus.push_back(self.sessions[client].id);
+        let oldest = (state.surplus.len() > SURPLUS_MAX).then(|| state.surplus.pop_front()).flatten();
+        if let Some(oldest) = oldest.and_then(|id| self.sessions.find(id)) {
+            self.close_session(oldest, Closing::Now);
+        }
+    }
+
+    /// What a client's connection becomes, if it has sent GROUP LINK or GROUP BASE.
+    pub fn take_conversion(&mut self, client: SessionHandle) -> Option<Conversion> {
+        let conversions = &mut self.group.as_mut()?.conversions;
+        let index = conversions.iter().position(|(id, _)| *id == self.sessions[client].id)?;
+        Some(conversions.swap_remove(index).1)
+    }
+}

@@ -1,0 +1,143 @@
+//! The gate of strong mode: only the primary runs commands on the data, unless a client accepts stale reads.
+//!
+//! A refused request has had no effect. While a primary is expected, requests wait instead.
+
+use std::time::Duration;
+
+use seawall_base::protocol::request::Request;
+use seawall_base::time::Monotonic;
+use seawall_ha::group::raft::Raft;
+
+use super::state::{Data, GroupState};
+use crate::clients::session::Session;
+use crate::command::Flag;
+use crate::command::command_flags::Intent;
+use crate::command::table::Row;
+use crate::request::gates::{Admission, READ_ONLY};
+use crate::{Engine, Failure};
+
+/// They change the data or the replication stream behind the log's back, or let writes in that followers refuse.
+const DEBUG_REFUSED: [&str; 6] =
+    ["change-repl-id", "loadaof", "populate", "reload", "replicate", "set-skip-checksum-validation"];
+
+/// Refuses a request that this member must not run. Otherwise returns whether it has to wait.
+#[inline]
+pub(crate) fn served_in_group(admission: &Admission<'_>) -> Result<bool, Failure> {
+    let &Admission { engine, session, row, request, intent, now, .. } = admission;
+    match &engine.group {
+        None => Ok(false),
+        Some(state) => engine.admit_in_group(state, session, (row, request), intent, now.mono),
+    }
+}
+
+impl Engine {
+    #[inline(never)]
+    fn admit_in_group(
+        &self,
+        state: &GroupState,
+        session: &Session,
+        (row, request): (&Row, Request<'_>),
+        intent: Intent,
+        now: Monotonic,
+    ) -> Result<bool, Failure> {
+        let is_surplus =
+            self.sessions.len() > self.config.maxclients as usize && state.surplus.contains(&session.id);
+        if is_surplus && !matches!(row.command.parent_name(), "auth" | "group") {
+            return Err(Failure::fixed("ERR max number of clients reached"));
+        }
+        if row.has(Flag::Admin) && !state.group.is_new() {
+            check_administration(row, request)?;
+        }
+        if state.is_serving() {
+            return Ok(intent.may_replicate() && state.holds_writers());
+        }
+        if state.group.settings.keeps_only_log && state.is_without_data() {
+            return admit_without_data(state, row, intent);
+        }
+        let is_stale_read = (session.accepts_replica || self.config.group.replica_reads) && !changes(intent);
+        let is_for_any = if intent.touches_data() { is_stale_read } else { true };
+        let shows_nothing =
+            !intent.touches_data() && (intent.has_all(Flag::Loading) || state.data == Data::Own);
+        if self.follows_outsider() || shows_nothing || is_for_any && self.has_committed_data(state) {
+            return Ok(false);
+        }
+        wait_or_refuse(state, intent, is_for_any, now)
+    }
+
+    /// When a request that waits is looked at again: after this time, or when no primary is expected any more.
+    pub(crate) fn end_of_wait(&self, now: Monotonic, longest: Duration) -> Monotonic {
+        let expected = self.group.as_ref().map(|state| state.group.primary_expected_until());
+        expected.filter(|until| *until > now).map_or(now + longest, |until| until.min(now + longest))
+    }
+
+    /// Whether this server is still an ordinary replica, whose data are to become a group's.
+    pub fn follows_outsider(&self) -> bool {
+        !self.config.replicaof.is_empty()
+    }
+
+    /// Whether the data have effects that may be undone, and no round covers what is said about them.
+    pub fn hides_data(&self) -> bool {
+        let state = self.group.as_ref().filter(|state| !state.is_serving());
+        state.is_some_and(|it| it.data == Data::Invalid || self.replication.stream.offset() > it.committed())
+    }
+
+    pub(super) fn has_committed_data(&self, state: &GroupState) -> bool {
+        state.data == Data::Current && self.replication.stream.offset() <= state.committed()
+    }
+}
+
+/// A message that is published at a follower would not reach the subscribers of other members.
+fn changes(intent: Intent) -> bool {
+    intent.writes() || intent.has_any(Flag::PubSub) && intent.may_replicate()
+}
+
+/// Its subscribers would get no messages, and its snapshots would be empty.
+fn admit_without_data(state: &GroupState, row: &Row, intent: Intent) -> Result<bool, Failure> {
+    let needs_none = intent.has_all(Flag::Loading) || matches!(row.command.name, "ping" | "bgrewriteaof");
+    if needs_none && !intent.touches_data() && !intent.has_any(Flag::PubSub) {
+        return Ok(false);
+    }
+    let primary = state.group.primary_address().map(|primary| format!(" The primary is {primary}."));
+    Err(Failure::new(format!("READONLY This member keeps only the log.{}", primary.unwrap_or_default())))
+}
+
+fn wait_or_refuse(
+    state: &GroupState,
+    intent: Intent,
+    is_for_any: bool,
+    now: Monotonic,
+) -> Result<bool, Failure> {
+    let group = &state.group;
+    if let (Data::Failed(why), true) = (&state.data, is_for_any) {
+        return Err(Failure::new(format!("ERR This member has no data: {why}")));
+    }
+    match group.primary_address() {
+        _ if group.raft().is_some_and(Raft::is_primary) => Ok(true),
+        Some(_) if is_for_any => Err(Failure::LOADING),
+        Some(_) if intent.writes() => Err(READ_ONLY),
+        // After this code, client libraries look for the primary.
+        Some(primary) => Err(Failure::new(format!(
+            "READONLY This member is not the primary, which is {primary}. For stale reads, send READONLY first."
+        ))),
+        None if now < group.primary_expected_until() => Ok(true),
+        None => {
+            let problem = group.problem().unwrap_or_default();
+            Err(Failure::new(format!("CLUSTERDOWN The group has no primary. {problem}").trim_end()))
+        }
+    }
+}
+
+fn check_administration(row: &Row, request: Request<'_>) -> Result<(), Failure> {
+    let is =
+        |at: usize, word: &str| request.get(at).is_some_and(|it| it.eq_ignore_ascii_case(word.as_bytes()));
+    match row.command.name {
+        "replicaof" | "slaveof" => Err(Failure::fixed("ERR REPLICAOF not allowed in a group. Use FAILOVER.")),
+        "psync" if is(3, "failover") => {
+            Err(Failure::fixed("ERR FAILOVER to a member of a group is not allowed."))
+        }
+        "debug" if DEBUG_REFUSED.iter().any(|word| is(1, word)) => {
+            Err(Failure::fixed("ERR This DEBUG subcommand is not allowed in a group."))
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,9 @@
+//! The node among others: replication, Sentinel, Cluster and strong mode. `seawall_ha` has their state machines.
+
+pub(crate) mod cluster;
+pub mod group;
+pub mod imports;
+pub(crate) mod migration;
+pub mod replication;
+pub(crate) mod sentinel;
+pub mod shards;

@@ -1,0 +1,92 @@
+//! What this node does as a replica.
+//!
+//! ```text
+//! primary ──follow──► replica, with its old data ──begin_full_sync──► loading ──end_full_sync──► replica
+//!    ▲                   │                                               └──fail_full_sync──► empty replica
+//!    └─────promote───────┘
+//! ```
+//!
+//! A replica applies the stream of its primary exactly. Meanwhile no key counts as expired, nothing is
+//! evicted or refused, and no command blocks. Each atomic batch is applied as a whole, and the offset
+//! advances in the same step ([`Engine::apply`](crate::Engine::apply)).
+//!
+//! Only the primary expires keys. A replica hides an expired key, and deletes it when the primary replicates
+//! the DEL. The exception are keys to which clients of a writable replica gave a TTL, since the primary does
+//! not know about them.
+//!
+//! | module | content |
+//! |---|---|
+//! | this one | the state that only a replica has |
+//! | `primary` | REPLICAOF, promotion, the state of the link, and what a replica must not do |
+//! | `sync` | a full resync: a snapshot replaces the data |
+//! | `refusal` | the rule for primaries that have lost their data |
+//! | `reload` | an RDB file replaces the data, for tests |
+//! | `stream` | applying the primary's stream |
+//! | `place` | the replication ID and offset after a restart |
+//! | `expiries` | keys to which clients of a writable replica gave a TTL |
+
+mod expiries;
+mod place;
+mod primary;
+mod refusal;
+mod reload;
+mod stream;
+mod sync;
+
+pub use sync::{Glimpse, Instead};
+
+use std::collections::BTreeSet;
+
+use seawall_data::keyspace::Keyspace;
+use seawall_ha::replication::ReplicationId;
+
+use crate::Failure;
+use crate::durability::persistence::Position;
+
+/// What a file contains about its replication ID, offset and origin, as far as it has been read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+struct Said {
+    id: Option<ReplicationId>,
+    offset: Option<u64>,
+    db: Option<usize>,
+    origin: Option<ReplicationId>,
+    is_from_aof: bool,
+}
+
+/// What an applied script has met.
+#[derive(Debug, Default)]
+pub struct ScriptTrace {
+    /// The first command whose reply may differ from the original one, and its error.
+    pub(crate) obstacle: Option<(String, Failure)>,
+    /// The script has published messages, which may be the only reason why it was replicated.
+    pub(crate) has_published: bool,
+}
+
+/// What a replica needs beside the data.
+#[derive(Default)]
+pub struct Following {
+    /// Counts changes of the primary. The task of a link checks it to find out whether the link is still
+    /// wanted.
+    pub generation: u64,
+    /// A snapshot that is loaded beside the data.
+    pub incoming: Option<Keyspace>,
+    /// The old data is served while that snapshot is loaded.
+    serves_meanwhile: bool,
+    /// The position in the replication stream that a loaded file contained.
+    pub loaded: Option<Position>,
+    said: Said,
+    /// Keys to which clients of this replica gave a TTL.
+    own_expiries: BTreeSet<(usize, Vec<u8>)>,
+    /// The next of them to be checked.
+    own_expiries_cursor: (usize, Vec<u8>),
+    /// What a script that is being applied has met.
+    pub(crate) script: ScriptTrace,
+    /// Whether this node has had a link to a primary since it became a replica.
+    pub was_linked: bool,
+    /// Bytes received from primaries.
+    pub received_bytes: u64,
+    /// The last snapshot came from Valkey or from Redis before 8, whose JSON.DEL keeps a document that it empties.
+    pub keeps_empty_documents: bool,
+    /// The last snapshot came from Valkey, where some JSON commands have other effects.
+    pub is_valkey: bool,
+}

@@ -1,0 +1,126 @@
+//! DEBUG RELOAD replaces the data by an RDB file, or adds the file's keys. DEBUG LOADAOF replaces the data by
+//! an AOF.
+//!
+//! An RDB file is loaded beside the data, as a replica may load its primary's snapshot. An AOF consists of
+//! commands, so a second engine runs them. In both cases a file that cannot be read changes nothing.
+
+use seawall_base::time::Now;
+use seawall_data::keyspace::{Database, Keyspace};
+
+use crate::command::flow::Reload;
+use crate::{Engine, Existing, Failure, PausePurpose};
+
+const TWICE: Failure = Failure::fixed("ERR Error trying to load the RDB dump: a key already exists");
+
+impl Engine {
+    /// Whether the data must not be replaced now, since a script or a DEBUG RELOAD is using it.
+    pub fn is_data_in_use(&self) -> bool {
+        self.is_script_suspended() || self.pause.is_for(PausePurpose::Reload)
+    }
+
+    /// Begins to load a file of `bytes` bytes beside the data. Clients see neither until
+    /// [`Engine::end_reload`].
+    pub fn begin_reload(&mut self, bytes: u64, now: Now) {
+        self.following.serves_meanwhile = false;
+        self.following.incoming = Some(Keyspace::new(self.keyspace.databases.len(), *self.keyspace.hasher()));
+        self.begin_load(bytes, now);
+    }
+
+    /// Completes the load: the file's data and libraries take effect. Nothing is propagated to the AOF and
+    /// the replicas.
+    pub fn end_reload(&mut self, how: Reload, libraries: &[Vec<u8>], now: Now) -> Result<(), Failure> {
+        let Some(incoming) = self.following.incoming.take() else { return Ok(()) };
+        if how.keeps_data && !how.merges && self.shares_key_with(&incoming) {
+            self.discard_incoming(incoming);
+            return Err(TWICE);
+        }
+        self.lose_exactness();
+        self.note_unlogged_change();
+        for (db, database) in incoming.databases.into_iter().enumerate() {
+            if how.keeps_data {
+                self.add_all(db, database);
+            } else {
+                if let Some((_, cleared)) = self.clear_database(db, now) {
+                    self.discard_later(cleared);
+                }
+                let emptied = self.keyspace.databases[db].take_over(database);
+                self.discard_later(emptied);
+            }
+        }
+        self.tracked_keys_flushed();
+        if !how.keeps_data {
+            self.flush_libraries();
+        }
+        let existing = if how.keeps_data { Existing::Goes } else { Existing::Stays };
+        libraries.iter().try_for_each(|library| self.load_library(library, existing).map(drop))
+    }
+
+    /// Gives up a file that cannot be read. The data stays as it was.
+    pub fn fail_reload(&mut self) {
+        if let Some(incoming) = self.following.incoming.take() {
+            self.discard_incoming(incoming);
+        }
+    }
+
+    /// An engine with the same configuration but without data, to load an AOF.
+    pub fn empty_twin(&mut self) -> Engine {
+        let mut config = self.config.clone();
+        // The renamed commands are in the table already.
+        config.renames.clear();
+        // Only at a start may an incomplete end of the AOF be cut off.
+        config.aof_load_truncated = false;
+        let mut twin = Engine::new(config, self.table.clone(), self.identity.clone(), self.random());
+        twin.keyspace = Keyspace::new(self.keyspace.databases.len(), *self.keyspace.hasher());
+        twin.stopwatch = self.stopwatch;
+        twin.debug = self.debug;
+        twin.scripts.is_simulated = self.scripts.is_simulated;
+        twin
+    }
+
+    /// Replaces the data by what a twin has loaded. Nothing is propagated to the AOF and the replicas.
+    pub fn take_over(&mut self, twin: &mut Engine, now: Now) -> Result<(), Failure> {
+        let loaded = std::mem::replace(&mut twin.keyspace, Keyspace::new(1, *self.keyspace.hasher()));
+        self.following.incoming = Some(loaded);
+        let libraries: Vec<Vec<u8>> =
+            twin.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
+        let ended = self.end_reload(Reload::default(), &libraries, now);
+        self.keyspace_bytes_seen = self.keyspace.memory_bytes();
+        ended
+    }
+
+    fn shares_key_with(&self, incoming: &Keyspace) -> bool {
+        let hasher = self.keyspace.hasher();
+        self.keyspace
+            .databases
+            .iter()
+            .zip(&incoming.databases)
+            .any(|(here, there)| keys(there).iter().any(|key| here.get(&hasher.key(key)).is_some()))
+    }
+
+    fn add_all(&mut self, db: usize, mut database: Database) {
+        for key in keys(&database) {
+            let key = self.keyspace.hasher().key(&key);
+            if let Some(entry) = database.remove(&key) {
+                let old = self.keyspace.databases[db].insert_removed(&key, entry);
+                self.discard(old);
+            }
+        }
+    }
+
+    fn discard_incoming(&mut self, incoming: Keyspace) {
+        for mut database in incoming.databases {
+            let cleared = database.clear();
+            self.discard_later(cleared);
+        }
+    }
+}
+
+fn keys(database: &Database) -> Vec<Vec<u8>> {
+    let (mut keys, mut cursor) = (Vec::with_capacity(database.len()), 0);
+    loop {
+        cursor = database.scan(cursor, |entry| keys.push(entry.key().to_vec()));
+        if cursor == 0 {
+            return keys;
+        }
+    }
+}

@@ -1,0 +1,152 @@
+//! A full resync: a snapshot from the primary replaces the data.
+//!
+//! From the moment at which the old data is dropped until the snapshot is complete, the node has no valid
+//! replication ID and offset.
+
+use seawall_base::sometimes;
+use seawall_base::time::Now;
+use seawall_data::keyspace::Keyspace;
+use seawall_ha::replication::{Backlog, ReplicationId, Start};
+
+use crate::{Engine, Existing, Failure};
+
+/// What happens to the old data while a snapshot is loaded.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Instead {
+    /// The old data is dropped first.
+    OfAll,
+    /// It is kept in case the transfer fails, but not served, since it belongs to another stream.
+    Hidden,
+    /// It is kept and served: it is an earlier state of the same stream.
+    Shown,
+}
+
+/// What the first bytes of a snapshot tell about its data.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Glimpse {
+    /// The snapshot contains no keys.
+    pub is_empty: bool,
+    /// The data's origin, if the snapshot names it ([`crate::roles::replication::Replication::origin`]).
+    pub origin: Option<ReplicationId>,
+    /// How the primary has started, if the snapshot tells.
+    pub start: Option<Start>,
+}
+
+impl Engine {
+    /// Begins to load a snapshot of this size. The old data is dropped now, or kept until the snapshot is
+    /// complete.
+    pub fn begin_full_sync(&mut self, total_bytes: u64, instead: Instead, now: Now) {
+        self.forget_loaded_position();
+        if instead != Instead::OfAll {
+            self.following.serves_meanwhile = instead == Instead::Shown;
+            sometimes!("replica: serves old data while it loads", instead == Instead::Shown);
+            let databases = self.keyspace.databases.len();
+            self.following.incoming = Some(Keyspace::new(databases, *self.keyspace.hasher()));
+        } else {
+            self.forget_all(now);
+        }
+        self.begin_load(total_bytes, now);
+    }
+
+    /// Whether the old data is served while a snapshot is loaded (`async_loading` in INFO).
+    pub fn is_async_loading(&self) -> bool {
+        self.following.incoming.is_some() && self.following.serves_meanwhile
+    }
+
+    /// Drops all data, and the replication ID and offset that belong to it.
+    pub fn forget_all(&mut self, now: Now) {
+        self.note_unlogged_change();
+        for db in 0..self.keyspace.databases.len() {
+            if let Some((_, cleared)) = self.clear_database(db, now) {
+                self.discard_later(cleared);
+            }
+        }
+        self.flush_libraries();
+        self.tracked_keys_flushed();
+        self.forget_position();
+    }
+
+    fn forget_position(&mut self) {
+        let id = self.new_replication_id();
+        self.drop_replicas();
+        let replication = &mut self.replication;
+        replication.serving.forget_lost();
+        replication.stream.forget(id);
+        replication.origin = Some(id);
+        replication.has_loaded = true;
+        replication.backlog = None;
+        if let Some(upstream) = &mut replication.upstream {
+            upstream.has_position = false;
+        }
+        self.following.own_expiries.clear();
+        self.update_readers();
+    }
+
+    /// Completes a full resync. `place` is the replication ID and offset of the snapshot, if the primary
+    /// named them. A snapshot that was loaded beside the old data replaces it now, together with these
+    /// libraries.
+    pub fn end_full_sync(
+        &mut self,
+        place: Option<(ReplicationId, u64)>,
+        libraries: &[Vec<u8>],
+        now: Now,
+    ) -> Result<(), Failure> {
+        if let Some(incoming) = self.following.incoming.take() {
+            self.forget_all(now);
+            for (database, incoming) in self.keyspace.databases.iter_mut().zip(incoming.databases) {
+                database.take_over(incoming);
+            }
+            for library in libraries {
+                self.load_library(library, Existing::Stays)?;
+            }
+        }
+        let replication = &mut self.replication;
+        if let Some((id, offset)) = place {
+            replication.stream.follow(id, offset);
+        }
+        replication.backlog = Some(Backlog::new(replication.stream.offset()));
+        replication.origin = self.following.said.origin;
+        if let Some(upstream) = &mut replication.upstream {
+            upstream.is_followed = true;
+            upstream.has_position = place.is_some();
+            upstream.is_torn = false;
+            // After a snapshot a primary sends a SELECT. But a primary that is a replica itself only forwards
+            // the stream that it gets.
+            upstream.db = self.following.said.db.unwrap_or(0);
+            upstream.refused = None;
+            upstream.refused_since = None;
+        }
+        if let Some(cluster) = &mut self.cluster {
+            // The primary names the slots that are still open after the snapshot.
+            cluster.open.clear();
+        }
+        self.changes += self.persistence.loaded.keys;
+        self.regain_exactness();
+        self.end_sync_load();
+        self.forget_loaded_position();
+        self.update_readers();
+        (0..self.keyspace.databases.len()).for_each(|db| self.waiting.touch_all(db));
+        self.serve_waiting(now);
+        Ok(())
+    }
+
+    /// Gives up a full resync. What was loaded is dropped. Old data that was kept stays.
+    pub fn fail_full_sync(&mut self, now: Now) {
+        if let Some(incoming) = self.following.incoming.take() {
+            for mut database in incoming.databases {
+                sometimes!("replica: keeps old data after a failed load");
+                let cleared = database.clear();
+                self.discard_later(cleared);
+            }
+        } else {
+            self.forget_all(now);
+        }
+        self.end_sync_load();
+        self.forget_loaded_position();
+    }
+
+    /// The memory of a snapshot that is loaded beside the data, in bytes.
+    pub fn incoming_bytes(&self) -> usize {
+        self.following.incoming.as_ref().map_or(0, Keyspace::memory_bytes)
+    }
+}

@@ -1,0 +1,82 @@
+//! Whether replicas can read the snapshots that they are sent (see [`seawall_ha::replication::Unread`]).
+
+use std::time::Duration;
+
+use seawall_base::time::Monotonic;
+use seawall_data::dump::{Form, VERSION_7_4, VERSION_MIN};
+use seawall_data::keyspace::{EntryRef, StillSearching};
+use seawall_ha::replication::{Needs, Replica};
+use tracing::warn;
+
+use crate::Engine;
+use crate::clients::session::SessionHandle;
+
+/// How many elements of an index are checked in one step.
+const STEP: usize = 500;
+
+impl Engine {
+    /// What the data needs beyond RDB version 10, as far as an index can tell: the version for hashes whose
+    /// fields have TTLs.
+    pub fn rdb_needs(&mut self) -> Result<Option<Needs>, StillSearching> {
+        for database in &mut self.keyspace.databases {
+            if let Some(key) = database.key_with_timed_fields(STEP)? {
+                return Ok(Some(Needs { version: VERSION_7_4, key }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether a key of this name still exists that needs this RDB version.
+    pub fn still_needs(&self, needs: &Needs) -> bool {
+        let key = self.keyspace.hasher().key(&needs.key);
+        let entries = self.keyspace.databases.iter().filter_map(|database| database.get(&key));
+        let version = |entry: EntryRef<'_>| Form::of(entry.value(), VERSION_MIN).version();
+        entries.map(version).any(|version| version >= needs.version)
+    }
+
+    /// Notes that these replicas get a snapshot that they may not be able to read.
+    pub fn note_must_read(&mut self, replicas: &[SessionHandle], needs: &Needs) {
+        let is_known = |client: &SessionHandle| {
+            let noted = self.replication.replicas.get(client).and_then(|replica| replica.must_read.as_ref());
+            noted.is_some_and(|noted| noted.version == needs.version)
+        };
+        if replicas.iter().all(is_known) {
+            return;
+        }
+        warn!("The snapshot can only be loaded by replicas that support {needs}");
+        for client in replicas {
+            if let Some(replica) = self.replication.replicas.get_mut(client) {
+                replica.must_read = Some(needs.clone());
+            }
+        }
+    }
+
+    /// Called when a replica has disconnected. It may have been unable to read its snapshot.
+    pub(super) fn note_unread(&mut self, replica: &Replica, now: Monotonic) {
+        let Some(needs) = &replica.must_read else { return };
+        let (address, port) = (replica.address(), replica.port);
+        let wait = self.replication.serving.unread.failed((address.clone(), port), needs.clone(), now);
+        if let Some(wait) = wait {
+            warn!(
+                "Replica {address}:{port} closed the connection instead of loading the snapshot. It is \
+                 probably too old to support {needs}. Its next full resync can start in {} seconds.",
+                wait.as_secs()
+            );
+        }
+    }
+
+    /// If a replica that needs a full resync could not read its last snapshot: what that needed, and how long
+    /// the replica still has to wait. `None` if it may get a snapshot now, or the data does not need that
+    /// version any more.
+    pub fn cannot_read(&mut self, client: SessionHandle, now: Monotonic) -> Option<(Needs, Duration)> {
+        let replica = self.replication.replicas.get(&client)?;
+        let place = (replica.address(), replica.port);
+        let (needs, wait) = self.replication.serving.unread.waits(&place, now)?;
+        let needs = needs.clone();
+        if !self.still_needs(&needs) && self.rdb_needs() == Ok(None) {
+            self.replication.serving.unread.forget(&place);
+            return None;
+        }
+        Some((needs, wait))
+    }
+}

@@ -1,0 +1,76 @@
+//! What this node does as a primary: the replicas that it serves, what it keeps for them, and how far writers
+//! may be ahead.
+
+mod replicas;
+
+use seawall_base::time::Monotonic;
+use seawall_ha::replication::{Replica, Unread};
+
+use super::Replication;
+use crate::clients::session::SessionHandle;
+
+/// What a primary keeps beside the state of each replica.
+#[derive(Debug)]
+pub struct Serving {
+    /// Replicas are not pinged: a failover or a shutdown waits until they have the whole stream.
+    pub holds_pings: bool,
+    /// A client waits for acknowledgements, so replicas are asked for one at once.
+    pub wants_acks: bool,
+    /// Replicas that could not read their last snapshot, since they are too old for the data.
+    pub(super) unread: Unread,
+    /// Writers have to wait once the stream has reached this offset.
+    write_until: u64,
+    /// Replicas that have disconnected and may come back.
+    lost: Vec<Lost>,
+    /// Since when this node has had no replica.
+    alone_since: Option<Monotonic>,
+    pinged_at: Monotonic,
+}
+
+/// A replica that has disconnected.
+#[derive(Clone, Copy, Debug)]
+struct Lost {
+    /// The replica has everything before this offset, and perhaps more.
+    from: u64,
+    at: Monotonic,
+}
+
+impl Default for Serving {
+    fn default() -> Serving {
+        Serving {
+            holds_pings: false,
+            wants_acks: false,
+            unread: Unread::default(),
+            write_until: u64::MAX,
+            lost: Vec::new(),
+            alone_since: None,
+            pinged_at: Monotonic::default(),
+        }
+    }
+}
+
+impl Serving {
+    /// Forgets replicas that have disconnected. They cannot get a partial resync any more.
+    pub fn forget_lost(&mut self) {
+        self.lost.clear();
+    }
+}
+
+impl Replication {
+    /// The replicas that have sent PSYNC or SYNC.
+    pub fn served(&self) -> impl Iterator<Item = (SessionHandle, &Replica)> {
+        let asked = |(_, replica): &(&SessionHandle, &Replica)| replica.has_asked();
+        self.replicas.iter().filter(asked).map(|(client, replica)| (*client, replica))
+    }
+
+    /// How far a replica is behind in bytes. 0 if nothing is kept for it.
+    pub fn lag_bytes(&self, replica: &Replica) -> u64 {
+        replica.needs_from().map_or(0, |from| self.stream.offset().saturating_sub(from))
+    }
+
+    /// Whether writers have to wait for replicas.
+    #[inline]
+    pub(crate) fn holds_writers(&self) -> bool {
+        self.stream.offset() >= self.serving.write_until
+    }
+}

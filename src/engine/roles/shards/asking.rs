@@ -1,0 +1,151 @@
+//! What the handler of such a query calls, and the end of the query.
+
+use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::protocol::request::OwnedRequest;
+use seawall_base::time::Now;
+use seawall_config::acl;
+use seawall_data::keyspace::{SLOT_COUNT, hash_slot};
+use seawall_ha::cluster::{Access, Cluster, Presence, SlotSet};
+
+use super::{Asking, MALFORMED, Merge, OwnReply, Shard, ShardAnswer, ShardQuery, joined, rows_of};
+use crate::clients::session::SessionHandle;
+use crate::request::long_read::Reading;
+use crate::{Call, Engine, Failure, Flow, Job, LongRead, Nested, Source};
+
+const NESTED: Failure = Failure::fixed(
+    "ERR Can not run multi sharded command inside a multi exec, lua, or when blocking is not allowed",
+);
+
+impl Call<'_> {
+    /// Whether a query has to be answered from this node's keys alone: outside a cluster, if another node asks, and if
+    /// this node has all slots. Otherwise the handler calls [`Call::ask_shards`].
+    pub fn is_shard_query(&self) -> bool {
+        let Some(cluster) = &self.engine.cluster else { return true };
+        self.is_asked_by_shard()
+            || self.engine.sessions[self.client].asking.is_some()
+            || cluster.my_head().slots.len() == usize::from(SLOT_COUNT)
+    }
+
+    /// Whether the command follows CLUSTER LOCAL. Its user is then not the one who gets the answer.
+    pub fn is_asked_by_shard(&self) -> bool {
+        let session = &self.engine.sessions[self.client];
+        session.local_for == Some(session.commands)
+    }
+
+    /// Whether a hash slot is being moved from or to this node, so that some of its keys may be elsewhere.
+    pub fn is_slot_open(&self, slot: u16) -> bool {
+        self.engine.cluster.as_ref().is_some_and(|cluster| cluster.open.contains_key(&slot))
+    }
+
+    /// Whether a key belongs into this node's answer: its slot is the shard's, or is being moved here.
+    pub fn serves(&self, key: &[u8]) -> bool {
+        self.engine.cluster.as_ref().is_none_or(|cluster| {
+            let slot = hash_slot(key);
+            cluster.my_head().slots.contains(slot) || cluster.open.contains_key(&slot)
+        })
+    }
+
+    /// Has all shards run a request, and `merge` write the reply.
+    pub fn ask_shards(&mut self, words: Vec<Vec<u8>>, merge: impl Merge + 'static) -> Result<(), Failure> {
+        if self.is_nested() {
+            return Err(NESTED);
+        }
+        let slots = self.engine.served_slots(self.now)?;
+        let has_keys = !slots.is_empty() || self.imports_slots();
+        let asking = Asking { slots, own: OwnReply::default(), merge: Box::new(merge) };
+        self.session().asking = Some(Box::new(asking));
+        let bytes = if has_keys { self.ask_myself(&words) } else { b"*0\r\n".to_vec() };
+        if let Some(asking) = &mut self.session().asking {
+            asking.own.bytes = bytes;
+        }
+        let shards = self.engine.other_shards();
+        self.then(Flow::Job(Job::AskShards(Box::new(ShardQuery { words, shards }))));
+        Ok(())
+    }
+
+    fn imports_slots(&self) -> bool {
+        self.engine.cluster.as_ref().is_some_and(|cluster| !cluster.open.is_empty())
+    }
+
+    /// CLUSTER LOCAL: makes the client's next command a shard's query, and returns the slots that it answers for.
+    pub fn begin_shard_query(&mut self) -> Result<SlotSet, Failure> {
+        let session = self.session();
+        session.local_for = Some(session.commands + 1);
+        self.engine.served_slots(self.now)
+    }
+
+    /// The reply is empty if the query goes on as a long read.
+    fn ask_myself(&mut self, words: &[Vec<u8>]) -> Vec<u8> {
+        let request: OwnedRequest = words.iter().map(Vec::as_slice).collect();
+        let prepared = self.engine.prepare_applied(0, request.request());
+        let (mut out, how) = (Vec::new(), Nested { version: Version::Resp2, source: Source::Script });
+        self.engine.run_nested(self.client, request.request(), prepared, &mut out, self.now, how);
+        out
+    }
+}
+
+impl Engine {
+    /// The slots that this node owns. Fails if it may not serve reads of them now.
+    fn served_slots(&self, now: Now) -> Result<SlotSet, Failure> {
+        let Some(cluster) = &self.cluster else { return Ok(SlotSet::default()) };
+        let slots = &cluster.myself().slots;
+        if let Some(slot) = slots.iter().next() {
+            let routed = cluster.route(Access { slot, ..Access::default() }, Presence::default, now.mono);
+            routed.map_err(|redirect| Failure::new(cluster.explain(redirect, false)))?;
+        }
+        Ok(SlotSet::clone(slots))
+    }
+
+    fn other_shards(&self) -> Vec<Shard> {
+        let others = |cluster: &'_ Cluster| -> Vec<Shard> {
+            let others = cluster.voters().filter(|member| member.id != cluster.myself().id);
+            let port = |member| cluster.port_for(member, self.config.cluster.tls);
+            others
+                .map(|it| Shard {
+                    address: (it.address.host.clone(), port(it)),
+                    slots: SlotSet::clone(&it.slots),
+                })
+                .collect()
+        };
+        self.cluster.as_deref().map(others).unwrap_or_default()
+    }
+
+    /// Takes a step of this node's own part of a client's query. True if that is complete.
+    pub fn step_own_part(&mut self, client: SessionHandle) -> bool {
+        let Some(mut asking) = self.sessions[client].asking.take() else { return true };
+        let is_complete =
+            self.step_reading(client, Version::Resp2, &mut asking.own.bytes) && asking.own.decode();
+        self.sessions[client].asking = Some(asking);
+        is_complete
+    }
+
+    /// Ends a client's query, given what the other shards have answered. It adds an error, or begins a long read.
+    pub fn answer_shard_query(
+        &mut self,
+        client: SessionHandle,
+        answers: Result<Vec<ShardAnswer>, Failure>,
+        output: &mut Vec<u8>,
+    ) {
+        self.sessions[client].reading = None;
+        let Some(asking) = self.sessions[client].asking.take() else { return };
+        let may_read = |key: &[u8]| self.may_use_key(client, key, acl::Access { reads: true, writes: false });
+        match answers.and_then(|answers| asking.finish(answers, &may_read)) {
+            Ok(read) => self.sessions[client].reading = Some(Box::new(Reading::of(read))),
+            Err(failure) => {
+                Reply::new(output, self.sessions[client].version).error(failure.text());
+                self.stats.count_error(failure.code());
+            }
+        }
+    }
+}
+
+impl Asking {
+    fn finish(
+        self,
+        mut answers: Vec<ShardAnswer>,
+        may_read: &dyn Fn(&[u8]) -> bool,
+    ) -> Result<Box<dyn LongRead>, Failure> {
+        answers.push(ShardAnswer { rows: rows_of(self.own.value.ok_or(MALFORMED)?)?, slots: self.slots });
+        self.merge.finish(joined(answers)?, may_read)
+    }
+}

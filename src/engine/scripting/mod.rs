@@ -1,0 +1,4 @@
+//! Scripts and functions. `script` has their rules, and drives the Lua machine in `lua`.
+
+pub mod lua;
+pub(crate) mod script;
