@@ -53,5 +53,5 @@ def panel(headline: Headline, left: int, top: int, name_width: int) -> Iterator[
     for line, (name, value) in enumerate(headline.by_server.items(), 1):
         x, y, length = left + name_width, top + line * LINE, max(round(value / largest * LONGEST_BAR), 1)
         yield f'<text x="{left}" y="{y + 13}">{escape(name)}</text>'
-        yield f'<rect class="{"ours" if name in headline.ours else "other"}" x="{x}" y="{y}" width="{length}" height="17" rx="2"/>'
+        yield f'<rect class="{"ours" if name == headline.ours else "other"}" x="{x}" y="{y}" width="{length}" height="17" rx="2"/>'
         yield f'<text x="{x + length + 6}" y="{y + 13}">{number(value)} {headline.unit}</text>'

@@ -18,7 +18,7 @@
   group          ci/group-costs
   group-scale    ci/group-scale
 
-By default it runs all parts, with a release build of this tree. The first five are in the README, and take about two minutes
+By default it runs all parts, with a release build of this tree. The first five take about two minutes
 for each server. NAME=COMMAND measures these builds of Seawall instead, under these titles. Some parts take only the first.
 
 After each part, its tables are printed and replace its earlier ones in docs/performance.json. From that file the tables of

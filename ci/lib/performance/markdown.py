@@ -46,11 +46,25 @@ def result_text(part: str, result: Result) -> str:
     return "\n\n".join([*map(table_text, result["tables"]), f"By `ci/performance {part}{scale}`, on {result['machine']}."])
 
 
+def comparison(headline: Headline) -> str:
+    """Seawall against the best other server. A loss is bold."""
+    best = min((value for name, value in headline.by_server.items() if name != headline.ours), default=0)
+    if not best:
+        return ""
+    percent = round(100 * (headline.by_server[headline.ours] / best - 1))
+    if percent == 0:
+        return "the same"
+    return f"**{percent} % worse**" if percent > 0 else f"{-percent} % better"
+
+
 def headlines_text(headlines: Sequence[Headline]) -> str:
-    first, *more = dict.fromkeys(build for headline in headlines for build in headline.ours)
-    others = dict.fromkeys(name for headline in headlines for name in headline.by_server if name not in headline.ours)
-    head = [f"{first} ({', '.join(more)}) needs" if more else f"{first} needs", *(f"of {other}" for other in others)]
-    return grid(head, ([it.title, *(ratios(it.by_server, it.ours, other) for other in others)] for it in headlines))
+    servers = dict.fromkeys(name for headline in headlines for name in headline.by_server)
+
+    def cells(headline: Headline) -> list[str]:
+        figures = {name: f"{number(value)} {headline.unit}" for name, value in headline.by_server.items()}
+        return [headline.title, *(figures.get(name, "") for name in servers), comparison(headline)]
+
+    return grid(["lower is better", *servers, "against the best other"], map(cells, headlines))
 
 
 def replace_blocks(page: Path, blocks: Mapping[str, str]) -> None:
