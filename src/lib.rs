@@ -1,13 +1,13 @@
 //! Seawall: a Redis-compatible datastore, built so that a simulator can replay every run of it from a seed.
 //!
 //! The modules, from the top layer to the bottom. A module imports only modules below it;
-//! `tests/engine/purity/layers.rs` lists which. Most stand in crates of their own, and are re-exported here.
+//! `tests/engine/purity/layers.rs` lists which. They stand in crates of their own, and are re-exported here.
 //!
 //! | module | crate | what it does |
 //! |---|---|---|
-//! | [`node`] | | the layer that awaits: sockets, timers, files, tasks; generic over [`runtime::Runtime`] |
+//! | [`node`] | node | the layer that awaits: sockets, timers, files, tasks; generic over [`runtime::Runtime`] |
 //! | [`tls`] | tls | certificates, keys and cipher suites |
-//! | [`runtime`] | | the only access to time, randomness, network, disk and tasks |
+//! | [`runtime`] | runtime | the only access to time, randomness, network, disk and tasks |
 //! | [`commands`] | commands | a folder for each command group; a command's entry stands beside its handler |
 //! | [`engine`] | engine | runs one request at a time to completion: lookup, gates, handler, effects |
 //! | [`script`] | engine | the Lua machine, which knows neither commands nor keys |
@@ -26,9 +26,6 @@
 //! | [`protocol`] | base | RESP2, RESP3, inline requests |
 //! | [`text`] | base | numbers, quoting, patterns, sizes: how Redis writes them |
 
-pub mod node;
-pub mod runtime;
-
 pub use seawall_base::{probe, protocol, text};
 pub use seawall_commands as commands;
 pub use seawall_config as config;
@@ -37,4 +34,6 @@ pub use seawall_data::{dump, keyspace, persistence, types};
 pub use seawall_engine as engine;
 pub use seawall_engine::{lua as script, stats};
 pub use seawall_ha::{cluster, group, overview, replication, sentinel};
+pub use seawall_node as node;
+pub use seawall_runtime as runtime;
 pub use seawall_tls as tls;

@@ -4,10 +4,10 @@
 
 use std::time::Duration;
 
-use seawall::config::Config;
-use seawall::engine::Identity;
-use seawall::node::{Faults, Node, NodeOptions};
-use seawall::runtime::Runtime;
+use seawall_config::Config;
+use seawall_engine::Identity;
+use seawall_node::{Faults, Node, NodeOptions};
+use seawall_runtime::Runtime;
 use seawall_sim::deployment::Deployment;
 use seawall_sim::sentinels::{self, Sentinels};
 use seawall_sim::{Options, RunReport, SimRuntime, Simulation};
@@ -22,7 +22,7 @@ async fn node() {
     config.protected_mode = false;
     let options = NodeOptions {
         config,
-        table: seawall::commands::table(),
+        table: seawall_commands::table(),
         host: Box::new(|_, _| Ok(())),
         identity: Identity::default(),
         faults: Faults::default(),

@@ -5,8 +5,8 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use seawall::protocol::client::{Decoder, Value, encode};
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::{Decoder, Value, encode};
+use seawall_runtime::Runtime;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::events::traffic::Tap;

@@ -2,7 +2,7 @@
 //! clock is the monotonic clock plus an offset that may jump. True time is the world's time, in nanoseconds
 //! since the run began.
 
-use seawall::runtime::{Monotonic, UnixTime};
+use seawall_runtime::{Monotonic, UnixTime};
 
 /// Nanoseconds of true time since the run began.
 pub type Nanos = u64;

@@ -10,9 +10,9 @@ use std::ops::Range;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
-use seawall::config::Config;
-use seawall::engine::Engine;
-use seawall::replication::{Link, ReplicationId, ReplicationStream, Stage};
+use seawall_config::Config;
+use seawall_engine::Engine;
+use seawall_ha::replication::{Link, ReplicationId, ReplicationStream, Stage};
 
 use crate::bugs::Bug;
 use crate::environment::{NodeId, Status};

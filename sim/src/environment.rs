@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
-use seawall::runtime::Monotonic;
+use seawall_runtime::Monotonic;
 
 use crate::clock::{Clock, Nanos};
 use crate::coverage::{Counter, Coverage};

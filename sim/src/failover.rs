@@ -14,9 +14,9 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
 use seawall_checker::loss::Promotion;
+use seawall_runtime::Runtime;
 pub use seawall_scenario::Successor as Rule;
 use seawall_scenario::{Candidates, Silence, State, View, is_failing_over};
 

@@ -1,6 +1,6 @@
 //! A simulated world in which Seawall's nodes run unchanged. The seed of a run repeats it exactly.
 //!
-//! [`Simulation::run`] starts a world. A node is generic over [`seawall::runtime::Runtime`] and gets
+//! [`Simulation::run`] starts a world. A node is generic over [`seawall_runtime::Runtime`] and gets
 //! [`SimRuntime`].
 //!
 //! Modules are layered. From the bottom to the top:

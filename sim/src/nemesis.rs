@@ -7,7 +7,7 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 use seawall_scenario::Harm;
 
 use crate::environment::NodeId;

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use seawall::persistence::aof::{FileCheck, Manifest, Names, Repair, Wish};
+use seawall_data::persistence::aof::{FileCheck, Manifest, Names, Repair, Wish};
 
 use crate::NodeId;
 use crate::simulation::Simulation;

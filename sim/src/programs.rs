@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Ended;
+use seawall_runtime::Ended;
 
 /// What a program does when it is called with these words, its path first. Returns how long it runs by the
 /// node's clock, and how it ends.

@@ -1,8 +1,8 @@
 //! Names of earlier versions. Programs that were written against them still compile.
 #![allow(deprecated, reason = "the names belong together")]
 
-use seawall::engine::Engine;
 use seawall_checker::durability::Reading;
+use seawall_engine::Engine;
 
 use crate::nemesis::Nemesis;
 

@@ -11,8 +11,8 @@ use std::cell::{Cell, OnceCell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::durability::Reading;
+use seawall_runtime::Runtime;
 use seawall_scenario::Harm;
 
 use crate::deployment::{Deployment, Number};

@@ -3,11 +3,11 @@
 use std::cell::RefCell;
 use std::rc::{Rc, Weak};
 
-use seawall::commands;
-use seawall::config::Config;
-use seawall::engine::table::CommandTable;
-use seawall::engine::{Engine, Identity, Shutdown};
-use seawall::node::{Faults, Node, NodeOptions};
+use seawall_commands as commands;
+use seawall_config::Config;
+use seawall_engine::table::CommandTable;
+use seawall_engine::{Engine, Identity, Shutdown};
+use seawall_node::{Faults, Node, NodeOptions};
 
 use crate::bugs::{self, Bug};
 use crate::events::{self, FaultKind, What, faults};

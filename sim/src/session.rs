@@ -7,8 +7,8 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::keyspace::hash_slot;
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
+use seawall_data::keyspace::hash_slot;
 
 use crate::client::Client;
 use crate::deployment::{Number, address, number_of};

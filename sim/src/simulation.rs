@@ -24,7 +24,7 @@ use crate::options::{DiskSettings, LinkSettings, LookupSettings, Options};
 use crate::random::Random;
 use crate::trace::Kind;
 use crate::world::{Host, World};
-use seawall::runtime::{Ended, Monotonic, UnixTime};
+use seawall_runtime::{Ended, Monotonic, UnixTime};
 
 /// How a run ended.
 #[derive(Clone, Debug, PartialEq, Eq)]

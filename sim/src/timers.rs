@@ -6,7 +6,7 @@ use std::task::Waker;
 use crate::coverage::Counter;
 use crate::environment::{Environment, Event, NodeId};
 use crate::queue::Key;
-use seawall::runtime::Monotonic;
+use seawall_runtime::Monotonic;
 
 #[derive(Debug)]
 struct Timer {

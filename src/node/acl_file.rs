@@ -2,13 +2,13 @@
 
 use std::path::PathBuf;
 
+use seawall_engine::Failure;
+use seawall_engine::session::SessionHandle;
+use seawall_runtime::Runtime;
 use tracing::warn;
 
 use super::config_file;
 use super::shared::Shared;
-use crate::engine::Failure;
-use crate::engine::session::SessionHandle;
-use crate::runtime::Runtime;
 
 fn path<R: Runtime>(shared: &Shared<R>) -> PathBuf {
     let config = &shared.engine.borrow().config;

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use seawall_engine::big_keys::{Search, Step};
+use seawall_engine::session::SessionHandle;
+use seawall_runtime::Runtime;
+
 use super::clock::now;
 use super::shared::Shared;
-use crate::engine::big_keys::{Search, Step};
-use crate::engine::session::SessionHandle;
-use crate::runtime::Runtime;
 
 const SLICE: Duration = Duration::from_micros(250);
 /// Needed in simulations in which code takes no time.

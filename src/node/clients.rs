@@ -5,6 +5,12 @@ use std::rc::Rc;
 use std::task::Poll;
 use std::time::Duration;
 
+use seawall_config::CertificateUser;
+use seawall_engine::group::Conversion;
+use seawall_engine::session::SessionHandle;
+use seawall_engine::{Engine, Flow};
+use seawall_runtime::{Address, Listener, Runtime, Stream};
+use seawall_tls::Certificate;
 use tracing::warn;
 
 use super::clock::now;
@@ -15,12 +21,6 @@ use super::shared::Shared;
 use super::switch::Switch;
 use super::wire::{Service, Wire};
 use super::{group, jobs};
-use crate::config::CertificateUser;
-use crate::engine::group::Conversion;
-use crate::engine::session::SessionHandle;
-use crate::engine::{Engine, Flow};
-use crate::runtime::{Address, Listener, Runtime, Stream};
-use crate::tls::Certificate;
 
 const TOO_MANY: &[u8] = b"-ERR max number of clients reached\r\n";
 const DENIED: &[u8] = b"-DENIED Redis is running in protected mode because protected mode is enabled and no password \
@@ -147,7 +147,7 @@ fn refusal(engine: &mut Engine, peer: &Address) -> Option<&'static [u8]> {
         return Some(TOO_MANY);
     }
     let exposed = engine.config.protected_mode && engine.accounts.is_open();
-    if exposed && !crate::engine::is_local(peer) {
+    if exposed && !seawall_engine::is_local(peer) {
         engine.stats.rejected_connections += 1;
         return Some(DENIED);
     }

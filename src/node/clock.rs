@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::engine::Laps;
-use crate::runtime::{Now, Runtime};
+use seawall_engine::Laps;
+use seawall_runtime::{Now, Runtime};
 
 /// Longest interval between checks of conditions that wake no task. It is the same as in Redis.
 pub(super) const TICK_MAX: Duration = Duration::from_millis(100);

@@ -3,12 +3,12 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use seawall_config::Config;
+use seawall_runtime::{File, OpenMode, Runtime, append_all};
 use tracing::{info, warn};
 
 use super::persistence;
 use super::shared::Shared;
-use crate::config::Config;
-use crate::runtime::{File, OpenMode, Runtime, append_all};
 
 /// Makes the new text of a configuration file from the old one.
 type Rewrite = fn(&Config, &[u8]) -> Vec<u8>;

@@ -4,14 +4,14 @@
 use std::io;
 use std::rc::Rc;
 
+use seawall_config::{Apply, Changes, SetError};
+use seawall_runtime::{OpenMode, Runtime, append_all};
 use tracing::warn;
 
 use super::clients::{accept_from, close_tcp};
 use super::lending::limit::fit_threads;
 use super::shared::Shared;
 use super::{listeners, persistence};
-use crate::config::{Apply, Changes, SetError};
-use crate::runtime::{OpenMode, Runtime, append_all};
 
 /// Applies the changes and adds the reply.
 pub(super) async fn run<R: Runtime>(shared: &Rc<Shared<R>>, changes: Changes, output: &mut Vec<u8>) {

@@ -4,6 +4,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::{sometimes, tuned};
+use seawall_engine::session::{ClientRole, Closing, Session};
+use seawall_engine::{Engine, address_text};
+use seawall_runtime::{Monotonic, Now, Runtime};
 use tracing::info;
 
 use super::clock::{TICK_MAX, now};
@@ -11,9 +14,6 @@ use super::lending::limit::fit_threads;
 use super::persistence;
 use super::replication::following::link;
 use super::shared::Shared;
-use crate::engine::session::{ClientRole, Closing, Session};
-use crate::engine::{Engine, address_text};
-use crate::runtime::{Monotonic, Now, Runtime};
 
 /// Percentage of a tick that active expiry may use at effort 1. Each further level of effort adds two.
 const EXPIRE_PERCENT: u32 = 25;

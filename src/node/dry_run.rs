@@ -4,11 +4,12 @@
 use std::io;
 use std::net::SocketAddr;
 
+use seawall_config::Config;
+use seawall_runtime::Runtime;
+
 use super::listeners::{self, NOWHERE, Wanted};
 use super::wire::Secured;
 use super::{cluster, group, persistence};
-use crate::config::Config;
-use crate::runtime::Runtime;
 
 /// Returns the addresses without which the node would not start. The data are not read.
 pub fn check_config<R: Runtime>(config: &Config) -> io::Result<Vec<SocketAddr>> {

@@ -6,11 +6,12 @@
 
 use std::rc::Rc;
 
+use seawall_engine::Engine;
+use seawall_runtime::Runtime;
+
 use super::clock::now;
 use super::persistence::aof::{begin_scheduled, execute, hand_in};
 use super::shared::Shared;
-use crate::engine::Engine;
-use crate::runtime::Runtime;
 
 /// Passes on the effects since the last call.
 #[inline]

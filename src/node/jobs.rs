@@ -3,17 +3,18 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::protocol::reply::{Reply, Version};
+use seawall_config::Config;
+use seawall_engine::session::{Closing, SessionHandle};
+use seawall_engine::shutdown::{Safeguards, Shutdown};
+use seawall_engine::{Failure, Job};
+use seawall_runtime::Runtime;
+
 use super::config_file::rewrite_config;
 use super::shared::Shared;
 use super::{
     acl_file, big_keys, cluster, configure, migrate, persistence, replication, sentinel, shards, shutdown,
 };
-use crate::config::Config;
-use crate::engine::session::{Closing, SessionHandle};
-use crate::engine::shutdown::{Safeguards, Shutdown};
-use crate::engine::{Failure, Job};
-use crate::protocol::reply::{Reply, Version};
-use crate::runtime::Runtime;
 
 /// The reply to BGSAVE if the RDB file is not replaced. It must not say that a save has started, because
 /// scripts copy the file when the save has ended.

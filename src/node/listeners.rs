@@ -4,11 +4,10 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 
+use seawall_config::Config;
+use seawall_engine::address_text;
+use seawall_runtime::{Listener, Runtime};
 use tracing::{debug, info};
-
-use crate::config::Config;
-use crate::engine::address_text;
-use crate::runtime::{Listener, Runtime};
 
 pub(super) const NOWHERE: &str = "Configured to not listen anywhere, exiting.";
 

@@ -1,13 +1,13 @@
 //! What a node needs to start.
 
-use crate::cluster::ClusterFaults;
-use crate::config::{Apply, Config};
-use crate::engine::access::AccessFaults;
-use crate::engine::replication::ReplicationFaults;
-use crate::engine::table::CommandTable;
-use crate::engine::{Identity, IoThreadFaults};
-use crate::group::GroupFaults;
-use crate::sentinel::faults::SentinelFaults;
+use seawall_config::{Apply, Config};
+use seawall_engine::access::AccessFaults;
+use seawall_engine::replication::ReplicationFaults;
+use seawall_engine::table::CommandTable;
+use seawall_engine::{Identity, IoThreadFaults};
+use seawall_ha::cluster::ClusterFaults;
+use seawall_ha::group::GroupFaults;
+use seawall_ha::sentinel::faults::SentinelFaults;
 
 /// What a node needs to start.
 pub struct NodeOptions {

@@ -1,10 +1,11 @@
 //! Names of earlier versions. Programs that were written against them still compile.
 #![allow(deprecated, reason = "the names belong together")]
 
+use seawall_config::{Apply, Config};
+use seawall_engine::Identity;
+use seawall_engine::table::CommandTable;
+
 use super::{Faults, NodeOptions};
-use crate::config::{Apply, Config};
-use crate::engine::Identity;
-use crate::engine::table::CommandTable;
 
 /// Applies a change by CONFIG SET to the process.
 #[deprecated(note = "use `ApplyHook`, which can refuse a change")]

@@ -7,10 +7,10 @@ use std::rc::Rc;
 
 use seawall_base::saves::{Change, Saves};
 use seawall_base::sometimes;
+use seawall_engine::Engine;
+use seawall_runtime::Runtime;
 
 use super::shared::Shared;
-use crate::engine::Engine;
-use crate::runtime::Runtime;
 
 /// One save of a state machine's file.
 pub(super) trait StateFile: 'static {

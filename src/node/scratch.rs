@@ -4,9 +4,9 @@
 //! connections hold no buffers. The price is that a connection is a `poll` function instead of an `async`
 //! one, because no borrow of the buffers may live across an await.
 
-use crate::engine::Prepared;
-use crate::engine::session::SessionHandle;
-use crate::protocol::request::Batch;
+use seawall_base::protocol::request::Batch;
+use seawall_engine::Prepared;
+use seawall_engine::session::SessionHandle;
 
 /// Size of one read from a socket. It is that of Redis, so that clients with long pipelines take turns often.
 const READ_BYTES: usize = 16 * 1024;

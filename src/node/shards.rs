@@ -3,14 +3,15 @@
 use std::io;
 use std::time::Duration;
 
+use seawall_base::protocol::client::{DecodeLimits, Decoder, Value, encode};
+use seawall_engine::session::SessionHandle;
+use seawall_engine::shards::{Shard, ShardAnswer, ShardQuery};
+use seawall_engine::{Failure, Migration};
+use seawall_runtime::Runtime;
+
 use super::migrate::connect;
 use super::peer::Connection;
 use super::shared::Shared;
-use crate::engine::session::SessionHandle;
-use crate::engine::shards::{Shard, ShardAnswer, ShardQuery};
-use crate::engine::{Failure, Migration};
-use crate::protocol::client::{DecodeLimits, Decoder, Value, encode};
-use crate::runtime::Runtime;
 
 /// How long a shard may be silent, as in Redis.
 const TIMEOUT: Duration = Duration::from_secs(5);

@@ -5,6 +5,9 @@ use std::io;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
+use seawall_engine::Engine;
+use seawall_engine::session::{Closing, SessionHandle};
+use seawall_runtime::{Monotonic, Runtime};
 use tokio::sync::{Mutex, Notify, oneshot};
 
 use super::cluster::tasks::BusTasks;
@@ -21,9 +24,6 @@ use super::sentinel::tasks::SentinelTasks;
 use super::switch::Switch;
 use super::traces::Exporter;
 use super::wire::{Secured, Service, Wire};
-use crate::engine::Engine;
-use crate::engine::session::{Closing, SessionHandle};
-use crate::runtime::{Monotonic, Runtime};
 
 /// The state that a node's tasks share. No borrow of it may be held across an await.
 pub(super) struct Shared<R: Runtime> {

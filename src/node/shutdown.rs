@@ -1,9 +1,13 @@
-//! Executes SHUTDOWN, SIGTERM and SIGINT. [`crate::engine::shutdown`] decides which step comes next.
+//! Executes SHUTDOWN, SIGTERM and SIGINT. [`seawall_engine::shutdown`] decides which step comes next.
 
 use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::sometimes;
+use seawall_config::Config;
+use seawall_engine::Engine;
+use seawall_engine::shutdown::{Safeguards, Shutdown, ShutdownStep};
+use seawall_runtime::{Now, Phase, Runtime};
 use tokio::sync::oneshot;
 use tracing::{info, warn};
 
@@ -11,11 +15,7 @@ use super::clock::now;
 use super::config_file::rewrite_config;
 use super::persistence;
 use super::shared::Shared;
-use crate::config::Config;
-use crate::engine::Engine;
-use crate::engine::shutdown::{Safeguards, Shutdown, ShutdownStep};
-use crate::node::effects::flush_effects;
-use crate::runtime::{Now, Phase, Runtime};
+use crate::effects::flush_effects;
 
 /// How often a shutdown checks whether replicas have caught up, a script has ended, or an aborted save has
 /// been cleaned up.

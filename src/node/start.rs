@@ -3,6 +3,9 @@
 use std::io;
 use std::rc::Rc;
 
+use seawall_engine::shutdown::Safeguards;
+use seawall_engine::{Engine, Shutdown, random_id};
+use seawall_runtime::{Phase, Runtime};
 use tracing::info;
 
 use super::clients::accept_from;
@@ -13,9 +16,6 @@ use super::options::NodeOptions;
 use super::shared::Shared;
 use super::wire::Secured;
 use super::{cron, group, http, persistence, replication, sentinel, shutdown};
-use crate::engine::shutdown::Safeguards;
-use crate::engine::{Engine, Shutdown, random_id};
-use crate::runtime::{Phase, Runtime};
 
 /// A running node.
 pub struct Node<R: Runtime> {

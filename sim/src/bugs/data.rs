@@ -1,9 +1,9 @@
 //! Injected bugs in commands on lists, sets and streams, and in transactions.
 
-use seawall::engine::command::Handler;
-use seawall::engine::{Call, Failure, LookupFlags};
-use seawall::keyspace::{List, Set, Stream};
-use seawall::types::list::{End, Limits};
+use seawall_data::keyspace::{List, Set, Stream};
+use seawall_data::types::list::{End, Limits};
+use seawall_engine::command::Handler;
+use seawall_engine::{Call, Failure, LookupFlags};
 
 use super::sound;
 

@@ -1,8 +1,8 @@
 //! Injected bugs in the checks whether a command may run now. They concern scripts, transactions and
 //! FLUSHALL.
 
-use seawall::engine::command::{Flag, Handler};
-use seawall::engine::{Call, Failure};
+use seawall_engine::command::{Flag, Handler};
+use seawall_engine::{Call, Failure};
 
 use super::sound;
 

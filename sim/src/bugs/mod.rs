@@ -17,11 +17,11 @@ mod strings;
 
 use std::sync::OnceLock;
 
-use seawall::commands;
-use seawall::config::Config;
-use seawall::engine::command::{Command, Flag, Handler};
-use seawall::engine::table::CommandTable;
-use seawall::node::Faults;
+use seawall_commands as commands;
+use seawall_config::Config;
+use seawall_engine::command::{Command, Flag, Handler};
+use seawall_engine::table::CommandTable;
+use seawall_node::Faults;
 
 use crate::events::Finding;
 use crate::options::Lies;

@@ -1,13 +1,13 @@
 //! Injected bugs in the types of modules. Most are ways in which the replicas of Redis come to hold other data.
 
-use seawall::dump::{self, footer};
-use seawall::engine::command::Handler;
-use seawall::engine::effects::Audience;
-use seawall::engine::{Call, Failure};
-use seawall::keyspace::{ObjectRef, Value};
-use seawall::protocol::request::OwnedRequest;
-use seawall::types::View;
-use seawall::types::module::Piece;
+use seawall_base::protocol::request::OwnedRequest;
+use seawall_data::dump::{self, footer};
+use seawall_data::keyspace::{ObjectRef, Value};
+use seawall_data::types::View;
+use seawall_data::types::module::Piece;
+use seawall_engine::command::Handler;
+use seawall_engine::effects::Audience;
+use seawall_engine::{Call, Failure};
 
 use super::sound;
 

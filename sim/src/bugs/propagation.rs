@@ -1,10 +1,10 @@
 //! Injected bugs in what commands send to replicas, to the AOF and to other shards. Only the wild client uses these
 //! commands in such a way.
 
-use seawall::engine::command::Handler;
-use seawall::engine::effects::Audience;
-use seawall::engine::{Call, Failure};
-use seawall::keyspace::Entry;
+use seawall_data::keyspace::Entry;
+use seawall_engine::command::Handler;
+use seawall_engine::effects::Audience;
+use seawall_engine::{Call, Failure};
 
 use super::sound;
 

@@ -6,7 +6,7 @@
 //!     => how it is injected;
 //! ```
 
-use seawall::engine::command::Flag;
+use seawall_engine::command::Flag;
 
 use super::Injection::{Disk, Handlers, Setting, Switch, WithoutFlags};
 use super::{Row, data, gates, log, modules, propagation, saved, strings};

@@ -3,10 +3,10 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
-use seawall::engine::command::Handler;
-use seawall::engine::{Call, Failure, LookupFlags};
-use seawall::keyspace::{Entry, Expiry, NewValue};
-use seawall::runtime::Monotonic;
+use seawall_data::keyspace::{Entry, Expiry, NewValue};
+use seawall_engine::command::Handler;
+use seawall_engine::{Call, Failure, LookupFlags};
+use seawall_runtime::Monotonic;
 
 use super::sound;
 

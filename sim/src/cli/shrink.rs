@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::Args;
-use seawall::text::lines;
+use seawall_base::text::lines;
 use seawall_scenario::recipes::RECIPES;
 use seawall_sim::scenario::Settings;
 use seawall_sim::shrink::{self, Outcome, Shrunk};

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use seawall::cluster::{Cluster, NodeId};
-use seawall::keyspace::SLOT_COUNT;
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
+use seawall_data::keyspace::SLOT_COUNT;
+use seawall_ha::cluster::{Cluster, NodeId};
+use seawall_runtime::Runtime;
 
 use crate::bugs::Bug;
 use crate::client::Client;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use seawall::cluster::{Cluster, Health, Member, SlotSet};
-use seawall::keyspace::SLOT_COUNT;
+use seawall_data::keyspace::SLOT_COUNT;
+use seawall_ha::cluster::{Cluster, Health, Member, SlotSet};
 
 use super::nodes::{Nodes, WAIT_MAX};
 use crate::deployment::Number;

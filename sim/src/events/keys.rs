@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use seawall::engine::Engine;
-use seawall::engine::command::Flag;
-use seawall::keyspace::{EntryRef, ObjectRef, Value};
-use seawall::types::View;
-use seawall::types::list::End;
-use seawall::types::stream::StreamId;
+use seawall_data::keyspace::{EntryRef, ObjectRef, Value};
+use seawall_data::types::View;
+use seawall_data::types::list::End;
+use seawall_data::types::stream::StreamId;
+use seawall_engine::Engine;
+use seawall_engine::command::Flag;
 
 use super::What;
 use super::text::quoted;

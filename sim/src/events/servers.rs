@@ -6,8 +6,8 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use seawall::engine::Engine;
-use seawall::replication::{Link, ReplicationId};
+use seawall_engine::Engine;
+use seawall_ha::replication::{Link, ReplicationId};
 
 use super::keys::{self, Followed, Keys};
 use super::{Role, What, note_at_node, sink};

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use seawall::config::Config;
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
+use seawall_config::Config;
 
 use super::sink::{self, Sink};
 use crate::deployment::Number;

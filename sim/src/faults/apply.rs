@@ -7,7 +7,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 use seawall_scenario::{BadLink, Harm, LINK_LOSS};
 
 use crate::environment::NodeId;

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::loss::Promotion;
+use seawall_runtime::Runtime;
 
 use super::FaultInjector;
 use crate::client::Client;

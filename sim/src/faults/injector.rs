@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 
 use super::strike::{Kind, Severity, Striker, Target};
 use super::{Fault, Persistence};

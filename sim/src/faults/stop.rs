@@ -7,8 +7,8 @@
 
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::loss::{Kept, Promotion};
+use seawall_runtime::Runtime;
 use seawall_scenario::Harm;
 
 use super::{FaultInjector, apply};

@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 use seawall_scenario::{BadLink, Harm};
 
 use super::apply::{self, LinkFault, SlowDisk};

@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::cluster::{Cluster, NodeId};
-use seawall::keyspace::hash_slot;
+use seawall_data::keyspace::hash_slot;
+use seawall_ha::cluster::{Cluster, NodeId};
 
 use super::Onlooker;
 use crate::cluster::{Nodes, TAGS};

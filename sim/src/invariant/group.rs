@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use seawall::engine::Engine;
-use seawall::engine::group::{Data, GroupState};
-use seawall::group::raft::Raft;
-use seawall::group::{DiskId, Epoch, Membership, Position, STATE_FILE, SavedState};
-use seawall::replication::ReplicationId;
+use seawall_engine::Engine;
+use seawall_engine::group::{Data, GroupState};
+use seawall_ha::group::raft::Raft;
+use seawall_ha::group::{DiskId, Epoch, Membership, Position, STATE_FILE, SavedState};
+use seawall_ha::replication::ReplicationId;
 
 use crate::deployment::{Deployment, Number};
 use crate::events::{Finding, Rule};

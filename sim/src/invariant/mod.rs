@@ -37,9 +37,9 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::durability::Effect;
 use seawall_checker::loss::Ledger;
+use seawall_runtime::Runtime;
 
 use crate::coverage::Counter;
 use crate::deployment::{Deployment, Look, Number};

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::engine::Engine;
+use seawall_engine::Engine;
 
 use super::acks::{AckQueue, Acks, News};
 use super::durable::{self, Files, Loads, States, Witness, Writes};

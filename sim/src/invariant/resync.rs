@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use seawall::replication::{Answer, Link, ReplicationId};
+use seawall_ha::replication::{Answer, Link, ReplicationId};
 
 use super::View;
 use crate::deployment::{Look, Number};

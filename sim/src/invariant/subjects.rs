@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::engine::Engine;
+use seawall_engine::Engine;
 
 use super::scene::{LinkState, Machine, MachineState, Scene};
 use crate::coverage::Counter;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seawall::replication::{Link, ReplicationId, ReplicationStream};
+use seawall_ha::replication::{Link, ReplicationId, ReplicationStream};
 
 use super::{View, data, offsets, prefix, resync};
 use crate::deployment::{Answered, Look, Number};

@@ -1,11 +1,11 @@
 //! Invariant: WAIT never counts a replica that does not have the write.
 
 use crate::events::Rule;
-use seawall::engine::Engine;
-use seawall::keyspace::{ObjectRef, Value};
-use seawall::types::list::End;
-use seawall::types::stream::StreamId;
 use seawall_checker::durability::Effect;
+use seawall_data::keyspace::{ObjectRef, Value};
+use seawall_data::types::list::End;
+use seawall_data::types::stream::StreamId;
+use seawall_engine::Engine;
 
 pub(super) const WAIT_COUNT: Rule =
     Rule::new("wait-count", "WAIT counts only replicas that have the write.").of("P6");

@@ -1,4 +1,4 @@
-//! The simulator's side of the server's `sometimes!`, `tuned!` and `buggify!` (`seawall::probe`).
+//! The simulator's side of the server's `sometimes!`, `tuned!` and `buggify!` (`seawall_base::probe`).
 //!
 //! A point has an effect only while a task of a living server runs. So an observer that reads an engine, or loads a
 //! second one, neither adds to the coverage nor changes the run.
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use seawall::probe::Probe;
+use seawall_base::probe::Probe;
 use tokio::sync::oneshot;
 
 use crate::environment::NodeId;
@@ -102,7 +102,7 @@ fn wake_waiters(met: Met) {
 
 /// Begins the run of this thread.
 pub(crate) fn begin(seed: u64) {
-    seawall::probe::install(&SimProbe);
+    seawall_base::probe::install(&SimProbe);
     POINTS.set(Some(Points::new(Seeds(seed))));
 }
 

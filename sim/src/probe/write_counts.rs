@@ -10,10 +10,10 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use seawall::commands;
-use seawall::engine::command::{Command, Flag};
-use seawall::engine::table::CommandTable;
-use seawall::engine::{Call, Failure};
+use seawall_commands as commands;
+use seawall_engine::command::{Command, Flag};
+use seawall_engine::table::CommandTable;
+use seawall_engine::{Call, Failure};
 
 use crate::world::World;
 

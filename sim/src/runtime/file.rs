@@ -12,7 +12,7 @@ use crate::disk::{Consequence, Disk, Inode, SyncTicket};
 use crate::environment::{Environment, Life};
 use crate::runtime::sleep::Sleep;
 use crate::world::World;
-use seawall::runtime::{File, OpenMode};
+use seawall_runtime::{File, OpenMode};
 
 /// An open file.
 pub struct SimFile {

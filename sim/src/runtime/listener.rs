@@ -9,7 +9,7 @@ use std::task::Poll;
 use crate::environment::Life;
 use crate::runtime::stream::SimStream;
 use crate::world::World;
-use seawall::runtime::{Address, Listener};
+use seawall_runtime::{Address, Listener};
 
 /// A socket that accepts connections. Dropping it closes it, unless its process has already ended.
 pub struct SimListener {

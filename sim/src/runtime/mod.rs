@@ -21,9 +21,7 @@ use crate::cpu::Work;
 use crate::environment::{Environment, Life};
 use crate::probe;
 use crate::world::World;
-use seawall::runtime::{
-    Detached, Monotonic, OpenMode, ProcessCpu, ProcessMemory, Program, Runtime, UnixTime,
-};
+use seawall_runtime::{Detached, Monotonic, OpenMode, ProcessCpu, ProcessMemory, Program, Runtime, UnixTime};
 use send_wrapper::SendWrapper;
 
 /// The runtime that connects nodes with the simulated world.

@@ -7,7 +7,7 @@ use std::task::{Context, Poll};
 
 use super::Sleep;
 use crate::world::World;
-use seawall::runtime::{Ended, Program};
+use seawall_runtime::{Ended, Program};
 
 struct SimProgram {
     process: u32,

@@ -8,7 +8,7 @@ use std::task::{Context, Poll};
 use crate::clock::Nanos;
 use crate::environment::NodeId;
 use crate::world::World;
-use seawall::runtime::Monotonic;
+use seawall_runtime::Monotonic;
 
 /// Completes when the node's clock reaches the deadline. Dropping it cancels the timer.
 pub struct Sleep {

@@ -14,7 +14,7 @@ use crate::cpu::Work;
 use crate::environment::{Environment, Life};
 use crate::network::{End, Network};
 use crate::world::World;
-use seawall::runtime::{Address, Stream};
+use seawall_runtime::{Address, Stream};
 
 /// One end of a connection. Dropping it closes it, unless its process has already ended.
 pub struct SimStream {

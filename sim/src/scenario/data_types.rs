@@ -7,8 +7,8 @@
 
 use std::time::Duration;
 
-use seawall::config::Config;
 use seawall_checker::{History, Store};
+use seawall_config::Config;
 
 use super::harness::{self, ADDRESS, ClientSetup, Judged, Trial};
 use super::{Judgement, Report, Scenario, Settings};

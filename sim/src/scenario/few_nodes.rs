@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
 use seawall_checker::History;
+use seawall_runtime::Runtime;
 
 use super::Judgement;
 use super::harness::{self, Judged};

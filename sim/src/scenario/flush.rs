@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use seawall::config::Config;
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
 use seawall_checker::History;
+use seawall_config::Config;
+use seawall_runtime::Runtime;
 
 use super::harness::{self, Judged, NODE_IP, connect};
 use super::{Judgement, Scenario};

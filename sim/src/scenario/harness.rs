@@ -7,11 +7,11 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::config::Config;
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
 use seawall_checker::timeline::Statistics;
 use seawall_checker::{History, Model, Verdict, linearizability, loss};
+use seawall_config::Config;
+use seawall_runtime::Runtime;
 
 use super::{Judgement, Report, Settings, witness};
 use crate::NodeId;

@@ -4,7 +4,7 @@
 
 use std::pin::Pin;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::History;
 
 use super::few_nodes::{self, connect};

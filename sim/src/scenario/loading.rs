@@ -4,9 +4,9 @@
 use std::io;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
 use seawall_checker::History;
+use seawall_runtime::Runtime;
 
 use super::harness::{self, Judged};
 use super::{Judgement, Scenario};

@@ -4,9 +4,9 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::History;
 use seawall_checker::loss::Kept;
+use seawall_runtime::Runtime;
 
 use super::Judgement;
 use super::harness::Judged;

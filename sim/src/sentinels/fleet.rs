@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 use std::rc::{Rc, Weak};
 
-use seawall::config::Config;
-use seawall::engine::Engine;
-use seawall::runtime::Runtime;
+use seawall_config::Config;
+use seawall_engine::Engine;
+use seawall_runtime::Runtime;
 
 use crate::bugs::Bug;
 use crate::deployment::{address as machine_address, config_of};
@@ -101,7 +101,7 @@ fn look(engine: &Engine) -> Role {
     let upstream = engine.replication.upstream.as_ref();
     Role {
         follows: upstream.map(|upstream| (upstream.host.clone(), upstream.port)),
-        is_linked: upstream.is_some_and(|upstream| upstream.link == seawall::replication::Link::Connected),
+        is_linked: upstream.is_some_and(|upstream| upstream.link == seawall_ha::replication::Link::Connected),
         data: if engine.keyspace.is_empty() { 0 } else { engine.keyspace.fingerprint() },
     }
 }

@@ -19,8 +19,8 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::ops::Range;
 use std::rc::{Rc, Weak};
 
-use seawall::config::Config;
-use seawall::engine::Engine;
+use seawall_config::Config;
+use seawall_engine::Engine;
 
 pub use finder::Finder;
 pub(crate) use fleet::{Fleet, Place, Server};
@@ -206,7 +206,7 @@ impl Sentinels {
     pub(crate) fn inspect<T>(
         &self,
         number: usize,
-        look: impl FnOnce(&seawall::sentinel::Sentinel) -> T,
+        look: impl FnOnce(&seawall_ha::sentinel::Sentinel) -> T,
     ) -> Option<T> {
         let look = |engine: &Engine| engine.sentinel.as_ref().map(|sentinel| look(sentinel));
         self.is_up(number).then(|| self.members[number].process.inspect(look)).flatten().flatten()

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use seawall::runtime::Monotonic;
-use seawall::sentinel::{Failover, Sentinel, Server, ServerId, Vote};
+use seawall_ha::sentinel::{Failover, Sentinel, Server, ServerId, Vote};
+use seawall_runtime::Monotonic;
 
 use crate::deployment::{Number, number_of};
 

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use seawall::config::Config;
-use seawall::runtime::Runtime;
+use seawall_config::Config;
+use seawall_runtime::Runtime;
 
 use super::GROUP;
 use crate::client::Client;

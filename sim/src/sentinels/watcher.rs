@@ -4,10 +4,10 @@
 
 use std::time::Duration;
 
-use seawall::engine::Engine;
-use seawall::runtime::Runtime;
-use seawall::sentinel::Stage;
 use seawall_checker::loss::Promotion;
+use seawall_engine::Engine;
+use seawall_ha::sentinel::Stage;
+use seawall_runtime::Runtime;
 
 use super::{CONFIG_FILE, Sentinels, Sight};
 use crate::deployment::{Look, Number};

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 
 use super::faults::Faults;
 use super::frames::Frame;

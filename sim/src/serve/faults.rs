@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 use seawall_scenario::{Fault, Harm, Shape, Strike, Victim, schedule};
 
 use super::served::Served;

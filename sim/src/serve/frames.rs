@@ -1,7 +1,7 @@
 //! Splits what a server sends into replies, and what a client sends into requests. Unlike the decoder of the server's
 //! own clients, this keeps each byte, so that a reply can be passed on as it is.
 
-use seawall::protocol::request::{Batch, Limits, Parser};
+use seawall_base::protocol::request::{Batch, Limits, Parser};
 
 use crate::session::Words;
 

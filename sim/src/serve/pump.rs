@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 use tokio::sync::{mpsc, oneshot};
 
 use super::addresses::Addresses;

@@ -4,9 +4,9 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::engine::Engine;
-use seawall::engine::group::Data;
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
+use seawall_engine::Engine;
+use seawall_engine::group::Data;
 
 use super::{Pending, Topology};
 use crate::client::Client;

@@ -5,9 +5,9 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
 use seawall_checker::loss::Promotion;
+use seawall_runtime::Runtime;
 use seawall_scenario::{Operator, Order, Rule, View, is_failing_over};
 
 use super::Machine;

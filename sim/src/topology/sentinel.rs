@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 
 use super::{Machine, Pending, Topology, check_followers, check_refusals};
 use crate::client::Client;

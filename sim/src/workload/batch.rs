@@ -7,7 +7,7 @@
 
 use std::io;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::durability::Effect;
 use seawall_scenario::{Work, is_refusal};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 use seawall_scenario::work::lock::Servers;
 use seawall_scenario::work::{Connection, Reply};
 use seawall_scenario::{Copies, Work};

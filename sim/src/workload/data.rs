@@ -7,7 +7,7 @@
 use std::io;
 use std::net::SocketAddr;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::{Call, Reply, Request};
 
 use super::Recorder;

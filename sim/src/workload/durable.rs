@@ -10,8 +10,8 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::durability::{BatchId, Effect, Log, Promise, Reading, SaveId};
+use seawall_runtime::Runtime;
 
 use super::batch::{Answer, Batch, load_function};
 use super::reading::read_database;

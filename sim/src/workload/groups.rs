@@ -7,9 +7,9 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
 use seawall_checker::streams::{Id, Log};
+use seawall_runtime::Runtime;
 
 use crate::client::Client;
 use crate::random::Random;

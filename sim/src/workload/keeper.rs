@@ -7,9 +7,9 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
 use seawall_checker::durability::SaveId;
+use seawall_runtime::Runtime;
 use seawall_scenario::{Work, is_refusal};
 
 use super::durable::{Journal, PATIENCE};

@@ -4,7 +4,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 use tokio::sync::Notify;
 
 use crate::runtime::SimRuntime;

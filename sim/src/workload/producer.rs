@@ -8,7 +8,7 @@
 use std::io;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::durability::Effect;
 use seawall_checker::loss::{Durability, WriteId};
 

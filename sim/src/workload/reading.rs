@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use seawall::engine::Engine;
-use seawall::keyspace::{EntryRef, ObjectRef, Value as Stored, View};
-use seawall::protocol::client::Value;
-use seawall::types::list::End;
-use seawall::types::stream::StreamId;
+use seawall_base::protocol::client::Value;
 use seawall_checker::durability::{Content, Found, Reading};
+use seawall_data::keyspace::{EntryRef, ObjectRef, Value as Stored, View};
+use seawall_data::types::list::End;
+use seawall_data::types::stream::StreamId;
+use seawall_engine::Engine;
 
 use super::batch::HASH;
 use crate::client::Client;

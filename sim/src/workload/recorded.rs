@@ -1,6 +1,6 @@
 //! Sends a write through a [`Session`], and records it for the loss meter.
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::durability::Effect;
 use seawall_checker::loss::{Durability, WriteId};
 use seawall_scenario::{Copies, Work, error_code, is_refusal};

@@ -10,10 +10,10 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
 use seawall_checker::durability::{Effect, Reading};
 use seawall_checker::loss::{Durability, WriteId};
+use seawall_runtime::Runtime;
 
 use super::batch::{Answer, Batch, load_function};
 use super::durable::PATIENCE;

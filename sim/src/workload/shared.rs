@@ -4,8 +4,8 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::loss::{Kept, Ledger};
+use seawall_runtime::Runtime;
 
 use super::pace::Pace;
 use crate::deployment::{Deployment, Number};

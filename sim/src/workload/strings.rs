@@ -6,7 +6,7 @@
 use std::io;
 use std::net::SocketAddr;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::{Call, Condition, OpId, Reply};
 
 use super::Recorder;

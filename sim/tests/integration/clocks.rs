@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use proptest::prelude::*;
-use seawall::runtime::{Monotonic, Now, Runtime};
+use seawall_runtime::{Monotonic, Now, Runtime};
 use seawall_sim::clock::Clock;
 use seawall_sim::{NodeId, Simulation};
 

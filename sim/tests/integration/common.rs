@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::{Listener, Runtime};
+use seawall_runtime::{Listener, Runtime};
 use seawall_sim::runtime::SimStream;
 use seawall_sim::{NodeId, Options, RunReport, SimRuntime, Simulation};
 

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use seawall::runtime::{File, Listener, OpenMode, Runtime};
+use seawall_runtime::{File, Listener, OpenMode, Runtime};
 use seawall_sim::{NetworkOptions, Options, RunReport, SimRuntime, Simulation};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

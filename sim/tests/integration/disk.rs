@@ -5,7 +5,7 @@ use std::future::Future;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use seawall::runtime::{File, OpenMode, Runtime};
+use seawall_runtime::{File, OpenMode, Runtime};
 use seawall_sim::runtime::SimFile;
 use seawall_sim::{NodeId, Options, Simulation};
 

@@ -1,11 +1,11 @@
 //! Tests for bugs that random runs have found in the AOF's behaviour after crashes. Each has a node, a
 //! client, and one moment at which the disk, the process or the power fails.
 
-use seawall::config::Config;
-use seawall::engine::Identity;
-use seawall::node::{Node, NodeOptions};
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
+use seawall_config::Config;
+use seawall_engine::Identity;
+use seawall_node::{Node, NodeOptions};
+use seawall_runtime::Runtime;
 use seawall_sim::client::Client;
 use seawall_sim::{Effect, NodeId, Operation, Options, Simulation, Status, Trap, When};
 
@@ -43,7 +43,7 @@ async fn serve(lines: &'static str) {
     config.load("test", text.as_bytes(), &mut |_| Ok(Vec::new())).expect("it is accepted");
     let options = NodeOptions {
         config,
-        table: seawall::commands::table(),
+        table: seawall_commands::table(),
         host: Box::new(|_, _| Ok(())),
         identity: Identity::default(),
         faults: Default::default(),

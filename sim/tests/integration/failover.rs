@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
+use seawall_runtime::Runtime;
 use seawall_sim::client::Client;
 use seawall_sim::deployment::{Deployment, address};
 use seawall_sim::runtime::SimRuntime;

@@ -3,9 +3,9 @@
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 
-use seawall::config::Config;
-use seawall::engine::Engine;
-use seawall::runtime::{File, OpenMode, Runtime};
+use seawall_config::Config;
+use seawall_engine::Engine;
+use seawall_runtime::{File, OpenMode, Runtime};
 use seawall_sim::client::Client;
 use seawall_sim::deployment::{Deployment, address};
 use seawall_sim::server::Process;

@@ -4,7 +4,7 @@ use std::future::Future;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use seawall::runtime::{Address, Listener, Runtime, Stream};
+use seawall_runtime::{Address, Listener, Runtime, Stream};
 use seawall_sim::{NetworkOptions, NodeId, Options, Simulation};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seawall::runtime::{Listener, Runtime};
+use seawall_runtime::{Listener, Runtime};
 use seawall_sim::{NodeId, Options, Outcome, Simulation, Status};
 
 use crate::common::{R, SERVER, idle_node, millis, run, run_with, seconds};
@@ -100,7 +100,7 @@ fn what_a_dead_process_drops_has_no_effect() {
     struct Last;
     impl Drop for Last {
         fn drop(&mut self) {
-            assert!(R::open("testament".as_ref(), seawall::runtime::OpenMode::ReadWrite).is_err());
+            assert!(R::open("testament".as_ref(), seawall_runtime::OpenMode::ReadWrite).is_err());
             R::spawn(async { unreachable!("it belongs to a process that has ended") });
         }
     }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use seawall::config::Config;
-use seawall::runtime::{Runtime, Stream};
+use seawall_config::Config;
+use seawall_runtime::{Runtime, Stream};
 use seawall_sim::client::Client;
 use seawall_sim::deployment::{Deployment, address};
 use seawall_sim::events::{self, Request};

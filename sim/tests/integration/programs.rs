@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::io::ErrorKind;
 use std::rc::Rc;
 
-use seawall::runtime::{Ended, Program, Runtime};
+use seawall_runtime::{Ended, Program, Runtime};
 use seawall_sim::Status;
 
 use crate::common::{R, SERVER, kind, run, seconds, timed};

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use seawall::protocol::client::{Decoder, Value, encode};
+use seawall_base::protocol::client::{Decoder, Value, encode};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_seawall-sim");
 /// Only a test that hangs comes near this.

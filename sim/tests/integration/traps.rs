@@ -6,7 +6,7 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 use std::rc::Rc;
 
-use seawall::runtime::{File, OpenMode, Runtime};
+use seawall_runtime::{File, OpenMode, Runtime};
 use seawall_sim::runtime::SimFile;
 use seawall_sim::{Effect, NodeId, Operation, Options, Simulation, Status, Trap, When};
 

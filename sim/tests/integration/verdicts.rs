@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-use seawall::config::Config;
-use seawall::runtime::Runtime;
+use seawall_config::Config;
+use seawall_runtime::Runtime;
 use seawall_sim::bugs::Bug;
 use seawall_sim::client::Client;
 use seawall_sim::events::{self, FaultKind, Record, Request, Rule};

@@ -6,16 +6,16 @@ use std::rc::Rc;
 
 use seawall_base::send_queue::SendQueue;
 use seawall_base::tuned;
+use seawall_ha::cluster::{LinkId, TICK, message};
+use seawall_runtime::{Listener, Runtime, Stream};
 use tracing::{debug, warn};
 
 use super::{flush_cluster_effects, with};
-use crate::cluster::{LinkId, TICK, message};
-use crate::node::clock::now;
-use crate::node::peer::WakeUps;
-use crate::node::peer::link::{self, Destination, Ends, Protocol};
-use crate::node::shared::Shared;
-use crate::node::wire::{Service, Wire};
-use crate::runtime::{Listener, Runtime, Stream};
+use crate::clock::now;
+use crate::peer::WakeUps;
+use crate::peer::link::{self, Destination, Ends, Protocol};
+use crate::shared::Shared;
+use crate::wire::{Service, Wire};
 
 /// A larger input buffer is freed when most of it is empty.
 const KEPT_BYTES: usize = 8 << 10;

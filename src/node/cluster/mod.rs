@@ -1,4 +1,4 @@
-//! This node in a cluster: does what the state machine in `crate::cluster` asks for, and decides nothing.
+//! This node in a cluster: does what the state machine in `seawall_ha::cluster` asks for, and decides nothing.
 //!
 //! | file | what it does |
 //! |---|---|
@@ -8,7 +8,7 @@
 
 mod links;
 mod start;
-pub(in crate::node) mod tasks;
+pub(crate) mod tasks;
 
 use std::rc::Rc;
 
@@ -21,9 +21,9 @@ use super::effects::flush_effects;
 use super::saver::{self, StateFile};
 use super::shared::Shared;
 use super::{config_file, persistence};
-use crate::cluster::{Cluster, Effect, TICK};
-use crate::engine::Engine;
-use crate::runtime::Runtime;
+use seawall_engine::Engine;
+use seawall_ha::cluster::{Cluster, Effect, TICK};
+use seawall_runtime::Runtime;
 
 /// Joins the bus. The data must have been loaded: until then, the other nodes take this one for dead.
 pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>, Resources { listeners, lock }: Resources<R>) {

@@ -3,18 +3,18 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use seawall_config::Config;
+use seawall_engine::Engine;
+use seawall_ha::cluster::{Cluster, ClusterFaults, is_host};
+use seawall_runtime::Runtime;
 use tracing::info;
 
-use crate::cluster::{Cluster, ClusterFaults, is_host};
-use crate::config::Config;
-use crate::engine::Engine;
-use crate::node::clock::now;
-use crate::node::config_file::remove_leftovers;
-use crate::node::listeners;
-use crate::runtime::Runtime;
+use crate::clock::now;
+use crate::config_file::remove_leftovers;
+use crate::listeners;
 
 /// What a node holds as long as it runs.
-pub(in crate::node) struct Resources<R: Runtime> {
+pub(crate) struct Resources<R: Runtime> {
     pub(super) listeners: Vec<R::Listener>,
     pub(super) lock: R::File,
 }
@@ -24,10 +24,7 @@ pub(super) fn file(config: &Config) -> PathBuf {
 }
 
 /// Gives the engine its cluster and its role. Call it before the data are loaded, which depends on the role.
-pub(in crate::node) fn load<R: Runtime>(
-    engine: &mut Engine,
-    faults: ClusterFaults,
-) -> io::Result<Resources<R>> {
+pub(crate) fn load<R: Runtime>(engine: &mut Engine, faults: ClusterFaults) -> io::Result<Resources<R>> {
     let config = &engine.config;
     let path = file(config);
     let port = check(config).map_err(|why| io::Error::new(io::ErrorKind::InvalidInput, why))?;
@@ -44,7 +41,7 @@ pub(in crate::node) fn load<R: Runtime>(
 }
 
 /// Checks what [`load`] does, without a lock or a listener. Returns the port of the bus.
-pub(in crate::node) fn dry_run<R: Runtime>(config: &Config) -> io::Result<u16> {
+pub(crate) fn dry_run<R: Runtime>(config: &Config) -> io::Result<u16> {
     let port = check(config).map_err(|why| io::Error::new(io::ErrorKind::InvalidInput, why))?;
     match parse::<R>(&file(config)) {
         Err(e) if e.kind() != io::ErrorKind::NotFound => Err(e),

@@ -9,17 +9,17 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use seawall_base::sometimes;
+use seawall_engine::Unblocked;
+use seawall_engine::session::Closing;
+use seawall_runtime::{Monotonic, Runtime};
 use tokio::io::{AsyncRead, ReadBuf};
 
 use super::Connection;
-use crate::engine::Unblocked;
-use crate::engine::session::Closing;
-use crate::node::clock::now;
-use crate::runtime::{Monotonic, Runtime};
+use crate::clock::now;
 
 /// Why a client no longer waits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(in crate::node) enum Wake {
+pub(crate) enum Wake {
     /// It has been answered, or may continue.
     Answered,
     /// Its connection has ended or must end.

@@ -2,15 +2,16 @@
 
 use std::task::{Context, Poll};
 
+use seawall_base::protocol::request::Parser;
+use seawall_engine::Flow;
+use seawall_engine::burst::Interruption;
+use seawall_engine::session::Closing;
+use seawall_runtime::Runtime;
+
 use super::{Connection, Event};
-use crate::engine::Flow;
-use crate::engine::burst::Interruption;
-use crate::engine::session::Closing;
-use crate::node::gate;
-use crate::node::io_thread::Leftovers;
-use crate::node::lending::loans::Recall;
-use crate::protocol::request::Parser;
-use crate::runtime::Runtime;
+use crate::gate;
+use crate::io_thread::Leftovers;
+use crate::lending::loans::Recall;
 
 /// A connection is lent after this many plain turns in between those of others. A single client gains nothing
 /// from an I/O thread.

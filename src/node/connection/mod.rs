@@ -33,15 +33,15 @@ use std::io;
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 
+use seawall_base::protocol::request::{LargeArgument, Parser};
+use seawall_engine::session::{Closing, SessionHandle};
+use seawall_engine::{Flow, Job};
+use seawall_ha::replication::Blocks;
+use seawall_runtime::{Monotonic, Runtime, UnixTime};
 use tracing::debug;
 
 use super::shared::Shared;
-use crate::engine::session::{Closing, SessionHandle};
-use crate::engine::{Flow, Job};
-use crate::node::wire::Wire;
-use crate::protocol::request::{LargeArgument, Parser};
-use crate::replication::Blocks;
-use crate::runtime::{Monotonic, Runtime, UnixTime};
+use crate::wire::Wire;
 
 pub(super) use blocked::Wake;
 use output::Output;

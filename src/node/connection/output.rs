@@ -6,13 +6,13 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
+use seawall_base::protocol::reply::Gap;
+use seawall_config::OutputLimit;
+use seawall_runtime::Monotonic;
 use tokio::io::AsyncWrite;
 
 use super::chunk::Chunk;
-use crate::config::OutputLimit;
-use crate::node::gate::{Gate, GateQueue};
-use crate::protocol::reply::Gap;
-use crate::runtime::Monotonic;
+use crate::gate::{Gate, GateQueue};
 
 /// Maximum size of a chunk, unless its bytes arrived together.
 const CHUNK_BYTES: usize = 64 * 1024;

@@ -4,16 +4,16 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
+use seawall_base::protocol::request::LargeArgument;
+use seawall_engine::secrets::may_have_password;
+use seawall_engine::session::Closing;
+use seawall_engine::{Engine, address_text};
+use seawall_runtime::Runtime;
 use tokio::io::{AsyncRead, AsyncReadExt, ReadBuf};
 use tracing::warn;
 
 use super::{Connection, Progress, Yielding};
-use crate::engine::secrets::may_have_password;
-use crate::engine::session::Closing;
-use crate::engine::{Engine, address_text};
-use crate::node::scratch::Scratch;
-use crate::protocol::request::LargeArgument;
-use crate::runtime::Runtime;
+use crate::scratch::Scratch;
 
 /// The least space that is reserved for the rest of an incomplete request. Beyond this it is at most what has
 /// arrived already. So a length that a client only announces costs no memory.

@@ -3,16 +3,16 @@
 use std::io;
 use std::task::Context;
 
+use seawall_base::protocol::request::{Limits, Parser};
+use seawall_engine::session::SessionHandle;
+use seawall_engine::{Engine, Flow, Job, Requests};
+use seawall_runtime::Runtime;
 use tracing::debug;
 
 use super::reading::ROOM_BYTES_MAX;
 use super::{Connection, Event, Progress};
-use crate::engine::session::SessionHandle;
-use crate::engine::{Engine, Flow, Job, Requests};
-use crate::node::clock::laps;
-use crate::node::scratch::Scratch;
-use crate::protocol::request::{Limits, Parser};
-use crate::runtime::Runtime;
+use crate::clock::laps;
+use crate::scratch::Scratch;
 
 /// After this many bytes of replies, they are sent and other tasks run before more requests do.
 const OUTPUT_BURST_BYTES: usize = 1024 * 1024;

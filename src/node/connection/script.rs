@@ -6,11 +6,11 @@
 use std::time::Duration;
 
 use seawall_base::sometimes;
+use seawall_engine::Flow;
+use seawall_runtime::Runtime;
 
 use super::Connection;
-use crate::engine::Flow;
-use crate::node::clock::now;
-use crate::runtime::Runtime;
+use crate::clock::now;
 
 /// Duration of a slice in simulations, where the instructions of a script take no time.
 const SLICE: Duration = Duration::from_millis(10);

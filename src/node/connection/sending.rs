@@ -7,16 +7,16 @@
 use std::io;
 use std::task::{Context, Poll};
 
+use seawall_base::protocol::request::LargeArgument;
+use seawall_engine::Engine;
+use seawall_engine::session::{Closing, Traffic};
+use seawall_ha::replication::Blocks;
+use seawall_runtime::Runtime;
 use tracing::debug;
 
 use super::{Connection, Progress, Yielding};
-use crate::engine::Engine;
-use crate::engine::session::{Closing, Traffic};
-use crate::node::gate::{self, Gate};
-use crate::node::scratch::Scratch;
-use crate::protocol::request::LargeArgument;
-use crate::replication::Blocks;
-use crate::runtime::Runtime;
+use crate::gate::{self, Gate};
+use crate::scratch::Scratch;
 
 /// After a large reply, the shared output buffer is shrunk to this size.
 const OUTPUT_KEPT_BYTES: usize = 256 * 1024;

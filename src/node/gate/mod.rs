@@ -24,11 +24,12 @@ mod queue;
 
 use std::rc::Rc;
 
+use seawall_engine::Engine;
+use seawall_engine::group::GroupState;
+use seawall_runtime::Runtime;
+
 use super::effects::flush_effects;
 use super::shared::Shared;
-use crate::engine::Engine;
-use crate::engine::group::GroupState;
-use crate::runtime::Runtime;
 
 pub(super) use opening::{ask_for, open_gate, wake_at};
 pub(super) use queue::GateQueue;

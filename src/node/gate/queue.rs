@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 /// A queue whose items each wait for a position. None overtakes one before it.
 #[derive(Debug)]
-pub(in crate::node) struct GateQueue<T>(VecDeque<Waiting<T>>);
+pub(crate) struct GateQueue<T>(VecDeque<Waiting<T>>);
 
 #[derive(Debug)]
 struct Waiting<T> {

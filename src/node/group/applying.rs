@@ -12,19 +12,19 @@ use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use seawall_base::sometimes;
+use seawall_engine::replication::following::Instead;
+use seawall_engine::session::{SessionHandle, User};
+use seawall_ha::group::Header;
+use seawall_runtime::{Address, Runtime};
 
 use super::copying::Chunks;
 use super::input::{on_file_error, with};
-use crate::engine::replication::following::Instead;
-use crate::engine::session::{SessionHandle, User};
-use crate::group::Header;
-use crate::node::clock::now;
-use crate::node::effects::wake_replicas;
-use crate::node::persistence::group::reading::{self, limited};
-use crate::node::persistence::load_rdb;
-use crate::node::replication::following::applier::{Applier, SLICE};
-use crate::node::shared::Shared;
-use crate::runtime::{Address, Runtime};
+use crate::clock::now;
+use crate::effects::wake_replicas;
+use crate::persistence::group::reading::{self, limited};
+use crate::persistence::load_rdb;
+use crate::replication::following::applier::{Applier, SLICE};
+use crate::shared::Shared;
 
 /// How often it is checked whether a script has ended, or entries have been written.
 const POLL: Duration = Duration::from_millis(2);

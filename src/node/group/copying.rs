@@ -9,23 +9,23 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::{sometimes, tuned};
+use seawall_ha::group::{Address, Header};
+use seawall_runtime::{File, OpenMode, Runtime};
 use tokio::io::AsyncWriteExt;
 use tracing::{info, warn};
 
 use super::input::{on_file_error, with};
-use crate::group::{Address, Header};
-use crate::node::clock::now;
-use crate::node::persistence::group::{changing, fetching, reading};
-use crate::node::replication::following::checksum::Seal;
-use crate::node::shared::Shared;
-use crate::node::wire::Wire;
-use crate::runtime::{File, OpenMode, Runtime};
+use crate::clock::now;
+use crate::persistence::group::{changing, fetching, reading};
+use crate::replication::following::checksum::Seal;
+use crate::shared::Shared;
+use crate::wire::Wire;
 
 /// The size of one read and one write.
 const CHUNK_BYTES: usize = 256 << 10;
 
 /// Sends the base on a connection on which GROUP BASE has come.
-pub(in crate::node) async fn serve<R: Runtime>(shared: &Rc<Shared<R>>, mut stream: Wire<R::Stream>) {
+pub(crate) async fn serve<R: Runtime>(shared: &Rc<Shared<R>>, mut stream: Wire<R::Stream>) {
     match send(shared, &mut stream).await {
         Ok(()) => info!("The base of the AOF was sent to another member."),
         Err(e) if e.kind() == io::ErrorKind::InvalidData => {

@@ -3,11 +3,12 @@
 use std::io;
 use std::rc::Rc;
 
-use crate::group::Group;
-use crate::node::clock::now;
-use crate::node::effects::flush_effects;
-use crate::node::shared::Shared;
-use crate::runtime::{Monotonic, Runtime};
+use seawall_ha::group::Group;
+use seawall_runtime::{Monotonic, Runtime};
+
+use crate::clock::now;
+use crate::effects::flush_effects;
+use crate::shared::Shared;
 
 /// Gives the state machine an input. The member's task then does what it asks for.
 pub(super) fn with<R: Runtime, T>(

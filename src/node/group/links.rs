@@ -6,15 +6,15 @@ use std::rc::Rc;
 
 use bytes::{Bytes, BytesMut};
 use seawall_base::send_queue::SendQueue;
+use seawall_ha::group::{Address, LinkId};
+use seawall_runtime::Runtime;
 
 use super::input::with;
-use crate::group::{Address, LinkId};
-use crate::node::peer::WakeUps;
-use crate::node::peer::link::{self, Destination, Ends, Protocol};
-use crate::node::persistence::group::fetching::greeting;
-use crate::node::shared::Shared;
-use crate::node::wire::Wire;
-use crate::runtime::Runtime;
+use crate::peer::WakeUps;
+use crate::peer::link::{self, Destination, Ends, Protocol};
+use crate::persistence::group::fetching::greeting;
+use crate::shared::Shared;
+use crate::wire::Wire;
 
 /// After a larger read, other tasks run before the next one.
 const TURN_BYTES: usize = 8 << 10;
@@ -27,7 +27,7 @@ pub(super) fn open<R: Runtime>(shared: &Rc<Shared<R>>, link: LinkId, Address { h
 }
 
 /// Serves a connection on which GROUP LINK has come, until it ends.
-pub(in crate::node) async fn serve<R: Runtime>(shared: &Rc<Shared<R>>, stream: Wire<R::Stream>) {
+pub(crate) async fn serve<R: Runtime>(shared: &Rc<Shared<R>>, stream: Wire<R::Stream>) {
     if let Some(link) = with(shared, |group, now| group.on_accepted(now)) {
         link::serve(shared, stream, MemberLink { link, input: BytesMut::new() }).await;
     }

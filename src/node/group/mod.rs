@@ -1,4 +1,4 @@
-//! This node in a group: does what the state machine in `crate::group` asks for, and decides nothing.
+//! This node in a group: does what the state machine in `seawall_ha::group` asks for, and decides nothing.
 //!
 //! Other tasks only give it inputs. One task does what it asks for, after all that were ready have run. So the
 //! writes and reads of many clients share a message and a round.
@@ -23,6 +23,7 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use seawall_base::saves::Saves;
+
 use start::{Accept, Resources};
 pub(super) use start::{dry_run, load};
 use tracing::warn;
@@ -34,11 +35,11 @@ use super::gate::open_gate;
 use super::persistence::group::{changing, reading, scanning, writing};
 use super::saver::{self, StateFile};
 use super::shared::Shared;
-use crate::engine::Engine;
-use crate::group::raft::Raft;
-use crate::group::{DiskId, Effect, Header};
-use crate::runtime::{Monotonic, Runtime};
 use input::{is_damage, on_file_error, with};
+use seawall_engine::Engine;
+use seawall_ha::group::raft::Raft;
+use seawall_ha::group::{DiskId, Effect, Header};
+use seawall_runtime::{Monotonic, Runtime};
 
 /// Starts the tasks of a member. It tells the others about itself while it still reads its files.
 pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>, resources: Resources<R>, accept: Accept<R>) {

@@ -7,17 +7,17 @@ use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;
 
+use seawall_config::Config;
+use seawall_engine::Engine;
+use seawall_engine::table::CommandTable;
+use seawall_ha::group::{Group, GroupFaults, STATE_FILE, Settings};
+use seawall_runtime::{OpenMode, Runtime};
 use tracing::info;
 
-use crate::config::Config;
-use crate::engine::Engine;
-use crate::engine::table::CommandTable;
-use crate::group::{Group, GroupFaults, STATE_FILE, Settings};
-use crate::node::clock::now;
-use crate::node::config_file::remove_leftovers;
-use crate::node::listeners::{self, Listeners};
-use crate::node::shared::Shared;
-use crate::runtime::{OpenMode, Runtime};
+use crate::clock::now;
+use crate::config_file::remove_leftovers;
+use crate::listeners::{self, Listeners};
+use crate::shared::Shared;
 
 /// The commands on the sentinel's port.
 const SENTINEL_COMMANDS: [&str; 14] = [
@@ -41,17 +41,14 @@ const SENTINEL_COMMANDS: [&str; 14] = [
 pub(super) type Accept<R> = fn(&Rc<Shared<R>>, Listeners<R>);
 
 /// What a member holds as long as it runs.
-pub(in crate::node) struct Resources<R: Runtime> {
+pub(crate) struct Resources<R: Runtime> {
     /// CONFIG SET may change `dir`, and the file must stay with the AOF.
     pub(super) state_path: PathBuf,
     listeners: Listeners<R>,
 }
 
 /// Gives the engine its group, if it has one. Call it before the data are loaded.
-pub(in crate::node) fn load<R: Runtime>(
-    engine: &mut Engine,
-    faults: GroupFaults,
-) -> io::Result<Option<Resources<R>>> {
+pub(crate) fn load<R: Runtime>(engine: &mut Engine, faults: GroupFaults) -> io::Result<Option<Resources<R>>> {
     let state_path = engine.config.in_directory(STATE_FILE);
     if !engine.config.group.is_enabled() {
         return refuse_member::<R>(&engine.config, state_path).map(|()| None);
@@ -77,7 +74,7 @@ pub(in crate::node) fn load<R: Runtime>(
 }
 
 /// Checks what [`load`] does, without a listener. Returns the port on which a member answers as a sentinel.
-pub(in crate::node) fn dry_run<R: Runtime>(config: &Config) -> io::Result<Option<u16>> {
+pub(crate) fn dry_run<R: Runtime>(config: &Config) -> io::Result<Option<u16>> {
     if !config.group.is_enabled() {
         return refuse_member::<R>(config, config.in_directory(STATE_FILE)).map(|()| None);
     }

@@ -1,13 +1,13 @@
 //! What the tasks of a member share.
 
+use seawall_ha::group::LinkId;
 use tokio::sync::{Mutex, Notify};
 
-use crate::group::LinkId;
-use crate::node::peer::WakeUps;
+use crate::peer::WakeUps;
 
 /// What the tasks of a member share.
 #[derive(Default)]
-pub(in crate::node) struct GroupTasks {
+pub(crate) struct GroupTasks {
     /// The state machine has had an input, or more of the log is on disk.
     pub work: Notify,
     /// There may be entries to apply, or data to load.

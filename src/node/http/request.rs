@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use seawall_base::text::pattern::{Case, matches};
 
 use super::response::Response;
-use crate::text::pattern::{Case, matches};
 
 const HEADERS_MAX: usize = 100;
 

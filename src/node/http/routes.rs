@@ -5,16 +5,16 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use seawall_engine::Engine;
+use seawall_engine::access::HttpRefusal;
+use seawall_engine::metrics::Metrics;
+use seawall_runtime::{Address, Monotonic, Now, Runtime};
 
 use super::request::Request;
 use super::response::Response;
 use super::status;
-use crate::engine::Engine;
-use crate::engine::access::HttpRefusal;
-use crate::engine::metrics::Metrics;
-use crate::node::clock::now;
-use crate::node::shared::Shared;
-use crate::runtime::{Address, Monotonic, Now, Runtime};
+use crate::clock::now;
+use crate::shared::Shared;
 
 /// A body is built at most once in this time.
 const FRESH: Duration = Duration::from_secs(1);

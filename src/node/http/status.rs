@@ -1,11 +1,10 @@
 //! `/status.json`: what the status page shows. A value that is not known, or does not apply, is null.
 
+use seawall_engine::observation::spans::TraceId;
+use seawall_engine::{Engine, SEAWALL_VERSION};
+use seawall_ha::overview::{FailoverRecord, Shard, ShardMember, Stage};
+use seawall_runtime::Now;
 use serde_json::{Value, json};
-
-use crate::engine::observation::spans::TraceId;
-use crate::engine::{Engine, SEAWALL_VERSION};
-use crate::overview::{FailoverRecord, Shard, ShardMember, Stage};
-use crate::runtime::Now;
 
 /// A reshard may open thousands of slots.
 const MIGRATIONS_MAX: usize = 100;

@@ -4,15 +4,15 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 
+use seawall_engine::Lookup;
+use seawall_engine::burst::{Burst, Found};
+use seawall_engine::session::SessionHandle;
+use seawall_runtime::Runtime;
 use tokio::io::{AsyncRead, ReadBuf};
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::messages::Leftovers;
-use crate::engine::Lookup;
-use crate::engine::burst::{Burst, Found};
-use crate::engine::session::SessionHandle;
-use crate::node::wire::{DetachedWire, Wire};
-use crate::runtime::Runtime;
+use crate::wire::{DetachedWire, Wire};
 
 /// A request that trickles in would be parsed again and again, and its client would look idle.
 const FRUITLESS_READS_MAX: u8 = 4;

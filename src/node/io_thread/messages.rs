@@ -4,14 +4,14 @@ use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
+use seawall_engine::burst::Burst;
+use seawall_engine::session::SessionHandle;
 
 use super::relay::Relay;
-use crate::engine::burst::Burst;
-use crate::engine::session::SessionHandle;
-use crate::node::wire::DetachedWire;
+use crate::wire::DetachedWire;
 
 /// From the engine's thread to an I/O thread.
-pub(in crate::node) enum Order {
+pub(crate) enum Order {
     /// Serve this connection. It has no unread input and no unsent output.
     Serve(SessionHandle, DetachedWire),
     /// Send the replies of this burst, and read from its clients again.
@@ -29,7 +29,7 @@ pub(in crate::node) enum Order {
 }
 
 /// From an I/O thread to the engine's thread.
-pub(in crate::node) enum Report {
+pub(crate) enum Report {
     /// Run these requests. Each burst comes back once.
     Requests(Box<Burst>),
     /// The I/O thread no longer reads from this connection, and waits for its recall.
@@ -40,14 +40,14 @@ pub(in crate::node) enum Report {
 
 /// What an I/O thread has done since its start. It is no report, since it need not wake the engine's thread.
 #[derive(Clone, Copy, Default)]
-pub(in crate::node) struct Totals {
+pub(crate) struct Totals {
     pub worked: Duration,
     /// The weight of the [`Messages`] that it has taken.
     pub taken_bytes: u64,
 }
 
 /// A connection as an I/O thread leaves it.
-pub(in crate::node) struct Leftovers {
+pub(crate) struct Leftovers {
     pub wire: DetachedWire,
     /// Input that has not run.
     pub input: Vec<u8>,
@@ -58,14 +58,14 @@ pub(in crate::node) struct Leftovers {
 }
 
 /// The part of a bulletin that is for one client.
-pub(in crate::node) struct Share {
+pub(crate) struct Share {
     pub client: SessionHandle,
     /// Not a slice of the `Bytes`: for each client, two threads would then change one shared counter.
     pub range: Range<usize>,
 }
 
 /// Messages for clients of one I/O thread. All I/O threads share their bytes.
-pub(in crate::node) struct Messages {
+pub(crate) struct Messages {
     bulletin: Bytes,
     shares: Vec<Share>,
     /// The memory that it holds, and the bytes to be sent.

@@ -15,11 +15,11 @@ use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use bytes::BytesMut;
+use seawall_runtime::Runtime;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream, ReadBuf, duplex, split};
 use tokio::sync::{oneshot, watch};
 
-use crate::node::wire::{DetachedWire, Wire};
-use crate::runtime::Runtime;
+use crate::wire::{DetachedWire, Wire};
 
 const BUFFER_BYTES: usize = 256 << 10;
 const READ_BYTES: usize = 4 << 10;
@@ -27,21 +27,21 @@ const READ_BYTES: usize = 4 << 10;
 const LINGER: Duration = Duration::from_secs(1);
 
 /// The end that the engine's thread has.
-pub(in crate::node) enum Outlet<R: Runtime> {
+pub(crate) enum Outlet<R: Runtime> {
     Direct(Wire<R::Stream>),
     Relayed { pipe: DuplexStream, state: Rc<OutletState>, returned: oneshot::Receiver<DetachedWire> },
 }
 
 /// What an outlet shares with its gauge.
 #[derive(Default)]
-pub(in crate::node) struct OutletState {
+pub(crate) struct OutletState {
     thread: usize,
     given_bytes: Cell<usize>,
     is_recalled: Cell<bool>,
 }
 
 /// The end that an I/O thread has.
-pub(in crate::node) struct Relay {
+pub(crate) struct Relay {
     wire: DetachedWire,
     pipe: DuplexStream,
     sent_bytes: watch::Sender<usize>,
@@ -49,7 +49,7 @@ pub(in crate::node) struct Relay {
 }
 
 /// Tells the engine's thread whether a relay holds bytes that would be lost with the process.
-pub(in crate::node) struct RelayGauge {
+pub(crate) struct RelayGauge {
     outlet: Rc<OutletState>,
     sent_bytes: watch::Receiver<usize>,
 }

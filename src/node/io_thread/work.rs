@@ -6,15 +6,15 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
+use seawall_engine::burst::Burst;
+use seawall_engine::session::SessionHandle;
+use seawall_engine::{IoThreadFaults, Lookup};
+use seawall_runtime::{Monotonic, Runtime};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::watch;
 
 use super::connection::Connection;
 use super::messages::{Messages, Order, Report, Totals};
-use crate::engine::burst::Burst;
-use crate::engine::session::SessionHandle;
-use crate::engine::{IoThreadFaults, Lookup};
-use crate::runtime::{Monotonic, Runtime};
 
 const READ_BYTES: usize = 16 << 10;
 /// With this many bursts under way, about 4 MB, the I/O thread stops reading. TCP then slows the clients
@@ -39,7 +39,7 @@ const SPARE_MAX: usize = 8;
 const TOTALS_STEP: Totals = Totals { worked: Duration::from_millis(4), taken_bytes: 256 << 10 };
 
 /// What an I/O thread is given at its start.
-pub(in crate::node) struct Setup {
+pub(crate) struct Setup {
     pub number: usize,
     pub reports: UnboundedSender<(usize, Report)>,
     pub lookup: Arc<Lookup>,
@@ -49,7 +49,7 @@ pub(in crate::node) struct Setup {
 }
 
 /// Starts an I/O thread, which ends when the returned queue is dropped.
-pub(in crate::node) fn start<R: Runtime>(
+pub(crate) fn start<R: Runtime>(
     setup: Setup,
 ) -> io::Result<(UnboundedSender<Order>, watch::Receiver<Totals>)> {
     let (sender, orders) = unbounded_channel();

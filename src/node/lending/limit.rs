@@ -3,18 +3,18 @@
 use std::io;
 use std::rc::Rc;
 
+use seawall_engine::Engine;
+use seawall_runtime::Runtime;
 use tokio::sync::mpsc::unbounded_channel;
 use tracing::info;
 
 use super::periodic::Balancer;
 use super::{posting, serving};
-use crate::engine::Engine;
-use crate::node::shared::Shared;
-use crate::runtime::Runtime;
+use crate::shared::Shared;
 
 /// Connections begin to leave the threads beyond the limit. Fails if a thread that is needed at once cannot be
 /// started.
-pub(in crate::node) fn fit_threads<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<()> {
+pub(crate) fn fit_threads<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<()> {
     let (engine, cores) = (&mut *shared.engine.borrow_mut(), R::cores());
     engine.io_threads.max = engine.config.extra_threads_max(cores);
     if engine.sentinel.is_none() || engine.config.io_threads > 1 {

@@ -3,12 +3,12 @@
 use std::ops::Range;
 
 use bytes::Bytes;
+use seawall_engine::session::SessionHandle;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
 
-use crate::engine::session::SessionHandle;
-use crate::node::gate::GateQueue;
-use crate::node::io_thread::{Messages, Order, Share, Totals};
+use crate::gate::GateQueue;
+use crate::io_thread::{Messages, Order, Share, Totals};
 
 /// Output limits do not see the messages that are on their way to an I/O thread. So they are at most this
 /// much for all its clients.

@@ -2,14 +2,15 @@
 
 use std::task::Waker;
 
+use seawall_engine::Flow;
+use seawall_engine::burst::Interruption;
+use seawall_engine::session::SessionHandle;
+use seawall_runtime::Runtime;
+
 use super::balance::Plan;
 use super::link::Link;
-use crate::engine::Flow;
-use crate::engine::burst::Interruption;
-use crate::engine::session::SessionHandle;
-use crate::node::io_thread::{Leftovers, Order, Outlet, RelayGauge};
-use crate::node::wire::DetachedWire;
-use crate::runtime::Runtime;
+use crate::io_thread::{Leftovers, Order, Outlet, RelayGauge};
+use crate::wire::DetachedWire;
 
 struct Loan {
     client: SessionHandle,
@@ -20,7 +21,7 @@ struct Loan {
 
 /// What a recalled connection finds. The output in these fields is sent in their order.
 #[derive(Default)]
-pub(in crate::node) struct Recall {
+pub(crate) struct Recall {
     pub leftovers: Option<Box<Leftovers>>,
     /// Output that was taken out of the queue to the I/O thread.
     pub diverted: Vec<u8>,
@@ -29,7 +30,7 @@ pub(in crate::node) struct Recall {
 
 /// The I/O threads and their connections, as the engine's thread sees them.
 #[derive(Default)]
-pub(in crate::node) struct Loans {
+pub(crate) struct Loans {
     pub(super) links: Vec<Link>,
     pub(super) plan: Plan,
     /// By the index of their sessions.

@@ -5,15 +5,15 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use seawall_engine::{Engine, Lookup};
+use seawall_runtime::{Monotonic, Runtime};
 use tokio::sync::mpsc::UnboundedSender;
 use tracing::{debug, warn};
 
 use super::balance::{Load, Plan};
 use super::link::Link;
 use super::loans::Loans;
-use crate::engine::{Engine, Lookup};
-use crate::node::io_thread::{self, Order, Report, Setup};
-use crate::runtime::{Monotonic, Runtime};
+use crate::io_thread::{self, Order, Report, Setup};
 
 const PERIOD: Duration = Duration::from_millis(100);
 /// A connection that has been idle for this long is recalled. So the number of an I/O thread's connections
@@ -60,7 +60,7 @@ impl Totals {
 }
 
 /// The state of the periodic work.
-pub(in crate::node) struct Balancer {
+pub(crate) struct Balancer {
     has_spare_cores: bool,
     reports: UnboundedSender<(usize, Report)>,
     lookup: Arc<Lookup>,

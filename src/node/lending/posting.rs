@@ -4,13 +4,13 @@
 use std::rc::Rc;
 
 use bytes::Bytes;
+use seawall_engine::Engine;
+use seawall_engine::session::SessionHandle;
+use seawall_runtime::Runtime;
 
 use super::loans::Loans;
 use super::serving::awaited_position;
-use crate::engine::Engine;
-use crate::engine::session::SessionHandle;
-use crate::node::shared::Shared;
-use crate::runtime::Runtime;
+use crate::shared::Shared;
 
 /// A client with more in its outbox may be near its limits, so it is recalled.
 const OUTBOX_BYTES_MAX: usize = 64 << 10;

@@ -3,16 +3,16 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_engine::Engine;
+use seawall_engine::burst::Burst;
+use seawall_runtime::Runtime;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::loans::Loans;
-use crate::engine::Engine;
-use crate::engine::burst::Burst;
-use crate::node::clock::laps;
-use crate::node::gate::{self, Gate};
-use crate::node::io_thread::{Order, Report};
-use crate::node::shared::Shared;
-use crate::runtime::Runtime;
+use crate::clock::laps;
+use crate::gate::{self, Gate};
+use crate::io_thread::{Order, Report};
+use crate::shared::Shared;
 
 /// After this time, replies leave. Bursts within it share one write to the AOF.
 const TURN: Duration = Duration::from_micros(100);
@@ -108,7 +108,7 @@ pub(super) fn awaited_position<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<u64
 }
 
 /// Recalls all connections for a shutdown, and waits until their I/O threads have sent what they held.
-pub(in crate::node) async fn drain<R: Runtime>(shared: &Shared<R>) {
+pub(crate) async fn drain<R: Runtime>(shared: &Shared<R>) {
     shared.loans.borrow_mut().recall_if(|_| true);
     let deadline = R::now() + DRAIN_MAX;
     let awaits_relays =

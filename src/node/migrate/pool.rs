@@ -3,15 +3,16 @@
 
 use std::time::Duration;
 
-use crate::engine::Migration;
-use crate::node::peer::Connection;
-use crate::runtime::{Monotonic, Runtime};
+use seawall_engine::Migration;
+use seawall_runtime::{Monotonic, Runtime};
+
+use crate::peer::Connection;
 
 const IDLE_MAX: Duration = Duration::from_secs(10);
 const CONNECTIONS_MAX: usize = 64;
 
 /// Idle connections to targets.
-pub(in crate::node) struct Pool<R: Runtime>(Vec<Idle<R>>);
+pub(crate) struct Pool<R: Runtime>(Vec<Idle<R>>);
 
 struct Idle<R: Runtime> {
     /// What it was opened for, without keys.

@@ -4,17 +4,17 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::protocol::client::{begin_argument, encode, encode_argument, encode_count};
 use seawall_base::{sometimes, tuned};
+use seawall_data::dump::Dumping;
+use seawall_engine::session::SessionHandle;
+use seawall_engine::{Cargo, Failure, Migration};
+use seawall_runtime::Runtime;
 
-use crate::dump::Dumping;
-use crate::engine::session::SessionHandle;
-use crate::engine::{Cargo, Failure, Migration};
-use crate::node::clock::now;
-use crate::node::gate;
-use crate::node::peer::{Connection, Peer};
-use crate::node::shared::Shared;
-use crate::protocol::client::{begin_argument, encode, encode_argument, encode_count};
-use crate::runtime::Runtime;
+use crate::clock::now;
+use crate::gate;
+use crate::peer::{Connection, Peer};
+use crate::shared::Shared;
 
 /// How often it is checked whether a migration that waits may continue.
 const POLL: Duration = Duration::from_millis(2);
@@ -31,7 +31,7 @@ const RESTLESS: Failure =
     Failure::fixed("ERR A key keeps changing, and the target has an outdated copy. Try again with REPLACE");
 
 /// Does a migration.
-pub(in crate::node) async fn run<R: Runtime>(
+pub(crate) async fn run<R: Runtime>(
     shared: &Rc<Shared<R>>,
     migration: &Migration,
     client: SessionHandle,
@@ -67,7 +67,7 @@ async fn connect_and_move<R: Runtime>(
 }
 
 /// Opens a connection that is authenticated and has the database selected.
-pub(in crate::node) async fn connect<R: Runtime>(
+pub(crate) async fn connect<R: Runtime>(
     shared: &Shared<R>,
     migration: &Migration,
 ) -> Result<Connection<R>, Failure> {

@@ -6,11 +6,11 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
+use seawall_base::protocol::client::encode;
+use seawall_runtime::{Address, Runtime, Stream};
 use tokio::io::{AsyncRead, AsyncWriteExt, ReadBuf};
 
-use crate::node::wire::Wire;
-use crate::protocol::client::encode;
-use crate::runtime::{Address, Runtime, Stream};
+use crate::wire::Wire;
 
 /// Minimum size of one read.
 const READ_BYTES: usize = 64 * 1024;
@@ -25,7 +25,7 @@ const LINE_BYTES_MAX: usize = 4096;
 const UNSENT_BYTES_MAX: usize = 64 * 1024;
 
 /// A socket with a buffer for received bytes, and one for reports that are not sent yet.
-pub(in crate::node) struct Connection<R: Runtime> {
+pub(crate) struct Connection<R: Runtime> {
     stream: Wire<R::Stream>,
     /// The limit on each wait for the other server.
     timeout: Duration,
@@ -48,7 +48,7 @@ impl<R: Runtime> Connection<R> {
 
     /// The file descriptor of its socket, for CLIENT LIST.
     pub fn descriptor(&self) -> i32 {
-        self.stream.socket().map_or(-1, crate::runtime::Stream::descriptor)
+        self.stream.socket().map_or(-1, seawall_runtime::Stream::descriptor)
     }
 
     /// Whether a connection that was not used for a while is still open, and nothing has arrived on it.

@@ -17,21 +17,21 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use seawall_base::send_queue::SendQueue;
+use seawall_runtime::{Address, Runtime, Stream};
 use tokio::io::AsyncWrite;
 use tokio::sync::Notify;
 
 use super::Peer;
 use super::connection::read;
 use super::wake_ups::WakeUps;
-use crate::node::shared::Shared;
-use crate::node::wire::Wire;
-use crate::runtime::{Address, Runtime, Stream};
+use crate::shared::Shared;
+use crate::wire::Wire;
 
 /// The limit on opening a connection, not counting the lookup of its host.
 const CONNECT_MAX: Duration = Duration::from_secs(1);
 
 /// One link's side of a state machine.
-pub(in crate::node) trait Protocol<R: Runtime> {
+pub(crate) trait Protocol<R: Runtime> {
     /// The number of a link. It is never used again.
     type Id: Ord + Copy;
 
@@ -66,7 +66,7 @@ pub(in crate::node) trait Protocol<R: Runtime> {
 }
 
 /// Where a link is dialled.
-pub(in crate::node) struct Destination {
+pub(crate) struct Destination {
     /// A host name or IP address.
     pub host: String,
     /// The TCP port.
@@ -79,7 +79,7 @@ pub(in crate::node) struct Destination {
 
 /// The IP addresses of a connection.
 #[derive(Clone, Copy)]
-pub(in crate::node) struct Ends {
+pub(crate) struct Ends {
     /// That of this node.
     pub local: IpAddr,
     /// That of the other server.
@@ -97,7 +97,7 @@ impl Ends {
 }
 
 /// Opens a link, and serves it until it ends.
-pub(in crate::node) async fn dial<R: Runtime>(
+pub(crate) async fn dial<R: Runtime>(
     shared: Rc<Shared<R>>,
     destination: Destination,
     mut protocol: impl Protocol<R>,
@@ -123,7 +123,7 @@ async fn connect<R: Runtime>(
 }
 
 /// Serves a link that is open until it ends.
-pub(in crate::node) async fn serve<R: Runtime, P: Protocol<R>>(
+pub(crate) async fn serve<R: Runtime, P: Protocol<R>>(
     shared: &Rc<Shared<R>>,
     stream: Wire<R::Stream>,
     mut protocol: P,

@@ -23,7 +23,7 @@ pub(super) use connection::Connection;
 pub(super) use wake_ups::WakeUps;
 
 use super::wire::{Dialler, Wire};
-use crate::runtime::{Runtime, Stream};
+use seawall_runtime::{Runtime, Stream};
 
 /// A handshake of TLS gets at least this time. It needs two round trips, and a busy server lets it wait.
 const HANDSHAKE_MIN: Duration = Duration::from_secs(3);

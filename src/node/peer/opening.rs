@@ -6,8 +6,9 @@ use std::pin::{Pin, pin};
 use std::task::Poll;
 use std::time::Duration;
 
+use seawall_runtime::Runtime;
+
 use super::Peer;
-use crate::runtime::Runtime;
 
 /// Limit on a lookup. A system asks several name servers, one after the other, and gives each some seconds.
 const LOOKUP_MAX: Duration = Duration::from_secs(60);

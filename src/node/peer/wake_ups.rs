@@ -7,7 +7,7 @@ use std::rc::Rc;
 use tokio::sync::Notify;
 
 /// Wakes the tasks of open links, by the numbers that their protocol gives them.
-pub(in crate::node) struct WakeUps<Id>(RefCell<BTreeMap<Id, Rc<Notify>>>);
+pub(crate) struct WakeUps<Id>(RefCell<BTreeMap<Id, Rc<Notify>>>);
 
 impl<Id> Default for WakeUps<Id> {
     fn default() -> Self {

@@ -5,27 +5,27 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::{buggify, sometimes};
+use seawall_config::AppendFsync;
+use seawall_data::persistence::aof::{Action, Rewrite, Sums, Written};
+use seawall_engine::Engine;
+use seawall_engine::effects::Piece;
+use seawall_engine::persistence::Purpose;
+use seawall_runtime::{File, Now, Runtime};
 use tracing::{error, info, warn};
 
 use super::aof_writer::{AofWriter, Task};
 use super::files::error_text;
 use super::{group, places, rewrite};
-use crate::config::AppendFsync;
-use crate::engine::Engine;
-use crate::engine::effects::Piece;
-use crate::engine::persistence::Purpose;
-use crate::node::clock::now;
-use crate::node::effects::hand_over_effects;
-use crate::node::gate::open_gate;
-use crate::node::shared::Shared;
-use crate::persistence::aof::{Action, Rewrite, Sums, Written};
-use crate::runtime::{File, Now, Runtime};
+use crate::clock::now;
+use crate::effects::hand_over_effects;
+use crate::gate::open_gate;
+use crate::shared::Shared;
 
 /// Effects get a checksum after this time at the latest, even if there are few.
 const SEAL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs periodically: passes on effects, and lets the policy do what is due.
-pub(in crate::node) fn tick<R: Runtime>(shared: &Rc<Shared<R>>) {
+pub(crate) fn tick<R: Runtime>(shared: &Rc<Shared<R>>) {
     hand_over_effects(shared);
     let (mut engine, mut log) = (shared.engine.borrow_mut(), shared.aof.borrow_mut());
     let now = R::now();
@@ -65,7 +65,7 @@ pub(super) fn append<R: Runtime>(engine: &mut Engine, log: &mut AofWriter<R>, li
 
 /// Takes the effects from the engine. All earlier actions must have been executed, because the policy must
 /// know the result of each write before it decides on the next.
-pub(in crate::node) fn hand_in<R: Runtime>(engine: &mut Engine, log: &mut AofWriter<R>, at: Now) {
+pub(crate) fn hand_in<R: Runtime>(engine: &mut Engine, log: &mut AofWriter<R>, at: Now) {
     debug_assert!(engine.aof.actions.is_empty(), "what was decided is done first");
     engine.ask_for_acks();
     if engine.has_group_log() {
@@ -117,7 +117,7 @@ fn add_piece(sums: &mut Sums, piece: &Piece<'_>) {
 }
 
 /// Starts a rewrite that BGREWRITEAOF has requested, if one can begin now.
-pub(in crate::node) fn begin_scheduled<R: Runtime>(
+pub(crate) fn begin_scheduled<R: Runtime>(
     shared: &Rc<Shared<R>>,
     engine: &mut Engine,
     log: &mut AofWriter<R>,
@@ -134,11 +134,7 @@ pub(in crate::node) fn begin_scheduled<R: Runtime>(
 }
 
 /// Executes the actions of the policy.
-pub(in crate::node) fn execute<R: Runtime>(
-    shared: &Rc<Shared<R>>,
-    engine: &mut Engine,
-    log: &mut AofWriter<R>,
-) {
+pub(crate) fn execute<R: Runtime>(shared: &Rc<Shared<R>>, engine: &mut Engine, log: &mut AofWriter<R>) {
     // An action may add further ones at the end. The list is kept to reuse its memory.
     let mut actions = std::mem::take(&mut engine.aof.actions);
     let mut done = 0;

@@ -1,12 +1,14 @@
 //! The node's state of the AOF: pending effects and open files.
 //!
-//! [`crate::persistence::aof::AofPolicy`] decides what happens with them, and [`super::aof`] does it.
+//! [`seawall_data::persistence::aof::AofPolicy`] decides what happens with them, and [`super::aof`] does it.
 
 use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::{sometimes, tuned};
+use seawall_data::persistence::aof::{Annotator, Manifest, PlaceWriter, Rewrite, Sums, Written};
+use seawall_runtime::{Appended, File, Monotonic, Runtime, append_counted};
 use tracing::warn;
 
 use super::files::error_text;
@@ -14,8 +16,6 @@ use super::group::segments::LogFiles;
 use super::held::Held;
 use super::owned::Owned;
 use super::portion::Arrivals;
-use crate::persistence::aof::{Annotator, Manifest, PlaceWriter, Rewrite, Sums, Written};
-use crate::runtime::{Appended, File, Monotonic, Runtime, append_counted};
 
 /// Maximum size of one write to the file.
 const PIECE_BYTES: usize = 1024 * 1024;
@@ -30,7 +30,7 @@ pub(super) enum Task {
 }
 
 /// The state of the AOF.
-pub(in crate::node) struct AofWriter<R: Runtime> {
+pub(crate) struct AofWriter<R: Runtime> {
     /// The files of the AOF; `None` until the manifest is read.
     pub(super) manifest: Option<Manifest>,
     /// The file that is written to.
@@ -49,7 +49,7 @@ pub(in crate::node) struct AofWriter<R: Runtime> {
     pub(super) sums: Sums,
     pub(super) sealed_at: Monotonic,
     /// The files that belong to this node.
-    pub(in crate::node) owned: Owned<R>,
+    pub(crate) owned: Owned<R>,
     /// In a group: where the entries of its log are.
     pub(super) group: Option<LogFiles>,
     /// The next rewrite.

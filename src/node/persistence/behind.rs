@@ -7,14 +7,13 @@ use std::pin::Pin;
 use std::task::Poll;
 
 use seawall_base::{sometimes, tuned};
-
-use crate::runtime::{File, Runtime};
+use seawall_runtime::{File, Runtime};
 
 /// With incremental syncs, the file is synced after this many bytes. So little is left to sync at its end.
 const SYNC_BYTES: usize = 4 << 20;
 
 /// A file that is written in the background. At most one piece is being written at a time.
-pub(in crate::node) struct Behind<R: Runtime> {
+pub(crate) struct Behind<R: Runtime> {
     file: R::File,
     piece: Option<Pin<Box<dyn Future<Output = io::Result<()>>>>>,
     unsynced_bytes: usize,

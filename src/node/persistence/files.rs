@@ -3,9 +3,9 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::config::Config;
-use crate::persistence::aof::{Manifest, Names};
-use crate::runtime::Runtime;
+use seawall_config::Config;
+use seawall_data::persistence::aof::{Manifest, Names};
+use seawall_runtime::Runtime;
 
 /// The configured path of the RDB file.
 pub(super) fn rdb_path(config: &Config) -> PathBuf {
@@ -27,7 +27,7 @@ fn names(config: &Config) -> Names {
 }
 
 /// Reads the manifest. If there is none, returns one without files.
-pub(in crate::node) fn read_manifest<R: Runtime>(config: &Config, directory: &Path) -> io::Result<Manifest> {
+pub(crate) fn read_manifest<R: Runtime>(config: &Config, directory: &Path) -> io::Result<Manifest> {
     let (names, path) = (names(config), manifest_path(config, directory));
     match R::read_file(&path) {
         Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(Manifest::empty(names)),
@@ -38,7 +38,7 @@ pub(in crate::node) fn read_manifest<R: Runtime>(config: &Config, directory: &Pa
 }
 
 /// The directory that contains a file.
-pub(in crate::node) fn directory_of(path: &Path) -> &Path {
+pub(crate) fn directory_of(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 

@@ -3,9 +3,8 @@
 use std::io;
 use std::path::Path;
 
+use seawall_runtime::{File, OpenMode, Runtime};
 use sha1_smol::Sha1;
-
-use crate::runtime::{File, OpenMode, Runtime};
 
 /// Number of bytes that are read at each end. The first bytes contain the time of the save, the last ones the
 /// checksum.
@@ -62,7 +61,7 @@ pub(super) fn read_exactly(file: &impl File, offset: u64, length: u64) -> io::Re
 #[cfg(test)]
 mod tests {
     use super::digest;
-    use crate::dump::footer::checksum;
+    use seawall_data::dump::footer::checksum;
 
     #[test]
     fn files_that_end_with_their_checksum_differ() {

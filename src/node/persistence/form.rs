@@ -1,14 +1,14 @@
 //! Builds a file in one of two formats: RDB, or commands as in the AOF.
 
-use crate::dump::Version;
-use crate::engine::imports::Imports;
-use crate::engine::persistence::{Position, Purpose, SaveHead};
-use crate::engine::{Engine, REDIS_VERSION};
-use crate::keyspace::{Access, Shown};
-use crate::persistence::aof::{BaseForm, LogBase};
-use crate::persistence::rdb::{Options, Saver, Used};
-use crate::replication::Needs;
-use crate::runtime::Now;
+use seawall_data::dump::Version;
+use seawall_data::keyspace::{Access, Shown};
+use seawall_data::persistence::aof::{BaseForm, LogBase};
+use seawall_data::persistence::rdb::{Options, Saver, Used};
+use seawall_engine::imports::Imports;
+use seawall_engine::persistence::{Position, Purpose, SaveHead};
+use seawall_engine::{Engine, REDIS_VERSION};
+use seawall_ha::replication::Needs;
+use seawall_runtime::Now;
 
 /// A file that is being built. It collects bytes, which the caller takes and writes.
 pub(super) enum Form {

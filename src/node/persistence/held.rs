@@ -4,8 +4,7 @@
 use std::collections::VecDeque;
 
 use seawall_base::tuned;
-
-use crate::engine::effects::Piece;
+use seawall_engine::effects::Piece;
 
 /// When a chunk has reached this size, further effects go to a new one.
 const CHUNK_BYTES: usize = 64 * 1024;
@@ -136,8 +135,8 @@ impl Held {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replication::Blocks;
     use proptest::prelude::*;
+    use seawall_ha::replication::Blocks;
 
     /// Adds bytes of this value, in one of the forms in which effects arrive.
     fn push(held: &mut Held, form: u8, number: u8, bytes: usize) -> usize {

@@ -3,15 +3,16 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_runtime::Runtime;
+
 use super::rewrite::{self, kept_after};
-use crate::node::shared::Shared;
-use crate::runtime::Runtime;
+use crate::shared::Shared;
 
 /// The time after which a removal that has failed is tried again.
 const RETRY: Duration = Duration::from_secs(60);
 
 /// Runs periodically. The removal changes the manifest, so it takes the place of the task that does rewrites.
-pub(in crate::node) fn expire_history<R: Runtime>(shared: &Rc<Shared<R>>) {
+pub(crate) fn expire_history<R: Runtime>(shared: &Rc<Shared<R>>) {
     if !is_due(shared) {
         return;
     }

@@ -5,18 +5,18 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::text::quote::write_quoted;
 use seawall_base::{sometimes, tuned};
+use seawall_data::keyspace::{Access, Place};
+use seawall_data::persistence::rdb::{ACTIVITY, Activity, Broken, Loader, Part, Used};
+use seawall_engine::imports::Imports;
+use seawall_engine::{Engine, Existing};
+use seawall_runtime::{File, Now, OpenMode, Runtime};
 use tracing::{info, warn};
 
 use super::pace::Pace;
-use crate::engine::imports::Imports;
-use crate::engine::{Engine, Existing};
-use crate::keyspace::{Access, Place};
-use crate::node::clock::now;
-use crate::node::shared::Shared;
-use crate::persistence::rdb::{ACTIVITY, Activity, Broken, Loader, Part, Used};
-use crate::runtime::{File, Now, OpenMode, Runtime};
-use crate::text::quote::write_quoted;
+use crate::clock::now;
+use crate::shared::Shared;
 
 /// Size of one read.
 pub(super) const CHUNK_BYTES: usize = 256 * 1024;
@@ -30,7 +30,7 @@ pub(super) const SLICE: Duration = Duration::from_millis(3);
 pub(super) const PROGRESS: Duration = Duration::from_secs(5);
 
 /// An open file that must be loaded before the node serves.
-pub(in crate::node) struct Found<R: Runtime> {
+pub(crate) struct Found<R: Runtime> {
     pub(super) name: String,
     pub(super) file: R::File,
     pub(super) bytes: u64,
@@ -69,7 +69,7 @@ pub(super) async fn load<R: Runtime>(shared: &Rc<Shared<R>>, found: &Found<R>) -
 }
 
 /// Loads the RDB file at a path into an engine that has begun a load.
-pub(in crate::node) async fn load_rdb<R: Runtime>(shared: &Rc<Shared<R>>, path: &Path) -> io::Result<()> {
+pub(crate) async fn load_rdb<R: Runtime>(shared: &Rc<Shared<R>>, path: &Path) -> io::Result<()> {
     let file = R::open(path, OpenMode::Read)?;
     let found = Found::<R> { name: path.display().to_string(), bytes: file.length()?, file };
     shared.engine.borrow_mut().begin_load(found.bytes, now::<R>());
@@ -113,7 +113,7 @@ pub(super) async fn read<R: Runtime>(
 }
 
 /// Loads RDB data that arrives in pieces into the keyspace.
-pub(in crate::node) struct Intake {
+pub(crate) struct Intake {
     loader: Loader,
     taking: Taking,
 }
@@ -286,10 +286,10 @@ fn clock(access: Access, used: Used, now_ms: i64) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
-    use crate::engine::Identity;
-    use crate::engine::table::CommandTable;
-    use crate::runtime::{Monotonic, UnixTime};
+    use seawall_config::Config;
+    use seawall_engine::Identity;
+    use seawall_engine::table::CommandTable;
+    use seawall_runtime::{Monotonic, UnixTime};
 
     #[test]
     fn numbers_that_lie_make_no_more_room_than_a_file_can_fill() {

@@ -7,16 +7,16 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_engine::{Engine, PausePurpose, PauseScope};
+use seawall_runtime::Runtime;
 use tracing::{info, warn};
 
 use super::files::aof_directory;
 use super::replay::{self, Files};
 use super::rewrite::manifest;
-use crate::engine::{Engine, PausePurpose, PauseScope};
-use crate::node::clock::now;
-use crate::node::effects::flush_effects;
-use crate::node::shared::Shared;
-use crate::runtime::Runtime;
+use crate::clock::now;
+use crate::effects::flush_effects;
+use crate::shared::Shared;
 
 /// How often it is checked whether the AOF is complete.
 const POLL: Duration = Duration::from_millis(1);
@@ -24,7 +24,7 @@ const POLL: Duration = Duration::from_millis(1);
 const ATTEMPTS: usize = 10;
 
 /// Loads the AOF while all clients wait. An error is the reply to the client; the data is then unchanged.
-pub(in crate::node) async fn load_aof<R: Runtime>(shared: &Rc<Shared<R>>) -> Result<(), Vec<u8>> {
+pub(crate) async fn load_aof<R: Runtime>(shared: &Rc<Shared<R>>) -> Result<(), Vec<u8>> {
     shared.engine.borrow_mut().pause.start(PausePurpose::Reload, PauseScope::All, None, R::now());
     let replaced = replace(shared).await;
     let mut engine = shared.engine.borrow_mut();

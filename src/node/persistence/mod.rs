@@ -1,6 +1,6 @@
 //! The data on disk: saves it, and loads it at the start.
 //!
-//! A save shows the data of one moment ([`Engine::begin_save`](crate::engine::Engine::begin_save)) and works
+//! A save shows the data of one moment ([`Engine::begin_save`](seawall_engine::Engine::begin_save)) and works
 //! in slices, between which clients are served. The file is written under a temporary name and synced. Then
 //! it is renamed, and its directory is synced. So there is always a complete file, either the old one or the
 //! new one.

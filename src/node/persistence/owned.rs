@@ -10,13 +10,13 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use seawall_config::Config;
+use seawall_engine::Engine;
+use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::{info, warn};
 
 use super::files::{aof_directory, error_text, manifest_path, rdb_path, read_manifest};
 use super::fingerprint::{Fingerprint, read_exactly};
-use crate::config::Config;
-use crate::engine::Engine;
-use crate::runtime::{File, OpenMode, Runtime};
 
 /// Length of the note. It is overwritten in place.
 const NOTE_BYTES: usize = 128;
@@ -33,7 +33,7 @@ struct Home<R: Runtime> {
 }
 
 /// The files that belong to this node.
-pub(in crate::node) struct Owned<R: Runtime> {
+pub(crate) struct Owned<R: Runtime> {
     /// The path of the protected RDB file. If CONFIG SET names another file later, that may be replaced,
     /// because the operator has chosen it.
     path: PathBuf,

@@ -3,16 +3,17 @@
 
 use std::time::Duration;
 
-use crate::engine::Engine;
-use crate::node::shared::Shared;
-use crate::runtime::Runtime;
+use seawall_engine::Engine;
+use seawall_runtime::Runtime;
+
+use crate::shared::Shared;
 
 /// How often a wait checks whether the parameter has changed, or the save was aborted.
 const STEP: Duration = Duration::from_millis(50);
 
 /// A save or load that may be slowed down, with the number of keys processed so far.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::node) enum Pace {
+pub(crate) enum Pace {
     Save(u64),
     Load(u64),
 }

@@ -1,11 +1,12 @@
 //! Writes the node's place in the replication stream into the AOF, for a partial resync after a crash.
-//! [`crate::persistence::aof::log`] has the format.
+//! [`seawall_data::persistence::aof::log`] has the format.
+
+use seawall_data::persistence::aof::Place;
+use seawall_engine::Engine;
+use seawall_engine::persistence::Position;
+use seawall_runtime::Runtime;
 
 use super::aof_writer::AofWriter;
-use crate::engine::Engine;
-use crate::engine::persistence::Position;
-use crate::persistence::aof::Place;
-use crate::runtime::Runtime;
 
 /// `aof-checksum no` is for programs that cannot read such lines. A group's log has its own positions.
 #[inline]

@@ -4,18 +4,18 @@ use std::io;
 use std::path::Path;
 use std::rc::Rc;
 
+use seawall_config::Config;
+use seawall_data::persistence::aof::{Manifest, Names, SealedBackup, Sums};
+use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::warn;
 
 use super::files::{directory_of, error_text};
 use super::load::{self, Found};
 use super::replay::{self, Files, TornEnd};
-use crate::config::Config;
-use crate::node::shared::Shared;
-use crate::persistence::aof::{Manifest, Names, SealedBackup, Sums};
-use crate::runtime::{File, OpenMode, Runtime};
+use crate::shared::Shared;
 
 /// The open files that `preload-file` names.
-pub(in crate::node) enum Preload<R: Runtime> {
+pub(crate) enum Preload<R: Runtime> {
     Dump(Found<R>),
     Log(Files<R>),
 }

@@ -3,18 +3,18 @@
 use std::io;
 use std::rc::Rc;
 
+use seawall_engine::persistence::Purpose;
+use seawall_engine::{PausePurpose, PauseScope, Reload};
+use seawall_runtime::Runtime;
 use tracing::{info, warn};
 
 use super::{load, save};
-use crate::engine::persistence::Purpose;
-use crate::engine::{PausePurpose, PauseScope, Reload};
-use crate::node::clock::now;
-use crate::node::shared::Shared;
-use crate::runtime::Runtime;
+use crate::clock::now;
+use crate::shared::Shared;
 
 /// Reloads the data. All other clients wait, because their writes after the save would be lost. An error is
 /// the reply to the client; the data is then unchanged.
-pub(in crate::node) async fn reload<R: Runtime>(shared: &Rc<Shared<R>>, how: Reload) -> Result<(), Vec<u8>> {
+pub(crate) async fn reload<R: Runtime>(shared: &Rc<Shared<R>>, how: Reload) -> Result<(), Vec<u8>> {
     shared.engine.borrow_mut().pause.start(PausePurpose::Reload, PauseScope::All, None, R::now());
     let reloaded = save_and_load(shared, how).await;
     let mut engine = shared.engine.borrow_mut();

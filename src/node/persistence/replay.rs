@@ -8,20 +8,20 @@ use std::path::Path;
 use std::rc::Rc;
 
 use seawall_base::{sometimes, tuned};
+use seawall_data::persistence::aof::{AtomicBatch, Corrupt, Entry, Manifest, Next, Reader, Torn};
+use seawall_engine::session::{SessionHandle, User};
+use seawall_runtime::{Address, File, Monotonic, OpenMode, Runtime};
 use tracing::{info, warn};
 
 use super::load::{self, CHUNK_BYTES, Found, PROGRESS, SLICE};
-use crate::engine::session::{SessionHandle, User};
-use crate::node::clock::now;
-use crate::node::shared::Shared;
-use crate::persistence::aof::{AtomicBatch, Corrupt, Entry, Manifest, Next, Reader, Torn};
-use crate::runtime::{Address, File, Monotonic, OpenMode, Runtime};
+use crate::clock::now;
+use crate::shared::Shared;
 
 /// The first bytes of a file in RDB format.
 const DUMP_MAGIC: [&[u8]; 2] = [b"REDIS", b"VALKEY"];
 
 /// The files of an AOF, in the order in which they are loaded.
-pub(in crate::node) struct Files<R: Runtime> {
+pub(crate) struct Files<R: Runtime> {
     files: Vec<Found<R>>,
     /// Whether the first file is a base that a crash cannot have left incomplete.
     has_whole_base: bool,
@@ -239,7 +239,7 @@ impl<R: Runtime> Loading<'_, R> {
     }
 
     /// Finds something that looks like a request after this position. Only for the injected bug
-    /// [`Faults::load_past_torn`](crate::node::Faults).
+    /// [`Faults::load_past_torn`](crate::Faults).
     fn request_behind(&self, position: u64) -> io::Result<Option<u64>> {
         let mut rest = vec![0; self.found.bytes.saturating_sub(position) as usize];
         let length = self.found.file.read_at(&mut rest, position)?;

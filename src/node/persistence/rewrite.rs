@@ -8,6 +8,12 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::sometimes;
+use seawall_config::Config;
+use seawall_data::persistence::aof::{BaseForm, Manifest, Rewrite};
+use seawall_engine::Engine;
+use seawall_engine::persistence::{Purpose, SaveHead};
+use seawall_ha::group::Header;
+use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::{info, warn};
 
 use super::aof::{execute, hand_in, seal};
@@ -17,14 +23,8 @@ use super::group::remainder::{Remainder, fetch_later_base};
 use super::group::rewriting::{self, Switch};
 use super::steps::{Files, perform};
 use super::{places, save};
-use crate::config::Config;
-use crate::engine::Engine;
-use crate::engine::persistence::{Purpose, SaveHead};
-use crate::group::Header;
-use crate::node::clock::{TICK_MAX, now};
-use crate::node::shared::Shared;
-use crate::persistence::aof::{BaseForm, Manifest, Rewrite};
-use crate::runtime::{File, OpenMode, Runtime};
+use crate::clock::{TICK_MAX, now};
+use crate::shared::Shared;
 
 /// How often a rewrite that waits for other members looks whether it can go on.
 const POLL: Duration = Duration::from_millis(20);
@@ -51,7 +51,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
 
 /// Releases the lock of an AOF that is off. The manifest is dropped too, since the next AOF may start in
 /// another directory.
-pub(in crate::node) fn leave_if_off<R: Runtime>(shared: &Shared<R>) {
+pub(crate) fn leave_if_off<R: Runtime>(shared: &Shared<R>) {
     let (engine, mut log) = (shared.engine.borrow(), shared.aof.borrow_mut());
     // The data that is being loaded may come from the AOF.
     if engine.persistence.loading().is_some() {

@@ -5,6 +5,13 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use seawall_base::{sometimes, tuned};
+use seawall_config::Config;
+use seawall_data::keyspace::SnapshotStep;
+use seawall_data::persistence::aof::BaseForm;
+use seawall_engine::Engine;
+use seawall_engine::persistence::{Purpose, SaveHead};
+use seawall_ha::replication::{Needs, Parts};
+use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::{info, warn};
 
 use super::behind::Behind;
@@ -13,15 +20,8 @@ use super::fingerprint::Fingerprint;
 use super::group::rewriting::wait_for_commit;
 use super::pace::Pace;
 use super::snapshot::{Snapshot, WAITING_BYTES_MAX, clear_slice};
-use crate::config::Config;
-use crate::engine::Engine;
-use crate::engine::persistence::{Purpose, SaveHead};
-use crate::keyspace::SnapshotStep;
-use crate::node::clock::now;
-use crate::node::shared::Shared;
-use crate::persistence::aof::BaseForm;
-use crate::replication::{Needs, Parts};
-use crate::runtime::{File, OpenMode, Runtime};
+use crate::clock::now;
+use crate::shared::Shared;
 
 /// Approximate size of one write.
 const CHUNK_BYTES: usize = 128 * 1024;
@@ -32,13 +32,13 @@ struct Writing<R: Runtime> {
 }
 
 /// Whether no RDB file may be saved, because the present one is foreign and the data is safe in the AOF.
-pub(in crate::node) fn keeps_from_saving<R: Runtime>(shared: &Shared<R>) -> bool {
+pub(crate) fn keeps_from_saving<R: Runtime>(shared: &Shared<R>) -> bool {
     let engine = shared.engine.borrow();
     shared.aof.borrow_mut().owned.protects(&rdb_path(&engine.config), &engine)
 }
 
 /// Completes a save, and tells the engine how it ended. Returns whether it has succeeded.
-pub(in crate::node) async fn save<R: Runtime>(shared: &Rc<Shared<R>>, head: SaveHead) -> bool {
+pub(crate) async fn save<R: Runtime>(shared: &Rc<Shared<R>>, head: SaveHead) -> bool {
     let started = R::now();
     let written = write(shared, &head).await;
     let (aborted, lasted) = (shared.engine.borrow().persistence.is_aborted(), R::now() - started);
@@ -70,7 +70,7 @@ pub(super) async fn save_base<R: Runtime>(
 }
 
 /// Tells the engine how a save has ended. Cleans up if it has failed.
-pub(in crate::node) async fn end<R: Runtime>(shared: &Rc<Shared<R>>, well: bool) {
+pub(crate) async fn end<R: Runtime>(shared: &Rc<Shared<R>>, well: bool) {
     if !well {
         shared.engine.borrow_mut().abort_failed_save();
         clear_away(shared).await;
@@ -91,7 +91,7 @@ fn temporary(config: &Config) -> PathBuf {
 }
 
 /// Removes the incomplete file of a running save, because the process ends at once.
-pub(in crate::node) fn remove_temporary<R: Runtime>(config: &Config) {
+pub(crate) fn remove_temporary<R: Runtime>(config: &Config) {
     // In most cases there is no such file.
     let _ = R::remove(&temporary(config));
 }
@@ -164,7 +164,7 @@ async fn write_to<R: Runtime>(
 
 /// Writes a snapshot to a file and syncs it. Also returns what the file needs from its readers, if that is
 /// more than they are known to support.
-pub(in crate::node) async fn write_parts<R: Runtime>(
+pub(crate) async fn write_parts<R: Runtime>(
     shared: &Rc<Shared<R>>,
     head: &SaveHead,
     path: &Path,

@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use seawall_base::tuned;
+use seawall_data::dump::Version;
+use seawall_data::keyspace::SnapshotStep;
+use seawall_data::persistence::aof::BaseForm;
+use seawall_engine::Engine;
+use seawall_engine::persistence::SaveHead;
+use seawall_ha::replication::{Needs, Parts};
+use seawall_runtime::{Monotonic, Runtime};
 
 use super::form::Form;
-use crate::dump::Version;
-use crate::engine::Engine;
-use crate::engine::persistence::SaveHead;
-use crate::keyspace::SnapshotStep;
-use crate::node::options::Faults;
-use crate::persistence::aof::BaseForm;
-use crate::replication::{Needs, Parts};
-use crate::runtime::{Monotonic, Runtime};
+use crate::options::Faults;
 
 /// Maximum number of hash table buckets in one step. The clock is read after each step.
 const BUCKETS: usize = 16;
@@ -28,7 +28,7 @@ pub(super) const STEPS_MAX: usize = 64;
 pub(super) const WAITING_BYTES_MAX: usize = 1 << 20;
 
 /// A snapshot that is being converted.
-pub(in crate::node) struct Snapshot {
+pub(crate) struct Snapshot {
     form: Form,
     head: SaveHead,
     parts: Parts,

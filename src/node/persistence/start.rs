@@ -18,6 +18,10 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use seawall_base::sometimes;
+use seawall_config::Config;
+use seawall_data::persistence::aof::{BaseForm, Entry, Manifest, Names, Sums};
+use seawall_engine::Engine;
+use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::info;
 
 use super::files::{aof_directory, directory_of, read_manifest};
@@ -27,16 +31,12 @@ use super::preload::Preload;
 use super::replay::{self, Files as Logs};
 use super::steps::{Files, perform};
 use super::{backup, places, rewrite};
-use crate::config::Config;
-use crate::engine::Engine;
-use crate::node::clock::now;
-use crate::node::shared::Shared;
-use crate::persistence::aof::{BaseForm, Entry, Manifest, Names, Sums};
-use crate::runtime::{File, OpenMode, Runtime};
+use crate::clock::now;
+use crate::shared::Shared;
 
 /// What must be done before the node serves.
 #[allow(clippy::large_enum_variant, reason = "a process has one")]
-pub(in crate::node) enum Plan<R: Runtime> {
+pub(crate) enum Plan<R: Runtime> {
     /// Load an RDB file.
     Dump(Found<R>),
     /// Load or create the AOF.
@@ -48,7 +48,7 @@ pub(in crate::node) enum Plan<R: Runtime> {
 }
 
 /// The files of an AOF as they were found.
-pub(in crate::node) struct FoundLog<R: Runtime> {
+pub(crate) struct FoundLog<R: Runtime> {
     directory: PathBuf,
     listing: Vec<String>,
     manifest: Manifest,
@@ -62,7 +62,7 @@ pub(in crate::node) struct FoundLog<R: Runtime> {
 
 /// Finds the files to load, and which files belong to this node. If there is something to do, clients get
 /// `-LOADING` from now on.
-pub(in crate::node) fn find<R: Runtime>(engine: &mut Engine) -> io::Result<(Option<Plan<R>>, Owned<R>)> {
+pub(crate) fn find<R: Runtime>(engine: &mut Engine) -> io::Result<(Option<Plan<R>>, Owned<R>)> {
     let preload = Preload::find(&engine.config)?;
     if !engine.config.appendonly {
         let owned = Owned::reading_dump(&engine.config);
@@ -173,7 +173,7 @@ fn refuse_orphans<R: Runtime>(directory: &Path, names: &Names, listing: &[String
 }
 
 /// Loads the data and opens the AOF. After an error the node must not serve.
-pub(in crate::node) async fn bring_up<R: Runtime>(shared: &Rc<Shared<R>>, plan: Plan<R>) -> io::Result<()> {
+pub(crate) async fn bring_up<R: Runtime>(shared: &Rc<Shared<R>>, plan: Plan<R>) -> io::Result<()> {
     let has_aof = matches!(&plan, Plan::Log(found) if found.dump.is_none() && found.preload.is_none());
     match plan {
         Plan::Dump(found) => load_dump(shared, &found).await?,

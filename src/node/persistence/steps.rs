@@ -1,19 +1,19 @@
 //! Executes changes of the manifest. If a step fails, the change ends, and
-//! [`Change::failed`](crate::persistence::aof::Change::failed) says which manifest is in force.
+//! [`Change::failed`](seawall_data::persistence::aof::Change::failed) says which manifest is in force.
 
 use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use seawall_base::sometimes;
+use seawall_data::persistence::aof::{BaseForm, Change, Step};
+use seawall_engine::persistence::Purpose;
+use seawall_runtime::{File, OpenMode, Runtime, append_all};
 
 use super::files::directory_of;
 use super::save;
-use crate::engine::persistence::Purpose;
-use crate::node::clock::now;
-use crate::node::shared::Shared;
-use crate::persistence::aof::{BaseForm, Change, Step};
-use crate::runtime::{File, OpenMode, Runtime, append_all};
+use crate::clock::now;
+use crate::shared::Shared;
 
 /// Open files in the AOF's directory. They are synced through the handles that wrote them, because only these
 /// certainly report a failed write.

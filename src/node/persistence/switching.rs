@@ -4,23 +4,23 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::sometimes;
+use seawall_data::persistence::aof::annotate_place;
+use seawall_engine::Engine;
+use seawall_runtime::Runtime;
 use tracing::warn;
 
 use super::aof::{append, execute, seal, want};
 use super::aof_writer::AofWriter;
 use super::rewrite;
-use crate::engine::Engine;
-use crate::node::effects::flush_effects;
-use crate::node::shared::Shared;
-use crate::persistence::aof::annotate_place;
-use crate::runtime::Runtime;
+use crate::effects::flush_effects;
+use crate::shared::Shared;
 
 /// How often a shutdown checks whether everything is durable.
 const FINISH_POLL: Duration = Duration::from_millis(1);
 
 /// Turns the AOF off, because the data is about to be replaced. The files stay, but no longer hold this
 /// node's data.
-pub(in crate::node) fn leave_log<R: Runtime>(shared: &Rc<Shared<R>>) {
+pub(crate) fn leave_log<R: Runtime>(shared: &Rc<Shared<R>>) {
     flush_effects(shared);
     let (mut engine, mut log) = (shared.engine.borrow_mut(), shared.aof.borrow_mut());
     engine.aof.decide(|policy, out| policy.turn_off(R::now(), out));
@@ -28,7 +28,7 @@ pub(in crate::node) fn leave_log<R: Runtime>(shared: &Rc<Shared<R>>) {
 }
 
 /// Starts the AOF again after the data was replaced, if it is configured.
-pub(in crate::node) fn renew_log<R: Runtime>(shared: &Rc<Shared<R>>) {
+pub(crate) fn renew_log<R: Runtime>(shared: &Rc<Shared<R>>) {
     {
         let (mut engine, mut log) = (shared.engine.borrow_mut(), shared.aof.borrow_mut());
         engine.log_settings_changed(R::now());
@@ -39,7 +39,7 @@ pub(in crate::node) fn renew_log<R: Runtime>(shared: &Rc<Shared<R>>) {
 
 /// For shutdown, while writes are paused: makes all effects durable and turns the AOF off. If the disk fails,
 /// returns false and leaves the AOF on.
-pub(in crate::node) async fn close_aof<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
+pub(crate) async fn close_aof<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
     flush_effects(shared);
     if shared.engine.borrow().has_group_log() {
         // All that it has acknowledged is durable, and it takes part until it ends.
@@ -92,7 +92,7 @@ async fn is_durable<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
 }
 
 /// Continues the AOF after a shutdown was aborted or has failed. Starts it again if it was turned off.
-pub(in crate::node) fn reopen_aof<R: Runtime>(shared: &Rc<Shared<R>>) {
+pub(crate) fn reopen_aof<R: Runtime>(shared: &Rc<Shared<R>>) {
     let (mut engine, mut log) = (shared.engine.borrow_mut(), shared.aof.borrow_mut());
     log.is_ending = false;
     engine.aof.decide(|policy, out| policy.set_hurried(R::now(), false, out));

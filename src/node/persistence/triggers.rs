@@ -4,20 +4,20 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::sometimes;
+use seawall_engine::Engine;
+use seawall_engine::persistence::{Purpose, SaveHead};
+use seawall_runtime::Runtime;
 use tracing::{info, warn};
 
 use super::save::{keeps_from_saving, save};
-use crate::engine::Engine;
-use crate::engine::persistence::{Purpose, SaveHead};
-use crate::node::clock::now;
-use crate::node::shared::Shared;
-use crate::runtime::Runtime;
+use crate::clock::now;
+use crate::shared::Shared;
 
 /// How often FLUSHALL checks whether the save that it has aborted has been cleaned up.
 const CLEARING_POLL: Duration = Duration::from_millis(1);
 
 /// Completes a save in a separate task.
-pub(in crate::node) fn save_in_background<R: Runtime>(shared: &Rc<Shared<R>>, head: SaveHead) {
+pub(crate) fn save_in_background<R: Runtime>(shared: &Rc<Shared<R>>, head: SaveHead) {
     let shared = shared.clone();
     info!("Background saving started");
     sometimes!("rdb: background save begins");
@@ -31,7 +31,7 @@ pub(in crate::node) fn save_in_background<R: Runtime>(shared: &Rc<Shared<R>>, he
 }
 
 /// Starts an automatic save if one is due.
-pub(in crate::node) fn save_if_due<R: Runtime>(shared: &Rc<Shared<R>>) {
+pub(crate) fn save_if_due<R: Runtime>(shared: &Rc<Shared<R>>) {
     if !shared.engine.borrow().save_is_due(now::<R>()) || keeps_from_saving(shared) {
         return;
     }
@@ -47,14 +47,14 @@ pub(in crate::node) fn save_if_due<R: Runtime>(shared: &Rc<Shared<R>>) {
 }
 
 /// Aborts saves and rewrites, because the node is shutting down.
-pub(in crate::node) fn abort_saves<R: Runtime>(shared: &Shared<R>) {
+pub(crate) fn abort_saves<R: Runtime>(shared: &Shared<R>) {
     shared.aof.borrow_mut().is_ending = true;
     shared.engine.borrow_mut().abort_save();
 }
 
 /// Saves before the node ends. Writes are paused then, and no other save is running. Returns false if the
 /// data could not be saved.
-pub(in crate::node) async fn save_at_end<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
+pub(crate) async fn save_at_end<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
     // Data that a group has not committed must not be saved. Its log has all that counts.
     let is_uncommitted = |engine: &Engine| engine.replication_offset() > engine.committed_offset();
     if keeps_from_saving(shared) || is_uncommitted(&shared.engine.borrow()) {
@@ -77,7 +77,7 @@ pub(in crate::node) async fn save_at_end<R: Runtime>(shared: &Rc<Shared<R>>) -> 
 
 /// FLUSHALL: replaces the RDB file, which still contains the data. If that fails, it is tried again in the
 /// background.
-pub(in crate::node) async fn save_flushed<R: Runtime>(shared: &Rc<Shared<R>>) {
+pub(crate) async fn save_flushed<R: Runtime>(shared: &Rc<Shared<R>>) {
     if keeps_from_saving(shared) {
         return;
     }

@@ -4,15 +4,15 @@ use std::cell::RefMut;
 use std::io;
 use std::rc::Rc;
 
+use seawall_base::protocol::client::{DecodeLimits, Decoder};
 use seawall_base::send_queue::SendQueue;
+use seawall_ha::sentinel::ConnectionId;
+use seawall_runtime::Runtime;
 
 use super::with;
-use crate::node::peer::WakeUps;
-use crate::node::peer::link::{self, Destination, Ends, Protocol};
-use crate::node::shared::Shared;
-use crate::protocol::client::{DecodeLimits, Decoder};
-use crate::runtime::Runtime;
-use crate::sentinel::ConnectionId;
+use crate::peer::WakeUps;
+use crate::peer::link::{self, Destination, Ends, Protocol};
+use crate::shared::Shared;
 
 /// No reply that a sentinel expects is larger.
 const LIMITS: DecodeLimits = DecodeLimits { depth_max: 8, bulk_bytes_max: 16 << 20, elements_max: 1 << 16 };

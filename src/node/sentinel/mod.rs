@@ -1,4 +1,4 @@
-//! This node as a sentinel: does what the state machine in `crate::sentinel` asks for, and decides nothing.
+//! This node as a sentinel: does what the state machine in `seawall_ha::sentinel` asks for, and decides nothing.
 //!
 //! | file | what it does |
 //! |---|---|
@@ -10,12 +10,15 @@
 mod links;
 mod saving;
 mod scripts;
-pub(in crate::node) mod tasks;
+pub(crate) mod tasks;
 
 use std::io;
 use std::rc::Rc;
 
 use seawall_base::saves::{Change, Saves};
+use seawall_engine::{Engine, random_id};
+use seawall_ha::sentinel::{Effect, Sentinel, SentinelFaults};
+use seawall_runtime::{Monotonic, Runtime};
 use tracing::{info, warn};
 
 use super::clock::now;
@@ -23,9 +26,6 @@ use super::config_file::remove_leftovers;
 use super::peer::link::Destination;
 use super::saver::{self, StateFile};
 use super::shared::Shared;
-use crate::engine::{Engine, random_id};
-use crate::runtime::{Monotonic, Runtime};
-use crate::sentinel::{Effect, Sentinel, SentinelFaults};
 
 /// Reads the sentinel's directives. It cannot start without a file that it can write, because it must
 /// remember its votes.

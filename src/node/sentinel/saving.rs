@@ -3,10 +3,11 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::engine::Engine;
-use crate::node::config_file::replace;
-use crate::node::shared::Shared;
-use crate::runtime::{File, OpenMode, Runtime, append_all};
+use seawall_engine::Engine;
+use seawall_runtime::{File, OpenMode, Runtime, append_all};
+
+use crate::config_file::replace;
+use crate::shared::Shared;
 
 /// The file that holds the state.
 pub(super) fn file(engine: &Engine) -> PathBuf {

@@ -3,13 +3,13 @@
 use std::future::poll_fn;
 use std::rc::Rc;
 
+use seawall_ha::sentinel::{CANNOT_RUN, Script};
+use seawall_runtime::{Ended, Program, Runtime};
 use tokio::sync::oneshot;
 use tracing::warn;
 
 use super::with;
-use crate::node::shared::Shared;
-use crate::runtime::{Ended, Program, Runtime};
-use crate::sentinel::{CANNOT_RUN, Script};
+use crate::shared::Shared;
 
 /// Runs a script, and tells the sentinel how it has ended.
 pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>, Script { number, words }: Script) {

@@ -4,17 +4,17 @@ use std::cell::{RefCell, RefMut};
 use std::collections::BTreeMap;
 
 use seawall_base::send_queue::SendQueue;
+use seawall_ha::sentinel::ConnectionId;
 use tokio::sync::{Notify, oneshot};
 
-use crate::node::peer::WakeUps;
-use crate::sentinel::ConnectionId;
+use crate::peer::WakeUps;
 
 /// The limit on requests that a server does not take. Further ones are dropped.
 const UNSENT_BYTES_MAX: usize = 64 * 1024;
 
 /// What the tasks of a sentinel share.
 #[derive(Default)]
-pub(in crate::node) struct SentinelTasks {
+pub(crate) struct SentinelTasks {
     /// The connections that are open or being opened. Nothing that the task of another one reports matters.
     connections: RefCell<BTreeMap<ConnectionId, Requests>>,
     pub(super) wake_ups: WakeUps<ConnectionId>,

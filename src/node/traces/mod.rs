@@ -10,13 +10,13 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_config::Endpoint;
+use seawall_engine::observation::spans::Span;
+use seawall_runtime::{Monotonic, Runtime};
 use tracing::{info, warn};
 
 use super::peer::{Connection, Peer};
 use super::shared::Shared;
-use crate::config::Endpoint;
-use crate::engine::observation::spans::Span;
-use crate::runtime::{Monotonic, Runtime};
 
 /// Spans are sent at most once in this time.
 const PERIOD: Duration = Duration::from_secs(1);

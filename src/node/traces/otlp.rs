@@ -2,10 +2,9 @@
 //! protocol, version 1.
 
 use prost::{Message, Oneof};
-
-use crate::engine::SEAWALL_VERSION;
-use crate::engine::observation::spans::{self, Attribute};
-use crate::runtime::UnixTime;
+use seawall_engine::SEAWALL_VERSION;
+use seawall_engine::observation::spans::{self, Attribute};
+use seawall_runtime::UnixTime;
 
 const KIND_INTERNAL: i32 = 1;
 const KIND_SERVER: i32 = 2;

@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use rustls::server::{Accepted, Acceptor};
 use rustls::{Connection, HandshakeKind, ServerConfig};
+use seawall_runtime::{Runtime, Stream};
+use seawall_tls::{Certificate, Clock, NameHider};
 use tokio::io::AsyncWriteExt;
 
 use super::handshake_queue::HandshakeQueue;
 use super::{Wire, failure};
-use crate::runtime::{Runtime, Stream};
-use crate::tls::{Certificate, Clock, NameHider};
 
 /// The handshake of a connection that another program has opened. It gets no thread before its greeting is
 /// complete.

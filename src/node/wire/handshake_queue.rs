@@ -12,9 +12,8 @@ use std::net::IpAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_runtime::Runtime;
 use tokio::sync::{Semaphore, SemaphorePermit, oneshot};
-
-use crate::runtime::Runtime;
 
 const HANDSHAKE_MAX: Duration = Duration::from_secs(30);
 /// The number of threads that compute for handshakes. The others of the pool stay free for the AOF.
@@ -54,7 +53,7 @@ impl Drop for Place<'_> {
 }
 
 /// The connections whose handshake is not over.
-pub(in crate::node) struct HandshakeQueue {
+pub(crate) struct HandshakeQueue {
     all: Line,
     rationed: Rc<Line>,
     /// The address and number of each place in `rationed`, and of some that have left it in the last second.

@@ -24,8 +24,8 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 pub(super) use secured::{Dialler, Secured, Service};
 
-use crate::runtime::{Address, Detached, Runtime, Stream};
 use records::Records;
+use seawall_runtime::{Address, Detached, Runtime, Stream};
 
 /// A socket, and the state of TLS if that is used.
 ///
@@ -39,7 +39,7 @@ pub(super) struct Wire<S: Stream> {
 
 /// An error of TLS, with a text for the log.
 fn failure(error: rustls::Error) -> io::Error {
-    io::Error::other(crate::tls::explain(&error))
+    io::Error::other(seawall_tls::explain(&error))
 }
 
 /// A [`Wire`] on its way to another thread.

@@ -5,9 +5,8 @@ use std::mem::MaybeUninit;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
+use seawall_runtime::Stream;
 use tokio::io::ReadBuf;
-
-use crate::runtime::Stream;
 
 /// The size of one read from the socket: the largest record. rustls itself would read 4 KB at a time.
 const READ_BYTES: usize = 17 << 10;

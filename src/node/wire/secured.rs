@@ -9,20 +9,20 @@ use std::time::Duration;
 
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ClientConnection};
+use seawall_config::{Changes, Config};
+use seawall_engine::figures::{CertificateFigures, TlsFigures};
+use seawall_runtime::{Address, Monotonic, Runtime, Stream};
+use seawall_tls::{Clock, Context, Files, Material};
 use tracing::{debug, info, warn};
 
 use super::handshake_queue::HandshakeQueue;
 use super::{Wire, failure, handshake};
-use crate::config::{Changes, Config};
-use crate::engine::figures::{CertificateFigures, TlsFigures};
-use crate::runtime::{Address, Monotonic, Runtime, Stream};
-use crate::tls::{Clock, Context, Files, Material};
 
 const SECOND: Duration = Duration::from_secs(1);
 
 /// What a listener with TLS is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::node) enum Service {
+pub(crate) enum Service {
     Clients,
     Bus,
     Http,
@@ -35,7 +35,7 @@ struct Loaded {
 }
 
 /// What a node needs for TLS.
-pub(in crate::node) struct Secured {
+pub(crate) struct Secured {
     loaded: RefCell<Option<Loaded>>,
     /// Shared with the engine, for INFO.
     pub figures: Rc<RefCell<TlsFigures>>,
@@ -173,7 +173,7 @@ fn figures_of(material: &Material) -> TlsFigures {
 }
 
 /// Makes a [`Wire`] of a socket that this node has opened.
-pub(in crate::node) struct Dialler(Option<Rc<Secured>>);
+pub(crate) struct Dialler(Option<Rc<Secured>>);
 
 impl Dialler {
     pub async fn wire<R: Runtime>(

@@ -13,7 +13,7 @@ use ::tokio::runtime::{Builder, LocalOptions};
 use ::tokio::task::unconstrained;
 
 use super::network::Socket;
-use crate::runtime::Detached;
+use crate::Detached;
 
 /// The cores that affinity and cgroup allow.
 pub(super) fn cores() -> usize {

@@ -325,7 +325,7 @@ mod tests {
             far.write_all(b"x")?;
             near.read_u8().await?;
             let before = slices.get();
-            crate::runtime::yield_to_ready().await;
+            crate::yield_to_ready().await;
             work.abort();
             Ok(slices.get() > before)
         });

@@ -48,7 +48,7 @@ fn ended(status: ExitStatus) -> Ended {
 mod tests {
     use super::super::Tokio;
     use super::*;
-    use crate::runtime::Runtime;
+    use crate::Runtime;
 
     #[test]
     fn a_program_reports_its_status_or_the_signal_that_ended_it() {

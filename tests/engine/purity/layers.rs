@@ -6,7 +6,8 @@ use super::source::{Named, Source, sources};
 use super::{breach, require_none};
 
 /// The crates below `src/` that have code.
-pub const CRATES: [&str; 7] = ["tls", "commands", "engine", "ha", "data", "config", "base"];
+pub const CRATES: [&str; 9] =
+    ["node", "runtime", "tls", "commands", "engine", "ha", "data", "config", "base"];
 
 /// The layers, from the top to the bottom, each with those that it may import. The table at the top of `src/lib.rs`
 /// describes them in the same order. All may import the small modules of `base`.
@@ -48,7 +49,8 @@ fn layer_at(path: [&str; 3]) -> Option<&str> {
         ["engine", "lua", _] | ["engine", "scripting", "lua"] => Some("script"),
         ["engine", "stats", _] | ["engine", "observability", "stats"] => Some("stats"),
         ["config", layer @ "acl", _] | ["base", layer @ ("protocol" | "text"), _] => Some(layer),
-        ["ha" | "data", "lib.rs", _] | ["base" | "startup" | "check" | "features" | "tools" | "modules", ..] => None,
+        ["ha" | "data", "lib.rs", _]
+        | ["base" | "startup" | "check" | "features" | "tools" | "modules", ..] => None,
         ["ha" | "data", layer, _] => Some(layer.trim_end_matches(".rs")),
         [layer, ..] => Some(layer),
     }

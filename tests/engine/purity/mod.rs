@@ -18,7 +18,10 @@ const UNSAFE: &[(&str, &str)] = &[
     ("src/runtime/tokio/stopwatch.rs", "reads the processor's time stamp counter"),
     ("src/base/protocol/append.rs", "writes replies into the spare capacity of their buffer"),
     ("src/data/types/hash_key/four.rs", "hashes four keys at once with AVX2"),
-    ("src/engine/command/call/finding.rs", "borrows the engine again where a lookup has found an expired key"),
+    (
+        "src/engine/command/call/finding.rs",
+        "borrows the engine again where a lookup has found an expired key",
+    ),
     ("src/engine/scripting/lua/bridge.rs", "passes an engine's borrow through Lua"),
     ("src/engine/scripting/lua/callback.rs", "checks Lua's limits of depth before mlua is entered"),
     ("src/engine/scripting/lua/stack.rs", "passes values on Lua's stack"),

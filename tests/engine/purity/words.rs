@@ -39,9 +39,9 @@ const REPLACED: &[(&str, &str)] = &[
 /// Released names that have a replaced word, and the beginnings of the paths where they may stand.
 const RELEASED: &[(&str, &[&str])] = &[
     // `Runtime::start_lane` and `Runtime::nap`.
-    ("lane", &["src/runtime/mod.rs", "src/runtime/tokio/mod.rs", "sim/src/runtime/mod.rs"]),
+    ("lane", &["src/runtime/lib.rs", "src/runtime/tokio/mod.rs", "sim/src/runtime/mod.rs"]),
     ("lane", &["tests/server/threads/growing.rs"]),
-    ("nap", &["src/runtime/mod.rs", "src/runtime/tokio/mod.rs"]),
+    ("nap", &["src/runtime/lib.rs", "src/runtime/tokio/mod.rs"]),
     // `LaneFaults` and `Config::lanes_max`.
     ("lane", &["src/engine/lib.rs", "src/engine/released.rs", "src/config/threads.rs"]),
     // The field `Faults::lanes`, and the scenario `lanes`.

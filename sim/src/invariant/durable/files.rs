@@ -1,10 +1,10 @@
 //! Claims about all data of a server: a finished save, an AOF with nothing left to sync, an orderly stop, and each
 //! step in which the files of an AOF are replaced.
 
-use seawall::config::Config;
-use seawall::engine::Engine;
-use seawall::engine::persistence::Purpose;
-use seawall::replication::ReplicationId;
+use seawall_config::Config;
+use seawall_engine::Engine;
+use seawall_engine::persistence::Purpose;
+use seawall_ha::replication::ReplicationId;
 
 use super::loads::{Loads, Need, Start};
 use super::writes::Writes;

@@ -1,7 +1,7 @@
 //! Loads copies of disks. A load costs as much as some hundred polls, so the run has to earn each one.
 
-use seawall::config::Config;
-use seawall::engine::Engine;
+use seawall_config::Config;
+use seawall_engine::Engine;
 
 use super::twin;
 use crate::deployment::Number;

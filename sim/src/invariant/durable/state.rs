@@ -7,11 +7,11 @@ use std::fmt::Debug;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use seawall::cluster::{Address, Cluster, Member, NodeId, OpenSlot, Role, SlotSet};
-use seawall::config::Config;
-use seawall::engine::Engine;
-use seawall::runtime::Monotonic;
-use seawall::sentinel::{Group, Sentinel};
+use seawall_config::Config;
+use seawall_engine::Engine;
+use seawall_ha::cluster::{Address, Cluster, Member, NodeId, OpenSlot, Role, SlotSet};
+use seawall_ha::sentinel::{Group, Sentinel};
+use seawall_runtime::Monotonic;
 
 use super::twin::apart;
 use crate::invariant::rule::{Checked, Rule};

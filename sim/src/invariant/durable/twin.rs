@@ -8,10 +8,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Wake, Waker};
 
-use seawall::commands;
-use seawall::config::Config;
-use seawall::engine::{Engine, Identity};
-use seawall::node::{Faults, Node, NodeOptions};
+use seawall_commands as commands;
+use seawall_config::Config;
+use seawall_engine::{Engine, Identity};
+use seawall_node::{Faults, Node, NodeOptions};
 
 use crate::clock::Nanos;
 use crate::coverage::Counter;

@@ -9,10 +9,10 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::config::AppendFsync;
-use seawall::engine::Engine;
-use seawall::replication::ReplicationId;
 use seawall_checker::durability::Effect;
+use seawall_config::AppendFsync;
+use seawall_engine::Engine;
+use seawall_ha::replication::ReplicationId;
 
 use super::loads::{Loads, Need, Start};
 use crate::deployment::{Number, number_of};
@@ -144,7 +144,7 @@ impl Writes {
             |synced| claims.replicated.iter().rfind(|(_, of, offset)| Some(*of) == id && *offset <= synced);
         let reports = context.1.engine(node, |engine| {
             let replicas = engine.replication.replicas.values();
-            let claimed = |replica: &seawall::replication::Replica| {
+            let claimed = |replica: &seawall_ha::replication::Replica| {
                 let witness = covered(replica.synced())?.0.clone();
                 Some((number_of(&replica.address())?, witness))
             };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use seawall::cluster::NodeId;
+use seawall_ha::cluster::NodeId;
 
 use super::{millis, seconds};
 use crate::deployment::Number;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use seawall::replication::ReplicationId;
+use seawall_ha::replication::ReplicationId;
 
 use super::millis;
 use crate::deployment::Number;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use seawall::engine::persistence::Purpose;
+use seawall_engine::persistence::Purpose;
 
 use super::{millis, seconds};
 use crate::deployment::Number;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use seawall::config::AppendFsync;
-use seawall::sentinel::Request;
+use seawall_config::AppendFsync;
+use seawall_ha::sentinel::Request;
 
 use super::millis;
 use crate::invariant::rule::{Checked, Rule};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use seawall::cluster::NodeId;
-use seawall::replication::ReplicationId;
+use seawall_ha::cluster::NodeId;
+use seawall_ha::replication::ReplicationId;
 
 use super::{Limits, Victory, millis};
 use crate::deployment::Number;

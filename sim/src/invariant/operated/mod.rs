@@ -13,7 +13,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 
 pub(crate) use losses::{Fact, KEPT, Rise};
 pub(crate) use service::SERVES;

@@ -15,7 +15,7 @@ use std::cell::Cell;
 use std::ops::Range;
 use std::time::Duration;
 
-use seawall::cluster::NodeId;
+use seawall_ha::cluster::NodeId;
 
 pub(super) use conditions::{Conditions, LinkState, MachineState};
 pub(super) use sentinel::{Phase, Sentinel, SentinelState};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
-use seawall::sentinel::{self, Failover, Group, Request, Stage};
+use seawall_ha::sentinel::{self, Failover, Group, Request, Stage};
 
 use crate::deployment::{Number, number_of};
 

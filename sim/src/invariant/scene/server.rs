@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use seawall::cluster::{Cluster, NodeId};
-use seawall::config::{AppendFsync, Config};
-use seawall::engine::persistence::Purpose;
-use seawall::engine::{Engine, PausePurpose};
-use seawall::replication::{Link, ReplicationId};
+use seawall_config::{AppendFsync, Config};
+use seawall_engine::persistence::Purpose;
+use seawall_engine::{Engine, PausePurpose};
+use seawall_ha::cluster::{Cluster, NodeId};
+use seawall_ha::replication::{Link, ReplicationId};
 
 use crate::deployment::{Number, number_of};
 

@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use seawall::replication::ReplicationId;
-use seawall::runtime::Monotonic;
-use seawall::sentinel::Stage;
+use seawall_ha::replication::ReplicationId;
+use seawall_ha::sentinel::Stage;
+use seawall_runtime::Monotonic;
 
 use super::View;
 use crate::deployment::{Look, Number};

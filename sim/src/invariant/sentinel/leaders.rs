@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use seawall::sentinel::Stage;
+use seawall_ha::sentinel::Stage;
 
 use super::View;
 use crate::deployment::Number;

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use seawall::sentinel::Stage;
+use seawall_ha::sentinel::Stage;
 
 use super::View;
 use crate::deployment::Number;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use seawall::replication::{Link, ReplicationId, ReplicationStream};
-use seawall::runtime::Monotonic;
-use seawall::sentinel::{Failover, ServerId, Stage, Vote};
+use seawall_ha::replication::{Link, ReplicationId, ReplicationStream};
+use seawall_ha::sentinel::{Failover, ServerId, Stage, Vote};
+use seawall_runtime::Monotonic;
 
 use super::{Rules, Saved, View};
 use crate::deployment::{Answered, Look, Number};

@@ -3,7 +3,7 @@
 use std::io;
 use std::rc::Rc;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 
 use super::administrator;
 use super::rules::{AREAS, Grants, Versions};

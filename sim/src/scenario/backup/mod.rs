@@ -11,10 +11,10 @@ use std::ops::RangeInclusive;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::config::Config;
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
 use seawall_checker::History;
+use seawall_config::Config;
+use seawall_runtime::Runtime;
 
 use super::harness::{self, Judged, NODE_IP};
 use super::{Judgement, Scenario};

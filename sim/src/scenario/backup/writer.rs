@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::rc::Rc;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 
 use crate::client::Client;
 use crate::random::Random;

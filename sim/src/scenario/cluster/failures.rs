@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use seawall::cluster::Cluster;
-use seawall::runtime::Runtime;
+use seawall_ha::cluster::Cluster;
+use seawall_runtime::Runtime;
 use seawall_scenario::Harm;
 
 use super::run::ClusterRun;

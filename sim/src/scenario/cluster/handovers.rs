@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 use seawall_scenario::Harm;
 
 use super::run::ClusterRun;

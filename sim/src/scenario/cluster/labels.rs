@@ -4,8 +4,8 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
-use seawall::keyspace::hash_slot;
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
+use seawall_data::keyspace::hash_slot;
 
 use super::run::ClusterRun;
 use crate::cluster::pass;

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use seawall::keyspace::hash_slot;
 use seawall_checker::loss::Allowance;
+use seawall_data::keyspace::hash_slot;
 
 use super::run::ClusterRun;
 use crate::cluster::pass;

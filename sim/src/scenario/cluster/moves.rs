@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use seawall::keyspace::hash_slot;
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
+use seawall_data::keyspace::hash_slot;
 use seawall_scenario::Harm;
 
 use super::run::ClusterRun;

@@ -1,6 +1,6 @@
 //! The wild client alone, in a cluster of two shards whose slots move.
 
-use seawall::keyspace::hash_slot;
+use seawall_data::keyspace::hash_slot;
 
 use super::labels;
 use super::moves::Move;

@@ -16,10 +16,10 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::config::Config;
-use seawall::runtime::Runtime;
 use seawall_checker::History;
 use seawall_checker::durability::{self, Log, Promise, Reading};
+use seawall_config::Config;
+use seawall_runtime::Runtime;
 
 use super::harness::{self, ADDRESS, Judged, NODE_IP};
 use super::{Judgement, Report, Scenario, Settings, witness};

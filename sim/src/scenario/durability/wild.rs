@@ -5,8 +5,8 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::durability::Promise;
+use seawall_runtime::Runtime;
 
 use super::Run;
 use crate::runtime::SimRuntime;

@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use seawall::group::STATE_FILE;
+use seawall_ha::group::STATE_FILE;
 use seawall_scenario::Harm;
 
 use super::operator::timeout;

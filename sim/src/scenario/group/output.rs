@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 
 use super::operator::{reconnect, replace, timeout};
 use crate::client::Client;

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
 use seawall_checker::loss::Kept;
+use seawall_runtime::Runtime;
 use seawall_scenario::Harm;
 
 use super::SentinelRun;

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::History;
+use seawall_runtime::Runtime;
 
 use super::incidents::pause;
 use crate::bugs::Bug;

@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
-use seawall::sentinel::Stage;
 use seawall_checker::loss::Kept;
+use seawall_ha::sentinel::Stage;
+use seawall_runtime::Runtime;
 use seawall_scenario::Harm;
 
 use super::SentinelRun;

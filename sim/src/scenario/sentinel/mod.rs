@@ -13,8 +13,8 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::loss::Kept;
+use seawall_runtime::Runtime;
 use seawall_scenario::Harm;
 
 use super::metered::{Seen, judge};

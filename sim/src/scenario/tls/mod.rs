@@ -8,7 +8,7 @@ mod proxy;
 
 use std::rc::Rc;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 
 use super::few_nodes::{self, compare, connect, demand};
 use super::{Scenario, harness};

@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::io;
 use std::rc::Rc;
 
-use seawall::runtime::{Listener, Runtime};
+use seawall_runtime::{Listener, Runtime};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf, copy, sink, split};
 
 use crate::cluster::pass;

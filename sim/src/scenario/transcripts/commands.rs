@@ -7,9 +7,9 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seawall::protocol::client::{Decoder, Value, encode};
-use seawall::runtime::{Ended, Runtime};
+use seawall_base::protocol::client::{Decoder, Value, encode};
 use seawall_checker::loss::Kept;
+use seawall_runtime::{Ended, Runtime};
 use seawall_scenario::Harm;
 
 use super::file_commands::FileCommands;

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 use seawall_transcript::{SIMULATOR, Servers, Socket, Variables};
 
 use super::commands::Commands;

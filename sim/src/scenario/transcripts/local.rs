@@ -6,10 +6,10 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use seawall::config::Config;
-use seawall::engine::Engine;
-use seawall::replication::Link;
-use seawall::runtime::Runtime;
+use seawall_config::Config;
+use seawall_engine::Engine;
+use seawall_ha::replication::Link;
+use seawall_runtime::Runtime;
 use seawall_transcript::{Launcher, Ports, Servers, Variables, is_ready};
 
 use super::socket::{ARRIVAL_MAX, Stream};

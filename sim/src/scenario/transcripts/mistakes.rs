@@ -1,8 +1,8 @@
 //! Finds the mistakes in a user's transcript before it is played. Pure.
 
-use seawall::config::{Config, ConfigError};
-use seawall::runtime::Monotonic;
-use seawall::sentinel::Sentinel;
+use seawall_config::{Config, ConfigError};
+use seawall_ha::sentinel::Sentinel;
+use seawall_runtime::Monotonic;
 use seawall_transcript::{Identity, SIMULATOR, Script, Step};
 
 use super::commands;

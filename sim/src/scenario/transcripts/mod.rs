@@ -66,7 +66,7 @@ impl Transcript {
 
     /// Reads a file. An error names it, with the line and the cause.
     pub fn read(path: &str) -> Result<Transcript, String> {
-        let text = seawall::text::lines::plain(&seawall_scenario::conf::read_text(path.as_ref())?);
+        let text = seawall_base::text::lines::plain(&seawall_scenario::conf::read_text(path.as_ref())?);
         let text = text.ok_or_else(|| format!("{path}: the text is neither UTF-8 nor UTF-16"))?;
         let transcript = Transcript::parse(path, &mistakes::tidy(&text))?;
         mistakes::check(&transcript.script, transcript.layout.as_deref())

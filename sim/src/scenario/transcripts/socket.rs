@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 use seawall_transcript::Socket;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

@@ -5,10 +5,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::durability::{Effect, Reading};
 use seawall_checker::jobs::Event;
 use seawall_checker::locks::Hold;
+use seawall_runtime::Runtime;
 use seawall_scenario::work::{self, Settings, jobs, lock};
 use seawall_scenario::{Harm, Scenario, Seats, Task};
 

@@ -3,8 +3,8 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::loss::Kept;
+use seawall_runtime::Runtime;
 use seawall_scenario::{Arrangement, Harm, Procedure, Scenario};
 
 use super::group;

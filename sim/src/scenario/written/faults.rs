@@ -5,8 +5,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::loss::Kept;
+use seawall_runtime::Runtime;
 use seawall_scenario::{
     BadLink, Fault, Harm, Procedure, SLOW_SYNC, Scenario, Shape, Strike, Victim, clock_error,
 };

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::time::Duration;
 
-use seawall::keyspace::{SLOT_COUNT, hash_slot};
 use seawall_checker::loss::{self, Fate, Ledger, Write};
+use seawall_data::keyspace::{SLOT_COUNT, hash_slot};
 use seawall_scenario::{Arrangement, Attempt, Scenario, without_writes};
 
 /// If one of so many writes at the start of a run is lost, earlier ones would be too.

@@ -8,10 +8,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seawall::engine::Engine;
-use seawall::keyspace::hash_slot;
-use seawall::runtime::Runtime;
 use seawall_checker::loss::Kept;
+use seawall_data::keyspace::hash_slot;
+use seawall_engine::Engine;
+use seawall_runtime::Runtime;
 use seawall_scenario::Arrangement;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

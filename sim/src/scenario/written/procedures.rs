@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::loss::Kept;
+use seawall_runtime::Runtime;
 use seawall_scenario::{Harm, Procedure, Victim};
 
 use super::faults::{FaultInjector, names};

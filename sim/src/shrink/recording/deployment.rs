@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use seawall::config::Config;
+use seawall_config::Config;
 use seawall_scenario::{Arrangement, Form, Host, Request};
 
 use super::requests::Order;

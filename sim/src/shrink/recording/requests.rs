@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seawall::protocol::client::{Decoder, Value};
+use seawall_base::protocol::client::{Decoder, Value};
 use seawall_scenario::{Arrangement, CLIENTS_MAX, Command, Form, Request};
 
 use super::LeftOut;
@@ -97,9 +97,9 @@ impl Sent {
 }
 
 fn is_write(command: &Command) -> bool {
-    let mut all = seawall::commands::GROUPS.iter().flat_map(|group| group.iter());
+    let mut all = seawall_commands::GROUPS.iter().flat_map(|group| group.iter());
     let found = all.find(|known| known.name.as_bytes().eq_ignore_ascii_case(&command[0]));
-    found.is_some_and(|known| known.flags.contains(&seawall::engine::command::Flag::Write))
+    found.is_some_and(|known| known.flags.contains(&seawall_engine::command::Flag::Write))
 }
 
 /// Follows the state of one connection.

@@ -4,9 +4,9 @@
 use std::fmt;
 use std::time::Duration;
 
-use seawall::engine::Engine;
-use seawall::group::{Membership, Position, STATE_FILE, SavedState};
 use seawall_checker::loss::{Allowance, Cause};
+use seawall_engine::Engine;
+use seawall_ha::group::{Membership, Position, STATE_FILE, SavedState};
 use seawall_scenario::Harm;
 
 use super::OperatedGroup;

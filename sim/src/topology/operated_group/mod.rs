@@ -14,7 +14,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::group::DiskId;
+use seawall_ha::group::DiskId;
 
 use super::{Group, Pending, Topology};
 use crate::deployment::{Deployment, Number, address};

@@ -3,10 +3,10 @@
 use std::io;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
 use seawall_checker::durability::Effect;
 use seawall_checker::loss::Kept;
+use seawall_runtime::Runtime;
 
 use super::files::{Files, NODES_CONF, REDIS_CONF};
 use super::{Done, Pods, REPLY_MAX, name, retry};

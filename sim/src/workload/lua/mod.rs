@@ -16,7 +16,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use mlua::{IntoLuaMulti, Lua, MultiValue, Value};
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 use seawall_scenario::Scenario;
 use seawall_scenario::work::Script;
 

@@ -1,7 +1,7 @@
 //! A script's `call` and `transaction`: from Lua values to a request, and from its outcome to Lua values.
 
 use mlua::{IntoLuaMulti, Lua, MultiValue, Value};
-use seawall::protocol::client::Value as Reply;
+use seawall_base::protocol::client::Value as Reply;
 use seawall_scenario::{Work, error_code, is_refusal};
 
 use crate::deployment::Number;

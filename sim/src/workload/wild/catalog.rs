@@ -3,15 +3,15 @@
 
 use std::sync::OnceLock;
 
-use seawall::commands;
-use seawall::config::Config;
-use seawall::engine::command::{Command, Flag};
-use seawall::engine::session::User;
-use seawall::engine::{Engine, Identity};
-use seawall::protocol::client::{Decoder, Value};
-use seawall::protocol::request::OwnedRequest;
-use seawall::runtime::{Address, Now};
+use seawall_base::protocol::client::{Decoder, Value};
+use seawall_base::protocol::request::OwnedRequest;
+use seawall_commands as commands;
+use seawall_config::Config;
 use seawall_differential::grammar::{Form, Grammar};
+use seawall_engine::command::{Command, Flag};
+use seawall_engine::session::User;
+use seawall_engine::{Engine, Identity};
+use seawall_runtime::{Address, Now};
 
 use super::modules;
 use crate::world::World;

@@ -5,11 +5,11 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 
-use seawall::engine::Engine;
-use seawall::keyspace::{EntryRef, ObjectRef, Value, View, hash_slot};
-use seawall::types::Stream;
-use seawall::types::list::End;
-use seawall::types::stream::StreamId;
+use seawall_data::keyspace::{EntryRef, ObjectRef, Value, View, hash_slot};
+use seawall_data::types::Stream;
+use seawall_data::types::list::End;
+use seawall_data::types::stream::StreamId;
+use seawall_engine::Engine;
 
 use super::recount::each_entry;
 use crate::events::{Finding, Rule};

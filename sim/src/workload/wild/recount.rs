@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seawall::engine::Engine;
-use seawall::keyspace::{Database, EntryRef, ObjectRef, Value};
+use seawall_data::keyspace::{Database, EntryRef, ObjectRef, Value};
+use seawall_engine::Engine;
 
 use crate::events::{Finding, Rule};
 

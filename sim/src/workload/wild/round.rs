@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use seawall::engine::Engine;
-use seawall::engine::command::Flag;
-use seawall::keyspace::Value as Stored;
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
+use seawall_data::keyspace::Value as Stored;
 use seawall_differential::request;
+use seawall_engine::Engine;
+use seawall_engine::command::Flag;
+use seawall_runtime::Runtime;
 
 use super::catalog::Entry;
 use super::values::{KEYS, long_tailed};
@@ -254,7 +254,7 @@ fn is_forgotten(engine: &Engine, name: &str, db: usize, key: &str) -> bool {
     let may_hold_writes = engine.cluster.is_some()
         || engine.pause.active(Default::default()).is_some()
         || engine.is_script_suspended();
-    let is_blocked = |(_, session): (_, &seawall::engine::session::Session)| {
+    let is_blocked = |(_, session): (_, &seawall_engine::session::Session)| {
         session.blocked.is_some() && *session.name == *name.as_bytes()
     };
     has_its_type && !may_hold_writes && engine.sessions.iter().any(is_blocked)

@@ -1,7 +1,7 @@
 //! The values in the wild client's requests. They are few and fit each other, so most requests change something.
 
-use seawall::keyspace::hash_slot;
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
+use seawall_data::keyspace::hash_slot;
 use seawall_differential::grammar::Argument;
 use seawall_differential::random::Random;
 use seawall_differential::request::{Context, Vocabulary};

@@ -11,10 +11,11 @@ use std::io;
 use std::marker::PhantomData;
 use std::path::PathBuf;
 
+use seawall_config::Config;
+use seawall_data::persistence::aof::{Names, SealedBackup};
+use seawall_runtime::{File, OpenMode, Runtime, append_all};
+
 use super::super::files::directory_of;
-use crate::config::Config;
-use crate::persistence::aof::{Names, SealedBackup};
-use crate::runtime::{File, OpenMode, Runtime, append_all};
 
 /// The paths of one backup.
 pub(super) struct Directory<R> {

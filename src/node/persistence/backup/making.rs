@@ -7,19 +7,19 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::sometimes;
+use seawall_data::persistence::aof::{BaseForm, SealedBackup, Sums};
+use seawall_engine::backup::Stage;
+use seawall_engine::persistence::SaveHead;
+use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::{info, warn};
 
 use super::super::behind::Behind;
 use super::super::files::error_text;
 use super::super::save::save_base;
 use super::directory::Directory;
-use crate::engine::backup::Stage;
-use crate::engine::persistence::SaveHead;
-use crate::node::clock::now;
-use crate::node::effects::hand_over_effects;
-use crate::node::shared::Shared;
-use crate::persistence::aof::{BaseForm, SealedBackup, Sums};
-use crate::runtime::{File, OpenMode, Runtime};
+use crate::clock::now;
+use crate::effects::hand_over_effects;
+use crate::shared::Shared;
 
 /// How often effects are written, and how often a condition is checked.
 pub(super) const POLL: Duration = Duration::from_millis(5);

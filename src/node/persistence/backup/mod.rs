@@ -1,4 +1,4 @@
-//! Executes BACKUP. [`crate::engine::backup`] has its states.
+//! Executes BACKUP. [`seawall_engine::backup`] has its states.
 //!
 //! | file | what it does |
 //! |---|---|
@@ -11,14 +11,14 @@ mod making;
 use std::io;
 use std::rc::Rc;
 
+use seawall_engine::backup::{Backup, Stage};
+use seawall_engine::{BackupJob, Engine, Failure};
+use seawall_runtime::Runtime;
 use tracing::{info, warn};
 
 use super::files::{aof_directory, error_text};
-use crate::engine::backup::{Backup, Stage};
-use crate::engine::{BackupJob, Engine, Failure};
-use crate::node::clock::now;
-use crate::node::shared::Shared;
-use crate::runtime::Runtime;
+use crate::clock::now;
+use crate::shared::Shared;
 use directory::Directory;
 use making::POLL;
 
@@ -26,7 +26,7 @@ use making::POLL;
 const WAITING_BYTES_MAX: usize = 1 << 30;
 
 /// Executes a subcommand.
-pub(in crate::node) async fn run<R: Runtime>(shared: &Rc<Shared<R>>, job: BackupJob) -> Result<(), Failure> {
+pub(crate) async fn run<R: Runtime>(shared: &Rc<Shared<R>>, job: BackupJob) -> Result<(), Failure> {
     match job {
         BackupJob::Start => start(shared).await,
         BackupJob::Seal => seal(shared).await,
@@ -122,7 +122,7 @@ fn note_failure(backup: &mut Backup, what: &str, error: &io::Error) {
 }
 
 /// Runs periodically, but not during a load: `preload-file` may name the sealed backup.
-pub(in crate::node) fn tick<R: Runtime>(shared: &Rc<Shared<R>>) {
+pub(crate) fn tick<R: Runtime>(shared: &Rc<Shared<R>>) {
     if shared.engine.borrow().effects.copied_bytes() > WAITING_BYTES_MAX {
         shared.engine.borrow_mut().fail_backup("the disk is too slow for the writes");
     }
@@ -143,7 +143,7 @@ pub(super) fn has_files<R: Runtime>(engine: &Engine) -> bool {
 }
 
 /// At the start: finds a sealed backup, and removes one that was not sealed. No error stops the start.
-pub(in crate::node) async fn recover<R: Runtime>(shared: &Shared<R>) {
+pub(crate) async fn recover<R: Runtime>(shared: &Shared<R>) {
     let directory = Directory::<R>::configured(&shared.engine.borrow().config);
     if !directory.has_files() || directory.path == aof_directory(&shared.engine.borrow().config) {
         return;

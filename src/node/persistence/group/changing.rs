@@ -7,22 +7,23 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_data::persistence::aof::{BaseForm, Sums};
+use seawall_engine::persistence::Purpose;
+use seawall_ha::group::Header;
+use seawall_runtime::{File, OpenMode, Runtime, append_all};
+
 use super::reading::{Cursor, Found};
 use super::segments::{LogFiles, Point, Segment};
 use super::writing::end_write;
-use crate::engine::persistence::Purpose;
-use crate::group::Header;
-use crate::node::clock::now;
-use crate::node::effects::hand_over_effects;
-use crate::node::persistence::aof::execute;
-use crate::node::persistence::files::aof_directory;
-use crate::node::persistence::rewrite::{collect, manifest};
-use crate::node::persistence::save::save_base;
-use crate::node::persistence::steps::{Files, perform};
-use crate::node::persistence::switching::leave_log;
-use crate::node::shared::Shared;
-use crate::persistence::aof::{BaseForm, Sums};
-use crate::runtime::{File, OpenMode, Runtime, append_all};
+use crate::clock::now;
+use crate::effects::hand_over_effects;
+use crate::persistence::aof::execute;
+use crate::persistence::files::aof_directory;
+use crate::persistence::rewrite::{collect, manifest};
+use crate::persistence::save::save_base;
+use crate::persistence::steps::{Files, perform};
+use crate::persistence::switching::leave_log;
+use crate::shared::Shared;
 
 /// How often it is checked whether the AOF is closed.
 const POLL: Duration = Duration::from_millis(1);
@@ -63,7 +64,7 @@ pub(super) fn open_last<R: Runtime>(shared: &Rc<Shared<R>>, files: LogFiles) -> 
 }
 
 /// Drops all after an offset, durably. An error of the kind `InvalidData` means damage.
-pub(in crate::node) async fn truncate<R: Runtime>(shared: &Rc<Shared<R>>, offset: u64) -> io::Result<()> {
+pub(crate) async fn truncate<R: Runtime>(shared: &Rc<Shared<R>>, offset: u64) -> io::Result<()> {
     close(shared).await;
     let mut files = shared.aof.borrow_mut().group.take().ok_or(io::ErrorKind::NotFound)?;
     let kept = files.find(offset).ok_or(io::ErrorKind::NotFound)? + 1;
@@ -103,7 +104,7 @@ fn position_of<R: Runtime>(segment: &Segment, wanted: u64) -> io::Result<u64> {
 }
 
 /// Where a snapshot is written before it is installed. Its directory exists afterwards.
-pub(in crate::node) fn incoming_path<R: Runtime>(shared: &Shared<R>) -> io::Result<PathBuf> {
+pub(crate) fn incoming_path<R: Runtime>(shared: &Shared<R>) -> io::Result<PathBuf> {
     let (config, log) = (&shared.engine.borrow().config, shared.aof.borrow());
     let directory = log.owned.aof_home().map_or_else(|| aof_directory(config), Path::to_owned);
     R::create_directory(&directory)?;
@@ -111,7 +112,7 @@ pub(in crate::node) fn incoming_path<R: Runtime>(shared: &Shared<R>) -> io::Resu
 }
 
 /// Makes the present data the base of a new log.
-pub(in crate::node) async fn found<R: Runtime>(shared: &Rc<Shared<R>>, header: &Header) -> io::Result<()> {
+pub(crate) async fn found<R: Runtime>(shared: &Rc<Shared<R>>, header: &Header) -> io::Result<()> {
     close(shared).await;
     let head = loop {
         let begun = shared.engine.borrow_mut().begin_save(Purpose::Base, now::<R>());
@@ -126,7 +127,7 @@ pub(in crate::node) async fn found<R: Runtime>(shared: &Rc<Shared<R>>, header: &
 }
 
 /// Makes a snapshot, which is on disk at [`incoming_path`], the base of a log without entries.
-pub(in crate::node) async fn install<R: Runtime>(
+pub(crate) async fn install<R: Runtime>(
     shared: &Rc<Shared<R>>,
     path: &Path,
     header: &Header,

@@ -3,21 +3,21 @@
 use std::io;
 use std::path::Path;
 
+use seawall_base::protocol::client::Greeting;
 use seawall_base::tuned;
+use seawall_ha::group::{Address, Header};
+use seawall_runtime::{File, OpenMode, Runtime};
 
-use crate::group::{Address, Header};
-use crate::node::peer::{Connection, Peer};
-use crate::node::persistence::behind::Behind;
-use crate::node::replication::following::checksum::Seal;
-use crate::node::shared::Shared;
-use crate::protocol::client::Greeting;
-use crate::runtime::{File, OpenMode, Runtime};
+use crate::peer::{Connection, Peer};
+use crate::persistence::behind::Behind;
+use crate::replication::following::checksum::Seal;
+use crate::shared::Shared;
 
 /// The size of one write.
 const CHUNK_BYTES: usize = 256 << 10;
 
 /// Afterwards the base is on disk at this path, and its checksum is right. Returns what it contains.
-pub(in crate::node) async fn fetch_base<R: Runtime>(
+pub(crate) async fn fetch_base<R: Runtime>(
     shared: &Shared<R>,
     from: Address,
     path: &Path,
@@ -67,7 +67,7 @@ async fn receive<R: Runtime>(connection: &mut Connection<R>, mut left: u64, path
 }
 
 /// AUTH as for a primary, and a subcommand of GROUP.
-pub(in crate::node) fn greeting<R: Runtime>(shared: &Shared<R>, subcommand: &[u8]) -> Greeting {
+pub(crate) fn greeting<R: Runtime>(shared: &Shared<R>, subcommand: &[u8]) -> Greeting {
     let (config, mut greeting) = (&shared.engine.borrow().config, Greeting::default());
     greeting.authenticate(&config.masteruser, &config.masterauth.0);
     greeting.add("GROUP", &[b"GROUP", subcommand]);

@@ -1,6 +1,6 @@
 //! The AOF as the log of a group.
 //!
-//! Each increment begins with a [header](crate::group::Header). The commands after it are the log's bytes, as they
+//! Each increment begins with a [header](seawall_ha::group::Header). The commands after it are the log's bytes, as they
 //! are in memory and on links. Checksum lines stand between them, one after each write, and are not counted. The
 //! base is an RDB file with the data at the first header's position, which is always committed.
 //!
@@ -15,11 +15,11 @@
 //! | `fetching` | fetches the base of another member |
 //! | `remainder` | what a member without data has instead of a snapshot |
 
-pub(in crate::node) mod changing;
-pub(in crate::node) mod fetching;
-pub(in crate::node) mod reading;
+pub(crate) mod changing;
+pub(crate) mod fetching;
+pub(crate) mod reading;
 pub(super) mod remainder;
 pub(super) mod rewriting;
-pub(in crate::node) mod scanning;
+pub(crate) mod scanning;
 pub(super) mod segments;
-pub(in crate::node) mod writing;
+pub(crate) mod writing;

@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use seawall_base::tuned;
+use seawall_data::persistence::aof::{AtomicBatch, Next, Reader, Torn};
+use seawall_ha::group::{Entry, Header, Note};
+use seawall_runtime::{File, OpenMode, Runtime};
 
 use super::segments::Point;
-use crate::group::{Entry, Header, Note};
-use crate::node::persistence::aof_writer::AofWriter;
-use crate::persistence::aof::{AtomicBatch, Next, Reader, Torn};
-use crate::runtime::{File, OpenMode, Runtime};
+use crate::persistence::aof_writer::AofWriter;
 
 /// The size of one read from a file. An entry is read whole, so a simulation's size must not be tiny: it has entries of 1 MB.
 const CHUNK_BYTES: usize = 64 << 10;
@@ -73,14 +73,14 @@ pub(super) fn note_in(batch: &AtomicBatch<'_>) -> Option<Note> {
 }
 
 /// The base of the log, and the header that says what it contains.
-pub(in crate::node) fn base<R: Runtime>(log: &AofWriter<R>) -> Option<(PathBuf, Header)> {
+pub(crate) fn base<R: Runtime>(log: &AofWriter<R>) -> Option<(PathBuf, Header)> {
     let files = log.group.as_ref()?;
     Some((files.base.clone(), files.segments.first()?.header.clone()))
 }
 
 /// Some entries from an offset on, which their checksums have confirmed. None if they are not written yet.
 /// `NotFound` means that a rewrite has replaced them.
-pub(in crate::node) fn read<R: Runtime>(log: &AofWriter<R>, from: u64) -> io::Result<Vec<Entry>> {
+pub(crate) fn read<R: Runtime>(log: &AofWriter<R>, from: u64) -> io::Result<Vec<Entry>> {
     let segment = log.group.as_ref().and_then(|files| files.segments.get(files.find(from)?));
     let segment = segment.ok_or(io::ErrorKind::NotFound)?;
     let Some(point) = segment.point_before(from) else { return Ok(Vec::new()) };
@@ -90,7 +90,7 @@ pub(in crate::node) fn read<R: Runtime>(log: &AofWriter<R>, from: u64) -> io::Re
 }
 
 /// The bytes of the entries that begin a range, up to its end.
-pub(in crate::node) fn limited(entries: impl Iterator<Item = Entry>, range: &Range<u64>) -> VecDeque<Bytes> {
+pub(crate) fn limited(entries: impl Iterator<Item = Entry>, range: &Range<u64>) -> VecDeque<Bytes> {
     let mut left = range.end - range.start;
     let within = |entry: Entry| {
         let length = entry.length().min(left);

@@ -8,24 +8,24 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use seawall_base::sometimes;
+use seawall_data::persistence::aof::Sums;
+use seawall_engine::group::last_selected;
+use seawall_ha::group::{Group, Header};
+use seawall_runtime::Runtime;
 use tracing::info;
 
 use super::fetching::{create, fetch_base};
 use super::reading;
 use super::segments::{Point, Segment};
-use crate::engine::group::last_selected;
-use crate::group::{Group, Header};
-use crate::node::clock::now;
-use crate::node::persistence::behind::Behind;
-use crate::node::shared::Shared;
-use crate::persistence::aof::Sums;
-use crate::runtime::Runtime;
+use crate::clock::now;
+use crate::persistence::behind::Behind;
+use crate::shared::Shared;
 
 /// How often a condition is checked.
 const POLL: Duration = Duration::from_millis(20);
 
 /// Waits until another member has a later base than this one, and fetches it. Returns what it contains.
-pub(in crate::node::persistence) async fn fetch_later_base<R: Runtime>(
+pub(in crate::persistence) async fn fetch_later_base<R: Runtime>(
     shared: &Shared<R>,
     path: &Path,
 ) -> io::Result<Header> {
@@ -50,7 +50,7 @@ async fn wait_for<R: Runtime, T>(shared: &Shared<R>, look: impl Fn(&Group) -> Op
 }
 
 /// The increment that is being written.
-pub(in crate::node::persistence) struct Remainder<R: Runtime> {
+pub(in crate::persistence) struct Remainder<R: Runtime> {
     file: Behind<R>,
     segment: Segment,
     /// The offset at which it ends, and the database that is selected there.

@@ -9,23 +9,23 @@ use std::time::Duration;
 
 use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
+use seawall_engine::Engine;
+use seawall_engine::persistence::{Purpose, SaveHead};
+use seawall_ha::group::Header;
+use seawall_runtime::Runtime;
 
 use super::segments::Segment;
 use super::writing::begin_segment;
-use crate::engine::Engine;
-use crate::engine::persistence::{Purpose, SaveHead};
-use crate::group::Header;
-use crate::node::clock::now;
-use crate::node::persistence::aof_writer::AofWriter;
-use crate::node::shared::Shared;
-use crate::runtime::Runtime;
+use crate::clock::now;
+use crate::persistence::aof_writer::AofWriter;
+use crate::shared::Shared;
 
 /// How often a condition is checked.
 const POLL: Duration = Duration::from_millis(2);
 
 /// Where a rewrite has begun its increment.
 #[derive(Clone, Copy)]
-pub(in crate::node::persistence) struct Switch {
+pub(in crate::persistence) struct Switch {
     pub offset: u64,
     /// Where the header ends, among the positions of the AOF's policy.
     position: u64,
@@ -34,7 +34,7 @@ pub(in crate::node::persistence) struct Switch {
 }
 
 /// Writes the header of the new increment.
-pub(in crate::node::persistence) fn switch<R: Runtime>(
+pub(in crate::persistence) fn switch<R: Runtime>(
     engine: &mut Engine,
     log: &mut AofWriter<R>,
     path: PathBuf,
@@ -117,7 +117,7 @@ impl Switch {
 }
 
 /// Waits until the data of a snapshot are committed. An RDB file must not have what may still be undone.
-pub(in crate::node::persistence) async fn wait_for_commit<R: Runtime>(shared: &Shared<R>, head: &SaveHead) {
+pub(in crate::persistence) async fn wait_for_commit<R: Runtime>(shared: &Shared<R>, head: &SaveHead) {
     let offset = head.position.map_or(0, |position| position.offset);
     let Some(timeout) = shared.engine.borrow().group.as_ref().map(|state| state.group.settings.timeout)
     else {

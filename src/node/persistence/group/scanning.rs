@@ -9,26 +9,26 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use seawall_base::sometimes;
+use seawall_data::dump::Limits;
+use seawall_data::persistence::aof::Torn;
+use seawall_data::persistence::rdb::{Loader, Part};
+use seawall_ha::group::{Header, Log};
+use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::warn;
 
 use super::changing::open_last;
 use super::reading::{Cursor, Found, note_in, ping_text};
 use super::segments::{LogFiles, Point, Segment};
-use crate::dump::Limits;
-use crate::group::{Header, Log};
-use crate::node::persistence::files::{aof_directory, directory_of};
-use crate::node::persistence::load::SLICE;
-use crate::node::persistence::rewrite::manifest;
-use crate::node::shared::Shared;
-use crate::persistence::aof::Torn;
-use crate::persistence::rdb::{Loader, Part};
-use crate::runtime::{File, OpenMode, Runtime};
+use crate::persistence::files::{aof_directory, directory_of};
+use crate::persistence::load::SLICE;
+use crate::persistence::rewrite::manifest;
+use crate::shared::Shared;
 
 /// The position of an RDB file stands within its first bytes.
 const BASE_HEAD_BYTES: usize = 1024;
 
 /// Reads the log and opens it. An error of the kind `InvalidData` or `NotFound` means damage.
-pub(in crate::node) async fn open<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<(Header, Log)> {
+pub(crate) async fn open<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<(Header, Log)> {
     let directory = aof_directory(&shared.engine.borrow().config);
     let manifest = manifest(shared, &directory)?;
     let base = directory.join(&manifest.base.as_ref().ok_or_else(|| damaged("the AOF is missing"))?.name);

@@ -4,15 +4,14 @@ use std::collections::VecDeque;
 use std::path::PathBuf;
 
 use seawall_base::tuned;
-
-use crate::group::Header;
+use seawall_ha::group::Header;
 
 /// The distance between two points. Reading from an offset begins at the point before it.
 const POINT_BYTES: u64 = 64 << 10;
 
 /// A place in a file at which a checksum begins.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::node) struct Point {
+pub(crate) struct Point {
     /// The offset in the log.
     pub offset: u64,
     /// The position in the file.
@@ -21,7 +20,7 @@ pub(in crate::node) struct Point {
 
 /// An increment that has a header.
 #[derive(Debug)]
-pub(in crate::node) struct Segment {
+pub(crate) struct Segment {
     pub path: PathBuf,
     pub header: Header,
     /// By rising offset. None is within the header.
@@ -57,7 +56,7 @@ impl Segment {
 
 /// The files of a member's log.
 #[derive(Debug)]
-pub(in crate::node) struct LogFiles {
+pub(crate) struct LogFiles {
     /// The base, whose position is that of the first segment.
     pub base: PathBuf,
     /// Each begins where the one before ends. The last one is written to.

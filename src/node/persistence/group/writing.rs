@@ -2,22 +2,19 @@
 
 use std::path::PathBuf;
 
+use seawall_engine::Engine;
+use seawall_engine::effects::Piece;
+use seawall_ha::group::Header;
+use seawall_runtime::{Now, Runtime};
+
 use super::segments::{Point, Segment};
-use crate::engine::Engine;
-use crate::engine::effects::Piece;
-use crate::group::Header;
-use crate::node::persistence::aof_writer::AofWriter;
-use crate::runtime::{Now, Runtime};
+use crate::persistence::aof_writer::AofWriter;
 
 /// A large entry is held in parts of this size, so that its memory is freed as it is written.
 const PART_BYTES: usize = 1 << 20;
 
 /// Adds the engine's effects to the log, and passes on all new entries.
-pub(in crate::node::persistence) fn hand_in<R: Runtime>(
-    engine: &mut Engine,
-    log: &mut AofWriter<R>,
-    at: Now,
-) {
+pub(in crate::persistence) fn hand_in<R: Runtime>(engine: &mut Engine, log: &mut AofWriter<R>, at: Now) {
     engine.propose_effects(at);
     let entries = engine.group.as_mut().map(|state| state.group.take_unwritten()).unwrap_or_default();
     if entries.is_empty() {
@@ -70,7 +67,7 @@ pub(super) fn begin_segment<R: Runtime>(
 }
 
 /// The offset up to which the log is on disk, if that has risen since the last call.
-pub(in crate::node) fn take_synced<R: Runtime>(engine: &Engine, log: &mut AofWriter<R>) -> Option<u64> {
+pub(crate) fn take_synced<R: Runtime>(engine: &Engine, log: &mut AofWriter<R>) -> Option<u64> {
     let (unsynced, synced) = (&mut log.group.as_mut()?.unsynced, engine.aof.policy.synced());
     std::iter::from_fn(|| unsynced.pop_front_if(|(position, _)| *position <= synced))
         .last()

@@ -5,23 +5,23 @@
 
 use std::time::Duration;
 
+use seawall_base::protocol::request::Request;
 use seawall_base::{sometimes, tuned};
+use seawall_engine::session::SessionHandle;
+use seawall_engine::{Engine, Laps, Prepared, Unapplied};
+use seawall_ha::replication::{Batches, Malformed};
+use seawall_runtime::Runtime;
 
-use crate::engine::session::SessionHandle;
-use crate::engine::{Engine, Laps, Prepared, Unapplied};
-use crate::node::clock::laps;
-use crate::protocol::request::Request;
-use crate::replication::{Batches, Malformed};
-use crate::runtime::Runtime;
+use crate::clock::laps;
 
 /// Maximum number of requests that are looked up together.
 const BATCH_MAX: usize = 256;
 /// After this time other tasks run.
-pub(in crate::node) const SLICE: Duration = Duration::from_millis(1);
+pub(crate) const SLICE: Duration = Duration::from_millis(1);
 
 /// The input of each call begins with the first byte that has not been applied.
 #[derive(Default)]
-pub(in crate::node) struct Applier {
+pub(crate) struct Applier {
     batches: Batches,
     prepared: Vec<Prepared>,
     replies: Vec<u8>,

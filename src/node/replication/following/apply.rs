@@ -6,20 +6,20 @@ use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use seawall_base::protocol::client::encode;
 use seawall_base::{buggify, sometimes};
+use seawall_engine::session::SessionHandle;
+use seawall_engine::{Engine, Unapplied};
+use seawall_ha::replication::{Malformed, Marks};
+use seawall_runtime::{Monotonic, Runtime};
 use tracing::error;
 
 use super::applier::{Applier, SLICE};
 use super::link;
-use crate::engine::session::SessionHandle;
-use crate::engine::{Engine, Unapplied};
-use crate::node::clock::now;
-use crate::node::effects::{flush_effects, wake_replicas};
-use crate::node::peer::Connection;
-use crate::node::shared::Shared;
-use crate::protocol::client::encode;
-use crate::replication::{Malformed, Marks};
-use crate::runtime::{Monotonic, Runtime};
+use crate::clock::now;
+use crate::effects::{flush_effects, wake_replicas};
+use crate::peer::Connection;
+use crate::shared::Shared;
 
 /// Interval at which the primary gets this node's offset.
 const REPORT: Duration = Duration::from_secs(1);

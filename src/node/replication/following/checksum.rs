@@ -2,10 +2,10 @@
 
 use std::io;
 
+use seawall_data::dump::footer::Checksum;
 use tracing::warn;
 
 use super::invalid;
-use crate::dump::footer::Checksum;
 
 /// Length of the checksum, and the first RDB version that has one.
 const CHECKSUM_BYTES: usize = 8;
@@ -13,7 +13,7 @@ const CHECKSUM_SINCE: u16 = 5;
 
 /// Computes the checksum of a snapshot while it is received, and compares it at the end.
 #[derive(Default)]
-pub(in crate::node) struct Seal {
+pub(crate) struct Seal {
     checksum: Checksum,
     /// The last received bytes. At the end they are the checksum.
     tail: Vec<u8>,

@@ -23,21 +23,21 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::{buggify, sometimes, tuned};
+use seawall_config::DisklessLoad;
+use seawall_engine::Engine;
+use seawall_engine::replication::following::Instead;
+use seawall_ha::replication::{Form, Link, ReplicationId};
+use seawall_runtime::{File, Monotonic, OpenMode, Runtime, UnixTime};
 use tracing::info;
 
 use super::checksum::Seal;
 use super::invalid;
 use super::peek::Peek;
 use super::snapshot_body::Body;
-use crate::config::DisklessLoad;
-use crate::engine::Engine;
-use crate::engine::replication::following::Instead;
-use crate::node::clock::now;
-use crate::node::peer::Connection;
-use crate::node::persistence::{self, Behind, Intake, Pace};
-use crate::node::shared::Shared;
-use crate::replication::{Form, Link, ReplicationId};
-use crate::runtime::{File, Monotonic, OpenMode, Runtime, UnixTime};
+use crate::clock::now;
+use crate::peer::Connection;
+use crate::persistence::{self, Behind, Intake, Pace};
+use crate::shared::Shared;
 
 /// Size of one write to the file.
 const WRITE_BYTES: usize = 512 * 1024;

@@ -3,16 +3,16 @@
 use std::io;
 use std::rc::Rc;
 
+use seawall_base::protocol::client::Greeting;
 use seawall_base::sometimes;
+use seawall_engine::Engine;
+use seawall_ha::replication::{Failover, ReplicationId, Resync};
+use seawall_runtime::Runtime;
 use tracing::{info, warn};
 
-use crate::engine::Engine;
-use crate::node::clock::now;
-use crate::node::peer::Connection;
-use crate::node::shared::Shared;
-use crate::protocol::client::Greeting;
-use crate::replication::{Failover, ReplicationId, Resync};
-use crate::runtime::Runtime;
+use crate::clock::now;
+use crate::peer::Connection;
+use crate::shared::Shared;
 
 /// How the primary answers PSYNC.
 #[derive(Debug)]

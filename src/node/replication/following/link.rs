@@ -10,19 +10,19 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::sometimes;
+use seawall_engine::observation::LinkEnd;
+use seawall_engine::session::{SessionHandle, User};
+use seawall_ha::replication::{Link, ReplicationId, Retry};
+use seawall_runtime::{Address, Runtime};
 use tracing::{info, warn};
 
 use super::handshake::{self, Agreed};
 use super::{apply, full_sync};
-use crate::engine::observation::LinkEnd;
-use crate::engine::session::{SessionHandle, User};
-use crate::node::clock::now;
-use crate::node::effects::flush_effects;
-use crate::node::peer::{self, Peer};
-use crate::node::persistence;
-use crate::node::shared::Shared;
-use crate::replication::{Link, ReplicationId, Retry};
-use crate::runtime::{Address, Runtime};
+use crate::clock::now;
+use crate::effects::flush_effects;
+use crate::peer::{self, Peer};
+use crate::persistence;
+use crate::shared::Shared;
 
 /// How often a wait checks whether `replica-accept-empty-primary` has changed.
 const LOOK: Duration = Duration::from_secs(1);
@@ -30,7 +30,7 @@ const LOOK: Duration = Duration::from_secs(1);
 const RETRY_REFUSED: Duration = Duration::from_secs(10);
 
 /// REPLICAOF: follows this primary from now on, or none.
-pub(in crate::node) fn follow<R: Runtime>(shared: &Rc<Shared<R>>, primary: Option<(String, u16)>) {
+pub(crate) fn follow<R: Runtime>(shared: &Rc<Shared<R>>, primary: Option<(String, u16)>) {
     // Earlier effects belong to the replication stream of the old role.
     flush_effects(shared);
     {
@@ -55,7 +55,7 @@ pub(in crate::node) fn follow<R: Runtime>(shared: &Rc<Shared<R>>, primary: Optio
 }
 
 /// Continues a failover. Called when a replica has reported its offset, and periodically.
-pub(in crate::node) fn step_failover<R: Runtime>(shared: &Rc<Shared<R>>) {
+pub(crate) fn step_failover<R: Runtime>(shared: &Rc<Shared<R>>) {
     if !shared.engine.borrow().replication.failover.is_under_way() {
         return;
     }
@@ -67,7 +67,7 @@ pub(in crate::node) fn step_failover<R: Runtime>(shared: &Rc<Shared<R>>) {
 }
 
 /// Follows the primary that the engine names, if any, until the node ends.
-pub(in crate::node) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
+pub(crate) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
     loop {
         // The last link may have left it, or the last process.
         full_sync::clear::<R>(&full_sync::file_path(&shared));
@@ -93,7 +93,7 @@ async fn keep_up<R: Runtime>(shared: &Rc<Shared<R>>) {
     // Data on disk is loaded first, because a partial resync may be possible from it.
     while shared.engine.borrow().persistence.loading().is_some() {
         sometimes!("replica: loads its files before it connects");
-        R::sleep(crate::node::clock::TICK_MAX).await;
+        R::sleep(crate::clock::TICK_MAX).await;
     }
     let mut retry = Retry::default();
     peer::reconnect::<R>(async || {
@@ -193,7 +193,7 @@ async fn attempt<R: Runtime>(shared: &Rc<Shared<R>>) -> Result<std::convert::Inf
 /// The last write of a shutdown has the replication ID, which must not change meanwhile.
 async fn resume<R: Runtime>(shared: &Shared<R>, id: Option<ReplicationId>) {
     while shared.engine.borrow().shutdown.has_begun_last_write() {
-        R::sleep(crate::node::clock::TICK_MAX).await;
+        R::sleep(crate::clock::TICK_MAX).await;
     }
     shared.engine.borrow_mut().resume_sync(id);
 }

@@ -10,12 +10,12 @@
 //! | `checksum` | the snapshot's checksum |
 //! | `apply`, `applier` | receive the replication stream, and apply it |
 
-pub(in crate::node) mod applier;
+pub(crate) mod applier;
 mod apply;
-pub(in crate::node) mod checksum;
+pub(crate) mod checksum;
 mod full_sync;
 mod handshake;
-pub(in crate::node) mod link;
+pub(crate) mod link;
 mod peek;
 mod snapshot_body;
 

@@ -2,12 +2,13 @@
 
 use std::io;
 
+use seawall_data::persistence::rdb::{Loader, Part};
+use seawall_engine::replication::following::Glimpse;
+use seawall_ha::replication::{ReplicationId, Start};
+use seawall_runtime::Runtime;
+
 use super::invalid;
-use crate::engine::replication::following::Glimpse;
-use crate::node::shared::Shared;
-use crate::persistence::rdb::{Loader, Part};
-use crate::replication::{ReplicationId, Start};
-use crate::runtime::Runtime;
+use crate::shared::Shared;
 
 /// Reads a snapshot up to its first key, or to its end, to check that it can be loaded.
 pub(super) struct Peek {

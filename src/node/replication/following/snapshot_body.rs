@@ -4,10 +4,10 @@ use std::io;
 
 use memchr::memmem;
 use seawall_base::buggify;
+use seawall_ha::replication::Form;
+use seawall_runtime::Runtime;
 
-use crate::node::peer::Connection;
-use crate::replication::Form;
-use crate::runtime::Runtime;
+use crate::peer::Connection;
 
 /// Finds the end of a snapshot in the received bytes.
 pub(super) struct Body {

@@ -10,5 +10,5 @@ mod connection;
 mod snapshot;
 mod transfer;
 
-pub(in crate::node) use connection::serve;
-pub(in crate::node) use transfer::Syncs;
+pub(crate) use connection::serve;
+pub(crate) use transfer::Syncs;

@@ -15,21 +15,21 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::{buggify, sometimes, tuned};
+use seawall_data::dump::{VERSION_VALKEY_9, Version};
+use seawall_data::keyspace::SnapshotStep;
+use seawall_data::persistence::aof::BaseForm;
+use seawall_engine::Engine;
+use seawall_engine::persistence::{Purpose, SaveHead};
+use seawall_engine::session::{Closing, SessionHandle};
+use seawall_ha::replication::{Needs, Parts, Stage};
+use seawall_runtime::{File, Runtime};
 use tracing::{info, warn};
 
 use super::transfer::Transfer;
-use crate::dump::{VERSION_VALKEY_9, Version};
-use crate::engine::Engine;
-use crate::engine::persistence::{Purpose, SaveHead};
-use crate::engine::session::{Closing, SessionHandle};
-use crate::keyspace::SnapshotStep;
-use crate::node::clock::{TICK_MAX, now};
-use crate::node::effects::flush_effects;
-use crate::node::persistence::{self, Pace, Snapshot};
-use crate::node::shared::Shared;
-use crate::persistence::aof::BaseForm;
-use crate::replication::{Needs, Parts, Stage};
-use crate::runtime::{File, Runtime};
+use crate::clock::{TICK_MAX, now};
+use crate::effects::flush_effects;
+use crate::persistence::{self, Pace, Snapshot};
+use crate::shared::Shared;
 
 /// Minimum size of a piece that is sent.
 const PIECE_BYTES: usize = 64 * 1024;

@@ -11,10 +11,9 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
 use seawall_base::{sometimes, tuned};
-
-use crate::engine::session::SessionHandle;
-use crate::replication::{Needs, Parts};
-use crate::runtime::{File, Runtime};
+use seawall_engine::session::SessionHandle;
+use seawall_ha::replication::{Needs, Parts};
+use seawall_runtime::{File, Runtime};
 
 /// Limit on the bytes that are kept for the slowest replica.
 pub(super) const WINDOW_BYTES: u64 = 4 << 20;
@@ -22,7 +21,7 @@ pub(super) const WINDOW_BYTES: u64 = 4 << 20;
 const READ_BYTES: usize = 64 * 1024;
 
 /// All snapshots that are being sent.
-pub(in crate::node) struct Syncs<R: Runtime> {
+pub(crate) struct Syncs<R: Runtime> {
     /// Whether a task is making snapshots.
     pub is_making: bool,
     /// The snapshot that each replica gets.
@@ -73,7 +72,7 @@ enum Source<R: Runtime> {
 }
 
 /// A snapshot that is being sent to one or more replicas.
-pub(in crate::node) struct Transfer<R: Runtime> {
+pub(crate) struct Transfer<R: Runtime> {
     /// The offset of the snapshot in the replication stream.
     pub offset: u64,
     /// What the snapshot contains.

@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
-use seawall::cluster::{Cluster, Effect, LinkId, Local, SlotSet, TICK};
-use seawall::config::Config;
-use seawall::runtime::{Monotonic, Now, UnixTime};
+use seawall_config::Config;
+use seawall_ha::cluster::{Cluster, Effect, LinkId, Local, SlotSet, TICK};
+use seawall_runtime::{Monotonic, Now, UnixTime};
 
 use crate::random::Random;
 

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use seawall::cluster::{Cluster, TICK};
+use seawall_ha::cluster::{Cluster, TICK};
 
 use super::bus::{Bus, Node, STEP, Work};
 use crate::random::Random;

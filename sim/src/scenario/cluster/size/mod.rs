@@ -5,8 +5,8 @@ mod incident;
 
 use std::ops::RangeInclusive;
 
-use seawall::runtime::Runtime;
 use seawall_checker::History;
+use seawall_runtime::Runtime;
 
 use crate::runtime::SimRuntime;
 use crate::scenario::harness::{self, Judged};

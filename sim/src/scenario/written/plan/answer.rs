@@ -1,6 +1,6 @@
 //! What the replies to a request mean.
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_scenario::{Form, Request, Work, is_refusal};
 
 /// What a client knows about a request.

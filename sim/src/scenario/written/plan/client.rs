@@ -3,8 +3,8 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
+use seawall_runtime::Runtime;
 use seawall_scenario::{Arrangement, Request, Seats};
 
 use super::Shared;

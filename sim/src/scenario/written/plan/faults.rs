@@ -5,8 +5,8 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::loss::Kept;
+use seawall_runtime::Runtime;
 use seawall_scenario::{Harm, Host, SimFault, SimHarm};
 
 use super::Shared;

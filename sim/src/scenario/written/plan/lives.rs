@@ -5,10 +5,10 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::config::Config;
-use seawall::engine::Engine;
-use seawall::runtime::Runtime;
 use seawall_checker::durability::{self, BatchId, Effect, Log, Promise, SaveId};
+use seawall_config::Config;
+use seawall_engine::Engine;
+use seawall_runtime::Runtime;
 use seawall_scenario::{Harm, Request, Scenario, SimHarm};
 
 use super::answer::Answer;

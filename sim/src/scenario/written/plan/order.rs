@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 use seawall_checker::{
     Call, Condition, History, Model, OpId, Reply, Store, StringKey, Verdict, linearizability, store,
 };

@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use seawall::config::row::Mutability;
-use seawall::config::rows;
+use seawall_config::row::Mutability;
+use seawall_config::rows;
 use seawall_scenario::Shape;
 
 use super::parameters::{DURABILITY, PARAMETERS, Use};

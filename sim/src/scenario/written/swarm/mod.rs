@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Parser;
-use seawall::runtime::Runtime;
+use seawall_runtime::Runtime;
 use seawall_scenario::recipes;
 
 use super::{FaultInjector, act, deploy, group};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seawall::config::{AppendFsync, Config};
+use seawall_config::{AppendFsync, Config};
 
 use crate::deployment::config_of;
 

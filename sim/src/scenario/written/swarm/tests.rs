@@ -1,8 +1,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use seawall::config::row::Support;
-use seawall::config::rows;
+use seawall_config::row::Support;
+use seawall_config::rows;
 
 use super::draw::Drawn;
 use super::parameters::{PARAMETERS, Use};

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::cluster::NodeId;
-use seawall::keyspace::hash_slot;
-use seawall::runtime::Runtime;
 use seawall_checker::loss::{Allowance, Cause, Kept};
+use seawall_data::keyspace::hash_slot;
+use seawall_ha::cluster::NodeId;
+use seawall_runtime::Runtime;
 use seawall_scenario::Scenario;
 
 use super::files::{Files, NODES_CONF};
@@ -99,7 +99,7 @@ impl Watched for ClusterPods {
 
     fn check_service(&self) -> Result<(), String> {
         self.members().into_iter().try_for_each(|node| {
-            let outage = |cluster: &seawall::cluster::Cluster| match cluster.down() {
+            let outage = |cluster: &seawall_ha::cluster::Cluster| match cluster.down() {
                 Some((why, _)) => Some(why),
                 None => cluster.delays_writes().then_some("its writes wait"),
             };

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use seawall::protocol::client::Value;
-use seawall::runtime::Runtime;
+use seawall_base::protocol::client::Value;
 use seawall_checker::durability::Effect;
+use seawall_runtime::Runtime;
 
 use super::ClusterPods;
 use crate::deployment::{Number, address};
@@ -87,7 +87,7 @@ impl ClusterPods {
     /// to the slot all the time, to a key that is at the end of the source's files.
     pub(super) async fn restart_in_move(&self, source: Number, loading: Duration) -> Done {
         let (target, key) = (self.other_primary(source)?, self.own_key(source, "moved")?);
-        let slot = seawall::keyspace::hash_slot(key.as_bytes());
+        let slot = seawall_data::keyspace::hash_slot(key.as_bytes());
         self.write_for(&self.own_key(source, "first")?, source, Duration::ZERO).await;
         self.pods.order(source, &["BGREWRITEAOF"]).await?;
         SimRuntime::sleep(PATIENCE).await;

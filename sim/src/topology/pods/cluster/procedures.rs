@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use seawall::cluster::NodeId;
-use seawall::runtime::Runtime;
 use seawall_checker::loss::Kept;
+use seawall_ha::cluster::NodeId;
+use seawall_runtime::Runtime;
 use seawall_scenario::Procedure;
 
 use super::ClusterPods;

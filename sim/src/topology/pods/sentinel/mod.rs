@@ -9,8 +9,8 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall::runtime::Runtime;
 use seawall_checker::loss::Promotion;
+use seawall_runtime::Runtime;
 use seawall_scenario::Scenario;
 
 use super::{Pods, RECOVERY_MAX, call};

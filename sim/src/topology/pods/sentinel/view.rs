@@ -1,6 +1,6 @@
 //! What a pod's sentinel knows, by the addresses that it uses. A host name may have moved to another machine.
 
-use seawall::sentinel::{Address, Sentinel};
+use seawall_ha::sentinel::{Address, Sentinel};
 
 use crate::deployment::{Number, number_of};
 use crate::sentinels::address;

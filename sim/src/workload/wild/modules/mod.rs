@@ -16,7 +16,7 @@ mod placeholders;
 mod template;
 mod vectors;
 
-use seawall::protocol::client::Value;
+use seawall_base::protocol::client::Value;
 
 use crate::session::Words;
 use families::FAMILIES;
@@ -91,7 +91,7 @@ mod tests {
 
     #[test]
     fn each_command_of_a_module_has_a_template() {
-        let commands = seawall::commands::GROUPS.iter().copied().flatten();
+        let commands = seawall_commands::GROUPS.iter().copied().flatten();
         let names = commands.filter(|command| command.module.is_some()).map(|command| command.name);
         assert_eq!(names.filter(|name| templates(name).is_none()).collect::<Vec<_>>(), [""; 0]);
     }

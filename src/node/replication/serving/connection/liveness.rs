@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use seawall_base::{buggify, sometimes};
+use seawall_ha::replication::Stage;
+use seawall_runtime::Runtime;
 use tracing::warn;
 
 use super::{Link, name};
-use crate::replication::Stage;
-use crate::runtime::Runtime;
 
 impl<R: Runtime> Link<R> {
     /// Runs once a second. Returns false if the replica must be disconnected.

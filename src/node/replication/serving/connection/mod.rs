@@ -15,22 +15,22 @@ use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use seawall_base::protocol::request::{Limits, Parser};
+use seawall_engine::session::{Closing, SessionHandle, Traffic};
+use seawall_engine::{Engine, Flow, address_text};
+use seawall_ha::replication::flow_control::Excess;
+use seawall_ha::replication::{Replica, Stage};
+use seawall_runtime::{Monotonic, Runtime, Stream};
 use tokio::io::ReadBuf;
 use tracing::{info, warn};
 
 use super::snapshot;
-use crate::engine::session::{Closing, SessionHandle, Traffic};
-use crate::engine::{Engine, Flow, address_text};
-use crate::node::clock::now;
-use crate::node::io_thread::Outlet;
-use crate::node::replication::following::link;
-use crate::node::scratch::Scratch;
-use crate::node::shared::Shared;
-use crate::node::wire::Wire;
-use crate::protocol::request::{Limits, Parser};
-use crate::replication::flow_control::Excess;
-use crate::replication::{Replica, Stage};
-use crate::runtime::{Monotonic, Runtime, Stream};
+use crate::clock::now;
+use crate::io_thread::Outlet;
+use crate::replication::following::link;
+use crate::scratch::Scratch;
+use crate::shared::Shared;
+use crate::wire::Wire;
 
 /// How often the connection checks whether the replica is alive.
 const TICK: Duration = Duration::from_secs(1);
@@ -65,7 +65,7 @@ struct Link<R: Runtime> {
 
 /// Serves a replica until its connection ends. `unsent` are earlier replies. `input` is what followed its
 /// request.
-pub(in crate::node) async fn serve<R: Runtime>(
+pub(crate) async fn serve<R: Runtime>(
     shared: &Rc<Shared<R>>,
     stream: Wire<R::Stream>,
     client: SessionHandle,

@@ -4,11 +4,11 @@ use std::io;
 use std::task::{Context, Poll, ready};
 
 use seawall_base::{sometimes, tuned};
+use seawall_runtime::Runtime;
 use tracing::info;
 
 use super::{Link, name};
-use crate::node::replication::serving::transfer::Transfer;
-use crate::runtime::Runtime;
+use crate::replication::serving::transfer::Transfer;
 
 /// After this many bytes, other tasks run.
 const BURST_BYTES: usize = 1 << 20;
