@@ -25,6 +25,7 @@ const UNSAFE: &[(&str, &str)] = &[
     ("src/engine/scripting/lua/bridge.rs", "passes an engine's borrow through Lua"),
     ("src/engine/scripting/lua/callback.rs", "checks Lua's limits of depth before mlua is entered"),
     ("src/engine/scripting/lua/stack.rs", "passes values on Lua's stack"),
+    ("src/engine/scripting/lua/unpack.rs", "pushes the elements of a table on Lua's stack"),
     ("src/engine/scripting/lua/vm.rs", "switches the collector of a Lua state"),
     ("src/data/types/shared.rs", "lets snapshots read a value that its owner changes between two looks"),
     ("src/data/types/stream/mod.rs", "reads text that the stream itself has written"),

@@ -36,6 +36,7 @@ mod redis;
 mod register;
 mod stack;
 mod structs;
+mod unpack;
 mod vm;
 
 pub use exchange::{Errors, LibraryFunction, Limits, Outcome, Run, Thrown};

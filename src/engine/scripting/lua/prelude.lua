@@ -29,9 +29,9 @@ local function readonly(inner)
 end
 
 -- The globals that scripts and libraries share.
-local shared = {}
+local shared = { unpack = raw.unpack }
 for _, name in native.pairs{ '_VERSION', 'assert', 'collectgarbage', 'error', 'gcinfo', 'ipairs', 'rawequal', 'select',
-  'tonumber', 'tostring', 'type', 'unpack' } do
+  'tonumber', 'tostring', 'type' } do
   shared[name] = _G[name]
 end
 

@@ -16,7 +16,7 @@ use super::exchange::{Exchange, Order, Outcome, Pause, REPLICATE_ALL, Run, Throw
 use super::random::Random;
 use super::register::Registry;
 use super::stack::{Filled, Seen, Slot, Stack, TopTable};
-use super::{bit, call, callback, cjson, cmsgpack, convert, globals, raise, redis, structs};
+use super::{bit, call, callback, cjson, cmsgpack, convert, globals, raise, redis, structs, unpack};
 
 /// A garbage collection starts when memory use has reached this percentage of the use after the last one. It
 /// is twice Lua's default, since scripts leave little garbage, and most of the memory to scan belongs to the
@@ -113,6 +113,7 @@ fn fill(
     )?;
     let concat = lua.globals().get::<Table>("table")?.get::<Function>("concat")?;
     raw.raw_set("concat", concat)?;
+    raw.raw_set("unpack", unpack::function(lua)?)?;
     raw.raw_set("bit", bit::library(lua)?)?;
     raw.raw_set("struct", structs::library(lua)?)?;
     raw.raw_set("cmsgpack", cmsgpack::library(lua)?)?;
