@@ -28,12 +28,11 @@ pub fn start_with_file(
 ) -> std::io::Result<Node<SimRuntime>> {
     crate::probe::add_server();
     events::traffic::note_config(&config, crate::probe::is_stressed());
-    config.protected_mode = false;
     if let Some(bug) = bug {
         bug.configure(&mut config);
     }
     let mut switches = bug.map_or(Faults { simulated_scripts: true, ..Faults::default() }, Bug::faults);
-    draw_io_threads(&mut config, &mut switches);
+    add_options(&mut config, &mut switches);
     let options = NodeOptions {
         table: table(bug, &config),
         config,
@@ -54,9 +53,17 @@ fn table(bug: Option<Bug>, config: &Config) -> CommandTable {
     }
 }
 
-/// Unless `io-threads` is set, the seed gives all nodes of a run the same number of I/O threads, from
-/// none to three.
-fn draw_io_threads(config: &mut Config, switches: &mut Faults) {
+/// The configuration of a server whose file is empty.
+pub(crate) fn initial_config() -> Config {
+    let mut config = Config::default();
+    add_options(&mut config, &mut Faults::default());
+    config
+}
+
+/// What each start adds to the file, as a command line would. Unless `io-threads` is set, the seed gives all nodes of a
+/// run the same number of I/O threads, from none to three.
+fn add_options(config: &mut Config, switches: &mut Faults) {
+    config.protected_mode = false;
     let mut random = World::current().on_env(|env| env.seeds.stream("threads", 0));
     switches.lanes.small_bursts_max = random.pick(&[None, None, Some(1), Some(2)]);
     switches.lanes.moves_by_chance = true;

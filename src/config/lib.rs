@@ -17,6 +17,8 @@ mod group;
 pub mod kinds;
 mod lists;
 pub mod loadmodule;
+#[doc(hidden)]
+pub mod merge;
 pub mod modules;
 mod observation;
 pub mod parameter_value;

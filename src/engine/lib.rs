@@ -232,6 +232,8 @@ pub struct Call<'a> {
     pub reply: Reply<'a>,
     /// The time at which the command runs. It does not change while the command runs.
     pub now: Now,
+    /// The command whose handler runs.
+    command: table::CommandId,
     db: usize,
     touch: bool,
     times: command::times::Times,

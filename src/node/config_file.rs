@@ -4,14 +4,53 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use seawall_config::Config;
+use seawall_config::merge::Baseline;
+use seawall_engine::Engine;
+use seawall_engine::session::SessionHandle;
 use seawall_runtime::{File, OpenMode, Runtime, append_all};
 use tracing::{info, warn};
 
 use super::persistence;
 use super::shared::Shared;
 
-/// Makes the new text of a configuration file from the old one.
-type Rewrite = fn(&Config, &[u8]) -> Vec<u8>;
+/// What a rewrite puts into the file.
+#[derive(Clone, Copy)]
+pub(super) enum Rewrite {
+    /// The present configuration.
+    Whole,
+    /// The present configuration, also where it is the default.
+    WithDefaults,
+    /// The line `replicaof`.
+    Role,
+    /// The role. Also what CONFIG SET has changed, as in Redis, unless that would undo an edit of the file.
+    ForSentinel,
+}
+
+impl Rewrite {
+    /// What CONFIG REWRITE means for this client. Sentinels send it with each new role, also when a primary only
+    /// restarts to read an edited file. Those of Redis, Valkey and Seawall name their connections alike.
+    pub fn asked_by(engine: &Engine, client: SessionHandle) -> Rewrite {
+        let name = &engine.sessions[client].name;
+        match name.starts_with(b"sentinel-") && name.ends_with(b"-cmd") {
+            true if engine.shutdown.is_under_way() => Rewrite::Role,
+            true => Rewrite::ForSentinel,
+            false => Rewrite::Whole,
+        }
+    }
+
+    /// The new text of the file. The baseline becomes that of this text.
+    fn text(self, config: &Config, baseline: &mut Option<Baseline>, old: &[u8]) -> Vec<u8> {
+        // A file that has been removed has no edit to keep, and the next start needs more than the role.
+        let whole = match (self, baseline.as_mut().filter(|_| !old.is_empty())) {
+            (Rewrite::Role, Some(baseline)) => return baseline.merge_role(config, old),
+            (Rewrite::ForSentinel, Some(baseline)) => return baseline.merge_changes(config, old),
+            (Rewrite::WithDefaults, _) => config.rewrite_all(old),
+            _ => config.rewrite(old),
+        };
+        *baseline = Some(Baseline::new(config, &whole));
+        whole
+    }
+}
 
 /// CONFIG REWRITE. The new file replaces the old one atomically, after it has been written and synced.
 pub(super) async fn rewrite_config<R: Runtime>(
@@ -33,8 +72,26 @@ pub(super) async fn rewrite_config<R: Runtime>(
 }
 
 async fn try_rewrite<R: Runtime>(shared: &Shared<R>, path: &Path, rewrite: Rewrite) -> io::Result<()> {
-    let _turn = shared.rewriting.lock().await;
-    replace::<R>(path, |old| rewrite(&shared.engine.borrow().config, old)).await
+    let mut baseline = shared.rewriting.lock().await;
+    let mut next = baseline.clone();
+    let new_text = |old: &[u8]| {
+        let config = &shared.engine.borrow().config;
+        let text = rewrite.text(config, &mut next, old);
+        next.iter().for_each(|next| warn_of_unsaved(&Vec::from_iter(next.unsaved(config, &text))));
+        text
+    };
+    replace::<R>(path, new_text).await?;
+    *baseline = next;
+    Ok(())
+}
+
+fn warn_of_unsaved(names: &[&str]) {
+    if !names.is_empty() {
+        warn!(
+            "The next start takes these from the configuration file, although commands have changed them: {}.",
+            names.join(", ")
+        );
+    }
 }
 
 /// The end of the name under which a new file is written.

@@ -4,13 +4,12 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::protocol::reply::{Reply, Version};
-use seawall_config::Config;
 use seawall_engine::session::{Closing, SessionHandle};
 use seawall_engine::shutdown::{Safeguards, Shutdown};
 use seawall_engine::{Failure, Job};
 use seawall_runtime::Runtime;
 
-use super::config_file::rewrite_config;
+use super::config_file::{Rewrite, rewrite_config};
 use super::shared::Shared;
 use super::{
     acl_file, big_keys, cluster, configure, migrate, persistence, replication, sentinel, shards, shutdown,
@@ -34,8 +33,11 @@ pub(super) async fn run<R: Runtime>(
             sleep(shared, duration).await;
             output.extend_from_slice(b"+OK\r\n");
         }
-        Job::RewriteConfig(path) => rewrite_config(shared, &path, Config::rewrite, output).await,
-        Job::RewriteWholeConfig(path) => rewrite_config(shared, &path, Config::rewrite_all, output).await,
+        Job::RewriteConfig(path) => {
+            let rewrite = Rewrite::asked_by(&shared.engine.borrow(), client);
+            rewrite_config(shared, &path, rewrite, output).await;
+        }
+        Job::RewriteWholeConfig(path) => rewrite_config(shared, &path, Rewrite::WithDefaults, output).await,
         Job::Follow(primary) => {
             replication::following::link::follow(shared, primary);
             output.extend_from_slice(b"+OK\r\n");

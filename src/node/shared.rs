@@ -5,6 +5,7 @@ use std::io;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
+use seawall_config::merge::Baseline;
 use seawall_engine::Engine;
 use seawall_engine::session::{Closing, SessionHandle};
 use seawall_runtime::{Monotonic, Runtime};
@@ -77,7 +78,7 @@ pub(super) struct Shared<R: Runtime> {
     /// Sends spans to a collector.
     pub traces: Exporter,
     /// Held by CONFIG REWRITE and ACL SAVE, so that an older text never replaces a newer one.
-    pub rewriting: Mutex<()>,
+    pub rewriting: Mutex<Option<Baseline>>,
     runtime: std::marker::PhantomData<fn() -> R>,
 }
 
@@ -99,6 +100,7 @@ impl<R: Runtime> Shared<R> {
     pub fn new(mut engine: Engine, host: ApplyHook, faults: Faults, tls: Rc<Secured>) -> Self {
         engine.sessions.tls = tls.figures.clone();
         Shared {
+            rewriting: Mutex::new(baseline::<R>(&engine)),
             engine: RefCell::new(engine),
             host,
             faults,
@@ -124,7 +126,6 @@ impl<R: Runtime> Shared<R> {
             news_for_io_threads: Notify::new(),
             tls,
             traces: Exporter::default(),
-            rewriting: Mutex::default(),
             runtime: std::marker::PhantomData,
         }
     }
@@ -258,4 +259,12 @@ fn wake(mailboxes: &mut [Mailbox], client: SessionHandle) {
     if let Some(waker) = &mailbox.waker {
         waker.wake_by_ref();
     }
+}
+
+/// The configuration of a server that starts, with its file. `None` if it has none that can be read.
+fn baseline<R: Runtime>(engine: &Engine) -> Option<Baseline> {
+    let path =
+        Some(&engine.identity.config_file).filter(|path| !path.is_empty() && engine.sentinel.is_none());
+    let text = path.and_then(|path| R::read_file(path.as_ref()).ok());
+    text.map(|text| Baseline::new(&engine.config, &text))
 }

@@ -4,7 +4,6 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::sometimes;
-use seawall_config::Config;
 use seawall_engine::Engine;
 use seawall_engine::shutdown::{Safeguards, Shutdown, ShutdownStep};
 use seawall_runtime::{Now, Phase, Runtime};
@@ -12,7 +11,7 @@ use tokio::sync::oneshot;
 use tracing::{info, warn};
 
 use super::clock::now;
-use super::config_file::rewrite_config;
+use super::config_file::{Rewrite, rewrite_config};
 use super::persistence;
 use super::shared::Shared;
 use crate::effects::flush_effects;
@@ -70,11 +69,12 @@ async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>) {
     loop {
         flush_effects(&shared);
         let step = shared.engine.borrow_mut().step_shutdown(now::<R>());
+        // The step may have made a message for sentinels, or let replies leave.
+        shared.deliver();
         match step {
             ShutdownStep::Wait => {
-                // The step may have made a message for sentinels, or an order for a replica.
+                // The step may have made an order for a replica.
                 flush_effects(&shared);
-                shared.deliver();
                 R::sleep(POLL).await;
             }
             ShutdownStep::SaveRole => save_role(&shared).await,
@@ -131,7 +131,7 @@ async fn hand_over<R: Runtime>(shared: &Rc<Shared<R>>) {
 /// Writes the new primary into the configuration file. A failure is logged, and does not stop the shutdown.
 async fn save_role<R: Runtime>(shared: &Shared<R>) {
     let path = shared.engine.borrow().identity.config_file.clone();
-    let rewrite = async { rewrite_config(shared, &path, Config::rewrite, &mut Vec::new()).await };
+    let rewrite = async { rewrite_config(shared, &path, Rewrite::Role, &mut Vec::new()).await };
     if !path.is_empty() && R::timeout(REWRITE_MAX, rewrite).await.is_err() {
         warn!(
             "The disk is too slow for CONFIG REWRITE. The configuration file may not name the new primary."

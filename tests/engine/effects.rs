@@ -54,6 +54,15 @@ fn take_step(machine: &mut TestEngine, step: &Step) {
     }
 }
 
+/// Takes a step during a pause that has begun after the request was admitted, as a shutdown's does in a script.
+fn take_step_in_pause(machine: &mut TestEngine, step: &Step) {
+    machine.run("MULTI");
+    machine.run("CLIENT PAUSE 1000 WRITE");
+    take_step(machine, step);
+    machine.send(&["EXEC"]);
+    machine.run("CLIENT UNPAUSE");
+}
+
 fn data(machine: &TestEngine) -> Data {
     let dump = |database: &seawall::keyspace::Database| {
         let (mut data, mut cursor) = (BTreeMap::new(), 0);
@@ -280,6 +289,8 @@ fn command() -> impl Strategy<Value = Vec<String>> {
         "ZREMRANGEBYRANK K 1 2",
         "GEOADD K 13.361389 38.115556 V",
         "SORT K BY nosort STORE K",
+        "SORT K BY nosort GET *->f GET * STORE K",
+        "RPUSH K K H",
         "COPY K K REPLACE",
         "EVAL BODY 2 K K V",
         "EVAL BODY 2 K K V",
@@ -358,6 +369,27 @@ proptest! {
         prop_assert!(data(&leader).iter().all(|data| data.values().all(|(text, expiry)| {
             expiry.is_none() && !String::from_utf8_lossy(text).contains("Some(")
         })), "no expired key is left: {:?}", data(&leader));
+    }
+
+    /// A pause and a writable replica only hide what has expired. The AOF still has it.
+    #[test]
+    fn no_write_depends_on_a_hidden_key_or_field(
+        steps in proptest::collection::vec(step(), 1..120),
+        seeds: [u64; 2],
+        is_replica: bool,
+    ) {
+        let mut node = new_engine(seeds[0], START_MS, false);
+        let mut restarted = Follower { machine: new_engine(seeds[1], 1, false), db: 0 };
+        if is_replica {
+            node.engine.config.replica_read_only = false;
+            node.engine.follow("primary", 6379, node.now);
+            node.engine.effects.set_readers(Audience::LOG);
+        }
+        for step in steps {
+            if is_replica { take_step(&mut node, &step) } else { take_step_in_pause(&mut node, &step) }
+            restarted.apply(&node.engine.effects.take().for_reader(Reader::Log));
+            prop_assert_eq!(data(&node), data(&restarted.machine), "after {:?}", step.words);
+        }
     }
 
     #[test]

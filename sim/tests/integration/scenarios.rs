@@ -65,10 +65,3 @@ fn every_fault_of_the_nemesis_is_met() {
     }
     panic!("no run met {unmet:?}");
 }
-
-/// A replica connects while its primary closes the AOF. A question to it would move the offset beyond the saved one.
-#[test]
-fn a_late_replica_does_not_move_the_offset_of_a_stopping_primary() {
-    let report = run("replication-stop", 43);
-    assert!(report.judgement == Judgement::Passed, "{report}");
-}

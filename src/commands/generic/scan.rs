@@ -202,22 +202,19 @@ pub(super) const RANDOMKEY: Command = Command {
     ..BASE
 };
 
-/// The maximum number of draws of RANDOMKEY during a pause. Expired keys are then hidden but not removed, so
-/// without a limit drawing might never end.
+/// RANDOMKEY gives up after this many draws of expired keys that are only hidden, as at a replica and during a pause.
 const HIDDEN_DRAWS_MAX: usize = 100;
 
 fn randomkey(call: &mut Call<'_>) -> Result<(), Failure> {
-    let paused = call.engine.pause.active(call.now.mono).is_some();
-    let mut draws_left = if paused { HIDDEN_DRAWS_MAX } else { usize::MAX };
-    // Each draw either succeeds or removes an expired key, so the loop ends. During a pause nothing is
-    // removed, and the number of draws is limited instead.
+    let mut draws_left = HIDDEN_DRAWS_MAX;
+    // Each draw succeeds, removes an expired key or is counted, so the loop ends.
     while let Some(key) = random_visible_key(call).filter(|_| draws_left > 0) {
         let key = call.engine.keyspace.hasher().key(&key);
         if call.lookup(&key, LookupFlags::NONE).0.is_some() {
             call.reply.bulk(key.bytes);
             return Ok(());
         }
-        draws_left -= 1;
+        draws_left -= usize::from(call.db().get(&key).is_some());
     }
     call.reply.null();
     Ok(())

@@ -96,6 +96,9 @@ impl Flag {
 
 const REPLICATES: u32 = Flag::Write.bit() | Flag::MayReplicate.bit();
 
+/// Beside the bits of flags: the command may show or change data. The command table sets it.
+pub(crate) const USES_DATA: u32 = 1 << 31;
+
 /// The flags of all commands that a request runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Intent {
@@ -143,6 +146,12 @@ impl Intent {
     #[inline]
     pub fn touches_data(self) -> bool {
         self.any & (REPLICATES | Flag::ReadOnly.bit()) != 0
+    }
+
+    /// Whether the request may show or change data, whatever its flags say.
+    #[inline]
+    pub(crate) fn uses_data(self) -> bool {
+        self.any & USES_DATA != 0
     }
 
     /// Whether one of the commands has this flag.

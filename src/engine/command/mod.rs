@@ -8,6 +8,7 @@
 // The public ones are documented at the root of the crate.
 pub(crate) mod call;
 pub(crate) mod command_flags;
+mod data_use;
 pub(crate) mod failure;
 pub(crate) mod flow;
 #[doc(hidden)]
@@ -27,13 +28,12 @@ use seawall_base::protocol::request::Request;
 use seawall_data::dump::TypeLoader;
 use seawall_data::keyspace::Key;
 
-use self::failure::Failure;
-use self::key_flags::KeyFlags;
-use self::request_keys;
 use crate::Call;
+use failure::Failure;
+use key_flags::KeyFlags;
 
-pub use self::command_flags::{Category, Flag, Group};
-pub use self::key_spec::{Begin, Find, KeySpec};
+pub use command_flags::{Category, Flag, Group};
+pub use key_spec::{Begin, Find, KeySpec};
 
 /// Runs a command: reads the arguments, changes the keyspace and writes the reply. If it fails, the engine
 /// writes the error.

@@ -9,6 +9,8 @@ use std::ops::Range;
 use seawall_data::dump::TypeLoaders;
 use seawall_data::types::module::ValueType;
 
+use super::command_flags::USES_DATA;
+use super::data_use::uses_data;
 use crate::command::{Category, Command, Find, Flag, KeySpec, Module};
 
 pub use crate::request::prepared::CommandId;
@@ -18,7 +20,7 @@ pub use crate::request::prepared::CommandId;
 pub struct Row {
     /// The command's description.
     pub command: &'static Command,
-    /// The command's flags as bits ([`Flag::bit`]).
+    /// The command's flags as bits ([`Flag::bit`]). The highest bit is the engine's own.
     pub flags: u32,
     /// The index of the first key among the arguments, or 0 if it is not fixed. Its bucket can be prefetched.
     pub first_key: usize,
@@ -136,7 +138,7 @@ impl CommandTable {
         let plain = Plain::of(command, flags);
         self.rows.push(Row {
             command,
-            flags,
+            flags: flags | if uses_data(command.name, command.group, flags) { USES_DATA } else { 0 },
             first_key,
             has_one_key,
             subcommands: Vec::new(),

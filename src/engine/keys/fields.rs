@@ -4,7 +4,7 @@
 //! addition, each lookup of a key first removes some of them, as many as a command has time for
 //! ([`Engine::expire_if_due`](crate::Engine::expire_if_due)).
 //!
-//! A writing command must first call [`Engine::expire_named_fields`] for the fields that it writes. The AOF
+//! A writing command must first call [`Engine::expire_named_fields`] for the fields that it uses. The AOF
 //! and replicas apply effects without knowing the time, so an expired field must be deleted there before it
 //! is created again.
 //!
@@ -30,10 +30,10 @@ const STEP_KEYS_MAX: usize = 20;
 
 impl Engine {
     /// Removes the expired fields of a key: all in a small hash, up to `count` in a large one. Returns how
-    /// many. While writes are delayed, it removes none.
+    /// many. On a replica, and while writes are delayed, it removes none.
     #[cold]
     pub(crate) fn expire_fields(&mut self, db: usize, key: &Key<'_>, now: Now, count: usize) -> usize {
-        if self.pause.active(now.mono).is_some() {
+        if self.pause.active(now.mono).is_some() || self.hides_expired() {
             return 0;
         }
         let now_ms = now.wall.millis();
@@ -42,7 +42,7 @@ impl Engine {
         })
     }
 
-    /// Removes those of these fields that have expired. A command must call this before it writes to fields.
+    /// Removes those of these fields that have expired. A writing command must call this before it uses fields.
     #[inline]
     pub fn expire_named_fields<'f>(
         &mut self,
@@ -76,9 +76,6 @@ impl Engine {
         now: Now,
         take: impl FnOnce(&mut Hash, &mut Vec<Vec<u8>>),
     ) -> usize {
-        if self.hides_expired() {
-            return 0;
-        }
         let Entry::Occupied(mut occupied) = self.keyspace.databases[db].entry(key) else { return 0 };
         // This is checked first, since an edit counts as a write, for which a snapshot may have to copy the
         // value.

@@ -59,6 +59,7 @@ impl Call<'_> {
     #[inline(always)]
     pub(crate) fn handle(&mut self, id: CommandId, command: &Command) -> (Result<(), Failure>, Handled) {
         let (start, before) = (self.reply.position(), self.engine.changes);
+        self.command = id;
         self.engine.stats.total_commands_processed += 1;
         self.engine.stats.commands[id as usize].calls += 1;
         self.engine.effects.begin();
@@ -103,6 +104,7 @@ impl Call<'_> {
         if has_changed && engine.effects.wanted() {
             engine.note_write(self.client);
         }
+        engine.note_for_confirming(self.client, id, has_changed);
     }
 
     /// Ends the atomic batch, and writes the error if there is one. Returns what the node has to do.

@@ -11,6 +11,9 @@
 //! At the primary of a group, positions are rounds of the state machine instead, and their confirmation opens the
 //! gate. Other members show only committed data, so their gate is open.
 //!
+//! A primary that serves during its shutdown closes the gate for a client until the replicas have its last write. The
+//! engine wakes that client. No connection is lent to an I/O thread then.
+//!
 //! What must hold:
 //!
 //! - Effects are flushed before a position is read. Both constructors of [`Gate`] do that.
@@ -66,6 +69,9 @@ impl Gate {
             } else {
                 Gate::of_member(state)
             };
+        }
+        if engine.has_unconfirmed_write(shared.served.get()) {
+            return Gate::CLOSED;
         }
         let gate = Gate::of_aof(&engine);
         if gate.is_open() || !is_spared(shared, gate.open_to) {

@@ -18,6 +18,7 @@ use crate::invariant::rule::{Checked, Rule};
 use crate::invariant::scene::{Machine, Scene};
 use crate::invariant::sentinel::Saved;
 use crate::invariant::subjects::Subjects;
+use crate::server::initial_config;
 
 /// Some changes are saved within a second, and a save that has failed is tried again after two.
 const SAVING_MAX: Duration = Duration::from_millis(3500);
@@ -240,7 +241,7 @@ impl Rewrites {
         if !is_due {
             return Ok(());
         }
-        let wrong = load_config(Config::default(), &place.durable(path))
+        let wrong = load_config(initial_config(), &place.durable(path))
             .map(|loaded| self.difference(&loaded, &engine.config));
         let wrong = wrong.unwrap_or_else(|why| Some(format!("would not start: {why}")));
         scene.demand(Rule::ConfigRewrite, place.machine, wrong.is_none(), || {

@@ -3,9 +3,16 @@
 use seawall_data::keyspace::{ObjectRef, Value};
 use seawall_engine::Call;
 
+use super::options::Options;
+
 /// Resolves a BY or GET pattern for an element. `#` is the element itself, `prefix*` a string, and
 /// `prefix*->field` a field of a hash.
-pub(super) fn by_pattern(call: &mut Call<'_>, pattern: &[u8], element: &[u8]) -> Option<Vec<u8>> {
+pub(super) fn by_pattern(
+    call: &mut Call<'_>,
+    pattern: &[u8],
+    element: &[u8],
+    options: &Options<'_>,
+) -> Option<Vec<u8>> {
     if pattern == b"#" {
         return Some(element.to_vec());
     }
@@ -15,6 +22,9 @@ pub(super) fn by_pattern(call: &mut Call<'_>, pattern: &[u8], element: &[u8]) ->
     let name = [before, element, after].concat();
     let now_ms = call.now.wall.millis();
     let key = call.engine.keyspace.hasher().key(&name);
+    if options.store.is_some() {
+        call.engine.expire_named_fields(call.db_index(), &key, field.into_iter(), call.now);
+    }
     match (call.read(&key).0?.value(), field) {
         (Value::Object(ObjectRef::Hash(hash)), Some(field)) => {
             hash.get(field, now_ms).map(|item| item.to_vec())

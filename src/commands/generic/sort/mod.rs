@@ -82,7 +82,7 @@ fn answer(call: &mut Call<'_>, sorted: &[Vec<u8>], options: &Options<'_>) -> Res
             call.reply.bulk(element);
         }
         for pattern in &options.get {
-            match lookup::by_pattern(call, pattern, element) {
+            match lookup::by_pattern(call, pattern, element, options) {
                 Some(text) => call.reply.bulk(&text),
                 None => call.reply.null(),
             }
@@ -105,7 +105,7 @@ fn store(
         }
         for pattern in &options.get {
             // A missing value is stored as an empty string, because a list cannot hold a null.
-            texts.push(lookup::by_pattern(call, pattern, element).unwrap_or_default());
+            texts.push(lookup::by_pattern(call, pattern, element, options).unwrap_or_default());
         }
     }
     let config = &call.engine.config;

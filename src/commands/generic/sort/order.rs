@@ -43,7 +43,7 @@ fn alphabetical(call: &mut Call<'_>, texts: Vec<Vec<u8>>, options: &Options<'_>)
         texts.sort_by(|a, b| directed(a.cmp(b), options));
         return texts;
     };
-    let weigh = |text: Vec<u8>| (by_pattern(call, pattern, &text), text);
+    let weigh = |text: Vec<u8>| (by_pattern(call, pattern, &text, options), text);
     let mut weighed: Vec<_> = texts.into_iter().map(weigh).collect();
     weighed.sort_by(|(a, _), (b, _)| directed(a.cmp(b), options));
     weighed.into_iter().map(|(_, text)| text).collect()
@@ -59,7 +59,9 @@ fn numerical(
     let mut weigh = |text: Vec<u8>| {
         let number = match options.by {
             None => Some(number(&text)?),
-            Some(pattern) => by_pattern(call, pattern, &text).map(|found| number(&found)).transpose()?,
+            Some(pattern) => {
+                by_pattern(call, pattern, &text, options).map(|found| number(&found)).transpose()?
+            }
         };
         Ok((number.unwrap_or(0.0), text))
     };

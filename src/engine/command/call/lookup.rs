@@ -7,7 +7,9 @@ use seawall_base::time::Now;
 use seawall_data::keyspace::{EntryRef, Key, Kind, Value};
 
 use super::finding::{self, Found};
+use crate::command::Flag;
 use crate::command::failure::Failure;
+use crate::command::table::CommandId;
 use crate::command::times::Times;
 use crate::keys::notify::Class;
 use crate::{Call, Engine};
@@ -50,8 +52,8 @@ impl<'a> Call<'a> {
         self.lookup(key, LookupFlags::COUNT | LookupFlags::KEYMISS | touch)
     }
 
-    /// Looks up a key. An expired key does not exist, and a primary deletes it. All other side effects are
-    /// those that `flags` name. Also returns the reply, so that a handler can write what it finds.
+    /// Looks up a key. An expired key does not exist, and a primary or a writing command deletes it. All other
+    /// side effects are those that `flags` name. Also returns the reply, so that a handler can write what it finds.
     #[inline(always)]
     pub fn lookup(&mut self, key: &Key<'_>, flags: LookupFlags) -> (Option<EntryRef<'_>>, &mut Reply<'a>) {
         self.lookup_in(self.db, key, flags)
@@ -65,7 +67,7 @@ impl<'a> Call<'a> {
         key: &Key<'_>,
         flags: LookupFlags,
     ) -> (Option<EntryRef<'_>>, &mut Reply<'a>) {
-        (find(self.engine, (db, key), (&self.now, &self.times), flags), &mut self.reply)
+        (find(self.engine, (db, key), (&self.now, &self.times, &self.command), flags), &mut self.reply)
     }
 
     /// Sets the access clock of a key that a writing command has read but not changed, unless the client has
@@ -109,7 +111,7 @@ impl<'a> Call<'a> {
 fn find<'e>(
     engine: &'e mut Engine,
     (db, key): (usize, &Key<'_>),
-    (now, times): (&Now, &Times),
+    (now, times, command): (&Now, &Times, &CommandId),
     flags: LookupFlags,
 ) -> Option<EntryRef<'e>> {
     match finding::to_read(engine, (db, key), times.now_ms, flags.has(LookupFlags::COUNT)) {
@@ -119,7 +121,7 @@ fn find<'e>(
             }
             Some(entry)
         }
-        Err((engine, true)) => find_after_expiry(engine, (db, *key), (now, times), flags),
+        Err((engine, true)) => find_after_expiry(engine, (db, *key), (now, times, command), flags),
         Err((engine, false)) => {
             note_miss(engine, db, key, flags);
             None
@@ -131,10 +133,14 @@ fn find<'e>(
 fn find_after_expiry<'e>(
     engine: &'e mut Engine,
     (db, key): (usize, Key<'_>),
-    (now, times): (&Now, &Times),
+    (now, times, command): (&Now, &Times, &CommandId),
     flags: LookupFlags,
 ) -> Option<EntryRef<'e>> {
-    if engine.expire_if_due(db, &key, *now) || engine.keyspace.databases[db].get(&key).is_none() {
+    let is_expired = match engine.table.row(*command).has(Flag::Write) {
+        true => engine.expire_before_write(db, &key, *now),
+        false => engine.expire_if_due(db, &key, *now),
+    };
+    if is_expired || engine.keyspace.databases[db].get(&key).is_none() {
         note_miss(engine, db, &key, flags);
         return None;
     }

@@ -1,7 +1,8 @@
 //! What a handler gets: the request, the data as this client may see it, and the reply to write.
 //!
 //! An expired key does not exist for a handler. On a primary the lookup also deletes it, and adds a DEL to
-//! the effects.
+//! the effects. A replica or a pause only hides the key from commands that read. A command that writes always
+//! deletes it: the AOF and replicas apply that command without knowing the time, and would find the key.
 //!
 //! A handler that changes something must report it with [`Call::changed`]. The request is then propagated to
 //! the AOF and the replicas as it came, unless the handler calls [`Call::propagate`] with other commands.
@@ -47,6 +48,7 @@ impl<'a> Call<'a> {
             reply: Reply::new(out, version).with_gaps(has_gaps),
             now,
             times: Times::at(now, engine.persistence.replaying(), engine.access),
+            command: 0,
             db: session.db,
             touch: !session.no_touch,
             hashed: (0, None),

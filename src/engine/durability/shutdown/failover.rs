@@ -1,7 +1,8 @@
 //! SHUTDOWN FAILOVER: a primary lets a replica take over before it ends.
 //!
 //! In a cluster writes wait, and the primary names a replica in the replication stream. That replica has all
-//! writes when it reads its name. Otherwise the primary asks its sentinels for a failover, and serves meanwhile.
+//! writes when it reads its name. Otherwise the primary asks its sentinels for a failover, and serves as long as one
+//! is possible (`confirming.rs`).
 
 use std::time::Duration;
 
@@ -25,18 +26,27 @@ const ELECTION_MARGIN: Duration = Duration::from_secs(1);
 impl Engine {
     /// The phase in which a shutdown with FAILOVER begins.
     pub(super) fn failover_phase(&self) -> Phase {
-        let has_replica = self.replication.served().any(|(_, replica)| is_online(replica));
-        let has_sentinel = self.pubsub.subscribers(Space::Channels, HELLO_CHANNEL) > 0;
-        let obstacle = match &self.cluster {
-            _ if self.is_plain_replica() || self.sentinel.is_some() => return Phase::CatchingUp,
-            _ if !has_replica => "no replica is online",
-            Some(cluster) if cluster.myself().is_voter() => return Phase::ChoosingReplica,
-            Some(_) => "this node has no slots",
-            None if self.shutdown.how.now => "NOW leaves the sentinels no time",
-            None if has_sentinel => return Phase::AskingSentinels(None),
-            None => "no sentinel is connected",
-        };
-        give_up(obstacle)
+        if self.is_plain_replica() || self.sentinel.is_some() {
+            return Phase::CatchingUp;
+        }
+        let first =
+            if self.cluster.is_some() { Phase::ChoosingReplica } else { Phase::AskingSentinels(None) };
+        self.obstacle_to_failover().map_or(first, give_up)
+    }
+
+    fn obstacle_to_failover(&self) -> Option<&'static str> {
+        match &self.cluster {
+            _ if self.online_replicas().next().is_none() => Some("no replica is online"),
+            Some(cluster) => (!cluster.myself().is_voter()).then_some("this node has no slots"),
+            None if self.has_replica_left() => Some("a replica has left"),
+            None if self.shutdown.how.now => Some("NOW leaves the sentinels no time"),
+            None => (self.pubsub.subscribers(Space::Channels, HELLO_CHANNEL) == 0)
+                .then_some("no sentinel is connected"),
+        }
+    }
+
+    pub(super) fn online_replicas(&self) -> impl Iterator<Item = &Replica> {
+        self.replication.served().map(|(_, replica)| replica).filter(|replica| is_online(replica))
     }
 
     /// Continues the failover, if the shutdown is at that stage.
@@ -67,10 +77,22 @@ impl Engine {
     }
 
     /// The second half of the timeout is for a FAILOVER that has begun, and for replicas to catch up.
-    fn ask_sentinels(&mut self, asked_at: Option<Monotonic>, now: Monotonic) -> Phase {
+    fn reason_to_stop_asking(&self, now: Monotonic) -> Option<&'static str> {
+        let has_begun = self.replication.failover.is_under_way();
         let is_late = self.shutdown.deadline - now <= self.shutdown.patience / 2;
-        if !self.shutdown.may_wait(now) || is_late && !self.replication.failover.is_under_way() {
-            return give_up("the sentinels have not promoted a replica in time");
+        if !self.shutdown.may_wait(now) || is_late && !has_begun {
+            return Some("the sentinels have not promoted a replica in time");
+        }
+        self.obstacle_to_failover().filter(|_| !has_begun)
+    }
+
+    fn ask_sentinels(&mut self, asked_at: Option<Monotonic>, now: Monotonic) -> Phase {
+        if let Some(reason) = self.reason_to_stop_asking(now) {
+            return give_up(reason);
+        }
+        // FAILOVER asks the replicas itself, and a second question would move the offset that it waits for.
+        if !self.replication.failover.is_under_way() && self.unconfirmed_writers().next().is_some() {
+            self.ask_replicas();
         }
         if asked_at.is_some_and(|at| now - at < REQUEST_PERIOD) {
             return Phase::AskingSentinels(asked_at);

@@ -15,6 +15,7 @@
 //!
 //! With FAILOVER a primary first lets a replica take over (`failover.rs`), and then begins to catch up.
 
+mod confirming;
 mod failover;
 mod stepping;
 
@@ -63,7 +64,7 @@ impl Safeguards {
 enum Phase {
     #[default]
     Serving,
-    /// The sentinels are asked for a failover, last at this time. Writes do not wait yet.
+    /// The sentinels are asked for a failover, last at this time. Writes run, and their replies wait for the replicas.
     AskingSentinels(Option<Monotonic>),
     /// No replica in the cluster is in sync yet.
     ChoosingReplica,
@@ -84,6 +85,18 @@ impl Phase {
     fn is_failover(self) -> bool {
         matches!(self, Phase::AskingSentinels(_) | Phase::ChoosingReplica | Phase::Electing(_))
     }
+}
+
+/// Which of the writes that were accepted during a shutdown may be acknowledged to their clients.
+#[derive(Clone, Copy, Debug)]
+struct Confirmed {
+    /// Those up to this offset of the replication stream.
+    offset: u64,
+    /// The offset after the last write.
+    written: u64,
+    /// The number of replicas that were online when the shutdown began. `None` once one has left: it may be promoted
+    /// later, so the others can confirm nothing more.
+    replicas: Option<usize>,
 }
 
 /// The state of the shutdown under way, if there is one.
@@ -108,6 +121,8 @@ pub struct ShutdownState {
     written: u64,
     /// The replication offset after the last REPLCONF GETACK.
     asked_at: Option<u64>,
+    /// Exists if writes were accepted after the shutdown began.
+    confirmed: Option<Confirmed>,
 }
 
 /// What the next step depends on.
@@ -134,7 +149,7 @@ pub struct Situation {
 pub enum ShutdownStep {
     /// Call `step` again soon.
     Wait,
-    /// Rewrite the configuration file, if there is one, and call `step` again.
+    /// Write the role into the configuration file, if there is one, and call `step` again.
     SaveRole,
     /// Abort the save under way, and call `step` again soon.
     AbortSave,

@@ -39,6 +39,9 @@ impl Engine {
         if is_first && safeguards.failover {
             self.shutdown.phase = self.failover_phase();
         }
+        if is_first && self.shutdown.asks_sentinels() {
+            self.begin_confirming();
+        }
         self.hold_writes(now.mono);
         needs_task
     }
@@ -72,6 +75,7 @@ impl Engine {
 
     /// Ends a shutdown that was aborted or has failed. Writes continue.
     pub fn end_shutdown(&mut self) {
+        self.end_confirming();
         self.replication.serving.holds_pings = self.replication.failover.is_under_way();
         self.end_pause(PausePurpose::Shutdown);
         if let Some(until) = self.shutdown.election_until {
@@ -96,7 +100,7 @@ impl Engine {
 
     /// Notes the offset that replicas must reach, and asks them for an acknowledgement. This happens at the
     /// beginning, and again when a script that was running has ended.
-    fn ask_replicas(&mut self) {
+    pub(super) fn ask_replicas(&mut self) {
         let offset = self.replication_offset();
         if self.shutdown.asked_at == Some(offset) {
             return;
@@ -117,6 +121,7 @@ impl Engine {
 
     /// Decides what the shutdown does next. Call it only when all effects have been handed over.
     pub fn step_shutdown(&mut self, now: Now) -> ShutdownStep {
+        self.confirm_writes();
         self.hold_writes(now.mono);
         self.advance_shutdown_failover(now.mono);
         // The failover may have ended, or added to the replication stream.

@@ -35,7 +35,7 @@ impl Engine {
         is_due
     }
 
-    /// Removes an expired key before a command writes to it. True if it had expired. A write must not find a
+    /// Removes an expired key before a writing command uses it. True if it had expired. A write must not depend on a
     /// key that is only hidden. That can happen on a writable replica, and in a script or transaction that
     /// continues although writes are delayed.
     pub fn expire_before_write(&mut self, db: usize, key: &Key<'_>, now: Now) -> bool {

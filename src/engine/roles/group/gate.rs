@@ -55,9 +55,8 @@ impl Engine {
             return admit_without_data(state, row, intent);
         }
         let is_stale_read = (session.accepts_replica || self.config.group.replica_reads) && !changes(intent);
-        let is_for_any = if intent.touches_data() { is_stale_read } else { true };
-        let shows_nothing =
-            !intent.touches_data() && (intent.has_all(Flag::Loading) || state.data == Data::Own);
+        let is_for_any = if intent.uses_data() { is_stale_read } else { true };
+        let shows_nothing = !intent.uses_data() && (intent.has_all(Flag::Loading) || state.data == Data::Own);
         if self.follows_outsider() || shows_nothing || is_for_any && self.has_committed_data(state) {
             return Ok(false);
         }
@@ -94,7 +93,7 @@ fn changes(intent: Intent) -> bool {
 /// Its subscribers would get no messages, and its snapshots would be empty.
 fn admit_without_data(state: &GroupState, row: &Row, intent: Intent) -> Result<bool, Failure> {
     let needs_none = intent.has_all(Flag::Loading) || matches!(row.command.name, "ping" | "bgrewriteaof");
-    if needs_none && !intent.touches_data() && !intent.has_any(Flag::PubSub) {
+    if needs_none && !intent.uses_data() && !intent.has_any(Flag::PubSub) {
         return Ok(false);
     }
     let primary = state.group.primary_address().map(|primary| format!(" The primary is {primary}."));

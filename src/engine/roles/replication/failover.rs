@@ -51,6 +51,9 @@ impl Engine {
                 sometimes!("failover: role is handed over");
                 sometimes!("failover: is forced after its timeout", is_forced);
                 info!("Failover target {host}:{port} {why}.");
+                if !is_forced {
+                    self.confirm_up_to(offset);
+                }
                 self.follow(&host, port, now);
             }
             Step::GiveUp => {
