@@ -45,6 +45,7 @@ use crate::coverage::Counter;
 use crate::deployment::{Deployment, Look, Number};
 use crate::events::{Finding, Rule};
 use crate::observers::Moment;
+use crate::probe;
 use crate::runtime::SimRuntime;
 use crate::sentinels::Sentinels;
 use crate::world::World;
@@ -93,6 +94,8 @@ impl std::fmt::Debug for Onlooker {
 
 struct State {
     before: Vec<Option<Look>>,
+    /// How many full resyncs each node had completed then.
+    full_resyncs: Vec<u64>,
     /// When each node was last seen down, without settled data (as in a full resync), or with a new
     /// replication ID.
     shaken: Vec<Duration>,
@@ -111,6 +114,7 @@ impl Onlooker {
         let nodes = deployment.len();
         let state = State {
             before: vec![None; nodes],
+            full_resyncs: vec![0; nodes],
             shaken: vec![Duration::ZERO; nodes],
             data: data::Data::default(),
             compared: Duration::ZERO,
@@ -209,13 +213,17 @@ impl Onlooker {
         if all {
             state.compared = view.now;
         }
+        let count = |id| probe::times_met(id, "replica: full resync done");
+        let full_resyncs: Vec<u64> = deployment.ids().into_iter().map(count).collect();
         let judged = state
             .data
             .check(&view, &state.before, all, |node| deployment.fingerprint(node))
-            .and_then(|()| offsets::check(&view, &state.before))
+            .and_then(|()| {
+                offsets::check(&view, &state.before, |node| full_resyncs[node] > state.full_resyncs[node])
+            })
             .and_then(|()| prefix::check(&view))
             .and_then(|()| state.resync.check(&view, &state.before));
-        state.before = looks;
+        (state.before, state.full_resyncs) = (looks, full_resyncs);
         judged
     }
 

@@ -2,7 +2,7 @@
 //! A secondary replication ID is valid up to the offset at which the current one began.
 
 use super::View;
-use crate::deployment::Look;
+use crate::deployment::{Look, Number};
 use crate::events::{Rule, Step};
 
 const RISING: Rule =
@@ -14,7 +14,12 @@ const SECOND_ID: Rule = Rule::new(
 .of("P4")
 .after(Step::Stream);
 
-pub(super) fn check(view: &View<'_>, before: &[Option<Look>]) -> Result<(), String> {
+/// `has_resynced` tells whether a node has completed a full resync since `before`.
+pub(super) fn check(
+    view: &View<'_>,
+    before: &[Option<Look>],
+    has_resynced: impl Fn(Number) -> bool,
+) -> Result<(), String> {
     for (node, look) in view.nodes().filter(|(_, look)| look.is_settled) {
         if let Some((_, end)) = look.stream.second()
             && end > look.offset
@@ -30,10 +35,7 @@ pub(super) fn check(view: &View<'_>, before: &[Option<Look>]) -> Result<(), Stri
         else {
             continue;
         };
-        // A full resync discards the backlog.
-        let kept_from = |look: &Look| look.backlog.as_ref().map(|backlog| backlog.start);
-        let is_anew = look.upstream.is_some() && kept_from(look) != kept_from(earlier);
-        if earlier.id() == look.id() && look.offset < earlier.offset && !is_anew {
+        if earlier.id() == look.id() && look.offset < earlier.offset && !has_resynced(node) {
             let text =
                 format!("node {node} has gone back from {} to {} in one stream", earlier.offset, look.offset);
             return Err(RISING.broken(text).servers([node]).into());

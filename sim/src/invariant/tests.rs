@@ -66,14 +66,19 @@ fn a_promoted_node_has_what_it_had_under_the_old_name() {
 
 #[test]
 fn offsets_go_back_by_a_snapshot_only() {
-    let judge =
-        |before: Look, now: Look| offsets::check(&View { now: at(2), looks: &[Some(now)] }, &[Some(before)]);
+    let judge = |before: Look, now: Look| {
+        offsets::check(&View { now: at(2), looks: &[Some(now)] }, &[Some(before)], |_| false)
+    };
     assert!(judge(primary(1, 30), primary(1, 40)).is_ok());
     assert!(judge(primary(1, 30), primary(1, 20)).is_err());
     assert!(judge(primary(1, 30), primary(2, 20)).is_ok());
-    let mut resynced = replica(1, 20, Link::Connected);
-    resynced.backlog = Some(20..20);
-    assert!(judge(replica(1, 30, Link::Connect), resynced).is_ok());
+    let (before, now) = ([Some(replica(1, 30, Link::Connect))], [Some(replica(1, 20, Link::Connected))]);
+    for has_resynced in [false, true] {
+        assert_eq!(
+            offsets::check(&View { now: at(2), looks: &now }, &before, |_| has_resynced).is_ok(),
+            has_resynced
+        );
+    }
     let mut promoted = primary(1, 40);
     promoted.stream.promote(id(2));
     assert!(judge(primary(1, 40), promoted.clone()).is_ok());

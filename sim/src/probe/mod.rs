@@ -54,7 +54,7 @@ struct SimProbe;
 impl Probe for SimProbe {
     fn meet(&self, name: &'static str) {
         let Some(node) = running_server() else { return };
-        let times = on_points(|points| points.meet(name)).unwrap_or_default();
+        let times = on_points(|points| points.meet(node, name)).unwrap_or_default();
         events::met(name);
         wake_waiters(Met { name, node, times });
     }
@@ -184,6 +184,11 @@ impl Drop for Buggifier {
     fn drop(&mut self) {
         on_points(|points| points.buggifiers -= 1);
     }
+}
+
+/// How often a node has met a point in this run.
+pub(crate) fn times_met(node: NodeId, name: &'static str) -> u64 {
+    on_points(|points| points.met_by.get(&(node, name)).copied()).flatten().unwrap_or(0)
 }
 
 /// Whether a server has taken the rare branch of this name at this true time or later.

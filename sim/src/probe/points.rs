@@ -42,6 +42,8 @@ pub(super) struct Points {
     /// For each node, by its number, whether it has started a server.
     servers: Vec<bool>,
     pub met: BTreeMap<&'static str, u64>,
+    /// How often each node has met each point, in all its processes.
+    pub met_by: BTreeMap<(NodeId, &'static str), u64>,
     constants: BTreeMap<&'static str, Option<u64>>,
     branches: BTreeMap<&'static str, Branch>,
 }
@@ -55,6 +57,7 @@ impl Points {
             buggifiers: 0,
             servers: Vec::new(),
             met: BTreeMap::new(),
+            met_by: BTreeMap::new(),
             constants: BTreeMap::new(),
             branches: BTreeMap::new(),
         }
@@ -76,7 +79,8 @@ impl Points {
     }
 
     /// Counts a name. Returns how often it has been met.
-    pub fn meet(&mut self, name: &'static str) -> u64 {
+    pub fn meet(&mut self, node: NodeId, name: &'static str) -> u64 {
+        *self.met_by.entry((node, name)).or_default() += 1;
         let times = self.met.entry(name).or_default();
         *times += 1;
         *times
