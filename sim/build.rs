@@ -2,13 +2,15 @@
 //! server's points and the transcripts.
 #![allow(clippy::disallowed_methods, reason = "a build script is not simulated")]
 
+#[path = "src/scenario/transcripts/sources.rs"]
+mod sources;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 fn main() {
     list_points().expect("the server's sources can be read");
-    list_transcripts().expect("the transcripts can be read");
     // The variable PROFILE only tells `debug` from `release`. The name of any other profile appears only in
     // OUT_DIR, which is `.../PROFILE/build/.../out`.
     let out = PathBuf::from(std::env::var_os("OUT_DIR").unwrap_or_default());
@@ -17,6 +19,7 @@ fn main() {
         Some("debug") => "dev",
         other => other.unwrap_or("release"),
     };
+    list_transcripts(profile).expect("the transcripts can be read");
     println!("cargo::rustc-env=SEAWALL_SIM_PROFILE={profile}");
     println!("cargo::rerun-if-changed=build.rs");
 }
@@ -30,7 +33,8 @@ fn list_points() -> std::io::Result<()> {
 }
 
 fn add_points(path: &Path, names: &mut BTreeSet<String>) -> std::io::Result<()> {
-    if path.is_dir() {
+    // The tools are not simulated, and a change in one must not rebuild the simulator.
+    if path.is_dir() && !path.ends_with("src/tools") {
         return fs::read_dir(path)?.try_for_each(|entry| add_points(&entry?.path(), names));
     }
     if path.extension().is_some_and(|extension| extension == "rs") && !path.ends_with("base/probe.rs") {
@@ -42,20 +46,14 @@ fn add_points(path: &Path, names: &mut BTreeSet<String>) -> std::io::Result<()> 
     Ok(())
 }
 
-/// Writes an array with the path and the text of each transcript to transcripts.rs.
-fn list_transcripts() -> std::io::Result<()> {
-    let mut rows = BTreeSet::new();
-    for root in ["tests/transcripts", "sim/transcripts"] {
-        println!("cargo::rerun-if-changed=../{root}");
-        for folder in fs::read_dir(format!("../{root}"))?.flatten().filter(|entry| entry.path().is_dir()) {
-            for file in fs::read_dir(folder.path())?.flatten() {
-                let path = format!("{root}/{}/{}", folder.file_name().display(), file.file_name().display());
-                if path.ends_with(".txt") {
-                    rows.insert(format!("({path:?}, {:?}),\n", fs::read_to_string(file.path())?));
-                }
-            }
-        }
+/// Writes an array with the path and the text of each transcript to transcripts.rs. It is empty in the profiles for
+/// development, which read the files when they run: an edited transcript then needs no build.
+fn list_transcripts(profile: &str) -> std::io::Result<()> {
+    let mut rows = Vec::new();
+    if !matches!(profile, "dev" | "sweep") {
+        sources::ROOTS.iter().for_each(|root| println!("cargo::rerun-if-changed=../{root}"));
+        rows.extend(sources::read(Path::new(".."))?);
     }
     let out = PathBuf::from(std::env::var_os("OUT_DIR").unwrap_or_default());
-    fs::write(out.join("transcripts.rs"), format!("[{}]", String::from_iter(rows)))
+    fs::write(out.join("transcripts.rs"), format!("{rows:?}"))
 }

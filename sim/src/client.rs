@@ -9,8 +9,10 @@ use seawall_base::protocol::client::{Decoder, Value, encode};
 use seawall_runtime::Runtime;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use crate::environment::NodeId;
 use crate::events::traffic::Tap;
 use crate::runtime::{SimRuntime, SimStream};
+use crate::world::World;
 
 /// One connection to a node.
 pub struct Client {
@@ -43,7 +45,7 @@ impl Client {
 
     /// Sends any bytes, such as a part of a command.
     pub async fn send_bytes(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.tap.on_send(bytes);
+        self.tap.on_send(bytes, clock_ms_at);
         SimRuntime::timeout(self.patience, self.stream.write_all(bytes)).await?
     }
 
@@ -72,4 +74,12 @@ impl Client {
         self.send(&[command]).await?;
         self.receive().await
     }
+}
+
+/// The wall clock of the server at an address, in Unix milliseconds.
+fn clock_ms_at(address: SocketAddr) -> i64 {
+    World::current().on_env(|env| {
+        let server = env.node_at(NodeId::SCENARIO, address.ip()).unwrap_or(NodeId::SCENARIO);
+        env.node(server).clock.wall(env.now).millis()
+    })
 }

@@ -1,5 +1,6 @@
 //! The interface for scenarios: [`Simulation`] runs a world from a seed, adds nodes to it and injects faults.
 
+use std::any::Any;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -8,6 +9,7 @@ use std::io;
 use std::net::IpAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
+use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Once;
 use std::time::Duration;
@@ -70,6 +72,9 @@ impl<T> RunReport<T> {
     }
 }
 
+type Returned = Box<dyn Any + Send>;
+type Scenario = Box<dyn FnOnce(Simulation) -> Pin<Box<dyn Future<Output = Returned>>> + Send>;
+
 /// A handle on the simulated world, for scenarios. Cheap to clone.
 #[derive(Clone)]
 pub struct Simulation {
@@ -94,6 +99,21 @@ impl Simulation {
         T: Send + 'static,
         F: Future<Output = T> + 'static,
     {
+        let scenario: Scenario =
+            Box::new(|sim| Box::pin(async { Box::new(scenario(sim).await) as Returned }));
+        let RunReport { outcome, trace_hash, trace_entries, coverage, virtual_time, .. } =
+            Simulation::run_boxed(seed, options, scenario);
+        let outcome = match outcome {
+            Outcome::Finished(value) => {
+                Outcome::Finished(*value.downcast().expect("the scenario returns this type"))
+            }
+            Outcome::Panicked(message) => Outcome::Panicked(message),
+        };
+        RunReport { seed, outcome, trace_hash, trace_entries, coverage, virtual_time }
+    }
+
+    /// It has no type parameters, so the thread and the executor are compiled once for all scenarios.
+    fn run_boxed(seed: u64, options: Options, scenario: Scenario) -> RunReport<Returned> {
         name_runs_in_panics();
         let sink = Handle::current();
         // madsim makes std's hash maps repeatable only on a thread that has not used one before.
@@ -135,11 +155,7 @@ fn name_runs_in_panics() {
     });
 }
 
-fn run_here<T: 'static, F: Future<Output = T> + 'static>(
-    seed: u64,
-    options: Options,
-    scenario: impl FnOnce(Simulation) -> F + 'static,
-) -> RunReport<T> {
+fn run_here(seed: u64, options: Options, scenario: Scenario) -> RunReport<Returned> {
     SEED.set(Some(seed));
     crate::probe::begin(seed);
     let time_limit = options.time_limit;
@@ -163,10 +179,7 @@ fn run_here<T: 'static, F: Future<Output = T> + 'static>(
 
 /// Runs the scenario as a task of node 0, and collects the facts for the report before the world is torn
 /// down.
-async fn execute<T: 'static, F: Future<Output = T> + 'static>(
-    world: Rc<World>,
-    scenario: impl FnOnce(Simulation) -> F + 'static,
-) -> (T, Facts) {
+async fn execute(world: Rc<World>, scenario: Scenario) -> (Returned, Facts) {
     let (sender, receiver) = oneshot::channel();
     let simulation = Simulation { world: Rc::clone(&world) };
     let task = async move {
@@ -204,7 +217,7 @@ impl Facts {
     }
 }
 
-fn message_of(panic: &(dyn std::any::Any + Send)) -> String {
+fn message_of(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("a panic without a message").to_string()
 }

@@ -90,7 +90,8 @@ impl<'a> Reporter<'a> {
     pub fn add_transcript(&mut self, transcript: &Transcript, report: &Report) -> Result<String, String> {
         let (Settings { seed, plant }, path) = (report.settings, quoted(transcript.path()));
         let bug = plant.map(|bug| format!(" --bug {}", bug.name())).unwrap_or_default();
-        let replay = format!("{} transcript {path} --seeds {seed}..{}{bug}", program(), seed + 1);
+        let world = if transcript.is_quiet { " --quiet-world" } else { "" };
+        let replay = format!("{} transcript {path} --seeds {seed}..{}{bug}{world}", program(), seed + 1);
         let printed = match &report.judgement {
             Judgement::Failed(why) | Judgement::Inconclusive(why) => why.as_str(),
             Judgement::Passed => "Each reply is as the transcript says.",

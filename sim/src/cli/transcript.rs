@@ -29,6 +29,9 @@ pub struct Transcripts {
     /// Print faults, roles, votes and the log of the nodes during each run
     #[arg(long)]
     log: bool,
+    /// Play with fixed latencies and without small limits, so that the seed hardly matters
+    #[arg(long)]
+    quiet_world: bool,
     /// Print the paths of the transcripts, and play none
     #[arg(long)]
     list: bool,
@@ -37,7 +40,8 @@ pub struct Transcripts {
 }
 
 pub fn transcript(arguments: &Transcripts) -> Result<ExitCode, String> {
-    let chosen = choose(&arguments.names).map_err(|why| why.replace(char::is_control, "?"))?;
+    let mut chosen = choose(&arguments.names).map_err(|why| why.replace(char::is_control, "?"))?;
+    chosen.iter_mut().for_each(|transcript| transcript.is_quiet = arguments.quiet_world);
     let bug = find_bug(&arguments.bug)?;
     check_outputs(&arguments.files)?;
     if arguments.list {

@@ -9,17 +9,15 @@ use seawall_base::protocol::client::Value;
 use seawall_config::Config;
 
 use super::sink::{self, Sink};
-use crate::deployment::Number;
 use crate::environment::NodeId;
-use crate::world::World;
 
 /// The connections of all clients, and the first configuration of each server and sentinel.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Traffic {
     pub connections: Vec<Connection>,
     pub configs: BTreeMap<NodeId, Config>,
-    /// The members of a group that have served, each with the time from which it did.
-    pub primaries: Vec<(Duration, Number)>,
+    /// The numbers of the members of a group that have served, each with the time from which it did.
+    pub primaries: Vec<(Duration, usize)>,
     /// Whether the run has called `Simulation::stress`.
     pub is_stressed: bool,
 }
@@ -60,12 +58,10 @@ impl Tap {
         Tap(index.get())
     }
 
-    pub fn on_send(self, bytes: &[u8]) {
+    /// `clock_ms_at` reads the wall clock of the server at an address.
+    pub fn on_send(self, bytes: &[u8], clock_ms_at: impl FnOnce(SocketAddr) -> i64) {
         let Some((index, to)) = self.0 else { return };
-        let clock_ms = World::current().on_env(|env| {
-            let server = env.node_at(NodeId::SCENARIO, to.ip()).unwrap_or(NodeId::SCENARIO);
-            env.node(server).clock.wall(env.now).millis()
-        });
+        let clock_ms = clock_ms_at(to);
         with(|sink| {
             let send = Send { at: sink.now, clock_ms, bytes: bytes.to_vec(), is_redirected: false };
             sink.record.traffic.connections[index].sends.push(send);
@@ -93,7 +89,7 @@ pub(crate) fn note_config(config: &Config, is_stressed: bool) {
 }
 
 /// Notes which member of a group has served last.
-pub(crate) fn note_primary(node: Number) {
+pub(crate) fn note_primary(node: usize) {
     with(|sink| {
         let primaries = &mut sink.record.traffic.primaries;
         if primaries.last().is_none_or(|(_, last)| *last != node) {

@@ -71,8 +71,23 @@ where
     T: Default + Send + 'static,
     F: Future<Output = (Result<(), String>, T)> + 'static,
 {
+    run_in(Options::default(), scenario, settings, simulate, judge)
+}
+
+/// Runs a scenario as [`run`] does, in a world with these options.
+pub(super) fn run_in<T, F>(
+    options: Options,
+    scenario: &'static str,
+    settings: Settings,
+    simulate: impl FnOnce(Simulation, Option<Bug>) -> F + Send + 'static,
+    judge: fn(T) -> Judged,
+) -> Report
+where
+    T: Default + Send + 'static,
+    F: Future<Output = (Result<(), String>, T)> + 'static,
+{
     let bug = settings.plant;
-    let report = Simulation::run(settings.seed, Options::default(), move |sim| {
+    let report = Simulation::run(settings.seed, options, move |sim| {
         sim.stress();
         simulate(sim, bug)
     });

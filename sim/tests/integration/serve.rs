@@ -142,7 +142,13 @@ fn only_the_addresses_of_a_cluster_are_rewritten() {
     assert_eq!(control.call("HEAL"), "+OK");
     assert_eq!(node.receive(), Some(Value::Simple("PONG".into())));
 
-    assert!(Command::new("kill").arg(served.child.id().to_string()).status().expect("it starts").success());
+    assert!(
+        Command::new("sh")
+            .args(["-c", &format!("kill {}", served.child.id())])
+            .status()
+            .expect("it starts")
+            .success()
+    );
     assert!(served.child.wait().expect("it ends").success());
 }
 

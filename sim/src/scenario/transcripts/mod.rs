@@ -12,15 +12,23 @@ mod layout;
 mod local;
 mod mistakes;
 mod socket;
+mod sources;
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use seawall_checker::History;
 use seawall_transcript::{Identity, Recording, Script, Servers};
 
 use super::harness::{self, Judged};
 use super::{Judgement, Report, Scenario, Settings};
+use crate::bugs::Bug;
 use crate::events::{Rule, printable};
+use crate::options::Options;
+use crate::probe;
+use crate::simulation::Simulation;
 use layout::Layout;
 
 pub(super) const SCENARIO: Scenario = Scenario {
@@ -32,8 +40,20 @@ pub(super) const SCENARIO: Scenario = Scenario {
 
 const AS_WRITTEN: Rule = Rule::new("as-written", "The servers reply as the transcript says.");
 
-/// The path and the text of each transcript of the project.
-const BUILT_IN: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/transcripts.rs"));
+/// The path and the text of each transcript, in a program that may be installed without its sources.
+const EMBEDDED: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/transcripts.rs"));
+const PROJECT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+/// The text of each transcript of the project, by its path.
+static BUILT_IN: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| match EMBEDDED {
+    [] => sources::read(PROJECT.as_ref()).unwrap_or_else(|error| {
+        panic!(
+            "this build reads transcripts from {PROJECT}, and only a release build has them inside: {error}"
+        )
+    }),
+    all => all.iter().map(|(path, text)| (path.to_string(), text.to_string())).collect(),
+});
+/// The time that each segment, sync and lookup takes in a quiet world.
+const QUIET_LATENCY: Range<Duration> = Duration::from_micros(1000)..Duration::from_micros(1001);
 /// This many successive seeds play each transcript once.
 const PARTS: usize = 20;
 /// The transcripts below `tests/transcripts/` that need a real machine.
@@ -56,6 +76,9 @@ pub struct Transcript {
     path: Arc<str>,
     script: Arc<Script>,
     layout: Option<Arc<Layout>>,
+    /// Whether it is played with fixed latencies, and without small limits.
+    #[doc(hidden)]
+    pub is_quiet: bool,
 }
 
 impl Transcript {
@@ -81,7 +104,12 @@ impl Transcript {
         if script.steps.is_empty() {
             return Err(format!("{path}: there is no request"));
         }
-        Ok(Transcript { path: path.into(), script: Arc::new(script), layout: layout.map(Arc::new) })
+        Ok(Transcript {
+            path: path.into(),
+            script: Arc::new(script),
+            layout: layout.map(Arc::new),
+            is_quiet: false,
+        })
     }
 
     /// The path of its file.
@@ -92,14 +120,30 @@ impl Transcript {
     /// Plays it in a world of its own.
     pub fn run(&self, settings: Settings) -> Report {
         let transcript = self.clone();
-        let simulate = async |sim, bug| match transcript.layout.clone() {
-            _ if !transcript.script.is_for(&Identity::ours()) => (Ok(()), ()),
-            Some(layout) => (deployed::play(sim, bug, &transcript, &layout).await, ()),
-            None => (local::play(sim, bug, transcript).await, ()),
-        };
-        harness::run(SCENARIO.name, settings, simulate, |()| {
+        let simulate = async |sim, bug| (transcript.play(sim, bug).await, ());
+        harness::run_in(self.world(), SCENARIO.name, settings, simulate, |()| {
             Judged::of_history(Judgement::Passed, History::new())
         })
+    }
+
+    fn world(&self) -> Options {
+        let mut options = Options::default();
+        if self.is_quiet {
+            (options.network.link.latency, options.disk.sync_latency) = (QUIET_LATENCY, QUIET_LATENCY);
+        }
+        options
+    }
+
+    async fn play(self, sim: Simulation, bug: Option<Bug>) -> Result<(), String> {
+        if self.is_quiet {
+            probe::keep_limits();
+            sim.change_lookups(|lookups| lookups.latency = QUIET_LATENCY);
+        }
+        match self.layout.clone() {
+            _ if !self.script.is_for(&Identity::ours()) => Ok(()),
+            Some(layout) => deployed::play(sim, bug, &self, &layout).await,
+            None => local::play(sim, bug, self).await,
+        }
     }
 
     fn folder(&self) -> Option<&str> {
@@ -107,13 +151,13 @@ impl Transcript {
     }
 }
 
-fn playable() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
+fn playable() -> impl Iterator<Item = (&'static String, &'static String)> {
     let is_left_out =
         |path: &str| path.strip_prefix("tests/transcripts/").is_some_and(|it| LEFT_OUT.contains(&it));
     BUILT_IN.iter().filter(move |(path, _)| !is_left_out(path))
 }
 
-fn parse_built_in((path, text): &(&str, &str)) -> Transcript {
+fn parse_built_in((path, text): (&String, &String)) -> Transcript {
     Transcript::parse(path, text).unwrap_or_else(|error| panic!("{error}"))
 }
 
