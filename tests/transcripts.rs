@@ -52,11 +52,18 @@ fn main() -> ExitCode {
         let (target, recording) = (Arc::clone(&target), Arc::clone(&recording));
         let name = path.strip_prefix(&root).unwrap_or(&path).with_extension("");
         let name = name.display().to_string();
-        let is_left_out = target.identity.is_group && group::is_left_out(&name);
+        let is_left_out =
+            target.identity.is_group && group::is_left_out(&name) || is_for_others(&path, &target);
         Trial::test(name.clone(), move || run(&name, ("", &path), &target, &recording).map_err(Failed::from))
             .with_ignored_flag(is_left_out)
     });
     libtest_mimic::run(&arguments, trials.chain(with_files(&target)).collect()).exit_code()
+}
+
+/// Whether a transcript's `only` line excludes this server. One that cannot be read is played, and fails.
+fn is_for_others(path: &Path, target: &Target) -> bool {
+    let script = std::fs::read_to_string(path).ok().and_then(|text| Script::parse(&text).ok());
+    script.is_some_and(|script| !script.is_for(&target.identity))
 }
 
 /// The transcripts that begin with recorded files. Only a single server of ours loads these.
@@ -81,16 +88,13 @@ fn run(
 ) -> Result<(), String> {
     let text = prelude.to_owned() + &std::fs::read_to_string(path).map_err(|error| error.to_string())?;
     let script = Script::parse(&text).map_err(|error| format!("{}:{error}", path.display()))?;
-    if !script.is_for(&target.identity) {
-        return Ok(());
-    }
     let processes = finish(Processes::launch(target, &script))?;
     let played = finish(play(&script, &processes, &target.identity, recording));
     let verdict = played.verdict(&path.display().to_string());
     if let Some(text) = played.recorded(&script) {
         std::fs::write(path, text).map_err(|error| error.to_string())?;
     }
-    verdict?;
+    verdict.map_err(|why| format!("{why}\n{}", processes.logs()))?;
     processes.group.as_ref().map_or(Ok(()), |group| group.compare_data(name))
 }
 

@@ -1,4 +1,4 @@
-//! Tests with real processes: our server, and those of Redis and Valkey where they are installed.
+//! Tests with real processes: those that need Redis, Valkey or root are ignored, and `ci/test servers` runs them.
 #![allow(
     clippy::disallowed_methods,
     clippy::disallowed_types,

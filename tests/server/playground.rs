@@ -58,6 +58,8 @@ fn a_cluster_replaces_a_killed_primary() {
     assert_eq!(read, "\"b\"\n");
 }
 
+/// The one failover of real servers in `ci/test`. What a group promises does not depend on how busy the machine is.
+#[test]
 fn a_group_loses_nothing_in_a_partition_or_a_crash() {
     let [cut, _, killed] = play("group", ["cut primary", "heal", "kill primary"]);
     for report in [cut, killed] {
@@ -99,7 +101,6 @@ fn each_topology_survives_a_fault_and_reports_it() {
     let plays = [
         sentinels_replace_a_killed_primary,
         a_cluster_replaces_a_killed_primary,
-        a_group_loses_nothing_in_a_partition_or_a_crash,
         a_promotion_by_hand_loses_what_a_cut_has_held_back,
         replicas_that_follow_each_other_are_not_waited_for,
         a_single_server_keeps_its_writes_unless_it_is_wiped,

@@ -3,7 +3,6 @@
 
 use std::io::Write;
 use std::os::unix::net::UnixStream;
-use std::process::Command;
 
 use seawall::protocol::client::{Value, encode};
 
@@ -284,12 +283,9 @@ fn who_cannot_save_takes_no_writes() {
 }
 
 #[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
 fn files_go_to_real_servers_and_back() {
     for program in ["redis-server", "redis8-server", "valkey9-server"] {
-        if Command::new(program).arg("--version").output().is_err() {
-            eprintln!("{program} is not there: left out");
-            continue;
-        }
         let test_dir = TestDir::new(program);
         let ours = Server::start(OURS, &test_dir.0, &[]);
         fill(&mut ours.client());

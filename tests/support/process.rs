@@ -14,6 +14,7 @@ use crate::ports;
 pub const OURS: &str = env!("CARGO_BIN_EXE_seawall");
 /// A general timeout, which is long enough for a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(120);
+const LOG_SHOWN_BYTES: usize = 8192;
 
 /// A directory for one test. It is removed at the end.
 pub struct TestDir(pub PathBuf);
@@ -50,13 +51,24 @@ pub struct Server {
     pub port: u16,
     /// Removed after the process has ended.
     own_dir: Option<TestDir>,
+    /// Has the file with what the process prints. Tests look at the files in its working directory.
+    log_dir: TestDir,
 }
 
 impl Server {
     /// Runs a command that is to listen at this port.
     pub fn of(command: &mut Command, port: u16) -> std::io::Result<Server> {
-        let process = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
-        Ok(Server { process, port, own_dir: None })
+        let log_dir = TestDir::new("log");
+        let log = std::fs::File::create(log_dir.0.join("log"))?;
+        let process = command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).spawn()?;
+        Ok(Server { process, port, own_dir: None, log_dir })
+    }
+
+    /// The last lines that the process has printed.
+    pub fn log(&self) -> String {
+        let bytes = std::fs::read(self.log_dir.0.join("log")).unwrap_or_default();
+        let text = String::from_utf8_lossy(&bytes[bytes.len().saturating_sub(LOG_SHOWN_BYTES)..]);
+        format!("--- the log of the server at port {}\n{text}", self.port)
     }
 
     pub fn owning(mut self, test_dir: TestDir) -> Server {
@@ -82,7 +94,7 @@ impl Server {
         let (file, options) = options.split_at(usize::from(has_file));
         command.args(file).args(["--port", &port.to_string(), "--bind", "127.0.0.1"]);
         command.args(["--enable-debug-command", "yes"]).args(options);
-        Server::of(command.current_dir(test_dir), port).unwrap()
+        Server::of(command.current_dir(test_dir), port).expect(program)
     }
 
     /// Starts a server and waits until it has loaded its data.
@@ -138,8 +150,9 @@ impl Server {
 
     /// Sends a signal, such as `TERM`.
     pub fn signal(&self, name: &str) {
-        let number = self.process.id().to_string();
-        assert!(Command::new("kill").args(["-s", name, &number]).status().unwrap().success());
+        // A minimal system has only the shell's `kill`.
+        let line = format!("kill -s {name} {}", self.process.id());
+        assert!(Command::new("sh").args(["-c", &line]).status().unwrap().success());
     }
 
     /// Sends SIGKILL, as in a crash.
@@ -172,6 +185,9 @@ impl Drop for Server {
     fn drop(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();
+        if std::thread::panicking() {
+            eprintln!("{}", self.log());
+        }
     }
 }
 

@@ -81,6 +81,11 @@ impl<'a> Processes<'a> {
         Ok(all)
     }
 
+    /// The ends of the servers' logs.
+    pub fn logs(&self) -> String {
+        self.servers.iter().map(Server::log).collect()
+    }
+
     /// Starts a process with the arguments that belong to its port and directory.
     async fn start(
         &mut self,
@@ -105,7 +110,7 @@ impl<'a> Processes<'a> {
                 return Ok(());
             }
             if server.has_ended() {
-                return Err(format!("ended with {}", server.ended()));
+                return Err(format!("ended with {}\n{}", server.ended(), server.log()));
             }
             std::thread::sleep(Duration::from_millis(2));
         }

@@ -9,7 +9,7 @@
   page      the status page in Chromium: healthy, in a failover and after it, with markup in names, narrow and wide
   traces    a collector decodes one trace for each failover, a slow request, and those of the manual's traced client
 
-It takes about ten minutes, most of which alerts wait. With --quick, which CI runs, a pending alert counts, no node
+It takes about ten minutes, most of which alerts wait. With --quick, which ci/test all runs, a pending alert counts, no node
 is cut off, and fewer pages are opened.
 A part whose programs are missing is left out; `ci/install monitoring` installs them.
 
@@ -134,7 +134,7 @@ def run(options: argparse.Namespace, home: Path) -> None:
 def parsed() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--ours", help="the program to test (default: SERVER, or else it is built)")
-    parser.add_argument("--quick", action="store_true", help="what CI runs")
+    parser.add_argument("--quick", action="store_true", help="what ci/test all runs")
     parser.add_argument("--only", nargs="+", choices=NEEDS, default=list(NEEDS), metavar="PART", help="these parts")
     parser.add_argument("--pictures", type=Path, metavar="DIR", help="save a picture of each state of the page")
     parser.add_argument("--cost", action="store_true", help="measure a scrape instead")

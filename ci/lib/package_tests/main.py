@@ -8,7 +8,7 @@
   chart      helm installs each mode into a real API server, and refuses mistakes
   workflow   actionlint
 
---quick runs only those, and leaves out one whose tools are missing. These take a quarter of an hour:
+--quick runs only those. These take a quarter of an hour:
 
   lintian    no error in the deb
   deb        install, upgrade and purge in a fresh Debian
@@ -70,16 +70,14 @@ TESTS = {
 }
 
 
-def possible(names: list[str], may_leave_out: bool) -> list[str]:
+def with_tools(names: list[str]) -> list[str]:
     if any(CONDA_PROGRAMS & set(TESTS[name].tools) for name in names):
         install_from_conda()
     lacks = {name: [tool for tool in ["ip", *TESTS[name].tools] if not shutil.which(tool)] for name in names}
     for name, tools in lacks.items():
-        if tools and not may_leave_out:
-            raise Failed(f"the test {name} needs {', '.join(tools)}")
         if tools:
-            print(f"{name:9} left out: {', '.join(tools)} is not installed")
-    return [name for name in names if not lacks[name]]
+            raise Failed(f"the test {name} needs {', '.join(tools)}")
+    return names
 
 
 def make_packages(names: list[str], program: str | None, output: Path) -> Path:
@@ -106,7 +104,7 @@ def passes(name: str, packages: Path) -> bool:
 def read_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("tests", nargs="*", metavar="TEST")
-    parser.add_argument("--quick", action="store_true", help="the tests that CI runs")
+    parser.add_argument("--quick", action="store_true", help="the tests that ci/test all runs")
     source = parser.add_mutually_exclusive_group()
     source.add_argument("--ours", metavar="PROGRAM", help="what is packaged: by default $SERVER, or else Seawall is built")
     source.add_argument("--packages", type=Path, metavar="DIRECTORY", help="packages that ci/package has made")
@@ -117,7 +115,7 @@ def read_arguments() -> argparse.Namespace:
 
 
 def run_tests(arguments: argparse.Namespace) -> bool:
-    names = possible(arguments.tests or list(QUICK if arguments.quick else TESTS), arguments.quick)
+    names = with_tools(arguments.tests or list(QUICK if arguments.quick else TESTS))
     if "deb" in names:
         # Now, while there is a network.
         base_layer(may_be_old=True)
@@ -130,8 +128,8 @@ def run_tests(arguments: argparse.Namespace) -> bool:
 def main() -> None:
     arguments = read_arguments()
     if geteuid() != 0:
-        print("Not root: left out." if arguments.quick else "ci/test-packages needs root.")
-        sys.exit(0 if arguments.quick else 2)
+        print("ci/test-packages needs root.")
+        sys.exit(2)
     exit_on_signals()
     try:
         sys.exit(0 if run_tests(arguments) else 1)

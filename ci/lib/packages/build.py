@@ -32,6 +32,8 @@ def cargo_build(*options: str) -> None:
     # jemalloc works only with pages up to the size that it was built for, and Arm kernels have up to 64 KB.
     pages = {"JEMALLOC_SYS_WITH_LG_PAGE": "16"} if platform.machine() == "aarch64" else {}
     words = [*WITH_CARGO, "cargo", "build", "--locked", "--release", "--package", "seawall", "--bin", "seawall", *options]
+    # For the archive of symbols.
+    words += ["--config", 'profile.release.debug = "line-tables-only"']
     if subprocess.run(words, cwd=ROOT, env={**os.environ, **pages}, stdout=sys.stderr, check=False).returncode:
         raise Failed("the release build has failed")
 

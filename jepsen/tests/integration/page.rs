@@ -1,4 +1,4 @@
-//! Tests the page with charts in a real browser. Skipped if there is no `chromium` on the PATH.
+//! Tests the page with charts in a real browser.
 #![allow(clippy::disallowed_methods, reason = "a test with files and a browser")]
 
 use std::path::{Path, PathBuf};
@@ -50,11 +50,9 @@ fn look(browser: &Path, page: &str, width: u32) -> (String, String) {
 }
 
 #[test]
+#[ignore = "needs Chromium: ci/test harnesses"]
 fn a_browser_shows_verdict_faults_and_nodes_without_complaint() {
-    let Some(browser) = find("chromium") else {
-        eprintln!("left out: there is no chromium on the PATH");
-        return;
-    };
+    let browser = find("chromium").expect("chromium is on the PATH");
     // The console must show executed scripts, or an empty one would prove nothing.
     assert!(look(&browser, HOSTILE, 800).1.contains("carried out"));
     let (outcomes, promise) = (outcomes(), promises::REPLICATION);

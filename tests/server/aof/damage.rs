@@ -140,6 +140,7 @@ const LOAD: &[&str] = &["--aof-load-truncated", "yes"];
 const REFUSE: &[&str] = &["--aof-load-truncated", "no"];
 
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn a_torn_end_is_cut_if_that_is_wanted() {
     for (number, bytes) in [1, 2, 3, 8, 13, 25].into_iter().enumerate() {
         let cut = |home: &Path| {
@@ -156,6 +157,7 @@ fn a_torn_end_is_cut_if_that_is_wanted() {
 }
 
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn a_transaction_that_does_not_end_is_cut_if_that_is_wanted() {
     for (number, name) in [b"EXEC".as_slice(), b"INCR"].into_iter().enumerate() {
         for torn in [0, 7] {
@@ -177,6 +179,7 @@ fn a_transaction_that_does_not_end_is_cut_if_that_is_wanted() {
 }
 
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn what_is_damaged_in_the_middle_is_refused() {
     let damages: [(&str, Change); 6] = [
         ("no-command", |file| {
@@ -207,6 +210,7 @@ fn what_is_damaged_in_the_middle_is_refused() {
 /// After power loss a file may have grown while its data was not written. Then it ends with zeros. Redis
 /// refuses such a file.
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn zeros_at_the_end_are_torn() {
     let zeros = |home: &Path| change(&last(home), |file| file.extend([0; 100]));
     let [(theirs, _), (ours, left)] = both("zeros", LOAD, zeros);
@@ -218,6 +222,7 @@ fn zeros_at_the_end_are_torn() {
 }
 
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn only_the_last_file_may_be_torn() {
     for (number, index) in [0, 1].into_iter().enumerate() {
         let cut = |home: &Path| change(&of(home, index), |file| file.truncate(file.len() - 3));
@@ -230,6 +235,7 @@ fn only_the_last_file_may_be_torn() {
 }
 
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn missing_files_are_missed() {
     for index in 0..3 {
         let remove = |home: &Path| fs::remove_file(of(home, index)).unwrap();
@@ -238,6 +244,7 @@ fn missing_files_are_missed() {
 }
 
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn files_may_be_empty() {
     for index in 1..3 {
         let empty = |home: &Path| change(&of(home, index), Vec::clear);
@@ -248,6 +255,7 @@ fn files_may_be_empty() {
 }
 
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn a_manifest_that_is_wrong_is_refused() {
     let texts: [(&str, Rewording); 9] = [
         ("cut", |text| text[..text.len() - 4].to_owned()),
@@ -274,6 +282,7 @@ fn a_manifest_that_is_wrong_is_refused() {
 
 /// Annotations are ignored, even if they are not timestamps.
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn remarks_are_passed_over() {
     let remark = |home: &Path| {
         change(&last(home), |file| {
@@ -291,6 +300,7 @@ fn remarks_are_passed_over() {
 /// If a command fails while the AOF is loaded, a real server ignores that, and its effect is missing. Seawall
 /// does not start.
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn commands_that_fail_are_not_passed_over() {
     let fail = |home: &Path| {
         change(&last(home), |file| file.extend(b"*3\r\n$4\r\nSADD\r\n$6\r\nlist:1\r\n$1\r\nx\r\n"));

@@ -9,14 +9,13 @@ use seawall::protocol::client::Value;
 use super::content::{assert_same, content};
 use super::data::{Kinds, OPTIONS, await_rewrite, fill};
 use super::files;
+use super::programs::programs;
 use super::travel::expected;
 use crate::process::{OURS, Server, TestDir, ok};
 
-const PROGRAMS: [&str; 2] = ["redis-server", OURS];
-
 #[test]
 fn the_data_is_loaded_from_the_aof() {
-    for (number, program) in PROGRAMS.into_iter().enumerate() {
+    for (number, program) in programs().enumerate() {
         let test_dir = TestDir::new(&format!("loadaof-{number}"));
         let server = Server::start(program, &test_dir.0, OPTIONS);
         let mut client = server.client();
@@ -36,7 +35,7 @@ fn the_data_is_loaded_from_the_aof() {
 /// With `appendonly no`, the AOF that BGREWRITEAOF has created is loaded.
 #[test]
 fn an_aof_that_is_off_is_loaded_as_it_was_written() {
-    for (number, program) in PROGRAMS.into_iter().enumerate() {
+    for (number, program) in programs().enumerate() {
         let test_dir = TestDir::new(&format!("loadaof-off-{number}"));
         let server = Server::start(program, &test_dir.0, &["--save", "", "--aof-use-rdb-preamble", "no"]);
         let mut client = server.client();
@@ -65,7 +64,7 @@ fn an_aof_that_cannot_be_loaded_changes_nothing() {
 #[test]
 fn a_write_that_is_delayed_holds_its_reply_back() {
     let delay = Duration::from_millis(100);
-    for (number, program) in PROGRAMS.into_iter().enumerate() {
+    for (number, program) in programs().enumerate() {
         let test_dir = TestDir::new(&format!("flush-sleep-{number}"));
         let server = Server::start(program, &test_dir.0, OPTIONS);
         let mut client = server.client();

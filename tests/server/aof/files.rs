@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use super::programs::includes_redis;
 use crate::process::OURS;
 
 /// The directory in which servers keep their AOF.
@@ -105,10 +106,10 @@ fn without_remarks(bytes: &[u8]) -> Vec<u8> {
     left
 }
 
-/// Checks an AOF with `--check-aof`, and with the tools of Redis 7.0 if they can read it.
+/// Checks an AOF with `--check-aof`, and with the tools of Redis 7.0 if they take part and can read it.
 pub fn check(home: &Path, is_of_7_0: bool) {
     checked_by(Command::new(OURS).arg("--check-aof").arg(directory(home)), "valid");
-    if !is_of_7_0 {
+    if !is_of_7_0 || !includes_redis() {
         return;
     }
     checked_by(Command::new("redis-check-aof").arg(manifest(home)), "All AOF files and manifest are valid");
@@ -122,10 +123,7 @@ pub fn check(home: &Path, is_of_7_0: bool) {
 }
 
 fn checked_by(command: &mut Command, expected: &str) {
-    let Ok(output) = command.output() else {
-        eprintln!("{command:?} is not there: left out");
-        return;
-    };
+    let output = command.output().unwrap_or_else(|error| panic!("{command:?}: {error}"));
     let said = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success() && said.contains(expected), "{command:?}: {said}");
 }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use seawall::protocol::client::Value;
 
 use super::data::OPTIONS;
+use super::programs::programs;
 use crate::process::{Client, OURS, PATIENCE, Server, TestDir};
 
 /// The longest allowed file in bytes.
@@ -48,7 +49,7 @@ fn write_on(client: &mut Client, value: &str) -> (u64, Value) {
 
 #[test]
 fn every_second_writes_are_refused_until_there_is_room() {
-    for (number, program) in ["redis-server", OURS].into_iter().enumerate() {
+    for (number, program) in programs().enumerate() {
         let test_dir = TestDir::new(&format!("log-full-{number}"));
         let server = start_limited(program, &test_dir, "everysec");
         let mut client = server.client();
@@ -104,7 +105,7 @@ fn a_rewrite_that_has_no_room_leaves_the_log_as_it_was() {
 /// lost.
 #[test]
 fn always_ends_at_the_first_failure() {
-    for (number, program) in ["redis-server", OURS].into_iter().enumerate() {
+    for (number, program) in programs().enumerate() {
         let test_dir = TestDir::new(&format!("log-full-always-{number}"));
         let mut server = start_limited(program, &test_dir, "always");
         let (taken, _) = write_on(&mut server.client(), &"x".repeat(5000));

@@ -9,6 +9,7 @@ mod files;
 mod full_disk;
 mod large;
 mod million;
+mod programs;
 mod switching;
 mod timestamps;
 mod travel;

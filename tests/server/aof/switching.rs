@@ -5,15 +5,15 @@ use seawall::protocol::client::Value;
 use super::content::{assert_same, content};
 use super::data::{Kinds, OPTIONS, await_rewrite, deeds, fill};
 use super::files;
+use super::programs::programs;
 use super::travel::expected;
 use crate::process::{Client, OURS, Server, TestDir, ok};
 
-const PROGRAMS: [&str; 2] = ["redis-server", OURS];
 const OFF: &[&str] = &["--save", "", "--appendonly", "no", "--appendfsync", "always"];
 
 #[test]
 fn it_is_switched_on_at_run_time() {
-    for (number, program) in PROGRAMS.into_iter().enumerate() {
+    for (number, program) in programs().enumerate() {
         let test_dir = TestDir::new(&format!("log-on-{number}"));
         let server = Server::start(program, &test_dir.0, OFF);
         let mut client = server.client();
@@ -33,7 +33,7 @@ fn it_is_switched_on_at_run_time() {
 /// Writes while the AOF is off are not in it. When it is turned on again, it contains all data.
 #[test]
 fn it_is_switched_off_and_on_again() {
-    for (number, program) in PROGRAMS.into_iter().enumerate() {
+    for (number, program) in programs().enumerate() {
         let test_dir = TestDir::new(&format!("log-off-{number}"));
         let server = Server::start(program, &test_dir.0, OPTIONS);
         let mut client = server.client();
@@ -61,6 +61,7 @@ fn array(texts: &[Option<&str>]) -> Value {
 /// If there is only an RDB file, a real server starts without data. Seawall loads the file and uses it as the
 /// base of the AOF.
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn a_dump_alone_is_taken_over() {
     let test_dir = TestDir::new("log-dump");
     let server = Server::start(OURS, &test_dir.0, OFF);
@@ -89,7 +90,7 @@ fn a_dump_alone_is_taken_over() {
 /// If there are both an AOF and an RDB file, the AOF is loaded.
 #[test]
 fn the_log_counts_where_there_is_a_dump_as_well() {
-    for (number, program) in PROGRAMS.into_iter().enumerate() {
+    for (number, program) in programs().enumerate() {
         let test_dir = TestDir::new(&format!("log-both-{number}"));
         let server = Server::start(program, &test_dir.0, OPTIONS);
         let mut client = server.client();
@@ -108,10 +109,11 @@ fn fields(client: &mut Client) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn info_has_the_fields_of_a_real_server() {
     for options in [OPTIONS, OFF] {
         let mut all = Vec::new();
-        for (number, program) in PROGRAMS.into_iter().enumerate() {
+        for (number, program) in ["redis-server", OURS].into_iter().enumerate() {
             let test_dir = TestDir::new(&format!("log-info-{}-{number}", options.len()));
             let server = Server::start(program, &test_dir.0, options);
             all.push(fields(&mut server.client()));
@@ -123,7 +125,7 @@ fn info_has_the_fields_of_a_real_server() {
 
 #[test]
 fn info_tells_the_sizes_of_the_files() {
-    for (number, program) in PROGRAMS.into_iter().enumerate() {
+    for (number, program) in programs().enumerate() {
         let test_dir = TestDir::new(&format!("log-sizes-{number}"));
         let server = Server::start(program, &test_dir.0, OPTIONS);
         let mut client = server.client();

@@ -18,6 +18,7 @@ fn times(bytes: &[u8]) -> Vec<u64> {
 }
 
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn times_are_written_and_passed_over() {
     for (one, other) in [(OURS, "redis-server"), ("redis-server", OURS)] {
         let test_dir = TestDir::new(&format!("log-times-{}", one.len()));
@@ -64,6 +65,7 @@ fn make(home: &Path) {
 }
 
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn a_log_is_cut_at_a_time() {
     for time in [1_700_000_002_u64, 1_700_000_003, 1_700_000_004, 1_800_000_000] {
         let test_dir = TestDir::new(&format!("log-cut-{time}"));

@@ -2,7 +2,6 @@
 //! format, several incremental files, and the single file of versions before Redis 7.
 
 use std::path::Path;
-use std::process::Command;
 
 use super::content::{Content, assert_same, content};
 use super::data::{Kinds, OPTIONS, deeds, fill, rewrite};
@@ -19,14 +18,6 @@ enum Shape {
 }
 
 const SHAPES: [Shape; 4] = [Shape::Increment, Shape::DumpBase, Shape::LogBase, Shape::SeveralIncrements];
-
-fn is_there(program: &str) -> bool {
-    let there = Command::new(program).arg("--version").output().is_ok();
-    if !there {
-        eprintln!("{program} is not there: left out");
-    }
-    there
-}
 
 /// Whether this server has hash fields with an expiry, in the same RDB format as Seawall.
 fn knows_timed_fields(program: &str) -> bool {
@@ -53,9 +44,6 @@ pub fn expected(program: &str, test_dir: &TestDir, held: Content) -> Content {
 /// One server writes an AOF. The other one loads it, continues and rewrites it. Then the first one loads
 /// that.
 fn there_and_back(one: &str, other: &str) {
-    if !is_there(one) || !is_there(other) {
-        return;
-    }
     for shape in SHAPES {
         let timed_fields = knows_timed_fields(one) && knows_timed_fields(other);
         let idle_consumers = one != "redis-server" && other != "redis-server";
@@ -103,37 +91,44 @@ fn ours_stay_ours() {
 }
 
 #[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
 fn logs_go_to_redis_7_and_back() {
     there_and_back(OURS, "redis-server");
 }
 
 #[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
 fn logs_of_redis_7_come_and_go_back() {
     there_and_back("redis-server", OURS);
 }
 
 #[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
 fn logs_go_to_redis_8_and_back() {
     there_and_back(OURS, "redis8-server");
 }
 
 #[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
 fn logs_of_redis_8_come_and_go_back() {
     there_and_back("redis8-server", OURS);
 }
 
 #[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
 fn logs_go_to_valkey_and_back() {
     there_and_back(OURS, "valkey9-server");
 }
 
 #[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
 fn logs_of_valkey_come_and_go_back() {
     there_and_back("valkey9-server", OURS);
 }
 
 /// The single file that Redis wrote before version 7: commands, or a part in RDB format followed by commands.
 #[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
 fn an_old_log_is_taken_over() {
     for preamble in [false, true] {
         let made = TestDir::new(&format!("log-old-made-{preamble}"));

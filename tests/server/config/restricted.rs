@@ -22,19 +22,20 @@ fn succeeds(line: &str) -> bool {
     Command::new("bash").args(["-c", line]).output().unwrap().status.success()
 }
 
-/// A directory for that user, with the program in it. `None` if util-linux is not installed.
-fn users_directory(name: &str) -> Option<TestDir> {
+/// A directory for that user, with the program in it.
+fn users_directory(name: &str) -> TestDir {
     let test_dir = TestDir::new(name);
     std::fs::set_permissions(&test_dir.0, std::fs::Permissions::from_mode(0o777)).unwrap();
     let program = std::env::var("SEAWALL_TEST_PROGRAM").unwrap_or(OURS.to_owned());
     let (path, user) = (test_dir.0.display(), as_user());
-    succeeds(&format!("cp '{program}' '{path}/program' && {user} prlimit '{path}/program' --version"))
-        .then_some(test_dir)
+    let line = format!("cp '{program}' '{path}/program' && {user} prlimit '{path}/program' --version");
+    assert!(succeeds(&line), "this needs util-linux: {line}");
+    test_dir
 }
 
 #[test]
 fn a_running_server_needs_no_further_thread() {
-    let Some(test_dir) = users_directory("no-threads") else { return };
+    let test_dir = users_directory("no-threads");
     let primary_dir = TestDir::new("no-threads-primary");
     let primary = Server::start(OURS, &primary_dir.0, &["--repl-diskless-sync-delay", "0"]);
     primary.client().run(&["SET c 3"]);
@@ -58,7 +59,7 @@ fn config_set_of_threads_that_the_system_refuses_changes_nothing() {
     for (limit, why) in
         [("--nproc=1:1", "Unable to start"), ("--nofile=1040:1040", "try with maxclients 980")]
     {
-        let Some(test_dir) = users_directory("refused-threads") else { return };
+        let test_dir = users_directory("refused-threads");
         let options = "--port $port --bind 127.0.0.1 --maxclients 1000 --io-threads 1";
         let mut server =
             Started::by(&format!("exec {} ./program {options} >log 2>&1", as_user()), &test_dir.0);
@@ -77,7 +78,7 @@ fn config_set_of_threads_that_the_system_refuses_changes_nothing() {
 
 #[test]
 fn a_server_without_threads_says_so_and_does_not_start() {
-    let Some(test_dir) = users_directory("never-threads") else { return };
+    let test_dir = users_directory("never-threads");
     let line =
         format!("exec {} prlimit --nproc=1 ./program --port $port --bind 127.0.0.1 >log 2>&1", as_user());
     let mut server = Started::by(&line, &test_dir.0);
@@ -101,7 +102,7 @@ fn systemd_is_notified_through_an_abstract_socket() {
 /// As for a file that is mounted by itself, which cannot be replaced either.
 #[test]
 fn a_sentinel_writes_its_file_in_place_in_a_directory_of_another_user() {
-    let Some(test_dir) = users_directory("in-place") else { return };
+    let test_dir = users_directory("in-place");
     let (directory, file) = (test_dir.0.join("etc"), test_dir.0.join("etc/sentinel.conf"));
     let allow = |path, mode| std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).unwrap();
     std::fs::create_dir(&directory).unwrap();

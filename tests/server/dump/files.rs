@@ -53,13 +53,11 @@ fn fill(theirs: &mut Theirs) -> Vec<(&'static Case, Vec<Reply>)> {
 }
 
 #[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
 fn files_of_other_servers_are_read() {
     for (program, _) in SERVERS {
         let folder = TestDir::new(program);
-        let Some(mut theirs) = Theirs::start_in(&folder, program, &["--maxmemory-policy", "allkeys-lru"])
-        else {
-            continue;
-        };
+        let mut theirs = Theirs::start_in(&folder, program, &["--maxmemory-policy", "allkeys-lru"]);
         let made = fill(&mut theirs);
         theirs.run(&words(&format!("PEXPIREAT long-text {FAR_MS}")));
         theirs.run(&["FUNCTION", "LOAD", LIBRARY].map(|word| word.as_bytes().to_vec()));
@@ -96,13 +94,11 @@ fn files_of_other_servers_are_read() {
 }
 
 #[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
 fn frequencies_of_other_servers_are_read() {
     for (program, _) in SERVERS {
         let folder = TestDir::new(&format!("lfu-{program}"));
-        let Some(mut theirs) = Theirs::start_in(&folder, program, &["--maxmemory-policy", "allkeys-lfu"])
-        else {
-            continue;
-        };
+        let mut theirs = Theirs::start_in(&folder, program, &["--maxmemory-policy", "allkeys-lfu"]);
         theirs.run(&words("SET k v"));
         let mut frequencies = Vec::new();
         each_part(&save(&mut theirs, &folder), 100, |part| {
@@ -151,6 +147,7 @@ fn ours(versions: &[u16], options: Options) -> (Vec<u8>, Vec<(&'static Case, Vec
 }
 
 #[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
 fn our_files_are_loaded_by_other_servers() {
     for (program, versions) in SERVERS {
         for (compress, checksum) in [(false, true), (true, true), (true, false)] {
@@ -158,7 +155,7 @@ fn our_files_are_loaded_by_other_servers() {
             let (file, made) =
                 ours(versions, Options { compress, checksum, readers: dump::VERSION_MIN, header: None });
             std::fs::write(folder.dump(), &file).expect("the file can be written");
-            let Some(mut theirs) = Theirs::start_in(&folder, program, &[]) else { continue };
+            let mut theirs = Theirs::start_in(&folder, program, &[]);
             for (case, told) in &made {
                 let expiry = theirs.run(&words(&format!("PEXPIRETIME {}", case.name))).as_integer();
                 assert_eq!(expiry, Some(if case.name == "long-text" { FAR_MS } else { -1 }), "{}", case.name);
@@ -180,8 +177,7 @@ fn our_files_are_loaded_by_other_servers() {
 }
 
 fn checked_by(program: &str, file: &Path) {
-    if let Ok(output) = Command::new(program).arg(file).output() {
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
-        assert!(output.status.success() && said.contains("RDB looks OK"), "{program}: {said}");
-    }
+    let output = Command::new(program).arg(file).output().expect(program);
+    let said = String::from_utf8_lossy(&output.stdout).into_owned();
+    assert!(output.status.success() && said.contains("RDB looks OK"), "{program}: {said}");
 }

@@ -63,21 +63,20 @@ fn ask(server: &mut impl Server, made: &[(&'static Case, Vec<Reply>)], program: 
 
 fn checked_by(program: &str, folder: &TestDir) {
     let manifest = folder.0.join("appendonlydir/appendonly.aof.manifest");
-    if let Ok(output) = Command::new(program).arg(manifest).output() {
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
-        assert!(output.status.success() && said.contains("All AOF files and manifest are valid"), "{said}");
-    }
+    let output = Command::new(program).arg(manifest).output().expect(program);
+    let said = String::from_utf8_lossy(&output.stdout).into_owned();
+    assert!(output.status.success() && said.contains("All AOF files and manifest are valid"), "{said}");
 }
 
 #[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
 fn our_bases_in_log_form_are_loaded_here_and_by_other_servers() {
     for (program, _) in SERVERS {
-        let Some(mut knows) = Theirs::start(program) else { continue };
+        let mut knows = Theirs::start(program);
         let (base, made) = base_of_cases(&mut knows);
         let folder = log_folder(&format!("log-{program}"), &base);
         CHECKERS.iter().for_each(|checker| checked_by(checker, &folder));
-        let mut theirs =
-            Theirs::start_in(&folder, program, &["--appendonly", "yes"]).expect("it was there before");
+        let mut theirs = Theirs::start_in(&folder, program, &["--appendonly", "yes"]);
         ask(&mut theirs, &made, program);
         let mut ours = Ours::new();
         ours.load(&base);

@@ -62,11 +62,12 @@ fn a_payload_that_is_cut_or_changed_is_refused() {
 }
 
 #[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
 fn values_go_to_other_servers_and_come_from_them() {
     let mut ours = Ours::new();
     let mut lines = String::new();
     for (program, reads) in SERVERS {
-        let Some(mut theirs) = Theirs::start(program) else { continue };
+        let mut theirs = Theirs::start(program);
         for case in CASES {
             let told = ours.make(case).expect("we know all values");
             let payload = ours.dump();

@@ -119,28 +119,28 @@ pub struct Theirs {
 }
 
 impl Theirs {
-    /// Starts the program. `None` if it is not installed.
-    pub fn start(program: &str) -> Option<Theirs> {
+    /// Starts the program.
+    pub fn start(program: &str) -> Theirs {
         Theirs::start_with(program, &[])
     }
 
-    /// Starts the program with the files of a directory. `None` if it is not installed.
-    pub fn start_in(test_dir: &TestDir, program: &str, further: &[&str]) -> Option<Theirs> {
+    /// Starts the program with the files of a directory.
+    pub fn start_in(test_dir: &TestDir, program: &str, further: &[&str]) -> Theirs {
         let folder = test_dir.0.to_str().expect("a name in Unicode");
         Theirs::start_with(program, &[&["--dir", folder, "--dbfilename", "dump.rdb"], further].concat())
     }
 
-    /// Starts the program with additional arguments. `None` if it is not installed.
-    pub fn start_with(program: &str, further: &[&str]) -> Option<Theirs> {
+    /// Starts the program with additional arguments.
+    pub fn start_with(program: &str, further: &[&str]) -> Theirs {
         let port = free_port();
         let mut command = Command::new(program);
         command.args(["--port", &port.to_string(), "--bind", "127.0.0.1"]);
         command.args(["--save", "", "--maxmemory", "100mb"]).args(further);
-        let process = process::Server::of(&mut command, port).ok()?;
+        let process = process::Server::of(&mut command, port).expect(program);
         process.wait_until("it listens", |_| true);
         let mut theirs = Theirs { client: process.client(), _process: process };
         theirs.limit();
-        Some(theirs)
+        theirs
     }
 }
 

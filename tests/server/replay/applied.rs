@@ -148,14 +148,12 @@ fn strings_are_as_long_as_they_were() {
 }
 
 #[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
 fn transactions_in_which_something_failed_are_loaded() {
     let test_dir = TestDir::new("replay-failed-parts");
     // With `everysec` Redis may keep a write in memory while an earlier one is being synced.
     let options = ["--appendonly", "yes", "--appendfsync", "always", "--save", ""];
     for program in ["redis-server", "redis8-server", "valkey9-server"] {
-        if std::process::Command::new(program).arg("--version").output().is_err() {
-            continue;
-        }
         let server = Server::start(program, &test_dir.0, &options);
         let mut client = server.client();
         client.run(&["FLUSHALL", "SET text x", "MULTI", "SET a 1", "INCR text", "SET b 2", "EXEC"]);

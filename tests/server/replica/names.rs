@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::net::UdpSocket;
 use std::os::unix::fs::PermissionsExt;
-use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use crate::process::{OURS, Server, TestDir, ok};
@@ -14,12 +13,11 @@ const LOOK_UP: Duration = Duration::from_secs(30);
 /// Number of parallel lookups, equal to the number of threads that sync files.
 const LOOK_UPS: usize = 4;
 
-/// A DNS server that never answers, and a program that starts a node which uses it. `None` if the test lacks
-/// the necessary rights.
-fn silence(test_dir: &TestDir) -> Option<(UdpSocket, String)> {
+/// A DNS server that never answers, and a program that starts a node which uses it.
+fn silence(test_dir: &TestDir) -> (UdpSocket, String) {
     let [.., high, low] = std::process::id().to_be_bytes();
     let address = format!("127.88.{high}.{low}");
-    let socket = UdpSocket::bind((address.as_str(), 53)).ok()?;
+    let socket = UdpSocket::bind((address.as_str(), 53)).expect("root may bind port 53");
     let (settings, program) = (test_dir.0.join("resolv.conf"), test_dir.0.join("start"));
     fs::write(&settings, format!("nameserver {address}\noptions timeout:30 attempts:1\n")).unwrap();
     let within = "mount --bind \"$0\" /etc/resolv.conf && exec \"$@\"";
@@ -27,18 +25,14 @@ fn silence(test_dir: &TestDir) -> Option<(UdpSocket, String)> {
         format!("#!/bin/sh\nexec unshare --mount sh -c '{within}' {} {OURS} \"$@\"\n", settings.display());
     fs::write(&program, script).unwrap();
     fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
-    let is_allowed = Command::new(&program)
-        .arg("--version")
-        .stdout(Stdio::null())
-        .status()
-        .is_ok_and(|status| status.success());
-    is_allowed.then(|| (socket, format!("{}", program.display())))
+    (socket, program.display().to_string())
 }
 
 #[test]
+#[ignore = "needs root: ci/test servers"]
 fn writes_do_not_wait_for_name_servers() {
     let test_dir = TestDir::new("names");
-    let Some((silent, program)) = silence(&test_dir) else { return };
+    let (silent, program) = silence(&test_dir);
     let options =
         ["--save", "", "--appendonly", "yes", "--appendfsync", "always", "--replica-read-only", "no"];
     let server = Server::start(&program, &test_dir.0, &options);

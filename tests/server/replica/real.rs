@@ -1,21 +1,17 @@
 //! A real server as the primary, if one is installed.
 
-use std::process::{Command, Stdio};
-
 use super::primary::{role, text, wait_for};
 use crate::process::{Client, OURS, Server, TestDir};
 
-/// Starts Redis 7.0, if it is installed.
-fn redis(test_dir: &TestDir) -> Option<Server> {
+/// Starts Redis 7.0.
+fn redis(test_dir: &TestDir) -> Server {
     start(test_dir, "redis-server")
 }
 
-/// Starts this program, if it is installed.
-fn start(test_dir: &TestDir, program: &str) -> Option<Server> {
-    let asked = Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();
-    asked.ok().filter(|status| status.success())?;
+/// Starts this program.
+fn start(test_dir: &TestDir, program: &str) -> Server {
     let options = ["--save", "", "--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "3600"];
-    Some(Server::start(program, &test_dir.0, &options))
+    Server::start(program, &test_dir.0, &options)
 }
 
 fn write(client: &mut Client, round: usize) {
@@ -71,9 +67,10 @@ fn agree(ours: &Server, theirs: &Server) {
 }
 
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn a_real_server_is_followed() {
     let (test_dir, our_dir) = (TestDir::new("redis"), TestDir::new("of-redis"));
-    let Some(primary) = redis(&test_dir) else { return };
+    let primary = redis(&test_dir);
     let mut client = primary.client();
     (0..20).for_each(|round| write(&mut client, round));
     let follow = format!("127.0.0.1 {}", primary.port);
@@ -95,9 +92,10 @@ fn a_real_server_is_followed() {
 }
 
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn a_killed_replica_gets_a_partial_resync_from_a_real_server() {
     let (test_dir, our_dir) = (TestDir::new("redis-stays"), TestDir::new("killed-replica"));
-    let Some(primary) = redis(&test_dir) else { return };
+    let primary = redis(&test_dir);
     let mut client = primary.client();
     let follow = format!("127.0.0.1 {}", primary.port);
     let options = ["--save", "", "--appendonly", "yes", "--appendfsync", "always", "--replicaof", &follow];
@@ -121,9 +119,10 @@ fn a_killed_replica_gets_a_partial_resync_from_a_real_server() {
 }
 
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn vector_sets_of_redis_8_are_followed() {
     let (test_dir, our_dir) = (TestDir::new("redis-8"), TestDir::new("of-redis-8"));
-    let Some(primary) = start(&test_dir, "redis8-server") else { return };
+    let primary = start(&test_dir, "redis8-server");
     let mut client = primary.client();
     client.run(&["SET s1 1"]);
     let follow = format!("127.0.0.1 {}", primary.port);

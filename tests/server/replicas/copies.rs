@@ -164,6 +164,7 @@ fn a_replica_is_heard_while_a_script_runs_for_long() {
 /// Redis 7.0 has no expiry of hash fields. It refuses a transaction that contains an unknown command, and
 /// does not report that.
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn an_older_replica_has_what_is_written_beside_ttls_of_fields() {
     let test_dirs = [TestDir::new("older-primary"), TestDir::new("older-replica")];
     let server = Server::start(OURS, &test_dirs[0].0, OPTIONS);
@@ -190,6 +191,7 @@ fn newer(payload: &Value) -> Vec<u8> {
 
 /// Redis 7.0 refuses payloads of newer versions.
 #[test]
+#[ignore = "needs Redis: ci/test servers"]
 fn an_older_replica_has_what_was_restored_from_a_newer_server() {
     let test_dirs = [TestDir::new("restored-primary"), TestDir::new("restored-replica")];
     let server = Server::start(OURS, &test_dirs[0].0, OPTIONS);
