@@ -3,7 +3,7 @@
 A process reserves a whole block of ports by binding the first of them, which it gives to no server. The kernel
 refuses that port to other processes, and releases it however the process ends.
 
-Each port comes with its cluster bus port. Both lie below the ports of the Rust tests (20000 to 31999) and below those
+Each port comes with its cluster bus port. Both lie below the ports of the Rust tests (20000 to 32699) and below those
 that the kernel gives to clients (from 32768).
 
 `python3 -m lib.ports COUNT` prints the first of COUNT consecutive ports, and keeps them until its output is closed.

@@ -6,8 +6,8 @@ use std::ops::Range;
 use std::sync::Mutex;
 
 /// Below the range from which the system chooses ports. So no connection of another test takes a port before the
-/// server does, and no socket gets connected to itself.
-const PORTS: Range<u16> = 20_000..32_000;
+/// server does, and no socket gets connected to itself. That also holds for the cluster bus, 10000 above each.
+const PORTS: Range<u16> = 20_000..22_700;
 const BLOCK: u16 = 100;
 const BLOCKS: u16 = (PORTS.end - PORTS.start) / BLOCK;
 /// A server that is restarted needs its port again, so a block stays claimed while later ones are used.
