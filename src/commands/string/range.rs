@@ -203,7 +203,14 @@ mod tests {
         #[test]
         fn a_part_lies_within_the_string(start: i64, end: i64, length in 0usize..100) {
             prop_assert!(part(start, end, length).end <= length);
-            prop_assert!(part(start % 120, end % 120, length).end <= length);
+        }
+
+        #[test]
+        fn positions_count_from_either_end(start in 0i64..30, count in 1i64..30, rest in 0i64..30) {
+            let (end, length) = (start + count - 1, start + count + rest);
+            for (from, to) in [(start, end), (start - length, end), (start, end - length), (start - length, end - length)] {
+                prop_assert_eq!(part(from, to, length as usize), start as usize..end as usize + 1);
+            }
         }
     }
 }
