@@ -28,6 +28,8 @@
 //! - A request runs to completion or is refused.
 //! - A request's effects are recorded before its reply is handed to the node.
 
+#[doc(hidden)]
+pub mod activity;
 mod clients;
 pub mod command;
 mod debug;
@@ -100,6 +102,7 @@ use seawall_ha::sentinel::Sentinel;
 
 use observability::stats::{CommandLog, LatencyMonitor, Stats};
 
+use activity::waiters::Waiters;
 use clients::blocking::Queues;
 use clients::pubsub::PubSub;
 use clients::tracking::Tracking;
@@ -196,6 +199,9 @@ pub struct Engine {
     woken: Vec<SessionHandle>,
     /// The number of requests that a pause or a script has made wait so far.
     held_back: u64,
+    /// The activities that wait for a blocker to end.
+    #[doc(hidden)]
+    pub waiters: Waiters,
     /// The size of the last reply in bytes. 0 if its request was refused.
     reply_bytes: usize,
     monitors: usize,
@@ -298,6 +304,7 @@ impl Engine {
             random,
             woken: Vec::new(),
             held_back: 0,
+            waiters: Waiters::default(),
             monitors: 0,
             nesting: 0,
             uncounted: false,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall_engine::activity::Activity;
 use seawall_engine::big_keys::{Search, Step};
 use seawall_engine::session::SessionHandle;
 use seawall_runtime::Runtime;
@@ -12,7 +13,7 @@ use super::shared::Shared;
 const SLICE: Duration = Duration::from_micros(250);
 /// Needed in simulations in which code takes no time.
 const SLICE_STEPS_MAX: usize = 256;
-/// A walk that has to wait looks again after this time.
+/// A walk that waits for another client's looks again after this time.
 const RECHECK: Duration = Duration::from_millis(5);
 
 /// Runs a client's search, and adds its reply.
@@ -24,6 +25,7 @@ pub(super) async fn run<R: Runtime>(
 ) {
     shared.engine.borrow_mut().big_keys.enqueue(client, search);
     loop {
+        shared.wait_for(Activity::KeyWalk).await;
         match run_slice(shared, client, output) {
             Step::More => R::yield_between_slices().await,
             Step::Waiting => R::sleep(RECHECK).await,

@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::{sometimes, tuned};
+use seawall_engine::activity::Activity;
 use seawall_engine::session::{ClientRole, Closing, Session};
 use seawall_engine::{Engine, address_text};
 use seawall_runtime::{Monotonic, Now, Runtime};
@@ -45,12 +46,11 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         if shared.frozen_until.get() > R::now() || shared.engine.borrow().debug.pauses_cron {
             continue;
         }
-        // While data is being loaded, it must not change.
-        if shared.engine.borrow().persistence.loading().is_none() {
-            expire(&shared, tick);
-            evict(&shared, tick);
+        expire(&shared, tick);
+        evict(&shared, tick);
+        persistence::save_if_due(&shared);
+        if shared.may_run(Activity::Cleanup) {
             shared.engine.borrow_mut().tick_imports(now::<R>());
-            persistence::save_if_due(&shared);
             persistence::expire_history(&shared);
             persistence::backup::tick(&shared);
         }

@@ -39,7 +39,7 @@ pub(super) async fn run<R: Runtime>(
         }
         Job::RewriteWholeConfig(path) => rewrite_config(shared, &path, Rewrite::WithDefaults, output).await,
         Job::Follow(primary) => {
-            replication::following::link::follow(shared, primary);
+            replication::following::link::follow(shared, primary).await;
             output.extend_from_slice(b"+OK\r\n");
         }
         Job::Configure(changes) => configure::run(shared, changes, output).await,

@@ -25,6 +25,7 @@
 //! | `persistence` | the data on disk |
 //! | `effects` | passes the effects of commands to the AOF and the replicas |
 //! | `gate` | holds output back until the writes before it are as durable as promised |
+//! | `waiting` | lets a task wait until its activity may run |
 //! | `shared`, `scratch` | the state that all these tasks share |
 //! | `options`, `clock` | what a node needs to start; the time |
 
@@ -61,6 +62,7 @@ mod shutdown;
 mod start;
 mod switch;
 mod traces;
+mod waiting;
 mod wire;
 
 pub use dry_run::check_config;

@@ -65,6 +65,8 @@ pub(super) struct Shared<R: Runtime> {
     pub group: GroupTasks,
     /// A save of sentinel.conf or nodes.conf has ended, and its state machine knows the result.
     pub state_saved: Notify,
+    /// An activity for which a task waits has no blocker any more.
+    pub unblocked: Notify,
     /// Idle connections of MIGRATE.
     pub targets: RefCell<Pool<R>>,
     /// The I/O threads, and the connections that are lent to them.
@@ -120,6 +122,7 @@ impl<R: Runtime> Shared<R> {
             bus: BusTasks::default(),
             group: GroupTasks::default(),
             state_saved: Notify::new(),
+            unblocked: Notify::new(),
             targets: RefCell::default(),
             loans: RefCell::default(),
             balancer: RefCell::default(),
@@ -192,12 +195,29 @@ impl<R: Runtime> Shared<R> {
             self.bus.work.notify_one();
         }
         self.wake_group(&mut engine);
+        // Before the clients, whose next script would block these activities again.
+        self.wake_waiters(&engine);
         let woken = engine.take_woken();
         if woken.is_empty() {
             return false;
         }
         woken.iter().for_each(|client| self.tell(&mut engine, *client));
         woken.iter().any(|client| engine.sessions[*client].closing == Some(Closing::Now))
+    }
+
+    /// Wakes the tasks whose activities may run now. Call it, or [`Shared::deliver`], when a blocker may have ended.
+    #[inline]
+    pub fn wake_waiters(&self, engine: &Engine) {
+        if !engine.waiters.is_empty() {
+            self.wake_unblocked(engine);
+        }
+    }
+
+    #[cold]
+    fn wake_unblocked(&self, engine: &Engine) {
+        if engine.waiters.activities().any(|activity| engine.may_run(activity, R::now())) {
+            self.unblocked.notify_waiters();
+        }
     }
 
     /// Wakes the task of a member if its state machine has had an input.

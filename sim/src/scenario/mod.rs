@@ -150,6 +150,7 @@ pub const ALL: &[Scenario] = &[
     tls::SCENARIO,
     io_threads::SCENARIO,
     transcripts::SCENARIO,
+    transcripts::pairs::SCENARIO,
     written::swarm::SCENARIO,
 ];
 

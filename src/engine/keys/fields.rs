@@ -20,6 +20,7 @@ use seawall_data::keyspace::{DueFields, Entry, Hash, Key, Kind, ObjectRef, Value
 
 use super::notify::Class;
 use crate::Engine;
+use crate::activity::Activity;
 
 /// How many fields of a large hash a lookup of its key removes at most.
 pub(crate) const FIELDS_AT_ACCESS_MAX: usize = 128;
@@ -33,7 +34,7 @@ impl Engine {
     /// many. On a replica, and while writes are delayed, it removes none.
     #[cold]
     pub(crate) fn expire_fields(&mut self, db: usize, key: &Key<'_>, now: Now, count: usize) -> usize {
-        if self.pause.active(now.mono).is_some() || self.hides_expired() {
+        if !self.may_run(Activity::LazyExpiry, now.mono) || self.hides_expired() {
             return 0;
         }
         let now_ms = now.wall.millis();

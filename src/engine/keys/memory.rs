@@ -13,6 +13,7 @@ use seawall_ha::replication::Backlog;
 use tracing::warn;
 
 use super::eviction_policy::{access, policy};
+use crate::activity::{Activity, Blocker};
 use crate::observability::stats::CommandLog;
 use crate::{Class, Engine, Failure};
 
@@ -87,12 +88,6 @@ impl Engine {
         self.sessions.memory_bytes()
     }
 
-    /// [`Engine::make_room`], if `maxmemory` is set.
-    #[inline]
-    pub(crate) fn make_room_if_limited(&mut self, needs_memory: bool, now: Now) -> Result<(), Failure> {
-        if self.config.maxmemory_bytes == 0 { Ok(()) } else { self.make_room(needs_memory, now) }
-    }
-
     /// Evicts keys until `maxmemory` is met, as far as one command may do so. Fails if the command needs
     /// memory, the limit is exceeded and nothing can be evicted.
     ///
@@ -101,18 +96,18 @@ impl Engine {
     /// free.
     #[inline(never)]
     pub(crate) fn make_room(&mut self, needs_memory: bool, now: Now) -> Result<(), Failure> {
-        // Requests that run while a script is suspended must neither remove data that the script uses, nor
-        // lift the limit for the scripts that follow in its transaction.
-        if self.is_script_suspended() {
-            return Ok(());
-        }
-        self.is_out_of_memory = !self.evict_if_full(now);
+        self.is_out_of_memory = match self.blocker(Activity::Eviction, now.mono) {
+            // The limit must stay as it is for the scripts that follow in the suspended one's transaction.
+            Some(Blocker::Script) => return Ok(()),
+            Some(_) => false,
+            None => !self.evict_if_full(now),
+        };
         if self.is_out_of_memory && needs_memory { Err(Failure::OOM) } else { Ok(()) }
     }
 
     /// Evicts keys if the limit is exceeded. False if it is exceeded and nothing can be evicted.
     fn evict_if_full(&mut self, now: Now) -> bool {
-        if self.pause.active(now.mono).is_some() || self.leaves_memory_to_primary() {
+        if self.leaves_memory_to_primary() {
             return true;
         }
         if !self.garbage.is_empty() && self.exceeds_limit(0) {
@@ -182,8 +177,7 @@ impl Engine {
         }
         is_full
             && !self.leaves_memory_to_primary()
-            && !self.is_script_suspended()
-            && self.pause.active(now.mono).is_none()
+            && self.may_run(Activity::Eviction, now.mono)
             && self.make_room(true, now).is_ok()
             && self.is_memory_full()
     }

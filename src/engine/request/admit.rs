@@ -1,22 +1,13 @@
 //! Passes a client's request through the gates, which may refuse, delay or queue it.
 
-use std::time::Duration;
-
 use seawall_base::protocol::reply::Reply;
 use seawall_base::protocol::request::Request;
 use seawall_base::time::{Monotonic, Now};
 
-use super::gates::{self, Admission};
-use crate::clients::access::gate::{Moment, is_permitted};
-use crate::clients::session::{ClientRole, SessionHandle};
-use crate::command::command_flags::Intent;
-use crate::command::{Command, Flag};
-use crate::roles::cluster::gate::served_here;
-use crate::roles::group::gate::served_in_group;
-use crate::{Engine, Failure, Flow, PauseScope, Prepared};
-
-/// A request that waits for the cluster, the group or MIGRATE is woken when it may run, and tries again after this time.
-const RECHECK: Duration = Duration::from_secs(1);
+use super::gates::{self, Candidate, Place, Verdict};
+use crate::clients::session::SessionHandle;
+use crate::command::Command;
+use crate::{Engine, Failure, Flow, Prepared};
 
 /// The outcome of the gates for a request that was not refused.
 pub(crate) enum Admitted {
@@ -26,7 +17,7 @@ pub(crate) enum Admitted {
 }
 
 impl Engine {
-    /// The gates in Redis's order, which decides which of several errors a client gets.
+    /// Passes a request that has arrived through all gates.
     #[inline(always)]
     pub(crate) fn admit(
         &mut self,
@@ -36,62 +27,16 @@ impl Engine {
         now: Now,
     ) -> Result<Admitted, Failure> {
         let row = gates::resolve(&self.table, prepared, request)?;
-        let mut admission = Admission::new(self, client, row, (request, prepared), now);
-        let intent = self.intent(&admission);
-        admission.intent = intent;
-        gates::protected(&admission)?;
-        gates::authenticated(&admission)?;
-        gates::allowed_in_transaction(&admission)?;
-        if !is_permitted(&admission) {
-            return Err(self.deny(client, (request, prepared), Moment::Arrival, now));
+        let (command, mut candidate) = (row.command, Candidate::new(client, row, (request, prepared), now));
+        let admission = candidate.at(self);
+        let is_queued = admission.is_queued();
+        candidate.intent = self.intent(&admission);
+        match self.pass_gates(candidate, Place::Arrival) {
+            Verdict::Pass if is_queued => Ok(Admitted::Queue(command)),
+            Verdict::Pass => Ok(Admitted::Run(command)),
+            Verdict::Wait(until) => Ok(Admitted::Wait(until)),
+            Verdict::Refuse(failure) => Err(failure),
         }
-        if served_here(&admission)? || served_in_group(&admission)? || gates::waits_for_migration(&admission)
-        {
-            return Ok(Admitted::Wait(self.end_of_wait(now.mono, RECHECK)));
-        }
-        if let Some(until) = gates::waits_for_script(&admission) {
-            return Ok(Admitted::Wait(until));
-        }
-        if let Err(failure) = gates::allowed_by_state(&admission) {
-            // Memory comes before these gates. It is checked after them, since eviction changes the engine.
-            self.make_room_if_limited(intent.has_any(Flag::DenyOom), now)?;
-            return Err(failure);
-        }
-        let is_queued = admission.session.transaction.is_some() && !row.has(Flag::Unqueued);
-        let (command, restores) = (row.command, row.has(Flag::Restores));
-        self.make_room_if_limited(intent.has_any(Flag::DenyOom), now)?;
-        if let Some(until) = self.waits_for_pause(client, intent, now) {
-            return Ok(Admitted::Wait(until));
-        }
-        if is_queued {
-            return Ok(Admitted::Queue(command));
-        }
-        if let Some(until) = self.waits_for_replicas(intent, now) {
-            return Ok(Admitted::Wait(until));
-        }
-        if restores && !self.prepare_restore(client, request) {
-            return Ok(Admitted::Wait(now.mono));
-        }
-        Ok(Admitted::Run(command))
-    }
-
-    /// Until when a client's request waits for the end of a pause.
-    #[inline]
-    pub(crate) fn waits_for_pause(
-        &self,
-        client: SessionHandle,
-        intent: Intent,
-        now: Now,
-    ) -> Option<Monotonic> {
-        let (scope, until) = self.pause.active(now.mono)?;
-        let is_paused = scope == PauseScope::All || intent.may_replicate();
-        (is_paused && self.sessions[client].role != ClientRole::Replica).then_some(until)
-    }
-
-    /// Until when a request that may write waits for replicas that cannot keep up.
-    #[inline]
-    fn waits_for_replicas(&mut self, intent: Intent, now: Now) -> Option<Monotonic> {
-        if self.replication.holds_writers() && intent.may_replicate() { self.writers_wait(now) } else { None }
     }
 
     /// Makes a client wait with its request.

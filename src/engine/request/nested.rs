@@ -8,9 +8,8 @@ use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::protocol::request::Request;
 use seawall_base::time::Now;
 
-use super::gates::{self, Admission};
+use super::gates::{self, Candidate, Place, Verdict};
 use super::running::{Running, Source};
-use crate::clients::access::gate::{Moment, is_permitted};
 use crate::clients::session::{Closing, SessionHandle};
 use crate::{Engine, Failure, Flow, Job, Prepared};
 
@@ -72,12 +71,15 @@ impl Engine {
         how: Nested,
     ) -> Result<Running, Failure> {
         let row = gates::resolve(&self.table, prepared, request)?;
-        let admission = Admission::new(self, client, row, (request, prepared), now);
-        gates::protected(&admission)?;
-        // Permissions may have changed since the request was queued. Those of a script's request have just been checked.
-        if how.source != Source::Script && !is_permitted(&admission) && !self.accounts.faults.trusts_queued {
-            return Err(self.deny(client, (request, prepared), Moment::Exec, now));
+        let running = Running::new(client, row.command, prepared, how.version, how.source);
+        if how.source == Source::Script {
+            // It has just passed the gates of scripts.
+            return Ok(running);
         }
-        Ok(admission.running(how.version, how.source))
+        match self.pass_gates(Candidate::new(client, row, (request, prepared), now), Place::Exec) {
+            Verdict::Pass => Ok(running),
+            Verdict::Wait(_) => Err(Failure::fixed("TRYAGAIN This command cannot wait inside a transaction")),
+            Verdict::Refuse(failure) => Err(failure),
+        }
     }
 }

@@ -108,6 +108,12 @@ impl Pause {
         self.by_purpose[purpose as usize].is_some()
     }
 
+    /// Whether there is a pause for this purpose whose end has not come.
+    #[inline]
+    pub(crate) fn is_on(&self, purpose: PausePurpose, now: Monotonic) -> bool {
+        self.is_any && self.by_purpose[purpose as usize].is_some_and(|paused| paused.is_on(now))
+    }
+
     /// Removes pauses that have ended. True if there was one: waiting clients can then be woken.
     pub fn take_ended(&mut self, now: Monotonic) -> bool {
         let mut ended = false;

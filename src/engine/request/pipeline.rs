@@ -10,15 +10,12 @@ use std::time::Duration;
 
 use seawall_base::protocol::request::Batch;
 
-use super::gates::{self, Admission};
+use super::gates::{Candidate, Place};
 use super::running::Source;
-use crate::clients::access::gate::is_permitted;
 use crate::clients::session::{ReplyMode, SessionHandle};
+use crate::command::Command;
 use crate::command::flow::Stop;
 use crate::command::table::{CommandId, Plain};
-use crate::command::{Command, Flag};
-use crate::roles::cluster::gate::served_here;
-use crate::roles::group::gate::served_in_group;
 use crate::{Call, Engine, Flow, Laps, Prepared};
 
 /// Requests of one client that have been parsed and prepared.
@@ -128,7 +125,7 @@ impl Engine {
         let (prepared, version) = (&prepared[..requests.range.end], self.sessions[client].version);
         prepared.get(requests.range.start)?;
         let (first, has_gates) =
-            (batch.request(requests.range.start, input), self.has_gates_of_requests(client));
+            (batch.request(requests.range.start, input), self.has_gates_in_pipeline(client));
         let mut call = Call::new(self, (client, first), (version, Source::Client), out, laps.now());
         loop {
             let index = requests.range.start;
@@ -150,18 +147,9 @@ impl Engine {
             call.engine.serve_waiting(call.now);
         }
     }
-
-    /// Whether there is work for one of the gates that look at more than the kind of a request.
-    fn has_gates_of_requests(&self, client: SessionHandle) -> bool {
-        !self.accounts[self.sessions[client].shown_user()].is_unrestricted
-            || self.cluster.is_some()
-            || self.group.is_some()
-            || !self.migrations.is_empty()
-            || self.config.maxmemory_bytes != 0
-    }
 }
 
-impl Call<'_> {
+impl<'a> Call<'a> {
     /// Begins the call's request if it is cleared. Otherwise it has to pass all gates, which decide about its error.
     #[inline(always)]
     fn admit_cleared(
@@ -177,14 +165,14 @@ impl Call<'_> {
         }
         let (command, first_key) = (row.command, row.first_key);
         debug_assert!(
-            self.passes_gates_of_state(id, prepared),
+            self.is_rightly_cleared(id, prepared),
             "a plain command has changed what a gate looks at"
         );
         // ASKING holds for the request with a certain number.
         let session = &mut self.engine.sessions[self.client];
         session.commands += 1;
         let earlier_name = std::mem::replace(&mut session.last_command, command.name);
-        if has_gates && !self.passes_gates_of_requests(id, prepared) {
+        if has_gates && !self.passes_gates(id, prepared) {
             let session = &mut self.engine.sessions[self.client];
             (session.commands, session.last_command) = (session.commands - 1, earlier_name);
             return None;
@@ -200,37 +188,21 @@ impl Call<'_> {
     }
 
     #[inline(always)]
-    fn admission(&self, id: CommandId, prepared: &Prepared) -> Admission<'_> {
-        Admission::new(
-            self.engine,
-            self.client,
-            self.engine.table.row(id),
-            (self.request, *prepared),
-            self.now,
-        )
+    fn candidate(&self, id: CommandId, prepared: &Prepared) -> Candidate<'a> {
+        Candidate::new(self.client, self.engine.table.row(id), (self.request, *prepared), self.now)
     }
 
     #[inline(never)]
-    fn passes_gates_of_requests(&mut self, id: CommandId, prepared: &Prepared) -> bool {
-        let admission = self.admission(id, prepared);
-        let needs_memory = admission.row.has(Flag::DenyOom);
-        is_permitted(&admission)
-            && matches!(served_here(&admission), Ok(false))
-            && matches!(served_in_group(&admission), Ok(false))
-            && !gates::waits_for_migration(&admission)
-            && self.engine.make_room_if_limited(needs_memory, self.now).is_ok()
+    fn passes_gates(&mut self, id: CommandId, prepared: &Prepared) -> bool {
+        self.engine.pass_gates(self.candidate(id, prepared), Place::Pipeline).is_pass()
     }
 
-    /// The gates that a request of a cleared kind is spared.
-    fn passes_gates_of_state(&self, id: CommandId, prepared: &Prepared) -> bool {
-        let admission = self.admission(id, prepared);
-        let Admission { engine, client, session, intent, now, .. } = admission;
-        gates::authenticated(&admission).and(gates::allowed_by_state(&admission)).is_ok()
+    /// Whether all that a request of a cleared kind is spared would have had no effect.
+    fn is_rightly_cleared(&self, id: CommandId, prepared: &Prepared) -> bool {
+        let session = &self.engine.sessions[self.client];
+        self.engine.passes_skipped_gates(self.candidate(id, prepared))
+            && self.engine.gets_only_replies(self.client)
             && session.transaction.is_none()
-            && gates::waits_for_script(&admission).is_none()
-            && engine.waits_for_pause(client, intent, now).is_none()
-            && !(intent.may_replicate() && engine.replication.holds_writers())
-            && engine.gets_only_replies(client)
             && session.outbox.is_empty()
     }
 }

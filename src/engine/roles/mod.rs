@@ -1,5 +1,6 @@
 //! The node among others: replication, Sentinel, Cluster and strong mode. `seawall_ha` has their state machines.
 
+mod change;
 pub(crate) mod cluster;
 pub mod group;
 pub mod imports;

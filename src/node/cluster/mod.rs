@@ -12,15 +12,16 @@ pub(crate) mod tasks;
 
 use std::rc::Rc;
 
+use crate::replication::following::link::change_role;
 use seawall_base::saves::{Change, Saves};
 
 pub(super) use start::{Resources, dry_run, load};
 
 use super::clock::now;
+use super::config_file;
 use super::effects::flush_effects;
 use super::saver::{self, StateFile};
 use super::shared::Shared;
-use super::{config_file, persistence};
 use seawall_engine::Engine;
 use seawall_ha::cluster::{Cluster, Effect, TICK};
 use seawall_runtime::Runtime;
@@ -65,7 +66,7 @@ fn flush_cluster_effects<R: Runtime>(shared: &Rc<Shared<R>>) {
     // Blocked clients must get their redirections before a change of role would disconnect them.
     shared.engine.borrow_mut().obey_cluster(now::<R>());
     if shared.engine.borrow().has_outdated_role() {
-        change_role(shared);
+        change_role(shared, Engine::adopt_cluster_role);
     }
     let effects = shared.engine.borrow_mut().cluster.as_mut().map(|cluster| cluster.take_effects());
     for effect in effects.into_iter().flatten() {
@@ -76,14 +77,6 @@ fn flush_cluster_effects<R: Runtime>(shared: &Rc<Shared<R>>) {
         }
     }
     shared.deliver();
-}
-
-fn change_role<R: Runtime>(shared: &Rc<Shared<R>>) {
-    // Earlier effects belong to the replication stream of the old role.
-    flush_effects(shared);
-    shared.engine.borrow_mut().adopt_cluster_role(now::<R>());
-    persistence::renew_log(shared);
-    shared.wake_following();
 }
 
 /// A save of nodes.conf, with the text that the state machine had when it asked for it.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use seawall_base::sometimes;
 use seawall_engine::Flow;
+use seawall_engine::activity::Activity;
 use seawall_runtime::Runtime;
 
 use super::Connection;
@@ -26,12 +27,9 @@ impl<R: Runtime> Connection<R> {
             } else {
                 R::yield_now().await;
             }
+            sometimes!("script: is held by a shutdown", !self.shared.may_run(Activity::ScriptSlice));
+            self.shared.wait_for(Activity::ScriptSlice).await;
             begun = R::now();
-            if self.shared.engine.borrow().shutdown.holds_scripts() {
-                sometimes!("script: is held by a shutdown");
-                R::sleep(SLICE).await;
-                continue;
-            }
             let flow = self.shared.engine.borrow_mut().resume_script(&mut reply, now::<R>());
             if flow != Flow::Script {
                 self.shared.engine.borrow_mut().release_messages();

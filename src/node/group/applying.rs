@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use seawall_base::sometimes;
+use seawall_engine::activity::Activity;
 use seawall_engine::replication::following::Instead;
 use seawall_engine::session::{SessionHandle, User};
 use seawall_ha::group::Header;
@@ -26,7 +27,7 @@ use crate::persistence::load_rdb;
 use crate::replication::following::applier::{Applier, SLICE};
 use crate::shared::Shared;
 
-/// How often it is checked whether a script has ended, or entries have been written.
+/// How often it is checked whether entries have been written.
 const POLL: Duration = Duration::from_millis(2);
 /// At most this many entries are taken from memory at once.
 const ENTRIES_MAX: usize = 64;
@@ -66,7 +67,9 @@ impl<R: Runtime> Applying<R> {
             (engine.needs_base(), engine.unapplied_range(), engine.is_data_in_use())
         };
         match unapplied {
-            _ if is_in_use && (needs_base || unapplied.is_some()) => R::sleep(POLL).await,
+            _ if is_in_use && (needs_base || unapplied.is_some()) => {
+                self.shared.wait_for(Activity::ApplyingLog).await
+            }
             _ if needs_base && self.shared.engine.borrow().keeps_only_log() => drop_data(&self.shared),
             _ if needs_base => load_base(&self.shared).await?,
             Some(range) => self.apply(range).await?,

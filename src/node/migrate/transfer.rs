@@ -7,6 +7,7 @@ use std::time::Duration;
 use seawall_base::protocol::client::{begin_argument, encode, encode_argument, encode_count};
 use seawall_base::{sometimes, tuned};
 use seawall_data::dump::Dumping;
+use seawall_engine::activity::Activity;
 use seawall_engine::session::SessionHandle;
 use seawall_engine::{Cargo, Failure, Migration};
 use seawall_runtime::Runtime;
@@ -16,7 +17,7 @@ use crate::gate;
 use crate::peer::{Connection, Peer};
 use crate::shared::Shared;
 
-/// How often it is checked whether a migration that waits may continue.
+/// How often it is checked whether another migration, or a snapshot, still uses a key.
 const POLL: Duration = Duration::from_millis(2);
 /// Requests are collected up to this size. The timeout applies to each such portion.
 const PORTION_BYTES: usize = 64 << 10;
@@ -38,6 +39,7 @@ pub(crate) async fn run<R: Runtime>(
 ) -> Result<(), Failure> {
     while !shared.engine.borrow_mut().begin_migration(migration, now::<R>()) {
         R::sleep(POLL).await;
+        shared.wait_for(Activity::MigrationStart).await;
     }
     let result = match gate::wait_for_group(shared).await {
         true => connect_and_move(shared, migration, client).await,
@@ -218,9 +220,7 @@ impl<'a, R: Runtime> Transfer<'a, R> {
     }
 
     async fn wait_for_turn(&self) -> Result<(), Failure> {
-        while !self.shared.engine.borrow().may_continue_migration(now::<R>()) {
-            R::sleep(POLL).await;
-        }
+        self.shared.wait_for(Activity::MigrationStep).await;
         self.shared.engine.borrow().check_migration()
     }
 

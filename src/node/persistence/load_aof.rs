@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall_engine::{Engine, PausePurpose, PauseScope};
+use seawall_engine::Engine;
 use seawall_runtime::Runtime;
 use tracing::{info, warn};
 
 use super::files::aof_directory;
+use super::reload::while_all_wait;
 use super::replay::{self, Files};
 use super::rewrite::manifest;
 use crate::clock::now;
@@ -25,11 +26,7 @@ const ATTEMPTS: usize = 10;
 
 /// Loads the AOF while all clients wait. An error is the reply to the client; the data is then unchanged.
 pub(crate) async fn load_aof<R: Runtime>(shared: &Rc<Shared<R>>) -> Result<(), Vec<u8>> {
-    shared.engine.borrow_mut().pause.start(PausePurpose::Reload, PauseScope::All, None, R::now());
-    let replaced = replace(shared).await;
-    let mut engine = shared.engine.borrow_mut();
-    engine.end_pause(PausePurpose::Reload);
-    replaced.map_err(|error| {
+    while_all_wait(shared, replace(shared)).await.map_err(|error| {
         warn!("DEBUG LOADAOF: {error}");
         b"ERR Error trying to load the AOF files, check server logs.".to_vec()
     })?;

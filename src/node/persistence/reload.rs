@@ -3,6 +3,7 @@
 use std::io;
 use std::rc::Rc;
 
+use seawall_engine::activity::Activity;
 use seawall_engine::persistence::Purpose;
 use seawall_engine::{PausePurpose, PauseScope, Reload};
 use seawall_runtime::Runtime;
@@ -15,11 +16,17 @@ use crate::shared::Shared;
 /// Reloads the data. All other clients wait, because their writes after the save would be lost. An error is
 /// the reply to the client; the data is then unchanged.
 pub(crate) async fn reload<R: Runtime>(shared: &Rc<Shared<R>>, how: Reload) -> Result<(), Vec<u8>> {
+    while_all_wait(shared, save_and_load(shared, how)).await
+}
+
+/// Replaces the data while all clients and all changes wait.
+pub(super) async fn while_all_wait<R: Runtime, T>(shared: &Shared<R>, replace: impl Future<Output = T>) -> T {
+    shared.wait_for(Activity::Reload).await;
     shared.engine.borrow_mut().pause.start(PausePurpose::Reload, PauseScope::All, None, R::now());
-    let reloaded = save_and_load(shared, how).await;
-    let mut engine = shared.engine.borrow_mut();
-    engine.end_pause(PausePurpose::Reload);
-    reloaded
+    let result = replace.await;
+    shared.engine.borrow_mut().end_pause(PausePurpose::Reload);
+    shared.wake_waiters(&shared.engine.borrow());
+    result
 }
 
 async fn save_and_load<R: Runtime>(shared: &Rc<Shared<R>>, how: Reload) -> Result<(), Vec<u8>> {

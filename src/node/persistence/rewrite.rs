@@ -11,6 +11,7 @@ use seawall_base::sometimes;
 use seawall_config::Config;
 use seawall_data::persistence::aof::{BaseForm, Manifest, Rewrite};
 use seawall_engine::Engine;
+use seawall_engine::activity::Activity;
 use seawall_engine::persistence::{Purpose, SaveHead};
 use seawall_ha::group::Header;
 use seawall_runtime::{File, OpenMode, Runtime};
@@ -265,21 +266,14 @@ fn try_switch<R: Runtime>(
     Ok(Some(switch))
 }
 
-/// Waits until no save, load or script is running. Fails if the rewrite was aborted.
+/// Waits until a rewrite may begin its snapshot. Fails if it was aborted.
 async fn wait_for_turn<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<()> {
+    sometimes!("aof: rewrite waits for a save or script", !shared.may_run(Activity::Rewrite));
     loop {
         given_up(shared)?;
-        let is_busy = {
-            let engine = shared.engine.borrow();
-            // A snapshot from a primary that is only half loaded must not be saved.
-            let is_loading = engine.persistence.loading().is_some();
-            engine.persistence.is_saving() || engine.is_script_suspended() || is_loading
-        };
-        if !is_busy {
-            return Ok(());
+        if shared.wait_at_most(TICK_MAX, Activity::Rewrite).await {
+            return given_up(shared);
         }
-        sometimes!("aof: rewrite waits for a save or script");
-        R::sleep(TICK_MAX).await;
     }
 }
 

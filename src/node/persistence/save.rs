@@ -76,6 +76,7 @@ pub(crate) async fn end<R: Runtime>(shared: &Rc<Shared<R>>, well: bool) {
         clear_away(shared).await;
     }
     shared.engine.borrow_mut().end_save(well, now::<R>());
+    shared.wake_waiters(&shared.engine.borrow());
 }
 
 /// Releases the old values that the engine has kept for a failed save.

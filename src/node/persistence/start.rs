@@ -184,6 +184,7 @@ pub(crate) async fn bring_up<R: Runtime>(shared: &Rc<Shared<R>>, plan: Plan<R>) 
     {
         let (mut engine, at) = (shared.engine.borrow_mut(), now::<R>());
         engine.end_load(at);
+        shared.wake_waiters(&engine);
         engine.adopt_loaded_position();
         if has_aof {
             places::resume(&engine, &mut shared.aof.borrow_mut());

@@ -1,7 +1,6 @@
 //! Begins saves: BGSAVE, automatic saves, FLUSHALL and SHUTDOWN.
 
 use std::rc::Rc;
-use std::time::Duration;
 
 use seawall_base::sometimes;
 use seawall_engine::Engine;
@@ -12,9 +11,6 @@ use tracing::{info, warn};
 use super::save::{keeps_from_saving, save};
 use crate::clock::now;
 use crate::shared::Shared;
-
-/// How often FLUSHALL checks whether the save that it has aborted has been cleaned up.
-const CLEARING_POLL: Duration = Duration::from_millis(1);
 
 /// Completes a save in a separate task.
 pub(crate) fn save_in_background<R: Runtime>(shared: &Rc<Shared<R>>, head: SaveHead) {
@@ -81,18 +77,19 @@ pub(crate) async fn save_flushed<R: Runtime>(shared: &Rc<Shared<R>>) {
     if keeps_from_saving(shared) {
         return;
     }
+    let head = begin_when_free(shared, Purpose::Dump).await;
+    if !save(shared, head).await {
+        shared.engine.borrow_mut().persistence.schedule();
+        sometimes!("rdb: save of FLUSHALL is tried again");
+    }
+}
+
+/// Begins a snapshot as soon as nothing blocks it.
+pub(super) async fn begin_when_free<R: Runtime>(shared: &Shared<R>, purpose: Purpose) -> SaveHead {
     loop {
-        let begun = shared.engine.borrow_mut().begin_save(Purpose::Dump, now::<R>());
-        match begun {
-            Ok(head) => {
-                if !save(shared, head).await {
-                    shared.engine.borrow_mut().persistence.schedule();
-                    sometimes!("rdb: save of FLUSHALL is tried again");
-                }
-                return;
-            }
-            // An aborted save has not been cleaned up yet, or a script is running.
-            Err(_) => R::sleep(CLEARING_POLL).await,
+        shared.wait_for(purpose.activity()).await;
+        if let Ok(head) = shared.engine.borrow_mut().begin_save(purpose, now::<R>()) {
+            return head;
         }
     }
 }

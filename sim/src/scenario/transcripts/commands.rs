@@ -196,7 +196,7 @@ impl Commands {
         names.iter().map(|name| Ok(self.find(name)?.1)).collect()
     }
 
-    fn signal(&self, command: &str, name: &str) -> Result<(), String> {
+    pub fn signal(&self, command: &str, name: &str) -> Result<(), String> {
         let (sim, (member, machine)) = (&self.run.sim, self.find(name)?);
         let is_up = matches!(sim.status(machine), Status::Running | Status::Paused);
         match (command, member) {
@@ -308,7 +308,7 @@ impl Commands {
         .await
     }
 
-    async fn await_copies(&self) -> Result<(), String> {
+    pub async fn await_copies(&self) -> Result<(), String> {
         if self.layout.kind == Kind::Servers {
             return Err("`topology servers` has no replicas. Use await-same-data".into());
         }
@@ -341,7 +341,7 @@ impl Commands {
         Ok(())
     }
 
-    async fn wait(&self, check: impl Fn() -> Result<(), String>) -> Result<(), String> {
+    pub async fn wait(&self, check: impl Fn() -> Result<(), String>) -> Result<(), String> {
         let deadline = self.run.now() + PATIENCE;
         loop {
             match check() {

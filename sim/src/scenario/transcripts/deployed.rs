@@ -32,8 +32,19 @@ pub(super) async fn play(
     transcript: &Transcript,
     layout: &Arc<Layout>,
 ) -> Result<(), String> {
-    let deployment = start_servers(&sim, bug, layout);
-    let sentinels = start_sentinels(&sim, bug, layout);
+    let commands = start(&sim, bug, layout).await?;
+    let replies = check_replies(transcript, &Deployed(commands.clone())).await;
+    judge(&commands, replies.and_then(|()| commands.check_aimed_faults()))
+}
+
+/// Starts a deployment, and waits until it is in order with `n0` as a primary.
+pub(super) async fn start(
+    sim: &Simulation,
+    bug: Option<Bug>,
+    layout: &Arc<Layout>,
+) -> Result<Rc<Commands>, String> {
+    let deployment = start_servers(sim, bug, layout);
+    let sentinels = start_sentinels(sim, bug, layout);
     deployment.ids().into_iter().chain(sentinels.ids()).for_each(|machine| sim.spare_hiccups(machine));
     let run = Run::new(topology_of(&deployment, &sentinels, layout), Persistence::None);
     let commands = Rc::new(Commands::new(&run, sentinels, layout.clone()));
@@ -42,12 +53,15 @@ pub(super) async fn play(
     if layout.kind == Kind::Group {
         commands.lead("n0").await?;
     }
-    commands.await_loaded().await?;
-    let replies = check_replies(transcript, &Deployed(commands.clone())).await;
-    let replies = replies.and_then(|()| commands.check_aimed_faults());
-    let outcome = run.shared.onlooker.broken().filter(|_| layout.has_invariants).map_or(replies, Err);
+    commands.await_loaded().await.map(|()| commands)
+}
+
+/// A broken invariant comes before the outcome. A failure gets the state of all servers.
+pub(super) fn judge(commands: &Commands, outcome: Result<(), String>) -> Result<(), String> {
+    let Commands { run, layout, .. } = commands;
+    let outcome = run.shared.onlooker.broken().filter(|_| layout.has_invariants).map_or(outcome, Err);
     outcome.map_err(|why| {
-        format!("{}\n{}{}", why.trim_end(), deployment.describe_all(), run.topology.describe())
+        format!("{}\n{}{}", why.trim_end(), run.deployment.describe_all(), run.topology.describe())
     })
 }
 

@@ -4,6 +4,8 @@
 //! |---|---|---|
 //! | `tests/transcripts/` | recorded from Redis and Valkey | `local` |
 //! | `sim/transcripts/` | what the manual says of a deployment under faults | `deployed`, with `commands` for the faults |
+//!
+//! `pairs` uses the same deployments, and starts two activities at once in them.
 
 mod commands;
 mod deployed;
@@ -11,6 +13,7 @@ mod file_commands;
 mod layout;
 mod local;
 mod mistakes;
+pub(super) mod pairs;
 mod socket;
 mod sources;
 
@@ -164,15 +167,22 @@ fn parse_built_in((path, text): (&String, &String)) -> Transcript {
 /// Plays the part that the seed's remainder chooses, until a transcript fails.
 fn run_part(settings: Settings) -> Report {
     let part = playable().skip((settings.seed % PARTS as u64) as usize).step_by(PARTS).map(parse_built_in);
+    until_failure(
+        "transcripts",
+        part.map(|transcript| (transcript.run(settings), transcript.path.to_string())),
+    )
+}
+
+/// Adds up the reports of named runs, up to the first that does not pass.
+fn until_failure(kind: &str, runs: impl Iterator<Item = (Report, String)>) -> Report {
     let mut total: Option<Report> = None;
-    for (before, transcript) in part.enumerate() {
-        let mut report = transcript.run(settings);
-        report.summary = format!("{} transcripts, the last {}", before + 1, transcript.path);
+    for (before, (mut report, name)) in runs.enumerate() {
+        report.summary = format!("{} {kind}, the last {name}", before + 1);
         if total.insert(add(total.clone(), report)).judgement != Judgement::Passed {
             break;
         }
     }
-    total.expect("each part has a transcript")
+    total.expect("each part has a run")
 }
 
 /// The report of a run, with the trace, time and coverage of earlier ones added.

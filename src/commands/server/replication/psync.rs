@@ -1,5 +1,6 @@
 //! PSYNC and SYNC: a replica asks for the replication stream.
 
+use seawall_engine::activity::Activity;
 use seawall_engine::command::{Command, Flag, Group};
 use seawall_engine::session::ClientRole;
 use seawall_engine::{Call, Failure, Flow, address_text};
@@ -49,7 +50,7 @@ fn may_ask(call: &mut Call<'_>) -> Result<bool, Failure> {
         ));
     }
     // Without a backlog a full resync begins a new replication stream, whose ID would not be in the files.
-    if replication.backlog.is_none() && call.engine.shutdown.has_begun_last_write() {
+    if replication.backlog.is_none() && !call.engine.may_run(Activity::NewStreamId, call.now.mono) {
         return Err(Failure::fixed("NOMASTERLINK Can't SYNC while shutting down"));
     }
     let replica = replication.replicas.get(&call.client);

@@ -10,7 +10,7 @@ use seawall_config::acl::log::{Event, Reason};
 use super::decision::{Denial, Question};
 use crate::clients::client::{SessionHandle, User};
 use crate::command::table::CommandId;
-use crate::request::gates::Admission;
+use crate::request::gates::{Admission, Candidate, Place, Verdict};
 use crate::{Call, Engine, Failure, Prepared};
 
 const RULES_CHANGED: &str = "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC \
@@ -27,12 +27,27 @@ pub(crate) enum Moment {
     Script,
 }
 
-/// Whether the client's user may run the request. If not, [`Engine::deny`] has the error.
+/// Whether the client's user must not run the request. Then [`Engine::deny`] has the error.
 #[inline(always)]
-pub(crate) fn is_permitted(admission: &Admission<'_>) -> bool {
+pub(crate) fn is_denied(admission: &Admission<'_>) -> bool {
     let &Admission { engine, client, session, request, prepared, .. } = admission;
     let (user, id) = (session.shown_user(), prepared.command.unwrap_or_default());
-    engine.accounts[user].allows_at_once(id, request) || engine.denial(user, client, id, request).is_none()
+    !engine.accounts[user].allows_at_once(id, request) && engine.denial(user, client, id, request).is_some()
+}
+
+/// Logs and refuses a request that [is denied](is_denied).
+#[inline(always)]
+pub(crate) fn deny(engine: &mut Engine, candidate: Candidate<'_>, place: Place) -> Verdict {
+    let Candidate { client, request, prepared, now, .. } = candidate;
+    let moment = match place {
+        // It arrives again, and must be logged only once.
+        Place::Pipeline => return Verdict::Wait(now.mono),
+        Place::Exec if engine.accounts.faults.trusts_queued => return Verdict::Pass,
+        Place::Unblocked if engine.accounts.faults.trusts_blocked => return Verdict::Pass,
+        Place::Exec => Moment::Exec,
+        Place::Arrival | Place::Unblocked => Moment::Arrival,
+    };
+    Verdict::Refuse(engine.deny(client, (request, prepared), moment, now))
 }
 
 impl Engine {
@@ -116,7 +131,7 @@ impl Engine {
     }
 
     /// `redis.acl_check_cmd`: whether a client may run a request. `None` if there is no such command.
-    pub(crate) fn may_run(&self, client: SessionHandle, request: Request<'_>) -> Option<bool> {
+    pub(crate) fn may_call(&self, client: SessionHandle, request: Request<'_>) -> Option<bool> {
         let id = self.command_of(request)?;
         Some(self.denial(self.sessions[client].shown_user(), client, id, request).is_none())
     }

@@ -40,13 +40,12 @@ use seawall_data::keyspace::{Keyspace, Value};
 use seawall_data::types::ObjectRef;
 use seawall_data::types::module::ModuleRef;
 
-use super::access::gate::{Moment, is_permitted};
 use super::session::SessionHandle;
 use super::wait::{Blocked, Wait};
-use crate::command::{Flag, Group};
-use crate::request::gates::{self, Admission};
+use crate::activity::Activity;
+use crate::command::Group;
+use crate::request::gates::{self, Candidate, Verdict};
 use crate::request::running::{Running, Source};
-use crate::roles::cluster::gate::served_here;
 use crate::{Call, Engine, Failure, Flow, Prepared};
 use queues::Place;
 
@@ -199,15 +198,17 @@ impl Engine {
     /// Serves clients that are blocked on keys that have changed. Call it between requests.
     #[inline]
     pub fn serve_waiting(&mut self, now: Now) {
-        if self.waiting.is_any_ready() && !self.is_script_suspended() {
+        if self.waiting.is_any_ready() {
             self.serve_ready(now);
         }
     }
 
     #[cold]
     fn serve_ready(&mut self, now: Now) {
-        self.serve_copies(now);
-        while self.waiting.is_any_key_ready() && self.pause.active(now.mono).is_none() {
+        if self.may_run(Activity::WaitReply, now.mono) {
+            self.serve_copies(now);
+        }
+        while self.waiting.is_any_key_ready() && self.may_run(Activity::Unblocking, now.mono) {
             for place in self.waiting.take_ready() {
                 self.serve_key(&place, now);
             }
@@ -298,7 +299,8 @@ impl Engine {
         let (request, version) = (request.request(), self.sessions[client].version);
         let prepared = self.prepare(db, request);
         match self.admit_again(client, request, prepared, version, now) {
-            Ok(running) => self.execute(request, running, out, now),
+            Ok(Some(running)) => self.execute(request, running, out, now),
+            Ok(None) => self.retry_at_next_tick(client, now),
             Err(failure) => {
                 self.count_rejected(prepared, &failure);
                 Reply::new(out, version).error(failure.text());
@@ -308,7 +310,7 @@ impl Engine {
     }
 
     /// Admits a request that has passed the gates before. Since then, its user may have lost a permission, its keys
-    /// may have moved to another node, or memory may have run out.
+    /// may have moved to another node, or memory may have run out. `None` if it has to wait.
     fn admit_again(
         &mut self,
         client: SessionHandle,
@@ -316,15 +318,22 @@ impl Engine {
         prepared: Prepared,
         version: Version,
         now: Now,
-    ) -> Result<Running, Failure> {
+    ) -> Result<Option<Running>, Failure> {
         let row = gates::resolve(&self.table, prepared, request)?;
-        let admission = Admission::new(self, client, row, (request, prepared), now);
-        if !is_permitted(&admission) && !self.accounts.faults.trusts_blocked {
-            return Err(self.deny(client, (request, prepared), Moment::Arrival, now));
+        let running = Running::new(client, row.command, prepared, version, Source::Waiting);
+        match self.pass_gates(Candidate::new(client, row, (request, prepared), now), gates::Place::Unblocked)
+        {
+            Verdict::Pass => Ok(Some(running)),
+            Verdict::Wait(_) => Ok(None),
+            Verdict::Refuse(failure) => Err(failure),
         }
-        served_here(&admission)?;
-        let (running, intent) = (admission.running(version, Source::Waiting), admission.intent);
-        self.make_room_if_limited(intent.has_any(Flag::DenyOom), now)?;
-        Ok(running)
+    }
+
+    /// Lets a client keep its place. The end of a gate's wait wakes only requests that have not run yet.
+    fn retry_at_next_tick(&mut self, client: SessionHandle, now: Now) -> Flow {
+        if let Some(blocked) = &mut self.sessions[client].blocked {
+            self.waiting.retry_at(now.mono, client, blocked);
+        }
+        Flow::Blocked
     }
 }

@@ -53,7 +53,7 @@ impl<'a> Call<'a> {
 
     /// Whether the client may run this request.
     pub fn may_run(&self, request: Request<'_>) -> bool {
-        self.is_applying() || self.engine.may_run(self.client, request) == Some(true)
+        self.is_applying() || self.engine.may_call(self.client, request) == Some(true)
     }
 
     /// How many bytes one command may allocate. What can be evicted counts as free.

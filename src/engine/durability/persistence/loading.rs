@@ -47,7 +47,7 @@ impl Engine {
 
     /// Notes that the load of a primary's snapshot has ended or was given up.
     pub(crate) fn end_sync_load(&mut self) {
-        self.persistence.loading = None;
+        (self.persistence.loading, self.following.is_loading_snapshot) = (None, false);
         self.keyspace_bytes_seen = self.keyspace.memory_bytes();
     }
 

@@ -7,6 +7,7 @@ use seawall_config::SavePoint;
 use seawall_data::keyspace::{Database, Shown, SnapshotStep};
 
 use super::{IN_PROGRESS, Persistence, Purpose, REWRITING, SaveFigures, SaveHead, Saving};
+use crate::activity::Activity;
 use crate::{Engine, Failure};
 
 /// How long after a failed automatic save the next one is tried.
@@ -16,15 +17,9 @@ impl Engine {
     /// Begins a save of the data as it is now. Fails if a save is under way, or if the data is incomplete:
     /// while it is loaded, or while a script is suspended.
     pub fn begin_save(&mut self, purpose: Purpose, now: Now) -> Result<SaveHead, Failure> {
-        // The base of a new AOF is saved before the node serves clients.
-        let is_loading = self.persistence.loading.is_some() && purpose != Purpose::Base;
-        match self.persistence.saving_for() {
-            Some(Purpose::Base | Purpose::Backup) => return Err(REWRITING),
-            Some(Purpose::Dump | Purpose::Sync) => return Err(IN_PROGRESS),
-            None if is_loading || self.is_script_suspended() || self.shutdown.refuses_saves() => {
-                return Err(IN_PROGRESS);
-            }
-            None => {}
+        if !self.may_run(purpose.activity(), now.mono) {
+            let is_rewriting = matches!(self.persistence.saving_for(), Some(Purpose::Base | Purpose::Backup));
+            return Err(if is_rewriting { REWRITING } else { IN_PROGRESS });
         }
         let (used_memory, position) = (self.used_memory(), self.position());
         let origin = self.replication.origin;
@@ -127,8 +122,7 @@ impl Engine {
     /// Whether an automatic or a scheduled save is due.
     pub fn save_is_due(&self, now: Now) -> bool {
         let Persistence { last, scheduled, .. } = &self.persistence;
-        // The effects of half a script must not be saved.
-        if self.persistence.is_saving() || self.persistence.loading.is_some() || self.is_script_suspended() {
+        if !self.may_run(Activity::Save, now.mono) {
             return false;
         }
         if self.group.as_ref().is_some_and(|state| state.is_without_data()) {
@@ -166,6 +160,19 @@ impl Engine {
             under_way: saving.map(|saving| (saving.since, saving.shown, saving.keys)),
             saves: *saves,
             held_bytes: held.sum(),
+        }
+    }
+}
+
+impl Purpose {
+    /// The activity that begins such a snapshot.
+    #[doc(hidden)]
+    pub fn activity(self) -> Activity {
+        match self {
+            Purpose::Dump => Activity::Save,
+            Purpose::Base => Activity::AofBase,
+            Purpose::Backup => Activity::Backup,
+            Purpose::Sync => Activity::ReplicaSnapshot,
         }
     }
 }

@@ -13,6 +13,7 @@ use tracing::{info, warn};
 
 use super::Phase;
 use crate::Engine;
+use crate::activity::Activity;
 use crate::clients::pubsub::Space;
 
 const HELLO_CHANNEL: &[u8] = b"__sentinel__:hello";
@@ -117,7 +118,7 @@ impl Engine {
         if cluster.replicas_of(cluster.myself().id).all(|replica| replica.never_fails_over) {
             return give_up("no replica may fail over");
         }
-        let is_quiet = !self.is_script_suspended() && self.migrations.is_empty() && !has_rival;
+        let is_quiet = self.may_run(Activity::Handover, now) && !has_rival;
         match self.successor(cluster).filter(|_| is_quiet) {
             Some(id) => self.order_failover(id, is_only, now),
             None if self.shutdown.may_wait(now) && !self.is_ending_script() => Phase::ChoosingReplica,

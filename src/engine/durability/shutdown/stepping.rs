@@ -8,13 +8,14 @@ use seawall_ha::replication::Replica;
 use tracing::warn;
 
 use super::{Phase, Safeguards, Shutdown, ShutdownStep, Situation};
+use crate::activity::Activity;
 use crate::{Engine, Failure, PausePurpose, PauseScope};
 
 impl Engine {
     /// Refuses if this is a replica that writes its files for the last time. It would end at once as a primary, and
     /// they would lack its new replication ID.
     pub fn may_be_promoted(&self) -> Result<(), Failure> {
-        match self.replication.is_replica() && self.shutdown.has_begun_last_write() {
+        match self.replication.is_replica() && !self.may_run_since_tick(Activity::NewStreamId) {
             true => Err(Failure::fixed("ERR Can't become a master while shutting down.")),
             false => Ok(()),
         }
@@ -107,7 +108,7 @@ impl Engine {
         }
         self.shutdown.written = offset;
         let is_handing_over = self.cluster.as_ref().is_some_and(|cluster| cluster.is_handing_over());
-        if self.is_script_suspended() || is_handing_over {
+        if !self.may_run_since_tick(Activity::ReplicaMessage) || is_handing_over {
             // No command can be sent in the middle of a script, and Redis takes over only at exactly the offset that
             // it was told. Replicas acknowledge by themselves once a second.
             return;

@@ -5,6 +5,7 @@ use seawall_base::tuned;
 use seawall_data::keyspace::{EntryRef, ExpireLimits, Key};
 
 use super::ExpiryProgress;
+use crate::activity::Activity;
 use crate::keys::fields::FIELDS_AT_ACCESS_MAX;
 use crate::{Class, Engine};
 
@@ -29,7 +30,7 @@ impl Engine {
         let database = &self.keyspace.databases[db];
         let is_due =
             database.volatile_len() > 0 && database.get(key).is_some_and(|it| is_due(it, now.wall.millis()));
-        if is_due && self.pause.active(now.mono).is_none() && !self.hides_expired() {
+        if is_due && self.may_run(Activity::LazyExpiry, now.mono) && !self.hides_expired() {
             self.remove_expired(db, key);
         }
         is_due
@@ -68,7 +69,7 @@ impl Engine {
 
     /// One step of the expiry cycle. The node repeats it while it finds many expired keys and has time.
     pub fn expire_step(&mut self, now: Now) -> ExpiryProgress {
-        if !self.active_expire || self.is_script_suspended() || self.pause.active(now.mono).is_some() {
+        if !self.active_expire || !self.may_run(Activity::ActiveExpiry, now.mono) {
             return ExpiryProgress { wrapped: true, ..ExpiryProgress::default() };
         }
         self.expire_producers_step(now);

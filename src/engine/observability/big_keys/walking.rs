@@ -8,6 +8,7 @@ use seawall_data::keyspace::{Value, hash_slot};
 use seawall_data::types::EntryRef;
 
 use super::{KeySizes, Part, Search, Step, Walk};
+use crate::activity::Activity;
 use crate::clients::session::{Closing, SessionHandle};
 use crate::{Engine, Failure};
 
@@ -20,8 +21,7 @@ impl Engine {
         if self.sessions[client].closing == Some(Closing::Now) {
             return self.end_search(client);
         }
-        // The data may be in the middle of a suspended script's changes.
-        let is_turn = |(first, _): &&(_, _)| *first == client && !self.is_script_suspended();
+        let is_turn = |(first, _): &&(_, _)| *first == client && self.may_run(Activity::KeyWalk, now.mono);
         let Some(&(_, search)) = self.big_keys.queue.front().filter(is_turn) else { return Step::Waiting };
         let mut walk = self.big_keys.walk.take().unwrap_or_else(|| self.begin_walk());
         let mut reply = Reply::new(out, search.version);

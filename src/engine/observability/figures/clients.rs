@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::Unit::{Bytes, Count, Milliseconds};
 use super::View;
-use super::row::{Row, gauge, state};
+use super::row::{Row, gauge, own, state, text};
 use crate::{PausePurpose, PauseScope};
 
 pub(super) const ROWS: &[Row] = &[
@@ -26,7 +26,18 @@ pub(super) const ROWS: &[Row] = &[
     state("paused_reason", |view| paused_reason(view).into()),
     state("paused_actions", |view| paused_actions(view).into()),
     gauge("paused_timeout_milliseconds", Milliseconds, |view| paused_for(view).as_millis().into()),
+    own(
+        "Background work that waits, with what it waits for, such as `rewrite=script`. Absent if there is none.",
+        text("waiting_activities", |view| waiting_activities(view).into()),
+    ),
 ];
+
+fn waiting_activities(view: &View<'_>) -> Option<String> {
+    let pairs = view.engine.waiters.activities().filter_map(|activity| {
+        Some(format!("{}={}", activity.name(), view.engine.blocker(activity, view.now.mono)?.name()))
+    });
+    pairs.reduce(|all, next| format!("{all},{next}"))
+}
 
 fn paused_reason(view: &View<'_>) -> &'static str {
     match view.engine.pause.reason(view.now.mono) {

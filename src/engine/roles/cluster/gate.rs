@@ -10,23 +10,27 @@ use crate::command::Flag;
 use crate::command::key_flags::{KeyFlags, NOT_KEY};
 use crate::command::table::Row;
 use crate::request::gates::Admission;
+use crate::request::gates::Verdict::{self, Pass, Refuse};
 use crate::{Engine, Failure};
 
-/// Refuses a request that is not served here. Otherwise returns whether it has to wait.
-#[inline]
-pub(crate) fn served_here(admission: &Admission<'_>) -> Result<bool, Failure> {
+/// Refuses a request that is not served here, and delays a write that a failover could lose.
+#[inline(always)]
+pub(crate) fn served_here(admission: &Admission<'_>) -> Verdict {
     let &Admission { engine, session, row, request, prepared, intent, now, .. } = admission;
-    let Some(cluster) = &engine.cluster else { return Ok(false) };
+    let Some(cluster) = &engine.cluster else { return Pass };
     if row.has_one_key && prepared.key.is_some_and(|(_, slot)| cluster.serves_plainly(slot, now.mono)) {
-        return Ok(false);
+        return Pass;
     }
     match engine.route(cluster, session, (row, request), intent.writes(), now) {
-        Ok(_) => Ok(cluster.delays_writes() && intent.may_replicate() && !row.has(Flag::PubSub)),
+        Ok(_) if cluster.delays_writes() && intent.may_replicate() && !row.has(Flag::PubSub) => {
+            engine.wait_until_woken(now.mono)
+        }
+        Ok(_) => Pass,
         // EXEC decides, by all keys. After a failed MIGRATE the target has outdated copies of keys that are still here.
-        Err(Redirect::Ask(..)) if session.transaction.is_some() && !row.has(Flag::Unqueued) => Ok(false),
+        Err(Redirect::Ask(..)) if admission.is_queued() => Pass,
         // Which keys are here is known when the script has ended. A later gate holds the request until then.
-        Err(Redirect::Ask(..) | Redirect::TryAgain) if engine.is_script_suspended() => Ok(false),
-        Err(redirect) => Err(Failure::new(cluster.explain(redirect, session.is_encrypted))),
+        Err(Redirect::Ask(..) | Redirect::TryAgain) if engine.is_script_suspended() => Pass,
+        Err(redirect) => Refuse(Failure::new(cluster.explain(redirect, session.is_encrypted))),
     }
 }
 

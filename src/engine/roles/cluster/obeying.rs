@@ -6,6 +6,7 @@ use seawall_base::{sometimes, tuned};
 use seawall_data::keyspace::hash_slot;
 
 use super::observing::{is_primary_of, primary_of};
+use crate::activity::Activity;
 use crate::clients::pubsub::Space;
 use crate::clients::session::SessionHandle;
 use crate::command::Flag;
@@ -15,10 +16,10 @@ use crate::{Engine, PausePurpose, PauseScope};
 const DROPPED_KEYS_MAX: usize = 256;
 
 impl Engine {
-    /// Whether this node has to become a primary, or to follow another one. A script ends in the role in which it
-    /// has begun.
+    /// Whether this node has to become a primary, or to follow another one, and may do that now.
     pub fn has_outdated_role(&self) -> bool {
-        let Some(cluster) = self.cluster.as_ref().filter(|_| !self.is_script_suspended()) else {
+        let Some(cluster) = self.cluster.as_ref().filter(|_| self.may_run_since_tick(Activity::RoleChange))
+        else {
             return false;
         };
         match &self.replication.upstream {
@@ -98,11 +99,8 @@ impl Engine {
 
     /// Deletes some keys of slots that another node has taken. False if nothing more can be done now.
     pub fn drop_lost_keys(&mut self, now: Now) -> bool {
-        // MIGRATE would repeat the deletion of a key that it is sending at the new owner.
-        let may_write = self.migrations.is_empty()
-            && !self.is_script_suspended()
-            && self.pause.active(now.mono).is_none();
-        let Some(slot) = self.next_lost_slot().filter(|_| may_write) else { return false };
+        let may_trim = self.may_run(Activity::Trimming, now.mono);
+        let Some(slot) = self.next_lost_slot().filter(|_| may_trim) else { return false };
         let is_propagated = !self.cluster.as_ref().is_some_and(|cluster| cluster.faults.drops_keys_alone);
         sometimes!("cluster: keys of a lost slot are deleted");
         let mut keys = Vec::new();

@@ -8,6 +8,7 @@ use seawall_ha::cluster::message::Published;
 use seawall_ha::cluster::{Cluster, Link, LinkId, Local, SlotSet};
 use seawall_ha::replication::Upstream;
 
+use crate::activity::Activity;
 use crate::clients::pubsub::Space;
 use crate::{Engine, PausePurpose};
 
@@ -85,7 +86,7 @@ impl Engine {
             is_refusing: current.is_some() && self.is_refusing(),
             is_quiet: self.is_quiet() || cluster.faults.writes_in_handover,
             is_loading: self.is_loading_for_clients(),
-            is_shutting_down: self.shutdown.has_begun_last_write(),
+            is_shutting_down: !self.may_run(Activity::NewStreamId, now),
             free_clients: (self.config.maxclients as usize).saturating_sub(self.sessions.len()),
             best_replica_lag,
             worst_replica_lag,
@@ -93,7 +94,7 @@ impl Engine {
     }
 
     fn is_quiet(&self) -> bool {
-        self.pause.is_for(PausePurpose::Failover) && !self.is_script_suspended() && self.migrations.is_empty()
+        self.pause.is_for(PausePurpose::Failover) && self.may_run_since_tick(Activity::Handover)
     }
 
     /// The lag of the best replica, and of the worst. A replica that is not connected has acknowledged nothing.

@@ -9,6 +9,7 @@ use tracing::warn;
 
 use super::Behind;
 use crate::Engine;
+use crate::activity::Activity;
 use crate::clients::session::{ClientRole, Closing};
 
 /// A link to the primary is replaced if the bus shows that it has owed bytes for this long.
@@ -21,7 +22,7 @@ impl Engine {
         if self.replication.is_replica() {
             self.replace_stalled_link(now);
             self.reconnect_if_back();
-        } else if !self.is_script_suspended() && self.pause.active(now.mono).is_none() {
+        } else if self.may_run(Activity::ReplicaProbe, now.mono) {
             self.probe_replicas(now);
             self.tell_open_slots();
         }
@@ -42,8 +43,8 @@ impl Engine {
 
     /// A snapshot does not say which slots are open, so each new replica is told.
     pub(super) fn tell_open_slots(&mut self) {
-        let Some(cluster) =
-            self.cluster.as_ref().filter(|cluster| cluster.replicates_slots() && !self.is_script_suspended())
+        let may_tell = self.may_run_since_tick(Activity::ReplicaMessage);
+        let Some(cluster) = self.cluster.as_ref().filter(|cluster| cluster.replicates_slots() && may_tell)
         else {
             return;
         };

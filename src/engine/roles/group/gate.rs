@@ -13,6 +13,7 @@ use crate::clients::session::Session;
 use crate::command::Flag;
 use crate::command::command_flags::Intent;
 use crate::command::table::Row;
+use crate::request::gates::Verdict::{self, Pass, Refuse};
 use crate::request::gates::{Admission, READ_ONLY};
 use crate::{Engine, Failure};
 
@@ -20,12 +21,12 @@ use crate::{Engine, Failure};
 const DEBUG_REFUSED: [&str; 6] =
     ["change-repl-id", "loadaof", "populate", "reload", "replicate", "set-skip-checksum-validation"];
 
-/// Refuses a request that this member must not run. Otherwise returns whether it has to wait.
-#[inline]
-pub(crate) fn served_in_group(admission: &Admission<'_>) -> Result<bool, Failure> {
+/// Refuses or delays a request that this member must not run now.
+#[inline(always)]
+pub(crate) fn served_in_group(admission: &Admission<'_>) -> Verdict {
     let &Admission { engine, session, row, request, intent, now, .. } = admission;
     match &engine.group {
-        None => Ok(false),
+        None => Pass,
         Some(state) => engine.admit_in_group(state, session, (row, request), intent, now.mono),
     }
 }
@@ -39,17 +40,24 @@ impl Engine {
         (row, request): (&Row, Request<'_>),
         intent: Intent,
         now: Monotonic,
-    ) -> Result<bool, Failure> {
+    ) -> Verdict {
         let is_surplus =
             self.sessions.len() > self.config.maxclients as usize && state.surplus.contains(&session.id);
         if is_surplus && !matches!(row.command.parent_name(), "auth" | "group") {
-            return Err(Failure::fixed("ERR max number of clients reached"));
+            return Refuse(Failure::fixed("ERR max number of clients reached"));
         }
-        if row.has(Flag::Admin) && !state.group.is_new() {
-            check_administration(row, request)?;
+        if row.has(Flag::Admin)
+            && !state.group.is_new()
+            && let Err(failure) = check_administration(row, request)
+        {
+            return Refuse(failure);
         }
         if state.is_serving() {
-            return Ok(intent.may_replicate() && state.holds_writers());
+            return if intent.may_replicate() && state.holds_writers() {
+                self.wait_until_woken(now)
+            } else {
+                Pass
+            };
         }
         if state.group.settings.keeps_only_log && state.is_without_data() {
             return admit_without_data(state, row, intent);
@@ -58,9 +66,9 @@ impl Engine {
         let is_for_any = if intent.uses_data() { is_stale_read } else { true };
         let shows_nothing = !intent.uses_data() && (intent.has_all(Flag::Loading) || state.data == Data::Own);
         if self.follows_outsider() || shows_nothing || is_for_any && self.has_committed_data(state) {
-            return Ok(false);
+            return Pass;
         }
-        wait_or_refuse(state, intent, is_for_any, now)
+        wait_or_refuse(self, state, intent, is_for_any, now)
     }
 
     /// When a request that waits is looked at again: after this time, or when no primary is expected any more.
@@ -91,37 +99,38 @@ fn changes(intent: Intent) -> bool {
 }
 
 /// Its subscribers would get no messages, and its snapshots would be empty.
-fn admit_without_data(state: &GroupState, row: &Row, intent: Intent) -> Result<bool, Failure> {
+fn admit_without_data(state: &GroupState, row: &Row, intent: Intent) -> Verdict {
     let needs_none = intent.has_all(Flag::Loading) || matches!(row.command.name, "ping" | "bgrewriteaof");
     if needs_none && !intent.uses_data() && !intent.has_any(Flag::PubSub) {
-        return Ok(false);
+        return Pass;
     }
     let primary = state.group.primary_address().map(|primary| format!(" The primary is {primary}."));
-    Err(Failure::new(format!("READONLY This member keeps only the log.{}", primary.unwrap_or_default())))
+    Refuse(Failure::new(format!("READONLY This member keeps only the log.{}", primary.unwrap_or_default())))
 }
 
 fn wait_or_refuse(
+    engine: &Engine,
     state: &GroupState,
     intent: Intent,
     is_for_any: bool,
     now: Monotonic,
-) -> Result<bool, Failure> {
+) -> Verdict {
     let group = &state.group;
     if let (Data::Failed(why), true) = (&state.data, is_for_any) {
-        return Err(Failure::new(format!("ERR This member has no data: {why}")));
+        return Refuse(Failure::new(format!("ERR This member has no data: {why}")));
     }
     match group.primary_address() {
-        _ if group.raft().is_some_and(Raft::is_primary) => Ok(true),
-        Some(_) if is_for_any => Err(Failure::LOADING),
-        Some(_) if intent.writes() => Err(READ_ONLY),
+        _ if group.raft().is_some_and(Raft::is_primary) => engine.wait_until_woken(now),
+        Some(_) if is_for_any => Refuse(Failure::LOADING),
+        Some(_) if intent.writes() => Refuse(READ_ONLY),
         // After this code, client libraries look for the primary.
-        Some(primary) => Err(Failure::new(format!(
+        Some(primary) => Refuse(Failure::new(format!(
             "READONLY This member is not the primary, which is {primary}. For stale reads, send READONLY first."
         ))),
-        None if now < group.primary_expected_until() => Ok(true),
+        None if now < group.primary_expected_until() => engine.wait_until_woken(now),
         None => {
             let problem = group.problem().unwrap_or_default();
-            Err(Failure::new(format!("CLUSTERDOWN The group has no primary. {problem}").trim_end()))
+            Refuse(Failure::new(format!("CLUSTERDOWN The group has no primary. {problem}").trim_end()))
         }
     }
 }

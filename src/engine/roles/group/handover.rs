@@ -9,6 +9,7 @@ use seawall_ha::group::raft::Raft;
 use tracing::{info, warn};
 
 use super::state::Handover;
+use crate::activity::Activity;
 use crate::{Engine, Failure, PausePurpose, PauseScope};
 
 impl Engine {
@@ -39,7 +40,7 @@ impl Engine {
     }
 
     pub(super) fn advance_handover(&mut self, now: Now) {
-        let is_quiet = !self.is_script_suspended() && self.effects.is_empty();
+        let is_quiet = self.may_run(Activity::Handover, now.mono) && self.effects.is_empty();
         let Some(state) = &mut self.group else { return };
         let is_leading = state.group.raft().is_some_and(Raft::is_established);
         let must_yield = state.group.has_to_hand_over() || state.is_without_data();

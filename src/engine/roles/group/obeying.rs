@@ -9,8 +9,10 @@ use tracing::{info, warn};
 
 use super::state::{Data, GroupState};
 use crate::Engine;
+use crate::activity::Activity;
 use crate::clients::pubsub::Space;
 use crate::clients::session::{ClientRole, Closing, SessionHandle};
+use crate::roles::change::Role;
 
 /// What INFO and ROLE name as the primary while there is none.
 const NO_HOST: &str = "?";
@@ -20,7 +22,8 @@ impl Engine {
     pub fn start_group(&mut self, group: Group, now: Now) {
         if group.is_bound() && self.follows_outsider() {
             warn!("'replicaof' is ignored, since this server belongs to a group. Remove that line.");
-            (self.config.replicaof, self.replication.upstream) = (String::new(), None);
+            self.config.replicaof.clear();
+            self.change_role(Role::GroupFollower, now);
         }
         self.group = Some(Box::new(GroupState::new(group)));
         self.with_group(now, |_| ());
@@ -70,7 +73,7 @@ impl Engine {
         match leading.filter(|_| self.is_ready_to_serve()) {
             Some(epoch) => self.begin_serving(epoch, now),
             None if self.replication.is_replica() || self.is_serving_group() => {}
-            None => self.become_follower(now),
+            None => self.change_role(Role::GroupFollower, now),
         }
         self.advance_handover(now);
         self.note_commit();
@@ -90,7 +93,7 @@ impl Engine {
         let end = state.group.raft().map(|raft| raft.log().end().offset);
         // A rewrite that waits for these data must get them before any write.
         (end == Some(self.replication.stream.offset()) || state.group.faults.serves_at_once)
-            && !self.is_script_suspended()
+            && self.may_run_since_tick(Activity::RoleChange)
             && state.apply_until.is_none()
     }
 
@@ -98,11 +101,7 @@ impl Engine {
         info!("Serving as the primary of epoch {epoch}, from offset {}.", self.replication.stream.offset());
         sometimes!("group: primary serves");
         self.group.iter_mut().for_each(|state| (state.serving, state.data) = (Some(epoch), Data::Current));
-        self.replication.upstream = None;
-        self.update_readers();
-        self.effects.select_again();
-        self.serve_waiting(now);
-        self.wake_held_back();
+        self.change_role(Role::GroupPrimary, now);
     }
 
     /// Clients are disconnected, which makes all libraries look for the primary. Output that waits is dropped, since
@@ -121,7 +120,7 @@ impl Engine {
             self.group.iter_mut().for_each(|state| state.deposed_until_id = last_id);
         }
         self.group.iter_mut().for_each(|state| (state.serving, state.has_stale_output) = (None, true));
-        self.become_follower(now);
+        self.change_role(Role::GroupFollower, now);
         if is_beyond_log {
             self.abandon_script();
             self.invalidate_data(now);
@@ -143,12 +142,10 @@ impl Engine {
         self.close_session(client, if is_blocked { Closing::Now } else { Closing::AfterReply });
     }
 
-    fn become_follower(&mut self, now: Now) {
+    pub(in crate::roles) fn upstream_in_group(&self, now: Now) -> Upstream {
         let has_position = self.group.as_ref().is_some_and(|state| state.follows_log());
         let db = self.effects.selected().unwrap_or(0);
-        self.replication.upstream =
-            Some(Upstream { has_position, db, ..Upstream::new(NO_HOST, 0, now.mono) });
-        self.update_readers();
+        Upstream { has_position, db, ..Upstream::new(NO_HOST, 0, now.mono) }
     }
 
     /// Wakes what waits for a commit: ordinary replicas, and writers.

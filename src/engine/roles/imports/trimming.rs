@@ -6,6 +6,7 @@ use seawall_ha::cluster::{Cluster, SlotChange, SlotSet};
 use tracing::warn;
 
 use crate::Engine;
+use crate::activity::Activity;
 use crate::durability::effects::Audience;
 
 impl Engine {
@@ -59,7 +60,7 @@ impl Engine {
                 || self.keyspace.databases[0].slot_len(*slot) == 0
         };
         imports.forget(&imports.untrimmed.or(&imports.unconfirmed).iter().filter(is_settled).collect());
-        if is_primary && !self.is_script_suspended() && self.pause.active(now.mono).is_none() {
+        if is_primary && self.may_run(Activity::Trimming, now.mono) {
             self.end_inherited_jobs(now);
             self.trim_inherited_slots(now);
         }

@@ -7,11 +7,12 @@ use seawall_data::dump::{self, Dumping};
 use seawall_data::keyspace::Value;
 
 use super::{Locked, Migration};
+use crate::activity::Activity;
 use crate::clients::session::{Session, SessionHandle};
 use crate::command::Flag;
 use crate::command::table::Row;
 use crate::request::gates;
-use crate::{Class, Engine, Failure, PausePurpose};
+use crate::{Class, Engine, Failure};
 
 /// Larger values are dumped in slices.
 const WHOLE_BYTES_MAX: usize = 256 << 10;
@@ -38,8 +39,8 @@ impl Engine {
 
     /// Locks the keys of a migration. False if that has to be tried again later.
     pub fn begin_migration(&mut self, Migration { db, keys, .. }: &Migration, now: Now) -> bool {
-        let is_free =
-            !keys.iter().any(|key| self.migrations.has(*db, key)) && self.pause.active(now.mono).is_none();
+        let is_free = !keys.iter().any(|key| self.migrations.has(*db, key))
+            && self.may_run(Activity::MigrationStart, now.mono);
         if is_free && !self.cluster.as_ref().is_some_and(|cluster| cluster.faults.migrates_unlocked) {
             self.migrations
                 .locked
@@ -60,12 +61,9 @@ impl Engine {
         self.wake_held_back();
     }
 
-    /// Whether a migration may read and delete keys now. A handover in a cluster waits for migrations, so these
-    /// must not wait for it.
+    /// Whether a migration may read and delete keys now.
     pub fn may_continue_migration(&self, now: Now) -> bool {
-        let is_handover = |purpose| purpose == PausePurpose::Failover && self.cluster.is_some();
-        !self.is_script_suspended()
-            && self.pause.reason(now.mono).is_none_or(|(purpose, ..)| is_handover(purpose))
+        self.may_run(Activity::MigrationStep, now.mono)
     }
 
     /// The present state of a locked key. Without `may_wait`, a value that a snapshot reads is dumped in one step.

@@ -6,6 +6,7 @@ use seawall_base::time::Now;
 use seawall_ha::replication::{Failover, Step};
 use tracing::{info, warn};
 
+use crate::activity::Activity;
 use crate::{Engine, PausePurpose, PauseScope};
 
 impl Engine {
@@ -34,8 +35,8 @@ impl Engine {
     /// Checks whether the failover can continue. Call it after each acknowledgement of a replica, and
     /// regularly. All effects must have been handed over.
     pub fn step_failover(&mut self, now: Now) {
-        // A script that began before writes had to wait may still write.
-        if !self.replication.failover.is_under_way() || self.is_script_suspended() {
+        // A script or MIGRATE that began before writes had to wait may still write.
+        if !self.replication.failover.is_under_way() || !self.may_run(Activity::Handover, now.mono) {
             return;
         }
         let offset = self.replication_offset();

@@ -1,15 +1,16 @@
-//! The checks for a command that a script calls, in Redis's order. The gates for the script's own request have
-//! been passed before it began.
+//! The gates for a command that a script calls. `request/gates/table.rs` has their order. The script's own request has
+//! passed all gates before it began.
 
 use seawall_base::protocol::request::Request;
 use seawall_data::keyspace::hash_slot;
 use seawall_ha::cluster::{Cluster, Redirect};
 
 use super::running::{NOT_ALLOWED, Running};
-use crate::clients::access::gate::{Moment, is_permitted};
+use crate::clients::access::gate::{Moment, is_denied};
 use crate::command::Flag;
 use crate::command::table::Row;
-use crate::request::gates::{Admission, writes_refused};
+use crate::request::gates::checks::DEBUG_REFUSED;
+use crate::request::gates::{Admission, Candidate, writes_refused};
 use crate::{Engine, Failure, Prepared};
 
 const STALE: Failure = Failure::fixed("ERR Can not execute the command on a stale replica");
@@ -31,18 +32,9 @@ impl Engine {
         prepared: Prepared,
     ) -> Result<(), Failure> {
         let row = self.resolve_from_script(request, prepared)?;
-        let admission = Admission::new(self, running.client, row, (request, prepared), running.now);
-        allowed_in_script(&admission)?;
-        running.serves_stale_data(&admission)?;
-        if !is_permitted(&admission) {
-            return Err(self.deny(running.client, (request, prepared), Moment::Script, running.now));
-        }
-        running.may_write(&admission)?;
-        running.has_memory(&admission)?;
-        if let Some(cluster) = self.cluster.as_ref().filter(|_| !self.is_applying()) {
-            running.stays_local(cluster, &admission)?;
-        }
         let writes = row.has(Flag::Write);
+        let candidate = Candidate::new(running.client, row, (request, prepared), running.now);
+        self.pass_gates_of_script(running, candidate)?;
         running.wrote |= writes;
         self.scripts.batch_has_written |= writes;
         Ok(())
@@ -61,11 +53,60 @@ impl Engine {
     }
 }
 
+type Checked = Result<(), Failure>;
+
 /// Refuses commands that scripts may not call.
 #[inline]
-fn allowed_in_script(admission: &Admission<'_>) -> Result<(), Failure> {
-    let is_refused = admission.row.has(Flag::NoScript) && !admission.engine.debug.allows_all_in_scripts;
-    if is_refused { Err(NOT_ALLOWED) } else { Ok(()) }
+pub(crate) fn allowed(engine: &Engine, _: &Running, candidate: Candidate<'_>) -> Checked {
+    let Admission { row, session, .. } = candidate.at(engine);
+    if row.has(Flag::NoScript) && !engine.debug.allows_all_in_scripts {
+        return Err(NOT_ALLOWED);
+    }
+    if row.has(Flag::Protected) && !engine.debug_allowed(session) { Err(DEBUG_REFUSED) } else { Ok(()) }
+}
+
+/// Refuses reads of stale data, if `replica-serve-stale-data` is off.
+#[inline]
+pub(crate) fn fresh(_: &Engine, running: &Running, candidate: Candidate<'_>) -> Checked {
+    if running.is_stale && !candidate.intent.has_all(Flag::Stale) { Err(STALE) } else { Ok(()) }
+}
+
+/// Refuses what the script's user may not do.
+#[inline]
+pub(crate) fn permitted(engine: &mut Engine, _: &Running, candidate: Candidate<'_>) -> Checked {
+    let Candidate { client, request, prepared, now, .. } = candidate;
+    match is_denied(&candidate.at(engine)) {
+        true => Err(engine.deny(client, (request, prepared), Moment::Script, now)),
+        false => Ok(()),
+    }
+}
+
+/// Refuses writes of a read-only script, and where writes are forbidden.
+#[inline]
+pub(crate) fn writable(engine: &Engine, running: &Running, candidate: Candidate<'_>) -> Checked {
+    if running.read_only && candidate.intent.may_replicate() {
+        return Err(READ_ONLY_SCRIPT);
+    }
+    // A script or transaction that has written may finish. Half of its writes would be worse than writes
+    // in a state that forbids them.
+    if !candidate.intent.writes() || engine.is_applying() || engine.scripts.batch_has_written {
+        return Ok(());
+    }
+    writes_refused(engine, candidate.now.mono).map_or(Ok(()), Err)
+}
+
+/// Refuses commands that need memory if there is none. A script that has written may finish.
+#[inline]
+pub(crate) fn has_memory(_: &Engine, running: &Running, candidate: Candidate<'_>) -> Checked {
+    let is_refused = candidate.intent.has_any(Flag::DenyOom) && running.is_memory_full && !running.wrote;
+    if is_refused { Err(Failure::OOM) } else { Ok(()) }
+}
+
+/// In a cluster, refuses keys that are not served here.
+#[inline]
+pub(crate) fn local(engine: &Engine, running: &mut Running, candidate: Candidate<'_>) -> Checked {
+    let cluster = engine.cluster.as_ref().filter(|_| !engine.is_applying());
+    cluster.map_or(Ok(()), |cluster| running.stays_local(cluster, &candidate.at(engine)))
 }
 
 impl Running {
@@ -103,34 +144,5 @@ impl Running {
             Err(Redirect::DownForWrites) => Err(DOWN_FOR_WRITES),
             Err(_) => Err(NOT_LOCAL),
         }
-    }
-
-    /// Refuses reads of stale data, if `replica-serve-stale-data` is off.
-    #[inline]
-    fn serves_stale_data(&self, admission: &Admission<'_>) -> Result<(), Failure> {
-        let is_refused = self.is_stale && !admission.row.has(Flag::Stale);
-        if is_refused { Err(STALE) } else { Ok(()) }
-    }
-
-    /// Refuses writes of a read-only script, and where writes are forbidden.
-    #[inline]
-    fn may_write(&self, admission: &Admission<'_>) -> Result<(), Failure> {
-        let engine = admission.engine;
-        if self.read_only && admission.intent.may_replicate() {
-            return Err(READ_ONLY_SCRIPT);
-        }
-        // A script or transaction that has written may finish. Half of its writes would be worse than writes
-        // in a state that forbids them.
-        if !admission.intent.writes() || engine.is_applying() || engine.scripts.batch_has_written {
-            return Ok(());
-        }
-        writes_refused(engine, admission.now.mono).map_or(Ok(()), Err)
-    }
-
-    /// Refuses commands that need memory if there is none. A script that has written may finish.
-    #[inline]
-    fn has_memory(&self, admission: &Admission<'_>) -> Result<(), Failure> {
-        let is_refused = admission.row.has(Flag::DenyOom) && self.is_memory_full && !self.wrote;
-        if is_refused { Err(Failure::OOM) } else { Ok(()) }
     }
 }

@@ -9,10 +9,10 @@
 
 mod cache;
 mod flags;
-mod gates;
+pub(crate) mod gates;
 mod library;
 mod run;
-mod running;
+pub(crate) mod running;
 
 pub use flags::{FLAG_NAMES, Shebang};
 pub use library::{Existing, Libraries, Library};

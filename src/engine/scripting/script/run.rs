@@ -125,7 +125,7 @@ impl Engine {
                 }
                 Step::Ask => {
                     let answer =
-                        machine.with_call(|request, _, _| self.may_run(running.client, request.request()));
+                        machine.with_call(|request, _, _| self.may_call(running.client, request.request()));
                     machine.answer(answer);
                     machine.go_on()
                 }

@@ -30,7 +30,7 @@ pub struct Runnable {
 
 /// A script or function that has not ended.
 #[derive(Debug)]
-pub(super) struct Running {
+pub(crate) struct Running {
     pub(super) client: SessionHandle,
     pub(super) kind: Kind,
     pub(super) read_only: bool,

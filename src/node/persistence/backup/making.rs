@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use seawall_base::sometimes;
 use seawall_data::persistence::aof::{BaseForm, SealedBackup, Sums};
+use seawall_engine::activity::Activity;
 use seawall_engine::backup::Stage;
 use seawall_engine::persistence::SaveHead;
 use seawall_runtime::{File, OpenMode, Runtime};
@@ -17,7 +18,7 @@ use super::super::behind::Behind;
 use super::super::files::error_text;
 use super::super::save::save_base;
 use super::directory::Directory;
-use crate::clock::now;
+use crate::clock::{TICK_MAX, now};
 use crate::effects::hand_over_effects;
 use crate::shared::Shared;
 
@@ -96,7 +97,11 @@ async fn begin_base<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<SaveHead> 
         if let Some(head) = shared.engine.borrow_mut().begin_backup_base(now::<R>()) {
             return Ok(head);
         }
-        R::sleep(POLL).await;
+        match shared.may_run(Activity::Backup) {
+            // A group has not taken the last effects yet.
+            true => R::sleep(POLL).await,
+            false => _ = shared.wait_at_most(TICK_MAX, Activity::Backup).await,
+        }
     }
 }
 

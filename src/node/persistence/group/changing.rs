@@ -15,7 +15,6 @@ use seawall_runtime::{File, OpenMode, Runtime, append_all};
 use super::reading::{Cursor, Found};
 use super::segments::{LogFiles, Point, Segment};
 use super::writing::end_write;
-use crate::clock::now;
 use crate::effects::hand_over_effects;
 use crate::persistence::aof::execute;
 use crate::persistence::files::aof_directory;
@@ -23,6 +22,7 @@ use crate::persistence::rewrite::{collect, manifest};
 use crate::persistence::save::save_base;
 use crate::persistence::steps::{Files, perform};
 use crate::persistence::switching::leave_log;
+use crate::persistence::triggers::begin_when_free;
 use crate::shared::Shared;
 
 /// How often it is checked whether the AOF is closed.
@@ -114,13 +114,7 @@ pub(crate) fn incoming_path<R: Runtime>(shared: &Shared<R>) -> io::Result<PathBu
 /// Makes the present data the base of a new log.
 pub(crate) async fn found<R: Runtime>(shared: &Rc<Shared<R>>, header: &Header) -> io::Result<()> {
     close(shared).await;
-    let head = loop {
-        let begun = shared.engine.borrow_mut().begin_save(Purpose::Base, now::<R>());
-        match begun {
-            Ok(head) => break head,
-            Err(_) => R::sleep(POLL).await,
-        }
-    };
+    let head = begin_when_free(shared, Purpose::Base).await;
     let path = incoming_path(shared)?;
     save_base(shared, &head, &path, BaseForm::Dump).await?;
     install(shared, &path, header).await

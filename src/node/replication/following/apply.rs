@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use seawall_base::protocol::client::encode;
 use seawall_base::{buggify, sometimes};
+use seawall_engine::activity::Activity;
 use seawall_engine::session::SessionHandle;
 use seawall_engine::{Engine, Unapplied};
 use seawall_ha::replication::{Malformed, Marks};
@@ -16,15 +17,12 @@ use tracing::error;
 
 use super::applier::{Applier, SLICE};
 use super::link;
-use crate::clock::now;
 use crate::effects::{flush_effects, wake_replicas};
 use crate::peer::Connection;
 use crate::shared::Shared;
 
 /// Interval at which the primary gets this node's offset.
 const REPORT: Duration = Duration::from_secs(1);
-/// How often it is checked whether a paused stream may continue.
-const HELD_POLL: Duration = Duration::from_millis(5);
 
 struct Following<'a, R: Runtime> {
     shared: &'a Rc<Shared<R>>,
@@ -116,16 +114,14 @@ impl<R: Runtime> Following<'_, R> {
             {
                 return Ok(());
             }
-            while self.shared.engine.borrow().holds_stream(now::<R>()) {
+            self.shared.wait_while_frozen().await;
+            while !self.shared.may_run(Activity::ApplyingStream) {
                 sometimes!("replica: stream is held");
-                R::sleep(HELD_POLL).await;
-                if R::now() - reported > REPORT {
+                if !self.shared.wait_at_most(reported + REPORT - R::now(), Activity::ApplyingStream).await {
                     reported = R::now();
                     self.report();
                 }
-            }
-            if self.shared.frozen_until.get() > R::now() {
-                R::sleep_until(self.shared.frozen_until.get()).await;
+                self.shared.wait_while_frozen().await;
             }
             let applied = self.apply();
             self.shared.deliver();

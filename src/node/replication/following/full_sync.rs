@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use seawall_base::{buggify, sometimes, tuned};
 use seawall_config::DisklessLoad;
-use seawall_engine::Engine;
+use seawall_engine::activity::Activity;
 use seawall_engine::replication::following::Instead;
 use seawall_ha::replication::{Form, Link, ReplicationId};
 use seawall_runtime::{File, Monotonic, OpenMode, Runtime, UnixTime};
@@ -147,7 +147,6 @@ pub(super) fn clear<R: Runtime>(path: &Path) {
 /// the node becomes empty.
 struct Loading<'a, R: Runtime> {
     shared: &'a Rc<Shared<R>>,
-    has_ended: bool,
 }
 
 impl<'a, R: Runtime> Loading<'a, R> {
@@ -162,11 +161,11 @@ impl<'a, R: Runtime> Loading<'a, R> {
         drop(engine);
         shared.deliver();
         info!("MASTER <-> REPLICA sync: Loading DB in memory");
-        Loading { shared, has_ended: false }
+        Loading { shared }
     }
 
     /// Completes the full resync after the snapshot is loaded.
-    fn end(mut self, place: MaybePlace, libraries: &[Vec<u8>]) -> io::Result<()> {
+    fn end(self, place: MaybePlace, libraries: &[Vec<u8>]) -> io::Result<()> {
         let beside = self.shared.engine.borrow().is_loading_beside();
         if beside {
             persistence::leave_log(self.shared);
@@ -177,7 +176,6 @@ impl<'a, R: Runtime> Loading<'a, R> {
             let text = String::from_utf8_lossy(failure.text()).into_owned();
             invalid(format!("Failed trying to load the MASTER synchronization DB: {text}"))
         })?;
-        self.has_ended = true;
         persistence::renew_log(self.shared);
         self.shared.deliver();
         Ok(())
@@ -186,10 +184,12 @@ impl<'a, R: Runtime> Loading<'a, R> {
 
 impl<R: Runtime> Drop for Loading<'_, R> {
     fn drop(&mut self) {
-        if !self.has_ended {
+        // A promotion has given the load up already.
+        if self.shared.engine.borrow().is_loading_from_primary() {
             // The AOF on disk stays unchanged, since it holds the last complete data.
             sometimes!("replica: load of a snapshot fails midway");
             self.shared.engine.borrow_mut().fail_full_sync(now::<R>());
+            self.shared.wake_waiters(&self.shared.engine.borrow());
         }
     }
 }
@@ -355,18 +355,14 @@ impl Turns {
         Turns { slice: R::now(), alive: R::now() }
     }
 
-    /// Waits until no script is running, because a script must see the same data from its first command to
-    /// its last.
+    /// Waits until the data may be replaced.
     async fn wait_for_data<R: Runtime>(&mut self, shared: &Shared<R>, connection: &mut Connection<R>) {
         if shared.engine.borrow().is_data_in_use() {
             info!("MASTER <-> REPLICA sync: Waiting for a running script to end before replacing the data");
             sometimes!("replica: snapshot waits for a script");
         }
-        // The last write of a shutdown would not get the new data into the files.
-        let must_wait = |engine: &Engine| engine.is_data_in_use() || engine.shutdown.has_begun_last_write();
-        while must_wait(&shared.engine.borrow()) {
+        while !shared.wait_at_most(ALIVE / 4, Activity::FullResync).await {
             self.pass(connection).await;
-            R::sleep(SLICE).await;
         }
     }
 

@@ -10,10 +10,12 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::sometimes;
+use seawall_engine::Engine;
+use seawall_engine::activity::Activity;
 use seawall_engine::observation::LinkEnd;
 use seawall_engine::session::{SessionHandle, User};
 use seawall_ha::replication::{Link, ReplicationId, Retry};
-use seawall_runtime::{Address, Runtime};
+use seawall_runtime::{Address, Now, Runtime};
 use tracing::{info, warn};
 
 use super::handshake::{self, Agreed};
@@ -30,38 +32,35 @@ const LOOK: Duration = Duration::from_secs(1);
 const RETRY_REFUSED: Duration = Duration::from_secs(10);
 
 /// REPLICAOF: follows this primary from now on, or none.
-pub(crate) fn follow<R: Runtime>(shared: &Rc<Shared<R>>, primary: Option<(String, u16)>) {
-    // Earlier effects belong to the replication stream of the old role.
-    flush_effects(shared);
-    {
-        let (mut engine, at) = (shared.engine.borrow_mut(), now::<R>());
-        match primary {
-            Some((host, port)) => {
-                if engine.follow(&host, port, at) {
-                    info!("REPLICAOF {host}:{port} enabled (user request)");
-                }
-            }
-            None => {
-                if engine.promote(at) {
-                    info!("MASTER MODE enabled (user request)");
-                }
-            }
+pub(crate) async fn follow<R: Runtime>(shared: &Rc<Shared<R>>, primary: Option<(String, u16)>) {
+    // In a transaction, an earlier command may have let other clients run.
+    shared.wait_for(Activity::RoleChange).await;
+    change_role(shared, |engine, at| match primary {
+        Some((host, port)) if engine.follow(&host, port, at) => {
+            info!("REPLICAOF {host}:{port} enabled (user request)")
         }
-    }
-    // The AOF is off if a full resync was interrupted. It starts again with the present data.
-    persistence::renew_log(shared);
-    shared.wake_following();
-    shared.deliver();
+        None if engine.promote(at) => info!("MASTER MODE enabled (user request)"),
+        _ => {}
+    });
 }
 
 /// Continues a failover. Called when a replica has reported its offset, and periodically.
 pub(crate) fn step_failover<R: Runtime>(shared: &Rc<Shared<R>>) {
-    if !shared.engine.borrow().replication.failover.is_under_way() {
-        return;
+    if shared.engine.borrow().replication.failover.is_under_way() {
+        change_role(shared, Engine::step_failover);
     }
+}
+
+/// Lets the engine take a step that may change its role, and makes the link and the AOF follow.
+pub(crate) fn change_role<R: Runtime>(shared: &Rc<Shared<R>>, step: impl FnOnce(&mut Engine, Now)) {
     // Earlier effects belong to the replication stream of the old role.
     flush_effects(shared);
-    shared.engine.borrow_mut().step_failover(now::<R>());
+    let generation = shared.engine.borrow().following.generation;
+    step(&mut shared.engine.borrow_mut(), now::<R>());
+    if shared.engine.borrow().following.generation != generation {
+        // The AOF is off if a full resync was interrupted. It starts again with the present data.
+        persistence::renew_log(shared);
+    }
     shared.wake_following();
     shared.deliver();
 }
@@ -90,11 +89,8 @@ async fn keep_up<R: Runtime>(shared: &Rc<Shared<R>>) {
     if !shared.engine.borrow().replication.is_replica() {
         return std::future::pending().await;
     }
-    // Data on disk is loaded first, because a partial resync may be possible from it.
-    while shared.engine.borrow().persistence.loading().is_some() {
-        sometimes!("replica: loads its files before it connects");
-        R::sleep(crate::clock::TICK_MAX).await;
-    }
+    sometimes!("replica: loads its files before it connects", !shared.may_run(Activity::Connecting));
+    shared.wait_for(Activity::Connecting).await;
     let mut retry = Retry::default();
     peer::reconnect::<R>(async || {
         let Err(Ended { why, how, lasted }) = attempt(shared).await;
@@ -192,9 +188,7 @@ async fn attempt<R: Runtime>(shared: &Rc<Shared<R>>) -> Result<std::convert::Inf
 
 /// The last write of a shutdown has the replication ID, which must not change meanwhile.
 async fn resume<R: Runtime>(shared: &Shared<R>, id: Option<ReplicationId>) {
-    while shared.engine.borrow().shutdown.has_begun_last_write() {
-        R::sleep(crate::clock::TICK_MAX).await;
-    }
+    shared.wait_for(Activity::NewStreamId).await;
     shared.engine.borrow_mut().resume_sync(id);
 }
 

@@ -19,6 +19,7 @@ use seawall_data::dump::{VERSION_VALKEY_9, Version};
 use seawall_data::keyspace::SnapshotStep;
 use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
+use seawall_engine::activity::Activity;
 use seawall_engine::persistence::{Purpose, SaveHead};
 use seawall_engine::session::{Closing, SessionHandle};
 use seawall_ha::replication::{Needs, Parts, Stage};
@@ -84,6 +85,11 @@ fn join<R: Runtime>(shared: &Rc<Shared<R>>, client: SessionHandle) -> bool {
 /// Makes snapshots while replicas wait for one.
 async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
     while let Some(due) = next_is_due(&shared) {
+        if !shared.may_run(Activity::ReplicaSnapshot) {
+            sometimes!("primary: snapshot waits for a save or script");
+            shared.wait_for(Activity::ReplicaSnapshot).await;
+            continue;
+        }
         match due.is_zero().then(|| begin(&shared)).flatten() {
             Some(begun) => make(&shared, begun).await,
             None => R::sleep(due.clamp(Duration::from_millis(1), TICK_MAX)).await,
@@ -99,13 +105,6 @@ fn next_is_due<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Duration> {
         shared.syncs.borrow_mut().is_making = false;
         return None;
     };
-    let is_busy = engine.persistence.is_saving()
-        || engine.is_script_suspended()
-        || engine.persistence.loading().is_some();
-    if is_busy {
-        sometimes!("primary: snapshot waits for a save or script");
-        return Some(TICK_MAX);
-    }
     let config = &engine.config;
     let enough = config.repl_diskless_sync_max_replicas as usize;
     if !is_streamed(&engine, parts, &replicas) || enough > 0 && replicas.len() >= enough {

@@ -72,6 +72,8 @@ pub struct Following {
     pub incoming: Option<Keyspace>,
     /// The old data is served while that snapshot is loaded.
     serves_meanwhile: bool,
+    /// The data that are being loaded come from a full resync.
+    pub(crate) is_loading_snapshot: bool,
     /// The position in the replication stream that a loaded file contained.
     pub loaded: Option<Position>,
     said: Said,

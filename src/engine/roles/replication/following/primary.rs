@@ -8,6 +8,7 @@ use tracing::info;
 use crate::Engine;
 use crate::clients::blocking::Unblocked;
 use crate::clients::session::{Closing, SessionHandle};
+use crate::roles::change::Role;
 use crate::roles::replication::ReplicationFaults;
 
 impl Engine {
@@ -15,9 +16,15 @@ impl Engine {
     /// node already follows it.
     pub fn follow(&mut self, host: &str, port: u16, now: Now) -> bool {
         let same = |upstream: &Upstream| upstream.port == port && upstream.host.eq_ignore_ascii_case(host);
-        if self.replication.upstream.as_ref().is_some_and(same) {
-            return false;
+        let is_new = !self.replication.upstream.as_ref().is_some_and(same);
+        if is_new {
+            self.change_role(Role::Replica(host, port), now);
         }
+        is_new
+    }
+
+    /// Ends the old role, and returns the state with which this node begins to follow a primary.
+    pub(in crate::roles) fn turn_to_primary(&mut self, host: &str, port: u16, now: Now) -> Upstream {
         let stream = &self.replication.stream;
         let written = (!self.replication.is_replica()).then(|| (stream.id(), stream.offset()));
         let mut upstream = Upstream::new(host, port, now.mono);
@@ -48,16 +55,26 @@ impl Engine {
         }
         self.note_role_change(written, now);
         self.config.replicaof = format!("{host} {port}");
-        self.replication.upstream = Some(upstream);
         self.following.generation += 1;
-        self.update_readers();
-        true
+        upstream
     }
 
     /// REPLICAOF NO ONE: makes this node a primary. False if it is one already.
     pub fn promote(&mut self, now: Now) -> bool {
         self.note_own_edits();
-        let Some(upstream) = self.replication.upstream.take() else { return false };
+        let was_replica = self.replication.is_replica();
+        if was_replica {
+            self.change_role(Role::Primary, now);
+        }
+        was_replica
+    }
+
+    /// Ends the link to the primary, and continues its stream under a new replication ID.
+    pub(in crate::roles) fn begin_own_stream(&mut self, now: Now) {
+        if self.is_loading_from_primary() {
+            self.fail_full_sync(now);
+        }
+        let Some(upstream) = self.replication.upstream.clone() else { return };
         let was_linked = std::mem::take(&mut self.following.was_linked);
         sometimes!(
             "replica: is promoted during a full resync",
@@ -83,14 +100,8 @@ impl Engine {
         self.note_promotion(&upstream, was_linked || upstream.is_followed, now);
         self.config.replicaof = String::new();
         self.following.generation += 1;
-        self.following.incoming = None;
         // They get the new replication ID when they reconnect.
         self.drop_replicas();
-        self.update_readers();
-        self.effects.select_again();
-        // Blocked clients may be served again.
-        self.serve_waiting(now);
-        true
     }
 
     /// Disconnects blocked clients. They waited for writes of other clients, which a replica does not take.

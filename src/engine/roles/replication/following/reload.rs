@@ -7,15 +7,16 @@
 use seawall_base::time::Now;
 use seawall_data::keyspace::{Database, Keyspace};
 
+use crate::activity::Activity;
 use crate::command::flow::Reload;
-use crate::{Engine, Existing, Failure, PausePurpose};
+use crate::{Engine, Existing, Failure};
 
 const TWICE: Failure = Failure::fixed("ERR Error trying to load the RDB dump: a key already exists");
 
 impl Engine {
     /// Whether the data must not be replaced now, since a script or a DEBUG RELOAD is using it.
     pub fn is_data_in_use(&self) -> bool {
-        self.is_script_suspended() || self.pause.is_for(PausePurpose::Reload)
+        !self.may_run_since_tick(Activity::ApplyingLog)
     }
 
     /// Begins to load a file of `bytes` bytes beside the data. Clients see neither until

@@ -3,6 +3,7 @@
 use seawall_base::time::Now;
 
 use crate::Engine;
+use crate::activity::Activity;
 use crate::clients::session::{ClientRole, Session, SessionHandle};
 
 impl Engine {
@@ -18,10 +19,7 @@ impl Engine {
     /// Whether the stream has to wait: because a script is suspended, because of a pause, or for this node's
     /// own replicas.
     pub fn holds_stream(&self, now: Now) -> bool {
-        // As on a primary, slow replicas of this node slow down its writes.
-        self.is_script_suspended()
-            || self.pause.active(now.mono).is_some()
-            || self.replication.holds_writers()
+        !self.may_run(Activity::ApplyingStream, now.mono)
     }
 
     /// Begins an atomic batch of the stream. Its commands are then passed to [`Engine::apply`].

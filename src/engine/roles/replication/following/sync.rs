@@ -46,6 +46,13 @@ impl Engine {
             self.forget_all(now);
         }
         self.begin_load(total_bytes, now);
+        self.following.is_loading_snapshot = true;
+    }
+
+    /// Whether a full resync has begun to load its snapshot, and has neither ended nor been given up.
+    #[doc(hidden)]
+    pub fn is_loading_from_primary(&self) -> bool {
+        self.following.is_loading_snapshot
     }
 
     /// Whether the old data is served while a snapshot is loaded (`async_loading` in INFO).

@@ -160,6 +160,7 @@ impl<R: Runtime> Link<R> {
         let written = self.poll_write(cx);
         if self.sent_bytes > before {
             self.note_traffic(0, self.sent_bytes - before);
+            self.shared.wake_waiters(&self.shared.engine.borrow());
         }
         match written {
             Poll::Ready(Ok(())) if closing.is_some() => Poll::Ready(Event::End),
