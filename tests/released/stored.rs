@@ -5,9 +5,14 @@
 //! - `rdb/`: an RDB file
 //! - `aof/`: an AOF whose increment has all data, with checksums and timestamps
 //! - `plain-aof/`: an AOF with a base in AOF form
-//! - `content.txt`: all data, as its clients saw it
+//! - `content.txt`: all data, as its clients saw it. A version without it has stored `data/content.json`
+//!
+//! Some versions also have:
+//!
 //! - `redis.conf`, written by CONFIG REWRITE, and `parameters.txt`, the reply of CONFIG GET
 //! - `scenarios/`, the scenario files that came with it, for `simulation.rs`
+//! - `state/`, for `stored/state.rs`
+//! - `group/`, `backup/` and `group.json`, for `stored/group.rs`
 #![allow(
     clippy::disallowed_methods,
     clippy::disallowed_types,
@@ -26,8 +31,14 @@ mod ports;
 #[path = "../support/process.rs"]
 #[allow(dead_code, reason = "other tests use the rest")]
 mod process;
+mod stored {
+    mod group;
+    pub mod json;
+    mod state;
+}
 
 use process::{Client, OURS, Server, TestDir, copy_folder};
+use stored::json;
 
 const RDB: &[&str] = &["--save", "", "--appendonly", "no"];
 const AOF: &[&str] = &["--save", "", "--appendonly", "yes", "--appendfsync", "always"];
@@ -39,10 +50,12 @@ const FORMS: [(&str, &[&str]); 3] = [("rdb", RDB), ("aof", AOF), ("plain-aof", P
 const NOT_COMPARED: &[&str] =
     &["port", "bind", "dir", "maxclients", "enable-debug-command", "oom-score-adj-values"];
 
-fn versions() -> Vec<PathBuf> {
+/// The folders of the versions that have this file or folder.
+fn versions_with(name: &str) -> Vec<PathBuf> {
     let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/data");
-    let versions: Vec<_> = fs::read_dir(data).unwrap().map(|entry| entry.unwrap().path()).collect();
-    assert!(!versions.is_empty());
+    let all = fs::read_dir(data).unwrap().map(|entry| entry.unwrap().path());
+    let versions: Vec<_> = all.filter(|version| version.join(name).exists()).collect();
+    assert!(!versions.is_empty(), "no version has {name}");
     versions
 }
 
@@ -136,10 +149,18 @@ fn assert_same(expected: &str, found: &str, of: &str) {
     assert!(differing.is_empty(), "{of} differs:\n{}", differing.join("\n"));
 }
 
+/// What a version has stored, and the function that reads a server's data in the same form.
+fn recorded_content(version: &Path) -> (String, fn(&mut Client) -> String) {
+    match fs::read_to_string(version.join("content.txt")) {
+        Ok(text) => (text, content),
+        Err(_) => (json::lines(&json::read(&version.with_file_name("content.json"))), json::content),
+    }
+}
+
 #[test]
 fn stored_data_is_opened_whole() {
-    for version in versions() {
-        let expected = fs::read_to_string(version.join("content.txt")).unwrap();
+    for version in versions_with("rdb") {
+        let (expected, content) = recorded_content(&version);
         for (form, options) in FORMS {
             let test_dir = TestDir::new(&format!("released-{form}"));
             copy_folder(&version.join(form), &test_dir.0);
@@ -160,7 +181,7 @@ fn stored_data_is_opened_whole() {
 
 #[test]
 fn a_rewritten_configuration_says_the_same() {
-    for version in versions() {
+    for version in versions_with("redis.conf") {
         let test_dir = TestDir::new("released-conf");
         fs::copy(version.join("redis.conf"), test_dir.0.join("redis.conf")).unwrap();
         let server = Server::start(OURS, &test_dir.0, &["redis.conf"]);
@@ -176,7 +197,7 @@ fn a_rewritten_configuration_says_the_same() {
 
 #[test]
 fn stored_files_pass_the_checks() {
-    for version in versions() {
+    for version in versions_with("rdb") {
         let test_dir = TestDir::new("released-check");
         copy_folder(&version, &test_dir.0);
         for line in [
