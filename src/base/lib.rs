@@ -5,6 +5,7 @@ pub mod hash_slot;
 pub mod probe;
 pub mod process;
 pub mod protocol;
+mod released;
 pub mod saves;
 pub mod send_queue;
 pub mod text;

@@ -22,6 +22,7 @@ pub mod merge;
 pub mod modules;
 mod observation;
 pub mod parameter_value;
+mod released;
 mod rewrite;
 mod roles;
 pub mod row;

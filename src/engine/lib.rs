@@ -68,7 +68,7 @@ pub use observability::identity::{
     Identity, REDIS_VERSION, SEAWALL_VERSION, address_text, is_local, random_id,
 };
 #[allow(deprecated, reason = "programs of earlier versions use it")]
-pub use released::LaneFaults;
+pub use released::{LaneFaults, Lanes};
 pub use request::apply::Unapplied;
 pub use request::laps::Laps;
 pub use request::long_read::LongRead;

@@ -26,6 +26,10 @@ use std::process::Command;
 
 use seawall::protocol::client::Value;
 
+#[path = "../support/engine.rs"]
+#[allow(dead_code, reason = "other tests use the rest")]
+mod engine;
+mod names;
 #[path = "../support/ports.rs"]
 mod ports;
 #[path = "../support/process.rs"]

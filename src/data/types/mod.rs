@@ -26,6 +26,7 @@ pub mod module;
 mod object;
 mod payload;
 mod prefetch;
+mod released;
 pub mod set;
 mod shared;
 mod size_class;

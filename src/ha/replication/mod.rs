@@ -34,6 +34,7 @@ pub mod flow_control;
 mod id;
 mod marks;
 mod probe;
+mod released;
 mod replica_progress;
 mod retry;
 mod start;

@@ -20,7 +20,9 @@ use super::report::Reports;
 use super::risks::Risks;
 use super::saves::Change;
 use super::server::Server;
-use super::stage::Failover;
+
+// Earlier versions had these here.
+pub use super::stage::{Failover, Request, Stage};
 
 /// What the file or SENTINEL SET sets for a group.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,6 +2,10 @@
 
 use super::address::Address;
 
+/// The channel of hello messages.
+#[deprecated(note = "use `HELLO_CHANNEL`")]
+pub const CHANNEL: &[u8] = HELLO_CHANNEL;
+
 /// The channel on which servers pass hello messages on.
 pub const HELLO_CHANNEL: &[u8] = b"__sentinel__:hello";
 

@@ -41,58 +41,81 @@
 //! - No vote, and no epoch that this sentinel has begun, is sent before it is on disk.
 //! - Nothing here reads a clock. The time in which the sentinel was stopped does not count.
 
-mod address;
-mod adjust;
 mod busy;
-mod choice;
 mod conf;
 mod configuration;
 mod confirmation;
-mod contact;
 mod context;
-mod crash;
 mod demoted;
 mod discovery;
-mod effects;
 mod election;
-mod events;
 mod explain;
 mod failover;
 pub mod faults;
 mod fence;
 mod flags;
 mod forget;
-mod group;
 mod health;
-mod hello;
-mod info;
 mod invariants;
 mod json;
-mod link;
 mod manage;
 mod manual;
 mod orders;
 mod overview;
-mod periods;
-mod pulse;
 mod reconfiguring;
+mod released;
 mod repair;
 mod replies;
-mod report;
-mod risks;
-mod scripts;
-mod server;
-mod settings;
 mod stage;
 mod state;
 #[cfg(test)]
 mod tests;
-mod tilt;
 mod upkeep;
 mod view;
 mod warnings;
 
-use seawall_base::saves;
+// Public only for programs of earlier versions. `#[deprecated]` on a module would also mark the names that are
+// re-exported from it below.
+#[doc(hidden)]
+pub mod address;
+#[doc(hidden)]
+pub mod adjust;
+#[doc(hidden)]
+pub mod choice;
+#[doc(hidden)]
+pub mod contact;
+#[doc(hidden)]
+pub mod crash;
+#[doc(hidden)]
+pub mod effects;
+#[doc(hidden)]
+pub mod events;
+#[doc(hidden)]
+pub mod group;
+#[doc(hidden)]
+pub mod hello;
+#[doc(hidden)]
+pub mod info;
+#[doc(hidden)]
+pub mod link;
+#[doc(hidden)]
+pub mod periods;
+#[doc(hidden)]
+pub mod pulse;
+#[doc(hidden)]
+pub mod report;
+#[doc(hidden)]
+pub mod risks;
+#[doc(hidden)]
+pub mod scripts;
+#[doc(hidden)]
+pub mod server;
+#[doc(hidden)]
+pub mod settings;
+#[doc(hidden)]
+pub mod tilt;
+#[doc(hidden)]
+pub use {released::common, seawall_base::saves};
 
 pub use address::Address;
 pub use adjust::{Refusal, has_control_characters};

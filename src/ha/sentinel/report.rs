@@ -13,6 +13,10 @@ use serde::Serialize;
 use super::address::Address;
 use super::json::serialize_objects;
 
+/// The channel of reports.
+#[deprecated(note = "use `REPORT_CHANNEL`")]
+pub const CHANNEL: &str = REPORT_CHANNEL;
+
 /// Decisions are published to this channel, each as a JSON object. Redis has no such channel.
 pub const REPORT_CHANNEL: &str = "+report";
 /// How many reports of a group are kept.

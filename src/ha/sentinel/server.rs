@@ -10,6 +10,10 @@ use super::info::{Info, Role, Upstream};
 use super::link::Link;
 use super::pulse::Busy;
 
+/// How far a replica has come in following a new primary.
+#[deprecated(note = "use `Progress`")]
+pub type Turning = Progress;
+
 /// Sentinels of another group tell of its primary every 2 s. After this time, they have stopped.
 const FOREIGN_LASTS: Duration = Duration::from_secs(10);
 

@@ -12,6 +12,10 @@ use std::time::Duration;
 use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
+/// What a tick means for TILT mode.
+#[deprecated(note = "use `Transition`")]
+pub type Turn = Transition;
+
 /// Of a longer time between two inputs, only this much counts.
 const STEP_MAX: Duration = Duration::from_millis(500);
 

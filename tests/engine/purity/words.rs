@@ -44,6 +44,9 @@ const RELEASED: &[(&str, &[&str])] = &[
     ("nap", &["src/runtime/lib.rs", "src/runtime/tokio/mod.rs"]),
     // `LaneFaults` and `Config::lanes_max`.
     ("lane", &["src/engine/lib.rs", "src/engine/released.rs", "src/config/threads.rs"]),
+    // `Lanes` and `Sentinel::take_hello`, with their test and the list of changed names.
+    ("lane", &["tests/released/names.rs", "docs/reference/rust.md"]),
+    ("take_hello", &["src/ha/sentinel/released.rs", "tests/released/names.rs"]),
     // The field `Faults::lanes`, and the scenario `lanes`.
     ("lane", &["src/node/options.rs", "src/node/start.rs", "sim/src/server.rs", "sim/src/bugs/"]),
     ("lane", &["sim/src/scenario/io_threads.rs", "sim/tests/", "docs/testing/simulator.md"]),
