@@ -1,0 +1,1 @@
+"""Compares the public Rust interface with that of released commits."""

@@ -1,0 +1,94 @@
+"""What would break a program that was written against an earlier listing."""
+
+import re
+from collections import deque
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from .listing import CRATES, Entry, Listing
+
+KEY = re.compile(r"\{([^{}]+)\}")
+
+
+class Break(NamedTuple):
+    path: str
+    what: str
+
+
+class Pair(NamedTuple):
+    """The keys of the definitions that one path leads to."""
+
+    path: str
+    old: str
+    new: str | None
+
+
+def last_name(key: str) -> str:
+    return key.rsplit("::", 1)[-1]
+
+
+def readable(signature: str) -> str:
+    return KEY.sub(lambda key: last_name(key[1]), signature)
+
+
+def pairs_of(old: Listing, new: Listing) -> Iterator[Pair]:
+    """Follows each old path in both listings. A pair comes once, by its shortest path in the first crate that has it."""
+    seen = set()
+    for crate, key in sorted(old[CRATES].children.items()):
+        queue = deque([Pair(crate, key, new[CRATES].children.get(crate))])
+        while queue:
+            pair = queue.popleft()
+            if pair.new and (pair.old, pair.new) in seen:
+                continue
+            seen.add((pair.old, pair.new))
+            yield pair
+            if pair.old in old and pair.new in new:
+                before, now = sorted(old[pair.old].children.items()), new[pair.new].children
+                queue.extend(Pair(f"{pair.path}::{name}", child, now.get(name)) for name, child in before)
+
+
+class Comparison:
+    def __init__(self, old: Listing, new: Listing) -> None:
+        self.old, self.new = old, new
+        self.pairs = list(pairs_of(old, new))
+        self.successors = {pair.old: pair.new for pair in reversed(self.pairs) if pair.new}
+
+    def is_same_type(self, old: str, new: str) -> bool:
+        """Types of ours are the same if a public path leads to both. Without such a path, their names decide."""
+        if old in self.successors:
+            return self.successors[old] == new
+        return last_name(old) == last_name(new) if old in self.old or "seawall" in old else old == new
+
+    def is_same(self, old: str, new: str) -> bool:
+        if not old.startswith("const fn"):
+            new = new.removeprefix("const ")
+        return KEY.sub("{}", old) == KEY.sub("{}", new) and all(map(self.is_same_type, KEY.findall(old), KEY.findall(new)))
+
+    def breaks(self) -> Iterator[Break]:
+        for path, old, new in self.pairs:
+            if new is None:
+                yield Break(path, "is gone")
+            else:
+                yield from self.of_entry(path, self.old.get(old, Entry(old)), self.new.get(new, Entry(new)))
+
+    def of_signature(self, path: str, old: str, new: str | None) -> Iterator[Break]:
+        if new is None:
+            yield Break(path, f"is gone: {readable(old)}")
+        elif not self.is_same(old, new):
+            shown = readable if readable(old) != readable(new) else str
+            yield Break(path, f"was {shown(old)}, and is {shown(new)}")
+
+    def of_entry(self, path: str, old: Entry, new: Entry) -> Iterator[Break]:
+        yield from self.of_signature(path, old.signature, new.signature)
+        for name, signature in old.members.items():
+            renamed = (it for other, it in new.members.items() if self.is_same(name, other))
+            now = new.members.get(name) or next(renamed, None)
+            yield from self.of_signature(f"{path}::{readable(name).split(' for ')[0]}", signature, now)
+        if old.required is not None and new.required is None:
+            yield Break(path, "is no longer exhaustive")
+        elif old.required is not None:
+            added = [name for name in new.required or [] if name not in old.required]
+            if old.signature.startswith("trait"):
+                yield from (Break(f"{path}::{name}", "must now be implemented") for name in added)
+            elif added:
+                yield Break(f"{path}::_", f"is needed in a match, for {', '.join(added)}")
