@@ -383,7 +383,9 @@ fn look_at(engine: &Engine, life: u32) -> Look {
     let replication = &engine.replication;
     let upstream = replication.upstream.as_ref();
     let is_taking = |link: &Link| matches!(link, Link::Transfer { .. });
-    let is_loading = engine.persistence.loading().is_some();
+    // DEBUG RELOAD loads beside the data, which stay at their offset.
+    let is_loading =
+        engine.persistence.loading().is_some() && !engine.pause.is_for(seawall_engine::PausePurpose::Reload);
     let at = |is_meant: fn(Stage) -> bool| -> Vec<(Number, u64)> {
         let meant = replication.replicas.values().filter(|replica| is_meant(*replica.stage()));
         meant.filter_map(|replica| Some((number_of(&replica.address())?, replica.has_at_least()))).collect()

@@ -35,11 +35,12 @@ impl Engine {
     /// Checks whether the failover can continue. Call it after each acknowledgement of a replica, and
     /// regularly. All effects must have been handed over.
     pub fn step_failover(&mut self, now: Now) {
-        // A script or MIGRATE that began before writes had to wait may still write.
-        if !self.replication.failover.is_under_way() || !self.may_run(Activity::Handover, now.mono) {
+        if !self.replication.failover.is_under_way() || !self.may_run(Activity::RoleChange, now.mono) {
             return;
         }
-        let offset = self.replication_offset();
+        // While the offset is not final no replica has it, but the timeout applies.
+        let offset =
+            if self.may_run(Activity::Handover, now.mono) { self.replication_offset() } else { u64::MAX };
         let replication = &mut self.replication;
         match replication.failover.step(replication.replicas.values(), offset, now.mono) {
             Step::Wait => {}

@@ -72,10 +72,10 @@ const _: () = {
 /// It returns 0 if the data have changed under it. At a replica its writes fail.
 const SCRIPT: &str = "READONLY\nEVAL `local function look() return redis.call('DBSIZE') .. ' ' .. \
     tostring(redis.call('GET', '{b}counter')) end \
-    local wrote = type(redis.pcall('INCR', KEYS[1])) == 'number' local before = look() for i = 1, 300000 do end \
+    local wrote = type(redis.pcall('INCR', KEYS[1])) == 'number' local before = look() for i = 1, 30000 do end \
     local same = look() == before if wrote then redis.call('DECR', KEYS[1]) end return same and 1 or 0` \
     1 {b}unfinished-scripts";
-/// It writes more than the backlog holds while no replica is connected.
+/// More than a primary keeps for a replica that is not connected.
 const OVERFLOW_BYTES: usize = 100_000;
 
 impl Action {

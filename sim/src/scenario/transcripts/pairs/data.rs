@@ -22,6 +22,8 @@ pub(super) async fn fill(servers: &Servers) -> Result<(), String> {
     servers
         .tell(0, &format!("SET {{f}}lost 1\nSET {{b}}evictable 1 EX 3600\nMSET {{b}}moved 1{kept}"))
         .await?;
+    // A replica reconnects at once only if its link has lasted for a while.
+    pass(1500).await;
     servers.commands.await_copies().await
 }
 

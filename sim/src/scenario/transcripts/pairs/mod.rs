@@ -56,7 +56,7 @@ const _: () =
 /// With these delays, a save or a load of the data takes about 300 ms.
 const CONFIG: &str = "config appendonly yes\nconfig save 3600 1\nconfig rdb-key-save-delay 10000\n\
     config key-load-delay 10000\nconfig repl-backlog-size 16kb\nconfig maxmemory-policy volatile-random\n\
-    config cluster-allow-replica-migration no\n";
+    config cluster-allow-replica-migration no\nconfig client-output-buffer-limit replica 32kb 0 0\n";
 /// The second action begins at most this long after the first.
 const OFFSET_MS_MAX: u64 = 250;
 

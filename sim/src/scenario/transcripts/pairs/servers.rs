@@ -97,7 +97,10 @@ impl Servers {
         if self.commands.layout.kind == Kind::Replicated {
             self.configure_role(self.is_primary(other).then_some(other)).map_err(|e| e.to_string())?;
         }
-        self.commands.signal("start", &format!("n{}", self.subject))
+        self.commands.signal("start", &format!("n{}", self.subject))?;
+        // The others must notice that the old process has gone.
+        pass(50).await;
+        Ok(())
     }
 
     /// Without sentinels, it is the operator who writes the role into the file after a failover.
