@@ -176,7 +176,9 @@ impl Cluster {
         if lost.is_empty() {
             return;
         }
-        if !self.my_head().is_voter() && (is_successor || self.settings.allow_replica_migration) {
+        if !self.my_head().is_voter()
+            && (is_successor || self.settings.allow_replica_migration || self.heir().is_some())
+        {
             let was_primary = self.myself().is_primary();
             let to = self.heir().filter(|_| !is_successor).unwrap_or(to);
             warn!("Configuration change detected. Reconfiguring myself as a replica of {to}");
