@@ -34,9 +34,10 @@ impl Engine {
             Blocker::Script => self.is_script_suspended(),
             Blocker::Load => self.persistence.loading().is_some(),
             Blocker::Snapshot => self.persistence.is_saving(),
-            // A failover that is asked for during the pause must be able to end: it waits for MIGRATE.
             Blocker::ClientPause => {
-                self.pause.is_on(PausePurpose::Client, now) && !self.pause.is_for(PausePurpose::Failover)
+                self.pause.is_on(PausePurpose::Client, now)
+                    && !self.pause.is_on(PausePurpose::Failover, now)
+                    && !self.pause.is_on(PausePurpose::Shutdown, now)
             }
             Blocker::Failover => self.pause.is_on(PausePurpose::Failover, now),
             Blocker::Shutdown => self.pause.is_on(PausePurpose::Shutdown, now),

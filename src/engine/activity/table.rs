@@ -35,7 +35,8 @@ named! {
         Load = "load",
         /// A snapshot is being made. There is only one at a time.
         Snapshot = "snapshot",
-        /// CLIENT PAUSE, which promises that the data and the replication offset stay as they are.
+        /// CLIENT PAUSE, which promises that the data and the replication offset stay as they are. The pause of a
+        /// failover or a shutdown takes its place, since these must be able to end.
         ClientPause = "client_pause",
         /// Writes are paused, so that a replica can reach the final offset and take over.
         Failover = "failover",
@@ -89,8 +90,10 @@ named! {
         ScriptSlice = "script_slice",
         /// Locks the keys of MIGRATE.
         MigrationStart = "migration_start",
-        /// Reads or deletes a locked key. A handover waits for that, so it goes on in the pause of one.
+        /// Reads or deletes a key that MIGRATE has locked.
         MigrationStep = "migration_step",
+        /// A step of MIGRATE in a cluster. A handover there waits for it, so it goes on in the handover's pause.
+        SlotMigration = "slot_migration",
         /// Begins DEBUG RELOAD or DEBUG LOADAOF.
         Reload = "reload",
         /// Adds a command for replicas to the replication stream.
@@ -99,6 +102,8 @@ named! {
         ReplicaProbe = "replica_probe",
         /// Names the final offset at which a replica takes over.
         Handover = "handover",
+        /// A handover in a cluster. The successor continues the move of a slot, so no key may be at both ends.
+        SlotHandover = "slot_handover",
         /// Becomes a primary or a replica. A script ends in the role in which it has begun.
         RoleChange = "role_change",
         /// Takes another replication ID: by a promotion, a partial resync or a first replica.
@@ -126,10 +131,10 @@ impl Activity {
         match self {
             //                               snap- client fail- shut-        aborted last  closed migra- slow
             //                  script load  shot  pause  over  down  reload save    write AOF    tion   replica
-            Save            => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   RUN,  RUN,   RUN,   RUN],
-            Rewrite         => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   RUN,  RUN,   RUN,   RUN],
-            Backup          => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   RUN,  RUN,   RUN,   RUN],
-            ReplicaSnapshot => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   RUN,  RUN,   RUN,   RUN],
+            Save            => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   RUN,  WAIT,  RUN,   RUN],
+            Rewrite         => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN],
+            Backup          => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN],
+            ReplicaSnapshot => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN],
             AofBase         => [WAIT,  RUN,  WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   RUN,  RUN,   RUN,   RUN],
             Cleanup         => [RUN,   WAIT, RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN],
             ActiveExpiry    => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN],
@@ -141,12 +146,14 @@ impl Activity {
             KeyWalk         => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN],
             ScriptSlice     => [RUN,   RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  WAIT,  RUN,   RUN],
             MigrationStart  => [RUN,   RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN],
-            MigrationStep   => [WAIT,  RUN,  RUN,  WAIT,  RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN],
+            MigrationStep   => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    WAIT, RUN,   RUN,   RUN],
+            SlotMigration   => [WAIT,  RUN,  RUN,  WAIT,  RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN],
             Reload          => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN],
             ReplicaMessage  => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN],
             ReplicaProbe    => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN],
-            Handover        => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   WAIT,  RUN],
-            RoleChange      => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    RUN,  RUN,   RUN,   RUN],
+            Handover        => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN],
+            SlotHandover    => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   WAIT,  RUN],
+            RoleChange      => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN],
             NewStreamId     => [RUN,   RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    WAIT, RUN,   RUN,   RUN],
             Connecting      => [RUN,   WAIT, RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN],
             FullResync      => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN],

@@ -220,7 +220,8 @@ impl<'a, R: Runtime> Transfer<'a, R> {
     }
 
     async fn wait_for_turn(&self) -> Result<(), Failure> {
-        self.shared.wait_for(Activity::MigrationStep).await;
+        let step = self.shared.engine.borrow().migration_step();
+        self.shared.wait_for(step).await;
         self.shared.engine.borrow().check_migration()
     }
 

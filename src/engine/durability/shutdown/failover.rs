@@ -118,7 +118,7 @@ impl Engine {
         if cluster.replicas_of(cluster.myself().id).all(|replica| replica.never_fails_over) {
             return give_up("no replica may fail over");
         }
-        let is_quiet = self.may_run(Activity::Handover, now) && !has_rival;
+        let is_quiet = self.may_run(Activity::SlotHandover, now) && !has_rival;
         match self.successor(cluster).filter(|_| is_quiet) {
             Some(id) => self.order_failover(id, is_only, now),
             None if self.shutdown.may_wait(now) && !self.is_ending_script() => Phase::ChoosingReplica,

@@ -48,6 +48,9 @@ impl Engine {
             self.stats.slots.retain(|slot| served.contains(slot));
             self.redirect_blocked(now);
             self.end_foreign_subscriptions();
+            // Blocked clients that the fence has delayed came before the requests that it has delayed.
+            self.retry_waiting(now);
+            self.serve_waiting(now);
             self.wake_held_back();
         }
         if !must_pause {

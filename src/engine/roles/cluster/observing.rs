@@ -94,7 +94,7 @@ impl Engine {
     }
 
     fn is_quiet(&self) -> bool {
-        self.pause.is_for(PausePurpose::Failover) && self.may_run_since_tick(Activity::Handover)
+        self.pause.is_for(PausePurpose::Failover) && self.may_run_since_tick(Activity::SlotHandover)
     }
 
     /// The lag of the best replica, and of the worst. A replica that is not connected has acknowledged nothing.

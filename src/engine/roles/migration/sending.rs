@@ -63,7 +63,13 @@ impl Engine {
 
     /// Whether a migration may read and delete keys now.
     pub fn may_continue_migration(&self, now: Now) -> bool {
-        self.may_run(Activity::MigrationStep, now.mono)
+        self.may_run(self.migration_step(), now.mono)
+    }
+
+    /// The activity that reads and deletes the keys of a migration at this node.
+    #[doc(hidden)]
+    pub fn migration_step(&self) -> Activity {
+        if self.cluster.is_some() { Activity::SlotMigration } else { Activity::MigrationStep }
     }
 
     /// The present state of a locked key. Without `may_wait`, a value that a snapshot reads is dumped in one step.

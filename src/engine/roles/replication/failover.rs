@@ -35,12 +35,10 @@ impl Engine {
     /// Checks whether the failover can continue. Call it after each acknowledgement of a replica, and
     /// regularly. All effects must have been handed over.
     pub fn step_failover(&mut self, now: Now) {
-        if !self.replication.failover.is_under_way() || !self.may_run(Activity::RoleChange, now.mono) {
+        if !self.replication.failover.is_under_way() || !self.may_run(Activity::Handover, now.mono) {
             return;
         }
-        // While the offset is not final no replica has it, but the timeout applies.
-        let offset =
-            if self.may_run(Activity::Handover, now.mono) { self.replication_offset() } else { u64::MAX };
+        let offset = self.replication_offset();
         let replication = &mut self.replication;
         match replication.failover.step(replication.replicas.values(), offset, now.mono) {
             Step::Wait => {}

@@ -51,11 +51,13 @@ const fn action_of(activity: Activity) -> Action {
         Activity::Eviction => Action::Eviction,
         Activity::Unblocking | Activity::WaitReply => Action::BlockedClient,
         Activity::KeyWalk => Action::BigKeys,
-        Activity::MigrationStart | Activity::MigrationStep => Action::Migrate,
+        Activity::MigrationStart | Activity::MigrationStep | Activity::SlotMigration => Action::Migrate,
         Activity::Trimming => Action::LostSlot,
         Activity::Connecting | Activity::ApplyingStream | Activity::ReplicaProbe => Action::PartialResync,
         Activity::ReplicaSnapshot | Activity::FullResync => Action::FullResync,
-        Activity::Handover | Activity::RoleChange | Activity::NewStreamId => Action::Failover,
+        Activity::Handover | Activity::SlotHandover | Activity::RoleChange | Activity::NewStreamId => {
+            Action::Failover
+        }
         Activity::ReplicaMessage | Activity::ApplyingLog => Action::Restart,
     }
 }
