@@ -27,7 +27,7 @@ pub(super) const ROWS: &[Row] = &[
     state("paused_actions", |view| paused_actions(view).into()),
     gauge("paused_timeout_milliseconds", Milliseconds, |view| paused_for(view).as_millis().into()),
     own(
-        "Background work that waits, with what it waits for, such as `rewrite=script`. Absent if there is none.",
+        "Started work that waits, and for what: `rewrite=snapshot,backup=snapshot`. Expiry and scheduled saves are not listed.",
         text("waiting_activities", |view| waiting_activities(view).into()),
     ),
 ];
