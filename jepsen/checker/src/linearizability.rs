@@ -13,8 +13,8 @@ use crate::search::{DeadEnd, Ending, search};
 
 /// The default budget for a key. Ordinary histories with some thousand operations a key stay far below it.
 /// Rare ones, such as a counter with many increments of unknown outcome, stay within it. In the worst case it
-/// takes ten seconds and some hundred megabytes.
-pub const STEPS_MAX: u64 = 50_000_000;
+/// takes a minute and some hundred megabytes.
+pub const STEPS_MAX: u64 = 100_000_000;
 
 /// The result of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -20,7 +20,8 @@
 //!    that is possible now was possible then.
 //!
 //! A first search allows only short chains of unsure steps, because long ones are rarely needed and cost
-//! most. If no chain was cut short, its result is final. Otherwise a second search allows all chains.
+//! most. If no chain was cut short, its result is final. Otherwise a second search allows all chains,
+//! and gets the second half of the budget.
 //!
 //! Rule 4 also counts situations that are still in progress. This is correct: assume that situations are left
 //! without success although a valid order continues from them, and take the one with the shortest such order.
@@ -100,7 +101,7 @@ const CHAIN_FIRST_MAX: usize = 2;
 pub(crate) fn search<M: Model>(model: &M, operations: &[&Operation], steps_max: u64) -> (Ending, u64) {
     let mut first = Search::new(model, operations, CHAIN_FIRST_MAX);
     let ending = first.run(steps_max);
-    if !(first.was_cut && matches!(ending, Ending::NoOrder(_))) {
+    if !first.was_cut || matches!(ending, Ending::Order) {
         return (ending, first.steps);
     }
     let mut second = Search::new(model, operations, usize::MAX);
@@ -150,7 +151,8 @@ impl<'a, M: Model> Search<'a, M> {
             if self.board.is_complete() {
                 return Ending::Order;
             }
-            if self.steps > steps_max {
+            // If a longer chain is needed, going back through all earlier situations could use up any budget.
+            if self.steps > if self.was_cut { steps_max / 2 } else { steps_max } {
                 return Ending::Exhausted;
             }
             if let Some((step, state)) = top.untried.pop() {

@@ -20,8 +20,8 @@ use crate::record::{Kind, Operation, Record};
 
 /// Number of operations on a key.
 const LIFE: u64 = 200;
-/// Most search steps that the checker spends on a key. They take about a second.
-const STEPS_MAX: u64 = 5_000_000;
+/// Most search steps that the checker spends on a key. They take a few seconds.
+const STEPS_MAX: u64 = 10_000_000;
 /// If more than one key in this many is inconclusive, the run is inconclusive.
 const INCONCLUSIVE_SHARE: usize = 10;
 
