@@ -127,7 +127,7 @@ fn admit<R: Runtime>(shared: &Rc<Shared<R>>, mut stream: Wire<R::Stream>) {
     let names = certified_names(&stream, engine.config.tls.auth_clients_user);
     engine.authenticate_certified(client, &names, now::<R>());
     engine.stats.total_connections_received += 1;
-    let is_surplus = engine.sessions.len() > engine.config.maxclients as usize;
+    let is_surplus = engine.counted_clients() > engine.config.maxclients as usize;
     if is_surplus {
         engine.add_surplus(client);
     }
@@ -200,11 +200,11 @@ async fn convert<R: Runtime>(shared: &Rc<Shared<R>>, mut connection: Connection<
     if let Some(conversion) = conversion {
         // Replies that wait at the gate are dropped. The gate may need this very link to open.
         let (stream, ..) = connection.into_parts();
+        if conversion == Conversion::Link {
+            return group::links::serve(shared, stream, client).await;
+        }
         shared.engine.borrow_mut().disconnect(client);
-        return match conversion {
-            Conversion::Link => group::links::serve(shared, stream).await,
-            Conversion::Base => group::copying::serve(shared, stream).await,
-        };
+        return group::copying::serve(shared, stream).await;
     }
     // A replica's connection does not know the gate, so earlier replies must have passed it.
     let is_member = shared.engine.borrow().group.is_some();

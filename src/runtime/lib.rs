@@ -328,6 +328,11 @@ pub trait Runtime: Sized + 'static {
     fn list(directory: &Path) -> io::Result<Vec<String>>;
     /// Creates a directory and its missing parents.
     fn create_directory(path: &Path) -> io::Result<()>;
+    /// The bytes that can still be written to the file system of this directory, if that is known.
+    fn free_bytes(directory: &Path) -> Option<u64> {
+        let _ = directory;
+        None
+    }
     /// Makes the names in a directory durable.
     fn sync_directory(path: &Path) -> impl Future<Output = io::Result<()>> + 'static;
 

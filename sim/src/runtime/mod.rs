@@ -142,6 +142,13 @@ impl Runtime for SimRuntime {
         file::on_own_disk(|disk, env| disk.create_directory(env, path))
     }
 
+    fn free_bytes(_: &Path) -> Option<u64> {
+        let world = World::current();
+        let (size, used) =
+            world.on_disk(world.life().node, |disk, _| (disk.settings.capacity_bytes, disk.used_bytes()));
+        (size < u64::MAX).then(|| size.saturating_sub(used))
+    }
+
     fn sync_directory(path: &Path) -> impl Future<Output = io::Result<()>> + 'static {
         file::sync_directory(path)
     }

@@ -95,6 +95,20 @@ const GROUP: Command = Command {
             handler: remove,
             ..SUBCOMMAND
         },
+        Command {
+            name: "group|resume",
+            summary: "Lets a member that GROUP FORCE has replaced take part in its own group again.",
+            handler: |call| change(call, group::Group::resume),
+            ..SUBCOMMAND
+        },
+        Command {
+            name: "group|skip",
+            summary: "Leaves out the commands of the log that no member can apply.",
+            syntax: "[CONFIRM]",
+            arity: -2,
+            handler: skip,
+            ..SUBCOMMAND
+        },
     ],
     ..SUBCOMMAND
 };
@@ -142,7 +156,25 @@ fn force(call: &mut Call<'_>) -> Result<(), Failure> {
             "ERR GROUP FORCE loses acknowledged writes that only the other members have. If these still run, there \
              are two groups afterwards. If they are gone for good, send GROUP FORCE CONFIRM.",
         )),
-        3 if call.arg_is(2, "confirm") => change(call, group::Group::force),
+        3 if call.arg_is(2, "confirm") => match state.group.member_with_longer_log() {
+            Some(other) => Err(Failure::new(format!(
+                "ERR {other} has a longer log. Send GROUP FORCE there, or stop that server to do without its writes."
+            ))),
+            None => change(call, group::Group::force),
+        },
+        _ => Err(Failure::SYNTAX),
+    }
+}
+
+fn skip(call: &mut Call<'_>) -> Result<(), Failure> {
+    match call.len() {
+        2 => Err(Failure::fixed(
+            "ERR GROUP SKIP loses the acknowledged writes that cannot be applied. A member that is down may still have \
+             them. If none has, send GROUP SKIP CONFIRM.",
+        )),
+        3 if call.arg_is(2, "confirm") => {
+            call.engine.skip_failing_commands(call.now).map(|()| call.reply.ok())
+        }
         _ => Err(Failure::SYNTAX),
     }
 }

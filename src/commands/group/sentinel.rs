@@ -3,7 +3,7 @@
 use seawall_base::protocol::reply::Reply;
 use seawall_engine::command::{Command, Flag, Group};
 use seawall_engine::{Call, Failure, Flow};
-use seawall_ha::group::{Address, Directory};
+use seawall_ha::group::{Address, Directory, ListedMember};
 
 use crate::help;
 
@@ -54,6 +54,12 @@ pub(super) const SENTINEL: Command = Command {
         },
         MASTER,
         MASTERS,
+        Command {
+            name: "sentinel|myid",
+            summary: "Returns the ID of this member as a sentinel.",
+            handler: my_id,
+            ..MASTERS
+        },
         Command { name: "sentinel|primaries", ..MASTERS },
         Command { name: "sentinel|primary", ..MASTER },
         REPLICAS,
@@ -123,42 +129,67 @@ fn write_primary(reply: &mut Reply<'_>, directory: &Directory) {
     let more = [
         ("role-reported", "master".to_owned()),
         ("config-epoch", directory.epoch.to_string()),
-        ("num-slaves", directory.followers.len().to_string()),
-        ("num-other-sentinels", directory.sentinels.len().to_string()),
+        ("num-slaves", directory.replicas().count().to_string()),
+        ("num-other-sentinels", directory.other_sentinels().count().to_string()),
         ("quorum", directory.majority.to_string()),
     ];
-    write_server(reply, &directory.name, address, flags, &more);
+    let run_id = directory.members.iter().find(|it| it.address == *address).map(run_id).unwrap_or_default();
+    write_server(reply, [&directory.name, &run_id, flags], address, &more);
+}
+
+fn run_id(member: &ListedMember) -> String {
+    member.run_id.map(|id| id.to_string()).unwrap_or_default()
+}
+
+fn flags(member: &ListedMember, kind: &str) -> String {
+    if member.is_up { kind.to_owned() } else { format!("s_down,{kind},disconnected") }
 }
 
 fn replicas(call: &mut Call<'_>) -> Result<(), Failure> {
-    let Directory { followers, primary, .. } = directory(call)?;
-    let more = [
-        ("role-reported", "slave".to_owned()),
-        ("master-link-status", if primary.is_some() { "ok" } else { "err" }.to_owned()),
-        ("master-host", primary.as_ref().map_or("?".to_owned(), |primary| primary.host.clone())),
-        ("master-port", primary.map_or(0, |primary| primary.port).to_string()),
-    ];
-    call.reply.array(followers.len());
-    followers.iter().for_each(|it| write_server(&mut call.reply, &it.to_string(), it, "slave", &more));
+    let directory = directory(call)?;
+    call.reply.array(directory.replicas().count());
+    for member in directory.replicas() {
+        let primary = directory.primary.as_ref();
+        let more = [
+            ("role-reported", "slave".to_owned()),
+            ("master-link-status", if primary.is_some() && member.is_up { "ok" } else { "err" }.to_owned()),
+            ("master-host", primary.map_or("?".to_owned(), |primary| primary.host.clone())),
+            ("master-port", primary.map_or(0, |primary| primary.port).to_string()),
+        ];
+        let (name, flags) = (member.address.to_string(), flags(member, "slave"));
+        write_server(&mut call.reply, [&name, &run_id(member), &flags], &member.address, &more);
+    }
     Ok(())
 }
 
 fn sentinels(call: &mut Call<'_>) -> Result<(), Failure> {
-    let sentinels = directory(call)?.sentinels;
-    call.reply.array(sentinels.len());
-    sentinels
-        .iter()
-        .for_each(|(disk, it)| write_server(&mut call.reply, &disk.to_string(), it, "sentinel", &[]));
+    let directory = directory(call)?;
+    call.reply.array(directory.other_sentinels().count());
+    for (member, address) in directory.other_sentinels() {
+        let (name, id) = (member.disk.to_string(), member.disk.sentinel_id());
+        write_server(&mut call.reply, [&name, &id, &flags(member, "sentinel")], address, &[]);
+    }
+    Ok(())
+}
+
+fn my_id(call: &mut Call<'_>) -> Result<(), Failure> {
+    let id = directory(call)?.own.sentinel_id();
+    call.reply.bulk(id.as_bytes());
     Ok(())
 }
 
 /// As in Redis, all values are strings.
-fn write_server(reply: &mut Reply<'_>, name: &str, address: &Address, flags: &str, more: &[(&str, String)]) {
+fn write_server(
+    reply: &mut Reply<'_>,
+    [name, run_id, flags]: [&str; 3],
+    address: &Address,
+    more: &[(&str, String)],
+) {
     reply.map(5 + more.len());
     reply.text_field("name", name);
     reply.text_field("ip", &address.host);
     reply.text_field("port", address.port.to_string());
-    reply.text_field("runid", "");
+    reply.text_field("runid", run_id);
     reply.text_field("flags", flags);
     more.iter().for_each(|(name, value)| reply.text_field(name, value));
 }

@@ -18,7 +18,7 @@ use super::{EntryRef, Keyspace, ObjectRef, Value};
 use crate::types::list::End;
 use crate::types::module::{DigestSum, Framing, ModuleRef};
 use crate::types::stream::StreamId;
-use crate::types::{Stream, View};
+use crate::types::{Stream, View, hyperloglog};
 
 /// A SHA-1 checksum, as Redis uses for DEBUG DIGEST.
 type Digest = [u8; 20];
@@ -60,6 +60,29 @@ impl Keyspace {
         }
         sum
     }
+}
+
+/// A checksum of one entry, for a comparison between servers. Of a large value it has only the type and the length.
+#[doc(hidden)]
+pub fn entry_checksum(entry: EntryRef<'_>, is_large: bool) -> u64 {
+    let size = match entry.value() {
+        // Its bytes depend on a parameter, and on whether a client has counted it at this server.
+        Value::Bytes(bytes) if !is_large && hyperloglog::is_sketch(bytes) => {
+            hyperloglog::count(bytes).unwrap_or(0)
+        }
+        value if is_large => value.len() as u64,
+        _ => return print_of(0, entry),
+    };
+    FixedState::default().hash_one((type_number(entry.value()), entry.expiry(), size))
+}
+
+/// Equal at servers whose [`entry_checksum`]s can be compared.
+#[doc(hidden)]
+pub fn checksum_method() -> u64 {
+    /// Raise it when a checksum changes, also by a change in how a module's value is saved.
+    const REVISION: u32 = 1;
+    // The hash function may change with its library, and treats long texts differently.
+    FixedState::default().hash_one((REVISION, std::env::consts::ARCH, [7_u8; 300]))
 }
 
 /// The answer of DEBUG DIGEST-VALUE.

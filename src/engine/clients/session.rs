@@ -85,6 +85,10 @@ pub struct Session {
     pub no_touch: bool,
     /// Whether a replica in a cluster serves its reads (READONLY).
     pub accepts_replica: bool,
+    /// In a group: it has sent a request for the primary while none was known.
+    pub(crate) wants_primary: bool,
+    /// In a group: how many of its commands were logins and GROUP INFO.
+    pub(crate) inspections: u64,
     /// The number of the command that follows its last ASKING.
     pub asking_for: u64,
     /// The payload of its waiting RESTORE, as far as it has been decoded.
@@ -288,6 +292,8 @@ impl Sessions {
             no_evict: false,
             no_touch: false,
             accepts_replica: false,
+            wants_primary: false,
+            inspections: 0,
             asking_for: 0,
             restoring: None,
             reading: None,

@@ -3,6 +3,7 @@
 //! A new member is a learner until it has caught up (§4.2.1). A lost disk is replaced without a command: the new one
 //! learns, the old one is removed, and the new one gets its vote.
 
+use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 use tracing::{info, warn};
 
@@ -20,7 +21,7 @@ impl Group {
     pub(super) fn change_membership(&mut self, now: Monotonic) {
         let Some(raft) = self.raft().filter(|raft| raft.may_change()) else { return };
         let (members, commit) = (self.membership(), raft.commit());
-        let changes = [Group::leaving, Group::arriving, Group::caught_up, Group::needless, Group::moved];
+        let changes = [Group::moved, Group::leaving, Group::arriving, Group::caught_up, Group::needless];
         let change =
             changes.iter().filter_map(|find| find(self, &members)).find(|(new, _)| self.is_viable(new));
         self.timers.earlier_commit = commit;
@@ -107,17 +108,33 @@ impl Group {
         Some((members.without(learner.disk), what))
     }
 
-    /// A member whose address is no longer in the list, and that answers at one that is.
+    /// The recorded address follows the disk. A member that is recorded at the new address gets the old one, until it
+    /// is found or replaced.
     fn moved(&self, members: &Membership) -> Option<Change> {
-        let list = &self.settings.list;
-        let mut answering =
-            self.links.answering().filter(|(at, it)| list.contains(at) && it.group == self.id());
-        answering.find_map(|(address, hello)| {
-            let member = members.get(hello.disk).filter(|member| !list.contains(&member.address))?;
-            let is_free = members.iter().all(|other| other.address != *address);
-            let moved = Member { address: address.clone(), ..member.clone() };
-            is_free.then(|| (members.with(moved), format!("{} has moved to {address}", member.address)))
-        })
+        let (member, new) = members.iter().find_map(|member| Some((member, self.new_address_of(member)?)))?;
+        let place = |other: &Member| match other {
+            _ if other.disk == member.disk => Member { address: new.clone(), ..other.clone() },
+            _ if other.address == *new => Member { address: member.address.clone(), ..other.clone() },
+            _ => other.clone(),
+        };
+        sometimes!("group: address follows its disk");
+        Some((members.iter().map(place).collect(), format!("{} has moved to {new}", member.address)))
+    }
+
+    /// Another address of the list, at which a member answers, and which it names as its own. A name server with old
+    /// answers shows only the first, and a copy of the disk takes no part.
+    pub(super) fn new_address_of(&self, member: &Member) -> Option<&Address> {
+        let (list, is_it) =
+            (&self.settings.list, |it: &Hello| it.disk == member.disk && it.group == self.id());
+        let is_there = self.links.hello_at(&member.address).is_some_and(is_it) || self.faults.keeps_addresses;
+        let takes_part = self.follower(member.disk).is_none_or(|it| it.is_heard && it.acknowledged > 0);
+        if list.contains(&member.address) && (is_there || !takes_part) {
+            return None;
+        }
+        let mut found = self.links.answering().filter(|(at, it)| list.contains(at) && is_it(it));
+        found
+            .find(|(at, it)| it.address.as_ref() == Some(at) || !list.contains(&member.address))
+            .map(|(at, _)| at)
     }
 }
 
@@ -129,18 +146,21 @@ impl Group {
             Phase::New if self.local.is_replica => {
                 return Err("ERR This server is a replica. Send REPLICAOF NO ONE first.");
             }
+            Phase::Member | Phase::Damaged { .. } | Phase::Ahead
+                if self.is_replaced() || self.claimed_by.is_some() =>
+            {
+                let id = self.claimed_by.or_else(|| self.successor()?.group);
+                self.start_again(
+                    id.ok_or("ERR No member of the group that has replaced this one answers.")?,
+                    now,
+                );
+            }
             Phase::Member if self.is_misplaced() => {
                 return Err(
                     "ERR This server has the directory of another group. Stop it, and empty the directory.",
                 );
             }
             Phase::New | Phase::Member | Phase::Damaged { .. } => {}
-            Phase::Replaced => {
-                let id = self
-                    .successor()
-                    .ok_or("ERR No member of the group that has replaced this one answers.")?;
-                self.start_again(id, now);
-            }
             Phase::Ahead => self.id().into_iter().for_each(|id| self.start_again(id, now)),
             _ => return Err("TRYAGAIN This server is loading or saving its data."),
         }
@@ -155,14 +175,6 @@ impl Group {
         }
         (self.wish, self.timers.tick_at) = (Some(Wish::Leave), now);
         Ok(())
-    }
-
-    /// Whether this server is the primary, and wants to leave. Requests wait during each attempt, so none is made
-    /// while the heir is far behind.
-    pub fn has_to_hand_over(&self) -> bool {
-        let is_near =
-            |heir| self.follower(heir).is_some_and(|it| it.acknowledged >= self.timers.earlier_commit);
-        self.wish == Some(Wish::Leave) && self.heir(None).is_some_and(is_near)
     }
 
     /// GROUP REMOVE at the primary: removes the voter at an address, with a learner that was to replace it.
@@ -195,27 +207,35 @@ impl Group {
         {
             return Err("ERR The group has a primary, or enough voters to elect one.");
         }
+        if self.state.is_replaced {
+            return Err("ERR This server has been replaced. See GROUP INFO.");
+        } else if !self.links.have_tried_all() {
+            return Err("TRYAGAIN This server has not asked all other members yet.");
+        } else if self.member_with_longer_log().is_some() {
+            return Err("ERR Another member has a longer log.");
+        }
         warn!("GROUP FORCE: continuing alone. Writes that only the other members had are lost.");
         (self.phase, self.timers.tick_at) = (Phase::Forcing, now);
         Ok(())
     }
 
-    /// Whether a member answers, and is able to vote.
-    pub(super) fn is_up(&self, disk: DiskId) -> bool {
-        let is_able =
-            |it: &Hello| (it.group == self.id() || self.id().is_none()) && it.standing != Standing::Damaged;
-        disk == self.disk() || self.links.answering().any(|(_, hello)| hello.disk == disk && is_able(hello))
+    /// The address of the member with the longest log, if that is another one, and the group cannot elect it.
+    #[doc(hidden)]
+    pub fn member_with_longer_log(&self) -> Option<String> {
+        let own =
+            self.raft().filter(|_| !self.knows_primary() && !self.faults.forces_shorter_log)?.log().end();
+        let longest = self.fellows().max_by_key(|hello| hello.readings.end)?;
+        let is_stuck = !self.membership().has_majority(|voter| self.is_up(voter));
+        (is_stuck && longest.readings.end > Some(own)).then(|| self.name_of(longest.disk))
     }
 
-    /// The voter with data to hand the role of primary to: the one at this address, or else the one that is furthest.
-    pub fn heir(&self, address: Option<&Address>) -> Option<DiskId> {
-        let members = self.membership();
-        let voters =
-            members.iter().filter(|it| it.is_voter && address.is_none_or(|address| it.address == *address));
-        let heard = voters.filter_map(|voter| self.follower(voter.disk)).filter(|follower| follower.is_heard);
-        let able = heard.filter(|follower| !self.is_without_data(follower.disk));
-        let best = able.max_by_key(|follower| (!self.is_loading(follower.disk), follower.acknowledged))?;
-        // Clients would wait for its load. A primary without data serves them no sooner.
-        (!self.is_loading(best.disk) || self.is_without_data(self.disk())).then_some(best.disk)
+    /// Whether a member answers, and is able to vote.
+    pub(super) fn is_up(&self, disk: DiskId) -> bool {
+        let is_able = |it: &Hello| it.disk == disk && it.standing != Standing::Damaged;
+        match self.id() {
+            _ if disk == self.disk() => self.shortfall.is_none(),
+            Some(_) => self.hello_of(disk).is_some_and(is_able),
+            None => self.links.answering().any(|(_, hello)| is_able(hello)),
+        }
     }
 }

@@ -7,9 +7,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
-use tracing::info;
+use tracing::{info, warn};
 
+use super::lag::Lag;
 use super::membership::DiskId;
+use super::obstacles::Obstacle;
 use super::raft::{self, Body, Input, Loss, Message};
 use super::state::{Effect, Group};
 use super::timers::Seen;
@@ -38,8 +40,10 @@ impl Group {
 
     /// Does what is due, and sends what has collected. Returns when it has to be called again at the latest.
     pub fn advance(&mut self, now: Monotonic) -> Monotonic {
-        let was_current = std::mem::replace(&mut self.timers.was_current, self.local.is_current);
-        if now >= self.timers.tick_at || was_current != self.local.is_current {
+        self.measure_lags(now);
+        let obstacles = self.obstacles_of(self.disk());
+        if std::mem::replace(&mut self.timers.obstacles, obstacles) != obstacles || now >= self.timers.tick_at
+        {
             self.timers.tick_at = now + self.settings.timeout / 20;
             self.tick(now);
         }
@@ -52,6 +56,10 @@ impl Group {
     fn tick(&mut self, now: Monotonic) {
         self.check_phase(now);
         self.check_followers(now);
+        self.check_clock();
+        self.check_disks(now);
+        self.check_comparison(now);
+        self.check_repair(now);
         self.change_membership(now);
         self.save_commit(now);
         self.keep_links(now);
@@ -90,7 +98,14 @@ impl Group {
     }
 
     pub(super) fn on_message(&mut self, from: DiskId, message: Message, now: Monotonic) {
+        if let Body::Append(append) = &message.body
+            && message.epoch >= self.state.ballot.epoch
+            && self.timers.told_commit.replace(append.commit).is_none()
+        {
+            self.timers.applying = Lag::late_for(append.commit, now);
+        }
         match message.body {
+            Body::AskPreVote(_) if self.state.is_replaced => return,
             // A primary that stands for election has stepped down.
             Body::AskPreVote(_) if self.timers.seen.primary == Some(from) => {
                 self.step(Input::Lost(from), now)
@@ -150,11 +165,31 @@ impl Group {
         }
         if self.timers.campaign_at.is_some_and(|at| at <= now) {
             self.timers.campaign_at = Some(now + self.jittered(self.settings.timeout / 20));
-            if self.takes_part() && !self.is_removed() {
+            if self.may_campaign(now) {
                 self.step(Input::Campaign, now);
             }
         }
         self.timers.campaign_at
+    }
+
+    /// After a start it first asks the other addresses, since GROUP FORCE may have replaced its group meanwhile.
+    fn may_campaign(&self, now: Monotonic) -> bool {
+        let has_asked =
+            self.links.have_tried_all() || now - self.timers.started_at > self.settings.timeout / 4;
+        let is_member = self.takes_part() && !self.is_removed() && !self.state.is_replaced;
+        is_member && has_asked && !self.majority_needs(Obstacle::SlowDisk)
+    }
+
+    /// Heartbeats are sent by the thread that runs the commands.
+    fn explain_silence(&self, now: Monotonic) {
+        let silence = now - self.timers.heartbeat.0.max(self.timers.primary_since);
+        if silence > self.settings.timeout {
+            warn!(
+                "This primary has sent no heartbeat for {:.1} s, which is more than group-timeout. A command has run \
+                 that long (see SLOWLOG), or the process was stopped. Such a command needs a higher group-timeout.",
+                silence.as_secs_f64()
+            );
+        }
     }
 
     /// Sets the timers for the core's present role.
@@ -177,14 +212,24 @@ impl Group {
     }
 
     fn on_primary_changed(&mut self, before: Seen, now: Monotonic) {
-        let (primary, epoch) = (self.timers.seen.primary, self.timers.seen.ballot.epoch);
+        let primary = self.timers.seen.primary;
+        if before.primary == Some(self.disk()) {
+            self.explain_silence(now);
+        }
+        (self.timers.primary_since, self.timers.hello_at, self.timers.tick_at) = (now, now, now);
+        self.comparing.on_primary_changed();
+        self.log_primary(before);
         if let Some(lost) = before.primary {
             (self.timers.alone_since, self.timers.last_primary) = (now, before.primary);
             let heard_at = self.timers.heard_at.get(&lost).copied().unwrap_or(now);
             self.timers.outage.get_or_insert((lost, heard_at, now));
         }
         self.timers.heard_at.retain(|disk, _| Some(*disk) == primary);
-        match (before.primary, primary) {
+    }
+
+    fn log_primary(&self, before: Seen) {
+        let epoch = self.timers.seen.ballot.epoch;
+        match (before.primary, self.timers.seen.primary) {
             (_, Some(new)) if new == self.disk() => info!("Elected as the primary of epoch {epoch}."),
             (_, Some(new)) => info!("Following {}, the primary of epoch {epoch}.", self.name_of(new)),
             (_, None) if self.raft.is_none() => {}
@@ -215,15 +260,15 @@ impl Group {
         }
     }
 
-    /// The voters stand one after the other, so that votes are rarely split. Those without data come after the others,
-    /// and one that is loading comes last.
+    /// The voters stand one after the other, so that votes are rarely split. Those with obstacles come after the others.
     fn first_delay(&mut self) -> Duration {
         let (timeout, membership) = (self.settings.timeout, self.membership());
         let mut others: Vec<_> =
             membership.voters().filter(|voter| Some(*voter) != self.timers.last_primary).collect();
-        others.sort_by_key(|voter| self.is_without_data(*voter));
+        others.sort_by_key(|voter| self.obstacles_of(*voter).worst());
         let rank = others.iter().take_while(|voter| **voter != self.disk()).count() as u32;
-        let loading = if self.is_loading(self.disk()) { timeout / 2 } else { Duration::ZERO };
+        let is_loading = !self.local.is_current && !self.is_without_data(self.disk());
+        let loading = if is_loading { timeout / 2 } else { Duration::ZERO };
         self.jittered(timeout / 200) + timeout / 40 * rank + loading
     }
 }

@@ -51,4 +51,26 @@ pub struct GroupFaults {
     pub learner_stands: bool,
     /// A long message shows that the primary lives only when it is complete.
     pub waits_for_whole_message: bool,
+    /// Members do not compare their data.
+    pub compares_nothing: bool,
+    /// A member that cannot apply the log gets no new base.
+    pub repairs_nothing: bool,
+    /// A script with flags passes the gate of a follower.
+    pub runs_scripts_anywhere: bool,
+    /// A member stops when it hears of GROUP FORCE, although its group serves.
+    pub stops_for_successor: bool,
+    /// A member whose log has lost its end votes all the same.
+    pub trusts_cut_log: bool,
+    /// A new server founds a group of one, although another group lists it.
+    pub founds_at_once: bool,
+    /// The recorded address of a member does not follow its disk.
+    pub keeps_addresses: bool,
+    /// A member whose `maxmemory` is too low serves like any other.
+    pub ignores_parameters: bool,
+    /// A member whose clock is wrong serves like any other.
+    pub ignores_clocks: bool,
+    /// GROUP FORCE does not look for a longer log.
+    pub forces_shorter_log: bool,
+    /// `rdbchecksum no` applies to the base of the log.
+    pub skips_checksum: bool,
 }

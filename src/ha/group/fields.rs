@@ -4,21 +4,22 @@
 use std::str::FromStr;
 
 /// A text of fields. No value contains white space.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Fields<'a>(pub &'a str);
+#[derive(Debug)]
+pub(super) struct Fields<'a>(Vec<(&'a str, &'a str)>);
 
 impl<'a> Fields<'a> {
     /// The fields that follow the word `kind`.
     pub fn after(kind: &str, text: &'a [u8]) -> Option<Fields<'a>> {
-        str::from_utf8(text).ok()?.strip_prefix(kind)?.strip_prefix(' ').map(Fields)
+        let text = str::from_utf8(text).ok()?.strip_prefix(kind)?.strip_prefix(' ')?;
+        Some(Fields(text.split_ascii_whitespace().filter_map(|field| field.split_once('=')).collect()))
     }
 
-    pub fn text(self, name: &str) -> Option<&'a str> {
-        self.0.split_ascii_whitespace().find_map(|field| field.strip_prefix(name)?.strip_prefix('='))
+    pub fn text(&self, name: &str) -> Option<&'a str> {
+        self.0.iter().find(|(other, _)| *other == name).map(|(_, value)| *value)
     }
 
     /// `None` if the field is missing or malformed.
-    pub fn get<T: FromStr>(self, name: &str) -> Option<T> {
+    pub fn get<T: FromStr>(&self, name: &str) -> Option<T> {
         self.text(name)?.parse().ok()
     }
 }

@@ -1,5 +1,6 @@
 //! What the node tells about the files: group.state, the log, and snapshots.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use seawall_base::sometimes;
@@ -9,10 +10,13 @@ use tracing::info;
 use super::address::Address;
 use super::entry::Entry;
 use super::header::Header;
+use super::hello::Hello;
+use super::lag::Lag;
 use super::log::Log;
 use super::membership::DiskId;
+use super::obstacles::Obstacle;
 use super::raft::{Ballot, Input, Raft, Supply};
-use super::saved::STATE_FILE;
+use super::saved::{STATE_FILE, parse_synced, synced_record};
 use super::state::{Effect, Group, Phase};
 
 /// How often the commit offset is saved while it rises. A start applies the log up to it without asking.
@@ -25,7 +29,6 @@ impl Group {
         self.timers.tick_at = now;
         match (&self.phase, found) {
             (Phase::Starting, _) if self.state.group.is_none() => self.phase = Phase::New,
-            (Phase::Starting, _) if self.state.is_replaced => self.phase = Phase::Replaced,
             (Phase::Starting, Ok(None)) => self.take_part_with(Log::default(), now),
             (Phase::Starting, Ok(Some((header, log)))) => self.on_log_found(&header, log, now),
             (Phase::Starting, Err(why)) => self.on_damage(why, now),
@@ -46,8 +49,26 @@ impl Group {
             let why = format!("the AOF ends at offset {}, and had reached {}", end.offset, self.state.commit);
             return self.on_damage(why, now);
         }
+        if let Some(synced) = self.once_synced.filter(|it| end < *it && !self.faults.trusts_cut_log) {
+            sometimes!("group: log has lost its end");
+            self.shortfall =
+                Some(format!("the AOF ends at offset {}, and had reached {}", end.offset, synced.offset));
+        }
         self.predecessor = header.predecessor;
         self.take_part_with(log, now);
+    }
+
+    /// The node has read group.synced. Call it before [`Group::on_started`].
+    #[doc(hidden)]
+    pub fn on_synced_record(&mut self, bytes: &[u8]) {
+        self.once_synced = parse_synced(self.disk(), bytes);
+    }
+
+    /// What group.synced should have now. `None` if it must stay as it is.
+    #[doc(hidden)]
+    pub fn synced_record(&self) -> Option<[[u8; 8]; 3]> {
+        let log = self.raft().filter(|raft| self.takes_part() && !raft.is_changing_files())?.log();
+        Some(synced_record(self.disk(), log.position(log.synced())?))
     }
 
     /// The log of a group that this server has founded is on disk.
@@ -59,7 +80,9 @@ impl Group {
 
     fn adopt(&mut self, header: &Header, log: Log, now: Monotonic) {
         (self.state.group, self.state.has_log, self.state.commit) = (Some(header.id), true, log.base());
-        self.predecessor = header.predecessor;
+        (self.predecessor, self.state.forced_at) =
+            (header.predecessor, header.predecessor.and(Some(log.base())));
+        (self.state.is_replaced, self.shortfall) = (false, None);
         self.identity = self.saves.note();
         self.take_part_with(log, now);
     }
@@ -73,6 +96,8 @@ impl Group {
             // Entries are written while the epoch is being saved. That epoch has its primary already.
             self.state.ballot = Ballot { epoch: log.end().epoch, vote: Some(self.disk()) };
         }
+        (self.timers.told_commit, self.timers.applying, self.timers.syncing) =
+            (None, Lag::default(), Lag::default());
         self.raft = Some(Raft::new(self.disk(), self.state.ballot, log, self.state.commit, self.faults));
         (self.phase, self.timers.tick_at, self.timers.alone_since) = (Phase::Member, now, now);
         self.follow_role(now);
@@ -166,10 +191,21 @@ impl Group {
 
     /// A member whose base stands for a committed part of this log, and for more than the own base.
     pub fn source_of_later_base(&self) -> Option<Address> {
-        let useful = self.raft().map(|raft| raft.log().base() + 1..=raft.commit())?;
+        let useful = self.useful_bases()?;
+        let is_sound = |it: &Hello| it.wanted_base.is_none() && !it.obstacles.has(Obstacle::OtherData);
+        let offers = self
+            .links
+            .answering()
+            .filter(|(_, it)| it.group == self.id() && useful.contains(&it.base) && is_sound(it));
+        // A repair takes the base of a member that is known to have the data.
         let offers =
-            self.links.answering().filter(|(_, it)| it.group == self.id() && useful.contains(&it.base));
+            offers.filter(|(_, it)| self.repair.wanted.is_none() || !it.obstacles.has(Obstacle::NoData));
         offers.max_by_key(|(_, it)| (it.base, !it.is_primary)).map(|(address, _)| address.clone())
+    }
+
+    pub(super) fn useful_bases(&self) -> Option<RangeInclusive<u64>> {
+        let (base, commit) = self.raft().map(|raft| (raft.log().base(), raft.commit()))?;
+        Some(self.repair.wanted.map_or(base + 1, |wanted| wanted.max(base))..=commit)
     }
 
     /// A snapshot has been copied. Returns whether the node has to install it, and then to call

@@ -23,17 +23,12 @@ pub(super) const UNLISTED: &str = "No address in the parameter 'group' leads to 
 
 impl Group {
     pub(super) fn check_phase(&mut self, now: Monotonic) {
-        if self.successor().is_some() && !self.state.is_replaced {
-            sometimes!("group: member learns of GROUP FORCE");
-            self.state.is_replaced = true;
-            self.saves.note();
-            self.stop_core(Phase::Replaced, now);
-        }
+        self.check_successor(now);
         match self.phase {
             Phase::New => self.check_new(now),
             // It has nothing that could be lost.
-            Phase::Replaced if !self.state.has_log && !self.local.has_data => {
-                self.successor().into_iter().for_each(|id| self.start_again(id, now))
+            Phase::Member if self.state.is_replaced && !self.state.has_log && !self.local.has_data => {
+                self.successor().and_then(|it| it.group).into_iter().for_each(|id| self.start_again(id, now))
             }
             Phase::Member => self.check_member(now),
             Phase::Forcing => self.check_forcing(now),
@@ -67,24 +62,9 @@ impl Group {
         self.primary_hello().is_some_and(|hello| hello.members.get(self.disk()).is_none())
     }
 
-    /// The hellos of another group of the same name that has a member at this server's address.
-    fn claimants(&self) -> impl Iterator<Item = &Hello> {
-        let is_other = |hello: &&Hello| hello.group != self.id() && hello.group != self.predecessor;
-        let own = self.own_address();
-        let has_address =
-            move |hello: &&Hello| hello.members.iter().any(|it| Some(&it.address) == own.as_ref());
-        self.peers().filter(is_other).filter(has_address)
-    }
-
-    /// Whether its directory is of another group than the one that has a member at its address.
-    pub(super) fn is_misplaced(&self) -> bool {
-        let is_alone = self.primary_hello().is_none() && self.timers.seen.primary.is_none();
-        self.claimants().any(|hello| !self.is_unique || hello.is_primary && is_alone)
-    }
-
-    /// The group with which GROUP FORCE has replaced this server's.
-    pub(super) fn successor(&self) -> Option<ReplicationId> {
-        self.peers().find(|hello| hello.predecessor.is_some() && hello.predecessor == self.id())?.group
+    /// The hellos of the other servers that have this server's group.
+    pub(super) fn fellows(&self) -> impl Iterator<Item = &Hello> {
+        self.peers().filter(|hello| hello.group == self.id() && hello.disk != self.disk())
     }
 }
 
@@ -98,17 +78,38 @@ impl Group {
         if self.faults.takes_lost_disk_id {
             self.take_lost_disk_id();
         }
-        let listing = self.peers().find(|hello| hello.members.get(self.disk()).is_some());
-        if let Some(id) = listing.and_then(|hello| hello.group).filter(|_| self.standing() == Standing::Empty)
-        {
+        if let Some(id) = self.inviting_group().filter(|_| self.standing() == Standing::Empty) {
             info!("Joining the group {} with the ID {id}.", self.settings.name);
             (self.state.group, self.identity, self.is_unique) = (Some(id), self.saves.note(), true);
             self.take_part_with(Log::default(), now);
         } else if let Ok((founder, membership)) = self.first_members()
             && founder == self.disk()
+            && (self.settings.list.len() > 1 || self.has_listened(now))
         {
             self.found(Base { position: Position::FIRST, membership }, now);
         }
+    }
+
+    /// The group that lists this server. One at the addresses of its own list comes before any other, such as a copy
+    /// that was forced elsewhere.
+    fn inviting_group(&self) -> Option<ReplicationId> {
+        let known: Vec<ReplicationId> = self.links.answering().filter_map(|(_, hello)| hello.group).collect();
+        let is_meant =
+            |id: &ReplicationId| known.contains(id) || known.is_empty() && self.links.have_tried_all();
+        self.peers()
+            .filter(|hello| hello.members.get(self.disk()).is_some())
+            .filter_map(|it| it.group)
+            .find(is_meant)
+    }
+
+    /// A list of one may be from before the group has grown. Its members dial this address within the timeout.
+    fn has_listened(&mut self, now: Monotonic) -> bool {
+        let (is_early, is_claimed) =
+            (now - self.timers.started_at < self.settings.timeout, self.claimants().next().is_some());
+        if is_early {
+            self.timers.alone_since = now;
+        }
+        !is_early && !is_claimed || self.faults.founds_at_once
     }
 
     /// An injected bug.
@@ -197,6 +198,10 @@ fn check_together(all: &[(&Address, &Hello)], own: DiskId) -> Result<(), &'stati
 /// Members.
 impl Group {
     fn check_member(&mut self, now: Monotonic) {
+        if let Some(why) = self.shortfall.clone().filter(|_| self.primary_hello().is_some()) {
+            return self.on_damage(why, now);
+        }
+        self.check_claim();
         self.check_unique(now);
         let is_listed = self.primary_hello().map(|hello| hello.members.get(self.disk()).is_some());
         self.wish.take_if(|wish| is_listed == Some(*wish == Wish::Join));
@@ -206,8 +211,8 @@ impl Group {
     fn check_unique(&mut self, now: Monotonic) {
         let membership = self.membership();
         let Some(Member { address, .. }) = membership.get(self.disk()) else { return self.is_unique = true };
-        let there = self.links.hello_at(address).map(|hello| (hello.disk, hello.run));
-        if there.is_some_and(|(disk, run)| disk == self.disk() && run != self.run) {
+        let there = self.links.hello_at(address);
+        if there.is_some_and(|it| it.disk == self.disk() && it.run != self.run && it.group == self.id()) {
             return self.on_damage(format!("its directory is a copy of that of {address}"), now);
         }
         let has_stayed = there.is_some() || self.links.own_addresses().contains(address);
@@ -254,6 +259,8 @@ impl Group {
         warn!(
             "Joining the group again with the new disk ID {disk}. Its data will replace those of this server."
         );
+        self.stop_core(Phase::Saving(Log::default()), now);
+        (self.shortfall, self.claimed_by, self.comparing) = Default::default();
         self.state = SavedState { disk, group: Some(id), ..SavedState::default() };
         (self.identity, self.is_unique) = (self.saves.note(), true);
         self.close_links("this server has a new disk ID", now, |_, _| true);

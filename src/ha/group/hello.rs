@@ -4,9 +4,11 @@
 use std::collections::BTreeSet;
 
 use super::address::Address;
-use super::entry::Epoch;
+use super::entry::{Epoch, Position};
 use super::fields::{Fields, joined, optional, split};
 use super::membership::{DiskId, Membership};
+use super::obstacles::{Obstacle, Obstacles};
+use super::parameters::Parameters;
 use crate::replication::ReplicationId;
 
 const HELLO: &str = "seawall-hello";
@@ -57,10 +59,16 @@ pub(super) struct Hello {
     pub epoch: Epoch,
     /// It is the primary, and has committed an entry.
     pub is_primary: bool,
-    /// It keeps only the log, or cannot apply it.
-    pub is_without_data: bool,
-    /// It reads its data, or applies what was committed meanwhile.
-    pub is_loading: bool,
+    pub obstacles: Obstacles,
+    pub parameters: Parameters,
+    /// The `run_id` of its INFO.
+    pub run_id: Option<ReplicationId>,
+    /// It needs a base that ends at this offset or later.
+    pub wanted_base: Option<u64>,
+    /// The offset at which GROUP FORCE has made its group there.
+    pub forced_at: Option<u64>,
+    /// A successor beside which its group goes on.
+    pub outlived: Option<ReplicationId>,
     /// The offset of its AOF's base.
     pub base: u64,
     pub members: Membership,
@@ -70,11 +78,50 @@ pub(super) struct Hello {
     /// The address at which the sender has reached the receiver, which learns its own address that way.
     pub dialled: Option<Address>,
     pub sentinel_port: u16,
+    pub readings: Readings,
+}
+
+/// The part of a hello that changes all the time. A change of the rest is sent at once.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) struct Readings {
+    /// Where its log ends.
+    pub end: Option<Position>,
+    /// Its two clocks.
+    pub wall_ms: Option<i64>,
+    pub monotonic_ms: Option<i64>,
+    /// The least that the receiver's monotonic clock can show meanwhile.
+    pub echo_ms: Option<i64>,
+}
+
+impl Readings {
+    fn parse(fields: &Fields<'_>) -> Readings {
+        Readings {
+            end: fields
+                .get("end-epoch")
+                .zip(fields.get("end"))
+                .map(|(epoch, offset)| Position { epoch, offset }),
+            wall_ms: fields.get("wall"),
+            monotonic_ms: fields.get("monotonic"),
+            echo_ms: fields.get("echo"),
+        }
+    }
+
+    fn text(self) -> String {
+        let end =
+            self.end.map(|end| format!(" end-epoch={} end={}", end.epoch, end.offset)).unwrap_or_default();
+        [
+            end,
+            optional("wall", self.wall_ms),
+            optional("monotonic", self.monotonic_ms),
+            optional("echo", self.echo_ms),
+        ]
+        .concat()
+    }
 }
 
 impl Hello {
     pub fn parse(text: &[u8]) -> Option<Hello> {
-        let fields = Fields::after(HELLO, text)?;
+        let fields = &Fields::after(HELLO, text)?;
         let standing = STANDINGS.iter().find(|(_, word)| Some(*word) == fields.text("standing"));
         Some(Hello {
             name: fields.get("name")?,
@@ -86,8 +133,16 @@ impl Hello {
             predecessor: fields.get("predecessor"),
             epoch: fields.get("epoch")?,
             is_primary: fields.get("primary")?,
-            is_without_data: fields.get("data") == Some(false),
-            is_loading: fields.get("loading") == Some(true),
+            // Members that know no other obstacles tell these two in fields of their own.
+            obstacles: (fields.get::<Obstacles>("obstacles").unwrap_or_default())
+                .with(Obstacle::NoData, fields.get("data") == Some(false))
+                .with(Obstacle::Behind, fields.get("loading") == Some(true)),
+            parameters: fields.get("parameters").unwrap_or_default(),
+            run_id: fields.get("runid"),
+            wanted_base: fields.get("wants"),
+            forced_at: fields.get("forced"),
+            outlived: fields.get("outlived"),
+            readings: Readings::parse(fields),
             base: fields.get("base").unwrap_or(0),
             members: fields.get("members")?,
             wish: fields.get("joins").map(|joins| if joins { Wish::Join } else { Wish::Leave }),
@@ -108,8 +163,15 @@ impl Hello {
             optional("joins", self.wish.map(|wish| wish == Wish::Join)),
             optional("address", self.address.as_ref()),
             optional("dialled", self.dialled.as_ref()),
-            optional("data", self.is_without_data.then_some(false)),
-            optional("loading", self.is_loading.then_some(true)),
+            optional("data", self.obstacles.has(Obstacle::NoData).then_some(false)),
+            optional("loading", self.obstacles.has(Obstacle::Behind).then_some(true)),
+            optional("obstacles", self.obstacles.worst().and(Some(self.obstacles))),
+            optional("parameters", Some(&self.parameters)),
+            optional("runid", self.run_id),
+            optional("wants", self.wanted_base),
+            optional("forced", self.forced_at),
+            optional("outlived", self.outlived),
+            self.readings.text(),
             optional("base", Some(self.base).filter(|base| *base > 0)),
         ];
         let (list, optional) = (joined(&self.list), optional.concat());

@@ -21,44 +21,73 @@
 //! | `linking` | links to other servers |
 //! | `files` | what the node tells about files |
 //! | `forming` | how a server comes into a group |
+//! | `rivals` | other groups of the same name |
 //! | `admitting` | changes of the membership, and the operator's commands |
-//! | `report` | GROUP INFO, and the answers as a sentinel |
+//! | `fitness`, `obstacles`, `lag`, `clocks`, `parameters` | which member should be the primary |
+//! | `comparing`, `comparison`, `sample` | the comparison of data, and repairs |
+//! | `policy` | when entries are applied, and the log is compacted |
+//! | `space` | what to do about a disk that fills |
+//! | `report`, `warnings` | GROUP INFO |
+//! | `directory` | the answers and events as a sentinel |
 //! | `overview` | members and failovers, for the status page and traces |
 //! | `frames`, `hello`, `header`, `saved`, `fields` | the formats on links and in files |
 
 mod address;
 mod admitting;
+mod clocks;
+mod comparing;
+mod comparison;
+mod directory;
 mod driving;
 mod entry;
 mod faults;
 mod fields;
 mod files;
+mod fitness;
 mod forming;
 mod frames;
 mod header;
 mod hello;
+mod lag;
 mod linking;
 mod links;
 mod log;
 mod membership;
+mod obstacles;
 mod overview;
+mod parameters;
+#[doc(hidden)]
+pub mod policy;
 pub mod raft;
 mod report;
+mod rivals;
+mod sample;
 mod saved;
 mod settings;
+#[doc(hidden)]
+pub mod space;
 mod state;
 #[cfg(test)]
 mod tests;
 mod timers;
+mod warnings;
 
 pub use address::Address;
+pub use directory::Directory;
 pub use entry::{Base, Entry, Epoch, Note, Position};
 pub use faults::GroupFaults;
 pub use header::Header;
 pub use links::LinkId;
 pub use log::Log;
 pub use membership::{DiskId, Member, Membership};
-pub use report::Directory;
 pub use saved::{STATE_FILE, SavedState};
 pub use settings::Settings;
 pub use state::{Effect, Group, Local};
+#[doc(hidden)]
+pub use {
+    directory::ListedMember,
+    frames::reencode,
+    obstacles::{Obstacle, Obstacles},
+    sample::{Sample, SampledKey},
+    saved::SYNCED_FILE,
+};

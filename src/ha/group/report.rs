@@ -1,4 +1,4 @@
-//! What a server tells operators and clients about its group.
+//! What a server tells operators about its group.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -7,112 +7,23 @@ use seawall_base::time::Monotonic;
 use tracing::warn;
 
 use super::address::Address;
-use super::entry::Epoch;
-use super::fields::joined;
 use super::forming::UNLISTED;
-use super::hello::{Standing, Wish};
-use super::membership::{DiskId, Member, Membership};
+use super::hello::Standing;
+use super::membership::Member;
+use super::obstacles::Obstacle;
 use super::raft::{Raft, Supply};
 use super::saved::STATE_FILE;
 use super::state::{Group, Phase};
 
-/// What a member tells clients that ask it as a sentinel.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Directory {
-    /// The name of the group.
-    pub name: String,
-    /// The latest epoch.
-    pub epoch: Epoch,
-    /// The primary, if one is known to have committed an entry.
-    pub primary: Option<Address>,
-    /// The primary before this one. The engine keeps it.
-    pub last_primary: Option<Address>,
-    /// The number of voters that can elect one.
-    pub majority: usize,
-    /// Without a primary: until this time one is expected, so requests wait for it.
-    pub expected_until: Monotonic,
-    /// The other voters that answer, and have data.
-    pub followers: Vec<Address>,
-    /// Where the other members answer as sentinels.
-    pub sentinels: Vec<(DiskId, Address)>,
-}
-
-/// For clients.
-impl Group {
-    /// The primary, if one is known to have committed an entry, and can have the data.
-    pub fn primary_address(&self) -> Option<Address> {
-        self.established_primary().filter(|it| !self.is_without_data(it.disk)).map(|it| it.address)
-    }
-
-    fn established_primary(&self) -> Option<Member> {
-        let told = self.primary_hello().and_then(|hello| hello.members.get(hello.disk));
-        let Some(raft) =
-            self.raft().filter(|raft| raft.log().exists() && self.takes_part() && !self.is_removed())
-        else {
-            return told.cloned();
-        };
-        match raft.log().position(raft.commit()).is_some_and(|it| it.epoch == raft.ballot().epoch) {
-            true => self.membership().get(raft.primary()?).cloned(),
-            // It is still catching up with the entries of this epoch.
-            false => told.filter(|member| Some(member.disk) == raft.primary()).cloned(),
-        }
-    }
-
-    /// Until when requests wait for a primary, if there is none.
-    pub fn primary_expected_until(&self) -> Monotonic {
-        self.timers.alone_since + self.settings.timeout
-    }
-
-    /// What it answers as a sentinel.
-    pub fn directory(&self) -> Directory {
-        let (members, primary) = (self.known_members(), self.primary_address());
-        let voters = members.iter().filter(|member| member.is_voter && self.is_up(member.disk));
-        let readable = voters.filter(|member| !self.is_without_data(member.disk));
-        let followers =
-            readable.map(|member| member.address.clone()).filter(|it| Some(it) != primary.as_ref());
-        let sentinel = |member: &Member| {
-            let hello = self.links.hello_at(&member.address).filter(|hello| hello.disk == member.disk)?;
-            Some((member.disk, Address { port: hello.sentinel_port, ..member.address.clone() }))
-        };
-        Directory {
-            name: self.settings.name.clone(),
-            epoch: self.state.ballot.epoch,
-            expected_until: self.primary_expected_until(),
-            last_primary: None,
-            majority: members.voters().count() / 2 + 1,
-            followers: followers.collect(),
-            sentinels: members
-                .iter()
-                .filter(|member| member.disk != self.disk())
-                .filter_map(sentinel)
-                .collect(),
-            primary,
-        }
-    }
-
-    /// The members by the primary's hello, or else by the own log.
-    pub(super) fn known_members(&self) -> Membership {
-        let told = self.undeposed_primary_hello().filter(|hello| hello.disk != self.disk());
-        told.map_or_else(|| self.membership(), |hello| hello.members.clone())
-    }
-
-    /// The address of a member, for messages.
-    pub fn name_of(&self, disk: DiskId) -> String {
-        let told = || self.links.hellos().find(|hello| hello.disk == disk)?.address.clone();
-        let address = self.known_members().get(disk).map(|member| member.address.clone()).or_else(told);
-        address.map_or(disk.to_string(), |address| address.to_string())
-    }
-}
-
-/// For operators.
 impl Group {
     /// One word for what this server is in its group.
     pub fn state_word(&self) -> &'static str {
         match (&self.phase, self.raft().and_then(Raft::primary)) {
             (Phase::Starting, _) => "loading",
             (Phase::New | Phase::Founding | Phase::Forcing, _) => "forming",
+            _ if self.is_replaced() || self.claimed_by.is_some() => "replaced",
             (Phase::Damaged { .. }, _) => "damaged",
-            (Phase::Replaced, _) => "replaced",
+            _ if self.shortfall.is_some() => "damaged",
             (Phase::Ahead, _) => "ahead",
             _ if self.is_removed() => "outside",
             _ if !self.state.has_log || self.raft.is_none() => "joining",
@@ -133,18 +44,29 @@ impl Group {
             Phase::Starting => Some("This server is reading its files.".into()),
             Phase::New => Some(self.problem_of_new()),
             Phase::Founding | Phase::Forcing | Phase::Saving(_) => Some("This server is writing the group's first files.".into()),
-            Phase::Damaged { why, .. } => Some(format!(
-                "This server cannot use its files: {why}. It copies the group's data as soon as the other members \
-                 have a primary."
-            )),
-            Phase::Replaced => Some("GROUP FORCE has continued the group without this server. GROUP JOIN drops its data and adds it again.".into()),
+            _ if self.claimed_by.is_some() => Some(CLAIMED.into()),
+            _ if self.is_replaced() => Some(self.problem_of_replaced()),
+            Phase::Damaged { why, .. } => Some(problem_of_damage(why)),
             Phase::Ahead => Some(
                 "This server has committed writes that the primary lacks. Were files of the other members put back? \
                  Copy its directory, if the writes matter. GROUP JOIN drops them and adds it again."
                     .into(),
             ),
-            Phase::Member => self.problem_of_member(),
+            Phase::Member => self.shortfall.as_deref().map(problem_of_damage).or_else(|| self.problem_of_member()),
         }
+    }
+
+    fn problem_of_replaced(&self) -> String {
+        let ends =
+            self.raft().map(|raft| raft.log().end().offset).zip(self.successor().and_then(|it| it.forced_at));
+        let later = ends.filter(|(own, forced)| own > forced).map(|(own, forced)| {
+            format!(" This server has {} bytes of later writes, which that group lacks.", own - forced)
+        });
+        format!(
+            "GROUP FORCE has continued the group without this server.{} GROUP JOIN drops its data and adds it again. \
+             If that was a mistake, stop the forced server, and send GROUP RESUME to the others.",
+            later.unwrap_or_default()
+        )
     }
 
     fn problem_of_new(&self) -> String {
@@ -190,6 +112,13 @@ impl Group {
             Some(_) => None,
             None if !self.state.has_log && self.primary_hello().is_none() => Some(NO_PRIMARY.into()),
             None if !self.state.has_log => Some("The primary is about to add this server.".into()),
+            None if self.majority_needs(Obstacle::SlowDisk) => Some(format!(
+                "Nothing can be committed. {}",
+                [self.obstacle_sentences(), self.absent()].concat().join(" ")
+            )),
+            None if self.undeposed_primary_hello().is_some() => {
+                Some("The primary has not reached this server yet.".into())
+            }
             None if self.membership().has_majority(|voter| self.is_up(voter)) => {
                 Some("An election is under way.".into())
             }
@@ -217,7 +146,7 @@ impl Group {
     }
 
     /// A sentence for each member that cannot vote.
-    fn absent(&self) -> Vec<String> {
+    pub(super) fn absent(&self) -> Vec<String> {
         let members = self.membership();
         let addresses: BTreeSet<&Address> = match members.iter().next() {
             Some(_) => {
@@ -234,6 +163,9 @@ impl Group {
         let Some(hello) = self.links.hello_at(address) else { return self.silence_of(address) };
         let why = match hello.group {
             Some(id) if Some(id) == self.predecessor => "was left out by GROUP FORCE. Send it GROUP JOIN",
+            Some(_) if hello.predecessor == self.id() => {
+                "has left by GROUP FORCE. Stop it, and empty its directory"
+            }
             Some(id) if Some(id) != self.id() => "has the directory of another group. Empty that directory",
             _ if hello.standing == Standing::Damaged => "cannot use its files",
             _ if hello.standing == Standing::WithData => "has a new disk with data. Send it GROUP JOIN",
@@ -248,34 +180,14 @@ impl Group {
         if why.contains("unknown command") {
             return format!("{address} has no parameter 'group'.");
         }
+        if why.contains("DENIED") {
+            return format!(
+                "{address} replies DENIED: it is in protected mode. Give all members requirepass and masterauth."
+            );
+        }
         let is_login = ["NOAUTH", "WRONGPASS", "NOPERM"].iter().any(|code| why.contains(code));
         let advice = if is_login { " See masterauth and masteruser." } else { "" };
         format!("{address} is not reached: {why}.{advice}")
-    }
-
-    /// What does not keep the group from serving, but should be changed.
-    fn warnings(&self) -> Vec<String> {
-        let members = self.known_members();
-        let voters = if self.is_bound() { members.voters().count() } else { self.settings.list.len() };
-        let few = (1..3).contains(&voters).then(|| {
-            format!("With {voters} voter(s), any failure stops the group. It takes three to survive one.")
-        });
-        let with_data = members.voters().filter(|voter| !self.is_without_data(*voter)).count();
-        let few =
-            few.or((voters > 0 && with_data < 2 && self.is_bound() && self.raft.is_some()).then(|| {
-                format!(
-                    "{with_data} voter(s) have the data. It takes two to survive a failure. See group-role."
-                )
-            }));
-        let addresses = members.iter().map(|member| member.address.clone()).collect();
-        let differs = members.iter().next().is_some() && self.settings.list != addresses;
-        let list = differs.then(|| {
-            format!("The parameter 'group' differs from the members, which are {}.", joined(&addresses))
-        });
-        let absent = if self.timers.seen.primary.is_some() { self.absent() } else { Vec::new() };
-        let leaves = (self.wish == Some(Wish::Leave))
-            .then(|| "This server leaves as soon as the other members can serve without it.".to_owned());
-        few.into_iter().chain(list).chain(absent).chain(leaves).collect()
     }
 
     /// The log names a problem when it has lasted, since most end within moments.
@@ -309,6 +221,8 @@ impl Group {
             ("log_end_offset", log.map(|log| log.end().offset.to_string())),
             ("commit_offset", self.raft().map(|raft| raft.commit().to_string())),
             ("applied_offset", self.local.applied.map(|offset| offset.to_string())),
+            ("comparisons", self.local.is_serving.then(|| self.comparing.walks.to_string())),
+            ("repairs", Some(self.repair.count.to_string())),
         ];
         let mut text = String::new();
         // Writing to a string cannot fail.
@@ -329,13 +243,23 @@ impl Group {
             format!(",offset={},copying={fetches}", follower.acknowledged)
         });
         let data = if self.is_without_data(*disk) { ",data=no" } else { "" };
+        let obstacles = self.obstacles_of(*disk).with(Obstacle::NoData, false);
+        let obstacles = obstacles.worst().map(|_| format!(",obstacles={obstacles}")).unwrap_or_default();
         format!(
-            "address={address},disk={disk},voter={vote},link={link}{}{data}",
+            "address={address},disk={disk},voter={vote},link={link}{}{data}{obstacles}",
             progress.unwrap_or_default()
         )
     }
 }
 
+fn problem_of_damage(why: &str) -> String {
+    format!(
+        "This server cannot use its files: {why}. It copies the group's data as soon as the other members have a primary."
+    )
+}
+
+const CLAIMED: &str = "This server has formed a group by itself, and another group of this name has a member at its \
+    address. GROUP JOIN drops its data and adds it there. Or stop that group, and restart this server.";
 const OUTSIDE: &str = "This server is no member of the group. GROUP JOIN adds it.";
 const NO_PRIMARY: &str =
     "The group exists, and has no primary that could add this server. See GROUP INFO at its members.";

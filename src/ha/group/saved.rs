@@ -1,5 +1,6 @@
-//! The file group.state: a member's identity and its vote.
+//! The files group.state, with a member's identity and its vote, and group.synced.
 
+use super::entry::Position;
 use super::fields::{Fields, optional};
 use super::membership::DiskId;
 use super::raft::Ballot;
@@ -7,6 +8,11 @@ use crate::replication::ReplicationId;
 
 /// The name of the file, in `dir`.
 pub const STATE_FILE: &str = "group.state";
+
+/// The file in `dir` that says how far the log is on disk. It tells a log that has lost acknowledged entries from one
+/// that a crash has left incomplete. It is written after each sync of the log, and is not synced itself. So it may
+/// say less than is true, but never more.
+pub const SYNCED_FILE: &str = "group.synced";
 
 const STATE: &str = "seawall-state";
 
@@ -25,6 +31,12 @@ pub struct SavedState {
     pub ballot: Ballot,
     /// An offset that is committed, and was on this disk. A log that ends before it has lost something.
     pub commit: u64,
+    /// The offset at which GROUP FORCE has made its group here.
+    #[doc(hidden)]
+    pub forced_at: Option<u64>,
+    /// A group that GROUP FORCE has made of this one, and beside which this one goes on.
+    #[doc(hidden)]
+    pub outlived: Option<ReplicationId>,
 }
 
 impl SavedState {
@@ -39,6 +51,8 @@ impl SavedState {
             is_replaced: fields.get("replaced")?,
             ballot: Ballot { epoch: fields.get("epoch")?, vote: fields.get("vote") },
             commit: fields.get("commit")?,
+            forced_at: fields.get("forced"),
+            outlived: fields.get("outlived"),
         })
     }
 
@@ -46,7 +60,9 @@ impl SavedState {
         let SavedState { disk, has_log, is_replaced, ballot: Ballot { epoch, vote }, commit, .. } = self;
         let (group, vote) = (optional("group", self.group), optional("vote", *vote));
         let line = format!(
-            "{STATE} disk={disk}{group} log={has_log} replaced={is_replaced} epoch={epoch}{vote} commit={commit}"
+            "{STATE} disk={disk}{group} log={has_log} replaced={is_replaced} epoch={epoch}{vote} commit={commit}{}{}",
+            optional("forced", self.forced_at),
+            optional("outlived", self.outlived)
         );
         format!("{line} sum={}\n", checksum(&line))
     }
@@ -54,4 +70,17 @@ impl SavedState {
 
 fn checksum(line: &str) -> String {
     format!("{:016x}", xxhash_rust::xxh3::xxh3_64(line.as_bytes()))
+}
+
+/// The content of group.synced: epoch, offset, and a checksum that holds only for this disk.
+pub(super) fn synced_record(disk: DiskId, Position { epoch, offset }: Position) -> [[u8; 8]; 3] {
+    let sum = xxhash_rust::xxh3::xxh3_64([disk.0, epoch, offset].map(u64::to_le_bytes).as_flattened());
+    [epoch, offset, sum].map(u64::to_le_bytes)
+}
+
+/// Reads a [`synced_record`]. `None` if it is damaged, or of another disk.
+pub(super) fn parse_synced(disk: DiskId, bytes: &[u8]) -> Option<Position> {
+    let (record @ [epoch, offset, _], []) = bytes.as_chunks() else { return None };
+    let position = Position { epoch: u64::from_le_bytes(*epoch), offset: u64::from_le_bytes(*offset) };
+    (synced_record(disk, position) == record).then_some(position)
 }

@@ -9,16 +9,21 @@ use seawall_base::saves::{Change, NO_CHANGE, Saves};
 use seawall_base::time::Monotonic;
 
 use super::address::Address;
-use super::entry::Base;
+use super::clocks::Clocks;
+use super::comparison::{Comparing, Repair};
+use super::entry::{Base, Position};
 use super::faults::GroupFaults;
 use super::header::Header;
 use super::hello::{Hello, Wish};
 use super::links::{LinkId, Links};
 use super::log::Log;
 use super::membership::{DiskId, Membership};
+use super::obstacles::{Obstacle, Obstacles};
+use super::parameters::Parameters;
 use super::raft::{Ballot, Raft};
 use super::saved::{STATE_FILE, SavedState};
 use super::settings::Settings;
+use super::space::Space;
 use super::timers::Timers;
 use crate::replication::ReplicationId;
 
@@ -46,7 +51,7 @@ pub enum Effect {
 /// ```text
 /// Starting ──► New ──► Founding ──► Saving ──► Member ──► Forcing ──► Founding
 ///     │         └──it is listed──────▲ ▲ ▲       │ │
-///     ├──it has been a member────────┘ │ │       │ └──► Replaced ──GROUP JOIN──► Saving
+///     ├──it has been a member────────┘ │ │       │ └──► Ahead ──GROUP JOIN──► Saving
 ///     └──► Damaged ──a primary serves──┘ └───────┴────► Damaged
 /// ```
 #[derive(Debug)]
@@ -65,8 +70,6 @@ pub(super) enum Phase {
     Forcing,
     /// It cannot use its files, for this reason.
     Damaged { why: String, since: Monotonic },
-    /// Its group was continued without it.
-    Replaced,
     /// It has committed entries that the primary lacks, since files of other members were put back. It may have the
     /// only copy, so only an operator may let it drop them.
     Ahead,
@@ -85,6 +88,12 @@ pub struct Local {
     pub has_failed: bool,
     /// The offset of the log up to which it has applied entries.
     pub applied: Option<u64>,
+    /// It executes requests as the primary.
+    #[doc(hidden)]
+    pub is_serving: bool,
+    /// The difference of its two clocks.
+    #[doc(hidden)]
+    pub wall_less_monotonic_ms: i64,
 }
 
 /// This server's part in a group.
@@ -98,7 +107,29 @@ pub struct Group {
     pub saves: Saves,
     /// Always empty in production.
     pub faults: GroupFaults,
+    /// The room on its disk. The node updates it.
+    #[doc(hidden)]
+    pub space: Space,
+    /// The `run_id` of its INFO.
+    #[doc(hidden)]
+    pub run_id: Option<ReplicationId>,
     pub(super) state: SavedState,
+    /// What group.synced has said at the start.
+    pub(super) once_synced: Option<Position>,
+    /// Its log ends before that, as this text says. It takes no part, but GROUP FORCE can continue with it.
+    pub(super) shortfall: Option<String>,
+    /// It is a group of one, at an address that this group lists as a voter's.
+    pub(super) claimed_by: Option<ReplicationId>,
+    /// The obstacles that the engine has found.
+    pub(super) observed: Obstacles,
+    pub(super) wrong_clock: Option<Obstacle>,
+    pub(super) clocks: Clocks,
+    pub(super) parameters: Parameters,
+    /// A digest of `masteruser` and `masterauth`.
+    pub(super) login: Option<u64>,
+    pub(super) lacks_space: bool,
+    pub(super) comparing: Comparing,
+    pub(super) repair: Repair,
     pub(super) phase: Phase,
     /// There is one in the phases `Member` and `Forcing`.
     pub(super) raft: Option<Raft>,
@@ -143,6 +174,19 @@ impl Group {
                 true => Phase::Damaged { why: format!("{STATE_FILE} is damaged"), since: now },
                 false => Phase::Starting,
             },
+            space: Space::default(),
+            run_id: None,
+            once_synced: None,
+            shortfall: None,
+            claimed_by: None,
+            observed: Obstacles::default(),
+            wrong_clock: None,
+            clocks: Clocks::default(),
+            parameters: Parameters::default(),
+            login: None,
+            lacks_space: false,
+            comparing: Comparing::default(),
+            repair: Repair::default(),
             raft: None,
             predecessor: None,
             saving: Ballot::default(),
@@ -153,7 +197,7 @@ impl Group {
             run: random.next_u64(),
             links: Links::default(),
             last_hello: None,
-            timers: Timers { alone_since: now, ..Timers::default() },
+            timers: Timers { alone_since: now, started_at: now, ..Timers::default() },
             problem: None,
             effects: Vec::new(),
             unwritten: Vec::new(),
@@ -193,7 +237,7 @@ impl Group {
 
     /// Whether it has given up its log.
     pub fn has_stopped(&self) -> bool {
-        matches!(self.phase, Phase::Damaged { .. } | Phase::Replaced | Phase::Ahead)
+        matches!(self.phase, Phase::Damaged { .. } | Phase::Ahead)
     }
 
     /// The header of an increment that begins at the end of the log. `None` while the log is being changed.
@@ -209,7 +253,7 @@ impl Group {
 
     /// Whether its AOF is expected to be the group's log.
     pub fn has_log(&self) -> bool {
-        self.state.has_log && !self.state.is_replaced
+        self.state.has_log
     }
 
     /// Its core, while it has one.
@@ -231,22 +275,16 @@ impl Group {
 
     /// Whether a member says that it will not have the data. As the primary it only passes its log on.
     pub fn is_without_data(&self, disk: DiskId) -> bool {
-        match disk == self.disk() {
-            true => self.settings.keeps_only_log || self.local.has_failed,
-            false => self.links.hellos().any(|hello| hello.disk == disk && hello.is_without_data),
-        }
+        self.obstacles_of(disk).has(Obstacle::NoData)
     }
 
     /// Whether a member says that it would need time before it could serve.
     pub(super) fn is_loading(&self, disk: DiskId) -> bool {
-        match disk == self.disk() {
-            true => !self.local.is_current && !self.is_without_data(disk),
-            false => self.links.hellos().any(|hello| hello.disk == disk && hello.is_loading),
-        }
+        self.obstacles_of(disk).has(Obstacle::Behind)
     }
 
     pub(super) fn takes_part(&self) -> bool {
-        matches!(self.phase, Phase::Member) && self.is_unique
+        matches!(self.phase, Phase::Member) && self.is_unique && self.shortfall.is_none()
     }
 
     pub(super) fn random(&mut self) -> u64 {

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use seawall_base::time::Monotonic;
 
+use super::lag::Lag;
 use super::membership::DiskId;
+use super::obstacles::Obstacles;
 use super::raft::Ballot;
 
 /// The part of the core's state on which timers depend.
@@ -38,8 +40,16 @@ pub(super) struct Timers {
     pub heartbeat: (Monotonic, u64),
     /// When the primary was last told that a long message is arriving.
     pub receiving_at: Monotonic,
-    /// Whether the data were current at the last turn. The others learn of a change at once.
-    pub was_current: bool,
+    /// The obstacles at the last turn. The others learn of a change at once.
+    pub obstacles: Obstacles,
+    pub observed_at: Monotonic,
+    pub started_at: Monotonic,
+    /// When it last learnt of another primary.
+    pub primary_since: Monotonic,
+    /// The last commit offset that a primary has named. The own log may not reach that far.
+    pub told_commit: Option<u64>,
+    pub applying: Lag,
+    pub syncing: Lag,
     /// The commit offset at the last tick. A learner that has reached it gets its vote.
     pub earlier_commit: u64,
 }

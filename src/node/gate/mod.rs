@@ -64,10 +64,11 @@ impl Gate {
             let is_held = |client| {
                 engine.is_deposed_client(client) || engine.holds_messages() && engine.is_listener(client)
             };
-            return if shared.served.get().is_some_and(is_held) {
-                Gate::CLOSED
-            } else {
-                Gate::of_member(state)
+            let gate = Gate::of_member(state);
+            return match shared.served.get() {
+                Some(client) if is_held(client) => Gate::CLOSED,
+                Some(client) if engine.is_only_inspecting(client) => Gate { position: gate.open_to, ..gate },
+                _ => gate,
             };
         }
         if engine.has_unconfirmed_write(shared.served.get()) {

@@ -1,7 +1,5 @@
-//! Makes the data follow the log: loads the base when they are invalid, and applies committed entries.
-//!
-//! A start, a rollback and a copied snapshot all take this way. Meanwhile the member votes and acknowledges, since
-//! both need only the log.
+//! Makes the data follow the log: does the [steps](Step) that the policy names. Meanwhile the member votes and
+//! acknowledges, since both need only the log.
 
 use std::collections::VecDeque;
 use std::io;
@@ -11,17 +9,20 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
-use seawall_base::sometimes;
+use seawall_base::{sometimes, tuned};
 use seawall_engine::activity::Activity;
 use seawall_engine::replication::following::Instead;
 use seawall_engine::session::{SessionHandle, User};
 use seawall_ha::group::Header;
+use seawall_ha::group::policy::applying::Step;
 use seawall_runtime::{Address, Runtime};
+use tracing::warn;
 
 use super::copying::Chunks;
 use super::input::{on_file_error, with};
 use crate::clock::now;
 use crate::effects::wake_replicas;
+use crate::persistence::group::dropped;
 use crate::persistence::group::reading::{self, limited};
 use crate::persistence::load_rdb;
 use crate::replication::following::applier::{Applier, SLICE};
@@ -62,18 +63,16 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
 
 impl<R: Runtime> Applying<R> {
     async fn step(&mut self) -> io::Result<()> {
-        let (needs_base, unapplied, is_in_use) = {
-            let engine = self.shared.engine.borrow();
-            (engine.needs_base(), engine.unapplied_range(), engine.is_data_in_use())
-        };
-        match unapplied {
-            _ if is_in_use && (needs_base || unapplied.is_some()) => {
-                self.shared.wait_for(Activity::ApplyingLog).await
-            }
-            _ if needs_base && self.shared.engine.borrow().keeps_only_log() => drop_data(&self.shared),
-            _ if needs_base => load_base(&self.shared).await?,
-            Some(range) => self.apply(range).await?,
+        let (shared, step) = (&self.shared, self.shared.engine.borrow().applying_step());
+        let is_in_use = shared.engine.borrow().is_data_in_use();
+        match step {
             None => self.wait().await,
+            Some(_) if is_in_use => shared.wait_for(Activity::ApplyingLog).await,
+            Some(Step::DropData) => drop_data(shared),
+            Some(Step::LoadBase) => load_base(shared).await?,
+            Some(Step::Invalidate) => shared.engine.borrow_mut().invalidate_data(now::<R>()),
+            Some(Step::GiveUp(offset)) => give_up(shared, offset).await,
+            Some(Step::Apply(range)) => self.apply(range).await?,
         }
         Ok(())
     }
@@ -144,17 +143,14 @@ fn generation<R: Runtime>(shared: &Shared<R>) -> u64 {
 
 /// The first entries of a range: from memory, or else from the files.
 fn read<R: Runtime>(shared: &Shared<R>, range: &Range<u64>) -> io::Result<VecDeque<Bytes>> {
-    let mut engine = shared.engine.borrow_mut();
+    let engine = shared.engine.borrow();
     let Some(log) = engine.group.as_ref().and_then(|state| state.group.raft()).map(|raft| raft.log()) else {
         return Ok(VecDeque::new());
     };
     if let Some(entries) = log.cached(range.start) {
-        return Ok(limited(entries.take(ENTRIES_MAX), range));
+        return Ok(limited(entries.take(tuned!(ENTRIES_MAX, 1..=4)), range));
     }
-    if range.start < log.base() {
-        // A rewrite has ended while the old base was loaded.
-        engine.invalidate_data(now::<R>());
-    } else if !engine.aof.policy.is_off() {
+    if !engine.aof.policy.is_off() {
         sometimes!("group: entries are applied from a file");
         return Ok(limited(reading::read(&shared.aof.borrow(), range.start)?.into_iter(), range));
     }
@@ -164,6 +160,19 @@ fn read<R: Runtime>(shared: &Shared<R>, range: &Range<u64>) -> io::Result<VecDeq
 fn drop_data<R: Runtime>(shared: &Rc<Shared<R>>) {
     shared.engine.borrow_mut().do_without_data(now::<R>());
     with(shared, |_, _| ());
+}
+
+/// Clients may have seen these data, so they are kept in a file.
+async fn give_up<R: Runtime>(shared: &Rc<Shared<R>>, offset: u64) {
+    if let Err(e) = dropped::keep_data(shared).await {
+        warn!("Can't keep the data that differ in a file: {e}");
+    }
+    // It may have been elected meanwhile.
+    if shared.engine.borrow().applying_step() == Some(Step::GiveUp(offset)) {
+        let why = format!("The data differ from those of the other members, at offset {offset} of the log");
+        shared.engine.borrow_mut().give_up_data(why, offset, now::<R>());
+        with(shared, |_, _| ());
+    }
 }
 
 /// Replaces the data with those of the base.

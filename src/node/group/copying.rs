@@ -8,7 +8,8 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall_base::{sometimes, tuned};
+use seawall_base::{buggify, sometimes, tuned};
+use seawall_engine::group::{Data, GroupState};
 use seawall_ha::group::{Address, Header};
 use seawall_runtime::{File, OpenMode, Runtime};
 use tokio::io::AsyncWriteExt;
@@ -16,7 +17,8 @@ use tracing::{info, warn};
 
 use super::input::{on_file_error, with};
 use crate::clock::now;
-use crate::persistence::group::{changing, fetching, reading};
+use crate::persistence::group::changing::{self, Kept};
+use crate::persistence::group::{fetching, reading};
 use crate::replication::following::checksum::Seal;
 use crate::shared::Shared;
 use crate::wire::Wire;
@@ -44,6 +46,9 @@ async fn send<R: Runtime>(shared: &Shared<R>, stream: &mut Wire<R::Stream>) -> i
     R::timeout(patience, stream.write_all(line.as_bytes())).await??;
     while let Some(chunk) = base.next()? {
         R::timeout(patience, stream.write_all(chunk)).await??;
+        if buggify!("group: sending the base breaks off") {
+            return Err(io::ErrorKind::ConnectionReset.into());
+        }
         R::yield_now().await;
     }
     R::timeout(patience, stream.shutdown()).await?
@@ -99,9 +104,20 @@ async fn install<R: Runtime>(shared: &Rc<Shared<R>>, path: &Path, header: &Heade
     if with(shared, |group, now| group.on_fetched(header, now)) != Some(true) {
         return;
     }
+    let kept = shared.engine.borrow().group.as_ref().map_or(Kept::Files, |state| to_keep(state, header));
     shared.engine.borrow_mut().invalidate_data(now::<R>());
-    match changing::install(shared, path, header).await {
+    match changing::install(shared, path, header, kept).await {
         Ok(()) => drop(with(shared, |group, _| group.on_installed(header))),
         Err(e) => on_file_error(shared, &e),
+    }
+}
+
+/// A log that ends in the epoch of the snapshot is a prefix of it.
+fn to_keep(state: &GroupState, header: &Header) -> Kept {
+    match state.group.raft().filter(|raft| raft.log().exists()) {
+        Some(raft) if raft.log().end().epoch == header.base.position.epoch => Kept::Nothing,
+        Some(raft) => Kept::EntriesFrom(raft.commit()),
+        None if state.data == Data::Own && !state.group.local.has_data => Kept::Nothing,
+        None => Kept::Files,
     }
 }

@@ -1,11 +1,15 @@
 //! The protocol of links between members. Their frames and queues are the state machine's.
 
 use std::cell::RefMut;
+use std::future::poll_fn;
 use std::io;
+use std::pin::pin;
 use std::rc::Rc;
+use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use seawall_base::send_queue::SendQueue;
+use seawall_engine::session::SessionHandle;
 use seawall_ha::group::{Address, LinkId};
 use seawall_runtime::Runtime;
 
@@ -19,18 +23,38 @@ use crate::wire::Wire;
 /// After a larger read, other tasks run before the next one.
 const TURN_BYTES: usize = 8 << 10;
 
-/// Starts the task of a link that this node opens.
-pub(super) fn open<R: Runtime>(shared: &Rc<Shared<R>>, link: LinkId, Address { host, port }: Address) {
-    let destination =
-        Destination { host, port, known: None, uses_tls: shared.engine.borrow().config.tls.replication };
-    R::spawn(link::dial(shared.clone(), destination, MemberLink { link, input: BytesMut::new() }));
+/// Opens a link, and serves it until it ends.
+pub(super) async fn dial<R: Runtime>(shared: Rc<Shared<R>>, link: LinkId, Address { host, port }: Address) {
+    let (protocol, uses_tls) =
+        (MemberLink { link, input: BytesMut::new() }, shared.engine.borrow().config.tls.replication);
+    let wait = Duration::from_millis(shared.engine.borrow().config.group.timeout_ms / 20);
+    match shared.group.names.look_up::<R>(&host, port, wait).await {
+        Ok(_) if protocol.queue(&shared).is_none() => {}
+        Ok(found) => {
+            link::dial_at(shared, Destination { host, port, known: None, uses_tls }, found, protocol).await
+        }
+        Err(why) => protocol.on_end(&shared, why),
+    }
 }
 
-/// Serves a connection on which GROUP LINK has come, until it ends.
-pub(crate) async fn serve<R: Runtime>(shared: &Rc<Shared<R>>, stream: Wire<R::Stream>) {
+/// Serves a connection on which GROUP LINK has come, until it or its session ends.
+pub(crate) async fn serve<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    stream: Wire<R::Stream>,
+    client: SessionHandle,
+) {
+    shared.engine.borrow_mut().begin_member_link(client);
     if let Some(link) = with(shared, |group, now| group.on_accepted(now)) {
-        link::serve(shared, stream, MemberLink { link, input: BytesMut::new() }).await;
+        let mut serving = pin!(link::serve(shared, stream, MemberLink { link, input: BytesMut::new() }));
+        poll_fn(|cx| {
+            if shared.poll_mailbox(client, cx) && shared.engine.borrow().sessions[client].closing.is_some() {
+                with(shared, |group, now| group.on_closed(link, "its client is killed", false, now));
+            }
+            serving.as_mut().poll(cx)
+        })
+        .await;
     }
+    shared.engine.borrow_mut().end_member_link(client);
 }
 
 struct MemberLink {

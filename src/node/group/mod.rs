@@ -9,6 +9,7 @@
 //! | `links` | the protocol of links between members |
 //! | `applying` | loads the base, and applies committed entries |
 //! | `copying` | sends and fetches the base |
+//! | `upkeep` | looks at the room on the disk, and begins rewrites |
 //! | `input`, `tasks` | what these tasks share |
 
 mod applying;
@@ -17,11 +18,13 @@ mod input;
 pub(super) mod links;
 mod start;
 pub(super) mod tasks;
+mod upkeep;
 
 use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;
 
+use seawall_base::buggify;
 use seawall_base::saves::Saves;
 
 use start::{Accept, Resources};
@@ -30,9 +33,9 @@ use tracing::warn;
 
 use super::clock::now;
 use super::config_file;
-use super::effects::hand_over_effects;
+use super::effects::{flush_effects, hand_over_effects};
 use super::gate::open_gate;
-use super::persistence::group::{changing, reading, scanning, writing};
+use super::persistence::group::{changing, reading, scanning, synced, writing};
 use super::saver::{self, StateFile};
 use super::shared::Shared;
 use input::{is_damage, on_file_error, with};
@@ -44,7 +47,10 @@ use seawall_runtime::{Monotonic, Runtime};
 /// Starts the tasks of a member. It tells the others about itself while it still reads its files.
 pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>, resources: Resources<R>, accept: Accept<R>) {
     let (sentinel, state_path) = resources.start_sentinel(shared, accept);
-    R::spawn(Member { shared: shared.clone(), sentinel, state_path, shown: None }.run());
+    R::spawn(
+        Member { shared: shared.clone(), sentinel, state_path, shown: None, upkeep: Default::default() }
+            .run(),
+    );
     R::spawn(applying::run(shared.clone()));
 }
 
@@ -60,6 +66,8 @@ pub(super) async fn bring_up<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<(
     };
     // A copy that a crash has interrupted may be large.
     let _ = changing::incoming_path(shared).and_then(|path| R::remove(&path));
+    let record = synced::open(shared)?;
+    with(shared, |group, _| group.on_synced_record(&record));
     let found = match if has_log { Some(scanning::open(shared).await) } else { None }.transpose() {
         Err(e) if !is_damage(&e) => return Err(e),
         found => found.map_err(|e| e.to_string()),
@@ -73,6 +81,7 @@ struct Member<R: Runtime> {
     /// The service on the sentinel's port.
     sentinel: Rc<Shared<R>>,
     state_path: PathBuf,
+    upkeep: upkeep::Upkeep,
     /// The primary and the role at the last look at where the primary is, and when the next look is due.
     shown: Option<(Option<DiskId>, bool, Monotonic)>,
 }
@@ -92,13 +101,13 @@ impl<R: Runtime> Member<R> {
 
     /// Returns when the next turn is due.
     fn turn(&mut self) -> Monotonic {
-        let shared = &self.shared.clone();
-        let synced = writing::take_synced(&shared.engine.borrow(), &mut shared.aof.borrow_mut());
-        let due = input::with_quietly(shared, |group, now| {
-            synced.into_iter().for_each(|offset| group.on_synced(offset, now));
-            group.advance(now)
-        });
+        let (shared, at) = (&self.shared.clone(), now::<R>());
+        flush_effects(shared);
+        self.upkeep.run_if_due(shared, &self.state_path, at.mono);
+        shared.engine.borrow_mut().observe_member(at);
+        let due = advance(shared);
         hand_over_effects(shared);
+        shared.engine.borrow_mut().sample_data(at);
         let effects = shared.engine.borrow_mut().group.as_mut().map(|state| state.group.take_effects());
         effects.into_iter().flatten().for_each(|effect| self.execute(effect));
         self.show_primary();
@@ -109,7 +118,7 @@ impl<R: Runtime> Member<R> {
     fn execute(&self, effect: Effect) {
         let shared = &self.shared;
         match effect {
-            Effect::Open(link, address) => links::open(shared, link, address),
+            Effect::Open(link, address) => R::spawn(links::dial(shared.clone(), link, address)),
             Effect::Attend(link) => shared.group.wake_ups.wake(link),
             Effect::Save(text) => saver::begin(shared, GroupStateFile(self.state_path.clone(), text)),
             Effect::Read(disk, from) => R::spawn(read(shared.clone(), disk, from)),
@@ -146,12 +155,25 @@ impl<R: Runtime> Member<R> {
         let raft =
             engine.group.as_ref().filter(|state| state.is_serving()).and_then(|state| state.group.raft());
         raft.into_iter().for_each(|raft| open_gate(&self.shared, raft.confirmed_round()));
-        if engine.unapplied_range().is_some() || engine.needs_base() {
+        if engine.applying_step().is_some() {
             self.shared.group.applicable.notify_one();
         }
         drop(engine);
         self.shared.deliver();
     }
+}
+
+/// Tells the state machine how far the log is on disk, and lets it do what is due.
+fn advance<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Monotonic> {
+    let offset = writing::take_synced(&shared.engine.borrow(), &mut shared.aof.borrow_mut());
+    let due = input::with_quietly(shared, |group, now| {
+        offset.into_iter().for_each(|offset| group.on_synced(offset, now));
+        group.advance(now)
+    });
+    if offset.is_some() {
+        synced::write(shared);
+    }
+    due
 }
 
 /// Reads entries for a follower that is behind. Other tasks run between two reads.
@@ -163,12 +185,13 @@ async fn read<R: Runtime>(shared: Rc<Shared<R>>, disk: DiskId, from: u64) {
         }
         Vec::new()
     });
+    let entries = if buggify!("group: entries cannot be read for a moment") { Vec::new() } else { entries };
     with(&shared, |group, now| group.on_read(disk, from, entries, now));
 }
 
 async fn truncate<R: Runtime>(shared: Rc<Shared<R>>, offset: u64) {
     let _turn = shared.group.files.lock().await;
-    warn!("Dropping the entries after offset {offset}. The group has not committed them.");
+    warn!("Dropping the entries after offset {offset}, since the primary lacks them.");
     match changing::truncate(&shared, offset).await {
         Ok(()) => drop(with(&shared, |group, now| group.on_truncated(now))),
         Err(e) => on_file_error(&shared, &e),

@@ -120,6 +120,7 @@ impl<R: Runtime> Resources<R> {
 
 fn sentinel_engine<R: Runtime>(member: &Engine) -> Engine {
     let mut config = Config::of_sentinel();
+    config.port = member.group.as_ref().map_or(config.port, |state| state.group.settings.sentinel_port);
     config.protected_mode = member.config.protected_mode && member.accounts.is_open();
     (config.requirepass, config.maxclients) =
         (member.config.group.sentinel_pass.clone(), member.config.maxclients);

@@ -1,9 +1,11 @@
 //! What the tasks of a member share.
 
+use std::cell::Cell;
+
 use seawall_ha::group::LinkId;
 use tokio::sync::{Mutex, Notify};
 
-use crate::peer::WakeUps;
+use crate::peer::{Names, WakeUps};
 
 /// What the tasks of a member share.
 #[derive(Default)]
@@ -12,6 +14,9 @@ pub(crate) struct GroupTasks {
     pub work: Notify,
     /// There may be entries to apply, or data to load.
     pub applicable: Notify,
+    pub names: Names,
+    /// A recent offset that is committed, and the database that the log has selected there.
+    pub selected: Cell<(u64, usize)>,
     pub(super) wake_ups: WakeUps<LinkId>,
     /// Held while the log is truncated or replaced.
     pub(super) files: Mutex<()>,

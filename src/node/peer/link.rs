@@ -10,7 +10,7 @@ use std::cell::RefMut;
 use std::convert::Infallible;
 use std::future::poll_fn;
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
@@ -100,9 +100,19 @@ impl Ends {
 pub(crate) async fn dial<R: Runtime>(
     shared: Rc<Shared<R>>,
     destination: Destination,
+    protocol: impl Protocol<R>,
+) {
+    dial_at(shared, destination, Vec::new(), protocol).await;
+}
+
+/// [`dial`] for a caller that has looked up the host.
+pub(crate) async fn dial_at<R: Runtime>(
+    shared: Rc<Shared<R>>,
+    destination: Destination,
+    addresses: Vec<SocketAddr>,
     mut protocol: impl Protocol<R>,
 ) {
-    match connect(&shared, destination).await {
+    match connect(&shared, destination, addresses).await {
         Ok((stream, ends)) => {
             protocol.on_open(&shared, ends);
             serve(&shared, stream, protocol).await;
@@ -114,10 +124,12 @@ pub(crate) async fn dial<R: Runtime>(
 async fn connect<R: Runtime>(
     shared: &Shared<R>,
     Destination { host, port, known, uses_tls }: Destination,
+    addresses: Vec<SocketAddr>,
 ) -> io::Result<(Wire<R::Stream>, Ends)> {
     let source = shared.engine.borrow().config.bind_source_addr.clone();
     let dialler = shared.tls.dialler(uses_tls);
-    let stream = Peer { host, port, source, known, timeout: CONNECT_MAX, dialler }.wire::<R>().await?;
+    let stream =
+        Peer { host, port, source, known, timeout: CONNECT_MAX, dialler }.wire::<R>(addresses).await?;
     let ends = Ends::of(&stream)?;
     Ok((stream, ends))
 }

@@ -12,14 +12,16 @@
 
 mod connection;
 pub(super) mod link;
+mod names;
 mod opening;
 mod wake_ups;
 
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 pub(super) use connection::Connection;
+pub(super) use names::Names;
 pub(super) use wake_ups::WakeUps;
 
 use super::wire::{Dialler, Wire};
@@ -47,12 +49,17 @@ pub(super) struct Peer {
 impl Peer {
     /// Looks up the host, and connects to the first of its addresses that accepts.
     pub async fn connect<R: Runtime>(self) -> io::Result<Connection<R>> {
-        Ok(Connection::new(self.wire::<R>().await?, self.timeout))
+        self.connect_at(Vec::new()).await
+    }
+
+    /// [`Peer::connect`] for a caller that has looked up the host.
+    pub async fn connect_at<R: Runtime>(self, addresses: Vec<SocketAddr>) -> io::Result<Connection<R>> {
+        Ok(Connection::new(self.wire::<R>(addresses).await?, self.timeout))
     }
 
     /// Connects, for a caller with buffers of its own.
-    async fn wire<R: Runtime>(&self) -> io::Result<Wire<R::Stream>> {
-        let socket = self.open::<R>().await?;
+    async fn wire<R: Runtime>(&self, addresses: Vec<SocketAddr>) -> io::Result<Wire<R::Stream>> {
+        let socket = self.open::<R>(addresses).await?;
         // Messages are small, and clients of the other server may wait for them.
         let _ = socket.set_nodelay(true);
         self.dialler.wire::<R>(socket, &self.host, self.timeout.max(HANDSHAKE_MIN)).await

@@ -11,7 +11,7 @@ use seawall_runtime::Runtime;
 use super::Peer;
 
 /// Limit on a lookup. A system asks several name servers, one after the other, and gives each some seconds.
-const LOOKUP_MAX: Duration = Duration::from_secs(60);
+pub(super) const LOOKUP_MAX: Duration = Duration::from_secs(60);
 /// Limit on opening a connection to one address. The system repeats lost packets ever more rarely. So after a
 /// partition a new attempt succeeds sooner than an old one.
 const OPENING_MAX: Duration = Duration::from_secs(3);
@@ -21,12 +21,15 @@ const HEAD_START: Duration = Duration::from_millis(250);
 type Attempt<R> = Pin<Box<dyn Future<Output = io::Result<<R as Runtime>::Stream>>>>;
 
 impl Peer {
-    /// Looks up the host, and connects to one of its addresses.
-    pub(super) async fn open<R: Runtime>(&self) -> io::Result<R::Stream> {
+    /// Connects to one of these addresses. Without any it looks up the host.
+    pub(super) async fn open<R: Runtime>(&self, addresses: Vec<SocketAddr>) -> io::Result<R::Stream> {
         let source = match self.source.as_str() {
             "" => None,
             source => R::resolve(source.to_owned(), 0).await?.first().map(SocketAddr::ip),
         };
+        if !addresses.is_empty() {
+            return self.open_any::<R>(addresses, source).await;
+        }
         let mut lookup = pin!(R::timeout(LOOKUP_MAX, R::resolve(self.host.clone(), self.port)));
         if let Some(known) = self.known {
             let known = vec![SocketAddr::new(known, self.port)];

@@ -175,6 +175,7 @@ fn write<R: Runtime>(
     if begun.is_some() {
         engine.note_since("aof-write", begun, now::<R>());
     }
+    engine.aof.policy.waits_for_space = log.waits_for_space();
     engine.aof.policy.on_written(R::now(), bytes, written, out);
 }
 
@@ -190,6 +191,7 @@ async fn write_on_pool<R: Runtime>(shared: Rc<Shared<R>>, file: Rc<R::File>, eff
         let written = log.note_appended(wanted, appended);
         sometimes!("aof: write on another thread fails", matches!(written, Written::Part { .. }));
         engine.note_latency("aof-write", R::now() - begun, now::<R>());
+        engine.aof.policy.waits_for_space = log.waits_for_space();
         engine.aof.decide(|policy, out| policy.on_delegated_write(R::now(), wanted as u64, written, out));
         execute(&shared, &mut engine, &mut log);
     }

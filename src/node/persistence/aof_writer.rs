@@ -52,6 +52,10 @@ pub(crate) struct AofWriter<R: Runtime> {
     pub(crate) owned: Owned<R>,
     /// In a group: where the entries of its log are.
     pub(super) group: Option<LogFiles>,
+    /// In a group: the file group.synced.
+    pub(super) synced_file: Option<Rc<R::File>>,
+    /// The last write has failed for lack of space.
+    is_disk_full: bool,
     /// The next rewrite.
     pub(super) wanted: Option<Task>,
     /// Whether a task is doing rewrites.
@@ -79,6 +83,8 @@ impl<R: Runtime> Default for AofWriter<R> {
             sealed_at: Monotonic::default(),
             owned: Owned::default(),
             group: None,
+            synced_file: None,
+            is_disk_full: false,
             wanted: None,
             has_rewriter: false,
             history_retry: Monotonic::default(),
@@ -130,9 +136,16 @@ impl<R: Runtime> AofWriter<R> {
         Written::All
     }
 
+    /// A group's log is written again when there is space. All members would end at once otherwise.
+    pub(super) fn waits_for_space(&self) -> bool {
+        self.is_disk_full && self.group.is_some()
+    }
+
     /// Drops as many of the pending effects as were appended.
     pub(super) fn note_appended(&mut self, wanted: usize, appended: Appended) -> Written {
         self.held.forget(appended.as_ref().map_or_else(|(bytes, _)| *bytes, |()| wanted));
+        let is_full = |kind| matches!(kind, io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
+        self.is_disk_full = appended.as_ref().is_err_and(|(_, e)| is_full(e.kind()));
         appended.map_or_else(
             |(bytes, e)| Written::Part { bytes: bytes as u64, error: error_text(&e) },
             |()| Written::All,

@@ -30,7 +30,7 @@ impl Form {
         let config = &engine.config;
         match form {
             BaseForm::Dump => {
-                let (compress, checksum) = (config.rdbcompression, config.rdbchecksum);
+                let (compress, checksum) = (config.rdbcompression, engine.uses_rdb_checksums());
                 let readers = match head.purpose {
                     Purpose::Sync => reads,
                     Purpose::Dump | Purpose::Base | Purpose::Backup => config.rdb_compatibility.version(),

@@ -122,7 +122,7 @@ impl Intake {
     /// For data of this length; `u64::MAX` if it is not known.
     pub fn new(engine: &Engine, bytes: u64) -> Intake {
         let limits = engine.load_limits();
-        let verifies = engine.config.rdbchecksum && !engine.debug.skips_checksums;
+        let verifies = engine.uses_rdb_checksums() && !engine.debug.skips_checksums;
         let loader = Loader::new(limits, bytes, verifies);
         let room = bytes.min(UNKNOWN_BYTES) / ENTRY_BYTES_MIN;
         Intake { loader, taking: Taking { db: 0, room, libraries: Vec::new() } }

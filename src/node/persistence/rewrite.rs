@@ -99,8 +99,7 @@ fn tell<R: Runtime>(shared: &Rc<Shared<R>>, task: Task, base_bytes: Option<u64>,
 
 async fn rewrite<R: Runtime>(shared: &Rc<Shared<R>>, task: Task) -> io::Result<u64> {
     if shared.engine.borrow().has_group_log() {
-        let keeps_only_log = shared.engine.borrow().keeps_only_log();
-        return if keeps_only_log {
+        return if lacks_data(shared) {
             shorten_group_log(shared).await
         } else {
             rewrite_group_log(shared).await
@@ -166,9 +165,8 @@ async fn rewrite_group_log<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<u64
     Ok(bytes)
 }
 
-/// A rewrite at a member that keeps only the log.
+/// A rewrite at a member without data. It makes no snapshot, so it waits for no other activity.
 async fn shorten_group_log<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<u64> {
-    wait_for_turn(shared).await?;
     let directory = shared.aof.borrow_mut().owned.take_aof(&shared.engine.borrow().config)?;
     let (mut files, names) = (Files::new(&directory), manifest(shared, &directory)?.names);
     let temporaries = [names.temporary_base(), names.temporary_increment()].map(|name| files.path(&name));
@@ -226,7 +224,9 @@ async fn unless_given_up<R: Runtime, T>(
     let mut work = std::pin::pin!(work);
     loop {
         given_up(shared)?;
-        if let Ok(done) = R::timeout(POLL, &mut work).await {
+        if !lacks_data(shared) {
+            return Err(io::Error::other("this member has data again"));
+        } else if let Ok(done) = R::timeout(POLL, &mut work).await {
             return done;
         }
     }
@@ -271,10 +271,16 @@ async fn wait_for_turn<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<()> {
     sometimes!("aof: rewrite waits for a save or script", !shared.may_run(Activity::Rewrite));
     loop {
         given_up(shared)?;
-        if shared.wait_at_most(TICK_MAX, Activity::Rewrite).await {
+        if lacks_data(shared) {
+            return Err(io::Error::other("this member has no data"));
+        } else if shared.wait_at_most(TICK_MAX, Activity::Rewrite).await {
             return given_up(shared);
         }
     }
+}
+
+fn lacks_data<R: Runtime>(shared: &Shared<R>) -> bool {
+    shared.engine.borrow().group.as_ref().is_some_and(|state| state.is_without_data())
 }
 
 fn given_up<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<()> {

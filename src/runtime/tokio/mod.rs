@@ -228,6 +228,10 @@ impl Runtime for Tokio {
         disk::create_directory(path)
     }
 
+    fn free_bytes(directory: &Path) -> Option<u64> {
+        disk::free_bytes(directory)
+    }
+
     fn sync_directory(path: &Path) -> impl Future<Output = io::Result<()>> + 'static {
         disk::sync_directory(path)
     }

@@ -15,6 +15,8 @@ pub struct Account {
     /// The user's rules.
     pub rules: Arc<User>,
     pub(crate) is_unrestricted: bool,
+    /// Of its name and rules, in whatever order these were given.
+    pub(super) digest: u32,
     /// For each selector.
     pub(super) allowed: Vec<Commands>,
     /// For each command.

@@ -20,6 +20,8 @@ pub struct Accounts {
     free: Vec<u32>,
     /// When clients last needed no password.
     pub(super) open_at: Monotonic,
+    /// Equal at servers that have the same users.
+    pub(crate) digest: u32,
     /// What was denied.
     pub log: Log,
     /// Always empty in production; tests set it to verify the checkers.
@@ -65,7 +67,7 @@ impl Accounts {
 
     pub(super) fn remove(&mut self, name: &[u8]) -> Option<User> {
         let place = self.places.remove(name)?;
-        self.named[place as usize] = Account::default();
+        self.digest ^= std::mem::take(&mut self.named[place as usize]).digest;
         self.free.push(place);
         Some(User::Named(place))
     }

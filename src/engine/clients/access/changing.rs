@@ -27,7 +27,8 @@ impl Accounts {
     fn update(&mut self, name: &[u8], config: &Config, table: &CommandTable) -> Option<User> {
         let Some(rules) = config.user(name) else { return self.remove(name) };
         if self.find(name).is_none_or(|user| self[user].name != name || self[user].rules != rules) {
-            *self.place_of(name) = Account::new(name, rules, table);
+            let account = Account::new(name, rules, table);
+            self.digest ^= account.digest ^ std::mem::replace(self.place_of(name), account).digest;
         }
         None
     }

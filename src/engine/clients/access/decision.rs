@@ -64,7 +64,10 @@ impl Account {
             rules.selectors().map(|selector| Commands::new(selector, rows, table)).collect();
         let shortcuts =
             rows.iter().zip(&allowed[0].always).map(|(row, may)| shortcut(&rules.root, row, *may)).collect();
-        Account { name: name.to_vec(), rules, is_unrestricted, allowed, shortcuts }
+        let checksum =
+            |word: &Vec<u8>| siphasher::sip::SipHasher13::new().hash(&[name, word].join(&b' ')) as u32;
+        let digest = rules.line(name).iter().map(checksum).fold(0, u32::wrapping_add);
+        Account { name: name.to_vec(), rules, digest, is_unrestricted, allowed, shortcuts }
     }
 
     /// Why no selector allows a request. Of their reasons, it is the one that came furthest.

@@ -54,10 +54,11 @@ impl Engine {
     fn check_member(&self, state: &GroupState, now: Monotonic) -> Verdict {
         let (group, word) = (&state.group, state.group.state_word());
         let has_waited = self.observation.has_been_in_group || !state.awaits_successor(now);
+        let is_left_out = group.knows_primary() && !self.observation.has_been_in_group;
         match (word, group.primary_address()) {
             ("primary" | "follower", Some(_)) => Ok(()),
             ("primary" | "follower", None) if self.observation.has_been_in_group => Ok(()),
-            ("electing" | "forming", None) if has_waited => Ok(()),
+            ("electing" | "forming", None) if has_waited && !is_left_out => Ok(()),
             _ => Err(group.problem().unwrap_or("This member is catching up with its group.".into())),
         }
     }

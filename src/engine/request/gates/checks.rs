@@ -143,7 +143,10 @@ pub(super) fn fresh(admission: &Admission<'_>) -> Verdict {
 #[inline]
 fn disk_failure(engine: &Engine) -> Option<Failure> {
     let config = &engine.config;
-    if engine.persistence.has_failed() && config.stop_writes_on_bgsave_error && !config.save.0.is_empty() {
+    // A group has all writes in its log.
+    let needs_saves =
+        || config.stop_writes_on_bgsave_error && !config.save.0.is_empty() && !engine.has_group_log();
+    if engine.persistence.has_failed() && needs_saves() {
         return Some(SAVE_FAILED);
     }
     let error = engine.aof.policy.refusal()?;

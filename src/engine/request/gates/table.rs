@@ -15,7 +15,7 @@ use super::checks::*;
 use crate::clients::access::gate::{deny, is_denied};
 use crate::clients::session::SessionHandle;
 use crate::roles::cluster::gate::served_here;
-use crate::roles::group::gate::served_in_group;
+use crate::roles::group::gate::{has_disk_space, is_member, served_in_group};
 use crate::scripting::script::gates as script;
 use crate::scripting::script::running::Running;
 use crate::{Engine, Failure};
@@ -99,7 +99,7 @@ gates! {
     [allowed_in_transaction]                   [once]                 false false     [];
     [if is_denied => deny]                     [each if has_rules]    true  true      [3 script::permitted];
     [served_here]                              [each if in_cluster]   false true      [6 script::local];
-    [served_in_group]                          [each if in_group]     false false     [];
+    [if is_member => served_in_group]          [each if in_group]     false false     [7 has_disk_space];
     [unlocked]                                 [each if is_migrating] false false     [];
     [after_script]                             [once]                 false false     [];
     [if has_memory_limit => make_room]         [each if is_limited]   false true      [5 script::has_memory];

@@ -1,8 +1,12 @@
 //! Clients of a member: whose output may be sent, and connections that other members need.
 
+use seawall_base::sometimes;
+use seawall_base::time::Now;
+use seawall_ha::group::Directory;
+
 use super::state::Conversion;
 use crate::Engine;
-use crate::clients::session::{Closing, SessionHandle};
+use crate::clients::session::{ClientRole, Closing, SessionHandle};
 
 /// The connections that are accepted beyond `maxclients`.
 const SURPLUS_MAX: usize = 8;
@@ -54,5 +58,52 @@ impl Engine {
         let conversions = &mut self.group.as_mut()?.conversions;
         let index = conversions.iter().position(|(id, _)| *id == self.sessions[client].id)?;
         Some(conversions.swap_remove(index).1)
+    }
+}
+
+#[doc(hidden)]
+impl Engine {
+    /// Whether a client has only logged in and asked for GROUP INFO. Its replies show no data, so they need no majority.
+    pub fn is_only_inspecting(&self, client: SessionHandle) -> bool {
+        self.sessions.get(client).is_some_and(|it| it.inspections == it.commands) && !self.tracking.is_on()
+    }
+
+    /// The number of sessions that count for `maxclients`.
+    pub fn counted_clients(&self) -> usize {
+        self.sessions.len() - self.group.as_ref().map_or(0, |state| state.links)
+    }
+
+    /// A link of another member keeps its session, as that of a replica does. So it ends with its user.
+    pub fn begin_member_link(&mut self, client: SessionHandle) {
+        self.unsubscribe_all(client);
+        self.stop_tracking(client);
+        self.stop_monitor(client);
+        let (Some(state), session) = (&mut self.group, &mut self.sessions[client]) else { return };
+        (session.role, state.links) = (ClientRole::Replica, state.links + 1);
+        state.surplus.retain(|id| *id != session.id);
+    }
+
+    /// Ends the session of a link.
+    pub fn end_member_link(&mut self, client: SessionHandle) {
+        self.group.iter_mut().for_each(|state| state.links -= 1);
+        self.disconnect(client);
+    }
+
+    /// Another primary is named. Many libraries keep a connection whatever errors it gives, so sentinels close
+    /// connections after a switch. This does that for those that have wanted the primary here.
+    pub(super) fn send_clients_to_primary(&mut self, directory: &Directory, now: Now) {
+        let Some(state) = self.group.as_mut().filter(|_| directory.primary.is_some()) else { return };
+        let own = directory.members.iter().find(|member| member.disk == directory.own).map(|it| &it.address);
+        let closes = std::mem::replace(&mut state.has_had_primary, true) && own != directory.primary.as_ref();
+        if closes && own.is_some() && own == directory.last_primary.as_ref() {
+            // Clients learn of the switch a little later.
+            state.mistaken_until = now.mono + state.group.settings.timeout / 4;
+        }
+        for client in self.clients() {
+            if std::mem::take(&mut self.sessions[client].wants_primary) && closes {
+                sometimes!("group: client is sent to the new primary");
+                self.close_session(client, Closing::AfterReply);
+            }
+        }
     }
 }

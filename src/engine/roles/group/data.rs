@@ -5,12 +5,13 @@ use std::ops::Range;
 use seawall_base::sometimes;
 use seawall_base::time::Now;
 use seawall_ha::group::Header;
+use seawall_ha::group::policy::applying::{Standing, Step, next_step};
 use seawall_ha::replication::{Backlog, Batches};
 use tracing::{error, info, warn};
 
 use super::state::Data;
-use crate::Engine;
 use crate::durability::effects::Piece;
+use crate::{Engine, Failure, Unapplied};
 
 /// The primary.
 impl Engine {
@@ -37,6 +38,12 @@ impl Engine {
         self.group.as_ref().is_some_and(|state| state.group.settings.keeps_only_log)
     }
 
+    /// `rdbchecksum`. A member always has them, since it copies its base to others.
+    #[doc(hidden)]
+    pub fn uses_rdb_checksums(&self) -> bool {
+        self.config.rdbchecksum || self.group.as_ref().is_some_and(|state| !state.group.faults.skips_checksum)
+    }
+
     /// Whether the AOF is a group's log, and so gets no effects by itself.
     pub fn has_group_log(&self) -> bool {
         self.group.as_ref().is_some_and(|state| state.data != Data::Own)
@@ -60,6 +67,11 @@ impl Engine {
         } else if matches!(state.data, Data::Behind(wanted) if applied >= wanted.min(state.committed())) {
             state.data = Data::Current;
         }
+        self.compare_data();
+        // The next start must not meet the skipped commands again.
+        let skipped =
+            self.group.as_mut().and_then(|state| state.skips_until.take_if(|until| *until <= applied));
+        self.aof.scheduled |= skipped.is_some();
     }
 }
 
@@ -76,9 +88,19 @@ fn collect(bytes: &mut Vec<u8>, piece: Piece<'_>) {
 impl Engine {
     /// The offsets of the log that are to be applied now, if there are any.
     pub fn unapplied_range(&self) -> Option<Range<u64>> {
-        let state = self.group.as_ref().filter(|state| state.follows_log() && !state.is_serving())?;
-        let end = state.group.applicable()?.min(state.apply_until.unwrap_or(u64::MAX));
-        Some(self.replication.stream.offset()..end).filter(|range| !range.is_empty())
+        if let Some(Step::Apply(range)) = self.applying_step() { Some(range) } else { None }
+    }
+
+    /// What has to be done next, so that the data follow the log.
+    #[doc(hidden)]
+    pub fn applying_step(&self) -> Option<Step> {
+        let state = self.group.as_ref().filter(|state| !state.is_serving())?;
+        let data = match state.data {
+            Data::Invalid => Standing::Invalid,
+            Data::Behind(_) | Data::Current => Standing::At(self.replication.stream.offset()),
+            Data::Own | Data::Failed(_) | Data::Absent => Standing::Apart,
+        };
+        next_step(&state.group, data, state.apply_until)
     }
 
     /// Whether entries are applied whose messages may have been delivered before.
@@ -89,10 +111,7 @@ impl Engine {
 
     /// Whether the data have to be loaded from the AOF's base, and that is possible now.
     pub fn needs_base(&self) -> bool {
-        let state = self.group.as_ref().filter(|state| state.data == Data::Invalid);
-        state
-            .and_then(|state| state.group.raft())
-            .is_some_and(|raft| raft.log().exists() && !raft.is_changing_files())
+        matches!(self.applying_step(), Some(Step::LoadBase | Step::DropData))
     }
 
     /// The data no longer match the log. Nothing of them may leave this server from now on.
@@ -104,7 +123,7 @@ impl Engine {
                 self.replication.stream.offset()
             );
         }
-        (state.data, state.generation) = (Data::Invalid, state.generation + 1);
+        (state.data, state.generation, state.apply_until) = (Data::Invalid, state.generation + 1, None);
         self.drop_replicas();
         self.note_unlogged_change();
         self.abort_save();
@@ -137,11 +156,53 @@ impl Engine {
 
     /// The log is sound, but cannot be applied here. The member keeps its vote, so the group does not suffer.
     pub fn fail_data(&mut self, why: String, now: Now) {
+        let follows_log = self.group.as_ref().is_some_and(|state| state.follows_log());
+        self.give_up_data(why, if follows_log { self.replication.stream.offset() + 1 } else { 0 }, now);
+    }
+
+    /// [`Engine::fail_data`], if a base that ends at this offset or later would help.
+    #[doc(hidden)]
+    pub fn give_up_data(&mut self, why: String, offset: u64, now: Now) {
         error!(
-            "== CRITICAL == {why}. This member keeps the group's log, but serves no data until it is started again."
+            "== CRITICAL == {why}. This member keeps the group's log, and serves no data until it has copied them \
+             from another. If no member has them, see GROUP SKIP."
         );
         self.invalidate_data(now);
-        self.group.iter_mut().for_each(|state| state.data = Data::Failed(why.clone()));
+        let Some(state) = &mut self.group else { return };
+        state.data = Data::Failed(why);
+        state
+            .group
+            .ask_for_repair(offset.max(state.group.raft().map_or(0, |raft| raft.log().base())), now.mono);
+    }
+
+    /// GROUP SKIP: applies the present log again, without the commands that fail. The others are repaired from here.
+    #[doc(hidden)]
+    pub fn skip_failing_commands(&mut self, now: Now) -> Result<(), Failure> {
+        let state = self.group.as_mut().filter(|state| matches!(state.data, Data::Failed(_)));
+        let state = state
+            .ok_or(Failure::fixed("ERR This member has no entry that it cannot apply. See GROUP INFO."))?;
+        if let Some(other) = state.group.voter_with_data() {
+            return Err(Failure::new(format!(
+                "ERR {other} has the data or loads them. This member will copy them."
+            )));
+        }
+        (state.skips_until, state.wants_turn) =
+            (state.group.raft().map(|raft| raft.log().end().offset), true);
+        self.invalidate_data(now);
+        Ok(())
+    }
+
+    /// Whether GROUP SKIP covers a command that has failed. The log then names it.
+    #[cold]
+    #[doc(hidden)]
+    pub fn skips(&self, unapplied: &Unapplied) -> bool {
+        let until = self.group.as_ref().and_then(|state| state.skips_until);
+        let skips = until > Some(self.replication.stream.offset()) && !unapplied.misplaces;
+        if skips {
+            sometimes!("group: failing command is skipped");
+            warn!("GROUP SKIP: {unapplied}. It is left out.");
+        }
+        skips
     }
 
     /// Writes the log's files again from memory, since one of them cannot be read.

@@ -9,30 +9,62 @@ use seawall_base::time::Monotonic;
 use seawall_ha::group::raft::Raft;
 
 use super::state::{Data, GroupState};
-use crate::clients::session::Session;
+use crate::clients::session::{Closing, Session, SessionHandle};
 use crate::command::Flag;
 use crate::command::command_flags::Intent;
 use crate::command::table::Row;
 use crate::request::gates::Verdict::{self, Pass, Refuse};
-use crate::request::gates::{Admission, READ_ONLY};
+use crate::request::gates::{Admission, Candidate, Place, READ_ONLY};
+use crate::scripting::script::running::Running;
 use crate::{Engine, Failure};
 
 /// They change the data or the replication stream behind the log's back, or let writes in that followers refuse.
 const DEBUG_REFUSED: [&str; 6] =
     ["change-repl-id", "loadaof", "populate", "reload", "replicate", "set-skip-checksum-validation"];
 
-/// Refuses or delays a request that this member must not run now.
+const DISK_FULL: Failure = Failure::fixed(
+    "MISCONF The disks of this group are nearly full. Reads and deletions are served. See GROUP INFO.",
+);
+
 #[inline(always)]
-pub(crate) fn served_in_group(admission: &Admission<'_>) -> Verdict {
-    let &Admission { engine, session, row, request, intent, now, .. } = admission;
-    match &engine.group {
-        None => Pass,
-        Some(state) => engine.admit_in_group(state, session, (row, request), intent, now.mono),
+pub(crate) fn is_member(admission: &Admission<'_>) -> bool {
+    admission.engine.group.is_some()
+}
+
+/// Refuses or delays a request that this member must not run now.
+#[inline(never)]
+pub(crate) fn served_in_group(engine: &mut Engine, candidate: Candidate<'_>, _: Place) -> Verdict {
+    let Admission { session, row, request, intent, now, .. } = candidate.at(engine);
+    let Some(state) = &engine.group else { return Pass };
+    let verdict = engine.admit_in_group(state, session, (row, request), intent, now.mono);
+    if session.inspections + 1 == session.commands && is_inspection(row) {
+        engine.sessions[candidate.client].inspections += 1;
+    } else if !verdict.is_pass() && !state.is_serving() && !engine.is_for_any_member(session, intent) {
+        engine.note_wish_for_primary(candidate.client);
+    }
+    verdict
+}
+
+fn is_inspection(row: &Row) -> bool {
+    matches!(row.command.name, "auth" | "hello" | "client|setinfo" | "client|setname" | "group|info")
+}
+
+/// Refuses a command of a script that would add data to full disks. A script that has written may finish.
+#[inline]
+pub(crate) fn has_disk_space(engine: &Engine, _: &Running, candidate: Candidate<'_>) -> Result<(), Failure> {
+    let is_full = engine.group.as_ref().is_some_and(|state| state.is_serving() && state.group.lacks_space());
+    if is_full && adds_data(candidate.intent) && !engine.scripts.batch_has_written {
+        Err(DISK_FULL)
+    } else {
+        Ok(())
     }
 }
 
+fn adds_data(intent: Intent) -> bool {
+    intent.has_any(Flag::DenyOom) || changes(intent) && !intent.writes()
+}
+
 impl Engine {
-    #[inline(never)]
     fn admit_in_group(
         &self,
         state: &GroupState,
@@ -42,7 +74,7 @@ impl Engine {
         now: Monotonic,
     ) -> Verdict {
         let is_surplus =
-            self.sessions.len() > self.config.maxclients as usize && state.surplus.contains(&session.id);
+            self.counted_clients() > self.config.maxclients as usize && state.surplus.contains(&session.id);
         if is_surplus && !matches!(row.command.parent_name(), "auth" | "group") {
             return Refuse(Failure::fixed("ERR max number of clients reached"));
         }
@@ -53,22 +85,40 @@ impl Engine {
             return Refuse(failure);
         }
         if state.is_serving() {
-            return if intent.may_replicate() && state.holds_writers() {
-                self.wait_until_woken(now)
-            } else {
-                Pass
+            return match intent.may_replicate() {
+                true if state.group.lacks_space() && adds_data(intent) => Refuse(DISK_FULL),
+                true if state.holds_writers() => self.wait_until_woken(now),
+                _ => Pass,
             };
         }
         if state.group.settings.keeps_only_log && state.is_without_data() {
             return admit_without_data(state, row, intent);
         }
-        let is_stale_read = (session.accepts_replica || self.config.group.replica_reads) && !changes(intent);
-        let is_for_any = if intent.uses_data() { is_stale_read } else { true };
+        let is_unguarded =
+            state.group.faults.runs_scripts_anywhere && row.has(Flag::RunsScript) && !intent.writes();
+        let is_for_any = self.is_for_any_member(session, intent) || is_unguarded;
         let shows_nothing = !intent.uses_data() && (intent.has_all(Flag::Loading) || state.data == Data::Own);
         if self.follows_outsider() || shows_nothing || is_for_any && self.has_committed_data(state) {
             return Pass;
         }
         wait_or_refuse(self, state, intent, is_for_any, now)
+    }
+
+    fn is_for_any_member(&self, session: &Session, intent: Intent) -> bool {
+        !intent.uses_data()
+            || (session.accepts_replica || self.config.group.replica_reads) && !changes(intent)
+    }
+
+    /// Its connection is closed as soon as another primary is named, or now if that has just happened.
+    #[cold]
+    fn note_wish_for_primary(&mut self, client: SessionHandle) {
+        let is_named = self.directory.as_ref().is_some_and(|directory| directory.primary.is_some());
+        let session = &mut self.sessions[client];
+        session.wants_primary = !is_named;
+        if is_named && self.group.as_ref().is_some_and(|state| session.connected.mono < state.mistaken_until)
+        {
+            self.close_session(client, Closing::AfterReply);
+        }
     }
 
     /// When a request that waits is looked at again: after this time, or when no primary is expected any more.
@@ -89,7 +139,9 @@ impl Engine {
     }
 
     pub(super) fn has_committed_data(&self, state: &GroupState) -> bool {
-        state.data == Data::Current && self.replication.stream.offset() <= state.committed()
+        state.data == Data::Current
+            && self.replication.stream.offset() <= state.committed()
+            && !state.group.is_set_aside()
     }
 }
 
@@ -120,7 +172,12 @@ fn wait_or_refuse(
         return Refuse(Failure::new(format!("ERR This member has no data: {why}")));
     }
     match group.primary_address() {
-        _ if group.raft().is_some_and(Raft::is_primary) => engine.wait_until_woken(now),
+        _ if group.raft().is_some_and(Raft::is_primary)
+            && !state.is_without_data()
+            && !group.is_set_aside() =>
+        {
+            engine.wait_until_woken(now)
+        }
         Some(_) if is_for_any => Refuse(Failure::LOADING),
         Some(_) if intent.writes() => Refuse(READ_ONLY),
         // After this code, client libraries look for the primary.

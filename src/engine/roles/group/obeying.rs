@@ -19,7 +19,8 @@ const NO_HOST: &str = "?";
 
 impl Engine {
     /// Makes this server a member, or one that waits to become one. Call it before the data are loaded.
-    pub fn start_group(&mut self, group: Group, now: Now) {
+    pub fn start_group(&mut self, mut group: Group, now: Now) {
+        group.run_id = self.identity.run_id.parse().ok();
         if group.is_bound() && self.follows_outsider() {
             warn!("'replicaof' is ignored, since this server belongs to a group. Remove that line.");
             self.config.replicaof.clear();
@@ -32,7 +33,7 @@ impl Engine {
     /// Gives the state machine an input, and acts on what it decides. The node has to do the rest, so a
     /// command must call [`Engine::ask_for_turn`] too.
     pub fn with_group<T>(&mut self, now: Now, input: impl FnOnce(&mut Group) -> T) -> Option<T> {
-        let local = self.local_of_member()?;
+        let local = self.local_of_member(now)?;
         let state = self.group.as_mut()?;
         let was_planned = state
             .group
@@ -49,11 +50,13 @@ impl Engine {
         self.group.iter_mut().for_each(|state| state.wants_turn = true);
     }
 
-    fn local_of_member(&self) -> Option<Local> {
+    fn local_of_member(&self, now: Now) -> Option<Local> {
         let state = self.group.as_ref()?;
         let has_data = || !self.keyspace.is_empty() || self.scripts.libraries().iter().next().is_some();
         Some(Local {
             has_data: state.data == Data::Own && has_data(),
+            is_serving: state.is_serving(),
+            wall_less_monotonic_ms: now.wall.millis() - (now.mono.0 / 1_000_000) as i64,
             is_replica: self.follows_outsider(),
             is_current: state.data == Data::Current,
             has_failed: matches!(state.data, Data::Failed(_)),
@@ -65,7 +68,12 @@ impl Engine {
         let Some(state) = &self.group else { return };
         let leads =
             |raft: &&Raft| raft.is_established() || raft.is_primary() && state.group.faults.serves_at_once;
-        let leading = state.group.raft().filter(leads).map(|raft| raft.ballot().epoch);
+        let leading = state
+            .group
+            .raft()
+            .filter(leads)
+            .filter(|_| !state.group.is_set_aside())
+            .map(|raft| raft.ballot().epoch);
         if state.is_serving() && state.serving != leading {
             self.stop_serving(was_planned, now);
         }
@@ -95,6 +103,8 @@ impl Engine {
         (end == Some(self.replication.stream.offset()) || state.group.faults.serves_at_once)
             && self.may_run_since_tick(Activity::RoleChange)
             && state.apply_until.is_none()
+            && state.handover.is_none()
+            && !state.group.must_not_begin_serving()
     }
 
     fn begin_serving(&mut self, epoch: Epoch, now: Now) {
@@ -127,7 +137,7 @@ impl Engine {
         }
     }
 
-    fn clients(&self) -> Vec<SessionHandle> {
+    pub(super) fn clients(&self) -> Vec<SessionHandle> {
         let ordinary = self
             .sessions
             .iter()
@@ -172,6 +182,7 @@ impl Engine {
         let mut directory = state.group.directory();
         if !self.config.group.replica_reads {
             directory.followers.clear();
+            directory.members.iter_mut().for_each(|member| member.is_replica = false);
         }
         if let Some(before) = &self.directory {
             let replaced = before.primary.clone().filter(|_| before.primary != directory.primary);
@@ -181,7 +192,11 @@ impl Engine {
             self.name_upstream(&directory, is_current, now);
         }
         (self.directory.as_ref() != Some(&directory)).then(|| {
-            self.directory = Some(directory.clone());
+            if self.directory.replace(directory.clone()).and_then(|before| before.primary)
+                != directory.primary
+            {
+                self.send_clients_to_primary(&directory, now);
+            }
             self.wake_held_back();
             directory
         })
@@ -198,14 +213,10 @@ impl Engine {
         );
     }
 
-    /// For the engine that answers as a sentinel. Subscribers are told of a new primary, as a sentinel tells them.
+    /// For the engine that answers as a sentinel. Subscribers get the events that a sentinel would publish.
     pub fn set_directory(&mut self, directory: Directory) {
-        if let Some((old, new)) = directory.last_primary.as_ref().zip(directory.primary.as_ref())
-            && old != new
-            && self.directory.as_ref().is_some_and(|before| before.primary != directory.primary)
-        {
-            let text = format!("{} {} {} {} {}", directory.name, old.host, old.port, new.host, new.port);
-            self.publish(Space::Channels, b"+switch-master", text.as_bytes());
+        for (channel, text) in directory.events_since(&self.directory.take().unwrap_or_default()) {
+            self.publish(Space::Channels, channel.as_bytes(), text.as_bytes());
         }
         self.directory = Some(directory);
         self.wake_held_back();

@@ -3,10 +3,11 @@
 use std::collections::VecDeque;
 
 use seawall_base::time::Monotonic;
+use seawall_base::tuned;
 use seawall_ha::group::raft::Raft;
 use seawall_ha::group::{DiskId, Epoch, Group};
 
-/// Writes wait while this much of the log is not committed.
+/// Writes wait while this much of the log is not committed, or not on the own disk.
 const UNCOMMITTED_BYTES_MAX: u64 = 64 << 20;
 
 /// How the data in memory relate to the group's log.
@@ -44,6 +45,13 @@ pub(super) struct Handover {
     pub has_begun: bool,
 }
 
+/// The position of the primary's walk through its keys.
+#[derive(Debug, Default)]
+pub(super) struct Walk {
+    pub db: usize,
+    pub cursor: u64,
+}
+
 /// A member's state.
 #[derive(Debug)]
 pub struct GroupState {
@@ -72,13 +80,33 @@ pub struct GroupState {
     pub(super) handover: Option<Handover>,
     /// The commit offset, and whether writers had to wait, after the last input.
     pub(super) seen: (u64, bool),
+    /// It begins no handover by itself before this time.
+    pub(super) yields_from: Monotonic,
+    /// The number of sessions that are links of members. They do not count for `maxclients`.
+    pub(super) links: usize,
+    /// Clients that have connected before this time may still take this member for the primary.
+    pub(super) mistaken_until: Monotonic,
+    /// The group may have had a primary before the one that is named next.
+    pub(super) has_had_primary: bool,
+    pub(super) walk: Walk,
+    /// The generation of the data for which the log has named a difference.
+    pub(super) logged_difference: Option<u64>,
+    /// GROUP SKIP: commands before this offset are left out if they fail.
+    pub(super) skips_until: Option<u64>,
 }
 
 impl GroupState {
     pub(super) fn new(group: Group) -> GroupState {
         GroupState {
             data: if group.is_bound() { Data::Invalid } else { Data::Own },
+            has_had_primary: group.is_bound(),
             group,
+            yields_from: Monotonic::default(),
+            links: 0,
+            mistaken_until: Monotonic::default(),
+            walk: Walk::default(),
+            logged_difference: None,
+            skips_until: None,
             generation: 0,
             apply_until: None,
             wants_turn: false,
@@ -118,7 +146,7 @@ impl GroupState {
         matches!(self.data, Data::Behind(_) | Data::Current)
     }
 
-    /// Whether this member will not have the data before it is started again.
+    /// Whether this member will not have the data before a repair or a restart.
     pub fn is_without_data(&self) -> bool {
         self.group.settings.keeps_only_log && self.data != Data::Own || matches!(self.data, Data::Failed(_))
     }
@@ -135,6 +163,7 @@ impl GroupState {
     }
 
     pub(crate) fn holds_writers(&self) -> bool {
-        self.group.raft().is_some_and(|raft| raft.log().end().offset - raft.commit() > UNCOMMITTED_BYTES_MAX)
+        let waiting = |raft: &Raft| raft.log().end().offset - raft.commit().min(raft.log().synced());
+        self.group.raft().is_some_and(|raft| waiting(raft) > tuned!(UNCOMMITTED_BYTES_MAX, 100..=20_000))
     }
 }

@@ -34,6 +34,8 @@ pub use serving::Serving;
 pub struct ReplicationFaults {
     /// WAIT counts replicas that have not acknowledged the write.
     pub wait_early: bool,
+    /// During a pause, a write takes an expired key for absent, and does not delete it.
+    pub writes_beside_hidden_keys: bool,
     /// A promoted replica keeps its primary's replication ID.
     pub keeps_old_id: bool,
     /// A byte is left out after a partial resync.

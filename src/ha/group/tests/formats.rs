@@ -42,11 +42,11 @@ fn decoded<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> Result<(Vec<Sent>, 
     let (mut input, mut traffic) = (BytesMut::new(), Vec::new());
     for part in parts {
         input.extend_from_slice(part);
-        while let Some(frame) = frames::take(&mut input)? {
+        while let Some(frame) = frames::take(&mut input, true)? {
             match frame {
                 Frame::Hello(hello) => traffic.push(Sent::Hello(hello)),
                 Frame::Message(message) => traffic.push(Sent::Message(message)),
-                Frame::Line(_) | Frame::Unknown => {}
+                Frame::Check(..) | Frame::Line(_) | Frame::Unknown => {}
             }
         }
     }
@@ -75,7 +75,7 @@ proptest! {
     fn what_a_later_version_adds_is_skipped(message in message(), added in vec(any::<u8>(), 0..40)) {
         let traffic = vec![Sent::Message(message)];
         let longer = frame(b'M', &[&encoded(&traffic)[9..], &added].concat());
-        let unknown = [frame(b'Z', &added), frame(b'M', &[&[0xff; 16][..], &added].concat())].concat();
+        let unknown = [frame(b'Z', &added), frame(b'M', &[&[0x3f; 16][..], &added].concat())].concat();
         prop_assert_eq!(decoded([&b"+OK\r\n"[..], &unknown, &longer]), Ok((traffic, 0)));
     }
 
@@ -88,7 +88,7 @@ proptest! {
     #[test]
     fn arbitrary_bytes_cause_no_panic(bytes in vec(any::<u8>(), 0..200), kind in 0..11_u64) {
         let message = frame(b'M', &[&[0; 8][..], &kind.to_le_bytes(), &bytes].concat());
-        for input in [&bytes, &message, &frame(b'H', &bytes)] {
+        for input in [&bytes, &message, &frame(b'H', &bytes), &frame(b'C', &message[9..])] {
             let _ = decoded([&input[..]]);
         }
         let _ = (Header::parse(&bytes), Note::parse(&bytes), SavedState::parse(&bytes));
@@ -140,4 +140,24 @@ proptest! {
             prop_assert!(SavedState::parse(&text[..at]).is_none_or(|read| read == state));
         }
     }
+}
+
+#[test]
+fn frame_beyond_its_limit_is_refused_by_its_head() {
+    let takes = |kind: u8, length: u64, has_hello| {
+        frames::take(&mut BytesMut::from(&[&[kind][..], &length.to_le_bytes()].concat()[..]), has_hello)
+            .is_ok()
+    };
+    assert!(takes(b'M', 1 << 30, true));
+    assert!(!takes(b'M', 1 << 30, false));
+    assert!(!takes(b'M', u64::MAX, true));
+    assert!(!takes(b'H', 1 << 20, true));
+    assert!(!takes(b'Z', 1 << 30, true));
+}
+
+#[test]
+fn epoch_that_could_overflow_is_refused() {
+    let vote = |epoch: u64| frame(b'M', [epoch, 3].map(u64::to_le_bytes).as_flattened());
+    assert!(decoded([&vote(7)[..]]).is_ok());
+    assert!(decoded([&vote(u64::MAX)[..]]).is_err());
 }

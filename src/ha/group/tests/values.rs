@@ -7,17 +7,18 @@ use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::select;
 
-use crate::group::hello::{Hello, Standing, Wish};
+use crate::group::frames::NUMBER_MAX;
+use crate::group::hello::{Hello, Readings, Standing, Wish};
 use crate::group::raft::{Append, Appended, Ballot, Body, Message};
 use crate::group::{Address, Base, DiskId, Entry, Header, Member, Membership, Note, Position, SavedState};
 use crate::replication::ReplicationId;
 
 fn number() -> impl Strategy<Value = u64> {
-    prop_oneof![0..4_u64, any::<u64>(), Just(u64::MAX)]
+    prop_oneof![0..4_u64, 0..NUMBER_MAX, Just(NUMBER_MAX)]
 }
 
 fn disk() -> impl Strategy<Value = DiskId> {
-    number().prop_map(DiskId)
+    any::<u64>().prop_map(DiskId)
 }
 
 fn id() -> impl Strategy<Value = ReplicationId> {
@@ -93,11 +94,17 @@ prop_compose! {
         (group, predecessor) in (option::of(id()), option::of(id())),
         (address, dialled) in (option::of(address()), option::of(address())),
         (is_primary, members, sentinel_port) in (any::<bool>(), membership(), any::<u16>()),
-        (is_without_data, is_loading, base) in any::<(bool, bool, u64)>(),
+        (obstacles, parameters) in ("(no-data|behind|memory|\\+){0,5}", "([a-z-]{1,9}:[0-9]{0,4},){0,3}"),
+        (base, wanted_base, forced_at) in any::<(u64, Option<u64>, Option<u64>)>(),
+        (run_id, outlived, end) in (option::of(id()), option::of(id()), option::of(position())),
+        (wall_ms, monotonic_ms, echo_ms) in any::<(Option<i64>, Option<i64>, Option<i64>)>(),
     ) -> Hello {
         Hello {
             name, list, disk, run, standing, group, predecessor, epoch, is_primary, members, wish, address, dialled,
-            sentinel_port, is_without_data, is_loading, base,
+            sentinel_port, base, wanted_base, forced_at, run_id, outlived,
+            obstacles: obstacles.parse().expect("any text is valid"),
+            parameters: parameters.parse().expect("it is printable"),
+            readings: Readings { end, wall_ms, monotonic_ms, echo_ms },
         }
     }
 }
@@ -113,8 +120,8 @@ prop_compose! {
 prop_compose! {
     pub fn saved_state()(
         disk in disk(), group in option::of(id()), has_log: bool, is_replaced: bool, epoch in number(),
-        vote in option::of(disk()), commit in number(),
+        vote in option::of(disk()), commit in number(), forced_at: Option<u64>, outlived in option::of(id()),
     ) -> SavedState {
-        SavedState { disk, group, has_log, is_replaced, ballot: Ballot { epoch, vote }, commit }
+        SavedState { disk, group, has_log, is_replaced, ballot: Ballot { epoch, vote }, commit, forced_at, outlived }
     }
 }

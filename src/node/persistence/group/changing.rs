@@ -15,6 +15,7 @@ use seawall_runtime::{File, OpenMode, Runtime, append_all};
 use super::reading::{Cursor, Found};
 use super::segments::{LogFiles, Point, Segment};
 use super::writing::end_write;
+use super::{dropped, synced};
 use crate::effects::hand_over_effects;
 use crate::persistence::aof::execute;
 use crate::persistence::files::aof_directory;
@@ -66,6 +67,8 @@ pub(super) fn open_last<R: Runtime>(shared: &Rc<Shared<R>>, files: LogFiles) -> 
 /// Drops all after an offset, durably. An error of the kind `InvalidData` means damage.
 pub(crate) async fn truncate<R: Runtime>(shared: &Rc<Shared<R>>, offset: u64) -> io::Result<()> {
     close(shared).await;
+    dropped::keep_entries(shared, offset).await?;
+    synced::clear(shared).await?;
     let mut files = shared.aof.borrow_mut().group.take().ok_or(io::ErrorKind::NotFound)?;
     let kept = files.find(offset).ok_or(io::ErrorKind::NotFound)? + 1;
     // The last file goes first, so that no crash leaves a gap.
@@ -117,7 +120,14 @@ pub(crate) async fn found<R: Runtime>(shared: &Rc<Shared<R>>, header: &Header) -
     let head = begin_when_free(shared, Purpose::Base).await;
     let path = incoming_path(shared)?;
     save_base(shared, &head, &path, BaseForm::Dump).await?;
-    install(shared, &path, header).await
+    install(shared, &path, header, Kept::Nothing).await
+}
+
+/// What a snapshot may lack of the AOF that it replaces.
+pub(crate) enum Kept {
+    Nothing,
+    EntriesFrom(u64),
+    Files,
 }
 
 /// Makes a snapshot, which is on disk at [`incoming_path`], the base of a log without entries.
@@ -125,10 +135,18 @@ pub(crate) async fn install<R: Runtime>(
     shared: &Rc<Shared<R>>,
     path: &Path,
     header: &Header,
+    kept: Kept,
 ) -> io::Result<()> {
     close(shared).await;
     let directory = path.parent().ok_or(io::ErrorKind::NotFound)?;
     let (mut files, old) = (Files::<R>::new(directory), manifest(shared, directory)?);
+    match kept {
+        Kept::Nothing => {}
+        Kept::EntriesFrom(offset) => dropped::keep_entries(shared, offset).await?,
+        Kept::Files => dropped::keep_files(shared, directory, &old).await?,
+    }
+    synced::clear(shared).await?;
+    shared.group.selected.take();
     perform(shared, &mut files, old.begin_fresh()).await?;
     R::rename(path, &files.path(&old.names.temporary_base()))?;
     let increment = files.get(&old.names.temporary_increment()).ok_or(io::ErrorKind::NotFound)?;

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::path::Path;
+use std::time::Duration;
 
 use seawall_base::protocol::client::Greeting;
 use seawall_base::tuned;
@@ -22,7 +23,10 @@ pub(crate) async fn fetch_base<R: Runtime>(
     from: Address,
     path: &Path,
 ) -> io::Result<Header> {
-    let mut connection = peer(shared, from).connect::<R>().await?;
+    let (peer, wait) = (peer(shared, from), shared.engine.borrow().config.group.timeout_ms / 20);
+    let addresses =
+        shared.group.names.look_up::<R>(&peer.host, peer.port, Duration::from_millis(wait)).await?;
+    let mut connection = peer.connect_at::<R>(addresses).await?;
     connection.send(greeting(shared, b"BASE").bytes()).await?;
     let (length, header) = read_head(&mut connection).await?;
     receive(&mut connection, length, path).await.map(|()| header)
@@ -77,7 +81,7 @@ pub(crate) fn greeting<R: Runtime>(shared: &Shared<R>, subcommand: &[u8]) -> Gre
 /// Another member, for a connection that is no link.
 fn peer<R: Runtime>(shared: &Shared<R>, Address { host, port }: Address) -> Peer {
     let config = &shared.engine.borrow().config;
-    let timeout = std::time::Duration::from_millis(2 * config.group.timeout_ms);
+    let timeout = Duration::from_millis(2 * config.group.timeout_ms);
     let (source, dialler) = (config.bind_source_addr.clone(), shared.tls.dialler(config.tls.replication));
     Peer { host, port, source, known: None, timeout, dialler }
 }

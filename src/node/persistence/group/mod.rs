@@ -11,15 +11,19 @@
 //! | `reading` | reads entries from an offset on |
 //! | `scanning` | checks the files at the start, without applying them |
 //! | `changing` | truncates the log, or replaces it with a snapshot |
+//! | `dropped` | keeps what that drops |
+//! | `synced` | the file that tells a cut log from an incomplete write |
 //! | `rewriting` | what a rewrite of the AOF has to wait for |
 //! | `fetching` | fetches the base of another member |
 //! | `remainder` | what a member without data has instead of a snapshot |
 
 pub(crate) mod changing;
+pub(crate) mod dropped;
 pub(crate) mod fetching;
 pub(crate) mod reading;
 pub(super) mod remainder;
 pub(super) mod rewriting;
 pub(crate) mod scanning;
 pub(super) mod segments;
+pub(crate) mod synced;
 pub(crate) mod writing;

@@ -1,4 +1,4 @@
-//! A member that keeps only the log cannot make a snapshot. For a rewrite it fetches the base of another member.
+//! A member without data cannot make a snapshot. For a rewrite it fetches the base of another member.
 //!
 //! That base ends somewhere within its own files. The *remainder* is a new increment with the entries from there to
 //! the increment that the rewrite opens. These entries are committed, so they are copied while the log goes on.
@@ -10,6 +10,7 @@ use std::time::Duration;
 use seawall_base::sometimes;
 use seawall_data::persistence::aof::Sums;
 use seawall_engine::group::last_selected;
+use seawall_ha::group::policy::compaction::{Verdict, may_adopt};
 use seawall_ha::group::{Group, Header};
 use seawall_runtime::Runtime;
 use tracing::info;
@@ -30,14 +31,12 @@ pub(in crate::persistence) async fn fetch_later_base<R: Runtime>(
     path: &Path,
 ) -> io::Result<Header> {
     let from = wait_for(shared, Group::source_of_later_base).await;
-    info!("Copying the base of the AOF from {from}, to shorten the log.");
+    info!("Copying the base of the AOF from {from}.");
     let header = fetch_base(shared, from, path).await?;
-    let position = header.base.position;
-    let fits = wait_for(shared, |group| {
-        let log = group.raft().filter(|raft| raft.commit() >= position.offset)?.log();
-        Some(group.id() == Some(header.id) && position.offset > log.base() && log.contains(position))
-    });
-    if fits.await { Ok(header) } else { Err(io::Error::other("that base does not fit this member's log")) }
+    match wait_for(shared, |group| Some(may_adopt(group, &header)).filter(|it| *it != Verdict::Wait)).await {
+        Verdict::Go => Ok(header),
+        _ => Err(io::Error::other("that base does not fit this member's log")),
+    }
 }
 
 async fn wait_for<R: Runtime, T>(shared: &Shared<R>, look: impl Fn(&Group) -> Option<T>) -> T {

@@ -1,17 +1,14 @@
-//! What a rewrite of the AOF does differently in a group.
-//!
-//! The new increment begins at the end of the log. A follower has not applied that yet, so its snapshot begins later,
-//! when its data are exactly there. The snapshot replaces the old files only when its position is committed.
+//! What a rewrite of the AOF does differently in a group. [`Compaction`] says when it may go on.
 
 use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use seawall_base::sometimes;
-use seawall_base::time::Monotonic;
 use seawall_engine::Engine;
 use seawall_engine::persistence::{Purpose, SaveHead};
-use seawall_ha::group::Header;
+use seawall_ha::group::policy::compaction::{Compaction, Facts, Verdict};
+use seawall_ha::group::{Group, Header};
 use seawall_runtime::Runtime;
 
 use super::segments::Segment;
@@ -57,27 +54,33 @@ impl Switch {
     }
 
     async fn wait_for_data<R: Runtime>(self, shared: &Shared<R>) -> io::Result<SaveHead> {
-        let is_early = shared.faults.group.snapshot_is_early;
-        while shared.engine.borrow().replication.stream.offset() < self.offset && !is_early {
+        while !self.may(shared, Compaction::may_snapshot, false)? {
             sometimes!("group: snapshot waits until entries are applied");
             R::sleep(POLL).await;
-            self.check(shared)?;
         }
-        debug_assert!(
-            shared.engine.borrow().replication_offset() == self.offset || is_early,
-            "the base and the increment overlap"
-        );
         let begun = shared.engine.borrow_mut().begin_save(Purpose::Base, now::<R>());
         begun.map_err(|_| io::Error::other("a save or a script has begun in the meantime"))
     }
 
-    fn check<R: Runtime>(self, shared: &Shared<R>) -> io::Result<()> {
+    /// Asks the policy. An error means that the rewrite has to end.
+    fn may<R: Runtime>(
+        self,
+        shared: &Shared<R>,
+        ask: fn(Compaction, &Group, Facts) -> Verdict,
+        has_time: bool,
+    ) -> io::Result<bool> {
         let (engine, log) = (shared.engine.borrow(), shared.aof.borrow());
-        let is_same = engine.group.as_ref().is_some_and(|state| state.generation == self.generation);
-        if is_same && !log.is_abandoned && !log.is_ending {
-            Ok(())
-        } else {
-            Err(io::ErrorKind::Interrupted.into())
+        let state = engine.group.as_ref().ok_or(io::ErrorKind::Interrupted)?;
+        let facts = Facts {
+            applied: engine.replication_offset(),
+            generation: state.generation,
+            is_abandoned: log.is_abandoned || log.is_ending,
+            is_header_synced: engine.aof.policy.synced() >= self.position,
+            waits_for_followers: has_time && !state.has_damaged_file,
+        };
+        match ask(Compaction { offset: self.offset, generation: self.generation }, &state.group, facts) {
+            Verdict::Abort => Err(io::ErrorKind::Interrupted.into()),
+            verdict => Ok(verdict == Verdict::Go),
         }
     }
 
@@ -86,25 +89,17 @@ impl Switch {
     pub async fn wait_until_replaceable<R: Runtime>(self, shared: &Shared<R>) -> io::Result<()> {
         let patient_until =
             R::now() + Duration::from_secs(shared.engine.borrow().config.repl_timeout_seconds.into());
-        while !self.is_replaceable(&shared.engine.borrow(), R::now(), patient_until) {
+        while !self.may(shared, Compaction::may_replace, R::now() < patient_until)? {
             sometimes!("group: rewrite waits before it replaces files");
             R::sleep(5 * POLL).await;
-            self.check(shared)?;
         }
-        self.check(shared)
-    }
-
-    fn is_replaceable(self, engine: &Engine, now: Monotonic, patient_until: Monotonic) -> bool {
-        let Some(state) = &engine.group else { return false };
-        let is_committed = state.committed() >= self.offset || state.group.faults.uncommitted_base;
-        let is_needed =
-            state.group.needs_files_before(self.offset) && now < patient_until && !state.has_damaged_file;
-        is_committed && engine.aof.policy.synced() >= self.position && !is_needed
+        Ok(())
     }
 
     /// The new manifest is in force, with this base, and perhaps a remainder before the new increment.
     pub fn end<R: Runtime>(self, shared: &Shared<R>, base: PathBuf, remainder: Option<Segment>) {
-        let offset = remainder.as_ref().map_or(self.offset, Segment::start);
+        let (offset, is_fetched) =
+            (remainder.as_ref().map_or(self.offset, Segment::start), remainder.is_some());
         if let Some(files) = &mut shared.aof.borrow_mut().group {
             files.base = base;
             files.segments.splice(..files.segments.len() - 1, remainder);
@@ -113,6 +108,10 @@ impl Switch {
         let mut engine = shared.engine.borrow_mut();
         engine.group.iter_mut().for_each(|state| state.has_damaged_file = false);
         engine.with_group(at, |group| group.on_compacted(offset, at.mono));
+        if is_fetched && engine.with_group(at, |group| group.ends_repair(offset, at.mono)) == Some(true) {
+            engine.invalidate_data(at);
+            shared.group.work.notify_one();
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Reads the log at the start, without applying it. So a member votes and acknowledges while it loads its data.
 //!
-//! An incomplete end of the last file is what a crash leaves, and was never acknowledged. It is cut off. All else is
-//! damage, and nothing is changed then.
+//! An incomplete end of the last file is what a crash leaves. It is cut off, and the state machine checks that nothing
+//! acknowledged is missing. All else is damage, and nothing is changed then.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -160,7 +160,7 @@ async fn cut<R: Runtime>(file: &R::File, length: u64, is_last: bool) -> io::Resu
     if !is_last {
         return Err(damaged("it is incomplete, and no crash can have caused that"));
     }
-    warn!("The last write to the AOF is incomplete, and is cut off. It was not acknowledged.");
+    warn!("The last write to the AOF is incomplete, and is cut off.");
     sometimes!("group: incomplete end of the log is cut off");
     file.set_length(length)?;
     file.sync().await.map(drop)

@@ -117,14 +117,21 @@ fn apply_one(
     laps: &mut Laps,
 ) -> Result<(), Unapplied> {
     let at = laps.now();
-    engine.apply(client, request, prepared, replies, at)?;
+    engine.apply(client, request, prepared, replies, at).or_else(|it| unless_skipped(engine, it))?;
     engine.count_nanos(client, &request, &prepared, laps.end_one(|| ()), &at);
     Ok(())
 }
 
 /// Checks that a command of a transaction is known.
 fn check(engine: &Engine, request: Request<'_>, prepared: Prepared) -> Result<(), Unapplied> {
-    if is_replconf(request.name()) { Ok(()) } else { engine.check_applied(request, prepared) }
+    if is_replconf(request.name()) {
+        return Ok(());
+    }
+    engine.check_applied(request, prepared).or_else(|it| unless_skipped(engine, it))
+}
+
+fn unless_skipped(engine: &Engine, unapplied: Unapplied) -> Result<(), Unapplied> {
+    if engine.skips(&unapplied) { Ok(()) } else { Err(unapplied) }
 }
 
 fn is_replconf(name: &[u8]) -> bool {

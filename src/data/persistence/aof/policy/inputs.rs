@@ -66,10 +66,12 @@ impl AofPolicy {
     fn on_write_error(&mut self, now: Monotonic, error: String, out: &mut Vec<Action>) {
         match self.state {
             State::Fresh { .. } => self.fail_fresh(now, out),
-            _ if self.settings.fsync == Fsync::Always => self.exit(error, out),
+            _ if self.settings.fsync == Fsync::Always && !self.waits_for_space => self.exit(error, out),
             State::Closing { reopen } => self.close(reopen, out),
             _ => {
-                self.write_retry = Some(now + WRITE_RETRY);
+                // Replies wait for this write.
+                let wait = if self.waits_for_space { WRITE_RETRY / 20 } else { WRITE_RETRY };
+                self.write_retry = Some(now + wait);
                 sometimes!("aof: failed write is tried again");
                 self.refuse(error, out);
             }

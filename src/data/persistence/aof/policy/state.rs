@@ -100,6 +100,9 @@ pub struct AofPolicy {
     pub(super) has_exited: bool,
     /// Whether the node is shutting down. Then writes are synced at once.
     pub(super) is_hurried: bool,
+    /// The error of the next failed write is a lack of space, and that write is tried again under any `appendfsync`.
+    #[doc(hidden)]
+    pub waits_for_space: bool,
 }
 
 impl AofPolicy {
@@ -136,6 +139,7 @@ impl AofPolicy {
             delayed_syncs: 0,
             has_exited: false,
             is_hurried: false,
+            waits_for_space: false,
         }
     }
 

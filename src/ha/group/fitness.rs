@@ -1,0 +1,187 @@
+//! Which member should be the primary. One rule decides: the one whose worst [obstacle](Obstacle) is the least.
+//!
+//! It orders the candidates, chooses the successor in a planned failover, and makes a primary give up its role. Raft
+//! may still elect another member, because that has the longest log. That one passes its log on, and hands over.
+
+use std::time::Duration;
+
+use seawall_base::sometimes;
+use seawall_base::time::Monotonic;
+use seawall_config::Config;
+use tracing::warn;
+
+use super::address::Address;
+use super::hello::Wish;
+use super::membership::DiskId;
+use super::obstacles::{Obstacle, Obstacles};
+use super::parameters::Parameters;
+use super::raft::{Input, Progress};
+use super::state::Group;
+
+/// A disk gets this time for each byte, beside the timeout. That is 10 MB a second.
+const SYNC_NANOS_PER_BYTE: u64 = 100;
+
+/// Obstacles.
+#[doc(hidden)]
+impl Group {
+    /// Whether [`Group::on_observed`] is due.
+    pub fn wants_observation(&self, now: Monotonic) -> bool {
+        now >= self.timers.tick_at.min(self.timers.observed_at + self.settings.timeout / 20)
+    }
+
+    /// What the engine knows and is too dear for each input: its obstacles, its parameters, and a digest of its users.
+    pub fn on_observed(&mut self, obstacles: Obstacles, config: &Config, users: u32, now: Monotonic) {
+        self.timers.observed_at = now;
+        let login =
+            xxhash_rust::xxh3::xxh3_64(&[config.masteruser.as_bytes(), &config.masterauth.0[..]].join(&0));
+        if self.login.replace(login).is_some_and(|before| before != login) {
+            self.links.destinations.values_mut().for_each(|it| it.needs_login = true);
+        }
+        self.parameters = Parameters::of(config, users);
+        let is_short = obstacles.has(Obstacle::Memory) && self.is_lower_than_others("maxmemory");
+        self.observed = obstacles.with(Obstacle::Memory, is_short && !self.faults.ignores_parameters);
+    }
+
+    /// 0 means no limit.
+    pub(super) fn is_lower_than_others(&self, name: &str) -> bool {
+        let limit = |parameters: &Parameters| parameters.number(name).map(|it| it.wrapping_sub(1));
+        let mut with_data = self.fellows().filter(|hello| !hello.obstacles.has(Obstacle::NoData));
+        with_data.any(|hello| limit(&hello.parameters) > limit(&self.parameters))
+    }
+
+    /// Those of another member are as it has last told them.
+    pub fn obstacles_of(&self, disk: DiskId) -> Obstacles {
+        if disk != self.disk() {
+            return self.hello_of(disk).map(|hello| hello.obstacles).unwrap_or_default();
+        }
+        let has_no_data = self.settings.keeps_only_log || self.local.has_failed;
+        (self.wrong_clock.map_or(self.observed, |wrong| self.observed.with(wrong, true)))
+            .with(Obstacle::FullDisk, self.space.is_full())
+            .with(Obstacle::SlowDisk, self.timers.syncing.is_late)
+            .with(Obstacle::Behind, !self.local.is_current && !has_no_data || self.timers.applying.is_late)
+            .with(Obstacle::OtherData, self.comparing.outvoted_at.is_some())
+            .with(Obstacle::NoData, has_no_data)
+    }
+
+    pub(super) fn measure_lags(&mut self, now: Monotonic) {
+        let (Some(raft), timers, timeout) = (&self.raft, &mut self.timers, self.settings.timeout) else {
+            return;
+        };
+        let (end, writing) =
+            (raft.log().end().offset, Duration::from_nanos(timers.syncing.bytes * SYNC_NANOS_PER_BYTE));
+        timers.syncing.update(raft.log().synced(), end, timeout + writing, now);
+        let commit = timers.told_commit.filter(|_| !raft.is_primary()).unwrap_or(raft.commit());
+        timers.applying.update(self.local.applied.unwrap_or(end), commit, timeout / 4, now);
+    }
+
+    pub(super) fn check_clock(&mut self) {
+        let members = self.membership();
+        if self.raft.is_some() {
+            self.clocks.keep_only(&members);
+        }
+        let wrong = self.clocks.obstacle(self.disk(), self.local.wall_less_monotonic_ms, &members);
+        self.wrong_clock = wrong.filter(|_| !self.faults.ignores_clocks);
+    }
+}
+
+/// Disks.
+impl Group {
+    /// Whether the disks that are without this obstacle are too few for a commit.
+    pub(super) fn majority_needs(&self, obstacle: Obstacle) -> bool {
+        let (members, has_it) = (self.membership(), |voter| self.obstacles_of(voter).has(obstacle));
+        members.voters().any(has_it) && !members.has_majority(|voter| self.is_up(voter) && !has_it(voter))
+    }
+
+    /// A primary that can commit nothing steps down, so that its clients get an answer.
+    pub(super) fn check_disks(&mut self, now: Monotonic) {
+        self.lacks_space = self.space.is_full() || self.majority_needs(Obstacle::FullDisk);
+        let waiting = self.raft().filter(|raft| raft.commit() < raft.log().end().offset);
+        let followers: Vec<DiskId> =
+            waiting.iter().flat_map(|raft| raft.followers()).map(|it| it.disk).collect();
+        if !followers.is_empty()
+            && self.membership().voters().count() > 1
+            && self.majority_needs(Obstacle::SlowDisk)
+        {
+            sometimes!("group: primary steps down because of slow disks");
+            warn!("Nothing is committed. {}", self.obstacle_sentences().join(" "));
+            followers.into_iter().for_each(|disk| self.step(Input::Lost(disk), now));
+        }
+    }
+
+    /// Whether writes that add data have to be refused.
+    #[doc(hidden)]
+    pub fn lacks_space(&self) -> bool {
+        self.lacks_space
+    }
+}
+
+/// The role.
+impl Group {
+    /// The voter to hand the role of primary to: the one at this address, or else the best. It is no worse than this one.
+    pub fn heir(&self, address: Option<&Address>) -> Option<DiskId> {
+        let (worst, best) = self.best_follower(address)?;
+        // Clients would wait until it has caught up. A primary that does not serve lets them wait anyway.
+        let is_ready = !self.obstacles_of(best.disk).has(Obstacle::Behind) || !self.local.is_serving;
+        let stays =
+            ![Obstacle::Stopping, Obstacle::NoData].iter().any(|it| self.obstacles_of(best.disk).has(*it));
+        (is_ready && stays && worst <= self.own_worst()).then_some(best.disk)
+    }
+
+    /// Why [`Group::heir`] refuses a voter that answers and has loaded the data.
+    #[doc(hidden)]
+    pub fn objection(&self, address: Option<&Address>) -> Option<String> {
+        let (worst, best) = self.best_follower(address)?;
+        let worst = worst.filter(|worst| !matches!(worst, Obstacle::Behind | Obstacle::NoData))?;
+        Some(format!("{} {}", self.name_of(best.disk), worst.description()))
+    }
+
+    fn best_follower(&self, address: Option<&Address>) -> Option<(Option<Obstacle>, &Progress)> {
+        let members = self.membership();
+        let voters =
+            members.iter().filter(|it| it.is_voter && address.is_none_or(|address| it.address == *address));
+        let heard = voters.filter_map(|voter| self.follower(voter.disk)).filter(|follower| follower.is_heard);
+        let ranked =
+            heard.filter_map(|follower| Some((self.hello_of(follower.disk)?.obstacles.worst(), follower)));
+        ranked.max_by_key(|(worst, follower)| (std::cmp::Reverse(*worst), follower.acknowledged))
+    }
+
+    fn own_worst(&self) -> Option<Obstacle> {
+        self.obstacles_of(self.disk()).worst()
+    }
+
+    /// The own worst obstacle, if a follower's is less.
+    fn worse_than_a_follower(&self) -> Option<Obstacle> {
+        self.own_worst().filter(|own| self.best_follower(None).is_some_and(|(worst, _)| worst < Some(*own)))
+    }
+
+    /// Whether this server is the primary, and wants to leave.
+    pub fn has_to_hand_over(&self) -> bool {
+        self.wish == Some(Wish::Leave) && self.has_near_successor()
+    }
+
+    /// Requests wait during each attempt to hand over, so none is made while the successor lacks much of the log.
+    fn has_near_successor(&self) -> bool {
+        let successor = self.heir(None).and_then(|disk| self.follower(disk));
+        successor.is_some_and(|it| it.acknowledged >= self.timers.earlier_commit.max(1))
+    }
+
+    /// Why this primary should hand its role over now.
+    #[doc(hidden)]
+    pub fn reason_to_yield(&self, now: Monotonic) -> Option<&'static str> {
+        let is_pressing = |own: &Obstacle| match own {
+            // Most loads end sooner than another election would.
+            Obstacle::Behind => now - self.timers.primary_since > self.settings.timeout / 4,
+            // The shutdown decides that.
+            Obstacle::Stopping => false,
+            _ => true,
+        };
+        let obstacle = self.worse_than_a_follower().filter(is_pressing).filter(|_| self.has_near_successor());
+        obstacle.map(Obstacle::description).or(self.has_to_hand_over().then_some("leaves the group"))
+    }
+
+    /// Whether this member has been elected, and would harm data that a follower would keep.
+    #[doc(hidden)]
+    pub fn must_not_begin_serving(&self) -> bool {
+        self.worse_than_a_follower().is_some_and(Obstacle::harms_data)
+    }
+}

@@ -1,0 +1,63 @@
+//! The parameters that should be equal at all members. They are not in the log, so hellos carry them.
+
+use std::fmt;
+use std::str::FromStr;
+
+use seawall_config::Config;
+
+/// The name of the digest of all users.
+pub(super) const USERS: &str = "users";
+
+/// Pairs of the form `name:value`, with commas between them.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(super) struct Parameters(String);
+
+impl Parameters {
+    pub fn of(config: &Config, users: u32) -> Parameters {
+        Parameters(format!(
+            "databases:{},group-timeout:{},hll-sparse-max-bytes:{},maxmemory:{},maxmemory-policy:{},\
+             min-replicas-to-write:{},notify-keyspace-events:{},proto-max-bulk-len:{},{USERS}:{users}",
+            config.databases,
+            config.group.timeout_ms,
+            config.hll_sparse_max_bytes,
+            config.maxmemory_bytes,
+            config.maxmemory_policy.name(),
+            config.min_replicas_to_write,
+            config.notify_keyspace_events.letters().escape_ascii(),
+            config.proto_max_bulk_len_bytes,
+        ))
+    }
+
+    fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.split(',').filter_map(|pair| pair.split_once(':'))
+    }
+
+    fn text(&self, name: &str) -> Option<&str> {
+        self.pairs().find(|(other, _)| *other == name).map(|(_, value)| value)
+    }
+
+    pub fn number(&self, name: &str) -> Option<u64> {
+        self.text(name)?.parse().ok()
+    }
+
+    /// The name, the own value and the other's, where both know the parameter.
+    pub fn differences<'a>(&'a self, other: &'a Parameters) -> impl Iterator<Item = [&'a str; 3]> {
+        let both = self.pairs().filter_map(|(name, own)| Some([name, own, other.text(name)?]));
+        both.filter(|[_, own, theirs]| own != theirs)
+    }
+}
+
+impl fmt::Display for Parameters {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl FromStr for Parameters {
+    type Err = ();
+
+    /// The values are shown in log lines.
+    fn from_str(text: &str) -> Result<Parameters, ()> {
+        text.bytes().all(|byte| byte.is_ascii_graphic()).then(|| Parameters(text.to_owned())).ok_or(())
+    }
+}

@@ -1,0 +1,102 @@
+//! What a member does now and then about its files: it looks at the room on its disk, and begins the rewrites that
+//! the state machine needs.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::time::Duration;
+
+use seawall_base::sometimes;
+use seawall_engine::Engine;
+use seawall_ha::group::policy::compaction;
+use seawall_ha::group::space::{RESERVE_BYTES, Usage};
+use seawall_runtime::{File, Monotonic, OpenMode, Runtime};
+
+use crate::clock::TICK_MAX;
+use crate::shared::Shared;
+
+const RESERVE_FILE: &str = "group.reserve";
+/// After this much of the log, the next look does not wait for its time.
+const LOOK_BYTES: u64 = 256 << 10;
+/// The wait after a rewrite that has failed.
+const RETRY: Duration = Duration::from_secs(2);
+
+#[derive(Default)]
+pub(super) struct Upkeep {
+    /// The time of the last look, and the size of the AOF then.
+    looked: (Monotonic, u64),
+    /// `None` until the first look.
+    has_reserve: Option<bool>,
+    rewriting_at: Monotonic,
+    /// An offset that may not be committed yet, with the selected database and the generation of the data.
+    selected: (u64, usize, u64),
+}
+
+impl Upkeep {
+    pub fn run_if_due<R: Runtime>(&mut self, shared: &Rc<Shared<R>>, state_path: &Path, now: Monotonic) {
+        let engine = &mut *shared.engine.borrow_mut();
+        let (bytes, _) = engine.aof.policy.sizes();
+        if now - self.looked.0 >= TICK_MAX / 2 || bytes.abs_diff(self.looked.1) >= LOOK_BYTES {
+            self.looked = (now, bytes);
+            self.look_at_disk(shared, engine, state_path);
+            self.schedule_rewrite(engine, now);
+            self.note_selected(shared, engine);
+        }
+    }
+
+    fn look_at_disk<R: Runtime>(&mut self, shared: &Shared<R>, engine: &mut Engine, state_path: &Path) {
+        let (log, memory_bytes) = (shared.aof.borrow(), engine.keyspace.memory_bytes() as u64);
+        let Some(state) = engine.group.as_mut().filter(|_| engine.aof.policy.is_in_force()) else { return };
+        let Some(free_bytes) = log.owned.aof_home().and_then(R::free_bytes) else {
+            return state.group.space = Default::default();
+        };
+        let (aof_bytes, base_bytes) = engine.aof.policy.sizes();
+        let increment_bytes = aof_bytes.saturating_sub(base_bytes);
+        let data_bytes = if state.follows_log() { memory_bytes } else { base_bytes };
+        state.group.space.update(Usage { free_bytes, base_bytes, increment_bytes, data_bytes });
+        self.keep_reserve::<R>(!state.group.space.is_full(), state_path);
+    }
+
+    /// A reserve that cannot be made or removed is only missed when the disk is full.
+    fn keep_reserve<R: Runtime>(&mut self, is_wanted: bool, state_path: &Path) {
+        if self.has_reserve.replace(is_wanted) != Some(is_wanted) {
+            sometimes!("group: disk is nearly full", !is_wanted);
+            let path = state_path.with_file_name(RESERVE_FILE);
+            R::spawn(async move { drop(if is_wanted { fill::<R>(path).await } else { R::remove(&path) }) });
+        }
+    }
+
+    fn schedule_rewrite(&mut self, engine: &mut Engine, now: Monotonic) {
+        let rest = RETRY * engine.aof.last_rewrite().failures.min(30) as u32;
+        if engine.aof.rewriting().is_some() || engine.aof.scheduled {
+            self.rewriting_at = now;
+        } else if now - self.rewriting_at >= rest
+            && engine.group.as_ref().is_some_and(|it| compaction::is_due(&it.group))
+        {
+            (engine.aof.scheduled, self.rewriting_at) = (true, now);
+        }
+    }
+
+    /// Spares a truncation from reading the whole increment to find the database of the dropped entries.
+    fn note_selected<R: Runtime>(&mut self, shared: &Shared<R>, engine: &Engine) {
+        let Some(state) = engine.group.as_ref().filter(|state| state.follows_log()) else { return };
+        let (offset, db, generation) = self.selected;
+        if generation == state.generation && offset > state.committed() {
+            return;
+        } else if generation == state.generation {
+            shared.group.selected.set((offset, db));
+        }
+        let db = engine.replication.upstream.as_ref().map(|it| it.db).or(engine.effects.selected());
+        if let Some(db) = db.filter(|_| engine.effects.is_empty()) {
+            self.selected = (engine.replication.stream.offset(), db, state.generation);
+        }
+    }
+}
+
+/// The bytes are not zeros, which some file systems store in no blocks.
+async fn fill<R: Runtime>(path: PathBuf) -> io::Result<()> {
+    let file = R::open(&path, OpenMode::ReadWrite)?;
+    let words =
+        (file.length()? / 8..RESERVE_BYTES / 8).map(|index| index.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+    file.append_aside(words.flat_map(u64::to_le_bytes).collect(), false).await
+}
