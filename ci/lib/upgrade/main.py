@@ -38,12 +38,12 @@ WRITE_PAUSE_S = 0.001
 NEW_LINES = re.compile(r"^(http-port|shutdown-on-sigterm) .*\n", re.MULTILINE)
 
 
-def build_release() -> str:
-    home = TARGET / f"released-{RELEASE}"
+def build_release(release: str = RELEASE) -> str:
+    home = TARGET / f"released-{release}"
     program = home / "target/debug/seawall"
     if not program.exists():
         home.mkdir(parents=True, exist_ok=True)
-        run("git", "archive", f"--output={home}/source.tar", RELEASE, cwd=ROOT)
+        run("git", "archive", f"--output={home}/source.tar", release, cwd=ROOT)
         run("tar", "--extract", "--file=source.tar", cwd=home)
         script = "source ci/common; cargo build --locked --package seawall --bin seawall --target-dir target"
         run("bash", "-c", script, cwd=home)

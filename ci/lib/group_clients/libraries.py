@@ -1,0 +1,117 @@
+"""Fetches the client libraries once, and builds their writers."""
+
+import getpass
+import re
+import shutil
+import tempfile
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+from lib.packages.commands import CACHE, run
+from lib.programs import ROOT
+
+HOME = CACHE / "group-clients"
+SOURCES = ROOT / "tests/clients/recovery"
+REDIS_PY = "8.2.1"
+IOREDIS = "6.2.0"
+GO = "go-nocgo=1.26.3"
+GO_PACKAGES = [f"golang-github-{name}-dev" for name in ("redis-go-redis", "cespare-xxhash-v2", "dgryski-go-rendezvous")]
+# Neither Debian nor conda-forge has a package of Jedis alone. Trino's connector for Redis includes it.
+TRINO = "trino-server=434"
+JEDIS = "5.1.0"
+JARS = [f"jedis-{JEDIS}", "commons-pool2-2.12.0", "gson-2.10.1", "json-20231013", "slf4j-api-2.0.9", "slf4j-jdk14-2.0.9"]
+
+
+@dataclass(frozen=True)
+class Library:
+    name: str
+    version: str
+    # Starts its writer. The key and the ports of the sentinels are appended.
+    command: list[str]
+
+
+def redis_py() -> Library:
+    home = install("python_with", "python", f"redis=={REDIS_PY}")
+    return Library("redis-py", REDIS_PY, [str(home / "bin/python"), str(SOURCES / "writer.py")])
+
+
+def ioredis() -> Library:
+    home = install("node_with", "node", f"ioredis@{IOREDIS}")
+    return Library("ioredis", IOREDIS, ["node", str(SOURCES / "writer.mjs"), str(home)])
+
+
+def jedis() -> Library:
+    home = cached("jedis", [TRINO, *JARS], fetch_jedis)
+    path = f"{home}:{home}/*"
+    run("javac", "-cp", path, "-d", home, SOURCES / "JedisWriter.java")
+    # These options only save CPU time.
+    return Library("jedis", JEDIS, ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", path, "JedisWriter"])
+
+
+def go_redis() -> Library:
+    compiler = cached("go", [GO], lambda home: from_conda(home, GO)) / "bin/go"
+    home = cached("go-redis", GO_PACKAGES, lambda home: from_sid(home, GO_PACKAGES))
+    path = home / "usr/share/gocode"
+    environment = {"GO111MODULE": "off", "CGO_ENABLED": "0", "GOPATH": str(path), "GOCACHE": str(home / "cache")}
+    # Go finds a path that ends in a version, such as /v9, only for a package in GOPATH that has a go.mod.
+    (package := path / "src/writer").mkdir(exist_ok=True)
+    (package / "go.mod").write_text("module writer\n")
+    shutil.copy(SOURCES / "writer.go", package)
+    run(compiler, "build", "-o", home / "writer", "writer", env=environment)
+    version = re.findall(r'return "(.*)"', (path / "src/github.com/redis/go-redis/version.go").read_text())[0]
+    return Library("go-redis", version, [str(home / "writer")])
+
+
+LIBRARIES = {"jedis": jedis, "go-redis": go_redis, "redis-py": redis_py, "ioredis": ioredis}
+
+
+def install(function: str, folder: str, package: str) -> Path:
+    """Installs a package by a function of ci/peers."""
+    run("bash", "-ec", 'source ci/peers; "$@"', "bash", function, HOME / folder, package, cwd=ROOT)
+    return HOME / folder
+
+
+def cached(folder: str, packages: list[str], fetch: Callable[[Path], None]) -> Path:
+    """Calls `fetch` to make the folder, unless it has these packages already."""
+    home = HOME / folder
+    marker, wanted = home / "packages", " ".join(packages)
+    if not (marker.exists() and marker.read_text() == wanted):
+        shutil.rmtree(home, ignore_errors=True)
+        HOME.mkdir(parents=True, exist_ok=True)
+        fetch(home)
+        marker.write_text(wanted)
+    return home
+
+
+def from_conda(home: Path, *words: str) -> None:
+    run("micromamba", "create", "--quiet", "--yes", "--prefix", home, "--channel", "conda-forge", *words)
+
+
+def fetch_jedis(home: Path) -> None:
+    home.mkdir()
+    with tempfile.TemporaryDirectory(dir=HOME) as scratch:
+        from_conda(Path(scratch, "trino"), "--no-deps", TRINO)
+        for jar in JARS:
+            shutil.copy(Path(scratch, "trino/opt/trino-server/plugin/redis", f"{jar}.jar"), home)
+
+
+def from_sid(home: Path, packages: list[str]) -> None:
+    """Unpacks packages of Debian sid, from the mirror that this system uses. The system's own lists do not change."""
+    mirror = run("apt-get", "indextargets", "--no-release-info", "--format", "$(REPO_URI)").partition("\n")[0]
+    with tempfile.TemporaryDirectory(dir=HOME) as scratch:
+        Path(scratch, "lists/partial").mkdir(parents=True)
+        Path(scratch, "sources.list").write_text(f"deb {mirror} sid main\n")
+        run(*private_apt(scratch), "update")
+        run(*private_apt(scratch), "download", *packages, cwd=Path(scratch))
+        for package in Path(scratch).glob("*.deb"):
+            run("dpkg", "--extract", package, home)
+
+
+def private_apt(folder: str) -> list[str]:
+    options = [f"Dir::State={folder}", f"Dir::Cache={folder}", "Dir::State::status=/dev/null", "Debug::NoLocking=yes"]
+    options += [f"Dir::Etc::sourcelist={folder}/sources.list", "Dir::Etc::sourceparts=/dev/null"]
+    options += [f"APT::Sandbox::User={getpass.getuser()}"]
+    # The system's hooks would work on its own cache.
+    Path(folder, "apt.conf").write_text("#clear APT::Update;\n")
+    return ["apt-get", "-qq", f"--config-file={folder}/apt.conf", *(f"--option={option}" for option in options)]

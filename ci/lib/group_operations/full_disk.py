@@ -1,0 +1,136 @@
+"""Three members on disks of one size, which fill at the same time."""
+
+import ctypes
+import errno
+import os
+import time
+from pathlib import Path
+
+from lib.group_operations.group import GROUP_TIMEOUT_S, Group, Setup, start_group
+from lib.package_tests.case import expect
+from lib.packages.commands import run
+from lib.resp import Refused
+from lib.waiting import Failed, wait_for
+
+CLONE_NEWNS = 0x20000
+DISK_MB = 40
+VALUE_BYTES = 100_000
+# Together they are larger than a disk.
+WRITES = 420
+RECOVERY_TIMEOUT_S = 30
+
+
+def mount_small_disks(setup: Setup) -> None:
+    """Only this process and its children see them."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS):
+        raise OSError(ctypes.get_errno(), "no mount namespace can be made")
+    run("mount", "--make-rprivate", "/")
+    for directory in setup.directories():
+        directory.mkdir()
+        run("mount", "-t", "tmpfs", "-o", f"size={DISK_MB}m", "tmpfs", directory)
+        setup.stack.callback(run, "umount", "--lazy", directory)
+
+
+class Client:
+    """Writes values that cannot be compressed, and remembers those that were acknowledged."""
+
+    def __init__(self, group: Group) -> None:
+        self.group = group
+        self.values: dict[str, bytes] = {}
+
+    def write(self, key: str) -> bool:
+        """False after MISCONF. Any other error is a failure."""
+        value = os.urandom(VALUE_BYTES)
+        reply = self.group.request("SET", key, value)
+        if not isinstance(reply, Refused):
+            self.values[key] = value
+        elif not str(reply).startswith("MISCONF"):
+            raise Failed(f"a write is refused with another error than MISCONF: {reply}")
+        return not isinstance(reply, Refused)
+
+    def write_until_refused(self) -> int:
+        """Writes new keys, and returns how many were accepted."""
+        for count in range(WRITES):
+            if not self.write(f"key:{len(self.values)}"):
+                return count
+        raise Failed(f"{WRITES} new keys were accepted, which do not fit on the disks")
+
+    def wait_for_write(self, key: str) -> float:
+        """Returns the seconds until a write is accepted."""
+        began = time.monotonic()
+        wait_for("a write is accepted again", lambda: self.write(key) or self.group.describe(), RECOVERY_TIMEOUT_S, 0.1)
+        return time.monotonic() - began
+
+    def check_reads(self) -> None:
+        for key, value in self.values.items():
+            if self.group.call("GET", key) != value:
+                raise Failed(f"{key} lacks the value that was acknowledged")
+
+    def fill(self) -> int:
+        """Writes until the refusal outlasts rewrites and elections, and checks reads meanwhile. Returns the accepted writes."""
+        accepted = self.write_until_refused()
+        while accepted < WRITES:
+            self.check_reads()
+            time.sleep(2 * GROUP_TIMEOUT_S)
+            self.check_reads()
+            if not (more := self.write_until_refused()):
+                return accepted
+            accepted += more
+        raise Failed(f"{accepted} new keys were accepted, which do not fit on the disks")
+
+    def check_files(self) -> None:
+        """A restart shows what is on the disks."""
+        self.group.wait_until_caught_up()
+        for member in self.group.running():
+            member.kill()
+        for member in self.group.members:
+            member.start()
+        for name, values in self.group.read_at_each("MGET", *self.values).items():
+            if values != list(self.values.values()):
+                raise Failed(f"after a restart, {name} lacks a value that was acknowledged")
+
+
+def start(setup: Setup) -> Client:
+    mount_small_disks(setup)
+    return Client(start_group(setup, setup.ours))
+
+
+def overwrite_one_key(setup: Setup) -> str:
+    client = start(setup)
+    waits = [client.wait_for_write("key") for _ in range(WRITES) if not client.write("key")]
+    client.check_reads()
+    client.check_files()
+    return f"{WRITES} writes, of which {len(waits)} got MISCONF at first and waited {sum(waits):.1f} s in all"
+
+
+def fill_with_keys(setup: Setup) -> str:
+    client = start(setup)
+    accepted = client.fill()
+    expect("the reply to DEL", client.group.call("DEL", "key:0"), 1)
+    client.group.call("FLUSHALL")
+    client.values.clear()
+    seconds = client.wait_for_write("after")
+    client.check_files()
+    expect("the number of keys", client.group.call("DBSIZE"), 1)
+    return f"MISCONF after {accepted * VALUE_BYTES / 1e6:.1f} MB, a write {seconds:.1f} s after FLUSHALL"
+
+
+def take_free_space(path: Path) -> None:
+    try:
+        path.write_bytes(bytes((DISK_MB + 1) << 20))
+    except OSError as error:
+        if error.errno != errno.ENOSPC:
+            raise
+
+
+def fill_with_other_file(setup: Setup) -> str:
+    client, files = start(setup), [directory / "other-file" for directory in setup.directories()]
+    client.wait_for_write("before")
+    for file in files:
+        take_free_space(file)
+    accepted = client.fill()
+    for file in files:
+        file.unlink()
+    seconds = client.wait_for_write("after")
+    client.check_files()
+    return f"MISCONF after {accepted} more writes, a write {seconds:.1f} s after the files were removed"
