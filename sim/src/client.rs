@@ -6,11 +6,12 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use seawall_base::protocol::client::{Decoder, Value, encode};
-use seawall_runtime::Runtime;
+use seawall_runtime::{Address, Runtime, Stream};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::environment::NodeId;
 use crate::events::traffic::Tap;
+use crate::replies::Receiver;
 use crate::runtime::{SimRuntime, SimStream};
 use crate::world::World;
 
@@ -20,13 +21,19 @@ pub struct Client {
     decoder: Decoder,
     patience: Duration,
     tap: Tap,
+    /// `None` for a sentinel.
+    receiver: Option<Receiver>,
 }
 
 impl Client {
     /// Connects to a node. `patience` is the timeout for this and for each later operation.
     pub async fn connect(address: SocketAddr, patience: Duration) -> io::Result<Client> {
         let stream = SimRuntime::timeout(patience, SimRuntime::connect(address)).await??;
-        Ok(Client { stream, decoder: Decoder::default(), patience, tap: Tap::new(address) })
+        let receiver = match stream.local_address() {
+            Ok(Address::Ip(own)) if address.port() == 6379 => Some(Receiver::new(own)),
+            _ => None,
+        };
+        Ok(Client { stream, receiver, decoder: Decoder::default(), patience, tap: Tap::new(address) })
     }
 
     /// The connection, with another timeout for later operations.
@@ -59,6 +66,7 @@ impl Client {
         loop {
             if let Some(value) = self.decoder.next().map_err(io::Error::other)? {
                 self.tap.on_reply(&value);
+                self.receiver.iter_mut().for_each(|receiver| receiver.on_reply(&value));
                 return Ok(value);
             }
             match self.stream.read(&mut buffer).await? {

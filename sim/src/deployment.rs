@@ -335,6 +335,12 @@ impl Deployment {
         let status = self.sim.status(self.id(node));
         let error = self.sim.error_of(self.id(node)).map(|error| format!("; it {error}")).unwrap_or_default();
         let Some(look) = self.look(node) else { return format!("node {node}: {status:?}{error}") };
+        let word = |engine: &Engine| {
+            engine.group.as_ref().filter(|_| engine.has_group_log()).map(|it| it.group.state_word())
+        };
+        if let Some(word) = self.inspect(node, word).flatten() {
+            return format!("node {node}: {status:?}, {word}; {} keys at offset {}", look.keys, look.offset);
+        }
         let role = match &look.upstream {
             None => "primary".to_owned(),
             Some((primary, link)) => format!("replica of node {primary}, {}", link.role_word()),

@@ -71,6 +71,8 @@ pub struct Node {
     pub delays: Random,
     /// Why its last server did not start, or could not go on.
     pub(crate) error: Option<String>,
+    /// How many of its connections faults have reset.
+    pub(crate) resets: u64,
     /// The time that its code takes.
     pub(crate) cpu: Cpu,
     /// The last reading of the monotonic clock by the current process.
@@ -162,6 +164,7 @@ impl Environment {
             random: self.seeds.stream("node", number),
             delays,
             error: None,
+            resets: 0,
             cpu: Cpu::new(),
             last_reading: Monotonic(0),
             next_port: 32767,

@@ -7,12 +7,13 @@
 //!
 //! - `trace`, `coverage`, `clock`, `cpu`, `queue`, `options`, `programs`
 //! - `environment`: the state that all parts of the world share
-//! - `events`: what happened in a run, as data
+//! - `events`: what happened in a run, as data; `variation`: how a run differs from its seed's
 //! - `network`, `disk`, `tasks`, `timers`, `observers`: independent of each other
 //! - `world`: ties these parts together
 //! - `probe`: what the server's named points do
 //! - `runtime`: what a node sees; `host`: the executor below the world
 //! - `simulation`, `stress`: what a scenario sees
+//! - `bare_engine`, `replies`: the judge of all replies
 //! - `client`, `workload`, `nemesis`, `node_files`, `crashes`, `bugs`: building blocks of scenarios
 //! - `deployment`, `sentinels`, `invariant`, `failover`, `faults`: building blocks of scenarios with several nodes
 //! - `session`, `topology`, `run`: what is the same for single servers, replicas, Sentinel and Cluster
@@ -33,6 +34,7 @@ compile_error!(
     "seawall-sim needs --cfg madsim from .cargo/config.toml; an environment RUSTFLAGS overrides it"
 );
 
+mod bare_engine;
 pub mod bugs;
 pub mod client;
 pub mod clock;
@@ -69,6 +71,7 @@ pub mod programs;
 pub mod queue;
 #[cfg(madsim)]
 mod released;
+mod replies;
 #[cfg(madsim)]
 mod run;
 pub mod runtime;
@@ -93,6 +96,8 @@ pub mod timers;
 #[cfg(madsim)]
 mod topology;
 pub mod trace;
+#[doc(hidden)]
+pub mod variation;
 #[cfg(madsim)]
 pub mod workload;
 pub mod world;

@@ -27,7 +27,7 @@ pub fn kind(path: &str) -> &'static str {
         (false, name) if name.contains(".base.") => "base",
         (false, name) if name.contains(".incr.") => "increment",
         (false, name) if name.ends_with(".rdb") => "dump",
-        (false, "appendonlydir") => "log directory",
+        (false, "appendonlydir" | "dropped") => "log directory",
         _ => "directory",
     }
 }

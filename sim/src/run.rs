@@ -23,7 +23,9 @@ use crate::random::Random;
 use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
 use crate::topology::{Machine, Topology};
+use crate::variation::{self, Variation};
 use crate::workload::replicated::{Shared, read_all};
+use crate::world::World;
 
 /// The servers have to be in order within this time after the start.
 const START_MAX: Duration = Duration::from_secs(30);
@@ -69,6 +71,32 @@ impl<T: ?Sized> Clone for Run<T> {
     }
 }
 
+/// A search prefers runs that meet a point in a state in which few others have.
+fn note_states(deployment: Deployment) {
+    let servers = deployment.ids();
+    World::current().observers.add(move |moment| {
+        let sum_up = |engine: &seawall_engine::Engine| {
+            let is_cut_off = servers.iter().any(|other| deployment.sim().is_cut(moment.polled, *other));
+            let (is_replica, has_tail) =
+                (engine.replication.is_replica(), engine.replication_offset() > engine.committed_offset());
+            let is_working = engine.persistence.is_saving() || engine.persistence.loading().is_some();
+            let facts = [
+                is_replica,
+                has_tail,
+                is_working,
+                engine.aof.policy.has_unsynced(),
+                engine.is_script_suspended(),
+                is_cut_off,
+            ];
+            variation::note_state(
+                moment.polled,
+                facts.into_iter().fold(0, |bits, fact| 2 * bits + u8::from(fact)),
+            );
+        };
+        servers.iter().position(|id| *id == moment.polled).and_then(|node| deployment.inspect(node, sum_up));
+    });
+}
+
 /// The phases.
 impl<T: Topology + ?Sized + 'static> Run<T> {
     pub fn new(topology: Rc<T>, persistence: Persistence) -> Run<T> {
@@ -77,6 +105,7 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         if !topology.has_own_limits() {
             shared.onlooker.watch_limits(&shared.ledger);
         }
+        Variation::current().into_iter().for_each(|_| note_states(deployment.clone()));
         let state = Rc::new(State {
             random: RefCell::new(sim.random("run", 0)),
             clients: RefCell::default(),
@@ -100,6 +129,7 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         self.topology.form().await?;
         self.shared.wait(START_MAX, "at the start", || self.topology.check_order()).await?;
         write_counts::during(faults(self)).await?;
+        variation::note_healed();
         self.heal();
         self.recover().await?;
         self.shared.stop.set(true);

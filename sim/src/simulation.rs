@@ -25,6 +25,7 @@ use crate::host::madsim;
 use crate::options::{DiskSettings, LinkSettings, LookupSettings, Options};
 use crate::random::Random;
 use crate::trace::Kind;
+use crate::variation::{CURRENT, Variation};
 use crate::world::{Host, World};
 use seawall_runtime::{Ended, Monotonic, UnixTime};
 
@@ -115,7 +116,7 @@ impl Simulation {
     /// It has no type parameters, so the thread and the executor are compiled once for all scenarios.
     fn run_boxed(seed: u64, options: Options, scenario: Scenario) -> RunReport<Returned> {
         name_runs_in_panics();
-        let sink = Handle::current();
+        let (sink, varied) = (Handle::current(), Variation::current());
         // madsim makes std's hash maps repeatable only on a thread that has not used one before.
         #[allow(
             clippy::disallowed_methods,
@@ -124,11 +125,15 @@ impl Simulation {
         let thread =
             std::thread::Builder::new().name(format!("seed {seed}")).stack_size(32 << 20).spawn(move || {
                 let _lines = sink.map(|sink| sink.begin(World::moment));
-                run_here(seed, options, scenario)
+                CURRENT.set(varied.map(|variation| (variation, Default::default())));
+                (run_here(seed, options, scenario), CURRENT.take())
             });
         let joined = thread.map(std::thread::JoinHandle::join);
         match joined {
-            Ok(Ok(report)) => report,
+            Ok(Ok((report, varied))) => {
+                CURRENT.set(varied);
+                report
+            }
             // `run_here` catches panics of the scenario, so this one is a bug of the simulator itself.
             Ok(Err(panic)) => std::panic::resume_unwind(panic),
             Err(error) => panic!("cannot start a thread: {error}"),
@@ -163,6 +168,7 @@ fn run_here(seed: u64, options: Options, scenario: Scenario) -> RunReport<Return
         madsim::run(seed, time_limit, |host| {
             let world = World::new(seed, options, host as Rc<dyn Host>);
             World::enter(Some(Rc::clone(&world)));
+            Variation::current().into_iter().for_each(|variation| branch(&world, variation));
             (Rc::clone(&world), execute(world, scenario))
         })
     }));
@@ -175,6 +181,16 @@ fn run_here(seed: u64, options: Options, scenario: Scenario) -> RunReport<Return
     World::enter(None);
     report.coverage.append(&mut crate::probe::end());
     report
+}
+
+fn branch(world: &World, variation: Variation) {
+    let mut branches = variation.branches.into_iter().peekable();
+    world.observers.add(move |moment| {
+        branches
+            .next_if(|(at, _)| *at <= moment.now)
+            .into_iter()
+            .for_each(|(_, salt)| crate::random::add_salt(salt))
+    });
 }
 
 /// Runs the scenario as a task of node 0, and collects the facts for the report before the world is torn

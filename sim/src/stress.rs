@@ -18,6 +18,12 @@ impl Simulation {
         probe::stress();
     }
 
+    /// Counts that two actions have overlapped.
+    pub(crate) fn count_pair(&self, one: &str, other: &str) {
+        let name = format!("{}{} + {}", probe::PAIR_PREFIX, one.min(other), one.max(other));
+        World::current().on_env(|env| env.coverage.count_named(&name));
+    }
+
     /// No reading of a clock on this node takes milliseconds.
     pub(crate) fn spare_hiccups(&self, node: NodeId) {
         World::current().on_env(|env| env.node_mut(node).cpu.has_hiccups = false);
@@ -45,13 +51,38 @@ impl Simulation {
         });
     }
 
+    /// Holds back one direction of one connection between these pairs of nodes, until `release` is ready.
+    pub(crate) async fn hold_one_connection(
+        &self,
+        pairs: &[(NodeId, NodeId)],
+        choice: u64,
+        release: impl Future,
+    ) {
+        let Some((end, nodes)) = World::current().on_network(|network, _| network.choose(pairs, choice))
+        else {
+            return;
+        };
+        let hold = |is_held: bool| {
+            World::current().on_network(|network, env| {
+                env.count(Counter::LinkChanges);
+                network.hold(env, end, is_held)
+            });
+            faults::lasting(FaultKind::Other("held connection"), &nodes, || is_held.then(String::new));
+        };
+        hold(true);
+        release.await;
+        hold(false);
+    }
+
     /// Delays one direction of one connection between one of these pairs of nodes: what is sent there within `lasting`
     /// arrives after that time. `choice` selects it. Returns false if there is no connection.
     pub fn delay_one_connection(&self, pairs: &[(NodeId, NodeId)], choice: u64, lasting: Duration) -> bool {
         let delayed = World::current().on_network(|network, env| {
             env.record(Kind::Fault, choice, 299);
             env.count(Counter::LinkChanges);
-            network.delay_one(pairs, choice, env.now + lasting.as_nanos() as u64)
+            let (end, nodes) = network.choose(pairs, choice)?;
+            network.delay(end, env.now + lasting.as_nanos() as u64);
+            Some(nodes)
         });
         let detail = || format!("from the first to the second, for {:.3} s", lasting.as_secs_f64());
         delayed

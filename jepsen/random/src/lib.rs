@@ -4,6 +4,7 @@
 //! So a consumer that draws one number more changes nothing for the others. A failing seed keeps failing in
 //! the same way while the code around it is changed.
 
+use std::cell::Cell;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -26,6 +27,14 @@ impl Seeds {
     }
 }
 
+thread_local!(static SALT: Cell<u64> = const { Cell::new(0) });
+
+/// From now on all streams of this thread give other numbers. A simulated run branches that way.
+#[doc(hidden)]
+pub fn add_salt(salt: u64) {
+    SALT.set(Seeds(salt).stream("salt", SALT.get()).0.next_u64());
+}
+
 /// The hash function FNV-1a.
 fn name_hash(name: &str) -> u64 {
     name.bytes()
@@ -39,7 +48,7 @@ pub struct Random(ChaCha8Rng);
 impl Random {
     /// 64 random bits.
     pub fn bits(&mut self) -> u64 {
-        self.0.next_u64()
+        self.0.next_u64() ^ SALT.get()
     }
 
     /// A number below `limit`; 0 if `limit` is 0 or 1.

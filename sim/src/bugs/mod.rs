@@ -25,7 +25,6 @@ use seawall_node::Faults;
 
 use crate::events::Finding;
 use crate::options::Lies;
-use crate::probe::write_counts;
 pub use rows::Bug;
 use rows::ROWS;
 
@@ -130,7 +129,9 @@ pub fn table(bug: Option<Bug>) -> CommandTable {
 
 /// The commands in that table.
 pub(crate) fn commands_with(bug: Option<Bug>) -> &'static [Command] {
-    let Some(bug) = bug else { return write_counts::commands() };
+    let changes_table =
+        |bug: &Bug| matches!(bug.row().injection, Injection::Handlers(_) | Injection::WithoutFlags(_));
+    let Some(bug) = bug.filter(changes_table) else { return &crate::replies::COMMANDS };
     // A command table needs entries that live for ever, so those of each injected bug are made only once.
     static WITH_BUGS: [OnceLock<Vec<Command>>; Bug::ALL.len()] = [const { OnceLock::new() }; Bug::ALL.len()];
     WITH_BUGS[bug as usize].get_or_init(|| with_bug(bug))

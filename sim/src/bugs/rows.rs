@@ -366,10 +366,10 @@ bugs! {
     NoFirstEntry("no-first-entry", "group", ["serves before an entry"])
         => Switch(|s| s.group.serves_at_once = true);
     /// The primary of a group sends errors without asking a majority.
-    ErrorBeforeCommit("error-before-commit", "group", ["has no majority, and sends"])
+    ErrorBeforeCommit("error-before-commit", "group", ["no-leak"])
         => Switch(|s| s.group.errors_pass = true);
     /// A deposed primary answers requests that wait with an error, although their writes may survive.
-    ErrorForDoneWrite("error-for-done-write", "group", ["has refused a write", "which was refused"])
+    ErrorForDoneWrite("error-for-done-write", "group", ["own-reply", "which was refused"])
         => Switch(|s| s.group.refuses_when_deposed = true);
     /// GET hides an expired key and does not delete it.
     NilBeforeDel("nil-before-del", "group", ["an expired key is back"])
@@ -386,4 +386,40 @@ bugs! {
     /// BACKUP SEAL is answered before the files of the backup are synced.
     SealBeforeSync("seal-before-sync", "durability-backup", ["the restart the backup is", "writes, restored after"])
         => Disk(|lies| lies.sync_reported_early = Some("backupdir"));
+    /// During a pause, a write depends on an expired key that is only hidden.
+    WriteBesideHiddenKey("write-beside-hidden-key", "group-wild", ["same-data", "one-log", "reference"])
+        => Switch(|s| s.replication.writes_beside_hidden_keys = true);
+    /// A member of a group that has given up its data gets no new base.
+    NoRepair("no-repair", "group-operations", ["after a value has changed"])
+        => Switch(|s| s.group.repairs_nothing = true);
+    /// The members of a group do not compare their data.
+    NoComparison("no-comparison", "group-operations", ["after a value has changed"])
+        => Switch(|s| s.group.compares_nothing = true);
+    /// A script with the flag no-writes reads at a follower.
+    ScriptAtFollower("script-at-follower", "group", ["fresh-read"])
+        => Switch(|s| s.group.runs_scripts_anywhere = true);
+    /// A group that serves stops when it hears of a copy that was forced.
+    StoppedByDrill("stopped-by-drill", "group-operations", ["no-damage", "with restore drill"])
+        => Switch(|s| s.group.stops_for_successor = true);
+    /// A member whose log has lost its end votes.
+    CutLogVotes("cut-log-votes", "group-operations", ["commit-kept"])
+        => Switch(|s| s.group.trusts_cut_log = true);
+    /// A server that has lost its disk founds a group of one beside its own.
+    FoundsAtOnce("founds-at-once", "group-operations", ["one-group"])
+        => Switch(|s| s.group.founds_at_once = true);
+    /// The recorded address of a member does not follow its disk.
+    AddressStays("address-stays", "group-operations", ["group-named", "after exchanged directories"])
+        => Switch(|s| s.group.keeps_addresses = true);
+    /// A member whose maxmemory is too low becomes the primary.
+    ParametersIgnored("parameters-ignored", "group-operations", ["nothing-lost", "with low maxmemory"])
+        => Switch(|s| s.group.ignores_parameters = true);
+    /// A member whose clock is wrong becomes the primary.
+    ClockIgnored("clock-ignored", "group-operations", ["nothing-lost"])
+        => Switch(|s| s.group.ignores_clocks = true);
+    /// GROUP FORCE continues with one log although a longer one is there.
+    ShorterLogForced("shorter-log-forced", "group-operations", ["nothing-lost", "write-survives"])
+        => Switch(|s| s.group.forces_shorter_log = true);
+    /// With rdbchecksum no, the base of a group's log has no checksum.
+    BaseWithoutChecksum("base-without-checksum", "group-operations", ["same-data"])
+        => Switch(|s| s.group.skips_checksum = true);
 }

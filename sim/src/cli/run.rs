@@ -8,7 +8,9 @@ use seawall_checker::notation;
 use seawall_report::files::Files;
 use seawall_sim::events::{self, Request};
 use seawall_sim::explain::promises_of;
-use seawall_sim::scenario::Settings;
+use seawall_sim::scenario::{Scenario, Settings};
+use seawall_sim::shrink::explore;
+use seawall_sim::variation::Variation;
 
 use super::reporter::Reporter;
 use super::{compare, exit_code, find_bug, find_scenario, save, timed};
@@ -24,6 +26,12 @@ pub struct Run {
     /// Inject this bug into the node (see `list`)
     #[arg(long, alias = "plant")]
     bug: Option<String>,
+    /// Leave out parts of the run, or branch it, as `shrink` and --explore print: crash:2..4,1500ms:7
+    #[arg(long)]
+    vary: Option<Variation>,
+    /// Try this many runs from the seed on, most of them branches at rare states. Print the first that fails
+    #[arg(long, value_name = "RUNS", conflicts_with = "vary")]
+    explore: Option<u64>,
     /// Run twice and compare the traces
     #[arg(long)]
     check_determinism: bool,
@@ -40,6 +48,18 @@ pub struct Run {
 pub fn run(arguments: &Run) -> Result<ExitCode, String> {
     let scenario = find_scenario(&arguments.scenario)?;
     let settings = Settings { seed: arguments.seed, plant: find_bug(&arguments.bug)? };
+    let (settings, variation) = match arguments.explore.map(|runs| explore(scenario, settings, runs)) {
+        None => (settings, arguments.vary.clone().unwrap_or_default()),
+        Some((Some(failing), _)) => failing,
+        Some((None, pairs)) => {
+            print_line!("No run has failed. They have met {pairs} pairs of a point and a state.");
+            return Ok(ExitCode::SUCCESS);
+        }
+    };
+    variation.apply(|| run_one(arguments, scenario, settings)).0
+}
+
+fn run_one(arguments: &Run, scenario: &Scenario, settings: Settings) -> Result<ExitCode, String> {
     let mut reporter = Reporter::new(&arguments.files)?;
     let request = match arguments.log {
         true => Request::everything().echo(|line| print_line!("{line}")),

@@ -8,10 +8,13 @@ use seawall_base::text::lines;
 use seawall_scenario::recipes::RECIPES;
 use seawall_sim::scenario::Settings;
 use seawall_sim::shrink::{self, Outcome, Shrunk};
+use seawall_sim::variation::Variation;
 
 use super::{find_bug, find_scenario, save};
 
 const MILLION: u64 = 1_000_000;
+const RUNS_PER_MILLION: u64 = 24;
+const PASSES: &str = "there is nothing to shrink: the run does not fail, or not because of --bug";
 
 #[derive(Debug, Args)]
 pub struct Shrink {
@@ -33,27 +36,46 @@ pub struct Shrink {
     /// End the search when its runs have had this many million entries in their traces
     #[arg(long, default_value_t = shrink::WORK_MAX / MILLION, value_parser = clap::value_parser!(u64).range(1..=MILLION))]
     work: u64,
+    /// Write no file: leave out faults and requests within the scenario, and print the command that repeats that
+    #[arg(long, requires = "scenario", conflicts_with = "output")]
+    within: bool,
+    /// The run has this variation (see `run`). It is shrunk as with --within
+    #[arg(long, requires = "scenario", conflicts_with = "output")]
+    vary: Option<Variation>,
 }
 
 pub fn shrink(arguments: &Shrink) -> Result<ExitCode, String> {
+    if arguments.within || arguments.vary.is_some() {
+        return reduce(arguments);
+    }
     match outcome(arguments)? {
         Outcome::Shrunk(shrunk) => write(&shrunk, arguments.output.as_ref()),
-        Outcome::Passes => {
-            Err("there is nothing to shrink: the run does not fail, or not because of --bug".into())
-        }
+        Outcome::Passes => Err(PASSES.into()),
         Outcome::NotReproduced { check, runs, left_out } => {
             print_line!(
-                "NOT REPRODUCED: the run fails by the check {check}, but its recording did not in {runs} runs."
+                "NOT REPRODUCED by a file: the run fails by the check {check}, but its recording did not in {runs} runs."
             );
             if !left_out.is_empty() {
                 print_line!("A file cannot say: {}.", left_out.join(", "));
             }
-            print_line!(
-                "A file also lacks the checks of the scenario's own clients. Use `run` with the same seed."
-            );
-            Ok(ExitCode::from(3))
+            // A caller that has asked for a file has got none.
+            let status = if arguments.scenario.is_some() { reduce(arguments)? } else { ExitCode::from(3) };
+            Ok(if arguments.output.is_some() { ExitCode::from(3) } else { status })
         }
     }
+}
+
+fn reduce(arguments: &Shrink) -> Result<ExitCode, String> {
+    let scenario = find_scenario(arguments.scenario.as_deref().unwrap_or_default())?;
+    let settings = Settings { seed: arguments.seed.unwrap_or_default(), plant: find_bug(&arguments.bug)? };
+    let (variation, runs_max) =
+        (arguments.vary.clone().unwrap_or_default(), RUNS_PER_MILLION * arguments.work);
+    let reduced = shrink::reduce(scenario, settings, variation, runs_max).ok_or(PASSES)?;
+    print_line!(
+        "{} within the scenario\n{reduced}",
+        if reduced.is_smaller() { "SHRUNK" } else { "NOT SHRUNK" }
+    );
+    Ok(ExitCode::from(if reduced.is_smaller() { 0 } else { 3 }))
 }
 
 fn outcome(arguments: &Shrink) -> Result<Outcome, String> {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use seawall_report::markup::counted;
 use seawall_report::results::{Problem, Suite};
+use seawall_sim::events::Rule;
 
 /// Most kinds of problems that are named.
 const NAMED_MAX: usize = 5;
@@ -22,8 +23,15 @@ fn total(suites: &[Suite]) -> String {
     let failed = problems().filter(|problem| problem.failure.is_some()).count() as u64;
     let took = suites.iter().map(|suite| suite.took).sum::<Duration>().as_secs_f64();
     let (runs, scenarios) = (counted(passed + others, "run"), counted(suites.len() as u64, "scenario"));
+    let late =
+        problems().flat_map(|it| &it.failure).filter(|it| Rule::is_time_limit(&it.check)).count() as u64;
+    let kinds = if late > 0 {
+        format!(". Of the failed, {late} missed a time limit, and {} broke another rule", failed - late)
+    } else {
+        String::new()
+    };
     format!(
-        "{runs} of {scenarios} in {took:.1} s: {passed} passed, {failed} failed, {} inconclusive",
+        "{runs} of {scenarios} in {took:.1} s: {passed} passed, {failed} failed, {} inconclusive{kinds}",
         others - failed
     )
 }

@@ -50,6 +50,9 @@ pub struct Sweep {
     /// below 200 are tried while one is missing
     #[arg(long)]
     every_point: bool,
+    /// List the pairs of actions that no run of a scenario has met
+    #[arg(long)]
+    unmet_pairs: bool,
     #[command(flatten)]
     files: Files,
 }
@@ -173,6 +176,9 @@ impl Sweeper<'_> {
         })?;
         clear_progress();
         print_tally(scenario, &tally, spent());
+        if arguments.unmet_pairs {
+            print_line!("  never met: {}", probe::unmet_pairs(&tally.coverage).join(", "));
+        }
         self.reporter.end(spent())?;
         Ok(tally)
     }

@@ -8,6 +8,7 @@
 //! Turning a finding into its text puts it into the record, if one is kept. Callers may wrap or drop that text.
 //! [`Record::finding`] finds the data again by the text that has reached the verdict.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use super::{Record, sink};
@@ -72,6 +73,20 @@ impl Rule {
     /// The same rule, which is broken by this kind of step. Otherwise it is broken by what the checker has seen.
     pub const fn after(self, step: Step) -> Rule {
         Rule { step: Some(step), ..self }
+    }
+
+    /// Whether the check of this name only says that something has taken too long. All others are about safety.
+    #[doc(hidden)]
+    pub fn is_time_limit(name: &str) -> bool {
+        "cluster-in-time converges failover-time group-failover groups-served healthy-serves primary-named \
+         replacement replica-converges served"
+            .split(' ')
+            .any(|limit| limit == name)
+    }
+
+    /// The rule of the last finding that has become a text.
+    pub(crate) fn take_last() -> Option<Rule> {
+        LAST.take()
     }
 
     /// The finding that this rule is broken now. `text` says how, and becomes the verdict.
@@ -172,8 +187,11 @@ impl Finding {
     }
 }
 
+thread_local!(static LAST: Cell<Option<Rule>> = const { Cell::new(None) });
+
 impl From<Finding> for String {
     fn from(finding: Finding) -> String {
+        LAST.set(Some(finding.rule));
         let text = finding.text.clone();
         sink::with_any(|sink| sink.record.findings.push(finding));
         text

@@ -186,6 +186,8 @@ pub enum What {
     },
     /// A node of a cluster claims this number of slots.
     Slots(usize),
+    /// A step of a member of a group, in words.
+    Member(String),
     /// A key that is followed has changed.
     Key(KeyChange),
     /// A line of the log.

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use seawall_engine::Engine;
+use seawall_ha::group::{Group, Membership};
 use seawall_ha::replication::{Link, ReplicationId};
 
 use super::keys::{self, Followed, Keys};
@@ -44,6 +45,8 @@ struct Seen {
     /// For each group of a sentinel, or for a node of a cluster: its configuration epoch, and the epoch of its vote.
     epochs: Vec<(Option<u64>, Option<u64>)>,
     slots: usize,
+    /// Of a member: its epoch and state, the end of its log, and the members that it names.
+    member: (u64, &'static str, u64, Membership),
     keys: Keys,
 }
 
@@ -126,6 +129,9 @@ impl Server {
 impl Seen {
     fn update(&mut self, engine: &Engine, changes: &mut Vec<What>) {
         self.update_role(engine, changes);
+        if let Some(state) = engine.group.as_ref().filter(|_| engine.has_group_log()) {
+            return self.update_member(&state.group, changes);
+        }
         if let Some(sentinel) = &engine.sentinel {
             for (index, group) in sentinel.groups().enumerate() {
                 let primary = || Some(group.primary().address().host.clone());
@@ -155,12 +161,27 @@ impl Seen {
         }
     }
 
+    fn update_member(&mut self, group: &Group, changes: &mut Vec<What>) {
+        let (epoch, end, commit) =
+            group.raft().map_or((0, 0, 0), |it| (it.ballot().epoch, it.log().end().offset, it.commit()));
+        let (word, members) = (group.state_word(), group.membership());
+        let before = std::mem::replace(&mut self.member, (epoch, word, end, members.clone()));
+        let steps = [
+            ((epoch, word) != (before.0, before.1)).then(|| {
+                format!("is {word} in epoch {epoch}, with a log up to {end} that is committed up to {commit}")
+            }),
+            (end < before.2).then(|| format!("truncates its log from {} to {end}", before.2)),
+            (members != before.3 && end > 0).then(|| format!("has the members {members}")),
+        ];
+        changes.extend(steps.into_iter().flatten().map(What::Member));
+    }
+
     fn update_role(&mut self, engine: &Engine, changes: &mut Vec<What>) {
         let link = engine.replication.upstream.as_ref().map(|upstream| upstream.link);
         let Some(role) = role_of(engine).filter(|role| self.role.as_ref() != Some(role)) else { return };
         changes.push(What::Role(role.clone()));
         self.role = Some(role);
-        if link == Some(Link::Connected) {
+        if link == Some(Link::Connected) && !engine.has_group_log() {
             let is_full = std::mem::take(&mut self.has_snapshot);
             changes.push(What::Resync { is_full, offset: engine.replication.stream.offset() });
         }
@@ -193,7 +214,7 @@ impl Seen {
     }
 }
 
-/// `None` for a replica of a cluster that has not begun to follow its primary.
+/// `None` for a replica of a cluster that has not begun to follow its primary, and for a member without one.
 fn role_of(engine: &Engine) -> Option<Role> {
     let Some(upstream) = &engine.replication.upstream else {
         let is_primary = engine.cluster.as_ref().is_none_or(|cluster| cluster.myself().is_primary());
@@ -203,6 +224,13 @@ fn role_of(engine: &Engine) -> Option<Role> {
             is_primary.then_some(Role::Primary)
         };
     };
+    if let Some(state) = engine.group.as_ref().filter(|_| !engine.follows_outsider()) {
+        let primary = state.group.raft()?.primary().filter(|primary| *primary != state.group.disk())?;
+        return Some(Role::Replica {
+            primary: state.group.membership().get(primary)?.address.host.clone(),
+            is_linked: true,
+        });
+    }
     Some(Role::Replica { primary: upstream.host.clone(), is_linked: upstream.link == Link::Connected })
 }
 

@@ -71,7 +71,7 @@ impl Record {
             }
             What::Started => "starts".into(),
             What::Exited => "exits".into(),
-            What::Error(text) | What::Log(text) => text.clone(),
+            What::Error(text) | What::Log(text) | What::Member(text) => text.clone(),
             What::Role(role) => self.describe_role(role),
             What::Stream { id, offset } => format!("takes replication ID {id} at offset {offset}"),
             What::Resync { is_full: true, offset } => format!("completes a full resync at offset {offset}"),

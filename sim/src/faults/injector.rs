@@ -8,10 +8,8 @@ use seawall_runtime::Runtime;
 
 use super::strike::{Kind, Severity, Striker, Target};
 use super::{Fault, Persistence};
-use crate::client::Client;
-use crate::deployment::{Number, address};
+use crate::deployment::Number;
 use crate::environment::{NodeId, Status};
-use crate::probe::Buggifier;
 use crate::random::Random;
 use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
@@ -41,17 +39,6 @@ pub struct FaultInjector {
 }
 
 impl FaultInjector {
-    /// Injects faults until `stop` is set. The last one is undone before this returns.
-    pub async fn run(self) {
-        // Rare branches end connections, at any server.
-        let _buggifier = (self.spared.is_empty() && self.faults.contains(&Fault::Reset)).then(Buggifier::new);
-        while self.wait_for_turn().await {
-            let fault = self.random.borrow_mut().pick(self.faults);
-            self.sim().count(&format!("fault {}", fault.name()));
-            self.record(fault.name(), self.inflict(fault)).await;
-        }
-    }
-
     /// Injects one of these faults into the primary, for long enough to be noticed.
     pub async fn strike_primary(&self, faults: &[Fault]) {
         let (fault, victim) = (self.random.borrow_mut().pick(faults), self.shared.primary.get());
@@ -81,17 +68,10 @@ impl FaultInjector {
         self.shared.ledger.borrow_mut().fault_ends(window, self.shared.now());
     }
 
-    async fn inflict(&self, fault: Fault) {
-        let Some(victim) = self.victim() else { return };
-        match (fault, fault.kind()) {
-            (_, Some(kind @ Kind::End(_))) => {
-                self.strike(kind, &self.target(kind, victim), self.millis(1, 6000)).await
-            }
-            (_, Some(kind)) => self.strike(kind, &self.target(kind, victim), self.millis(100, 5000)).await,
-            (Fault::Failover, _) => self.failover().await,
-            (Fault::Stop, _) => self.stop(victim).await,
-            _ => self.save(victim).await,
-        }
+    pub(super) async fn inflict(&self, kind: Kind, victim: Number) {
+        let lasting =
+            if matches!(kind, Kind::End(_)) { self.millis(1, 6000) } else { self.millis(100, 5000) };
+        self.strike(kind, &self.target(kind, victim), lasting).await
     }
 
     async fn inflict_on_primary(&self, fault: Fault, victim: Number) {
@@ -120,20 +100,12 @@ impl FaultInjector {
         };
         self.striker().strike(kind, target, lasting, &restart).await;
     }
-
-    async fn save(&self, victim: Number) {
-        let command = self.random.borrow_mut().pick(&["BGSAVE", "BGREWRITEAOF"]);
-        if let Ok(mut client) = Client::connect(address(victim), Duration::from_millis(500)).await {
-            // The node may refuse the command.
-            let _ = client.call(&[command]).await;
-        }
-    }
 }
 
 /// Victims.
 impl FaultInjector {
     /// Picks a node that may be the target of a fault.
-    fn victim(&self) -> Option<Number> {
+    pub(super) fn victim(&self) -> Option<Number> {
         let (all, primary) = (self.unspared(), self.shared.primary.get());
         // The primary is chosen as often as all others together.
         if all.contains(&primary) && self.below(2) == 0 {

@@ -1,6 +1,6 @@
 //! Fault injectors for a deployment. They break links between nodes, processes, clocks and disks.
 //!
-//! Each injector injects one fault after the other, and several run at a time. An injector undoes its own fault when
+//! Each injector plays one episode after the other, and several run at a time. An injector undoes its own fault when
 //! the fault ends, so injectors do not disturb each other. A *spared* node is never the target of a fault. The loss
 //! meter's ledger records when each fault began and ended, and which data a restarted process came back with.
 //!
@@ -9,10 +9,12 @@
 //! | `apply` | changes the world for a fault whose details are all given |
 //! | `strike` | draws the details of a fault, applies it and undoes it. Every random injector calls it |
 //! | `injector` | chooses times, kinds and victims among the servers of a deployment |
+//! | `actions` | the table of actions, and episodes |
 //! | `aimed` | strikes at the moment when a server reaches a named point |
 //! | `sentinels` | chooses times, kinds and victims among sentinels |
 //! | `failover`, `stop` | faults that are commands to a server |
 
+pub(crate) mod actions;
 mod aimed;
 pub(crate) mod apply;
 mod failover;

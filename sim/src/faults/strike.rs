@@ -33,6 +33,10 @@ pub(crate) enum Kind {
     Reset,
     /// One direction of one connection to a peer delivers nothing new. The other connections work.
     DelayedConnection,
+    /// Like that, but it ends when a server is elected, promoted or resynced.
+    HeldConnection,
+    /// The name server is slow, or fails.
+    Names,
     /// Reads and writes on all sockets transfer fewer bytes than they could.
     ShortIo,
     Pause,
@@ -60,6 +64,8 @@ impl Kind {
             Kind::Flapping => "flapping link",
             Kind::Reset => "reset",
             Kind::DelayedConnection => "delayed connection",
+            Kind::HeldConnection => "held connection",
+            Kind::Names => "bad name server",
             Kind::ShortIo => "short I/O",
             Kind::Pause => "pause",
             Kind::End(Harm::PowerLoss) => "power loss",
@@ -133,6 +139,14 @@ impl Striker {
     pub async fn strike(&self, kind: Kind, target: &Target, lasting: Duration, restart: &dyn Fn(NodeId)) {
         let sim = &self.sim;
         match kind {
+            _ if !crate::variation::takes_place(|| kind.name()) => {
+                SimRuntime::sleep(
+                    lasting * u32::from(!matches!(kind, Kind::Reset | Kind::Jump | Kind::Drift)),
+                )
+                .await
+            }
+            Kind::HeldConnection => self.hold_connection(target, lasting).await,
+            Kind::Names => self.break_names(SimRuntime::sleep(lasting)).await,
             Kind::Links(harm) => self.break_links(harm, target, lasting).await,
             Kind::Partition => apply::part(sim, &target.victims, &target.peers, lasting).await,
             Kind::Flapping => self.flap(target).await,
@@ -174,6 +188,24 @@ impl Striker {
         if self.sim.delay_one_connection(&pairs, self.below(u64::MAX), lasting) {
             SimRuntime::sleep(lasting).await;
         }
+    }
+
+    async fn hold_connection(&self, target: &Target, lasting: Duration) {
+        let is_turn =
+            |name: &str| ["primary serves", "promot", "elect", "resync"].iter().any(|it| name.contains(it));
+        let release = SimRuntime::timeout(lasting, self.sim.next_event(move |met| is_turn(met.name)));
+        self.sim
+            .hold_one_connection(&target.pairs().collect::<Vec<_>>(), self.below(u64::MAX), release)
+            .await;
+    }
+
+    pub async fn break_names<T>(&self, meanwhile: impl Future<Output = T>) -> T {
+        let (latency, failure) = self.pick(&[(3000, 0.0), (5000, 1.0), (1, 1.0)]);
+        let (latency, usual) = (Duration::from_millis(latency), crate::LookupSettings::default());
+        self.sim.change_lookups(|it| (it.latency, it.failure) = (latency..latency, failure));
+        let outcome = meanwhile.await;
+        self.sim.change_lookups(|it| (it.latency, it.failure) = (usual.latency, usual.failure));
+        outcome
     }
 
     async fn shorten_io(&self, lasting: Duration) {

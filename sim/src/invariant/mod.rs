@@ -41,7 +41,6 @@ use seawall_checker::durability::Effect;
 use seawall_checker::loss::Ledger;
 use seawall_runtime::Runtime;
 
-use crate::coverage::Counter;
 use crate::deployment::{Deployment, Look, Number};
 use crate::events::{Finding, Rule};
 use crate::observers::Moment;
@@ -103,6 +102,10 @@ struct State {
     compared: Duration,
     resync: resync::Resync,
     broken: Option<String>,
+    /// The names of the rules that a transcript breaks on purpose.
+    exempt: Vec<String>,
+    /// When each node was last seen running.
+    seen_up: Vec<Duration>,
     /// What the limits need besides the servers.
     sentinels: Option<Sentinels>,
     cluster: Option<Rc<RefCell<cluster::Rules>>>,
@@ -120,6 +123,8 @@ impl Onlooker {
             compared: Duration::ZERO,
             resync: resync::Resync::new(nodes),
             broken: None,
+            exempt: Vec::new(),
+            seen_up: vec![Duration::ZERO; nodes],
             sentinels: None,
             cluster: None,
         };
@@ -162,11 +167,20 @@ impl Onlooker {
 
     /// The first violation, if there was one.
     pub fn broken(&self) -> Option<String> {
-        self.state.borrow().broken.clone()
+        self.state.borrow().broken.clone().or_else(crate::replies::broken)
+    }
+
+    pub(crate) fn exempt(&self, rules: &[String]) {
+        self.state.borrow_mut().exempt = rules.to_vec();
     }
 
     /// Reports a violation that other code has found. Only the first one is kept.
     pub fn accuse(&self, what: String) {
+        if let Some(rule) =
+            Rule::take_last().filter(|rule| self.state.borrow().exempt.iter().any(|it| it == rule.name))
+        {
+            return probe::decline(rule.name, "broken on purpose");
+        }
         let (at, nodes, differences) =
             (self.deployment.now(), self.deployment.describe_all(), self.differences());
         self.state
@@ -208,7 +222,8 @@ impl Onlooker {
         }
         let view = View { now: deployment.now(), looks: &looks };
         self.note_changes(state, &view);
-        state.resync.note_resets(deployment.sim().counted(Counter::ResetsInjected));
+        let resets = |id| World::current().on_env(|env| env.node(id).resets);
+        state.resync.note_resets(deployment.ids().into_iter().map(resets));
         let all = view.now - state.compared >= DATA_PERIOD;
         if all {
             state.compared = view.now;
@@ -241,6 +256,7 @@ impl Onlooker {
                 state.shaken[node] = view.now;
             }
             if let Some(look) = look {
+                state.seen_up[node] = view.now;
                 self.count(before, look);
             }
         }
@@ -272,7 +288,12 @@ impl Onlooker {
         let (deployment, shaken) = (&self.deployment, self.state.borrow().shaken.clone());
         let others = (0..deployment.len()).filter(|node| *node != primary);
         let found = others.map(|node| match shaken[node] >= invoked {
-            true => waited::Found::Unknown,
+            // It has been down since before the write.
+            _ if self.state.borrow().seen_up[node] + DATA_PERIOD < invoked => waited::Found::Missing,
+            true => {
+                probe::decline("wait-count", "a replica has restarted or resynced meanwhile");
+                waited::Found::Unknown
+            }
             false => {
                 let held = deployment.inspect(node, |engine| waited::holds(engine, db, effects));
                 held.unwrap_or(waited::Found::Unknown)

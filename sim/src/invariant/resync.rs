@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use seawall_ha::replication::{Answer, Link, ReplicationId};
+use seawall_ha::replication::{Link, ReplicationId};
 
 use super::View;
 use crate::deployment::{Look, Number};
@@ -28,8 +28,8 @@ pub(super) struct Resync {
     /// The last time at which each node began to receive a replication stream, with the number of successive
     /// attempts at that offset.
     began: Vec<Option<Began>>,
-    /// How many connections faults have reset so far.
-    resets: u64,
+    /// How many connections of each node faults have reset so far.
+    resets: Vec<u64>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -62,14 +62,16 @@ impl Resync {
             changed: vec![Duration::ZERO; nodes],
             away_since: vec![Duration::ZERO; nodes],
             began: vec![None; nodes],
-            resets: 0,
+            resets: vec![0; nodes],
         }
     }
 
     /// An attempt that a fault may have ended says nothing about the stream.
-    pub fn note_resets(&mut self, resets: u64) {
-        if std::mem::replace(&mut self.resets, resets) != resets {
-            self.began.fill(None);
+    pub fn note_resets(&mut self, resets: impl Iterator<Item = u64>) {
+        for (node, resets) in resets.enumerate() {
+            if std::mem::replace(&mut self.resets[node], resets) != resets {
+                self.began[node] = None;
+            }
         }
     }
 
@@ -156,14 +158,16 @@ impl Resync {
         if probe::is_taken_since("primary: refuses a partial resync", asks_since.saturating_sub(SUCCESSION)) {
             return Ok(());
         }
-        let answer =
-            upstream.stream.answer(Some(earlier.id()), Some(earlier.offset), upstream.backlog.clone());
-        match answer {
-            Answer::Continue { .. } => Err(PARTIAL.broken(format!(
+        let is_earlier_stream =
+            upstream.stream.second().is_some_and(|(id, end)| id == earlier.id() && earlier.offset <= end);
+        let is_kept =
+            upstream.backlog.as_ref().is_some_and(|kept| (kept.start..=kept.end).contains(&earlier.offset));
+        match is_kept && (earlier.id() == upstream.id() || is_earlier_stream) {
+            true => Err(PARTIAL.broken(format!(
                 "node {node} gets a full resync although node {primary} keeps {:?} of its stream, and it was at {}",
                 upstream.backlog, earlier.offset
             )).servers([primary, node]).into()),
-            Answer::Full(_) => Ok(()),
+            false => Ok(()),
         }
     }
 }

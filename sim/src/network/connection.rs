@@ -86,6 +86,8 @@ pub(super) struct Pipe {
     pub retry: Option<Retry>,
     /// A segment that is sent before this time arrives no earlier.
     pub delayed_until: Nanos,
+    /// Nothing arrives until it is released.
+    pub is_held: bool,
     /// Whether a `Deliver` event is scheduled.
     pub armed: bool,
     /// Whether the sending side will write no more.

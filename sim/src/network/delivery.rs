@@ -35,6 +35,9 @@ impl Network {
     pub fn on_deliver(&mut self, env: &mut Environment, end: End) {
         if let Some(state) = self.connections.get_mut(&end.connection) {
             state.pipes[end.side].armed = false;
+            if state.pipes[end.side].is_held {
+                return;
+            }
         }
         while let Some(due) = self.first_due(end) {
             if due > env.now {
@@ -223,7 +226,7 @@ impl Network {
         self.connections.get(&end.connection)?.pipes[end.side].segments.front().map(|segment| segment.due)
     }
 
-    fn arm(&mut self, env: &mut Environment, end: End, due: Nanos) {
+    pub(super) fn arm(&mut self, env: &mut Environment, end: End, due: Nanos) {
         if let Ok(state) = self.connection_mut(end)
             && !std::mem::replace(&mut state.pipes[end.side].armed, true)
         {

@@ -61,25 +61,34 @@ impl Network {
         for &connection in &numbers {
             self.reset_both(env, connection);
         }
+        [one, other].into_iter().for_each(|node| env.node_mut(node).resets += numbers.len() as u64);
         numbers.len()
     }
 
-    /// Delays one direction of one open connection between these pairs of nodes. Returns its sender and receiver.
-    pub(crate) fn delay_one(
-        &mut self,
-        pairs: &[(NodeId, NodeId)],
-        choice: u64,
-        until: Nanos,
-    ) -> Option<[NodeId; 2]> {
-        let is_meant = |connection: &&mut Connection| {
+    /// One direction of one open connection between these pairs of nodes, with its sender and receiver.
+    pub(crate) fn choose(&self, pairs: &[(NodeId, NodeId)], choice: u64) -> Option<(End, [NodeId; 2])> {
+        let is_meant = |(_, connection): &(&u64, &Connection)| {
             let [one, other] = connection.nodes();
             connection.ends.iter().all(|end| end.state == State::Open)
                 && (pairs.contains(&(one, other)) || pairs.contains(&(other, one)))
         };
-        let mut all: Vec<&mut Connection> = self.connections.values_mut().filter(is_meant).collect();
-        let (index, side) = ((choice / 2).checked_rem(all.len() as u64)? as usize, (choice % 2) as usize);
-        all[index].pipes[side].delayed_until = until;
-        Some([side, 1 - side].map(|side| all[index].nodes()[side]))
+        let all: Vec<_> = self.connections.iter().filter(is_meant).collect();
+        let ((&connection, state), side) =
+            (all[(choice / 2).checked_rem(all.len() as u64)? as usize], (choice % 2) as usize);
+        Some((End { connection, side }, [side, 1 - side].map(|side| state.nodes()[side])))
+    }
+
+    /// What is sent from this end arrives no earlier than at this time.
+    pub(crate) fn delay(&mut self, end: End, until: Nanos) {
+        self.connections
+            .entry(end.connection)
+            .and_modify(|state| state.pipes[end.side].delayed_until = until);
+    }
+
+    /// Holds back what is sent from this end, or releases it.
+    pub(crate) fn hold(&mut self, env: &mut Environment, end: End, is_held: bool) {
+        self.connections.entry(end.connection).and_modify(|state| state.pipes[end.side].is_held = is_held);
+        self.arm(env, end, env.now);
     }
 
     fn ends_of(&self, belongs: impl Fn(Life) -> bool) -> Vec<End> {

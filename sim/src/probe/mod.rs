@@ -25,6 +25,9 @@ pub const PREFIX: &str = "point ";
 /// In a run's coverage, the constants that were small begin with this. Their values stand in the place of counts.
 const TUNED_PREFIX: &str = "tuned ";
 
+/// In a run's coverage, two actions that have overlapped begin with this.
+pub(crate) const PAIR_PREFIX: &str = "pair ";
+
 /// A server has reached a named point.
 #[derive(Clone, Copy, Debug)]
 pub struct Met {
@@ -56,6 +59,7 @@ impl Probe for SimProbe {
         let Some(node) = running_server() else { return };
         let times = on_points(|points| points.meet(node, name)).unwrap_or_default();
         events::met(name);
+        World::moment().into_iter().for_each(|(now, _)| crate::variation::note_point(name, node, now));
         wake_waiters(Met { name, node, times });
     }
 
@@ -186,6 +190,17 @@ impl Drop for Buggifier {
     }
 }
 
+/// Counts that a check has not judged, for this reason.
+pub(crate) fn decline(check: &str, reason: &str) {
+    World::current().on_env(|env| env.coverage.count_named(&format!("{check} not judged ({reason})")));
+}
+
+/// Whether the next round of the client whose code runs takes place.
+pub(crate) fn has_round() -> bool {
+    let name = |world: std::rc::Rc<World>| world.on_env(|env| env.node(world.life().node).name.clone());
+    crate::variation::takes_place(|| format!("{}{}", crate::variation::ROUNDS, name(World::current())))
+}
+
 /// How often a node has met a point in this run.
 pub(crate) fn times_met(node: NodeId, name: &'static str) -> u64 {
     on_points(|points| points.met_by.get(&(node, name)).copied()).flatten().unwrap_or(0)
@@ -201,14 +216,30 @@ pub fn names() -> impl Iterator<Item = &'static str> {
     include_str!(concat!(env!("OUT_DIR"), "/points.txt")).lines()
 }
 
+/// The pairs of the actions in a coverage that have not overlapped.
+#[doc(hidden)]
+pub fn unmet_pairs(coverage: &BTreeMap<String, u64>) -> Vec<String> {
+    let pairs = coverage.keys().filter_map(|name| name.strip_prefix(PAIR_PREFIX));
+    let actions: std::collections::BTreeSet<&str> = pairs.flat_map(|pair| pair.split(" + ")).collect();
+    let all = actions
+        .iter()
+        .flat_map(|one| actions.range(*one..).skip(1).map(move |other| format!("{one} + {other}")));
+    all.filter(|pair| !coverage.contains_key(&format!("{PAIR_PREFIX}{pair}"))).collect()
+}
+
 /// Describes a coverage in one line. The server's points and its small constants are only counted, since they are many.
 pub fn summary(coverage: &BTreeMap<String, u64>) -> String {
     let coverage = write_counts::folded(coverage);
     let count = |prefix| coverage.keys().filter(|name| name.starts_with(prefix)).count();
-    let is_shown = |name: &str| !name.starts_with(PREFIX) && !name.starts_with(TUNED_PREFIX);
+    let is_shown =
+        |name: &str| ![PREFIX, TUNED_PREFIX, PAIR_PREFIX].iter().any(|prefix| name.starts_with(prefix));
     let shown = coverage.iter().filter(|(name, times)| **times > 0 && is_shown(name));
     let mut parts: Vec<String> = shown.map(|(name, times)| format!("{name} {times}")).collect();
-    let counts = [("points of the server", count(PREFIX)), ("small limits", count(TUNED_PREFIX))];
+    let counts = [
+        ("points of the server", count(PREFIX)),
+        ("small limits", count(TUNED_PREFIX)),
+        ("pairs of actions", count(PAIR_PREFIX)),
+    ];
     parts
         .extend(counts.iter().filter(|(_, count)| *count > 0).map(|(what, count)| format!("{what} {count}")));
     parts.join(", ")

@@ -1,6 +1,6 @@
 //! Counts which write commands have changed data while faults were injected, and which reads of modules were answered.
 //!
-//! Simulated nodes get a command table in which each write handler is wrapped. A call counts if the engine has
+//! Simulated nodes get a command table in which each handler is wrapped. A call counts if the engine has
 //! noted a change, and the command came from a client and not from an AOF or a primary.
 //!
 //! The wrapper also panics if a module's command fails after a change. A change that the engine has not noted is not
@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use seawall_commands as commands;
+use seawall_engine::Call;
 use seawall_engine::command::{Command, Flag};
 use seawall_engine::table::CommandTable;
-use seawall_engine::{Call, Failure};
 
 use crate::world::World;
 
@@ -22,18 +22,11 @@ pub const PREFIX: &str = "write command ";
 /// The same for a read of a module.
 pub const READ_PREFIX: &str = "read command ";
 
-static PLAIN: LazyLock<CommandTable> = LazyLock::new(commands::table);
-static WRAPPED: LazyLock<Vec<Command>> =
-    LazyLock::new(|| commands::GROUPS.iter().copied().flatten().map(wrap).collect());
+pub(crate) static PLAIN: LazyLock<CommandTable> = LazyLock::new(commands::table);
 
 thread_local! {
     /// Each run has a thread of its own.
     static IS_COUNTING: Cell<bool> = const { Cell::new(false) };
-}
-
-/// The server's commands, with handlers that count.
-pub(crate) fn commands() -> &'static [Command] {
-    &WRAPPED
 }
 
 /// Counts while this phase of a run lasts.
@@ -82,29 +75,12 @@ pub(crate) fn folded(coverage: &BTreeMap<String, u64>) -> BTreeMap<String, u64> 
     folded
 }
 
-fn wrap(command: &Command) -> Command {
-    let handler =
-        if command.has(Flag::Write) || is_module_read(command) { run_and_count } else { command.handler };
-    // The table lives as long as the program, so the leak is bounded.
-    let subcommands = Vec::leak(command.subcommands.iter().map(wrap).collect());
-    Command { handler, subcommands, ..command.clone() }
-}
-
-fn run_and_count(call: &mut Call<'_>) -> Result<(), Failure> {
-    let parent = PLAIN.find(call.original_name()).expect("both tables have the same commands");
-    let sub = (call.len() > 1).then(|| PLAIN.find_subcommand(parent, call.arg(1))).flatten();
-    let (command, before) = (PLAIN.row(sub.unwrap_or(parent)).command, call.engine.changes);
-    let result = (command.handler)(call);
-    let is_changed = call.engine.changes != before;
-    assert!(
-        !(is_changed && result.is_err() && command.module.is_some()),
-        "{} fails after a change",
-        command.name
-    );
-    if is_changed && !call.engine.is_applying() {
+/// Counts a call of a handler.
+pub(crate) fn note(command: &Command, call: &Call<'_>, is_ok: bool, is_changed: bool) {
+    assert!(is_ok || !is_changed || command.module.is_none(), "{} fails after a change", command.name);
+    if is_changed && command.has(Flag::Write) && !call.engine.is_applying() {
         count(command.name);
-    } else if result.is_ok() && is_module_read(command) {
+    } else if is_ok && is_module_read(command) {
         count_as(READ_PREFIX, command.name);
     }
-    result
 }

@@ -21,6 +21,7 @@ use crate::events::Rule;
 use crate::nemesis::{Fault, Nemesis};
 use crate::options::Options;
 use crate::random::Random;
+use crate::replies;
 use crate::runtime::SimRuntime;
 use crate::server::Process;
 use crate::simulation::{Outcome, Simulation};
@@ -89,7 +90,12 @@ where
     let bug = settings.plant;
     let report = Simulation::run(settings.seed, options, move |sim| {
         sim.stress();
-        simulate(sim, bug)
+        replies::begin();
+        let simulated = simulate(sim, bug);
+        async {
+            let (outcome, seen) = simulated.await;
+            (replies::broken().map_or(outcome, Err), seen)
+        }
     });
     let (trouble, seen) = match report.outcome {
         Outcome::Finished((outcome, seen)) => (outcome.err(), seen),
@@ -193,6 +199,7 @@ impl Trial {
         });
         let clients = clients.collect();
         break_for(self.faults_last, self.faults, sim, node, clients, recorder).await;
+        crate::variation::note_healed();
         let recovered = recover(&rounds).await;
         stop.set(true);
         SimRuntime::sleep(STOPPING_LASTS).await;

@@ -32,6 +32,7 @@ use std::time::Duration;
 use seawall_checker::{History, loss};
 
 use crate::bugs::Bug;
+use crate::variation::Variation;
 
 /// The input of a scenario.
 #[derive(Clone, Copy, Debug, Default)]
@@ -144,6 +145,7 @@ pub const ALL: &[Scenario] = &[
     group::DISKS,
     group::MEMBERSHIP,
     group::REPLICAS,
+    group::operations::SCENARIO,
     group::wild::SCENARIO,
     written::health::SCENARIO,
     access::SCENARIO,
@@ -169,7 +171,9 @@ impl Report {
         let Settings { seed, plant } = self.settings;
         let bug = plant.map(|bug| format!(" --bug {}", bug.name())).unwrap_or_default();
         let name = self.scenario;
-        format!("{} run --scenario {name} --seed {seed}{bug}", program())
+        let varied =
+            Variation::current().filter(|it| *it != Variation::default()).map(|it| format!(" --vary {it}"));
+        format!("{} run --scenario {name} --seed {seed}{bug}{}", program(), varied.unwrap_or_default())
     }
 }
 

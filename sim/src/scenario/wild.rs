@@ -16,6 +16,7 @@ use crate::invariant::SAME_DATA;
 use crate::random::Random;
 use crate::run::Run;
 use crate::runtime::SimRuntime;
+use crate::session::Way;
 use crate::topology::Topology;
 use crate::workload::replicated::Shared;
 use crate::workload::wild::{Contents, Control, Options, PARAMETERS, WildClient, recount};
@@ -64,11 +65,26 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
     pub(super) fn add_wild_client(&self, options: Options) -> Rc<Control> {
         let (run, control) = (self.clone(), Rc::<Control>::default());
         let theirs = control.clone();
-        self.add_client("wild", None, move || {
-            WildClient::new(&run.sim, &run.topology.way(0), options.clone())
-                .work(run.shared.clone(), theirs.clone())
+        let name = options.stays_with.map_or("wild".into(), |node| format!("wild {node}"));
+        self.add_client(&name, options.stays_with, move || {
+            WildClient::new(
+                &run.sim,
+                &options.stays_with.map_or_else(|| run.topology.way(0), Way::Fixed),
+                options.clone(),
+            )
+            .work(run.shared.clone(), theirs.clone())
         });
         control
+    }
+
+    /// Starts a wild client that stays with one server. The seed gives it its habits.
+    pub(super) fn add_resident_client(&self) {
+        let pausing = Options::pausing(Duration::from_millis(self.pick(&[150, 400, 1000])));
+        self.add_wild_client(Options {
+            read_percent: self.pick(&[0, 50, 100, 100]),
+            stays_with: Some(self.any_node()),
+            ..pausing
+        });
     }
 }
 

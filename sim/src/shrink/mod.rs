@@ -12,12 +12,16 @@
 //! | `trial` | plays drafts, and counts the work |
 //! | `edits` | the ways to make a draft smaller or plainer |
 //! | `search` | the order in which they are tried |
+//! | `within` | shrinks a run that no file reproduces |
+//! | `explore` | looks for a failing run by branches |
 
 mod draft;
 mod edits;
+mod explore;
 mod recording;
 mod search;
 mod trial;
+mod within;
 
 use std::fmt;
 
@@ -27,6 +31,11 @@ use crate::scenario::{Judgement, Scenario, Settings, written};
 use draft::Draft;
 pub use trial::Rate;
 use trial::{Check, Trials};
+#[doc(hidden)]
+pub use {
+    explore::explore,
+    within::{Reduced, reduce},
+};
 
 /// The default limit of the search, in entries of the traces of all its runs.
 pub const WORK_MAX: u64 = 2_000_000;

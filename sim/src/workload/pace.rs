@@ -48,5 +48,13 @@ impl Pace {
             _ = SimRuntime::timeout(usual * (self.slowdown.get() - 1), self.hurrying.notified()).await;
         }
         SimRuntime::sleep(usual).await;
+        skip_rounds().await;
+    }
+}
+
+/// Lets the time of the rounds pass that a variation leaves out.
+pub(super) async fn skip_rounds() {
+    while !crate::probe::has_round() {
+        SimRuntime::sleep(Duration::from_millis(60)).await;
     }
 }

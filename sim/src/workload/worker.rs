@@ -28,6 +28,7 @@ pub(super) async fn connect_to(address: SocketAddr, db: usize) -> io::Result<Cli
 
 pub(super) async fn pause(length_us: u64) {
     SimRuntime::sleep(Duration::from_micros(length_us)).await;
+    super::pace::skip_rounds().await;
 }
 
 /// Declares the type `Worker` of a workload. The workload adds the method `round`, which sends calls over a

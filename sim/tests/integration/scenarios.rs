@@ -49,7 +49,7 @@ scenario_tests! {
     cluster_failover cluster_failures cluster_limits cluster_handovers cluster_moves cluster_membership
     cluster_size
     replication_wild cluster_wild group_wild replication_modules cluster_modules swarm
-    group group_restarts group_disks group_membership group_replicas
+    group group_restarts group_disks group_membership group_replicas group_operations
     access_rules tls_streams lanes transcripts pairs rolling_restart
 }
 

@@ -121,20 +121,20 @@ impl Group {
         Some((members.iter().map(place).collect(), format!("{} has moved to {new}", member.address)))
     }
 
-    /// Another address of the list, at which a member answers, and which it names as its own. A name server with old
+    /// Another address at which a member answers: one that it names as its own, or the list's spelling of the old one.
+    /// A name server with old
     /// answers shows only the first, and a copy of the disk takes no part.
     pub(super) fn new_address_of(&self, member: &Member) -> Option<&Address> {
         let (list, is_it) =
             (&self.settings.list, |it: &Hello| it.disk == member.disk && it.group == self.id());
         let is_there = self.links.hello_at(&member.address).is_some_and(is_it) || self.faults.keeps_addresses;
         let takes_part = self.follower(member.disk).is_none_or(|it| it.is_heard && it.acknowledged > 0);
-        if list.contains(&member.address) && (is_there || !takes_part) {
+        if is_there && list.contains(&member.address) || !takes_part {
             return None;
         }
-        let mut found = self.links.answering().filter(|(at, it)| list.contains(at) && is_it(it));
-        found
-            .find(|(at, it)| it.address.as_ref() == Some(at) || !list.contains(&member.address))
-            .map(|(at, _)| at)
+        let is_new = |at: &Address| *at != member.address && (list.contains(at) || !is_there);
+        let mut found = self.links.answering().filter(|(at, it)| is_new(at) && is_it(it));
+        found.find(|(at, it)| is_there || it.address.as_ref() == Some(at)).map(|(at, _)| at)
     }
 }
 

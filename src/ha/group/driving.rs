@@ -163,6 +163,10 @@ impl Group {
             sometimes!("group: primary is silent");
             self.step(Input::Lost(primary), now);
         }
+        if self.local.is_current && std::mem::take(&mut self.timers.waits_for_load) {
+            let loaded = now + self.first_delay();
+            self.timers.campaign_at = self.timers.campaign_at.map(|at| at.min(loaded));
+        }
         if self.timers.campaign_at.is_some_and(|at| at <= now) {
             self.timers.campaign_at = Some(now + self.jittered(self.settings.timeout / 20));
             if self.may_campaign(now) {
@@ -246,6 +250,7 @@ impl Group {
 
     fn campaign_delay(&mut self, before: Seen) -> Duration {
         let (timeout, Seen { ballot, candidacy, .. }) = (self.settings.timeout, self.timers.seen);
+        self.timers.waits_for_load = false;
         match candidacy {
             Some(true) => self.jittered(timeout / 20),
             Some(false) => {
@@ -265,10 +270,12 @@ impl Group {
         let (timeout, membership) = (self.settings.timeout, self.membership());
         let mut others: Vec<_> =
             membership.voters().filter(|voter| Some(*voter) != self.timers.last_primary).collect();
-        others.sort_by_key(|voter| self.obstacles_of(*voter).worst());
+        // After a restart of all, clients still dial the last primary.
+        let former = self.state.ballot.vote.filter(|_| self.timers.last_primary.is_none());
+        others.sort_by_key(|voter| (self.obstacles_of(*voter).worst(), Some(*voter) != former));
         let rank = others.iter().take_while(|voter| **voter != self.disk()).count() as u32;
-        let is_loading = !self.local.is_current && !self.is_without_data(self.disk());
-        let loading = if is_loading { timeout / 2 } else { Duration::ZERO };
+        self.timers.waits_for_load = !self.local.is_current && !self.is_without_data(self.disk());
+        let loading = if self.timers.waits_for_load { timeout / 2 } else { Duration::ZERO };
         self.jittered(timeout / 200) + timeout / 40 * rank + loading
     }
 }

@@ -27,6 +27,8 @@ pub(super) struct Timers {
     pub commit_saved_at: Monotonic,
     /// When this member stands for election. `None` while it hears a primary.
     pub campaign_at: Option<Monotonic>,
+    /// That time is later because its data are being loaded.
+    pub waits_for_load: bool,
     /// The elections that it has begun since it last heard a primary.
     pub candidacies: u32,
     /// Since when it has heard no primary, and which one it heard last.

@@ -86,9 +86,7 @@ impl Group {
 
     /// Limits and policies mean nothing at a member that keeps only the log.
     fn about_parameters(&self, member: &Member) -> Option<String> {
-        let hello = self
-            .hello_of(member.disk)
-            .filter(|it| it.parameters != self.parameters && !self.faults.ignores_parameters)?;
+        let hello = self.hello_of(member.disk).filter(|it| it.parameters != self.parameters)?;
         let have_data = !self.settings.keeps_only_log && !hello.obstacles.has(Obstacle::NoData);
         let describe = |[name, own, theirs]: [&str; 3]| match name {
             _ if !have_data && !matches!(name, "group-timeout" | "databases") => None,
@@ -103,7 +101,7 @@ impl Group {
     fn about_clock(&self, member: &Member) -> Option<String> {
         let lead_ms = self.clocks.lead_ms(member.disk, self.local.wall_less_monotonic_ms)?;
         let (size_ms, side) = (lead_ms.saturating_abs(), if lead_ms > 0 { "ahead of" } else { "behind" });
-        (size_ms > WARNED_MS && self.is_up(member.disk) && !self.faults.ignores_clocks).then(|| {
+        (size_ms > WARNED_MS && self.is_up(member.disk)).then(|| {
             format!(
                 "The clock of {} is {} s {side} this server's.",
                 member.address,

@@ -13,7 +13,7 @@
 mod files;
 mod loads;
 mod state;
-mod twin;
+pub(super) mod twin;
 mod writes;
 
 pub(super) use files::Files;

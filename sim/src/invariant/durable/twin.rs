@@ -10,16 +10,17 @@ use std::task::{Context, Wake, Waker};
 
 use seawall_commands as commands;
 use seawall_config::Config;
+use seawall_engine::group::Data;
 use seawall_engine::{Engine, Identity};
 use seawall_node::{Faults, Node, NodeOptions};
 
+pub(super) use crate::bare_engine::apart;
 use crate::clock::Nanos;
 use crate::coverage::Counter;
 use crate::options::Options;
 use crate::runtime::SimRuntime;
 use crate::tasks::LocalFuture;
 use crate::world::{Host, World};
-use crate::{events, probe};
 
 /// The twin's wall clock is ten years behind, so that no key expires while it is compared.
 const BEHIND_MICROS: i64 = 10 * 365 * 86_400 * 1_000_000;
@@ -33,7 +34,7 @@ pub(super) type Remains = Vec<(PathBuf, Vec<u8>)>;
 type Started = Rc<RefCell<Option<Result<Rc<Node<SimRuntime>>, String>>>>;
 
 /// The configuration of a node, without all that its twin does not need to load the data.
-pub(super) fn config_like(original: &Config, has_aof: bool) -> Config {
+pub(in crate::invariant) fn config_like(original: &Config, has_aof: bool) -> Config {
     let (mut config, usual) = (original.clone(), Config::default());
     (config.port, config.bind, config.tls) = (usual.port, usual.bind.clone(), usual.tls.clone());
     config.http = usual.http.clone();
@@ -46,7 +47,11 @@ pub(super) fn config_like(original: &Config, has_aof: bool) -> Config {
 }
 
 /// Starts a twin, and reads its engine as soon as it has loaded these files. Returns why it does not start.
-pub(super) fn load<T>(files: &Remains, config: Config, look: impl FnOnce(&Engine) -> T) -> Result<T, String> {
+pub(in crate::invariant) fn load<T>(
+    files: &Remains,
+    config: Config,
+    look: impl FnOnce(&Engine) -> T,
+) -> Result<T, String> {
     apart(|| {
         let executor = Rc::new(Executor::default());
         let world = World::new(0, Options::default(), executor.clone());
@@ -61,11 +66,6 @@ pub(super) fn load<T>(files: &Remains, config: Config, look: impl FnOnce(&Engine
         World::enter(outer);
         seen
     })
-}
-
-/// Runs code of the server so that it leaves no event, and meets no probe point.
-pub(super) fn apart<T>(action: impl FnOnce() -> T) -> T {
-    probe::unobserved(|| events::sink::unrecorded(action))
 }
 
 fn start(world: &Rc<World>, files: &Remains, config: Config) -> Started {
@@ -95,7 +95,10 @@ async fn serve(config: Config, started: Started) {
 
 fn has_loaded(started: &Started) -> bool {
     match &*started.borrow() {
-        Some(Ok(node)) => node.inspect(|engine| engine.persistence.loading().is_none()),
+        Some(Ok(node)) => node.inspect(|engine| match &engine.group {
+            Some(state) => state.group.has_stopped() || !state.group.has_log() || state.data != Data::Invalid,
+            None => engine.persistence.loading().is_none(),
+        }),
         Some(Err(_)) => true,
         None => false,
     }

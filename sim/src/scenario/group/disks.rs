@@ -68,18 +68,8 @@ fn change_files(run: &Run<Group>, node: Number, harm: &str) {
         "shortened AOF" => {
             files.iter().filter(|path| is_log(path)).for_each(|path| drop(sim.write_file(machine, path, b"")))
         }
-        "copy" => copy_disk(run, (node + 1) % run.deployment.len(), node),
+        "copy" => put_files(run, node, &files_of(run, (node + 1) % run.deployment.len())),
         _ => {}
-    }
-}
-
-/// An operator fills a new disk from a member that is running.
-fn copy_disk(run: &Run<Group>, from: Number, to: Number) {
-    for path in node_files::files(&run.sim, run.machine(from)) {
-        let bytes = run.sim.read_file(run.machine(from), &path).unwrap_or_default();
-        run.sim
-            .write_file(run.machine(to), &path, &bytes)
-            .unwrap_or_else(|e| panic!("no file {path:?}: {e}"));
     }
 }
 
@@ -113,4 +103,36 @@ pub(super) fn wipe_majority(run: &Run<Group>) -> Pending<'_, Result<(), String>>
         }
         Ok(())
     })
+}
+
+pub(super) type Files = Vec<(PathBuf, Vec<u8>)>;
+
+pub(super) fn files_of(run: &Run<Group>, node: Number) -> Files {
+    let read = |path: PathBuf| run.sim.read_file(run.machine(node), &path).ok().map(|bytes| (path, bytes));
+    node_files::files(&run.sim, run.machine(node)).into_iter().filter_map(read).collect()
+}
+
+/// Kills a server, and gives it a disk with these files.
+pub(super) fn put_files(run: &Run<Group>, node: Number, files: &Files) {
+    apply::end_process(&run.sim, run.machine(node), Harm::Wipe);
+    run.topology.rules.borrow_mut().tampered.push(node);
+    for (path, bytes) in files {
+        run.sim.write_file(run.machine(node), path, bytes).expect("an empty disk takes any file");
+    }
+}
+
+/// Kills a server, and changes the latest of its files with this ending that `change` accepts.
+pub(super) fn edit_file(
+    run: &Run<Group>,
+    node: Number,
+    ending: &str,
+    change: impl Fn(&mut Vec<u8>) -> Option<()>,
+) {
+    let mut files = files_of(run, node);
+    files.sort_by_key(|(path, _)| std::cmp::Reverse((path.as_os_str().len(), path.clone())));
+    files
+        .iter_mut()
+        .filter(|(path, _)| path.to_string_lossy().ends_with(ending))
+        .find_map(|(_, bytes)| change(bytes));
+    put_files(run, node, &files);
 }

@@ -3,40 +3,44 @@
 //! Every member has a client of its own with reads and writes, which stays with it in a partition. Further writers
 //! go to the latest primary. The invariants of [`crate::invariant::group`] are checked all the time.
 
+mod conditions;
 mod disks;
+mod incidents;
 mod members;
+pub(super) mod operations;
 mod operator;
 mod output;
+mod pool;
 pub(super) mod wild;
+mod writers;
 
 use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall_checker::{History, StringKey};
+use seawall_checker::History;
 
-use super::harness::{self, Judged};
-use super::metered::{self, Seen};
-use super::{Judgement, Scenario};
+use super::Scenario;
+use super::harness;
+use super::metered::Seen;
 use crate::bugs::Bug;
 use crate::deployment::{Deployment, Number, address, name_of};
-use crate::events::Rule;
+use crate::faults::actions::Action;
 use crate::faults::{Fault, Persistence};
 use crate::random::Random;
 use crate::run::Run;
 use crate::simulation::Simulation;
 use crate::topology::{Group, Pending, Topology};
-use crate::workload::replicated::{Asks, Reader, Writer};
+use crate::workload::replicated::Reader;
 use crate::workload::wild::Options;
 use crate::workload::{Recorder, strings};
-
-pub(super) const NOTHING_LOST: Rule =
-    Rule::new("nothing-lost", "A group loses no acknowledged write.").of("P14");
+pub(super) use writers::NOTHING_LOST;
+use writers::{ACKNOWLEDGED_MIN, add_writer, judge};
 
 /// How long the phase with faults takes.
-const FAULTS_LAST: Duration = Duration::from_secs(16);
-/// A run in which fewer writes were acknowledged proves nothing.
-const ACKNOWLEDGED_MIN: usize = 20;
+const FAULTS_LAST: Duration = Duration::from_secs(12);
+
+type Operation = fn(&Run<Group>) -> Pending<'_, Result<(), String>>;
 
 /// What differs between the scenarios.
 struct Mode {
@@ -47,10 +51,10 @@ struct Mode {
     others: Others,
     /// The faults of each injector.
     injectors: &'static [&'static [Fault]],
-    /// What an operator does meanwhile, again and again.
-    meanwhile: fn(&Run<Group>) -> Pending<'_, Result<(), String>>,
+    /// What an operator does meanwhile, again and again. Other actions overlap with it.
+    meanwhile: (&'static str, Operation),
     /// What it does when the faults are over, and the group is in order.
-    afterwards: fn(&Run<Group>) -> Pending<'_, Result<(), String>>,
+    afterwards: Operation,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -85,7 +89,7 @@ scenarios! {
         members: &[3, 3, 5],
         others: Others::None,
         injectors: &[Fault::HARMLESS, Fault::NETWORK],
-        meanwhile: operator::depose,
+        meanwhile: ("deposed primary", operator::depose),
         afterwards: operator::time_failover,
     };
     RESTARTS: "A group whose members are killed, stopped and lose their power, also all at once, during rewrites \
@@ -95,7 +99,7 @@ scenarios! {
         members: &[3, 3, 3, 5],
         others: Others::None,
         injectors: &[Fault::ALL_BUT_FAILOVER, ENDS],
-        meanwhile: operator::restart,
+        meanwhile: ("restart", operator::restart),
         afterwards: operator::time_failover,
     };
     DISKS: "A group whose disks are wiped, damaged, copied, full or failing, one after the other. Members replace \
@@ -105,7 +109,7 @@ scenarios! {
         members: &[3, 3, 5],
         others: Others::None,
         injectors: &[Fault::HARMLESS],
-        meanwhile: disks::harm_one,
+        meanwhile: ("lost disk", disks::harm_one),
         afterwards: disks::wipe_majority,
     };
     MEMBERSHIP: "Servers join and leave a group, and are removed, under faults. Nothing is lost, and each key is \
@@ -115,7 +119,7 @@ scenarios! {
         members: &[3],
         others: Others::Spares,
         injectors: &[Fault::ALL_BUT_FAILOVER],
-        meanwhile: members::change,
+        meanwhile: ("change of members", members::change),
         afterwards: operator::nothing,
     };
     REPLICAS: "A running primary becomes a group by FAILOVER. Ordinary replicas follow members, and clients read at \
@@ -125,7 +129,7 @@ scenarios! {
         members: &[3],
         others: Others::Replicas,
         injectors: &[Fault::ALL_BUT_FAILOVER],
-        meanwhile: operator::depose,
+        meanwhile: ("deposed primary", operator::depose),
         afterwards: operator::nothing,
     };
 }
@@ -203,6 +207,7 @@ fn nodes(mode: &Mode, count: usize, random: &mut Random) -> Vec<(String, Option<
 fn add_clients(run: &Run<Group>, mode: &Mode, recorder: &Recorder) {
     (0..2).for_each(|number| add_writer(run, number));
     run.add_wild_client(Options::pausing(Duration::from_millis(800)));
+    run.add_resident_client();
     if mode.others == Others::Replicas {
         let (sim, shared) = (run.sim.clone(), run.shared.clone());
         run.add_client("reader", None, move || {
@@ -211,22 +216,6 @@ fn add_clients(run: &Run<Group>, mode: &Mode, recorder: &Recorder) {
     } else {
         (0..run.deployment.len()).for_each(|node| add_worker(run, node, recorder.clone()));
     }
-}
-
-fn add_writer(run: &Run<Group>, number: usize) {
-    let (sim, shared, rounds) = (run.sim.clone(), run.shared.clone(), run.expect_answers());
-    run.add_client(&format!("writer {number}"), None, move || {
-        let (shared, random) = (shared.clone(), sim.random("writer", number as u64));
-        Writer {
-            shared,
-            random,
-            asks: Asks::Nothing,
-            db: number,
-            only_scripts: false,
-            rounds: rounds.clone(),
-        }
-        .work()
-    });
 }
 
 /// Its keys are apart from those of the loss meter, in a database of their own.
@@ -240,31 +229,43 @@ fn add_worker(run: &Run<Group>, node: Number, recorder: Recorder) {
 }
 
 async fn fail(run: &Run<Group>, mode: &'static Mode) -> Result<(), String> {
-    let (stop, until) = (Rc::new(Cell::new(false)), run.now() + FAULTS_LAST);
-    for (number, faults) in (0..).zip(mode.injectors) {
+    let stop = Rc::new(Cell::new(false));
+    let own = incidents::OVERLAPPING.map(|(name, incident)| action(run, name, incident));
+    for (number, faults) in (0..).zip(&mode.injectors[1..]) {
         run.inject(run.injector(number, faults, &stop).run());
     }
-    run.inject(run.injector(60, mode.injectors[0], &stop).run_aimed());
-    while run.now() < until {
-        run.pass(Duration::from_millis(1 + run.below(2500))).await?;
-        (mode.meanwhile)(run).await?;
+    let leading = [
+        vec![action(run, mode.meanwhile.0, |run, _| mode.meanwhile.1(run))],
+        mode.injectors[0].iter().map(|it| Action::Fault(*it)).collect(),
+    ];
+    for (number, leading) in (50..).zip(leading) {
+        let (injector, own) =
+            (run.injector(number, mode.injectors[0], &stop), [own.clone(), own.clone()].concat());
+        run.inject(async move { injector.run_episodes(&leading, &own).await });
     }
+    run.inject(run.injector(60, mode.injectors[0], &stop).run_aimed());
+    run.pass(FAULTS_LAST).await?;
     stop.set(true);
-    run.finish_faults(Duration::ZERO).await?;
+    run.finish_faults(Duration::from_secs(20)).await?;
     run.heal();
     run.recover().await?;
     (mode.afterwards)(run).await
 }
 
-fn judge((seen, history): (Seen, History)) -> Judged {
-    let judged = metered::judge(seen);
-    let lost = judged.loss.as_ref().map_or(0, |report| report.total().lost);
-    let judgement = match judged.judgement {
-        Judgement::Passed if lost > 0 => {
-            Judgement::Failed(NOTHING_LOST.broken(format!("{lost} acknowledged writes are lost")).into())
-        }
-        Judgement::Passed => harness::judge_order(&history, &StringKey, "key", 0),
-        other => other,
-    };
-    Judged { judgement, history, ..judged }
+/// An error of it ends the run.
+fn action(
+    run: &Run<Group>,
+    name: &'static str,
+    act: impl Fn(&Run<Group>, Number) -> Pending<'_, Result<(), String>> + Copy + 'static,
+) -> Action {
+    let run = run.clone();
+    Action::Own(
+        name,
+        Rc::new(move |node| {
+            let run = run.clone();
+            Box::pin(
+                async move { act(&run, node).await.unwrap_or_else(|why| run.shared.onlooker.accuse(why)) },
+            )
+        }),
+    )
 }

@@ -24,14 +24,11 @@ const IN_TIME: Rule = Rule::new(
 
 const STAYS: Rule = Rule::new("primary-stays", "A primary that a majority hears keeps its role.").of("P14");
 
-const FRESH: Rule =
-    Rule::new("fresh-read", "A read sees the last acknowledged write, whatever the clocks do.").of("P14");
-
 /// Half a second for an election, and a hiccup of a processor.
 const AFTER_KILL_MAX: Duration = Duration::from_millis(500);
 const STOP_MAX: Duration = Duration::from_secs(60);
 
-type Step<'a> = Pending<'a, Result<(), String>>;
+pub(super) type Step<'a> = Pending<'a, Result<(), String>>;
 
 pub(super) fn nothing(_: &Run<Group>) -> Step<'_> {
     Box::pin(async { Ok(()) })
@@ -87,30 +84,17 @@ pub(super) fn reconnect(run: &Run<Group>, node: Number) {
     run.sim.join(&[run.machine(node)], &all.filter(|id| *id != run.machine(node)).collect::<Vec<_>>());
 }
 
-/// The old primary's clock is so slow that it does not step down in time. It must not answer a read all the same.
+/// The old primary's clock is so slow that it does not step down in time. It gets a read after its successor a write.
 async fn read_at_deposed(run: &Run<Group>) -> Result<(), String> {
-    let (old, value) = (run.shared.primary.get(), run.shared.new_value());
+    let old = run.shared.primary.get();
     run.sim.set_clock_drift(run.machine(old), -900_000_000);
-    let mut read = None;
-    if let Some(new) = replace(run, old, async {}).await?
-        && ask(new, &["SET", "unnoted:latest", &value]).await.is_some_and(|reply| reply.as_error().is_none())
-        && run.topology.serves(old)
-    {
-        run.sim.count("read at a deposed primary");
-        read = ask(old, &["GET", "unnoted:latest"]).await.filter(|reply| reply.as_error().is_none());
+    if let Some(new) = replace(run, old, async {}).await? {
+        ask(new, &["INCR", "unnoted:latest"]).await;
+        ask(old, &["GET", "unnoted:latest"]).await;
     }
     run.sim.set_clock_drift(run.machine(old), 0);
     reconnect(run, old);
-    match read.filter(|reply| reply.as_bytes() != Some(value.as_bytes()) && !allows_stale_reads(run, old)) {
-        Some(reply) => {
-            Err(FRESH.broken(format!("node {old} answers a stale read with {reply:?}")).servers([old]).into())
-        }
-        None => Ok(()),
-    }
-}
-
-fn allows_stale_reads(run: &Run<Group>, node: Number) -> bool {
-    run.deployment.inspect(node, |engine| engine.config.group.replica_reads) != Some(false)
+    Ok(())
 }
 
 /// [`replace`], while the old primary gets a long write that is never committed.
@@ -166,7 +150,7 @@ pub(super) fn restart(run: &Run<Group>) -> Step<'_> {
 }
 
 /// SIGTERM. A pause or a slow disk delays the end.
-async fn stop(run: &Run<Group>, node: Number) -> Result<(), String> {
+pub(super) async fn stop(run: &Run<Group>, node: Number) -> Result<(), String> {
     let life = run.deployment.life(node);
     run.deployment.terminate(node);
     let has_ended = || !run.deployment.is_up(node) || run.deployment.life(node) != life;

@@ -8,14 +8,10 @@ use super::operator::{reconnect, replace, timeout};
 use crate::client::Client;
 use crate::deployment::{Number, address};
 use crate::events::Rule;
+use crate::replies::NO_LEAK;
 use crate::run::Run;
 use crate::session::words;
 use crate::topology::{Group, ask};
-
-const NO_LEAK: Rule = Rule::new("no-leak", "No output shows what is not committed.").of("P14");
-
-const REFUSAL_HOLDS: Rule =
-    Rule::new("refusal-holds", "A write that is refused has had no effect.").of("P14");
 
 const STAYS_EXPIRED: Rule =
     Rule::new("stays-expired", "A key is not seen again after a nil, whatever the clocks do.").of("P14");
@@ -32,7 +28,6 @@ pub(super) async fn try_leaks(run: &Run<Group>) -> Result<(), String> {
         0 => (vec![write, words(&["PSYNC", "?", "-1"])], None),
         1 => (vec![write, words(&["SHUTDOWN", "NOSAVE", "NOW"])], None),
         2 | 5 => (vec![write], Some(words(&["LLEN", "unnoted:leak"]))),
-        3 => return lose_answers(run, old).await,
         _ => (vec![words(&["EVAL", LONG_SCRIPT, "0"])], None),
     };
     if asked.is_none() && other.call(&["SUBSCRIBE", "leak"]).await.is_err() {
@@ -60,25 +55,6 @@ fn is_refusal(reply: &Value) -> bool {
 async fn connect_both(node: Number, patience: Duration) -> Option<(Client, Client)> {
     let connect = || Client::connect(address(node), patience);
     connect().await.ok().zip(connect().await.ok())
-}
-
-/// A write reaches the followers, and their answers are lost. It survives, so it must not be refused.
-async fn lose_answers(run: &Run<Group>, old: Number) -> Result<(), String> {
-    let Ok(mut client) = Client::connect(address(old), 3 * timeout(run)).await else { return Ok(()) };
-    let others = run.deployment.ids().into_iter().filter(|id| *id != run.machine(old));
-    others.for_each(|other| run.sim.set_cut(other, run.machine(old), true));
-    let reply = client.call(&["SET", "unnoted:refused", "1"]).await;
-    run.sim.heal();
-    run.recover().await?;
-    let exists =
-        ask(run.shared.primary.get(), &["EXISTS", "unnoted:refused"]).await == Some(Value::Integer(1));
-    match reply {
-        Ok(reply) if reply.as_error().is_some() && exists => Err(REFUSAL_HOLDS
-            .broken(format!("node {old} has refused a write that has survived"))
-            .servers([old])
-            .into()),
-        _ => Ok(()),
-    }
 }
 
 /// A key expires at a primary whose clock is ahead. Right after the nil, a member with a right clock takes over.

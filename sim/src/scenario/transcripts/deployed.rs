@@ -48,6 +48,7 @@ pub(super) async fn start(
     deployment.ids().into_iter().chain(sentinels.ids()).for_each(|machine| sim.spare_hiccups(machine));
     let run = Run::new(topology_of(&deployment, &sentinels, layout), Persistence::None);
     let commands = Rc::new(Commands::new(&run, sentinels, layout.clone()));
+    run.shared.onlooker.exempt(&layout.exempt);
     run.topology.form().await?;
     commands.await_order().await?;
     if layout.kind == Kind::Group {

@@ -8,7 +8,7 @@ use crate::deployment::{self, Number};
 use crate::sentinels::{self, GROUP};
 
 const USAGE: &str = "the topology is `servers N`, `replicated N`, `sentinel SERVERS SENTINELS`, `cluster SHARDS NODES` \
-    or `group N`, with numbers from 1 to 16. `spare N` and then `without-invariants` may follow";
+    or `group N`, with numbers from 1 to 16. `spare N` and then `without RULE...` may follow";
 const COUNT_MAX: usize = 16;
 /// Each server has these lines before those of the transcript.
 const CONFIG: &str = "save ''\nenable-debug-command yes\nrepl-diskless-sync-delay 0\n";
@@ -34,6 +34,8 @@ pub(super) struct Layout {
     /// The sentinel.conf of each sentinel.
     pub sentinels: Vec<String>,
     pub has_invariants: bool,
+    /// The names of the rules that the transcript breaks on purpose.
+    pub exempt: Vec<String>,
     /// `down-after-milliseconds` or `cluster-node-timeout`
     pub timeout: Duration,
 }
@@ -71,6 +73,8 @@ impl Layout {
     }
 
     fn parse(line: &str) -> Option<Layout> {
+        let (line, exempt) = line.split_once(" without ").unwrap_or((line, ""));
+        let exempt = exempt.split_whitespace().map(String::from).collect();
         let (line, has_invariants) =
             line.trim().strip_suffix(" without-invariants").map_or((line, true), |it| (it, false));
         let (line, spare) =
@@ -78,7 +82,7 @@ impl Layout {
         let (kind, members) = kind_of(line)?;
         let servers = (0..members + spare).map(|own| first_lines(kind, members, own)).collect();
         let sentinels = sentinel_files(kind);
-        Some(Layout { kind, members, servers, sentinels, has_invariants, timeout: TIMEOUT })
+        Some(Layout { kind, members, servers, sentinels, has_invariants, exempt, timeout: TIMEOUT })
     }
 
     /// Whether the deployment has this server or sentinel.

@@ -113,9 +113,10 @@ pub(super) fn transaction(requests: Vec<Words>, key: &str, random: &mut Random) 
 }
 
 /// The requests as calls of a script or function. Only `key` is declared.
-pub(super) fn script(requests: Vec<Words>, key: &str, random: &mut Random) -> Vec<Words> {
-    let (is_function, ending) = (random.percent(40), random.below(5).to_string());
-    let mut call = words(&if is_function { ["FCALL", "wild0"] } else { ["EVAL", SCRIPT] });
+pub(super) fn script(requests: Vec<Words>, key: &str, writes: bool, random: &mut Random) -> Vec<Words> {
+    let (is_function, ending) = (writes && random.percent(40), random.below(5).to_string());
+    let script = [if writes { "" } else { "#!lua flags=no-writes,allow-cross-slot-keys\n" }, SCRIPT].concat();
+    let mut call = words(&if is_function { ["FCALL", "wild0"] } else { ["EVAL", &script] });
     call.extend(words(&["1", key, &ending]));
     for request in requests.into_iter().filter(|request| request.len() < SCRIPT_WORDS_MAX) {
         call.push(request.len().to_string().into_bytes());

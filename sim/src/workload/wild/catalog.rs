@@ -3,17 +3,15 @@
 
 use std::sync::OnceLock;
 
-use seawall_base::protocol::client::{Decoder, Value};
+use seawall_base::protocol::client::Value;
 use seawall_base::protocol::request::OwnedRequest;
 use seawall_commands as commands;
-use seawall_config::Config;
 use seawall_differential::grammar::{Form, Grammar};
 use seawall_engine::command::{Command, Flag};
-use seawall_engine::session::User;
-use seawall_engine::{Engine, Identity};
-use seawall_runtime::{Address, Now};
+use seawall_runtime::Now;
 
 use super::modules;
+use crate::bare_engine::{BareEngine, decoded};
 use crate::world::World;
 
 /// The group whose commands work on keys of any type.
@@ -91,13 +89,7 @@ fn entry_of(form: Form) -> Option<Entry> {
 }
 
 fn command_docs() -> Value {
-    let mut engine = Engine::new(Config::default(), commands::table(), Identity::default(), 0);
-    let (address, now) = (Address::Unix("catalog".into()), Now::default());
-    let client = engine.sessions.open(address.clone(), address, Some(User::Default), now);
-    let (request, mut reply) = (["COMMAND", "DOCS"].iter().collect::<OwnedRequest>(), Vec::new());
-    let prepared = engine.prepare(0, request.request());
-    engine.run(client, request.request(), prepared, &mut reply, now);
-    let mut decoder = Decoder::default();
-    decoder.feed(&reply);
-    decoder.next().ok().flatten().expect("COMMAND DOCS has a complete reply")
+    let request: OwnedRequest = ["COMMAND", "DOCS"].iter().collect();
+    let reply = BareEngine::new().run(request.request(), Now::default()).unwrap_or_default();
+    decoded(&reply).expect("COMMAND DOCS has a complete reply")
 }

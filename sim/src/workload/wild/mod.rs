@@ -63,6 +63,10 @@ pub(crate) struct Options {
     pub tags: &'static [&'static str],
     /// [`FEATURES`] and types that it does not use.
     pub left_out: Vec<&'static str>,
+    /// The share of reads. With 100 it writes nothing.
+    pub read_percent: u64,
+    /// The server that it stays with, whatever role that has.
+    pub stays_with: Option<usize>,
 }
 
 impl Options {
@@ -75,6 +79,8 @@ impl Options {
             value_bytes_max: 2000,
             tags: &["w"],
             left_out: Vec::new(),
+            read_percent: 15,
+            stays_with: None,
         }
     }
 
@@ -119,7 +125,8 @@ pub(crate) struct WildClient {
 impl WildClient {
     pub fn new(sim: &Simulation, way: &Way, options: Options) -> WildClient {
         let has_databases = options.has("databases") && !matches!(way, Way::Cluster { .. });
-        let mut random = Random::new(sim.random("wild", 0).bits());
+        let mut random =
+            Random::new(sim.random("wild", options.stays_with.map_or(0, |node| 1 + node as u64)).bits());
         let values = Values {
             variant: random.below(1000),
             kinds: catalog::kinds().into_iter().filter(|kind| options.has(kind)).collect(),

@@ -32,6 +32,9 @@ impl WildClient {
     pub async fn round(&mut self) -> Option<()> {
         let entries = self.choose_entries();
         self.choose_keys(&entries);
+        if self.options.read_percent == 100 {
+            return self.only_read(entries).await;
+        }
         let node = self.prepare(&entries).await?;
         if entries[0].command.has(Flag::Blocking) && self.options.has("blocking") {
             self.block(entries[0], &entries[1..]).await?;
@@ -39,6 +42,13 @@ impl WildClient {
         if self.options.may_evict && self.options.has("eviction") && self.random.percent(6) {
             return self.send_with_eviction(node, &entries).await;
         }
+        self.send_all(&entries).await
+    }
+
+    async fn only_read(&mut self, mut entries: Vec<&'static Entry>) -> Option<()> {
+        entries.retain(|entry| !entry.is_write());
+        let mode = self.random.pick(&["READONLY", "READWRITE", "HELLO 3", "RESET", "PING", "PING"]);
+        self.send(&[words(&mode.split(' ').collect::<Vec<_>>())]).await?;
         self.send_all(&entries).await
     }
 
@@ -60,7 +70,10 @@ impl WildClient {
     }
 
     fn choose_follower(&mut self) -> &'static Entry {
-        let (kind, is_write) = (self.random.percent(80).then_some(self.values.kind), self.random.percent(85));
+        let (kind, is_write) = (
+            self.random.percent(80).then_some(self.values.kind),
+            !self.random.percent(self.options.read_percent as _),
+        );
         // A type may have no command that only reads.
         self.choose(kind, is_write).unwrap_or_else(|| self.choose_follower())
     }
@@ -155,11 +168,16 @@ impl WildClient {
         let (key, mut requests) =
             (self.values.key(0), entries.iter().map(|entry| self.request(entry)).collect());
         if self.options.has("scripts") && self.random.percent(15) {
-            requests = batches::script(requests, &key, &mut self.random);
+            requests =
+                batches::script(requests, &key, entries.iter().any(|it| it.is_write()), &mut self.random);
         }
         // Alone, each of these would wait for its timeout.
         let may_block = entries.iter().any(|entry| entry.command.has(Flag::Blocking));
         if self.options.has("transactions") && self.random.percent(if may_block { 70 } else { 20 }) {
+            // Keys that have expired are only hidden then.
+            if self.options.is_alone && self.random.percent(30) {
+                requests.insert(0, words(&["CLIENT", "PAUSE", "2", "WRITE"]));
+            }
             requests = batches::transaction(requests, &key, &mut self.random);
         }
         requests

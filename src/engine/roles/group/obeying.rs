@@ -111,6 +111,7 @@ impl Engine {
         info!("Serving as the primary of epoch {epoch}, from offset {}.", self.replication.stream.offset());
         sometimes!("group: primary serves");
         self.group.iter_mut().for_each(|state| (state.serving, state.data) = (Some(epoch), Data::Current));
+        self.close_replica_readers();
         self.change_role(Role::GroupPrimary, now);
     }
 
@@ -147,7 +148,7 @@ impl Engine {
 
     /// Requests that wait get no error, as when sentinels replace a primary. Libraries send them again after a lost
     /// connection, but pass READONLY and UNBLOCKED on to the application.
-    fn end_after_handover(&mut self, client: SessionHandle) {
+    pub(super) fn end_after_handover(&mut self, client: SessionHandle) {
         let is_blocked = self.sessions[client].blocked.is_some();
         self.close_session(client, if is_blocked { Closing::Now } else { Closing::AfterReply });
     }

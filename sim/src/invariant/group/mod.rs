@@ -1,6 +1,10 @@
 //! The invariants of a group. They are checked after each poll of a member, from its state machine and its files.
 
+mod claims;
+mod log;
+
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use seawall_engine::Engine;
 use seawall_engine::group::{Data, GroupState};
@@ -10,6 +14,9 @@ use seawall_ha::replication::ReplicationId;
 
 use crate::deployment::{Deployment, Number};
 use crate::events::{Finding, Rule};
+use crate::probe::decline;
+use crate::world::World;
+use log::OneLog;
 
 const ONE_GROUP: Rule =
     Rule::new("one-group", "Servers form one group, and only GROUP FORCE makes another.").of("P14");
@@ -38,6 +45,26 @@ const EXACT_CUT: Rule =
 const NO_DAMAGE: Rule =
     Rule::new("no-damage", "Crashes and power losses leave files that a member can use.").of("P14");
 
+/// Data and disks are checked this often while they change, and whenever a member has a new base, role or process.
+const DATA_PERIOD: Duration = Duration::from_millis(150);
+const CLAIM_PERIOD: Duration = Duration::from_secs(4);
+
+/// When one of these checks was last made at a node, and in which state.
+#[derive(Clone, Copy, Default)]
+struct Sampled {
+    at: Duration,
+    stage: [u64; 3],
+    offset: u64,
+}
+
+impl Sampled {
+    fn is_due(&mut self, now: Sampled, period: Duration) -> bool {
+        let is_due = now.stage != self.stage || now.offset != self.offset && now.at >= self.at + period;
+        *self = Sampled { at: if is_due { now.at } else { self.at }, ..now };
+        is_due
+    }
+}
+
 /// What was last seen of a disk.
 #[derive(Clone, Copy, Debug)]
 struct Disk {
@@ -53,14 +80,14 @@ struct Disk {
 }
 
 /// What has been seen of a group.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(crate) struct Rules {
     id: Option<ReplicationId>,
     /// An operator has forced a member, so another group may follow.
     pub is_forced: bool,
     /// Nodes whose files an operator or a fault has changed since they last started.
     pub tampered: Vec<Number>,
-    /// No fault damages a disk, or makes it fail.
+    /// No fault makes a disk fail.
     pub has_sound_disks: bool,
     /// The latest member that has served, with its epoch.
     pub serving: Option<(Epoch, Number)>,
@@ -72,6 +99,15 @@ pub(crate) struct Rules {
     /// Up to where the entries of each epoch are known to be committed.
     committed_ends: BTreeMap<Epoch, u64>,
     disks: BTreeMap<DiskId, Disk>,
+    /// When each disk was first seen.
+    since: BTreeMap<DiskId, Duration>,
+    /// A server that an operator has made a group of its own.
+    pub outsider: Option<Number>,
+    /// A member whose data were changed in a way that only a comparison with the others shows.
+    pub altered: Option<Number>,
+    log: OneLog,
+    /// The last checks of each node's data, and of its disk.
+    sampled: BTreeMap<Number, [Sampled; 2]>,
 }
 
 type Checked = Result<(), Box<Finding>>;
@@ -79,6 +115,9 @@ type Checked = Result<(), Box<Finding>>;
 impl Rules {
     /// Checks a node that has just been polled.
     pub fn check(&mut self, deployment: &Deployment, node: Number) -> Result<(), String> {
+        if self.outsider == Some(node) {
+            return Ok(());
+        }
         let life = deployment.life(node);
         let checked = deployment.inspect(node, |engine| self.check_engine(deployment, (node, life), engine));
         checked.unwrap_or(Ok(())).map_err(|finding| finding.servers([node]).into())
@@ -91,8 +130,13 @@ impl Rules {
         engine: &Engine,
     ) -> Checked {
         let Some(state) = &engine.group else { return self.check_replica(node, engine) };
-        self.check_sound(node, state)?;
-        let Some(raft) = state.group.raft().filter(|raft| raft.log().exists()) else { return Ok(()) };
+        let touched_at = World::current().on_disk(deployment.id(node), |disk, _| disk.touched_at());
+        let is_untouched = self.since.get(&state.group.disk()).is_some_and(|since| touched_at < Some(*since));
+        self.check_sound(node, state, is_untouched)?;
+        let Some(raft) = state.group.raft().filter(|raft| raft.log().exists() && !state.group.is_set_aside())
+        else {
+            return Ok(());
+        };
         if !self.check_id(node, state.group.id(), raft)? {
             return Ok(());
         }
@@ -106,11 +150,12 @@ impl Rules {
             commit: raft.commit(),
             ends: (!raft.is_changing_files()).then(|| ends_of(raft)),
         };
-        if self.disks.get(&disk).is_some_and(|original| original.node != node) && !raft.is_primary() {
+        if self.disks.get(&disk).is_some_and(|original| original.node != node) && raft.primary().is_none() {
             // It is a copy, which has to find that out before it takes part.
             return Ok(());
         }
         let before = self.disks.insert(disk, seen);
+        let before = before.filter(|before| before.node == node);
         before.into_iter().try_for_each(|before| self.check_truncation(before, seen, raft))?;
         self.check_start(before, seen, raft)?;
         check_own_epoch(before, seen, state, raft)?;
@@ -118,7 +163,48 @@ impl Rules {
         self.check_primary(deployment, disk, seen, raft)?;
         self.check_commit(seen, raft)?;
         self.serving = self.serving.max(state.serving_epoch().map(|epoch| (epoch, node)));
-        if state.is_serving() || self.is_forced { Ok(()) } else { check_applied(before, seen, raft) }
+        if !state.is_serving() && !self.is_forced {
+            check_applied(before, seen, raft)?;
+        }
+        self.since.entry(disk).or_insert(deployment.now());
+        let known = before.and_then(|it| it.ends).map_or(raft.log().synced(), |[end, _]| end.offset);
+        self.log.check_entries(node, raft, known)?;
+        self.check_data(deployment, seen, engine, raft)?;
+        self.check_claims(deployment, seen, (engine, raft), is_untouched)
+    }
+
+    fn check_data(&mut self, deployment: &Deployment, seen: Disk, engine: &Engine, raft: &Raft) -> Checked {
+        let is_exact =
+            engine.effects.is_empty() && !engine.is_script_suspended() && self.altered != Some(seen.node);
+        let Some(at) = seen.applied.filter(|_| is_exact).and_then(|offset| raft.log().position(offset))
+        else {
+            return Ok(());
+        };
+        let stage =
+            [seen.life.into(), engine.group.as_ref().map_or(0, |it| it.generation), raft.ballot().epoch];
+        let now = Sampled { at: deployment.now(), stage, offset: at.offset };
+        let is_due = self.sampled.entry(seen.node).or_default()[0].is_due(now, DATA_PERIOD);
+        if is_due { self.log.check_data(seen.node, engine, at) } else { Ok(()) }
+    }
+
+    fn check_claims(
+        &mut self,
+        deployment: &Deployment,
+        seen: Disk,
+        (engine, raft): (&Engine, &Raft),
+        is_untouched: bool,
+    ) -> Checked {
+        let (stage, node) =
+            ([seen.life.into(), raft.log().base(), raft.is_changing_files().into()], seen.node);
+        let now = Sampled { at: deployment.now(), stage, offset: seen.synced.offset };
+        if !self.sampled.entry(node).or_default()[1].is_due(now, CLAIM_PERIOD) {
+            return Ok(());
+        } else if !is_untouched || self.is_forced {
+            decline("sync-kept", "new or changed files");
+            return Ok(());
+        }
+        let checked = claims::check(deployment.id(node), engine, raft, now.at.as_micros().is_multiple_of(2));
+        checked.map_err(|why| SYNC_KEPT.broken(format!("after a power loss of node {node}: {why}")).into())
     }
 
     /// Returns whether the member belongs to the present group.
@@ -133,8 +219,17 @@ impl Rules {
             let start = raft.log().position(raft.log().base()).unwrap_or_default();
             let (tampered, has_sound_disks) = (self.tampered.clone(), self.has_sound_disks);
             let members = raft.log().membership_at(start.offset);
-            *self =
-                Rules { id, committed: (start, 0), members, tampered, has_sound_disks, ..Rules::default() };
+            let (committed_ends, outsider) = ([(start.epoch, start.offset)].into(), self.outsider);
+            *self = Rules {
+                id,
+                committed: (start, 0),
+                committed_ends,
+                members,
+                tampered,
+                has_sound_disks,
+                outsider,
+                ..Rules::default()
+            };
         }
         if self.id != id && !self.is_forced && raft.is_established() {
             return Err(ONE_GROUP.broken(format!("node {node} is the primary of a second group")).into());
@@ -142,9 +237,13 @@ impl Rules {
         Ok(self.id == id)
     }
 
-    fn check_sound(&self, node: Number, state: &GroupState) -> Checked {
+    fn check_sound(&self, node: Number, state: &GroupState, is_untouched: bool) -> Checked {
         let has_failed = matches!(state.data, Data::Failed(_));
-        if self.has_sound_disks && (state.group.has_stopped() || state.has_damaged_file || has_failed) {
+        let is_short = state.group.is_set_aside() && state.group.state_word() == "damaged";
+        if self.has_sound_disks
+            && (is_untouched || self.tampered.is_empty() && !self.since.contains_key(&state.group.disk()))
+            && (state.group.has_stopped() || is_short || state.has_damaged_file || has_failed)
+        {
             let why = state.group.problem().unwrap_or_else(|| format!("{:?}", state.data));
             return Err(NO_DAMAGE
                 .broken(format!("node {node} gives up its files, and its disk is sound: {why}"))
@@ -230,7 +329,8 @@ impl Rules {
     /// A disk that is gone, or that has seen a later epoch, no longer tells.
     fn may_have_voted(&self, deployment: &Deployment, voter: DiskId, epoch: Epoch, winner: DiskId) -> bool {
         let saved = |node| {
-            SavedState::parse(&deployment.sim().read_file(deployment.id(node), STATE_FILE.as_ref()).ok()?)
+            World::current()
+                .on_disk(deployment.id(node), |disk, _| SavedState::parse(disk.durable(STATE_FILE.as_ref())?))
         };
         let mut states =
             (0..deployment.len()).filter_map(saved).filter(|state| state.disk == voter).peekable();
@@ -268,6 +368,7 @@ impl Rules {
             ((position, raft.ballot().epoch), log.membership_at(position.offset));
         let ends = (known.epoch..position.epoch).filter_map(|epoch| log.end_of_epoch(epoch));
         self.committed_ends.extend(ends.chain([position]).map(|end| (end.epoch, end.offset)));
+        crate::replies::note_commits(self.id, &self.committed_ends);
         let has_it = |voter| self.disks.get(&voter).is_some_and(|disk| disk.synced >= position);
         let memberships = [log.membership(), log.membership_at(known.offset)];
         if memberships.iter().any(|membership| membership.has_majority(has_it)) {

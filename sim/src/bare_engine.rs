@@ -1,0 +1,72 @@
+//! An engine without a node: no files, threads, replicas or pipelines. Checks compare servers with one.
+
+use seawall_base::protocol::client::{Decoder, Value};
+use seawall_base::protocol::request::{OwnedRequest, Request};
+use seawall_config::Config;
+use seawall_data::dump;
+use seawall_data::keyspace::EntryRef;
+use seawall_engine::session::{SessionHandle, User};
+use seawall_engine::{Engine, Flow, Identity};
+use seawall_runtime::{Address, Now};
+
+/// Use it only within [`apart`].
+pub(crate) struct BareEngine {
+    pub engine: Engine,
+    pub client: SessionHandle,
+}
+
+/// Runs code of the server so that it leaves no event, meets no probe point, and takes no time.
+pub(crate) fn apart<T>(action: impl FnOnce() -> T) -> T {
+    crate::probe::unobserved(|| crate::events::sink::unrecorded(action))
+}
+
+/// A key as it is stored, also if it has expired.
+pub(crate) fn stored<'a>(engine: &'a Engine, db: usize, key: &[u8]) -> Option<EntryRef<'a>> {
+    engine.keyspace.databases.get(db)?.get(&engine.keyspace.hasher().key(key))
+}
+
+/// The command that makes this entry.
+pub(crate) fn restoring(engine: &Engine, entry: EntryRef<'_>) -> OwnedRequest {
+    let payload = dump::payload(entry.value(), engine.config.rdb_compatibility.version(), false);
+    let expiry = entry.expiry().unwrap_or(0).to_string();
+    [b"RESTORE", entry.key(), expiry.as_bytes(), &payload, b"ABSTTL", b"REPLACE"].into_iter().collect()
+}
+
+impl BareEngine {
+    pub fn new() -> BareEngine {
+        let mut engine = Engine::new(Config::default(), seawall_commands::table(), Identity::default(), 0);
+        BareEngine { client: connect(&mut engine), engine }
+    }
+
+    /// Runs a request through all gates. `None` if it would have to wait, or needs a node.
+    pub fn run(&mut self, request: Request<'_>, now: Now) -> Option<Vec<u8>> {
+        let (prepared, mut reply) =
+            (self.engine.prepare(self.engine.sessions[self.client].db, request), Vec::new());
+        if self.engine.run(self.client, request, prepared, &mut reply, now) == Flow::Continue {
+            return Some(reply);
+        }
+        self.engine.disconnect(self.client);
+        self.client = connect(&mut self.engine);
+        None
+    }
+
+    /// Applies a command as from a log, so nothing expires.
+    pub fn apply(&mut self, request: Request<'_>) -> Result<(), String> {
+        self.engine.begin_batch(Now::default());
+        let applied = self.engine.replay(self.client, request, &mut Vec::new(), Now::default());
+        self.engine.end_batch(Now::default());
+        applied.map_err(|unapplied| unapplied.to_string())
+    }
+}
+
+fn connect(engine: &mut Engine) -> SessionHandle {
+    let address = Address::Unix("bare".into());
+    engine.sessions.open(address.clone(), address, Some(User::Default), Now::default())
+}
+
+/// The first reply in these bytes, if it is complete.
+pub(crate) fn decoded(bytes: &[u8]) -> Option<Value> {
+    let mut decoder = Decoder::default();
+    decoder.feed(bytes);
+    std::iter::from_fn(|| decoder.next().ok()?).find(|value| !matches!(value, Value::Push(_)))
+}

@@ -1,0 +1,133 @@
+//! The table of actions that any topology can meet, and the *episodes* in which they overlap.
+//!
+//! An episode aims up to three actions at one server, and begins them within 100 ms, in any order. A feature adds a row
+//! here, or a topology passes rows of its own. It then meets all other actions without a scenario.
+
+use std::cell::RefCell;
+use std::pin::Pin;
+use std::rc::Rc;
+use std::time::Duration;
+
+use seawall_runtime::Runtime;
+
+use super::strike::Kind;
+use super::{Fault, FaultInjector};
+use crate::client::Client;
+use crate::deployment::{Number, address};
+use crate::probe::Buggifier;
+use crate::runtime::SimRuntime;
+use crate::variation::takes_place;
+
+/// It runs for some time slices, and changes nothing.
+const LONG_SCRIPT: &str = "for i = 1, 30000 do end";
+/// The longest times between the beginning of an episode and that of an action. One is drawn for each.
+const DELAYS_US: [u64; 4] = [1, 1_000, 10_000, 100_000];
+
+/// Each row has the fault that an injector's list must have for it.
+const TABLE: [(Fault, Action); 12] = [
+    (Fault::Slow, Action::World(Kind::HeldConnection)),
+    (Fault::Cut, Action::World(Kind::Names)),
+    (Fault::Save, Action::Command("BGSAVE", &["BGSAVE", "SCHEDULE"])),
+    (Fault::Save, Action::Command("rewrite", &["BGREWRITEAOF"])),
+    (Fault::Save, Action::Command("SAVE", &["SAVE"])),
+    (Fault::Save, Action::Command("key walk", &["MEMORY", "BIGKEYS"])),
+    (Fault::Save, Action::Command("one thread", &["CONFIG", "SET", "io-threads", "1"])),
+    (Fault::Save, Action::Command("three threads", &["CONFIG", "SET", "io-threads", "3"])),
+    (Fault::Pause, Action::Command("pause of writes", &["CLIENT", "PAUSE", "120", "WRITE"])),
+    (Fault::Pause, Action::Command("pause of clients", &["CLIENT", "PAUSE", "60", "ALL"])),
+    (Fault::Pause, Action::Command("long script", &["EVAL_RO", LONG_SCRIPT, "0"])),
+    (Fault::Reset, Action::Command("killed clients", &["CLIENT", "KILL", "TYPE", "normal"])),
+];
+
+/// Does something to a server, and undoes it.
+pub(crate) type Procedure = Rc<dyn Fn(Number) -> Pin<Box<dyn Future<Output = ()>>>>;
+
+/// Something that happens to a server.
+#[derive(Clone)]
+pub(crate) enum Action {
+    Fault(Fault),
+    World(Kind),
+    /// With its name. The server may refuse it.
+    Command(&'static str, &'static [&'static str]),
+    /// A topology's own, with its name.
+    Own(&'static str, Procedure),
+}
+
+impl Action {
+    fn name(&self) -> &'static str {
+        match self {
+            Action::Fault(fault) => fault.name(),
+            Action::World(kind) => kind.name(),
+            Action::Command(name, _) | Action::Own(name, _) => name,
+        }
+    }
+}
+
+impl FaultInjector {
+    /// Injects faults until `stop` is set. The last one is undone before this returns.
+    pub async fn run(self) {
+        let leading: Vec<Action> = self.faults.iter().copied().map(Action::Fault).collect();
+        self.run_episodes(&leading, &[]).await;
+    }
+
+    /// Each episode has one of the `leading` actions. The others are of the injector's list, the table, or `own`.
+    pub(crate) async fn run_episodes(self, leading: &[Action], own: &[Action]) {
+        // Rare branches end connections, at any server.
+        let _buggifier = (self.spared.is_empty() && self.faults.contains(&Fault::Reset)).then(Buggifier::new);
+        let allowed =
+            TABLE.into_iter().filter(|(needed, _)| self.faults.contains(needed)).map(|(_, action)| action);
+        let all: Vec<Action> =
+            self.faults.iter().copied().map(Action::Fault).chain(allowed).chain(own.to_vec()).collect();
+        let pick = |from: &[Action]| from[self.below(from.len() as u64) as usize].clone();
+        while self.wait_for_turn().await {
+            let (first, victim) = (pick(leading), self.victim());
+            let [second, third] = [2, 4].map(|one_in| Some(pick(&all)).filter(|_| self.below(one_in) == 0));
+            let pairs = [(Some(&first), &second), (Some(&first), &third), (second.as_ref(), &third)];
+            let pairs = pairs.into_iter().filter_map(|(one, other)| one.zip(other.as_ref()));
+            pairs.for_each(|(one, other)| self.sim().count_pair(one.name(), other.name()));
+            let [first, second, third] =
+                [Some(first), second, third].map(|action| self.with_own_stream().act(action.zip(victim)));
+            tokio::join!(first, second, third);
+        }
+    }
+
+    /// So leaving out an action changes no other.
+    fn with_own_stream(&self) -> FaultInjector {
+        FaultInjector {
+            random: Rc::new(RefCell::new(self.sim().random("action", self.below(u64::MAX)))),
+            ..self.clone()
+        }
+    }
+
+    async fn act(self, aimed: Option<(Action, Number)>) {
+        let Some((action, victim)) = aimed else { return };
+        SimRuntime::sleep(Duration::from_micros(self.below(self.striker().pick(&DELAYS_US)))).await;
+        // The striker asks for the faults of the world.
+        let is_struck =
+            matches!(action, Action::World(_)) || matches!(action, Action::Fault(it) if it.kind().is_some());
+        if is_struck || takes_place(|| action.name()) {
+            self.sim().count(&format!("fault {}", action.name()));
+            self.record(action.name(), self.perform(&action, victim)).await;
+        }
+    }
+
+    async fn perform(&self, action: &Action, victim: Number) {
+        match action {
+            Action::Fault(Fault::Failover) => self.failover().await,
+            Action::Fault(Fault::Stop) => self.stop(victim).await,
+            Action::Fault(fault) => match fault.kind() {
+                Some(kind) => self.inflict(kind, victim).await,
+                None => send(victim, &[self.striker().pick(&["BGSAVE", "BGREWRITEAOF"])]).await,
+            },
+            Action::World(kind) => self.inflict(*kind, victim).await,
+            Action::Command(_, command) => send(victim, command).await,
+            Action::Own(_, procedure) => procedure(victim).await,
+        }
+    }
+}
+
+async fn send(node: Number, command: &[&str]) {
+    if let Ok(mut client) = Client::connect(address(node), Duration::from_millis(500)).await {
+        let _ = client.call(command).await;
+    }
+}

@@ -1,0 +1,130 @@
+//! One log for the whole group, as its primaries have written it. Each member's entries must have its bytes, and each
+//! member's data must be those of a bare engine that has applied it up to the same position.
+
+use std::collections::BTreeMap;
+
+use seawall_base::protocol::request::OwnedRequest;
+use seawall_engine::Engine;
+use seawall_ha::group::raft::Raft;
+use seawall_ha::group::{Epoch, Position};
+use seawall_ha::replication::Batches;
+
+use crate::bare_engine::{BareEngine, apart, restoring, stored};
+use crate::deployment::{Number, fingerprint_of};
+use crate::events::{Finding, Rule, quoted};
+use crate::invariant::SAME_DATA;
+use crate::probe::decline;
+
+const ONE_LOG: Rule =
+    Rule::new("one-log", "Equal positions mean equal entries, and each entry can be applied.").of("P14");
+
+#[derive(Default)]
+pub(super) struct OneLog {
+    /// For each epoch: where it has begun, and its bytes.
+    epochs: BTreeMap<Epoch, (Position, Vec<u8>)>,
+    /// The first committed data that were seen, as commands.
+    origin: Option<(Position, Vec<OwnedRequest>)>,
+    /// For each member, an engine with the data at the position of the last comparison.
+    engines: BTreeMap<Number, (Position, BareEngine)>,
+}
+
+impl OneLog {
+    /// Takes a primary's entries from an offset on, or compares those of a follower.
+    pub fn check_entries(&mut self, node: Number, raft: &Raft, from: u64) -> Result<(), Box<Finding>> {
+        let Some((mut start, entries)) = raft.log().position(from).zip(raft.log().cached(from)) else {
+            return Ok(());
+        };
+        for entry in entries {
+            let end = entry.end(start);
+            let (first, bytes) = self.epochs.entry(end.epoch).or_insert((start, Vec::new()));
+            let at = start.offset.saturating_sub(first.offset) as usize;
+            if at == bytes.len() {
+                bytes.extend_from_slice(&entry.bytes);
+            } else if bytes.get(at..at + entry.bytes.len()).is_some_and(|known| *known != entry.bytes) {
+                return Err(ONE_LOG
+                    .broken(format!("node {node} has other entries than their primary after {start:?}"))
+                    .into());
+            }
+            start = end;
+        }
+        Ok(())
+    }
+
+    /// The bytes between two positions. `None` if the first is not on the way to the second.
+    fn between(&self, from: Position, to: Position) -> Option<Vec<u8>> {
+        if from == to {
+            return Some(Vec::new());
+        }
+        let (start, bytes) = self.epochs.get(&to.epoch).filter(|_| from < to)?;
+        let index = |position: Position| Some(position.offset.checked_sub(start.offset)? as usize);
+        match from.epoch == to.epoch {
+            true => bytes.get(index(from)?..index(to)?).map(<[u8]>::to_vec),
+            false if start.epoch == to.epoch => None,
+            false => Some([&self.between(from, *start)?, bytes.get(..index(to)?)?].concat()),
+        }
+    }
+
+    /// The member's data must be exactly at this position.
+    pub fn check_data(&mut self, node: Number, engine: &Engine, at: Position) -> Result<(), Box<Finding>> {
+        if self.origin.is_none() && at.offset <= engine.committed_offset() && !engine.is_serving_group() {
+            self.origin = Some((at, commands_for(engine)));
+        }
+        let Some((mut bare, bytes)) = apart(|| self.engine_before(node, at)) else {
+            decline("same-data", "before the first known data");
+            return Ok(());
+        };
+        apart(|| apply(&mut bare, &bytes))
+            .map_err(|why| ONE_LOG.broken(format!("in the log before {at:?}, {why}")))?;
+        let finding = (fingerprint_of(engine) != fingerprint_of(&bare.engine))
+            .then(|| difference(node, at, engine, &bare.engine));
+        self.engines.insert(node, (at, bare));
+        finding.map_or(Ok(()), |finding| Err(finding.into()))
+    }
+
+    /// An engine, and the entries that bring it to a position.
+    fn engine_before(&mut self, node: Number, to: Position) -> Option<(BareEngine, Vec<u8>)> {
+        if let Some(found) =
+            self.engines.remove(&node).and_then(|(from, bare)| Some((bare, self.between(from, to)?)))
+        {
+            return Some(found);
+        }
+        let (from, commands) = self.origin.as_ref()?;
+        let (bytes, mut bare) = (self.between(*from, to)?, BareEngine::new());
+        commands.iter().try_for_each(|command| bare.apply(command.request())).ok().map(|()| (bare, bytes))
+    }
+}
+
+fn commands_for(engine: &Engine) -> Vec<OwnedRequest> {
+    let select = |db: usize| ["SELECT", &db.to_string()].into_iter().collect::<OwnedRequest>();
+    let keys = engine.keyspace.fingerprints().into_keys();
+    let keys = keys.filter_map(|(db, key)| Some([select(db), restoring(engine, stored(engine, db, &key)?)]));
+    let libraries = engine
+        .scripts
+        .libraries()
+        .iter()
+        .map(|(_, it)| [&b"FUNCTION"[..], b"LOAD", &it.text].into_iter().collect());
+    let selected = engine.replication.upstream.as_ref().map_or(0, |upstream| upstream.db);
+    keys.flatten().chain(libraries).chain([select(selected)]).collect()
+}
+
+fn apply(bare: &mut BareEngine, bytes: &[u8]) -> Result<(), String> {
+    let mut batches = Batches::default();
+    batches.read(bytes, usize::MAX).map_err(|malformed| malformed.to_string())?;
+    let mut commands = batches.whole().iter().flat_map(|batch| batch.commands());
+    commands.try_for_each(|index| bare.apply(batches.request(index, bytes)))
+}
+
+fn difference(node: Number, at: Position, own: &Engine, right: &Engine) -> Finding {
+    let text = format!("node {node} holds other data than the log gives at {at:?}");
+    let [found, expected] = [own, right].map(|engine| engine.keyspace.fingerprints());
+    let Some((db, key)) = found.keys().chain(expected.keys()).find(|key| found.get(key) != expected.get(key))
+    else {
+        return SAME_DATA.broken(format!("{text}: the functions"));
+    };
+    let dumped = |engine| {
+        stored(engine, *db, key).map_or("absent".into(), |it| quoted(restoring(engine, it).request().arg(3)))
+    };
+    SAME_DATA
+        .broken(format!("{text}: {} of database {db} is {}, not {}", quoted(key), dumped(own), dumped(right)))
+        .key(key)
+}

@@ -1,0 +1,131 @@
+//! A run that differs from its seed's: it leaves out some faults and requests, or *branches* at some moments.
+//!
+//! A *part* is one fault, one action or one round of a client. The parts of each kind are numbered from 0. At a branch
+//! a salt is mixed into all random streams. A seed and a variation repeat a run exactly.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::Range;
+use std::str::FromStr;
+use std::time::Duration;
+
+use crate::environment::NodeId;
+
+/// The kinds of parts that are rounds of a client begin with this.
+pub(crate) const ROUNDS: &str = "rounds-of-";
+
+/// As a text it is a list with commas: `crash:2..4` or `crash:2..` leaves parts out, and `1500ms:7` branches.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Variation {
+    pub(crate) left_out: Vec<(String, Range<u64>)>,
+    /// Times in rising order, each with its salt.
+    pub(crate) branches: Vec<(Duration, u64)>,
+}
+
+/// What a varied run has had.
+#[derive(Clone, Debug, Default)]
+pub struct Course {
+    /// The number of parts of each kind, with those that were left out.
+    pub(crate) parts: BTreeMap<String, u64>,
+    /// When a server first met each point in each state.
+    pub(crate) firsts: BTreeMap<(&'static str, u8), Duration>,
+    states: BTreeMap<NodeId, u8>,
+    has_healed: bool,
+}
+
+thread_local! {
+    /// A run takes it to its own thread, and brings it back.
+    pub(crate) static CURRENT: RefCell<Option<(Variation, Course)>> = const { RefCell::new(None) };
+}
+
+impl Variation {
+    /// Applies to all simulations that `run` starts. Returns the course of the last.
+    pub fn apply<T>(&self, run: impl FnOnce() -> T) -> (T, Course) {
+        let before = CURRENT.replace(Some((self.clone(), Course::default())));
+        (run(), CURRENT.replace(before).unwrap_or_default().1)
+    }
+
+    /// The one that applies on this thread.
+    pub(crate) fn current() -> Option<Variation> {
+        CURRENT.with_borrow(|current| current.as_ref().map(|(variation, _)| variation.clone()))
+    }
+
+    /// The same run until this time, and another one from then on.
+    pub(crate) fn branched(&self, at: Duration, salt: u64) -> Variation {
+        let at = Duration::from_millis(at.as_millis() as u64);
+        let earlier = self.branches.iter().copied().filter(|(other, _)| *other <= at);
+        Variation { branches: earlier.chain([(at, salt)]).collect(), ..self.clone() }
+    }
+
+    pub(crate) fn leaves_out(&self, kind: &str, number: u64) -> bool {
+        self.left_out.iter().any(|(other, numbers)| other == kind && numbers.contains(&number))
+    }
+}
+
+fn on_course<T>(action: impl FnOnce(&Variation, &mut Course) -> T) -> Option<T> {
+    CURRENT.with_borrow_mut(|current| current.as_mut().map(|(variation, course)| action(variation, course)))
+}
+
+/// Whether the next part of this kind takes place.
+pub(crate) fn takes_place<K: AsRef<str>>(kind: impl FnOnce() -> K) -> bool {
+    let is_left_out = |variation: &Variation, course: &mut Course| {
+        let kind = kind().as_ref().to_lowercase().replace(|it: char| !it.is_ascii_alphanumeric(), "-");
+        let count = course.parts.entry(kind.clone()).or_default();
+        *count += 1;
+        variation.leaves_out(&kind, *count - 1)
+    };
+    on_course(|variation, course| !course.has_healed && is_left_out(variation, course)) != Some(true)
+}
+
+/// The faults are over. All clients have to work from now on.
+pub(crate) fn note_healed() {
+    on_course(|_, course| course.has_healed = true);
+}
+
+/// Notes a few bits that sum up a server's state.
+pub(crate) fn note_state(node: NodeId, state: u8) {
+    on_course(|_, course| course.states.insert(node, state));
+}
+
+pub(crate) fn note_point(name: &'static str, node: NodeId, now: Duration) {
+    on_course(|_, it| *it.firsts.entry((name, it.states.get(&node).copied().unwrap_or(0))).or_insert(now));
+}
+
+impl fmt::Display for Variation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let parts = self.left_out.iter().map(|(kind, numbers)| match numbers.end {
+            u64::MAX => format!("{kind}:{}..", numbers.start),
+            _ => format!("{kind}:{numbers:?}"),
+        });
+        let branches = self.branches.iter().map(|(at, salt)| format!("{}ms:{salt}", at.as_millis()));
+        f.write_str(&parts.chain(branches).collect::<Vec<_>>().join(","))
+    }
+}
+
+impl FromStr for Variation {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Variation, String> {
+        let mut variation = Variation::default();
+        for item in text.split(',').filter(|item| !item.is_empty()) {
+            variation.add(item).ok_or(format!("'{item}' is neither KIND:A..B nor TIMEms:SALT"))?;
+        }
+        variation.branches.sort_by_key(|(at, _)| *at);
+        Ok(variation)
+    }
+}
+
+impl Variation {
+    fn add(&mut self, item: &str) -> Option<()> {
+        let (name, value) = item.split_once(':')?;
+        match value.split_once("..") {
+            Some((first, "")) => self.left_out.push((name.into(), first.parse().ok()?..u64::MAX)),
+            Some((first, end)) => self.left_out.push((name.into(), first.parse().ok()?..end.parse().ok()?)),
+            None => self
+                .branches
+                .push((Duration::from_millis(name.strip_suffix("ms")?.parse().ok()?), value.parse().ok()?)),
+        }
+        Some(())
+    }
+}
