@@ -76,9 +76,10 @@ fn on_judge<T>(action: impl FnOnce(&mut Judge) -> T) -> Option<T> {
     JUDGE.try_with(|judge| judge.borrow_mut().as_mut().map(action)).ok()?
 }
 
-/// Judges the run of this thread from now on.
-pub(crate) fn begin() {
-    JUDGE.set(Some(Judge::default()));
+/// Judges the run of this thread from now on. A transcript needs no reference, since it has the replies.
+pub(crate) fn begin(has_reference: bool) {
+    JUDGE
+        .set(Some(Judge { reference: has_reference.then(|| apart(Reference::default)), ..Judge::default() }));
 }
 
 /// The first violation.
@@ -142,7 +143,7 @@ impl Judge {
             );
         }
         self.depth += 1;
-        apart(|| self.reference.get_or_insert_default().expect(command, call))
+        apart(|| self.reference.as_mut()?.expect(command, call))
     }
 
     /// Whether it is no part of a transaction or script.
@@ -229,7 +230,8 @@ fn difference(
         );
         return Some(command.keys_of(call.request).fold(REFERENCE.broken(text), |it, (key, _)| it.key(key)));
     }
-    let key = has_changed.then(|| expected.wrong_key(command, call))??;
+    // The node puts a large argument into its key after the handler.
+    let key = (has_changed && !call.engine.wants_argument()).then(|| expected.wrong_key(command, call))??;
     Some(
         REFERENCE
             .broken(format!("{} leaves {} other than in a bare engine", shown(call), quoted(key)))

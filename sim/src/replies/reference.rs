@@ -16,8 +16,11 @@ const LARGE_ONE_IN: u64 = 8;
 /// The beginnings of the names of commands that a copy of their keys does not determine, by the reason.
 const UNDETERMINED: [(&str, &str); 3] = [
     ("chance", "hrandfield spop srandmember vrandmember zrandmember"),
-    ("layout", "dump hscan json.debug memory object pfdebug sscan xinfo zscan"),
-    ("other keys", "copy migrate move sort ts. watch"),
+    (
+        "layout",
+        "dump hscan json.debug memory object pfdebug sscan vinfo xinfo zscan arinfo bf.info cf.info tdigest.info",
+    ),
+    ("other keys", "copy migrate move rename sort ts. watch"),
 ];
 
 pub(super) struct Reference {
@@ -54,8 +57,18 @@ impl Reference {
     }
 
     fn copy_keys(&mut self, command: &Command, call: &Call<'_>) -> Result<(), &'static str> {
+        // Some commands of modules ask whether their value would fit.
+        if command.module.is_some() && call.engine.config.maxmemory_bytes != 0 {
+            return Err("maxmemory");
+        }
         let is_listed = |names: &str| names.split(' ').any(|name| command.name.starts_with(name));
         UNDETERMINED.iter().find(|(_, names)| is_listed(names)).map_or(Ok(()), |(reason, _)| Err(*reason))?;
+        // With scores that differ, the result of a range by names is not specified.
+        if command.name.contains("lex") && command.name != "delex"
+            || call.request.iter().any(|it| it.eq_ignore_ascii_case(b"bylex"))
+        {
+            return Err("layout");
+        }
         let entries =
             || command.keys_of(call.request).filter_map(|(key, _)| stored(call.engine, call.db_index(), key));
         let bytes: usize = entries().map(|entry| entry.memory_bytes()).sum();
@@ -65,6 +78,9 @@ impl Reference {
         }
         let (own, theirs) = (&mut self.bare.engine.config, &call.engine.config);
         own.modules.clone_from(&theirs.modules);
+        own.proto_max_bulk_len_bytes = theirs.proto_max_bulk_len_bytes;
+        (own.stream_idmp_duration_s, own.stream_idmp_max_ids) =
+            (theirs.stream_idmp_duration_s, theirs.stream_idmp_max_ids);
         (own.stream_node_max_entries, own.stream_node_max_bytes) =
             (theirs.stream_node_max_entries, theirs.stream_node_max_bytes);
         entries()
@@ -75,7 +91,17 @@ impl Reference {
     fn run(&mut self, command: &Command, call: &Call<'_>) -> Option<Expected> {
         self.bare.engine.sessions[self.bare.client].version = call.reply.version();
         let reply = decoded(&self.bare.run(call.request, call.now)?)?;
-        Some(Expected { reply, checksums: checksums(&self.bare.engine, 0, command, call) })
+        // Fields that have expired may be deleted now or later.
+        let has_due_fields =
+            call.engine.keyspace.databases[call.db_index()].fields_may_be_due(call.now.wall.millis());
+        Some(Expected {
+            reply,
+            checksums: if has_due_fields {
+                Vec::new()
+            } else {
+                checksums(&self.bare.engine, 0, command, call)
+            },
+        })
     }
 }
 

@@ -90,7 +90,7 @@ where
     let bug = settings.plant;
     let report = Simulation::run(settings.seed, options, move |sim| {
         sim.stress();
-        replies::begin();
+        replies::begin(!scenario.starts_with("transcript"));
         let simulated = simulate(sim, bug);
         async {
             let (outcome, seen) = simulated.await;

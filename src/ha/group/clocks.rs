@@ -45,12 +45,18 @@ impl Clocks {
         self.bounds.get(&disk).map(|(least, most)| own_ms.clamp(*least, *most).saturating_sub(own_ms))
     }
 
-    /// A clock counts as wrong if another differs from it, and no majority agrees with it.
-    pub fn obstacle(&self, own: DiskId, own_ms: i64, members: &Membership) -> Option<Obstacle> {
+    /// A clock counts as wrong if another differs from it, and no majority agrees with it. That of a primary which
+    /// serves counts as wrong only if a majority differs.
+    pub fn obstacle(&self, own: DiskId, own_ms: i64, members: &Membership, serves: bool) -> Option<Obstacle> {
         let lead = |voter| if voter == own { Some(0) } else { self.lead_ms(voter, own_ms) };
         let is_near = |lead: &i64| (-TOLERATED_MS..=TOLERATED_MS).contains(lead);
         let least = members.voters().filter_map(lead).filter(|lead| !is_near(lead)).min()?;
         let is_confirmed = members.has_majority(|voter| lead(voter).as_ref().is_some_and(is_near));
-        (!is_confirmed).then_some(if least < 0 { Obstacle::ClockAhead } else { Obstacle::ClockBehind })
+        let is_outvoted = members.has_majority(|voter| lead(voter).is_some_and(|lead| !is_near(&lead)));
+        (is_outvoted || !is_confirmed && !serves).then_some(if least < 0 {
+            Obstacle::ClockAhead
+        } else {
+            Obstacle::ClockBehind
+        })
     }
 }

@@ -149,15 +149,18 @@ impl Group {
             if now - repair.ended_at > 4 * repair.wait + 30 * timeout { Duration::ZERO } else { repair.wait };
         (repair.needed, repair.not_before) = (Some(offset), now + wait);
         repair.wait = (2 * wait).max(timeout).min(REPAIR_WAIT_MAX);
-        self.comparing = Comparing::default();
+        repair.is_for_difference = std::mem::take(&mut self.comparing).outvoted_at.is_some();
     }
 
     /// No base helps a member that has too few databases.
     pub(super) fn check_repair(&mut self, now: Monotonic) {
         self.repair.needed.take_if(|_| !self.local.has_failed);
         let is_due = |_: &u64| now >= self.repair.not_before && !self.faults.repairs_nothing;
-        self.repair.wanted =
-            self.repair.needed.filter(is_due).filter(|_| !self.is_lower_than_others("databases"));
+        self.repair.wanted = self
+            .repair
+            .needed
+            .filter(is_due)
+            .filter(|_| self.repair.is_for_difference || !self.is_lower_than_others("databases"));
     }
 
     /// A base of another member has replaced the own. Returns whether the data have to be loaded from it.

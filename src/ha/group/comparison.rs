@@ -43,6 +43,8 @@ pub(super) struct Repair {
     /// The next wait. It grows while repairs do not help, since each can cost the primary a rewrite.
     pub wait: Duration,
     pub ended_at: Monotonic,
+    /// The data have differed. Otherwise they could not be loaded or applied.
+    pub is_for_difference: bool,
     pub count: u64,
 }
 

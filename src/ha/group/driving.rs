@@ -178,8 +178,7 @@ impl Group {
 
     /// After a start it first asks the other addresses, since GROUP FORCE may have replaced its group meanwhile.
     fn may_campaign(&self, now: Monotonic) -> bool {
-        let has_asked =
-            self.links.have_tried_all() || now - self.timers.started_at > self.settings.timeout / 4;
+        let has_asked = self.links.have_tried_all() || now - self.timers.started_at > self.settings.timeout;
         let is_member = self.takes_part() && !self.is_removed() && !self.state.is_replaced;
         is_member && has_asked && !self.majority_needs(Obstacle::SlowDisk)
     }

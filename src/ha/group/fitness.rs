@@ -70,6 +70,7 @@ impl Group {
         let (end, writing) =
             (raft.log().end().offset, Duration::from_nanos(timers.syncing.bytes * SYNC_NANOS_PER_BYTE));
         timers.syncing.update(raft.log().synced(), end, timeout + writing, now);
+        timers.syncing.forgive_if_reached(now);
         let commit = timers.told_commit.filter(|_| !raft.is_primary()).unwrap_or(raft.commit());
         timers.applying.update(self.local.applied.unwrap_or(end), commit, timeout / 4, now);
     }
@@ -79,7 +80,12 @@ impl Group {
         if self.raft.is_some() {
             self.clocks.keep_only(&members);
         }
-        let wrong = self.clocks.obstacle(self.disk(), self.local.wall_less_monotonic_ms, &members);
+        let wrong = self.clocks.obstacle(
+            self.disk(),
+            self.local.wall_less_monotonic_ms,
+            &members,
+            self.local.is_serving,
+        );
         self.wrong_clock = wrong.filter(|_| !self.faults.ignores_clocks);
     }
 }

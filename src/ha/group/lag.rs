@@ -20,6 +20,11 @@ impl Lag {
         Lag { awaited, since: now, bytes: 0, is_late: true }
     }
 
+    /// After an [`Lag::update`]: it is late only while it waits, and not for having arrived late.
+    pub fn forgive_if_reached(&mut self, now: Monotonic) {
+        self.is_late &= self.since != now;
+    }
+
     pub fn update(&mut self, reached: u64, goal: u64, limit: Duration, now: Monotonic) {
         let is_overdue = self.bytes > 0 && now - self.since > limit;
         if reached < self.awaited.min(goal) {

@@ -257,7 +257,15 @@ impl Group {
 impl Group {
     pub(super) fn keep_links(&mut self, now: Monotonic) {
         let members = self.membership();
-        let listed = members.iter().map(|member| &member.address);
+        // The list of a server that asks to join may lack the primary.
+        let others = self
+            .links
+            .answering()
+            .filter(|(at, _)| self.wish == Some(Wish::Join) && self.settings.list.contains(at));
+        let listed = members
+            .iter()
+            .chain(others.flat_map(|(_, hello)| hello.members.iter()))
+            .map(|member| &member.address);
         let wanted: BTreeSet<Address> = self.settings.list.iter().chain(listed).cloned().collect();
         self.close_links("no answer", now, |link, timeout| {
             now - link.heard_at > timeout

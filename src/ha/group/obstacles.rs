@@ -21,7 +21,7 @@ pub enum Obstacle {
     ClockBehind,
     /// Its clock is ahead, so it would expire keys early.
     ClockAhead,
-    /// The data exceed its `maxmemory`, and another member has a higher one.
+    /// It would evict keys, and another member has a higher `maxmemory`.
     Memory,
     /// A script has made it answer BUSY for the timeout.
     Script,

@@ -23,7 +23,18 @@ impl Group {
     }
 
     fn successor_in_place(&self) -> Option<&Hello> {
-        let all = self.links.answering().map(|(_, hello)| hello).filter(|hello| self.succeeds(hello));
+        // It may have reached this server first.
+        let is_awaited =
+            |at: &_| self.links.destinations.contains_key(at) && self.links.hello_at(at).is_none();
+        let calling = self
+            .peers()
+            .filter(|hello| self.succeeds(hello) && hello.address.as_ref().is_some_and(is_awaited));
+        let all = self
+            .links
+            .answering()
+            .map(|(_, hello)| hello)
+            .filter(|hello| self.succeeds(hello))
+            .chain(calling);
         all.max_by_key(|hello| hello.forced_at)
     }
 

@@ -62,7 +62,9 @@ impl Upkeep {
         if self.has_reserve.replace(is_wanted) != Some(is_wanted) {
             sometimes!("group: disk is nearly full", !is_wanted);
             let path = state_path.with_file_name(RESERVE_FILE);
-            R::spawn(async move { drop(if is_wanted { fill::<R>(path).await } else { R::remove(&path) }) });
+            R::spawn(async move {
+                drop(if is_wanted { fill::<R>(path).await } else { release::<R>(path).await })
+            });
         }
     }
 
@@ -99,4 +101,10 @@ async fn fill<R: Runtime>(path: PathBuf) -> io::Result<()> {
     let words =
         (file.length()? / 8..RESERVE_BYTES / 8).map(|index| index.wrapping_mul(0x9e37_79b9_7f4a_7c15));
     file.append_aside(words.flat_map(u64::to_le_bytes).collect(), false).await
+}
+
+/// Some file systems give the blocks to other files only when the removal is durable.
+async fn release<R: Runtime>(path: PathBuf) -> io::Result<()> {
+    R::remove(&path)?;
+    R::sync_directory(&path.with_file_name(".")).await
 }

@@ -135,7 +135,11 @@ impl Engine {
     /// Whether the data have effects that may be undone, and no round covers what is said about them.
     pub fn hides_data(&self) -> bool {
         let state = self.group.as_ref().filter(|state| !state.is_serving());
-        state.is_some_and(|it| it.data == Data::Invalid || self.replication.stream.offset() > it.committed())
+        state.is_some_and(|it| {
+            it.data == Data::Invalid
+                || it.group.is_set_aside()
+                || self.replication.stream.offset() > it.committed()
+        })
     }
 
     pub(super) fn has_committed_data(&self, state: &GroupState) -> bool {

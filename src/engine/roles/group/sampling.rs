@@ -32,19 +32,22 @@ impl Engine {
         };
         let script_max =
             Duration::from_millis(self.config.busy_reply_threshold_ms) + state.group.settings.timeout;
-        // A primary keeps its own limit.
-        let is_over = |limit| {
-            limit != 0
-                && !state.is_serving()
-                && (self.used_memory() - self.memory_not_evictable()) as u64 > limit
-        };
         let obstacles = Obstacles::default()
-            .with(Obstacle::Memory, is_over(self.config.maxmemory_bytes))
+            .with(Obstacle::Memory, !state.is_serving() && self.would_evict_much())
             .with(Obstacle::Script, self.long_run().is_some_and(|long| now.mono - long.since > script_max))
             .with(Obstacle::Stopping, self.shutdown.is_under_way());
         self.group.iter_mut().for_each(|state| {
             state.group.on_observed(obstacles, &self.config, self.accounts.digest, now.mono)
         });
+    }
+
+    /// A full cache is always a little over its limit.
+    fn would_evict_much(&self) -> bool {
+        let (limit, evicts) =
+            (self.config.maxmemory_bytes, self.config.maxmemory_policy.name() != "noeviction");
+        limit != 0
+            && evicts
+            && (self.used_memory() - self.memory_not_evictable()) as u64 > limit.saturating_add(limit / 10)
     }
 
     /// At the primary: sends the next sample, if one is due and the data are exactly those of the log.

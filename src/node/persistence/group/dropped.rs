@@ -50,15 +50,37 @@ async fn finish<R: Runtime>(path: &Path, (ending, count): (&str, usize)) -> io::
 }
 
 /// Copies the entries from an offset on, as commands that `redis-cli --pipe` can send. The AOF must be closed.
-pub(super) async fn keep_entries<R: Runtime>(shared: &Shared<R>, mut from: u64) -> io::Result<()> {
+/// Without room for them it goes on, since the member could never follow its group again otherwise.
+pub(super) async fn keep_entries<R: Runtime>(shared: &Shared<R>, from: u64) -> io::Result<()> {
     let Some(end) = shared.aof.borrow().group.as_ref().map(|files| files.end).filter(|end| *end > from)
     else {
         return Ok(());
     };
-    let (path, mut select) = (new_path(shared, ENTRIES.0)?, Vec::new());
-    warn!("The {} bytes of the log after offset {from} are kept in {}.", end - from, path.display());
+    let keeping = async {
+        let path = new_path(shared, ENTRIES.0)?;
+        copy_entries(shared, from, end, &path).await.inspect_err(|_| drop(R::remove(&path))).map(|()| path)
+    };
+    match keeping.await {
+        Ok(path) => {
+            warn!("The {} bytes of the log after offset {from} are kept in {}.", end - from, path.display())
+        }
+        Err(e) if matches!(e.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) => {
+            warn!("Can't keep the {} bytes of the log after offset {from}: {e}", end - from)
+        }
+        Err(e) => return Err(e),
+    }
+    Ok(())
+}
+
+async fn copy_entries<R: Runtime>(
+    shared: &Shared<R>,
+    mut from: u64,
+    end: u64,
+    path: &Path,
+) -> io::Result<()> {
+    let mut select = Vec::new();
     encode(&mut select, &["SELECT", &selected_at(shared, from).await?.to_string()]);
-    let mut file = create::<R>(&path)?;
+    let mut file = create::<R>(path)?;
     file.write(select).await?;
     while from < end {
         let bytes = read(shared, from, end)?;
@@ -66,7 +88,7 @@ pub(super) async fn keep_entries<R: Runtime>(shared: &Shared<R>, mut from: u64) 
         file.write(bytes).await?;
     }
     file.end().await?.sync().await?;
-    finish::<R>(&path, ENTRIES).await
+    finish::<R>(path, ENTRIES).await
 }
 
 fn read<R: Runtime>(shared: &Shared<R>, from: u64, until: u64) -> io::Result<Vec<u8>> {
