@@ -287,9 +287,13 @@ impl Onlooker {
         self.look();
         let (deployment, shaken) = (&self.deployment, self.state.borrow().shaken.clone());
         let others = (0..deployment.len()).filter(|node| *node != primary);
+        // A deletion may have found nothing to delete.
+        let has_changed = effects.iter().any(|effect| matches!(effect, Effect::Append { .. }));
         let found = others.map(|node| match shaken[node] >= invoked {
             // It has been down since before the write.
-            _ if self.state.borrow().seen_up[node] + DATA_PERIOD < invoked => waited::Found::Missing,
+            _ if has_changed && self.state.borrow().seen_up[node] + DATA_PERIOD < invoked => {
+                waited::Found::Missing
+            }
             true => {
                 probe::decline("wait-count", "a replica has restarted or resynced meanwhile");
                 waited::Found::Unknown

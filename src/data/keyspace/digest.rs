@@ -82,7 +82,7 @@ pub fn checksum_method() -> u64 {
     /// Raise it when a checksum changes, also by a change in how a module's value is saved.
     const REVISION: u32 = 1;
     // The hash function may change with its library, and treats long texts differently.
-    FixedState::default().hash_one((REVISION, std::env::consts::ARCH, [7_u8; 300]))
+    FixedState::default().hash_one((REVISION, cfg!(target_arch = "x86_64"), [7_u8; 300]))
 }
 
 /// The answer of DEBUG DIGEST-VALUE.

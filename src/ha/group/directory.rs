@@ -126,6 +126,12 @@ impl Group {
         Some(self.new_address_of(&primary).cloned().unwrap_or(primary.address))
     }
 
+    /// Whether that is this member. Addresses cannot tell while directories change places.
+    #[doc(hidden)]
+    pub fn is_named_as_primary(&self) -> bool {
+        self.established_primary().is_some_and(|it| it.disk == self.disk())
+    }
+
     fn established_primary(&self) -> Option<Member> {
         let told = self.primary_hello().and_then(|hello| hello.members.get(hello.disk));
         let Some(raft) =
@@ -154,7 +160,8 @@ impl Group {
         };
         let mut directory = Directory {
             name: self.settings.name.clone(),
-            epoch: self.state.ballot.epoch,
+            // A server that joins names the primary before it has a ballot.
+            epoch: self.primary_hello().map_or(0, |hello| hello.epoch).max(self.state.ballot.epoch),
             expected_until: self.primary_expected_until(),
             majority: known.voters().count() / 2 + 1,
             own: self.disk(),

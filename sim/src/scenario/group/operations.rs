@@ -77,7 +77,10 @@ async fn join_all(run: &Run<Group>) -> Result<(), String> {
 }
 
 async fn episodes(run: &Run<Group>) -> Result<(), String> {
-    ask(run.shared.primary.get(), &["SET", "unnoted:canary", CANARY, "EX", "3600"]).await;
+    let setting = ["SET", "unnoted:canary", CANARY, "EX", "3600"];
+    while !ask(run.shared.primary.get(), &setting).await.is_some_and(|reply| reply.is_ok()) {
+        run.recover().await?;
+    }
     for node in run.topology.voters() {
         ask(node, &["BGREWRITEAOF"]).await;
     }

@@ -68,6 +68,7 @@ async fn listen(sentinel: Number, primary: &Cell<Number>) -> io::Result<()> {
             reply => reply
                 .map(|it| host_in(&it, 0, 0).or(host_in(&it, 2, 3)))?
                 .into_iter()
+                .inspect(|it| tracing::info!("node {sentinel} names node {it}"))
                 .for_each(|it| primary.set(it)),
         }
     }
@@ -75,7 +76,9 @@ async fn listen(sentinel: Number, primary: &Cell<Number>) -> io::Result<()> {
 
 /// A switch closes the connection only if that is idle.
 async fn write(primary: &Cell<Number>, written: &Cell<u64>, stop: &Cell<bool>) -> io::Result<()> {
-    let mut client = Client::connect(address(primary.get()), TIMEOUT).await?;
+    let node = primary.get();
+    let mut client = Client::connect(address(node), TIMEOUT).await?;
+    tracing::info!("connected to node {node}");
     loop {
         let reply = client.call(&["INCR", "unnoted:pool"]).await?;
         written.set(written.get() + u64::from(reply.as_error().is_none()));

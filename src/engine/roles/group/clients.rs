@@ -107,7 +107,7 @@ impl Engine {
         let Some(state) = self.group.as_mut().filter(|_| directory.primary.is_some()) else { return };
         let own = directory.members.iter().find(|member| member.disk == directory.own).map(|it| &it.address);
         let closes = (std::mem::replace(&mut state.has_had_primary, true) || directory.epoch > 1)
-            && own != directory.primary.as_ref();
+            && !state.group.is_named_as_primary();
         if closes && directory.last_primary.as_ref().is_none_or(|last| own == Some(last)) {
             // Clients learn of the switch a little later.
             state.mistaken_until = now.mono + state.group.settings.timeout / 4;
