@@ -133,7 +133,7 @@ fn stuck(begins_at: [u64; 3], resets: [u64; 3]) -> usize {
     let mut before: Vec<Option<Look>> = vec![Some(primary(1, 50)), Some(replica(1, 30, Link::Connect))];
     let mut broken = 0;
     for ((attempt, from), resets) in (1..).zip(begins_at).zip(resets) {
-        resync.note_resets(resets);
+        resync.note_resets([resets; 2].into_iter());
         for (moment, streaming) in [(0, vec![(1, from)]), (10, Vec::new())] {
             let looks = vec![Some(Look { streaming, ..primary(1, 50) }), Some(replica(1, 30, Link::Connect))];
             let view = View { now: at(1000 * attempt + moment), looks: &looks };

@@ -108,7 +108,11 @@ impl Group {
     /// A server that has lost its disk may have founded a group of one, while its own group could not reach it. Only
     /// a restart ends the claim, since a partition must not.
     pub(super) fn check_claim(&mut self) {
-        let is_alone = self.membership().iter().count() == 1 && self.predecessor.is_none();
+        let members = self.membership();
+        // A directory from another address is misplaced, and no command gives it up.
+        let is_from_here = || members.iter().all(|it| Some(&it.address) == self.own_address().as_ref());
+        let is_alone =
+            members.iter().count() == 1 && self.predecessor.is_none() && (self.is_unique || is_from_here());
         if is_alone && self.claimed_by.is_none() && !self.faults.founds_at_once {
             let has_voter = |hello: &&Hello| {
                 hello.members.iter().any(|it| it.is_voter && Some(&it.address) == self.own_address().as_ref())

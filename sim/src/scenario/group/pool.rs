@@ -65,11 +65,10 @@ async fn listen(sentinel: Number, primary: &Cell<Number>) -> io::Result<()> {
         match client.receive().await {
             // That stands for TCP's keepalive.
             Err(e) if e.kind() == io::ErrorKind::TimedOut => client.send(&[words(&["PING"])]).await?,
-            reply => reply
-                .map(|it| host_in(&it, 0, 0).or(host_in(&it, 2, 3)))?
-                .into_iter()
-                .inspect(|it| tracing::info!("node {sentinel} names node {it}"))
-                .for_each(|it| primary.set(it)),
+            reply => reply.map(|it| host_in(&it, 0, 0).or(host_in(&it, 2, 3)))?.into_iter().for_each(|it| {
+                tracing::info!("node {sentinel} names node {it}");
+                primary.set(it);
+            }),
         }
     }
 }
