@@ -125,3 +125,13 @@ pub(super) fn script(requests: Vec<Words>, key: &str, writes: bool, random: &mut
     let load = is_function.then(|| words(&["FUNCTION", "LOAD", &library(0, random)]));
     load.into_iter().chain([call]).collect()
 }
+
+/// Lets a key expire during a pause of writes. The requests run as soon as that ends, and within a second pause, in
+/// which the key is only hidden.
+pub(super) fn beside_hidden_key(requests: Vec<Words>, key: &str) -> Vec<Words> {
+    let paused = |requests: Vec<Words>| {
+        [vec![words(&["MULTI"]), words(&["CLIENT", "PAUSE", "3", "WRITE"])], requests, vec![words(&["EXEC"])]]
+            .concat()
+    };
+    [paused(vec![words(&["PEXPIRE", key, "1"])]), paused(requests)].concat()
+}

@@ -174,9 +174,8 @@ impl WildClient {
         // Alone, each of these would wait for its timeout.
         let may_block = entries.iter().any(|entry| entry.command.has(Flag::Blocking));
         if self.options.has("transactions") && self.random.percent(if may_block { 70 } else { 20 }) {
-            // Keys that have expired are only hidden then.
             if self.options.is_alone && self.random.percent(30) {
-                requests.insert(0, words(&["CLIENT", "PAUSE", "2", "WRITE"]));
+                return batches::beside_hidden_key(requests, &self.values.key(self.random.below(2)));
             }
             requests = batches::transaction(requests, &key, &mut self.random);
         }

@@ -137,8 +137,10 @@ fn find_after_expiry<'e>(
     flags: LookupFlags,
 ) -> Option<EntryRef<'e>> {
     let is_expired = match engine.table.row(*command).has(Flag::Write) {
-        true => engine.expire_before_write(db, &key, *now),
-        false => engine.expire_if_due(db, &key, *now),
+        true if !engine.replication.faults.writes_beside_hidden_keys => {
+            engine.expire_before_write(db, &key, *now)
+        }
+        _ => engine.expire_if_due(db, &key, *now),
     };
     if is_expired || engine.keyspace.databases[db].get(&key).is_none() {
         note_miss(engine, db, &key, flags);

@@ -41,7 +41,7 @@ impl Engine {
     /// continues although writes are delayed.
     pub fn expire_before_write(&mut self, db: usize, key: &Key<'_>, now: Now) -> bool {
         let is_due = self.expire_if_due(db, key, now);
-        if is_due && !self.replication.faults.writes_beside_hidden_keys {
+        if is_due {
             // If the key is gone already, this is only a lookup.
             self.remove_expired(db, key);
         }
