@@ -88,8 +88,8 @@ class Group:
         return sorted(self.members, key=lambda member: member is not primary)
 
     def wait_until_caught_up(self) -> None:
-        """Waits until all members take part, and have applied what is committed now."""
-        goal = wait_for("the primary has committed something", lambda: self.primary().figure("commit_offset"))
+        """Waits until all members take part, and have applied the primary's log. A new primary's commit offset may lag."""
+        goal = wait_for("the primary has a log", lambda: self.primary().figure("log_end_offset"))
         assert isinstance(goal, int)
 
         def has_caught_up(member: Member) -> bool:

@@ -109,8 +109,7 @@ impl Engine {
         let closes = (std::mem::replace(&mut state.has_had_primary, true) || directory.epoch > 1)
             && !state.group.is_named_as_primary();
         if closes && directory.last_primary.as_ref().is_none_or(|last| own == Some(last)) {
-            // Clients learn of the switch a little later.
-            state.mistaken_until = now.mono + state.group.settings.timeout / 4;
+            state.switched_at = Some(now.mono);
         }
         for client in self.clients() {
             if std::mem::take(&mut self.sessions[client].wants_primary) && closes {

@@ -40,9 +40,18 @@ pub(crate) fn served_in_group(engine: &mut Engine, candidate: Candidate<'_>, _: 
     if session.inspections + 1 == session.commands && is_inspection(row) {
         engine.sessions[candidate.client].inspections += 1;
     } else if !verdict.is_pass() && !state.is_serving() && !engine.is_for_any_member(session, intent) {
-        engine.note_wish_for_primary(candidate.client);
+        engine.note_wish_for_primary(candidate.client, now.mono);
     }
     verdict
+}
+
+/// Whether a connection may have been made before its library knew of the new primary. Most learn of it at once. Jedis
+/// sleeps for 5 s after it has lost a sentinel. So later connections count too, but get errors for a second first.
+fn has_missed_switch(state: &GroupState, connected: Monotonic, now: Monotonic) -> bool {
+    const LEARNING_MAX: Duration = Duration::from_secs(10);
+    let is_kept = now >= connected + Duration::from_secs(1);
+    let soon = state.group.settings.timeout / 4;
+    state.switched_at.is_some_and(|at| connected < at + soon || is_kept && connected < at + LEARNING_MAX)
 }
 
 fn is_inspection(row: &Row) -> bool {
@@ -111,11 +120,12 @@ impl Engine {
 
     /// Its connection is closed as soon as another primary is named, or now if that has just happened.
     #[cold]
-    fn note_wish_for_primary(&mut self, client: SessionHandle) {
+    fn note_wish_for_primary(&mut self, client: SessionHandle, now: Monotonic) {
         let is_named = self.directory.as_ref().is_some_and(|directory| directory.primary.is_some());
         let session = &mut self.sessions[client];
         session.wants_primary = !is_named;
-        if is_named && self.group.as_ref().is_some_and(|state| session.connected.mono < state.mistaken_until)
+        if is_named
+            && self.group.as_ref().is_some_and(|state| has_missed_switch(state, session.connected.mono, now))
         {
             self.close_session(client, Closing::AfterReply);
         }

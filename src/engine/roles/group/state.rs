@@ -84,8 +84,8 @@ pub struct GroupState {
     pub(super) yields_from: Monotonic,
     /// The number of sessions that are links of members. They do not count for `maxclients`.
     pub(super) links: usize,
-    /// Clients that have connected before this time may still take this member for the primary.
-    pub(super) mistaken_until: Monotonic,
+    /// When it last named another primary to clients that may have taken this member for it.
+    pub(super) switched_at: Option<Monotonic>,
     /// The group may have had a primary before the one that is named next.
     pub(super) has_had_primary: bool,
     pub(super) walk: Walk,
@@ -103,7 +103,7 @@ impl GroupState {
             group,
             yields_from: Monotonic::default(),
             links: 0,
-            mistaken_until: Monotonic::default(),
+            switched_at: None,
             walk: Walk::default(),
             logged_difference: None,
             skips_until: None,
