@@ -181,6 +181,7 @@ impl Onlooker {
         {
             return probe::decline(rule.name, "broken on purpose");
         }
+        crate::replies::end();
         let (at, nodes, differences) =
             (self.deployment.now(), self.deployment.describe_all(), self.differences());
         self.state

@@ -50,6 +50,7 @@ struct Judge {
     depth: u32,
     group: GroupHistory,
     broken: Option<String>,
+    has_ended: bool,
 }
 
 #[derive(Default)]
@@ -80,6 +81,11 @@ fn on_judge<T>(action: impl FnOnce(&mut Judge) -> T) -> Option<T> {
 pub(crate) fn begin(has_reference: bool) {
     JUDGE
         .set(Some(Judge { reference: has_reference.then(|| apart(Reference::default)), ..Judge::default() }));
+}
+
+/// Another check has failed. Commits are no longer noted then, so later replies cannot be judged.
+pub(crate) fn end() {
+    on_judge(|judge| judge.has_ended = true);
 }
 
 /// The first violation.
@@ -188,7 +194,9 @@ impl Judge {
 
     fn accuse(&mut self, server: NodeId, finding: Finding) {
         let name = World::current().on_env(|env| env.node(server).name.clone());
-        self.broken.get_or_insert_with(|| finding.machine(name).into());
+        if !self.has_ended {
+            self.broken.get_or_insert_with(|| finding.machine(name).into());
+        }
     }
 }
 
