@@ -161,7 +161,6 @@ async fn lose_majority(run: &Run<Group>, node: Number) -> Result<(), String> {
         && !ask(node, &["GROUP", "FORCE", "CONFIRM"]).await.is_some_and(|reply| reply.is_ok())
     {}
     run.pass(2 * timeout(run)).await?;
-    // The server of a drill stays cut off: an empty server joins the first group of its name that adds it.
     run.topology.voters().into_iter().for_each(|node| run.revive(node));
     for node in run.topology.voters() {
         ask(node, &["GROUP", "JOIN"]).await;
