@@ -118,23 +118,26 @@ fn number(content: &[u8], at: &mut usize, sign: u8, frame: &mut Vec<u64>) -> Opt
 /// Removes an incomplete atomic batch from the end of the AOF, as `seawall --check-aof --fix` does. Returns
 /// whether there was one.
 pub fn mend_log(simulation: &Simulation, node: NodeId) -> bool {
+    cut_log(simulation, node).is_some()
+}
+
+/// [`mend_log`]. Returns what it has removed.
+pub(crate) fn cut_log(simulation: &Simulation, node: NodeId) -> Option<Vec<u8>> {
     let names = Names { file: LOG_NAME.into() };
     let path = |name: &str| Path::new(LOG_DIRECTORY).join(name);
-    let Ok(text) = simulation.read_file(node, &path(&names.manifest())) else { return false };
-    let Ok(manifest) = Manifest::parse(names, &text) else { return false };
+    let text = simulation.read_file(node, &path(&names.manifest())).ok()?;
+    let manifest = Manifest::parse(names, &text).ok()?;
     // An AOF file is written only when the one before it is completely durable. So only the last file with
     // content can be torn.
     let read = |name: &str| simulation.read_file(node, &path(name)).unwrap_or_default();
     let holding = manifest.increments.iter().rev().map(|entry| (entry, read(&entry.name)));
-    let Some((last, mut content)) = holding.into_iter().find(|(_, content)| !content.is_empty()) else {
-        return false;
-    };
+    let (last, mut content) = holding.into_iter().find(|(_, content)| !content.is_empty())?;
     let wish = Wish { fix: true, until: None };
     let mut check = FileCheck::new(content.len() as u64, wish, None);
     check.feed(&content);
-    let Repair::Cut(length) = check.finish().repair(wish, true) else { return false };
-    content.truncate(length as usize);
-    simulation.write_file(node, &path(&last.name), &content).is_ok()
+    let Repair::Cut(length) = check.finish().repair(wish, true) else { return None };
+    let removed = content.split_off(length as usize);
+    simulation.write_file(node, &path(&last.name), &content).ok().map(|()| removed)
 }
 
 #[cfg(test)]

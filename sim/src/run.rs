@@ -133,8 +133,7 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         self.heal();
         self.recover().await?;
         self.shared.stop.set(true);
-        self.shared.wait(COPYING_MAX, "after the last write", || self.topology.check_copies()).await?;
-        self.read().await
+        self.read_at_rest().await
     }
 
     /// Repairs the network, and resumes or restarts all members.
@@ -174,7 +173,31 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         self.state.reader.get_or_init(|| Box::new(read));
     }
 
-    async fn read(&self) -> Result<(), String> {
+    /// A write that was under way may still arrive, and a link that a fault has stalled may still time out. A reading
+    /// that overlaps with either shows no single moment, and is repeated.
+    async fn read_at_rest(&self) -> Result<(), String> {
+        let acknowledged =
+            || self.shared.ledger.borrow().writes().iter().filter_map(|it| it.acknowledged).max();
+        for attempt in 1.. {
+            self.shared.wait(COPYING_MAX, "after the last write", || self.topology.check_copies()).await?;
+            let before = acknowledged();
+            match self.read().await {
+                Ok(_) if acknowledged() != before => {}
+                Ok(all) => {
+                    all.into_iter().for_each(|(began, it)| self.shared.ledger.borrow_mut().read(began, it));
+                    break;
+                }
+                Err(why) if attempt > 1 || self.topology.check_order().is_ok() => return Err(why),
+                Err(_) => self.shared.wait(COPYING_MAX, "in the end", || self.topology.check_order()).await?,
+            }
+            self.sim.count("last reading repeated");
+        }
+        Ok(())
+    }
+
+    /// Each copy of the data, with the time at which its reading began.
+    async fn read(&self) -> Result<Vec<(Duration, Reading)>, String> {
+        let mut copies = Vec::new();
         for group in self.topology.copies() {
             let (began, mut all) = (self.now(), Reading::default());
             for node in group {
@@ -186,9 +209,9 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
                 all.ended_ms = reading.ended_ms;
                 all.keys.extend(reading.keys);
             }
-            self.shared.ledger.borrow_mut().read(began, all);
+            copies.push((began, all));
         }
-        Ok(())
+        Ok(copies)
     }
 
     /// Waits for this time. Returns `Err` as soon as an invariant is broken.

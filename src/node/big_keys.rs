@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seawall_base::tuned;
 use seawall_engine::activity::Activity;
 use seawall_engine::big_keys::{Search, Step};
 use seawall_engine::session::SessionHandle;
@@ -36,7 +37,7 @@ pub(super) async fn run<R: Runtime>(
 
 fn run_slice<R: Runtime>(shared: &Shared<R>, client: SessionHandle, output: &mut Vec<u8>) -> Step {
     let (mut engine, start) = (shared.engine.borrow_mut(), now::<R>());
-    for _ in 0..SLICE_STEPS_MAX {
+    for _ in 0..tuned!(SLICE_STEPS_MAX, 1..=4) {
         let step = engine.find_big_keys(client, output, start);
         if step != Step::More || R::now() - start.mono > SLICE {
             return step;

@@ -1,6 +1,7 @@
 """Measures how many one-line mistakes in the server the simulator finds.
 
-  ci/mutants [--seed N] [--count 300] [--area NAME]...
+  ci/mutants [--seed N] [--count 300] [--area NAME]... [--random]
+  ci/mutants --written FILE [--random]
 
 It draws mutants by the seed: a statement or one side of && or || is dropped, a comparison is changed, or another field
 of the same type is read. One copy of the simulator is built with all of them. A survey of some seeds of each scenario
@@ -18,7 +19,7 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from lib.mutants import tree, trials
+from lib.mutants import tree, trials, written
 from lib.mutants.sites import Site
 from lib.mutants.trials import Result, Verdict
 
@@ -32,6 +33,8 @@ def options() -> argparse.Namespace:
     parser.add_argument("--seed", type=int, default=1, help="decides which mutants are drawn")
     parser.add_argument("--count", type=int, default=300, help="the number of mutants")
     parser.add_argument("--area", action="append", choices=list(tree.AREAS), help="by default all")
+    parser.add_argument("--written", type=Path, help="takes the mistakes from this file, and draws none")
+    parser.add_argument("--random", action="store_true", help="uses no expected replies of transcripts")
     parser.add_argument("--survey", type=int, default=10, help="the seeds of each scenario in the survey")
     parser.add_argument("--runs", default="", help="uses only the scenarios and transcripts with this in their name")
     parser.add_argument("--cpu-seconds", type=float, default=20, help="for each mutant")
@@ -51,8 +54,8 @@ def harmless_names() -> set[str]:
     return {line for line in HARMLESS.read_text().splitlines() if line and not line.startswith("#")}
 
 
-def survey(simulator: Path, seeds: int, part: str, pool: ThreadPoolExecutor) -> list[Result]:
-    runs = trials.surveyed(simulator, seeds, part)
+def survey(simulator: Path, chosen: argparse.Namespace, pool: ThreadPoolExecutor) -> list[Result]:
+    runs = [run for run in trials.surveyed(simulator, chosen.survey, chosen.runs) if not (chosen.random and run.is_transcript)]
     results = list(pool.map(lambda run: trials.play(simulator, run, None), runs))
     for result in filter(trials.has_failed, results):
         print(f"without a mutant, {result.run.scenario} seed {result.run.seed} fails: {result.reason}")
@@ -77,13 +80,14 @@ def conclude(tried: list[tuple[Site, Verdict]]) -> bool:
     harmless, outcomes = harmless_names(), {area: Counter[str]() for area in [*tree.AREAS, "all"]}
     for site, verdict in tried:
         outcome = "harmless" if verdict.outcome not in ("found", "not reached") and site.name in harmless else verdict.outcome
-        for area in (tree.area_of(site.file), "all"):
-            outcomes[area or "all"][outcome] += 1
+        for area in {tree.area_of(site.file) or "all", "all"}:
+            outcomes[area][outcome] += 1
     print_table(outcomes)
     counts = outcomes["all"]
     reached = 1 - counts["not reached"] / counts.total()
     found = counts["found"] / max(1, counts.total() - counts["harmless"])
     print(f"reached: {reached:.0%}. Found, of all that are not shown to be harmless: {found:.0%}")
+    print(f"first found by a transcript: {sum(verdict.is_by_transcript for _, verdict in tried)}")
     return min(reached, found) >= SHARE_MIN
 
 
@@ -91,7 +95,7 @@ def measure(mutants: list[Site], simulator: Path, chosen: argparse.Namespace) ->
     numbers = [number for number in range(len(mutants)) if not chosen.only or number in chosen.only]
     tried = []
     with ThreadPoolExecutor(chosen.jobs) as pool:
-        results = survey(simulator, chosen.survey, chosen.runs, pool)
+        results = survey(simulator, chosen, pool)
         verdicts = pool.map(lambda number: trials.try_mutant(simulator, number, results, chosen.cpu_seconds), numbers)
         for number, verdict in zip(numbers, verdicts, strict=True):
             print(describe(number, mutants[number], verdict), flush=True)
@@ -99,15 +103,24 @@ def measure(mutants: list[Site], simulator: Path, chosen: argparse.Namespace) ->
     return bool(tried) and conclude(tried)
 
 
-def main() -> None:
-    chosen = options()
+def mutants_of(chosen: argparse.Namespace) -> list[Site]:
+    if chosen.written:
+        return written.read(chosen.written)
     candidates = tree.all_sites(chosen.area or tree.AREAS)
     print(f"{len(candidates)} places for a mistake", flush=True)
     if chosen.list:
-        print("\n".join(site.name for site in tree.draw(candidates, chosen.count, chosen.seed)))
+        return tree.draw(candidates, chosen.count, chosen.seed)
+    return tree.compiling_draw(chosen.folder, candidates, chosen.count, chosen.seed)
+
+
+def main() -> None:
+    chosen = options()
+    mutants = mutants_of(chosen)
+    if chosen.list:
+        print("\n".join(site.name for site in mutants))
         return
-    mutants = tree.compiling_draw(chosen.folder, candidates, chosen.count, chosen.seed)
-    simulator = tree.build(chosen.folder, chosen.profile)
+    tree.write_copy(chosen.folder, dict(enumerate(mutants)))
+    simulator = tree.build(chosen.folder, chosen.profile, has_core_tests=not chosen.random)
     print(f"to repeat a run: SEAWALL_MUTANT=NUMBER {simulator} run --scenario NAME --seed N", flush=True)
     sys.exit(0 if measure(mutants, simulator, chosen) else 1)
 

@@ -105,18 +105,18 @@ def compiling_draw(folder: Path, candidates: list[Site], count: int, seed: int) 
             raise SystemExit(f"ci/mutants: the copy does not compile:\n{checked.stderr}")
         # The others keep their numbers, so only the crate with the error is checked again.
         mutants = {number: site for number, site in mutants.items() if site not in wrong}
-    chosen = list(mutants.values())[:count]
-    write_copy(folder, dict(enumerate(chosen)))
-    return chosen
+    return list(mutants.values())[:count]
 
 
-def build(folder: Path, profile: str) -> Path:
+def build(folder: Path, profile: str, *, has_core_tests: bool) -> Path:
     """Returns the simulator. The tests of the engine are put beside it."""
-    targets = ["--package", "seawall-sim", "--bin", "seawall-sim", "--package", "seawall", "--test", "engine"]
+    targets = ["--package", "seawall-sim", "--bin", "seawall-sim"]
+    targets += ["--package", "seawall", "--test", "engine"] if has_core_tests else []
     built = cargo(folder, "build", *targets, "--profile", profile)
     if built.returncode != 0:
         raise SystemExit(f"ci/mutants: the copy does not compile:\n{built.stderr}")
     programs = folder / "target" / ("debug" if profile == "dev" else profile)
-    tests = [path for path in programs.glob("deps/engine-*") if not path.suffix]
-    shutil.copy(max(tests, key=lambda path: path.stat().st_mtime), programs / CORE_TESTS)
+    if has_core_tests:
+        tests = [path for path in programs.glob("deps/engine-*") if not path.suffix]
+        shutil.copy(max(tests, key=lambda path: path.stat().st_mtime), programs / CORE_TESTS)
     return programs / "seawall-sim"

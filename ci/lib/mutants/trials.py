@@ -72,6 +72,7 @@ class Verdict:
     cpu_s: float = 0.0
     runs: int = 0
     witness: str = ""
+    is_by_transcript: bool = False
 
 
 def output_of(simulator: Path, *words: str) -> str:
@@ -137,7 +138,7 @@ def try_mutant(simulator: Path, mutant: int, survey: list[Result], cpu_max_s: fl
         result = play(simulator, run, mutant, limits_s.get(run, RUN_CPU_MAX_S))
         verdict.cpu_s, verdict.runs = verdict.cpu_s + result.cpu_s, verdict.runs + 1
         if has_failed(result) and (run in traces or not has_failed(play(simulator, run, None))):
-            return Verdict("found", verdict.cpu_s, verdict.runs, f"{run.scenario} seed {run.seed}: {result.reason}")
+            return Verdict("found", verdict.cpu_s, verdict.runs, f"{run.scenario} seed {run.seed}: {result.reason}", run.is_transcript)
         has_differed = verdict.outcome == "survived" or traces.get(run, result.trace) != result.trace
         verdict.outcome = "survived" if has_differed else "no effect"
         if verdict.cpu_s >= cpu_max_s:

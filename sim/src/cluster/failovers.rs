@@ -32,12 +32,24 @@ pub(crate) struct Failovers {
     /// Pairs of a replica and its primary, at any time. They connect the nodes of a shard.
     links: BTreeSet<(Number, Number)>,
     looked_at: Duration,
+    has_synced_primaries: bool,
 }
 
 impl Failovers {
     pub fn new(shared: &Shared) -> Failovers {
         let seen = vec![Seen::default(); shared.deployment.len()];
-        Failovers { shared: shared.clone(), seen, links: BTreeSet::new(), looked_at: Duration::ZERO }
+        Failovers {
+            shared: shared.clone(),
+            seen,
+            links: BTreeSet::new(),
+            looked_at: Duration::ZERO,
+            has_synced_primaries: false,
+        }
+    }
+
+    /// No restart of a primary may lose a write.
+    pub fn with_synced_primaries(self) -> Failovers {
+        Failovers { has_synced_primaries: true, ..self }
     }
 
     pub async fn watch(mut self) {
@@ -66,7 +78,7 @@ impl Failovers {
     fn on_restart(&mut self, node: Number, before: &Look) {
         if before.upstream.is_some() {
             self.seen[node].complete_until = Duration::ZERO;
-        } else if self.shared.kept(node) != Kept::All {
+        } else if self.shared.kept(node) != Kept::All && !self.has_synced_primaries {
             self.allow(self.shard(node), Duration::ZERO..self.shared.now(), Cause::Restarted);
         }
     }

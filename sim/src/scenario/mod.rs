@@ -152,6 +152,7 @@ pub const ALL: &[Scenario] = &[
     tls::SCENARIO,
     io_threads::SCENARIO,
     transcripts::SCENARIO,
+    transcripts::starts::SCENARIO,
     transcripts::pairs::SCENARIO,
     written::swarm::SCENARIO,
 ];

@@ -50,7 +50,7 @@ scenario_tests! {
     cluster_size
     replication_wild cluster_wild group_wild replication_modules cluster_modules swarm
     group group_restarts group_disks group_membership group_replicas group_operations
-    access_rules tls_streams lanes transcripts pairs rolling_restart
+    access_rules tls_streams lanes transcripts transcript_starts pairs rolling_restart
 }
 
 #[test]

@@ -25,6 +25,8 @@
 use std::cell::Cell;
 use std::collections::VecDeque;
 
+use seawall_base::tuned;
+
 use super::cleared::Cleared;
 use crate::types::{EntryRef, Frozen, Head, OwnedEntry, Part, Table, size_class};
 
@@ -36,6 +38,10 @@ pub(super) const WHOLE_BYTES_MAX: usize = 16 << 10;
 /// A step ends after this many bytes of small entries. It still finishes the bucket in which it reaches the
 /// limit.
 const STEP_BYTES: usize = 64 << 10;
+
+fn step_bytes() -> usize {
+    tuned!(STEP_BYTES, 1..=512)
+}
 
 /// What a point-in-time iteration passes to its caller.
 #[derive(Clone, Copy)]
@@ -280,7 +286,7 @@ impl Snapshot {
 
     /// Shows copies, oldest first. After an abort it only drops them.
     fn take_copies(&mut self, count: usize, sink: &mut impl FnMut(Shown<'_>)) {
-        let (live, end) = (self.is_live(), self.copies_bytes.saturating_sub(STEP_BYTES));
+        let (live, end) = (self.is_live(), self.copies_bytes.saturating_sub(step_bytes()));
         for _ in 0..count {
             let Some(copy) = self.copies.pop_front() else { return };
             self.copies_bytes -= copy.entry().memory_bytes();
@@ -299,7 +305,7 @@ impl Snapshot {
         let mut each = |entry: EntryRef<'_>| match showing.then(|| FrozenEntry::of(entry, max)).flatten() {
             Some(entry) => {
                 frozen.push_back(entry);
-                bytes.set(STEP_BYTES);
+                bytes.set(step_bytes());
             }
             None => {
                 bytes.set(bytes.get() + entry.memory_bytes());
@@ -317,7 +323,7 @@ impl Snapshot {
                 Some(next) => self.position = next,
                 None => (self.slot, self.position) = (self.slot + 1, 0),
             }
-            if bytes.get() >= STEP_BYTES {
+            if bytes.get() >= step_bytes() {
                 break;
             }
         }

@@ -29,6 +29,10 @@ pub(crate) const FIELDS_AT_ACCESS_MAX: usize = 128;
 const STEP_FIELDS_MAX: usize = 32;
 const STEP_KEYS_MAX: usize = 20;
 
+fn step_fields_max() -> usize {
+    tuned!(STEP_FIELDS_MAX, 1..=3)
+}
+
 impl Engine {
     /// Removes the expired fields of a key: all in a small hash, up to `count` in a large one. Returns how
     /// many. On a replica, and while writes are delayed, it removes none.
@@ -120,11 +124,11 @@ impl Engine {
                 DueFields::Of(key) => {
                     let key = self.keyspace.hasher().key(&key);
                     self.effects.begin();
-                    taken += self.expire_fields(db, &key, now, STEP_FIELDS_MAX - taken);
+                    taken += self.expire_fields(db, &key, now, step_fields_max() - taken);
                     self.effects.end();
                 }
             }
-            if taken >= STEP_FIELDS_MAX {
+            if taken >= step_fields_max() {
                 break;
             }
         }

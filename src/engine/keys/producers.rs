@@ -4,6 +4,7 @@
 //! contains the result.
 
 use seawall_base::time::Now;
+use seawall_base::tuned;
 use seawall_data::keyspace::{DueFields, Entry, Stream};
 
 use crate::Engine;
@@ -19,7 +20,9 @@ impl Engine {
             let DueFields::Of(name) = database.next_due_producers(now_ms) else { continue };
             let key = hasher.key(&name);
             if let Entry::Occupied(mut occupied) = database.entry(&key) {
-                occupied.edit(|stream: &mut Stream| stream.producers_mut().expire(now_ms, STEP_IDS_MAX));
+                occupied.edit(|stream: &mut Stream| {
+                    stream.producers_mut().expire(now_ms, tuned!(STEP_IDS_MAX, 1..=3))
+                });
             }
         }
     }

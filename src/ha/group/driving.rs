@@ -5,13 +5,11 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 use tracing::{info, warn};
 
 use super::lag::Lag;
 use super::membership::DiskId;
-use super::obstacles::Obstacle;
 use super::raft::{self, Body, Input, Loss, Message};
 use super::state::{Effect, Group};
 use super::timers::Seen;
@@ -154,35 +152,6 @@ impl Group {
         silent.into_iter().for_each(|disk| self.step(Input::Lost(disk), now));
     }
 
-    fn advance_election(&mut self, now: Monotonic) -> Option<Monotonic> {
-        if let Some(primary) = self.timers.seen.primary.filter(|primary| *primary != self.disk()) {
-            let due = *self.timers.heard_at.entry(primary).or_insert(now) + self.settings.timeout;
-            if now < due {
-                return Some(due);
-            }
-            sometimes!("group: primary is silent");
-            self.step(Input::Lost(primary), now);
-        }
-        if self.local.is_current && std::mem::take(&mut self.timers.waits_for_load) {
-            let loaded = now + self.first_delay();
-            self.timers.campaign_at = self.timers.campaign_at.map(|at| at.min(loaded));
-        }
-        if self.timers.campaign_at.is_some_and(|at| at <= now) {
-            self.timers.campaign_at = Some(now + self.jittered(self.settings.timeout / 20));
-            if self.may_campaign(now) {
-                self.step(Input::Campaign, now);
-            }
-        }
-        self.timers.campaign_at
-    }
-
-    /// After a start it first asks the other addresses, since GROUP FORCE may have replaced its group meanwhile.
-    fn may_campaign(&self, now: Monotonic) -> bool {
-        let has_asked = self.links.have_tried_all() || now - self.timers.started_at > self.settings.timeout;
-        let is_member = self.takes_part() && !self.is_removed() && !self.state.is_replaced;
-        is_member && has_asked && !self.majority_needs(Obstacle::SlowDisk)
-    }
-
     /// Heartbeats are sent by the thread that runs the commands.
     fn explain_silence(&self, now: Monotonic) {
         let silence = now - self.timers.heartbeat.0.max(self.timers.primary_since);
@@ -210,7 +179,7 @@ impl Group {
         if seen.primary.is_some() || self.raft.is_none() {
             (self.timers.campaign_at, self.timers.candidacies) = (None, 0);
         } else if seen != before || self.timers.campaign_at.is_none() {
-            self.timers.campaign_at = Some(now + self.campaign_delay(before));
+            self.timers.campaign_at = Some(now + self.campaign_delay(before, now));
         }
     }
 
@@ -245,36 +214,5 @@ impl Group {
             (Some(old), None) => info!("The primary {} does not answer.", self.name_of(old)),
             (None, None) => {}
         }
-    }
-
-    fn campaign_delay(&mut self, before: Seen) -> Duration {
-        let (timeout, Seen { ballot, candidacy, .. }) = (self.settings.timeout, self.timers.seen);
-        self.timers.waits_for_load = false;
-        match candidacy {
-            Some(true) => self.jittered(timeout / 20),
-            Some(false) => {
-                // Votes have to be saved, so slow disks need longer elections.
-                self.timers.candidacies += 1;
-                self.jittered((timeout / 20 * 2_u32.pow(self.timers.candidacies.min(5))).min(timeout))
-            }
-            None if ballot.vote.is_some() && ballot != before.ballot && before != Seen::default() => {
-                self.jittered(timeout / 2)
-            }
-            None => self.first_delay(),
-        }
-    }
-
-    /// The voters stand one after the other, so that votes are rarely split. Those with obstacles come after the others.
-    fn first_delay(&mut self) -> Duration {
-        let (timeout, membership) = (self.settings.timeout, self.membership());
-        let mut others: Vec<_> =
-            membership.voters().filter(|voter| Some(*voter) != self.timers.last_primary).collect();
-        // After a restart of all, clients still dial the last primary.
-        let former = self.state.ballot.vote.filter(|_| self.timers.last_primary.is_none());
-        others.sort_by_key(|voter| (self.obstacles_of(*voter).worst(), Some(*voter) != former));
-        let rank = others.iter().take_while(|voter| **voter != self.disk()).count() as u32;
-        self.timers.waits_for_load = !self.local.is_current && !self.is_without_data(self.disk());
-        let loading = if self.timers.waits_for_load { timeout / 2 } else { Duration::ZERO };
-        self.jittered(timeout / 200) + timeout / 40 * rank + loading
     }
 }

@@ -47,7 +47,8 @@ impl Group {
 
     /// The hello of the latest primary, unless this server belongs to another group.
     pub(super) fn primary_hello(&self) -> Option<&Hello> {
-        let is_own = |hello: &&Hello| self.id().is_none() || hello.group == self.id();
+        let is_own =
+            |hello: &&Hello| self.id().map_or_else(|| self.may_join(hello), |id| hello.group == Some(id));
         self.peers().filter(|hello| hello.is_primary).filter(is_own).max_by_key(|hello| hello.epoch)
     }
 
@@ -90,16 +91,17 @@ impl Group {
         }
     }
 
-    /// The group that lists this server. One at the addresses of its own list comes before any other, such as a copy
-    /// that was forced elsewhere.
+    /// The group that lists this server.
     fn inviting_group(&self) -> Option<ReplicationId> {
-        let known: Vec<ReplicationId> = self.links.answering().filter_map(|(_, hello)| hello.group).collect();
-        let is_meant =
-            |id: &ReplicationId| known.contains(id) || known.is_empty() && self.links.have_tried_all();
-        self.peers()
-            .filter(|hello| hello.members.get(self.disk()).is_some())
-            .filter_map(|it| it.group)
-            .find(is_meant)
+        self.peers().find(|hello| hello.members.get(self.disk()).is_some() && self.may_join(hello))?.group
+    }
+
+    /// The own list says which group is meant. If none answers there, the list may be from before the group has grown.
+    /// But a forced group that is elsewhere may be a copy, which still dials the addresses of the original.
+    pub(super) fn may_join(&self, hello: &Hello) -> bool {
+        let known: Vec<ReplicationId> = self.links.answering().filter_map(|(_, it)| it.group).collect();
+        let is_only_one = known.is_empty() && self.links.have_tried_all() && hello.predecessor.is_none();
+        hello.group.is_some_and(|id| known.contains(&id) || is_only_one)
     }
 
     /// A list of one may be from before the group has grown. Its members dial this address within the timeout.

@@ -8,6 +8,7 @@
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use seawall_base::send_queue::SendQueue;
+use seawall_base::tuned;
 
 use super::entry::{Entry, Note, Position};
 use super::hello::Hello;
@@ -262,7 +263,7 @@ fn numbers(body: &Body) -> Vec<u64> {
 fn put_entry(queue: &mut SendQueue, bytes: &mut Vec<u8>, entry: &Entry) {
     bytes.put_u64_le(entry.note.is_some().into());
     bytes.put_u64_le(entry.length());
-    if entry.bytes.len() <= COPIED_BYTES_MAX {
+    if entry.bytes.len() <= tuned!(COPIED_BYTES_MAX, 16..=512) {
         return bytes.put_slice(&entry.bytes);
     }
     queue.push(std::mem::take(bytes).into());

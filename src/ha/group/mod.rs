@@ -18,6 +18,7 @@
 //! | `log`, `entry`, `membership`, `address` | what the core works on |
 //! | `state`, `settings`, `timers`, `links` | what a server knows beside the core |
 //! | `driving` | the core's inputs, timeouts and effects |
+//! | `electing` | when a member stands for election |
 //! | `linking` | links to other servers |
 //! | `files` | what the node tells about files |
 //! | `forming` | how a server comes into a group |
@@ -39,6 +40,7 @@ mod comparing;
 mod comparison;
 mod directory;
 mod driving;
+mod electing;
 mod entry;
 mod faults;
 mod fields;

@@ -82,6 +82,10 @@ impl Group {
             Some(_) if self.standing() != Standing::Empty => {
                 "The group exists, and this server has data of its own. GROUP JOIN drops them.".into()
             }
+            Some(hello) if hello.predecessor.is_some() && !self.peers().any(|it| self.may_join(it)) => format!(
+                "A group made by GROUP FORCE calls from outside the parameter 'group'. To join it, list its members. {}",
+                self.absent().join(" ")
+            ),
             Some(_) if self.primary_hello().is_none() => NO_PRIMARY.into(),
             Some(_) if self.wish.is_some() || self.own_address().is_some_and(is_awaited) => "The primary is about to add this server.".into(),
             Some(_) => OUTSIDE.into(),

@@ -4,6 +4,7 @@ use std::io;
 use std::task::Context;
 
 use seawall_base::protocol::request::{Limits, Parser};
+use seawall_base::tuned;
 use seawall_engine::session::SessionHandle;
 use seawall_engine::{Engine, Flow, Job, Requests};
 use seawall_runtime::Runtime;
@@ -18,6 +19,10 @@ use crate::scratch::Scratch;
 const OUTPUT_BURST_BYTES: usize = 1024 * 1024;
 /// Maximum number of requests that are parsed and looked up together.
 const BATCH_MAX: usize = 256;
+
+fn output_burst_bytes() -> usize {
+    tuned!(OUTPUT_BURST_BYTES, 64..=1024)
+}
 
 impl<R: Runtime> Connection<R> {
     /// Runs the requests in `input` that have waited for the end of a pause or job.
@@ -65,7 +70,7 @@ impl<R: Runtime> Connection<R> {
         loop {
             let limits = limits(&engine, self.client);
             // A request that authenticates changes the limits for the next one.
-            let batch_max = if limits.authenticated { BATCH_MAX } else { 1 };
+            let batch_max = if limits.authenticated { tuned!(BATCH_MAX, 1..=4) } else { 1 };
             let rest = &input[consumed..];
             let parsed = self.parser.parse(rest, &limits, batch_max, &mut scratch.batch);
             engine.fill_gaps(true);
@@ -115,13 +120,13 @@ impl<R: Runtime> Connection<R> {
         let is_alike = |i: usize| i + 1 < prepared.len() && prepared[i + 1].command == prepared[i].command;
         loop {
             // While there are saves, each request is looked at.
-            let out_bytes_max = if saves.is_empty() { OUTPUT_BURST_BYTES } else { 0 };
+            let out_bytes_max = if saves.is_empty() { output_burst_bytes() } else { 0 };
             let requests = Requests { batch, input, prepared, range: next..batch.len(), out_bytes_max };
             let (i, flow) = engine.run_all(self.client, requests, output, &mut laps)?;
             next = i + 1;
             let mut stop = match flow {
                 Flow::Continue
-                    if output.len() < OUTPUT_BURST_BYTES
+                    if output.len() < output_burst_bytes()
                         && !engine.has_gaps()
                         && !engine.wants_argument()
                         && is_alike(i) =>

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use seawall_base::send_queue::SendQueue;
+use seawall_base::tuned;
 use seawall_engine::session::SessionHandle;
 use seawall_ha::group::{Address, LinkId};
 use seawall_runtime::Runtime;
@@ -97,7 +98,7 @@ impl<R: Runtime> Protocol<R> for MemberLink {
     async fn on_input(&mut self, shared: &Rc<Shared<R>>, fed_bytes: usize) -> io::Result<()> {
         shared.wait_while_frozen().await;
         with(shared, |group, now| group.on_input(self.link, &mut self.input, now));
-        if fed_bytes > TURN_BYTES {
+        if fed_bytes > tuned!(TURN_BYTES, 16..=512) {
             R::yield_now().await;
         }
         Ok(())

@@ -14,6 +14,10 @@ const REST_BYTES_MIN: usize = 64 * 1024;
 /// Large effects are spread over this number of portions.
 const TURNS: usize = 32;
 
+fn large_bytes() -> usize {
+    tuned!(LARGE_BYTES, 128..=2048)
+}
+
 /// The effects that have arrived since a write in portions began.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Arrivals {
@@ -26,7 +30,7 @@ pub(super) struct Arrivals {
 impl Arrivals {
     /// Records newly arrived effects.
     pub fn add(&mut self, bytes: usize) {
-        let kind = if bytes > LARGE_BYTES { &mut self.large_bytes } else { &mut self.fresh_bytes };
+        let kind = if bytes > large_bytes() { &mut self.large_bytes } else { &mut self.fresh_bytes };
         *kind += bytes;
     }
 
@@ -48,7 +52,8 @@ impl Portion {
     /// then, the AOF ends with a complete batch, except within a large one.
     pub fn may_end(self, written: usize, held: &Held) -> bool {
         let Portion(bytes) = self;
-        let may_leave_batch = || written >= LARGE_BYTES && held.batch_rest_bytes() >= REST_BYTES_MIN;
+        let may_leave_batch =
+            || written >= large_bytes() && held.batch_rest_bytes() >= tuned!(REST_BYTES_MIN, 1..=64);
         written >= bytes && (!held.is_within_batch() || may_leave_batch())
     }
 }

@@ -8,6 +8,7 @@
 mod circles;
 mod layers;
 mod source;
+mod thresholds;
 mod words;
 
 use source::{Named, Source, is_below, sources};

@@ -20,6 +20,7 @@ use super::super::waited::{Found, holds};
 use super::{Record, Watched};
 use crate::deployment::{Look, Number};
 use crate::events::Rule;
+use crate::probe::decline;
 
 /// The rule that this invariant checks.
 pub(crate) const KEPT: Rule = Rule::new(
@@ -187,10 +188,15 @@ impl Stake {
         let record = topology.record();
         let look = |(node, life)| record.shared.deployment.look(node).filter(|look| look.life == life);
         let is_undelayed = |since: Duration| since.is_zero() || since + SETTLING < self.fact.at;
+        let excuse = || match self.how {
+            _ if !record.delays.none_since().is_some_and(is_undelayed) => Some("messages were delayed"),
+            Rise::Started if !topology.can_replace(self.primary.0) => Some("no failover is possible"),
+            Rise::Started if self.is_copied(record) => Some("another replica has copied the empty primary"),
+            _ => None,
+        };
         look(self.holder).is_some()
             && look(self.primary).is_some_and(|look| look.upstream.is_none())
-            && record.delays.none_since().is_some_and(is_undelayed)
-            && (self.how == Rise::Promoted || topology.can_replace(self.primary.0) && !self.is_copied(record))
+            && excuse().inspect(|reason| decline(KEPT.name, reason)).is_none()
     }
 
     /// Whether a replica other than the holder has the primary's data.

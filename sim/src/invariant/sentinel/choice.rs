@@ -11,6 +11,7 @@ use seawall_runtime::Monotonic;
 use super::View;
 use crate::deployment::{Look, Number};
 use crate::events::Rule;
+use crate::probe::decline;
 use crate::sentinels::Sight;
 
 const BEST_REPLICA: Rule =
@@ -117,7 +118,9 @@ impl Choice {
         let former = sight.primary.and_then(|primary| view.looks[primary].as_ref());
         let is_all_gone = former.is_some_and(|look| look.id() == taken.id())
             && view.looks.iter().flatten().all(|look| look.keys == 0);
-        if taken.keys == 0 && primary.keys > 0 && !seemed_empty && !is_all_gone {
+        if taken.keys == 0 && primary.keys > 0 && (seemed_empty || is_all_gone) {
+            decline(BEST_REPLICA.name, if seemed_empty { "first writes" } else { "all servers are empty" });
+        } else if taken.keys == 0 && primary.keys > 0 {
             return Err(format!(
                 "node {chosen} is promoted without data, and the primary had {}",
                 primary.keys

@@ -24,9 +24,9 @@ const DURABLE: &str = "appendonly yes\ncluster-allow-replica-migration no";
 
 pub(super) const FAILOVER: Scenario = Scenario {
     name: "cluster-failover",
-    about: "A cluster under two faults at a time: partitions, bad links, pauses, kills, power loss (also \
-        within a save of nodes.conf), slow and full disks, wrong clocks. Only writes during the faults \
-        may be lost.",
+    about: "A cluster under handovers and faults that overlap: partitions, bad links, pauses, kills, power loss (also \
+        within a save of nodes.conf), slow and full disks, wrong clocks. Only what a promoted replica \
+        lacks may be lost.",
     run: |settings| harness::run("cluster-failover", settings, failover, judge),
 };
 

@@ -134,8 +134,10 @@ struct Run {
     stop: Rc<Cell<bool>>,
     asked: Rc<Asked>,
     weakening: Rc<Weakening>,
-    /// Whether the operator may have to repair the AOF before the node loads it.
-    needs_mending: bool,
+    /// Whether a power loss may leave zeros within a file.
+    has_holes: bool,
+    /// `aof-load-truncated`
+    loads_truncated: bool,
     padding_max: u64,
     wild: wild::Known,
 }
@@ -167,7 +169,8 @@ async fn simulate(sim: Simulation, bug: Option<Bug>, mode: &'static Mode) -> (Re
         stop: Rc::default(),
         asked: Rc::default(),
         weakening: Rc::default(),
-        needs_mending: !tails_in_order || variant.contains(&"aof-load-truncated no"),
+        has_holes: !tails_in_order,
+        loads_truncated: !variant.contains(&"aof-load-truncated no"),
         padding_max: if tails_in_order { PADDING_MAX } else { PADDING_MAX_WITH_HOLES },
         sim,
         node,
@@ -266,14 +269,17 @@ impl Run {
     /// Reads all data as soon as the node serves clients.
     async fn read(&self) -> Result<Reading, String> {
         let deadline = SimRuntime::now() + RETURN_MAX;
-        let mut may_mend = self.needs_mending;
+        let mut may_mend = true;
+        let explains = |end: Vec<u8>| !self.loads_truncated || self.has_holes && end.contains(&0);
         loop {
             let trouble = match durable::read_all(ADDRESS, &self.journal).await {
                 Ok(reading) => return Ok(reading),
                 Err(trouble) => trouble,
             };
             if self.sim.status(self.node) == Status::Ended {
-                if !std::mem::take(&mut may_mend) || !node_files::mend_log(&self.sim, self.node) {
+                if !std::mem::take(&mut may_mend)
+                    || !node_files::cut_log(&self.sim, self.node).is_some_and(explains)
+                {
                     let why = self.sim.error_of(self.node).unwrap_or("has stopped in order".into());
                     let text = format!("the node has ended, and no fault explains that. It {why}");
                     return Err(STARTS.broken(text).into());

@@ -37,7 +37,11 @@ pub(super) fn add(run: &Run<Group>) {
                     SimRuntime::sleep(PAUSE / 8).await;
                 }
             };
-            tokio::select! { biased; () = writing => {}, () = listening => {} }
+            tokio::select! {
+                biased;
+                () = writing => {}
+                () = listening => {}
+            }
         }
     });
 }

@@ -98,7 +98,7 @@ fn topology_of(deployment: &Deployment, sentinels: &Sentinels, layout: &Layout) 
     }
 }
 
-struct Deployed(Rc<Commands>);
+pub(super) struct Deployed(pub Rc<Commands>);
 
 impl Deployed {
     /// In a group, `s1` is the port on which `n1` answers as a sentinel, and `primary` the member that has served last.

@@ -16,6 +16,7 @@ mod mistakes;
 pub(super) mod pairs;
 mod socket;
 mod sources;
+pub(super) mod starts;
 
 use std::collections::BTreeMap;
 use std::ops::Range;

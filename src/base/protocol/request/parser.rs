@@ -16,6 +16,7 @@ use super::batch::{Batch, Place};
 use super::large::LargeArgument;
 use crate::protocol::error::ProtocolError;
 use crate::text::{number, quote};
+use crate::tuned;
 
 /// The maximum length of an inline request, and of a line that holds a length, in bytes.
 pub const INLINE_BYTES_MAX: usize = 64 * 1024;
@@ -149,7 +150,8 @@ impl Parser {
     pub fn take_large(&mut self, input: &mut Vec<u8>) -> Option<LargeArgument> {
         let progress = self.split.as_ref()?.progress;
         // The bytes before the argument are copied, so the argument must be at least as long as they are.
-        let length = progress.bulk.filter(|length| *length >= LARGE_BYTES_MIN.max(progress.at))?;
+        let length =
+            progress.bulk.filter(|length| *length >= tuned!(LARGE_BYTES_MIN, 64..=512).max(progress.at))?;
         let split = std::mem::take(self).split?;
         Some(LargeArgument::new(split, &std::mem::take(input), length))
     }

@@ -80,7 +80,8 @@ impl Engine {
         let db = self.expiry.db;
         let database = &self.keyspace.databases[db];
         let mut due: Vec<Vec<u8>> = Vec::new();
-        let limits = ExpireLimits { buckets: STEP_BUCKETS_MAX, entries: tuned!(STEP_KEYS_MAX, 1..=3) };
+        let limits =
+            ExpireLimits { buckets: tuned!(STEP_BUCKETS_MAX, 4..=16), entries: tuned!(STEP_KEYS_MAX, 1..=3) };
         let step = database.expire_step(self.expiry.cursor, now.wall.millis(), limits, |entry| {
             due.push(entry.key().to_vec());
         });

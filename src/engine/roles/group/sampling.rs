@@ -125,7 +125,7 @@ impl Walk {
 }
 
 fn sampled(db: usize, entry: EntryRef<'_>) -> SampledKey {
-    let is_large = entry.memory_bytes() > LARGE_BYTES;
+    let is_large = entry.memory_bytes() > tuned!(LARGE_BYTES, 512..=4096);
     SampledKey {
         db: db as u64,
         name: entry.key().to_vec().into(),

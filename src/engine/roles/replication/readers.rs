@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use seawall_base::time::Monotonic;
+use seawall_base::tuned;
 use seawall_data::dump::{Form, VERSION_7_4, VERSION_MIN};
 use seawall_data::keyspace::{EntryRef, StillSearching};
 use seawall_ha::replication::{Needs, Replica};
@@ -19,7 +20,7 @@ impl Engine {
     /// fields have TTLs.
     pub fn rdb_needs(&mut self) -> Result<Option<Needs>, StillSearching> {
         for database in &mut self.keyspace.databases {
-            if let Some(key) = database.key_with_timed_fields(STEP)? {
+            if let Some(key) = database.key_with_timed_fields(tuned!(STEP, 1..=3))? {
                 return Ok(Some(Needs { version: VERSION_7_4, key }));
             }
         }

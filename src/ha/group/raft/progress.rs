@@ -70,7 +70,8 @@ impl Progress {
         } else if matches!(self.supply, Supply::Probing | Supply::Fetching)
             || answer.is_refused && self.repeated_from.replace(answer.end.offset) != Some(answer.end.offset)
         {
-            (self.supply, self.next) = (Supply::Streaming, answer.end.offset.max(self.acknowledged));
+            let known = if common.faults.acknowledges_without_epoch { 0 } else { self.acknowledged };
+            (self.supply, self.next) = (Supply::Streaming, answer.end.offset.max(known));
         }
     }
 

@@ -2,6 +2,7 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::text::parse_i64;
+use seawall_base::tuned;
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
 
@@ -103,7 +104,7 @@ struct WithHoles([Span; 2]);
 impl Scan for WithHoles {
     fn step(&mut self, array: &Array, budget: &mut Budget, reply: &mut Reply<'_>) -> bool {
         self.0.iter_mut().all(|span| {
-            span.skip(write_with_holes(array, &span.head(STEP_INDEXES), budget, reply));
+            span.skip(write_with_holes(array, &span.head(tuned!(STEP_INDEXES, 16..=64)), budget, reply));
             span.range.is_empty()
         })
     }

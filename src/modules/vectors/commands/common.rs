@@ -69,7 +69,7 @@ impl LongRead for Answering {
         if let Some((set, answer)) = &mut self.open {
             self.is_complete = self.is_complete || answer.step(set.contents(), reply);
             // If the key has changed meanwhile, the clone has pages of its own.
-            if !(self.is_complete && set.dismantle(FREED_PER_SLICE)) {
+            if !(self.is_complete && set.dismantle(tuned!(FREED_PER_SLICE, 1..=4))) {
                 return false;
             }
         }

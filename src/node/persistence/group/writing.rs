@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use seawall_base::tuned;
 use seawall_engine::Engine;
 use seawall_engine::effects::Piece;
 use seawall_ha::group::Header;
@@ -34,7 +35,7 @@ fn stamp<R: Runtime>(log: &mut AofWriter<R>, at: Now) -> usize {
 
 fn push<R: Runtime>(log: &mut AofWriter<R>, bytes: &[u8]) -> usize {
     log.sums.add(bytes);
-    bytes.chunks(PART_BYTES).map(|part| log.held.push(Piece::Bytes(part))).sum()
+    bytes.chunks(tuned!(PART_BYTES, 64..=512)).map(|part| log.held.push(Piece::Bytes(part))).sum()
 }
 
 /// Ends a write of `bytes` with a checksum. `counted` of them belong to the log.

@@ -3,6 +3,7 @@
 
 use seawall_base::protocol::request::Request;
 use seawall_base::time::Now;
+use seawall_base::tuned;
 
 use crate::Engine;
 use crate::clients::session::SessionHandle;
@@ -21,7 +22,7 @@ impl super::Following {
     /// The keys for one step. Each step goes on where the last one has ended.
     fn next_own_expiries(&mut self) -> Vec<(usize, Vec<u8>)> {
         let mut rest = self.own_expiries.range(std::mem::take(&mut self.own_expiries_cursor)..).cloned();
-        let some = rest.by_ref().take(STEP).collect();
+        let some = rest.by_ref().take(tuned!(STEP, 1..=3)).collect();
         self.own_expiries_cursor = rest.next().unwrap_or_default();
         some
     }

@@ -16,6 +16,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use seawall_base::protocol::request::{Limits, Parser};
+use seawall_base::tuned;
 use seawall_engine::session::{Closing, SessionHandle, Traffic};
 use seawall_engine::{Engine, Flow, address_text};
 use seawall_ha::replication::flow_control::Excess;
@@ -36,6 +37,10 @@ use crate::wire::Wire;
 const TICK: Duration = Duration::from_secs(1);
 /// Maximum number of requests that are parsed together.
 const BATCH_MAX: usize = 64;
+
+fn batch_max() -> usize {
+    tuned!(BATCH_MAX, 1..=4)
+}
 
 /// What a connection's task must do besides reading and writing.
 enum Event {
@@ -234,7 +239,7 @@ impl<R: Runtime> Link<R> {
         let Scratch { batch, output, .. } = scratch;
         loop {
             let rest = &input[consumed..];
-            let parsed = self.parser.parse(rest, &limits, BATCH_MAX, batch);
+            let parsed = self.parser.parse(rest, &limits, batch_max(), batch);
             for request in batch.iter(rest) {
                 let (at, prepared) = (now::<R>(), engine.prepare(0, request));
                 let flow = engine.run(self.client, request, prepared, output, at);
@@ -250,7 +255,7 @@ impl<R: Runtime> Link<R> {
                 }
             }
             consumed += parsed.consumed;
-            if parsed.error.is_some() || batch.len() < BATCH_MAX {
+            if parsed.error.is_some() || batch.len() < batch_max() {
                 return (consumed, parsed.error.is_none());
             }
         }

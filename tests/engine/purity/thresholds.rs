@@ -1,0 +1,58 @@
+//! The simulator has little data. It crosses the limit of a slice or of a large value only if that is behind `tuned!`.
+
+use super::source::{Source, sources};
+use super::{breach, require_none};
+
+/// A constant is such a limit if its name has one of these words.
+const WORDS: &[&str] = &["BATCH", "BURST", "CHUNK", "LARGE", "PART", "PORTION", "SLICE", "STEP", "TURN"];
+/// The simulator does not run these.
+const NOT_SIMULATED: &[&str] = &["src/check/", "src/check.rs", "src/runtime/", "src/startup.rs", "src/tools/"];
+
+/// The constants that have their real values in the simulator.
+const UNTUNED: &[(&str, &str)] = &[
+    // They limit no amount of data.
+    ("src/commands/geo/cell.rs", "STEP_MAX"),
+    ("src/config/acl/patterns.rs", "PREFIX_STEP_BYTES"),
+    ("src/data/types/lzf.rs", "SPARSE_STEP"),
+    ("src/engine/observability/stats/durations.rs", "STEP_BITS"),
+    ("src/ha/sentinel/context.rs", "EPOCH_STEP_MAX"),
+    ("src/node/lending/balance.rs", "STEP"),
+    // They are small already.
+    ("src/engine/keys/garbage/mod.rs", "SLICE_ELEMENTS"),
+    ("src/engine/observability/big_keys/walking.rs", "STEP_BUCKETS"),
+    ("src/node/connection/output.rs", "FIRST_CHUNK_BYTES"),
+    ("src/node/persistence/load.rs", "BATCH"),
+    ("src/node/persistence/snapshot.rs", "STEP_BYTES"),
+    // They fix a layout in memory, or a reply.
+    ("src/data/types/sorted_set/index.rs", "CHUNK"),
+    ("src/data/types/table/directory.rs", "CHUNK"),
+    ("src/data/types/table/directory.rs", "CHUNK_BITS"),
+    ("src/modules/sketches/chunks.rs", "CHUNK_BYTES_MAX"),
+    ("src/modules/vectors/set/query.rs", "SCAN_BATCH"),
+    // They only decide when memory is allocated or freed.
+    ("src/base/protocol/client/mod.rs", "LARGE_BYTES"),
+    ("src/engine/keys/garbage/mod.rs", "STEP_BYTES"),
+    ("src/node/connection/output.rs", "CHUNK_BYTES"),
+];
+
+/// The line and the name of each limit in a file.
+fn limits(source: &Source) -> impl Iterator<Item = (usize, &str)> {
+    let is_number = |at| source.text(at) == "const" && ["usize", "u64", "u32"].contains(&source.text(at + 3));
+    let is_limit = |name: &str| name.split('_').any(|word| WORDS.contains(&word)) && !name.contains("_PER_STEP");
+    let all = (0..source.tokens.len()).filter(move |at| is_number(*at)).map(|at| (source.tokens[at].line, source.text(at + 1)));
+    all.filter(move |(line, name)| is_limit(name) && *line < source.start_of_tests())
+}
+
+#[test]
+fn limits_of_slices_are_tuned_or_listed() {
+    let mut breaches = Vec::new();
+    for source in sources("src").iter().filter(|it| !it.is_in(NOT_SIMULATED) && !it.file.contains("tests")) {
+        for (line, name) in limits(source) {
+            let is_tuned = source.lines_with(&["tuned", "!", "(", name]).next().is_some();
+            if is_tuned == UNTUNED.contains(&(&source.file, name)) {
+                breaches.push(breach(source, line, &format!("{name} must be either behind tuned! or in UNTUNED")));
+            }
+        }
+    }
+    require_none(breaches);
+}
