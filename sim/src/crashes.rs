@@ -14,11 +14,13 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_runtime::Runtime;
+use seawall_scenario::Harm;
 
 use crate::client::Client;
 use crate::coverage::Counter;
 use crate::disk::{Effect, Operation, Strike, Trap, When};
 use crate::environment::{NodeId, Status};
+use crate::faults::strike::trap_in_save;
 use crate::node_files;
 use crate::random::Random;
 use crate::runtime::SimRuntime;
@@ -281,6 +283,13 @@ impl CrashInjector {
         let fail = |operations| {
             simulation.set_trap(node, Trap { path, skip, times, ..Trap::on(operations, Effect::Fail) });
         };
+        if matches!(self.fault, DiskFault::Step | DiskFault::WriteErrors | DiskFault::SyncErrors) && times > 2
+        {
+            let harm =
+                Some(self.random.pick(&[Harm::Kill, Harm::PowerLoss])).filter(|_| !self.fault.is_error());
+            simulation.set_trap(node, trap_in_save(&mut self.random, harm));
+            return self.sleep(500, 1500).await;
+        }
         match self.fault {
             DiskFault::Nothing | DiskFault::ReadErrors | DiskFault::Rot => {}
             DiskFault::Step => self.set_end().await,
@@ -419,6 +428,7 @@ impl CrashInjector {
             *disk = crate::DiskSettings {
                 lies: disk.lies.clone(),
                 power_loss: disk.power_loss,
+                short_io: disk.short_io,
                 ..crate::DiskSettings::default()
             };
         });

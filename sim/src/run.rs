@@ -214,6 +214,17 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         Ok(copies)
     }
 
+    /// Lets faults go on for this time, and up to three times as long while too few writes are acknowledged.
+    pub async fn pass_with_writes(&self, lasting: Duration, writes: usize) -> Result<(), String> {
+        let count = || self.shared.ledger.borrow().writes().iter().filter_map(|it| it.acknowledged).count();
+        let until = self.now() + 3 * lasting;
+        self.pass(lasting).await?;
+        while count() < writes && self.now() < until {
+            self.pass(lasting / 10).await?;
+        }
+        Ok(())
+    }
+
     /// Waits for this time. Returns `Err` as soon as an invariant is broken.
     pub async fn pass(&self, lasting: Duration) -> Result<(), String> {
         let until = self.now() + lasting;

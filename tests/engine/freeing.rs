@@ -80,6 +80,19 @@ fn what_is_made_and_deleted_does_not_pile_up() {
 }
 
 #[test]
+fn a_value_that_has_shrunk_gives_back_what_it_has_taken() {
+    for (verb, shrink) in
+        [("ZADD", "ZREMRANGEBYRANK a 0 16000"), ("SADD", "SPOP a 16000"), ("RPUSH", "LPOP a 16000")]
+    {
+        let mut world = new_engine(0);
+        fill(&mut world, verb, "a", 32_000);
+        [shrink, "DEL a"].iter().for_each(|command| _ = run_and_free(&mut world, command));
+        while world.engine.free_garbage() {}
+        assert_eq!(world.engine.garbage_bytes(), 0, "{verb}");
+    }
+}
+
+#[test]
 fn a_script_cannot_outrun_it_either() {
     let mut world = new_engine(0);
     fill(&mut world, "SADD", "model", 20_000);

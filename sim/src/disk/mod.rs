@@ -51,6 +51,8 @@ pub struct Disk {
     failed_at: Nanos,
     /// When the disk was last changed from outside.
     touched_at: Option<Nanos>,
+    /// A file that was replaced by one whose content was not durable.
+    pub(crate) replaced_early: Option<String>,
     consequence: Option<Consequence>,
     random: Random,
     number: u64,
@@ -68,6 +70,7 @@ impl Disk {
             troubles: Vec::new(),
             failed_at: 0,
             touched_at: None,
+            replaced_early: None,
             consequence: None,
             random,
             number,
@@ -286,6 +289,7 @@ impl Disk {
     /// Renames a file or directory. An existing file with the new name is replaced.
     pub fn rename(&mut self, env: &mut Environment, from: &Path, to: &Path) -> io::Result<()> {
         let passage = self.enter(env, Operation::Rename, &text(to))?;
+        self.note_replacement(from, to);
         let tree = &mut self.store.tree;
         tree.rename(tree.place(from)?, tree.place(to)?)?;
         if let Ok(inode) = tree.find_file(to) {

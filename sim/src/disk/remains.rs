@@ -1,4 +1,4 @@
-//! What a power loss would leave of a disk, and how the disk has been. Asking changes nothing.
+//! What a power loss would leave of a disk, and how the disk has been.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -19,6 +19,17 @@ impl Disk {
     /// One file after a power loss that keeps nothing unsynced.
     pub(crate) fn durable(&self, path: &Path) -> Option<&[u8]> {
         self.store.durable(self.store.tree.find_durable(path)?)
+    }
+
+    pub(super) fn note_replacement(&mut self, from: &Path, to: &Path) {
+        let inode = self.store.tree.find_file(to).and(self.store.tree.find_file(from)).ok();
+        let Some(content) = inode.and_then(|inode| self.store.content(inode)) else { return };
+        let mut bytes = vec![0; content.length() as usize];
+        content.read_at(&mut bytes, 0);
+        // An increment is in use while it is renamed. What has its name is in no manifest.
+        if bytes != content.durable() && !to.to_string_lossy().ends_with(".incr.aof") {
+            self.replaced_early = Some(to.display().to_string());
+        }
     }
 
     /// The number of changes of names that are not durable yet.

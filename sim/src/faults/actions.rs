@@ -1,6 +1,6 @@
 //! The table of actions that any topology can meet, and the *episodes* in which they overlap.
 //!
-//! An episode aims up to three actions at one server, and begins them within 100 ms, in any order. A feature adds a row
+//! An episode aims up to two actions at one server and a third at any, and begins them within 100 ms. A feature adds a row
 //! here, or a topology passes rows of its own. It then meets all other actions without a scenario.
 
 use std::cell::RefCell;
@@ -9,6 +9,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_runtime::Runtime;
+use seawall_scenario::Harm;
 
 use super::strike::Kind;
 use super::{Fault, FaultInjector};
@@ -20,11 +21,17 @@ use crate::variation::takes_place;
 
 /// It runs for some time slices, and changes nothing.
 const LONG_SCRIPT: &str = "for i = 1, 30000 do end";
+const LONG_WRITE: &str = "redis.call('INCR', KEYS[1]) for i = 1, 60000 do end redis.call('INCR', KEYS[1])";
 /// The longest times between the beginning of an episode and that of an action. One is drawn for each.
 const DELAYS_US: [u64; 4] = [1, 1_000, 10_000, 100_000];
 
 /// Each row has the fault that an injector's list must have for it.
-const TABLE: [(Fault, Action); 12] = [
+const TABLE: [(Fault, Action); 17] = [
+    (Fault::Crash, Action::World(Kind::Step(None))),
+    (Fault::Crash, Action::World(Kind::Step(Some(Harm::Kill)))),
+    (Fault::PowerLoss, Action::World(Kind::Step(Some(Harm::PowerLoss)))),
+    (Fault::Pause, Action::World(Kind::SlowCpu)),
+    (Fault::Pause, Action::Command("long write", &["EVAL", LONG_WRITE, "1", "unnoted:{w}script"])),
     (Fault::Slow, Action::World(Kind::HeldConnection)),
     (Fault::Cut, Action::World(Kind::Names)),
     (Fault::Save, Action::Command("BGSAVE", &["BGSAVE", "SCHEDULE"])),
@@ -78,17 +85,26 @@ impl FaultInjector {
             TABLE.into_iter().filter(|(needed, _)| self.faults.contains(needed)).map(|(_, action)| action);
         let all: Vec<Action> =
             self.faults.iter().copied().map(Action::Fault).chain(allowed).chain(own.to_vec()).collect();
+        let (leading, all) = (self.favouring(leading), self.favouring(&all));
         let pick = |from: &[Action]| from[self.below(from.len() as u64) as usize].clone();
         while self.wait_for_turn().await {
-            let (first, victim) = (pick(leading), self.victim());
-            let [second, third] = [2, 4].map(|one_in| Some(pick(&all)).filter(|_| self.below(one_in) == 0));
+            let (first, victim) = (pick(&leading), self.victim());
+            let [second, third] =
+                [75, 40].map(|percent| Some(pick(&all)).filter(|_| self.below(100) < percent));
             let pairs = [(Some(&first), &second), (Some(&first), &third), (second.as_ref(), &third)];
             let pairs = pairs.into_iter().filter_map(|(one, other)| one.zip(other.as_ref()));
             pairs.for_each(|(one, other)| self.sim().count_pair(one.name(), other.name()));
             let [first, second, third] =
-                [Some(first), second, third].map(|action| self.with_own_stream().act(action.zip(victim)));
+                [Some(first).zip(victim), second.zip(victim), third.zip(self.victim())]
+                    .map(|it| self.with_own_stream().act(it));
             tokio::join!(first, second, third);
         }
+    }
+
+    /// A few actions get half of the draws. So a run repeats their pairs with many delays.
+    fn favouring(&self, all: &[Action]) -> Vec<Action> {
+        let favoured = [(); 3].map(|()| &all[self.below(all.len() as u64) as usize]);
+        all.iter().chain(favoured.into_iter().cycle().take(all.len())).cloned().collect()
     }
 
     /// So leaving out an action changes no other.
@@ -119,6 +135,10 @@ impl FaultInjector {
                 Some(kind) => self.inflict(kind, victim).await,
                 None => send(victim, &[self.striker().pick(&["BGSAVE", "BGREWRITEAOF"])]).await,
             },
+            Action::World(kind @ Kind::Step(_)) if self.faults.contains(&Fault::Save) => {
+                let save = [self.striker().pick(&["BGSAVE", "BGREWRITEAOF", "BGREWRITEAOF"])];
+                tokio::join!(self.inflict(*kind, victim), send(victim, &save));
+            }
             Action::World(kind) => self.inflict(*kind, victim).await,
             Action::Command(_, command) => send(victim, command).await,
             Action::Own(_, procedure) => procedure(victim).await,

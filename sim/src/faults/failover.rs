@@ -19,13 +19,17 @@ impl FaultInjector {
             return;
         }
         let target = (old + 1 + self.below(deployment.len() as u64 - 1) as usize) % deployment.len();
-        let (host, timeout) = (address(target).ip().to_string(), (50 + self.below(2000)).to_string());
-        let form = self.below(4);
+        let (host, timeout) = (
+            address(target).ip().to_string(),
+            (1 + self.below(self.striker().pick(&[20, 2000]))).to_string(),
+        );
+        let form = self.below(6);
         let words: Vec<&str> = match form {
             0 => vec!["FAILOVER"],
             1 => vec!["FAILOVER", "TIMEOUT", &timeout],
             2 => vec!["FAILOVER", "TO", &host, "6379"],
-            _ => vec!["FAILOVER", "TO", &host, "6379", "FORCE", "TIMEOUT", &timeout],
+            4.. => vec!["FAILOVER", "TO", &host, "6379", "TIMEOUT", &timeout],
+            3 => vec!["FAILOVER", "TO", &host, "6379", "FORCE", "TIMEOUT", &timeout],
         };
         let is_forced = form == 3;
         // A server that is a primary already, after an aborted failover for example, is not the successor.

@@ -56,9 +56,16 @@ impl FaultInjector {
     /// Waits for the pause between two faults. Returns whether another one follows.
     pub(super) async fn wait_for_turn(&self) -> bool {
         if !self.stop.get() {
-            SimRuntime::sleep(Duration::from_micros(self.below(self.pause_max.as_micros() as u64))).await;
+            let pause = Duration::from_micros(self.below(self.pause_max.as_micros() as u64));
+            SimRuntime::sleep(pause / self.tempo()).await;
         }
         !self.stop.get()
+    }
+
+    /// By this factor the faults of a run are shorter and more frequent. Long ones let timeouts pass, and short ones
+    /// strike the recovery from the one before.
+    fn tempo(&self) -> u32 {
+        self.sim().random("tempo", 0).pick(&[1, 1, 3, 3, 8])
     }
 
     /// Notes in the ledger when a fault begins and ends.
@@ -71,7 +78,7 @@ impl FaultInjector {
     pub(super) async fn inflict(&self, kind: Kind, victim: Number) {
         let lasting =
             if matches!(kind, Kind::End(_)) { self.millis(1, 6000) } else { self.millis(100, 5000) };
-        self.strike(kind, &self.target(kind, victim), lasting).await
+        self.strike(kind, &self.target(kind, victim), lasting / self.tempo()).await
     }
 
     async fn inflict_on_primary(&self, fault: Fault, victim: Number) {
@@ -121,6 +128,11 @@ impl FaultInjector {
     fn target(&self, kind: Kind, victim: Number) -> Target {
         match kind {
             Kind::Partition => self.apart(self.group_around(victim)),
+            Kind::Links(_) | Kind::HeldConnection if self.below(3) == 0 => {
+                let (victims, peers) =
+                    self.shared.deployment.ids().iter().partition(|it| self.number_of(**it) == Some(victim));
+                Target { victims, peers }
+            }
             _ => Target {
                 peers: self.partner(victim).into_iter().collect(),
                 ..Target::of(self.shared.deployment.id(victim))

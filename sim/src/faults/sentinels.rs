@@ -1,5 +1,4 @@
-//! Faults of the processes, clocks and disks of sentinels. Faults of links come from
-//! [`FaultInjector`](super::FaultInjector), to which sentinels are machines like those of clients.
+//! Faults of the processes, links, clocks and disks of sentinels.
 
 use std::time::Duration;
 
@@ -13,7 +12,11 @@ use crate::runtime::SimRuntime;
 use crate::workload::replicated::Shared;
 
 /// The faults that it injects.
-const KINDS: [Kind; 7] = [
+const KINDS: [Kind; 11] = [
+    Kind::Links(None),
+    Kind::Links(Some(Harm::Slow)),
+    Kind::HeldConnection,
+    Kind::TornSave("sentinel.conf"),
     Kind::Pause,
     Kind::End(Harm::Kill),
     Kind::End(Harm::Kill),
@@ -45,15 +48,20 @@ impl SentinelInjector {
             if self.shared.now() > until {
                 return;
             }
-            inflict(&striker, striker.pick(&KINDS), striker.pick(&self.machines)).await;
+            let (all, victim) = (
+                [self.shared.deployment.ids(), self.machines.clone()].concat(),
+                striker.pick(&self.machines),
+            );
+            let (victims, peers) = all.into_iter().partition(|machine| *machine == victim);
+            inflict(&striker, striker.pick(&KINDS), &Target { victims, peers }).await;
         }
     }
 }
 
-async fn inflict(striker: &Striker, kind: Kind, machine: NodeId) {
-    if striker.sim.status(machine) == Status::Running {
+async fn inflict(striker: &Striker, kind: Kind, target: &Target) {
+    if striker.sim.status(target.victims[0]) == Status::Running {
         striker.sim.count(&format!("sentinel struck by {}", kind.name()));
         let restart = |machine| striker.restart_if_down(machine);
-        striker.strike(kind, &Target::of(machine), striker.millis(100, 5100), &restart).await;
+        striker.strike(kind, target, striker.millis(100, 5100), &restart).await;
     }
 }

@@ -44,6 +44,8 @@ pub(crate) enum Kind {
     End(Harm),
     /// The power fails at some step of the next save of the file with this name.
     TornSave(&'static str),
+    /// One step of the next save or rewrite fails, or (`Some`) the process ends there.
+    Step(Option<Harm>),
     /// The wall clocks jump.
     Jump,
     /// The clocks run fast or slow from now on.
@@ -71,6 +73,8 @@ impl Kind {
             Kind::End(Harm::PowerLoss) => "power loss",
             Kind::End(_) => "crash",
             Kind::TornSave(_) => "torn save",
+            Kind::Step(None) => "disk error",
+            Kind::Step(Some(_)) => "end within a save",
             Kind::Jump => "clock jump",
             Kind::Drift => "clock drift",
             Kind::Disk(Harm::FullDisk) => "full disk",
@@ -238,6 +242,7 @@ impl Striker {
             Kind::End(harm) => apply::end_process(&self.sim, victim, harm),
             Kind::Disk(harm) => self.break_disk(victim, harm),
             Kind::TornSave(file) => self.sim.set_trap(victim, self.torn_save(file)),
+            Kind::Step(harm) => self.sim.set_trap(victim, trap_in_save(&mut self.random.borrow_mut(), harm)),
             _ => self.sim.set_cpu_slowdown(victim, Some(self.pick(&SLOWDOWNS))),
         }
     }
@@ -245,7 +250,7 @@ impl Striker {
     fn mend_machine(&self, kind: Kind, victim: NodeId, restart: &dyn Fn(NodeId)) {
         match kind {
             Kind::Disk(harm) => apply::mend_disk(&self.sim, victim, harm),
-            Kind::TornSave(_) => self.sim.clear_traps(victim),
+            Kind::TornSave(_) | Kind::Step(_) => self.sim.clear_traps(victim),
             Kind::SlowCpu => self.sim.set_cpu_slowdown(victim, None),
             _ => {}
         }
@@ -270,6 +275,26 @@ impl Striker {
     fn running(&self, target: &Target) -> Vec<NodeId> {
         target.victims.iter().copied().filter(|victim| self.sim.status(*victim) == Status::Running).collect()
     }
+}
+
+/// Each kind of step has the same chance, since appends to the AOF outnumber all others. Without a harm the step fails.
+pub(crate) fn trap_in_save(random: &mut Random, harm: Option<Harm>) -> Trap {
+    use Operation::{Create, DirectorySync, Remove, Rename, Sync, Write};
+    let steps: [(&[Operation], &str); 7] = [
+        (&[Create], ""),
+        (&[Write], "temp-"),
+        (&[Sync], "temp-"),
+        (&[Rename], ""),
+        (&[DirectorySync], ""),
+        (&[DirectorySync], "appendonlydir"),
+        (&[Remove], ""),
+    ];
+    let ((operations, path), when) =
+        (random.pick(&steps), random.pick(&[When::Before, When::Midway, When::After]));
+    let effect = harm.map_or(Effect::Fail, |it| {
+        if it == Harm::Kill { Effect::Crash(when) } else { Effect::PowerLoss(when) }
+    });
+    Trap { operations, path: path.into(), skip: random.pick(&[0, 0, 1, 1, 2, 3]), times: 1, effect }
 }
 
 /// Shorthands for injectors.

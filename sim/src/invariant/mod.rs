@@ -95,6 +95,8 @@ struct State {
     before: Vec<Option<Look>>,
     /// How many full resyncs each node had completed then.
     full_resyncs: Vec<u64>,
+    /// Its process, and how often it had begun and completed a load, when it was last seen between two loads.
+    loads: Vec<(u32, u64, u64)>,
     /// When each node was last seen down, without settled data (as in a full resync), or with a new
     /// replication ID.
     shaken: Vec<Duration>,
@@ -118,6 +120,7 @@ impl Onlooker {
         let state = State {
             before: vec![None; nodes],
             full_resyncs: vec![0; nodes],
+            loads: vec![(0, 0, 0); nodes],
             shaken: vec![Duration::ZERO; nodes],
             data: data::Data::default(),
             compared: Duration::ZERO,
@@ -238,9 +241,30 @@ impl Onlooker {
                 offsets::check(&view, &state.before, |node| full_resyncs[node] > state.full_resyncs[node])
             })
             .and_then(|()| prefix::check(&view))
+            .and_then(|()| {
+                view.nodes().try_for_each(|(it, look)| self.check_load(it, look, &mut state.loads[it]))
+            })
             .and_then(|()| state.resync.check(&view, &state.before));
         (state.before, state.full_resyncs) = (looks, full_resyncs);
         judged
+    }
+
+    /// A load that has dropped the old data and then breaks off must leave nothing.
+    fn check_load(&self, node: Number, look: &Look, before: &mut (u32, u64, u64)) -> Result<(), String> {
+        let count = |point| probe::times_met(self.deployment.id(node), point);
+        let now = (look.life, count("replica: old data are dropped"), count("replica: full resync done"));
+        if now == *before
+            || self.deployment.inspect(node, |it| it.persistence.loading().is_some()) != Some(false)
+        {
+            return Ok(());
+        }
+        let (life, _, done) = std::mem::replace(before, now);
+        match (life, done) == (now.0, now.2) && look.keys > 0 && look.upstream.is_some() && !look.is_settled {
+            true => {
+                Err(ATOMIC.broken(format!("node {node} keeps a part of a snapshot")).servers([node]).into())
+            }
+            false => Ok(()),
+        }
     }
 
     /// Counts events on the nodes, and updates `shaken`.

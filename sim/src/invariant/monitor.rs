@@ -267,6 +267,7 @@ impl Monitor {
 
     fn tick(&mut self) -> Checked {
         self.ticks += 1;
+        (0..self.subjects.ids.len()).try_for_each(|machine| self.check_replacements(machine))?;
         self.read_processors();
         (0..self.subjects.server_count).for_each(|node| self.read_voters(node));
         let context = (&self.scene, &self.subjects);
@@ -278,6 +279,16 @@ impl Monitor {
         }
         self.count_rules();
         Ok(())
+    }
+
+    fn check_replacements(&self, machine: Machine) -> Checked {
+        self.scene.applies(Rule::Replaced);
+        let Some(path) = self.subjects.disk(machine, |disk| disk.replaced_early.clone()) else {
+            return Ok(());
+        };
+        let what =
+            format!("after a power loss it would have lost {path}: the file in its place was not synced");
+        Err(Broken { rule: Rule::Replaced, machine, what })
     }
 
     /// The coverage names each rule that the run has put to the test.

@@ -62,6 +62,7 @@ rules! {
     WaitAof("waitaof", "P7", "A write survives a power loss of each node that has reported it as synced.");
     WholeAof("whole-aof", "P1", "The AOF can always be loaded, and has all data when all is synced.");
     Snapshot("snapshot", "P3", "A finished save survives a power loss, with its replication ID and offset.");
+    Replaced("replaced-file", "P3", "A file is replaced only by one that is on disk.");
     NodesConf("nodes-conf", "P9", "A node would start with the epochs, roles and slots that it knows.");
     SentinelConf("sentinel-conf", "P8", "A sentinel would start with the epochs, servers and settings that it knows.");
     ConfigRewrite("config-rewrite", "P8", "A server would start with the parameters that CONFIG REWRITE has saved.");

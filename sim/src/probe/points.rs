@@ -11,7 +11,7 @@ use crate::clock::Nanos;
 use crate::environment::NodeId;
 use crate::random::{Random, Seeds};
 
-const TUNED_RUNS_PERCENT: u64 = 25;
+const TUNED_RUNS_PERCENT: u64 = 40;
 /// In such a run, this many of the constants are small. A small limit can hide the code behind another one.
 const TUNED_CONSTANTS_PERCENT: u64 = 60;
 /// A rare branch is turned on in this many runs.
@@ -20,6 +20,8 @@ const BUGGIFIED_RUNS_PERCENT: u64 = 25;
 const TAKEN_PERCENTS: [u64; 3] = [5, 25, 100];
 /// After a branch was taken, it is not taken for this time. So a point on a busy path cannot prevent all progress.
 const REST: Range<Duration> = Duration::from_secs(1)..Duration::from_secs(6);
+const TURNS_RUNS_PERCENT: u64 = 35;
+const TURN_NANOS: Nanos = 2_000_000_000;
 
 #[derive(Debug)]
 struct Branch {
@@ -37,6 +39,7 @@ pub(super) struct Points {
     /// Whether constants may be small, rare branches be taken, and code takes time.
     pub is_stressed: bool,
     pub is_tuned: bool,
+    has_turns: bool,
     /// The number of fault injectors that allow rare branches now.
     pub buggifiers: usize,
     /// For each node, by its number, whether it has started a server.
@@ -54,6 +57,7 @@ impl Points {
             seeds,
             is_stressed: false,
             is_tuned: false,
+            has_turns: seeds.stream("turns", 0).percent(TURNS_RUNS_PERCENT),
             buggifiers: 0,
             servers: Vec::new(),
             met: BTreeMap::new(),
@@ -102,6 +106,13 @@ impl Points {
 
     pub fn allows_branches(&self) -> bool {
         self.is_stressed && self.buggifiers > 0
+    }
+
+    /// In some runs each client rests for most of the time in which faults strike. Servers are then idle, or get
+    /// requests of one kind and for one database, so that no later write covers up a mistake.
+    pub fn is_resting(&self, client: NodeId, now: Nanos) -> bool {
+        let turn = (now / TURN_NANOS) << 16 | u64::from(client.0);
+        self.has_turns && self.allows_branches() && self.seeds.stream("turn", turn).percent(70)
     }
 
     pub fn takes_branch(&mut self, name: &'static str, now: Nanos) -> bool {

@@ -6,6 +6,7 @@
 //! when the request ran. That is strict serializability, without a search.
 
 mod reference;
+mod watched;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -25,6 +26,7 @@ use crate::events::{Finding, Rule, quoted};
 use crate::probe::write_counts::{self, PLAIN};
 use crate::world::World;
 use reference::{Expected, Reference};
+use watched::Watched;
 
 const REFERENCE: Rule =
     Rule::new("reference", "A command does what it does in a bare engine with the same keys.").of("P0");
@@ -46,6 +48,10 @@ struct Judge {
     reference: Option<Reference>,
     /// By the client's address, and the number of the request from 1 on.
     connections: BTreeMap<SocketAddr, BTreeMap<u64, Outcome>>,
+    /// By the same address.
+    watched: BTreeMap<SocketAddr, Watched>,
+    /// What is wrong if the EXEC that is running succeeds.
+    conflict: Option<Finding>,
     /// The number of handlers that are running.
     depth: u32,
     group: GroupHistory,
@@ -148,6 +154,9 @@ impl Judge {
                 Outcome { command, server, reply: None, has_changed: false, uses_data: false, state },
             );
         }
+        if is_request && let Address::Ip(peer) = &call.engine.sessions[call.client].peer {
+            self.conflict = self.watched.get_mut(peer).and_then(|watched| watched.before(command.name, call));
+        }
         self.depth += 1;
         apart(|| self.reference.as_mut()?.expect(command, call))
     }
@@ -181,6 +190,10 @@ impl Judge {
             self.accuse(World::current().life().node, finding);
         }
         let is_request = self.is_request(command, call);
+        if let Some(finding) = self.conflict.take_if(|_| is_request && matches!(reply, Some(Value::Array(_))))
+        {
+            self.accuse(World::current().life().node, finding);
+        }
         let Some(outcome) = self.connection_of(call).and_then(|(outcomes, number)| outcomes.get_mut(&number))
         else {
             return;
@@ -266,6 +279,7 @@ pub(crate) struct Receiver {
 impl Receiver {
     pub fn new(address: SocketAddr) -> Receiver {
         on_judge(|judge| judge.connections.insert(address, BTreeMap::new()));
+        on_judge(|judge| judge.watched.insert(address, Watched::default()));
         Receiver { address, replies: 0 }
     }
 
@@ -282,7 +296,7 @@ impl Receiver {
 
 impl Drop for Receiver {
     fn drop(&mut self) {
-        on_judge(|judge| judge.connections.remove(&self.address));
+        on_judge(|judge| (judge.connections.remove(&self.address), judge.watched.remove(&self.address)));
     }
 }
 

@@ -284,32 +284,33 @@ impl Request {
     }
 }
 
-/// Accesses all keys: this counts the accesses, removes expired keys and refuses other types. It must come
-/// before [`sources`], which does none of that.
-fn look(call: &mut Call<'_>, keys: std::ops::Range<usize>) -> Result<(), Failure> {
-    for i in keys {
+/// For each key, its place in the request, unless it is missing. An expired key that is only hidden counts as missing.
+type Found = Vec<Option<usize>>;
+
+/// Accesses all keys: this counts the accesses, removes expired keys and refuses other types.
+fn look(call: &mut Call<'_>, keys: std::ops::Range<usize>) -> Result<Found, Failure> {
+    let find = |i| {
         let key = call.key(i);
         let (entry, _) = call.read(&key);
-        Source::of(entry.map(|entry| entry.value()))?;
-    }
-    Ok(())
+        Source::of(entry.map(|entry| entry.value())).map(|_| entry.map(|_| i))
+    };
+    keys.map(find).collect()
 }
 
-/// The values of the keys, which [`look`] has checked.
-fn sources<'c>(call: &'c Call<'_>, keys: std::ops::Range<usize>) -> Vec<Source<'c>> {
+fn sources<'c>(call: &'c Call<'_>, found: &Found) -> Vec<Source<'c>> {
     let database = &call.engine.keyspace.databases[call.db_index()];
-    let source = |i| {
-        let entry = database.get(&call.key(i));
+    let source = |place: &Option<usize>| {
+        let entry = place.and_then(|i| database.get(&call.key(i)));
         Source::of(entry.map(|entry| entry.value())).unwrap_or(Source::Nothing)
     };
-    keys.map(source).collect()
+    found.iter().map(source).collect()
 }
 
 /// The resulting members and scores, in the order of a sorted set.
 type Combined = Vec<(Vec<u8>, f64)>;
 
-fn combine(call: &Call<'_>, request: &Request, operation: Operation) -> Combined {
-    let sources = sources(call, request.keys.clone());
+fn combine(call: &Call<'_>, found: &Found, request: &Request, operation: Operation) -> Combined {
+    let sources = sources(call, found);
     let weight = |i: usize| request.weights.get(i).copied().unwrap_or(1.0);
     let counts = matches!(request.aggregate, Aggregate::Count);
     let weighted = sources.into_iter().enumerate();
@@ -373,9 +374,9 @@ fn difference(sources: &[Weighted<'_>]) -> Combined {
 
 fn answer(call: &mut Call<'_>, operation: Operation, command: &str) -> Result<(), Failure> {
     let keys = keys(call, 1, command)?;
-    look(call, keys.clone())?;
+    let found = look(call, keys.clone())?;
     let request = Request::parse(call, keys, operation, false)?;
-    let combined = combine(call, &request, operation);
+    let combined = combine(call, &found, &request, operation);
     let elements =
         combined.iter().map(|(member, score)| Element { member: Item::Bytes(member), score: *score });
     answer_elements(&mut call.reply, elements, request.with_scores);
@@ -384,9 +385,9 @@ fn answer(call: &mut Call<'_>, operation: Operation, command: &str) -> Result<()
 
 fn keep(call: &mut Call<'_>, operation: Operation, command: &'static str) -> Result<(), Failure> {
     let keys = keys(call, 2, command)?;
-    look(call, keys.clone())?;
+    let found = look(call, keys.clone())?;
     let request = Request::parse(call, keys, operation, true)?;
-    let combined = combine(call, &request, operation);
+    let combined = combine(call, &found, &request, operation);
     let stored = build(&combined, &limits_of(call));
     let (key, changes) = (call.key(1), call.engine.changes);
     // Storing deletes an expired destination, and replicas must get that deletion first.
@@ -410,9 +411,9 @@ fn build(elements: &Combined, limits: &Limits) -> SortedSet {
 
 fn zintercard(call: &mut Call<'_>) -> Result<(), Failure> {
     let keys = keys(call, 1, "zintercard")?;
-    look(call, keys.clone())?;
+    let found = look(call, keys.clone())?;
     let limit = intercard_limit(call, keys.end)?;
-    let mut sources = sources(call, keys);
+    let mut sources = sources(call, &found);
     sources.sort_by_key(|source| source.len());
     let Some((first, others)) = sources.split_first() else { return Err(Failure::SYNTAX) };
     let mut count = 0;

@@ -47,6 +47,7 @@ impl Engine {
             Blocker::ClosedAof => self.shutdown.holds_scripts(),
             Blocker::Migration => !self.migrations.is_empty(),
             Blocker::SlowReplica => self.replication.holds_writers(),
+            Blocker::FullDisks => self.group.as_ref().is_some_and(|state| state.group.has_no_room()),
         }
     }
 }

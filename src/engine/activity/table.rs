@@ -54,6 +54,8 @@ named! {
         Migration = "migration",
         /// A replica is as far behind as it may be.
         SlowReplica = "slow_replica",
+        /// The disks of a group have only the room that elections need.
+        FullDisks = "full_disks",
     }
 }
 
@@ -129,36 +131,36 @@ impl Activity {
     pub(super) const fn row(self) -> [bool; Blocker::ALL.len()] {
         use Activity::*;
         match self {
-            //                               snap- client fail- shut-        aborted last  closed migra- slow
-            //                  script load  shot  pause  over  down  reload save    write AOF    tion   replica
-            Save            => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   RUN,  WAIT,  RUN,   RUN],
-            Rewrite         => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN],
-            Backup          => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN],
-            ReplicaSnapshot => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN],
-            AofBase         => [WAIT,  RUN,  WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   RUN,  RUN,   RUN,   RUN],
-            Cleanup         => [RUN,   WAIT, RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN],
-            ActiveExpiry    => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN],
-            LazyExpiry      => [RUN,   RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN],
-            Eviction        => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN],
-            Trimming        => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   WAIT,  RUN],
-            Unblocking      => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN],
-            WaitReply       => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN],
-            KeyWalk         => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN],
-            ScriptSlice     => [RUN,   RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  WAIT,  RUN,   RUN],
-            MigrationStart  => [RUN,   RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN],
-            MigrationStep   => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    WAIT, RUN,   RUN,   RUN],
-            SlotMigration   => [WAIT,  RUN,  RUN,  WAIT,  RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN],
-            Reload          => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN],
-            ReplicaMessage  => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN],
-            ReplicaProbe    => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN],
-            Handover        => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN],
-            SlotHandover    => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   WAIT,  RUN],
-            RoleChange      => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN],
-            NewStreamId     => [RUN,   RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    WAIT, RUN,   RUN,   RUN],
-            Connecting      => [RUN,   WAIT, RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN],
-            FullResync      => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN],
-            ApplyingStream  => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   WAIT],
-            ApplyingLog     => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    RUN,  RUN,   RUN,   RUN],
+            //                               snap- client fail- shut-        aborted last  closed migra- slow    full
+            //                  script load  shot  pause  over  down  reload save    write AOF    tion   replica disks
+            Save            => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   RUN,  WAIT,  RUN,   RUN,    RUN],
+            Rewrite         => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN,    RUN],
+            Backup          => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN,    RUN],
+            ReplicaSnapshot => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN,    RUN],
+            AofBase         => [WAIT,  RUN,  WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   RUN,  RUN,   RUN,   RUN,    RUN],
+            Cleanup         => [RUN,   WAIT, RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN],
+            ActiveExpiry    => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    WAIT],
+            LazyExpiry      => [RUN,   RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    WAIT],
+            Eviction        => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    WAIT],
+            Trimming        => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   WAIT,  RUN,    RUN],
+            Unblocking      => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    RUN],
+            WaitReply       => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN],
+            KeyWalk         => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN],
+            ScriptSlice     => [RUN,   RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  WAIT,  RUN,   RUN,    RUN],
+            MigrationStart  => [RUN,   RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    RUN],
+            MigrationStep   => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    WAIT, RUN,   RUN,   RUN,    RUN],
+            SlotMigration   => [WAIT,  RUN,  RUN,  WAIT,  RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN,    RUN],
+            Reload          => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN,    RUN],
+            ReplicaMessage  => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN],
+            ReplicaProbe    => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    RUN],
+            Handover        => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN],
+            SlotHandover    => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   WAIT,  RUN,    RUN],
+            RoleChange      => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN],
+            NewStreamId     => [RUN,   RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    WAIT, RUN,   RUN,   RUN,    RUN],
+            Connecting      => [RUN,   WAIT, RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN],
+            FullResync      => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN,    RUN],
+            ApplyingStream  => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   WAIT,   RUN],
+            ApplyingLog     => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    RUN],
         }
     }
 }

@@ -122,8 +122,7 @@ impl Group {
     }
 
     /// Another address at which a member answers: one that it names as its own, or the list's spelling of the old one.
-    /// A name server with old
-    /// answers shows only the first, and a copy of the disk takes no part.
+    /// A name server with old answers shows only the first, and a copy of the disk takes no part.
     pub(super) fn new_address_of(&self, member: &Member) -> Option<&Address> {
         let (list, is_it) =
             (&self.settings.list, |it: &Hello| it.disk == member.disk && it.group == self.id());
@@ -133,7 +132,10 @@ impl Group {
             return None;
         }
         let is_new = |at: &Address| *at != member.address && (list.contains(at) || !is_there);
-        let mut found = self.links.answering().filter(|(at, it)| is_new(at) && is_it(it));
+        let mut found = self
+            .links
+            .answering()
+            .filter(|(at, it)| is_new(at) && is_it(it) && it.standing == Standing::Member);
         found.find(|(at, it)| is_there || it.address.as_ref() == Some(at)).map(|(at, _)| at)
     }
 }

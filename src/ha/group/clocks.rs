@@ -15,7 +15,7 @@ use super::obstacles::Obstacle;
 /// A larger difference gets a warning.
 pub(super) const WARNED_MS: i64 = 1000;
 /// A larger difference keeps a member from being the primary.
-const TOLERATED_MS: i64 = 5000;
+pub(super) const TOLERATED_MS: i64 = 5000;
 
 pub(super) fn millis(time: Monotonic) -> i64 {
     (time.0 / 1_000_000) as i64
@@ -43,6 +43,17 @@ impl Clocks {
     /// monotonic one.
     pub fn lead_ms(&self, disk: DiskId, own_ms: i64) -> Option<i64> {
         self.bounds.get(&disk).map(|(least, most)| own_ms.clamp(*least, *most).saturating_sub(own_ms))
+    }
+
+    /// The least by which the own clock is ahead of a majority, if that is more than is tolerated.
+    pub fn excess_ms(&self, own_ms: i64, members: &Membership) -> Option<i64> {
+        let excess =
+            |voter| self.lead_ms(voter, own_ms).map(i64::saturating_neg).filter(|it| *it > TOLERATED_MS);
+        members
+            .voters()
+            .filter_map(excess)
+            .min()
+            .filter(|_| members.has_majority(|voter| excess(voter).is_some()))
     }
 
     /// A clock counts as wrong if another differs from it, and no majority agrees with it. That of a primary which

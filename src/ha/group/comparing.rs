@@ -174,6 +174,12 @@ impl Group {
         ends
     }
 
+    /// The least offset of a base that the primary has to make: for a repair, or to shorten a log without data.
+    pub(super) fn wanted_base(&self) -> Option<u64> {
+        let needs_room = self.settings.keeps_only_log && self.space.has_long_log();
+        self.repair.wanted.or(self.raft().filter(|_| needs_room).map(|raft| raft.log().base() + 1))
+    }
+
     /// Whether a repair needs a rewrite here: to make a base for another member, or to fetch one.
     pub(super) fn repair_needs_rewrite(&self) -> bool {
         let base = self.raft().map(|raft| raft.log().base());

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
+use seawall_base::{buggify, sometimes};
 
 use super::membership::DiskId;
 use super::obstacles::Obstacle;
@@ -15,7 +15,7 @@ impl Group {
     pub(super) fn advance_election(&mut self, now: Monotonic) -> Option<Monotonic> {
         if let Some(primary) = self.timers.seen.primary.filter(|primary| *primary != self.disk()) {
             let due = *self.timers.heard_at.entry(primary).or_insert(now) + self.settings.timeout;
-            if now < due {
+            if now < due && !buggify!("group: follower gives its primary up early") {
                 return Some(due);
             }
             sometimes!("group: primary is silent");
@@ -38,7 +38,22 @@ impl Group {
     fn may_campaign(&self, now: Monotonic) -> bool {
         let has_asked = self.links.have_tried_all() || now - self.timers.started_at > self.settings.timeout;
         let is_member = self.takes_part() && !self.is_removed() && !self.state.is_replaced;
-        is_member && has_asked && !self.majority_needs(Obstacle::SlowDisk)
+        is_member && has_asked && !self.is_saving_ballot() && !self.majority_needs(Obstacle::SlowDisk)
+    }
+
+    fn is_saving_ballot(&self) -> bool {
+        let is_pending = !self.saves.is_settled(self.saves.last());
+        is_pending && (self.timers.voting_since.is_some() || self.saving != self.state.ballot)
+    }
+
+    /// The own vote is saved. Another member may need as long for a save that is running, and again for its vote.
+    pub(super) fn wait_for_other_saves(&mut self, now: Monotonic) {
+        if let Some((since, at)) = self.timers.voting_since.take().zip(self.timers.campaign_at)
+            && !buggify!("group: vote is not waited for")
+        {
+            let wait = self.jittered(2 * (now - since).min(2 * self.settings.timeout));
+            self.timers.campaign_at = Some(at.max(now + wait));
+        }
     }
 
     pub(super) fn campaign_delay(&mut self, before: Seen, now: Monotonic) -> Duration {
@@ -46,10 +61,11 @@ impl Group {
         self.timers.waits_for_load = false;
         match candidacy {
             Some(true) => self.retry_delay(now),
+            Some(false) if buggify!("group: candidate gives up early") => Duration::ZERO,
             Some(false) => {
                 // Votes have to be saved, so slow disks need longer elections.
                 self.timers.candidacies += 1;
-                self.jittered((timeout / 20 * 2_u32.pow(self.timers.candidacies.min(5))).min(timeout))
+                self.jittered((timeout / 20 * 2_u32.pow(self.timers.candidacies.min(6))).min(2 * timeout))
             }
             None if ballot.vote.is_some() && ballot != before.ballot && before != Seen::default() => {
                 self.jittered(timeout / 2)

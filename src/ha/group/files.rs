@@ -108,6 +108,7 @@ impl Group {
 impl Group {
     pub(super) fn begin_save(&mut self, now: Monotonic) {
         if self.saves.begin() || self.saves.retry(now) {
+            self.timers.voting_since = (self.saving != self.state.ballot).then_some(now);
             self.saving = self.state.ballot;
             self.effects.push(Effect::Save(self.state.text()));
         }
@@ -120,6 +121,7 @@ impl Group {
             self.step(Input::Saved(self.saving), now);
         }
         self.saves.end(result, now);
+        self.wait_for_other_saves(now);
         if let Some((base, _)) = self.installed.take_if(|(_, change)| self.saves.has(*change)) {
             self.step(Input::Installed(base), now);
         }

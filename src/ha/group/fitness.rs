@@ -11,15 +11,17 @@ use seawall_config::Config;
 use tracing::warn;
 
 use super::address::Address;
+use super::clocks::TOLERATED_MS;
 use super::hello::Wish;
 use super::membership::DiskId;
 use super::obstacles::{Obstacle, Obstacles};
 use super::parameters::Parameters;
-use super::raft::{Input, Progress};
+use super::raft::Progress;
 use super::state::Group;
 
 /// A disk gets this time for each byte, beside the timeout. That is 10 MB a second.
 const SYNC_NANOS_PER_BYTE: u64 = 100;
+const RESTART_MAX: Duration = Duration::from_secs(60);
 
 /// Obstacles.
 #[doc(hidden)]
@@ -38,15 +40,32 @@ impl Group {
             self.links.destinations.values_mut().for_each(|it| it.needs_login = true);
         }
         self.parameters = Parameters::of(config, users);
-        let is_short = obstacles.has(Obstacle::Memory) && self.is_lower_than_others("maxmemory");
+        self.remember_parameters();
+        // An operator who lowers the limit at the primary wants it to hold there.
+        let is_meant = self.local.is_serving && !self.observed.has(Obstacle::Memory);
+        let is_short = obstacles.has(Obstacle::Memory) && !is_meant && self.is_lower_than_others("maxmemory");
         self.observed = obstacles.with(Obstacle::Memory, is_short && !self.faults.ignores_parameters);
+    }
+
+    fn remember_parameters(&mut self) {
+        let (members, mut others) = (self.membership(), std::mem::take(&mut self.others));
+        let heard =
+            members.iter().filter(|it| it.disk != self.disk()).filter_map(|it| self.hello_of(it.disk));
+        others.extend(heard.map(|hello| (hello.disk, hello.parameters.clone())));
+        others.retain(|disk, _| members.get(*disk).is_some() && !self.is_without_data(*disk));
+        self.others = others;
     }
 
     /// 0 means no limit.
     pub(super) fn is_lower_than_others(&self, name: &str) -> bool {
         let limit = |parameters: &Parameters| parameters.number(name).map(|it| it.wrapping_sub(1));
-        let mut with_data = self.fellows().filter(|hello| !hello.obstacles.has(Obstacle::NoData));
-        with_data.any(|hello| limit(&hello.parameters) > limit(&self.parameters))
+        self.others.values().any(|theirs| limit(theirs) > limit(&self.parameters))
+    }
+
+    /// Whether this primary evicts nothing yet, since a member with a higher `maxmemory` may only be restarting.
+    pub fn postpones_eviction(&self) -> bool {
+        let until = self.timers.primary_since + RESTART_MAX;
+        self.observed.has(Obstacle::Memory) && self.timers.observed_at < until
     }
 
     /// Those of another member are as it has last told them.
@@ -57,6 +76,7 @@ impl Group {
         let has_no_data = self.settings.keeps_only_log || self.local.has_failed;
         (self.wrong_clock.map_or(self.observed, |wrong| self.observed.with(wrong, true)))
             .with(Obstacle::FullDisk, self.space.is_full())
+            .with(Obstacle::NoRoom, self.space.has_no_room())
             .with(Obstacle::SlowDisk, self.timers.syncing.is_late)
             .with(Obstacle::Behind, !self.local.is_current && !has_no_data || self.timers.applying.is_late)
             .with(Obstacle::OtherData, self.comparing.outvoted_at.is_some())
@@ -74,8 +94,25 @@ impl Group {
         let commit = timers.told_commit.filter(|_| !raft.is_primary()).unwrap_or(raft.commit());
         timers.applying.update(self.local.applied.unwrap_or(end), commit, timeout / 4, now);
     }
+}
+
+/// Clocks. `own_ms` is the own wall clock less the monotonic one.
+#[doc(hidden)]
+impl Group {
+    /// Whether the own clock has jumped, and has not been compared with the others since.
+    #[inline]
+    pub fn has_clock_jumped(&self, own_ms: i64) -> bool {
+        own_ms.abs_diff(self.timers.compared_clock_ms) > TOLERATED_MS.unsigned_abs()
+    }
+
+    /// By how much the own clock is ahead of a majority, if that is more than is tolerated.
+    pub fn clock_excess_ms(&self, own_ms: i64) -> Option<i64> {
+        let may_be_ahead = self.wrong_clock.is_some() || self.has_clock_jumped(own_ms);
+        may_be_ahead.then(|| self.clocks.excess_ms(own_ms, &self.membership()))?
+    }
 
     pub(super) fn check_clock(&mut self) {
+        self.timers.compared_clock_ms = self.local.wall_less_monotonic_ms;
         let members = self.membership();
         if self.raft.is_some() {
             self.clocks.keep_only(&members);
@@ -98,26 +135,40 @@ impl Group {
         members.voters().any(has_it) && !members.has_majority(|voter| self.is_up(voter) && !has_it(voter))
     }
 
-    /// A primary that can commit nothing steps down, so that its clients get an answer.
     pub(super) fn check_disks(&mut self, now: Monotonic) {
-        self.lacks_space = self.space.is_full() || self.majority_needs(Obstacle::FullDisk);
-        let waiting = self.raft().filter(|raft| raft.commit() < raft.log().end().offset);
-        let followers: Vec<DiskId> =
-            waiting.iter().flat_map(|raft| raft.followers()).map(|it| it.disk).collect();
-        if !followers.is_empty()
-            && self.membership().voters().count() > 1
-            && self.majority_needs(Obstacle::SlowDisk)
-        {
-            sometimes!("group: primary steps down because of slow disks");
+        let waits =
+            self.raft().is_some_and(|raft| raft.is_primary() && raft.commit() < raft.log().end().offset);
+        let is_stalled =
+            waits && self.membership().voters().count() > 1 && self.majority_needs(Obstacle::SlowDisk);
+        if is_stalled && !self.is_stalled() {
+            sometimes!("group: primary stops serving because of slow disks");
             warn!("Nothing is committed. {}", self.obstacle_sentences().join(" "));
-            followers.into_iter().for_each(|disk| self.step(Input::Lost(disk), now));
         }
+        self.disks = [Obstacle::FullDisk, Obstacle::NoRoom]
+            .into_iter()
+            .fold(Obstacles::default(), |all, it| all.with(it, self.majority_needs(it)))
+            .with(Obstacle::SlowDisk, is_stalled);
+        self.timers.stalled_at = is_stalled.then_some(now).or(self.timers.stalled_at);
+        self.timers.had_room_at = if self.space.is_full() { self.timers.had_room_at } else { now };
+    }
+
+    /// Whether this primary can commit nothing. It stops serving, so that its clients get an answer. It keeps its role,
+    /// since an election needs the same disks.
+    #[doc(hidden)]
+    pub fn is_stalled(&self) -> bool {
+        self.disks.has(Obstacle::SlowDisk)
     }
 
     /// Whether writes that add data have to be refused.
     #[doc(hidden)]
     pub fn lacks_space(&self) -> bool {
-        self.lacks_space
+        self.space.is_full() || self.disks.has(Obstacle::FullDisk)
+    }
+
+    /// Whether only flushes may be logged.
+    #[doc(hidden)]
+    pub fn has_no_room(&self) -> bool {
+        self.space.has_no_room() || self.disks.has(Obstacle::NoRoom)
     }
 }
 
@@ -177,6 +228,15 @@ impl Group {
         let is_pressing = |own: &Obstacle| match own {
             // Most loads end sooner than another election would.
             Obstacle::Behind => now - self.timers.primary_since > self.settings.timeout / 4,
+            // Disks of one size fill within moments of each other.
+            Obstacle::FullDisk | Obstacle::NoRoom => {
+                now - self.timers.had_room_at > self.settings.timeout / 4
+                    && !self.disks.has(Obstacle::FullDisk)
+            }
+            // A disk that is just as slow has no obstacle between two of its syncs.
+            Obstacle::SlowDisk => {
+                self.timers.stalled_at.is_none_or(|at| now - at > 3 * self.settings.timeout)
+            }
             // The shutdown decides that.
             Obstacle::Stopping => false,
             _ => true,

@@ -26,7 +26,7 @@ pub(super) enum Standing {
     Member,
     /// It cannot use its files.
     Damaged,
-    /// It loads its files, or writes the first ones of a group.
+    /// It loads its files, writes the first ones of a group, or checks that they are no copy.
     Busy,
 }
 

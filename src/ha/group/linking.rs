@@ -171,11 +171,12 @@ impl Group {
         let listed = membership.get(to).map(|member| &member.address);
         let rank = |link: &Link| {
             let hello = link.hello.as_ref().filter(|it| it.disk == to && it.group == self.id())?;
-            match &link.dialled {
+            let place = match &link.dialled {
                 _ if is_answer => Some((link.used_at, u8::from(link.dialled.is_none()))),
                 Some(address) => Some((None, 1 + u8::from(Some(address) == listed))),
                 None => (listed.is_some() && hello.address.as_ref() == listed).then_some((None, 0)),
-            }
+            };
+            Some((is_answer || hello.standing != Standing::Damaged, place?))
         };
         self.links.all.iter().filter_map(|(id, link)| Some((rank(link)?, *id))).max().map(|(_, id)| id)
     }
@@ -214,7 +215,7 @@ impl Group {
             obstacles: self.obstacles_of(self.disk()),
             parameters: self.parameters.clone(),
             run_id: self.run_id,
-            wanted_base: self.repair.wanted,
+            wanted_base: self.wanted_base(),
             forced_at: self.state.forced_at,
             outlived: self.state.outlived,
             readings: Readings::default(),
@@ -232,6 +233,7 @@ impl Group {
             Phase::New if self.local.is_replica => Standing::Replica,
             Phase::New if self.local.has_data && self.wish != Some(Wish::Join) => Standing::WithData,
             Phase::Member if self.shortfall.is_some() => Standing::Damaged,
+            Phase::Member if self.state.has_log && !self.is_unique => Standing::Busy,
             Phase::Member if self.state.has_log => Standing::Member,
             Phase::New | Phase::Member => Standing::Empty,
             Phase::Damaged { .. } | Phase::Ahead => Standing::Damaged,

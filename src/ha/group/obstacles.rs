@@ -9,8 +9,10 @@ use super::fields::joined;
 /// From the least to the worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Obstacle {
-    /// Its disk has little room, so it refuses writes.
+    /// Its disk has little room, so it refuses writes that add data.
     FullDisk,
+    /// It keeps the last room for elections and flushes.
+    NoRoom,
     /// Its log has not been synced within the timeout.
     SlowDisk,
     /// It loads its data, or has not applied what is committed.
@@ -21,7 +23,7 @@ pub enum Obstacle {
     ClockBehind,
     /// Its clock is ahead, so it would expire keys early.
     ClockAhead,
-    /// It would evict keys, and another member has a higher `maxmemory`.
+    /// It would evict keys or refuse writes, and another member has a higher `maxmemory`.
     Memory,
     /// A script has made it answer BUSY for the timeout.
     Script,
@@ -32,8 +34,9 @@ pub enum Obstacle {
 }
 
 /// For each: its word in hellos and GROUP INFO, and what follows the member's address in a message.
-const ROWS: [(Obstacle, &str, &str); 10] = [
+const ROWS: [(Obstacle, &str, &str); 11] = [
     (Obstacle::FullDisk, "full-disk", "has a disk that is nearly full"),
+    (Obstacle::NoRoom, "no-room", "has a disk that is full"),
     (Obstacle::SlowDisk, "slow-disk", "has a disk that does not sync within group-timeout"),
     (Obstacle::Behind, "behind", "has not applied all writes yet"),
     (Obstacle::Stopping, "stopping", "is shutting down"),

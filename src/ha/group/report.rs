@@ -113,13 +113,10 @@ impl Group {
                 self.name_of(primary),
                 self.absent().join(" ")
             )),
-            Some(_) => None,
+            Some(_) => self.is_stalled().then(|| self.problem_of_disks()),
             None if !self.state.has_log && self.primary_hello().is_none() => Some(NO_PRIMARY.into()),
             None if !self.state.has_log => Some("The primary is about to add this server.".into()),
-            None if self.majority_needs(Obstacle::SlowDisk) => Some(format!(
-                "Nothing can be committed. {}",
-                [self.obstacle_sentences(), self.absent()].concat().join(" ")
-            )),
+            None if self.majority_needs(Obstacle::SlowDisk) => Some(self.problem_of_disks()),
             None if self.undeposed_primary_hello().is_some() => {
                 Some("The primary has not reached this server yet.".into())
             }
@@ -131,6 +128,10 @@ impl Group {
                 self.absent().join(" ")
             )),
         }
+    }
+
+    fn problem_of_disks(&self) -> String {
+        format!("Nothing can be committed. {}", [self.obstacle_sentences(), self.absent()].concat().join(" "))
     }
 
     /// After a start, a member dials its own address to learn that its directory is no copy.

@@ -1,5 +1,6 @@
 //! What a server knows about its group, and what it asks the node to do.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -127,7 +128,10 @@ pub struct Group {
     pub(super) parameters: Parameters,
     /// A digest of `masteruser` and `masterauth`.
     pub(super) login: Option<u64>,
-    pub(super) lacks_space: bool,
+    /// The parameters of the other members with data, also of those that are down.
+    pub(super) others: BTreeMap<DiskId, Parameters>,
+    /// The obstacles of disks that keep a primary from committing.
+    pub(super) disks: Obstacles,
     pub(super) comparing: Comparing,
     pub(super) repair: Repair,
     pub(super) phase: Phase,
@@ -184,7 +188,8 @@ impl Group {
             clocks: Clocks::default(),
             parameters: Parameters::default(),
             login: None,
-            lacks_space: false,
+            others: BTreeMap::new(),
+            disks: Obstacles::default(),
             comparing: Comparing::default(),
             repair: Repair::default(),
             raft: None,

@@ -50,6 +50,14 @@ pub(super) struct Timers {
     pub primary_since: Monotonic,
     /// The last commit offset that a primary has named. The own log may not reach that far.
     pub told_commit: Option<u64>,
+    /// When the save of a new ballot has begun, while it runs.
+    pub voting_since: Option<Monotonic>,
+    /// When its disk was last seen not to be full.
+    pub had_room_at: Monotonic,
+    /// When slow disks last kept it from committing.
+    pub stalled_at: Option<Monotonic>,
+    /// The difference of its two clocks when they were last compared with those of the others.
+    pub compared_clock_ms: i64,
     pub applying: Lag,
     pub syncing: Lag,
     /// The commit offset at the last tick. A learner that has reached it gets its vote.

@@ -9,8 +9,14 @@ use super::parameters::USERS;
 use super::state::Group;
 
 /// The obstacles that have no warning or state of their own.
-const NAMED: [Obstacle; 5] =
-    [Obstacle::FullDisk, Obstacle::SlowDisk, Obstacle::Memory, Obstacle::Script, Obstacle::OtherData];
+const NAMED: [Obstacle; 6] = [
+    Obstacle::NoRoom,
+    Obstacle::FullDisk,
+    Obstacle::SlowDisk,
+    Obstacle::Memory,
+    Obstacle::Script,
+    Obstacle::OtherData,
+];
 
 impl Group {
     /// One or two sentences for each.
@@ -19,6 +25,9 @@ impl Group {
         let mut all: Vec<String> =
             [self.about_voters(&members), self.about_list(&members)].into_iter().flatten().collect();
         all.extend(if self.timers.seen.primary.is_some() { self.absent() } else { Vec::new() });
+        all.extend(
+            (self.space.lacks_room_for_base() || self.space.has_no_room()).then(|| NO_ROOM.to_owned()),
+        );
         all.extend((self.wish == Some(Wish::Leave)).then(|| LEAVES.to_owned()));
         all.extend(
             self.about_rival().into_iter().chain(self.obstacle_sentences()).chain(self.about_logins()),
@@ -116,4 +125,6 @@ impl Group {
     }
 }
 
+const NO_ROOM: &str = "This server's disk has no room for a new base of the AOF. Enlarge it, or remove dump.rdb and \
+    the AOF's directory 'dropped'.";
 const LEAVES: &str = "This server leaves as soon as the other members can serve without it.";

@@ -39,10 +39,6 @@ const PART_BYTES: usize = 256 * 1024;
 /// Redis hashes each hole for DEBUG DIGEST, which can take years. We do so for this many at most.
 const DIGESTED_HOLES_MAX: u64 = 1 << 20;
 
-fn part_bytes() -> usize {
-    tuned!(PART_BYTES, 64..=256)
-}
-
 static TYPE: ValueType = ValueType {
     name: "array",
     encoding: "sliced-array",
@@ -144,7 +140,7 @@ fn save_element(index: u64, element: Element<'_>, out: &mut Fields<'_>) -> bool 
             write(INTEGER, Piece::Raw(&number.to_le_bytes()))
         }
         Element::Integer(_) => write(TEXT, Piece::Text(element.text(&mut itoa::Buffer::new()))),
-        Element::Text(text) if text.len() > part_bytes() => write(TEXT, Piece::Length(text.len() as u64)),
+        Element::Text(text) if text.len() > PART_BYTES => write(TEXT, Piece::Length(text.len() as u64)),
         Element::Text(text) => match stored_double(text) {
             Some(number) => write(DOUBLE, Piece::Raw(&number.to_le_bytes())),
             None => write(if text.len() <= 7 { SHORT_TEXT } else { TEXT }, Piece::Text(text)),
@@ -155,7 +151,7 @@ fn save_element(index: u64, element: Element<'_>, out: &mut Fields<'_>) -> bool 
 /// Returns how many bytes are done now, unless that is all.
 fn save_part(array: &Array, index: u64, done: usize, out: &mut Fields<'_>) -> Option<usize> {
     let Element::Text(text) = array.get(index)? else { return None };
-    let end = text.len().min(done + part_bytes());
+    let end = text.len().min(done + PART_BYTES);
     out.bytes(&text[done..end]);
     (end < text.len()).then_some(end)
 }

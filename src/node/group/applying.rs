@@ -9,7 +9,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
-use seawall_base::{sometimes, tuned};
+use seawall_base::{buggify, sometimes, tuned};
 use seawall_engine::activity::Activity;
 use seawall_engine::replication::following::Instead;
 use seawall_engine::session::{SessionHandle, User};
@@ -72,6 +72,9 @@ impl<R: Runtime> Applying<R> {
             Some(Step::LoadBase) => load_base(shared).await?,
             Some(Step::Invalidate) => shared.engine.borrow_mut().invalidate_data(now::<R>()),
             Some(Step::GiveUp(offset)) => give_up(shared, offset).await,
+            Some(Step::Apply(_)) if buggify!("group: data are loaded again") => {
+                shared.engine.borrow_mut().invalidate_data(now::<R>())
+            }
             Some(Step::Apply(range)) => self.apply(range).await?,
         }
         Ok(())

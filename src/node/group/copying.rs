@@ -18,7 +18,7 @@ use tracing::{info, warn};
 use super::input::{on_file_error, with};
 use crate::clock::now;
 use crate::persistence::group::changing::{self, Kept};
-use crate::persistence::group::{fetching, reading};
+use crate::persistence::group::{fetching, reading, room};
 use crate::replication::following::checksum::Seal;
 use crate::shared::Shared;
 use crate::wire::Wire;
@@ -79,7 +79,7 @@ impl<R: Runtime> Chunks<R> {
 /// Copies the base of another member, and installs it if the state machine wants that.
 pub(super) async fn fetch<R: Runtime>(shared: Rc<Shared<R>>, from: Address) {
     info!("Copying the group's data from {from}.");
-    if let Err(e) = try_fetch(&shared, from).await {
+    if let Err(e) = room::attempt(&shared, try_fetch(&shared, from)).await {
         sometimes!("group: copying a snapshot fails");
         warn!("Can't copy the group's data: {e}");
         let timeout = Duration::from_millis(shared.engine.borrow().config.group.timeout_ms);

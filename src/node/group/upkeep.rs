@@ -7,12 +7,15 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::sometimes;
+use seawall_data::persistence::aof::Names;
 use seawall_engine::Engine;
+use seawall_engine::group::Data;
 use seawall_ha::group::policy::compaction;
 use seawall_ha::group::space::{RESERVE_BYTES, Usage};
 use seawall_runtime::{File, Monotonic, OpenMode, Runtime};
 
 use crate::clock::TICK_MAX;
+use crate::persistence::group::room;
 use crate::shared::Shared;
 
 const RESERVE_FILE: &str = "group.reserve";
@@ -27,6 +30,8 @@ pub(super) struct Upkeep {
     looked: (Monotonic, u64),
     /// `None` until the first look.
     has_reserve: Option<bool>,
+    /// The snapshots that were being written at the last look.
+    unfinished_bytes: u64,
     rewriting_at: Monotonic,
     /// An offset that may not be committed yet, with the selected database and the generation of the data.
     selected: (u64, usize, u64),
@@ -45,16 +50,17 @@ impl Upkeep {
     }
 
     fn look_at_disk<R: Runtime>(&mut self, shared: &Shared<R>, engine: &mut Engine, state_path: &Path) {
-        let (log, memory_bytes) = (shared.aof.borrow(), engine.keyspace.memory_bytes() as u64);
-        let Some(state) = engine.group.as_mut().filter(|_| engine.aof.policy.is_in_force()) else { return };
-        let Some(free_bytes) = log.owned.aof_home().and_then(R::free_bytes) else {
-            return state.group.space = Default::default();
-        };
-        let (aof_bytes, base_bytes) = engine.aof.policy.sizes();
-        let increment_bytes = aof_bytes.saturating_sub(base_bytes);
-        let data_bytes = if state.follows_log() { memory_bytes } else { base_bytes };
-        state.group.space.update(Usage { free_bytes, base_bytes, increment_bytes, data_bytes });
-        self.keep_reserve::<R>(!state.group.space.is_full(), state_path);
+        if !engine.aof.policy.is_in_force() {
+            return;
+        }
+        let usage = usage(shared, engine);
+        let unfinished = if usage.is_some_and(Usage::is_low) { unfinished_bytes(shared, engine) } else { 0 };
+        // The blocks of a file that has just been removed may not be free yet.
+        let lent = std::mem::replace(&mut self.unfinished_bytes, unfinished).max(unfinished);
+        let Some(space) = engine.group.as_mut().map(|state| &mut state.group.space) else { return };
+        let Some(usage) = usage else { return *space = Default::default() };
+        space.update(Usage { free_bytes: usage.free_bytes.saturating_add(lent), ..usage });
+        self.keep_reserve::<R>(!space.is_full() && usage.free_bytes >= RESERVE_BYTES, state_path);
     }
 
     /// A reserve that cannot be made or removed is only missed when the disk is full.
@@ -93,6 +99,28 @@ impl Upkeep {
             self.selected = (engine.replication.stream.offset(), db, state.generation);
         }
     }
+}
+
+/// `None` if the file system does not tell its room.
+fn usage<R: Runtime>(shared: &Shared<R>, engine: &Engine) -> Option<Usage> {
+    let (log, has_data) = (shared.aof.borrow(), engine.group.as_ref()?.data == Data::Current);
+    let increment_bytes = room::increment_bytes(shared);
+    Some(Usage {
+        free_bytes: log.owned.aof_home().and_then(R::free_bytes)?,
+        base_bytes: engine.aof.policy.sizes().0.saturating_sub(increment_bytes),
+        increment_bytes,
+        data_bytes: has_data.then(|| engine.keyspace.memory_bytes() as u64),
+    })
+}
+
+/// A snapshot that is being written does not make the disk count as full. It replaces a file, or is removed.
+fn unfinished_bytes<R: Runtime>(shared: &Shared<R>, engine: &Engine) -> u64 {
+    let (log, config) = (shared.aof.borrow(), &engine.config);
+    let names = Names { file: config.appendfilename.clone() };
+    let base = log.owned.aof_home().filter(|_| engine.aof.rewriting().is_some());
+    let rdb = engine.persistence.is_saving().then(|| config.temporary_path(&config.dbfilename));
+    let paths = base.map(|home| home.join(names.temporary_base())).into_iter().chain(rdb);
+    paths.filter_map(|path| R::open(&path, OpenMode::Read).and_then(|file| file.length()).ok()).sum()
 }
 
 /// The bytes are not zeros, which some file systems store in no blocks.

@@ -13,6 +13,7 @@ use seawall_engine::session::{SessionHandle, User};
 use seawall_runtime::{Address, File, Monotonic, OpenMode, Runtime};
 use tracing::{info, warn};
 
+use super::fingerprint::read_exactly;
 use super::load::{self, CHUNK_BYTES, Found, PROGRESS, SLICE};
 use crate::clock::now;
 use crate::shared::Shared;
@@ -168,9 +169,8 @@ impl<R: Runtime> Loading<'_, R> {
     }
 
     fn begins_as_dump(&self) -> io::Result<bool> {
-        let mut head = [0; 6];
-        let length = self.found.file.read_at(&mut head, 0)?;
-        Ok(DUMP_MAGIC.iter().any(|magic| head[..length].starts_with(magic)))
+        let head = read_exactly(&self.found.file, 0, self.found.bytes.min(6))?;
+        Ok(DUMP_MAGIC.iter().any(|magic| head.starts_with(magic)))
     }
 
     /// Applies all complete batches. Returns the incomplete end, if there is one.

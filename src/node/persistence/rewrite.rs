@@ -22,6 +22,7 @@ use super::aof_writer::Task;
 use super::files::read_manifest;
 use super::group::remainder::{Remainder, fetch_later_base};
 use super::group::rewriting::{self, Switch};
+use super::group::room;
 use super::steps::{Files, perform};
 use super::{places, save};
 use crate::clock::{TICK_MAX, now};
@@ -35,7 +36,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
     while let Some(task) = next(&shared) {
         let at = now::<R>();
         shared.engine.borrow_mut().note_rewrite_begun(at);
-        let ended = rewrite(&shared, task).await;
+        let ended = room::attempt(&shared, rewrite(&shared, task)).await;
         let was_abandoned = shared.aof.borrow().is_abandoned;
         match &ended {
             Ok(_) => info!("Background AOF rewrite finished successfully"),

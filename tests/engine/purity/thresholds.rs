@@ -6,7 +6,8 @@ use super::{breach, require_none};
 /// A constant is such a limit if its name has one of these words.
 const WORDS: &[&str] = &["BATCH", "BURST", "CHUNK", "LARGE", "PART", "PORTION", "SLICE", "STEP", "TURN"];
 /// The simulator does not run these.
-const NOT_SIMULATED: &[&str] = &["src/check/", "src/check.rs", "src/runtime/", "src/startup.rs", "src/tools/"];
+const NOT_SIMULATED: &[&str] =
+    &["src/check/", "src/check.rs", "src/runtime/", "src/startup.rs", "src/tools/"];
 
 /// The constants that have their real values in the simulator.
 const UNTUNED: &[(&str, &str)] = &[
@@ -23,7 +24,9 @@ const UNTUNED: &[(&str, &str)] = &[
     ("src/node/connection/output.rs", "FIRST_CHUNK_BYTES"),
     ("src/node/persistence/load.rs", "BATCH"),
     ("src/node/persistence/snapshot.rs", "STEP_BYTES"),
-    // They fix a layout in memory, or a reply.
+    // They fix a layout in memory, a checksum or a reply.
+    ("src/modules/arrays/rdb.rs", "PART_BYTES"),
+    ("src/modules/sketches/t_digest/encoding.rs", "NUMBERS_IN_STEP"),
     ("src/data/types/sorted_set/index.rs", "CHUNK"),
     ("src/data/types/table/directory.rs", "CHUNK"),
     ("src/data/types/table/directory.rs", "CHUNK_BITS"),
@@ -38,8 +41,11 @@ const UNTUNED: &[(&str, &str)] = &[
 /// The line and the name of each limit in a file.
 fn limits(source: &Source) -> impl Iterator<Item = (usize, &str)> {
     let is_number = |at| source.text(at) == "const" && ["usize", "u64", "u32"].contains(&source.text(at + 3));
-    let is_limit = |name: &str| name.split('_').any(|word| WORDS.contains(&word)) && !name.contains("_PER_STEP");
-    let all = (0..source.tokens.len()).filter(move |at| is_number(*at)).map(|at| (source.tokens[at].line, source.text(at + 1)));
+    let is_limit =
+        |name: &str| name.split('_').any(|word| WORDS.contains(&word)) && !name.contains("_PER_STEP");
+    let all = (0..source.tokens.len())
+        .filter(move |at| is_number(*at))
+        .map(|at| (source.tokens[at].line, source.text(at + 1)));
     all.filter(move |(line, name)| is_limit(name) && *line < source.start_of_tests())
 }
 
@@ -50,7 +56,11 @@ fn limits_of_slices_are_tuned_or_listed() {
         for (line, name) in limits(source) {
             let is_tuned = source.lines_with(&["tuned", "!", "(", name]).next().is_some();
             if is_tuned == UNTUNED.contains(&(&source.file, name)) {
-                breaches.push(breach(source, line, &format!("{name} must be either behind tuned! or in UNTUNED")));
+                breaches.push(breach(
+                    source,
+                    line,
+                    &format!("{name} must be either behind tuned! or in UNTUNED"),
+                ));
             }
         }
     }

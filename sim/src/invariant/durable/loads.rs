@@ -13,7 +13,7 @@ use crate::invariant::subjects::Subjects;
 const POLLS_PER_LOAD: i64 = 150;
 const BYTES_PER_POLL: i64 = 100;
 /// Loads get one part in this many of a run's time.
-const SHARE: i64 = 20;
+const SHARE: i64 = 10;
 /// A doubt may use this many polls in advance.
 const DEBT_MAX: i64 = 10 * POLLS_PER_LOAD;
 

@@ -2,6 +2,7 @@
 
 mod claims;
 mod log;
+mod quorums;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,7 +10,7 @@ use std::time::Duration;
 use seawall_engine::Engine;
 use seawall_engine::group::{Data, GroupState};
 use seawall_ha::group::raft::Raft;
-use seawall_ha::group::{DiskId, Epoch, Membership, Position, STATE_FILE, SavedState};
+use seawall_ha::group::{DiskId, Epoch, Membership, Position};
 use seawall_ha::replication::ReplicationId;
 
 use crate::deployment::{Deployment, Number};
@@ -17,6 +18,7 @@ use crate::events::{Finding, Rule};
 use crate::probe::decline;
 use crate::world::World;
 use log::OneLog;
+use quorums::{Rounds, is_majority, may_have_voted};
 
 const ONE_GROUP: Rule =
     Rule::new("one-group", "Servers form one group, and only GROUP FORCE makes another.").of("P14");
@@ -106,6 +108,7 @@ pub(crate) struct Rules {
     /// A member whose data were changed in a way that only a comparison with the others shows.
     pub altered: Option<Number>,
     log: OneLog,
+    rounds: Rounds,
     /// The last checks of each node's data, and of its disk.
     sampled: BTreeMap<Number, [Sampled; 2]>,
 }
@@ -130,6 +133,7 @@ impl Rules {
         engine: &Engine,
     ) -> Checked {
         let Some(state) = &engine.group else { return self.check_replica(node, engine) };
+        state.group.raft().map_or(Ok(()), |raft| self.rounds.check(node, &state.group, raft))?;
         let touched_at = World::current().on_disk(deployment.id(node), |disk, _| disk.touched_at());
         let is_untouched = self.since.get(&state.group.disk()).is_some_and(|since| touched_at < Some(*since));
         self.check_sound(node, state, is_untouched)?;
@@ -311,10 +315,9 @@ impl Rules {
             Some(other) if other != disk => {
                 Err(ONE_PRIMARY.broken(format!("node {node} is the second primary of epoch {epoch}")).into())
             }
-            None if !raft
-                .log()
-                .membership()
-                .has_majority(|voter| self.may_have_voted(deployment, voter, epoch, disk)) =>
+            None if !is_majority(&raft.log().membership(), |it| {
+                may_have_voted(deployment, it, epoch, disk)
+            }) =>
             {
                 Err(ONE_PRIMARY
                     .broken(format!(
@@ -324,20 +327,6 @@ impl Rules {
             }
             _ => self.check_complete(node, raft),
         }
-    }
-
-    /// A disk that is gone, or that has seen a later epoch, no longer tells.
-    fn may_have_voted(&self, deployment: &Deployment, voter: DiskId, epoch: Epoch, winner: DiskId) -> bool {
-        let saved = |node| {
-            World::current()
-                .on_disk(deployment.id(node), |disk, _| SavedState::parse(disk.durable(STATE_FILE.as_ref())?))
-        };
-        let mut states =
-            (0..deployment.len()).filter_map(saved).filter(|state| state.disk == voter).peekable();
-        let has_voted = |state: SavedState| {
-            state.ballot.epoch > epoch || state.ballot.epoch == epoch && state.ballot.vote == Some(winner)
-        };
-        states.peek().is_none() || states.any(has_voted)
     }
 
     fn check_complete(&self, node: Number, raft: &Raft) -> Checked {
@@ -371,7 +360,7 @@ impl Rules {
         crate::replies::note_commits(self.id, &self.committed_ends);
         let has_it = |voter| self.disks.get(&voter).is_some_and(|disk| disk.synced >= position);
         let memberships = [log.membership(), log.membership_at(known.offset)];
-        if memberships.iter().any(|membership| membership.has_majority(has_it)) {
+        if memberships.iter().any(|membership| is_majority(membership, has_it)) {
             return Ok(());
         }
         let rule = if log.base() > known.offset { ONLY_COMMITTED } else { COMMIT_DURABLE };

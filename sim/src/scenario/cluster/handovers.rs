@@ -57,6 +57,9 @@ async fn many(run: &ClusterRun) -> Result<(), String> {
         .change_link(run.machine(run.any_node()), run.machine(run.any_node()), |link| link.latency = latency);
     for _ in 0..5 {
         let (nodes, replica) = (run.nodes.clone(), any_replica(run));
+        let pairs: Vec<_> =
+            nodes.primaries().into_iter().map(|it| (run.machine(it), run.machine(replica))).collect();
+        run.sim.delay_one_connection(&pairs, run.below(u64::MAX), Duration::from_millis(1 + run.below(300)));
         SimRuntime::spawn(async move { _ = nodes.call(replica, "CLUSTER FAILOVER").await });
         pass(run.below(run.pick(&[1, 20, 200]))).await;
     }

@@ -158,6 +158,7 @@ async fn simulate(sim: Simulation, bug: Option<Bug>, mode: &'static Mode) -> (Re
     sim.change_disk(node, |disk| {
         disk.power_loss.names_in_order = random.below(2) == 0;
         disk.power_loss.tails_in_order = tails_in_order;
+        disk.short_io = random.pick(&[0.0, 0.2]);
         disk.lies = bug.map(Bug::lies).unwrap_or_default();
     });
     let mut journal = Journal::new(&sim, node);

@@ -32,7 +32,10 @@ pub(super) const MILD: [Condition; 4] = [
 ];
 
 /// One member must not serve in them, or could not be replaced.
-pub(super) const SEVERE: [Condition; 6] = [
+pub(super) const SEVERE: [Condition; 7] = [
+    ("very slow syncs", |run, _, incident| {
+        Box::pin(slow_syncs(run, run.topology.voters(), timeout(run) * 2 / 5, incident))
+    }),
     ("wrong clock", |run, node, incident| Box::pin(wrong_clock(run, follower(run, node), incident))),
     ("low maxmemory", |run, node, incident| Box::pin(low_memory(run, follower(run, node), incident))),
     ("hanging syncs", |run, node, incident| {

@@ -18,7 +18,8 @@ pub(super) type Incident = (&'static str, fn(&Run<Group>, Number) -> Step<'_>);
 pub(super) const CANARY: &str = "canary-value";
 
 /// They may overlap with anything.
-pub(super) const OVERLAPPING: [Incident; 4] = [
+pub(super) const OVERLAPPING: [Incident; 5] = [
+    ("missed rewrite", |run, node| Box::pin(miss_rewrite(run, node))),
     ("FAILOVER", |run, node| Box::pin(fail_over(run, node))),
     ("SIGTERM", |run, node| Box::pin(terminate(run, node))),
     ("killed links", |_, node| Box::pin(send(node, &["CLIENT", "KILL", "TYPE", "replica"]))),
@@ -35,7 +36,8 @@ pub(super) const HARMLESS: [Incident; 5] = [
 ];
 
 /// They need all other members.
-pub(super) const DESTRUCTIVE: [Incident; 5] = [
+pub(super) const DESTRUCTIVE: [Incident; 6] = [
+    ("jump at the primary", |run, _| Box::pin(jump(run))),
     ("wipe", |run, node| Box::pin(kill(run, run.pick(&[0, node]), Harm::Wipe))),
     ("cut log", |run, node| Box::pin(outage(run, node, cut_log))),
     ("changed base", |run, node| Box::pin(outage(run, node, |run, node| change_base(run, node, false)))),
@@ -82,6 +84,22 @@ async fn lose_answers(run: &Run<Group>, node: Number) -> Result<(), String> {
     );
     fault.begin(&run.sim);
     rest(run).await.map(|()| fault.end(&run.sim))
+}
+
+/// The others compact their logs while the member is away, so it has to copy a base.
+async fn miss_rewrite(run: &Run<Group>, node: Number) -> Result<(), String> {
+    let machines: Vec<_> = others(run, node).into_iter().map(|it| run.machine(it)).collect();
+    run.sim.partition(&[run.machine(node)], &machines);
+    run.pass(timeout(run) * 5 / 4).await?;
+    send(run.shared.primary.get(), &["BGREWRITEAOF"]).await?;
+    rest(run).await.map(|()| run.sim.join(&[run.machine(node)], &machines))
+}
+
+/// The clock of the primary is two hours ahead for a while.
+async fn jump(run: &Run<Group>) -> Result<(), String> {
+    let machine = run.machine(run.shared.primary.get());
+    run.sim.jump_wall_clock(machine, 7_200_000_000);
+    run.pass(timeout(run)).await.map(|()| run.sim.jump_wall_clock(machine, -7_200_000_000))
 }
 
 fn others(run: &Run<Group>, node: Number) -> Vec<Number> {

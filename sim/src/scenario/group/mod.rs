@@ -96,7 +96,7 @@ scenarios! {
         and elections. Nothing is lost, and each key is linearizable.",
     Mode {
         name: "group-restarts",
-        members: &[3, 3, 3, 5],
+        members: &[3, 3, 3, 4, 5],
         others: Others::None,
         injectors: &[Fault::ALL_BUT_FAILOVER, ENDS],
         meanwhile: ("restart", operator::restart),
@@ -183,7 +183,7 @@ fn nodes(mode: &Mode, count: usize, random: &mut Random) -> Vec<(String, Option<
     };
     // Ordinary replicas follow the first two members.
     let first = if mode.others == Others::Replicas { 2 } else { random.below(count as u64) as Number };
-    let with_only_log = first..first + random.pick(&[0, 0, 0, 1, count / 2]);
+    let with_only_log = first..first + random.pick(&[0, 0, 0, 1, (count - 1) / 2]);
     let member = |own: Number| {
         let role = if with_only_log.contains(&own) { "log" } else { "data" };
         let list: Vec<String> = (0..count).chain((own >= count).then_some(own)).map(host).collect();
@@ -244,7 +244,7 @@ async fn fail(run: &Run<Group>, mode: &'static Mode) -> Result<(), String> {
         run.inject(async move { injector.run_episodes(&leading, &own).await });
     }
     run.inject(run.injector(60, mode.injectors[0], &stop).run_aimed());
-    run.pass(FAULTS_LAST).await?;
+    run.pass_with_writes(FAULTS_LAST, ACKNOWLEDGED_MIN).await?;
     stop.set(true);
     run.finish_faults(Duration::from_secs(20)).await?;
     run.heal();

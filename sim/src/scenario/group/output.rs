@@ -59,9 +59,9 @@ async fn connect_both(node: Number, patience: Duration) -> Option<(Client, Clien
 
 /// A key expires at a primary whose clock is ahead. Right after the nil, a member with a right clock takes over.
 pub(super) async fn read_expired(run: &Run<Group>) -> Result<(), String> {
-    const AHEAD_US: i64 = 3_600_000_000;
+    const AHEAD_US: i64 = 4_800_000;
     let (old, get) = (run.shared.primary.get(), ["GET", "unnoted:expiring"]);
-    ask(old, &["SET", "unnoted:expiring", "1", "EX", "3000"]).await;
+    ask(old, &["SET", "unnoted:expiring", "1", "PX", "4700"]).await;
     run.sim.jump_wall_clock(run.machine(old), AHEAD_US);
     let is_gone = ask(old, &get).await == Some(Value::Null);
     let new = replace(run, old, async {}).await?;

@@ -31,6 +31,7 @@ pub(super) fn add_all(run: &Run<Replicated>, mode: &'static Mode, random: &mut R
     });
     (0..PRODUCERS).for_each(|number| add_producer(run, number));
     run.add_wild_client(wild::Options::pausing(WILD_PAUSE_MAX));
+    run.add_resident_client();
     add_operator(run, mode, random);
 }
 

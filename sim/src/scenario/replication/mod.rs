@@ -165,7 +165,7 @@ async fn fail(run: &Run<Replicated>, mode: &'static Mode) -> Result<(), String> 
     if !mode.strikes.is_empty() {
         run.inject(strike(run.clone(), mode));
     }
-    run.pass(FAULTS_LAST).await?;
+    run.pass_with_writes(FAULTS_LAST, ANSWERED_MIN_BOUNDED).await?;
     stop.set(true);
     run.finish_faults(Duration::ZERO).await?;
     run.heal();

@@ -112,6 +112,14 @@ pub(super) fn transaction(requests: Vec<Words>, key: &str, random: &mut Random) 
     watch.into_iter().chain([words(&["MULTI"])]).chain(requests).chain([end]).collect()
 }
 
+/// The requests run while a key is watched, which may expire meanwhile. An empty transaction follows.
+pub(super) fn under_watch(requests: Vec<Words>, values: &Values, random: &mut Random) -> Vec<Words> {
+    let (key, expires) = (values.key(random.below(3)), values.has_expiry && random.percent(20));
+    let begin = expires.then(|| words(&["PEXPIRE", &key, "2"])).into_iter().chain([words(&["WATCH", &key])]);
+    let wait = expires.then(|| words(&["BLPOP", &format!("{key}:never"), "0.004"]));
+    begin.chain(requests).chain(wait).chain([words(&["MULTI"]), words(&["EXEC"])]).collect()
+}
+
 /// The requests as calls of a script or function. Only `key` is declared.
 pub(super) fn script(requests: Vec<Words>, key: &str, writes: bool, random: &mut Random) -> Vec<Words> {
     let (is_function, ending) = (writes && random.percent(40), random.below(5).to_string());

@@ -178,6 +178,8 @@ impl WildClient {
                 return batches::beside_hidden_key(requests, &self.values.key(self.random.below(2)));
             }
             requests = batches::transaction(requests, &key, &mut self.random);
+        } else if self.options.has("transactions") && self.random.percent(15) {
+            requests = batches::under_watch(requests, &self.values, &mut self.random);
         }
         requests
     }

@@ -117,7 +117,7 @@ impl Values {
         let is_target =
             argument.name.starts_with('d') || argument.name == "newkey" || argument.token.is_some();
         let kind = match context.command {
-            _ if random.percent(2) => *random.pick(&self.kinds),
+            _ if random.percent(if is_target { 15 } else { 3 }) => *random.pick(&self.kinds),
             "sort" if is_target => "list",
             "zunionstore" | "zinterstore" | "zdiffstore" if !is_target && random.percent(15) => "set",
             _ => self.kind,

@@ -72,6 +72,7 @@ impl Engine {
         if !self.active_expire || !self.may_run(Activity::ActiveExpiry, now.mono) {
             return ExpiryProgress { wrapped: true, ..ExpiryProgress::default() };
         }
+        let (own_time, now) = (now, self.time_of_majority(now));
         self.expire_producers_step(now);
         if self.hides_expired() {
             let expired = self.expire_own_step(now);
@@ -93,7 +94,7 @@ impl Engine {
             self.remove_expired(db, &key);
         }
         self.effects.end();
-        self.serve_waiting(now);
+        self.serve_waiting(own_time);
         self.expiry.cursor = step.cursor;
         let wrapped = step.cursor == 0;
         if wrapped {

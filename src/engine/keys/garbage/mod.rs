@@ -115,9 +115,10 @@ impl Garbage {
         if left.is_none() {
             self.waiting.pop();
         }
-        let freed = before.saturating_sub(left.unwrap_or_default());
-        self.bytes -= freed;
-        self.total_before = self.total_before.saturating_sub(freed);
+        // A value that is taken apart may count as larger for a while, such as a tree without its list of free nodes.
+        let left = left.unwrap_or_default();
+        self.bytes = self.bytes + left - before;
+        self.total_before = (self.total_before + left).saturating_sub(before);
     }
 
     /// Frees the share of a command that has ended. `data_bytes` is the size of the data now. With `whole` it

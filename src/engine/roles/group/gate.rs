@@ -5,10 +5,10 @@
 use std::time::Duration;
 
 use seawall_base::protocol::request::Request;
-use seawall_base::time::Monotonic;
+use seawall_base::time::{Monotonic, Now};
 use seawall_ha::group::raft::Raft;
 
-use super::state::{Data, GroupState};
+use super::state::{Data, GroupState, wall_less_monotonic_ms};
 use crate::clients::session::{Closing, Session, SessionHandle};
 use crate::command::Flag;
 use crate::command::command_flags::Intent;
@@ -25,6 +25,9 @@ const DEBUG_REFUSED: [&str; 6] =
 const DISK_FULL: Failure = Failure::fixed(
     "MISCONF The disks of this group are nearly full. Reads and deletions are served. See GROUP INFO.",
 );
+const NO_ROOM: Failure = Failure::fixed(
+    "MISCONF The disks of this group are full. Only reads, FLUSHDB and FLUSHALL are served. See GROUP INFO.",
+);
 
 #[inline(always)]
 pub(crate) fn is_member(admission: &Admission<'_>) -> bool {
@@ -36,7 +39,7 @@ pub(crate) fn is_member(admission: &Admission<'_>) -> bool {
 pub(crate) fn served_in_group(engine: &mut Engine, candidate: Candidate<'_>, _: Place) -> Verdict {
     let Admission { session, row, request, intent, now, .. } = candidate.at(engine);
     let Some(state) = &engine.group else { return Pass };
-    let verdict = engine.admit_in_group(state, session, (row, request), intent, now.mono);
+    let verdict = engine.admit_in_group(state, session, (row, request), intent, now);
     if session.inspections + 1 == session.commands && is_inspection(row) {
         engine.sessions[candidate.client].inspections += 1;
     } else if !verdict.is_pass() && !state.is_serving() && !engine.is_for_any_member(session, intent) {
@@ -58,14 +61,20 @@ fn is_inspection(row: &Row) -> bool {
     matches!(row.command.name, "auth" | "hello" | "client|setinfo" | "client|setname" | "group|info")
 }
 
-/// Refuses a command of a script that would add data to full disks. A script that has written may finish.
+/// Refuses a command of a script for which the disks are too full. A script that has written may finish.
 #[inline]
 pub(crate) fn has_disk_space(engine: &Engine, _: &Running, candidate: Candidate<'_>) -> Result<(), Failure> {
-    let is_full = engine.group.as_ref().is_some_and(|state| state.is_serving() && state.group.lacks_space());
-    if is_full && adds_data(candidate.intent) && !engine.scripts.batch_has_written {
-        Err(DISK_FULL)
-    } else {
-        Ok(())
+    let state = engine.group.as_ref().filter(|state| state.is_serving() && !engine.scripts.batch_has_written);
+    state.map_or(Ok(()), |state| check_room(state, candidate.at(engine).row, candidate.intent))
+}
+
+fn check_room(state: &GroupState, row: &Row, intent: Intent) -> Result<(), Failure> {
+    match row.command.name {
+        _ if !state.group.lacks_space() => Ok(()),
+        "flushall" | "flushdb" => Ok(()),
+        _ if state.group.has_no_room() && changes(intent) => Err(NO_ROOM),
+        _ if adds_data(intent) => Err(DISK_FULL),
+        _ => Ok(()),
     }
 }
 
@@ -80,7 +89,7 @@ impl Engine {
         session: &Session,
         (row, request): (&Row, Request<'_>),
         intent: Intent,
-        now: Monotonic,
+        now: Now,
     ) -> Verdict {
         let is_surplus =
             self.counted_clients() > self.config.maxclients as usize && state.surplus.contains(&session.id);
@@ -94,11 +103,7 @@ impl Engine {
             return Refuse(failure);
         }
         if state.is_serving() {
-            return match intent.may_replicate() {
-                true if state.group.lacks_space() && adds_data(intent) => Refuse(DISK_FULL),
-                true if state.holds_writers() => self.wait_until_woken(now),
-                _ => Pass,
-            };
+            return self.admit_at_primary(state, row, intent, now);
         }
         if state.group.settings.keeps_only_log && state.is_without_data() {
             return admit_without_data(state, row, intent);
@@ -110,7 +115,19 @@ impl Engine {
         if self.follows_outsider() || shows_nothing || is_for_any && self.has_committed_data(state) {
             return Pass;
         }
-        wait_or_refuse(self, state, intent, is_for_any, now)
+        wait_or_refuse(self, state, intent, is_for_any, now.mono)
+    }
+
+    fn admit_at_primary(&self, state: &GroupState, row: &Row, intent: Intent, now: Now) -> Verdict {
+        // After a jump, keys would expire by a clock that is about to cost this member its role.
+        if state.group.has_clock_jumped(wall_less_monotonic_ms(now)) {
+            return Verdict::Wait(now.mono + state.group.settings.timeout / 40);
+        }
+        match intent.may_replicate().then(|| check_room(state, row, intent)) {
+            Some(Err(failure)) => Refuse(failure),
+            Some(Ok(())) if state.holds_writers() => self.wait_until_woken(now.mono),
+            _ => Pass,
+        }
     }
 
     fn is_for_any_member(&self, session: &Session, intent: Intent) -> bool {
@@ -186,6 +203,9 @@ fn wait_or_refuse(
         return Refuse(Failure::new(format!("ERR This member has no data: {why}")));
     }
     match group.primary_address() {
+        _ if group.is_stalled() => {
+            Refuse(Failure::new(format!("CLUSTERDOWN {}", group.problem().unwrap_or_default())))
+        }
         _ if group.raft().is_some_and(Raft::is_primary)
             && !state.is_without_data()
             && !group.is_set_aside() =>

@@ -7,7 +7,7 @@ use seawall_ha::group::{Directory, Epoch, Group, Local};
 use seawall_ha::replication::{Link, Upstream};
 use tracing::{info, warn};
 
-use super::state::{Data, GroupState};
+use super::state::{Data, GroupState, wall_less_monotonic_ms};
 use crate::Engine;
 use crate::activity::Activity;
 use crate::clients::pubsub::Space;
@@ -56,7 +56,7 @@ impl Engine {
         Some(Local {
             has_data: state.data == Data::Own && has_data(),
             is_serving: state.is_serving(),
-            wall_less_monotonic_ms: now.wall.millis() - (now.mono.0 / 1_000_000) as i64,
+            wall_less_monotonic_ms: wall_less_monotonic_ms(now),
             is_replica: self.follows_outsider(),
             is_current: state.data == Data::Current,
             has_failed: matches!(state.data, Data::Failed(_)),
@@ -72,7 +72,7 @@ impl Engine {
             .group
             .raft()
             .filter(leads)
-            .filter(|_| !state.group.is_set_aside())
+            .filter(|_| !state.group.is_set_aside() && !state.group.is_stalled())
             .map(|raft| raft.ballot().epoch);
         if state.is_serving() && state.serving != leading {
             self.stop_serving(was_planned, now);
@@ -113,6 +113,7 @@ impl Engine {
         self.group.iter_mut().for_each(|state| (state.serving, state.data) = (Some(epoch), Data::Current));
         self.close_replica_readers();
         self.change_role(Role::GroupPrimary, now);
+        self.wake_held_back();
     }
 
     /// Clients are disconnected, which makes all libraries look for the primary. Output that waits is dropped, since

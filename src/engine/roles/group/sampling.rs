@@ -3,7 +3,7 @@
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-use seawall_base::time::Now;
+use seawall_base::time::{Now, UnixTime};
 use seawall_base::tuned;
 use seawall_data::keyspace::digest::{checksum_method, entry_checksum};
 use seawall_data::keyspace::{EntryRef, Keyspace};
@@ -11,7 +11,7 @@ use seawall_ha::group::{Obstacle, Obstacles, Sample, SampledKey};
 use siphasher::sip::SipHasher13;
 use tracing::warn;
 
-use super::state::Walk;
+use super::state::{Walk, wall_less_monotonic_ms};
 use crate::Engine;
 
 /// A sample ends after this many buckets, keys or bytes of memory. Clients wait meanwhile.
@@ -33,7 +33,7 @@ impl Engine {
         let script_max =
             Duration::from_millis(self.config.busy_reply_threshold_ms) + state.group.settings.timeout;
         let obstacles = Obstacles::default()
-            .with(Obstacle::Memory, !state.is_serving() && self.would_evict_much())
+            .with(Obstacle::Memory, self.is_far_over_limit())
             .with(Obstacle::Script, self.long_run().is_some_and(|long| now.mono - long.since > script_max))
             .with(Obstacle::Stopping, self.shutdown.is_under_way());
         self.group.iter_mut().for_each(|state| {
@@ -42,12 +42,17 @@ impl Engine {
     }
 
     /// A full cache is always a little over its limit.
-    fn would_evict_much(&self) -> bool {
-        let (limit, evicts) =
-            (self.config.maxmemory_bytes, self.config.maxmemory_policy.name() != "noeviction");
+    fn is_far_over_limit(&self) -> bool {
+        let limit = self.config.maxmemory_bytes;
         limit != 0
-            && evicts
             && (self.used_memory() - self.memory_not_evictable()) as u64 > limit.saturating_add(limit / 10)
+    }
+
+    /// The time by the clocks of the group's majority, if the own is far ahead of them.
+    pub(crate) fn time_of_majority(&self, now: Now) -> Now {
+        let excess_ms =
+            self.group.as_ref().and_then(|it| it.group.clock_excess_ms(wall_less_monotonic_ms(now)));
+        Now { wall: UnixTime(now.wall.0.saturating_sub(excess_ms.unwrap_or(0).saturating_mul(1000))), ..now }
     }
 
     /// At the primary: sends the next sample, if one is due and the data are exactly those of the log.

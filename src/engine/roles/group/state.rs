@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use seawall_base::time::Monotonic;
+use seawall_base::time::{Monotonic, Now};
 use seawall_base::tuned;
 use seawall_ha::group::raft::Raft;
 use seawall_ha::group::{DiskId, Epoch, Group};
@@ -166,4 +166,9 @@ impl GroupState {
         let waiting = |raft: &Raft| raft.log().end().offset - raft.commit().min(raft.log().synced());
         self.group.raft().is_some_and(|raft| waiting(raft) > tuned!(UNCOMMITTED_BYTES_MAX, 100..=20_000))
     }
+}
+
+#[inline]
+pub(super) fn wall_less_monotonic_ms(now: Now) -> i64 {
+    now.wall.millis() - (now.mono.0 / 1_000_000) as i64
 }

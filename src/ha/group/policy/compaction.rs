@@ -83,5 +83,5 @@ pub fn may_adopt(group: &Group, header: &Header) -> Verdict {
 
 /// Whether a rewrite has to begin, whatever `auto-aof-rewrite-percentage` says.
 pub fn is_due(group: &Group) -> bool {
-    group.takes_part() && (group.space.is_short() || group.repair_needs_rewrite())
+    group.takes_part() && (group.space.is_short() || group.repair_needs_rewrite() && group.space.may_fit())
 }

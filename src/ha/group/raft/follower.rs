@@ -14,7 +14,7 @@ pub(super) struct Follower {
     /// The primary of this epoch, while it is heard.
     pub primary: Option<DiskId>,
     /// The latest round that this primary has named.
-    round: u64,
+    pub round: u64,
 }
 
 impl Follower {

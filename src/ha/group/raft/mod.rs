@@ -332,4 +332,10 @@ impl Raft {
     fn as_primary(&self) -> Option<&Primary> {
         if let Role::Primary(primary) = &self.role { Some(primary) } else { None }
     }
+
+    /// At a follower: the latest round that the primary has named.
+    #[doc(hidden)]
+    pub fn heard_round(&self) -> Option<u64> {
+        if let Role::Follower(follower) = &self.role { Some(follower.round) } else { None }
+    }
 }

@@ -4,7 +4,6 @@
 
 use std::rc::Rc;
 
-use seawall_base::tuned;
 use seawall_data::dump::{Reader, TypeLoader, ValueBuilder};
 use seawall_data::types::module::{Fields, Module, ModuleValue, ValueType};
 
@@ -149,7 +148,7 @@ impl ModuleValue for TDigest {
             sort(&mut saved.points);
         }
         let (points, start) = (&saved.points, saved.numbers);
-        saved.numbers = (start + tuned!(NUMBERS_IN_STEP, 1..=8)).min(2 * points.len());
+        saved.numbers = (start + NUMBERS_IN_STEP).min(2 * points.len());
         for at in start..saved.numbers {
             out.double(points.get(at).map_or_else(|| points[at - points.len()].weight, |point| point.mean));
         }

@@ -15,7 +15,7 @@ use seawall_runtime::{File, Runtime};
 use tracing::warn;
 
 use super::fetching::create;
-use super::reading;
+use super::{reading, room};
 use crate::persistence::files::{aof_directory, directory_of};
 use crate::persistence::save::save_base;
 use crate::persistence::triggers::begin_when_free;
@@ -64,7 +64,7 @@ pub(super) async fn keep_entries<R: Runtime>(shared: &Shared<R>, from: u64) -> i
         Ok(path) => {
             warn!("The {} bytes of the log after offset {from} are kept in {}.", end - from, path.display())
         }
-        Err(e) if matches!(e.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) => {
+        Err(e) if room::is_lack_of_room(&e) => {
             warn!("Can't keep the {} bytes of the log after offset {from}: {e}", end - from)
         }
         Err(e) => return Err(e),
@@ -138,11 +138,12 @@ pub(super) async fn keep_files<R: Runtime>(
     R::sync_directory(&kept).await
 }
 
-/// Saves the data in memory.
+/// Saves the data in memory, unless that takes the room of the base that is to replace them.
 pub(crate) async fn keep_data<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<()> {
     let path = new_path(shared, DATA.0)?;
     let head = begin_when_free(shared, Purpose::Base).await;
-    save_base(shared, &head, &path, BaseForm::Dump).await?;
+    let length = save_base(shared, &head, &path, BaseForm::Dump).await?.length()?;
+    room::check::<R>(&path, length + length / 4).inspect_err(|_| drop(R::remove(&path)))?;
     warn!("The data of this server are kept in {}.", path.display());
     finish::<R>(&path, DATA).await
 }

@@ -29,6 +29,7 @@ pub(crate) async fn fetch_base<R: Runtime>(
     let mut connection = peer.connect_at::<R>(addresses).await?;
     connection.send(greeting(shared, b"BASE").bytes()).await?;
     let (length, header) = read_head(&mut connection).await?;
+    super::room::check::<R>(path, length)?;
     receive(&mut connection, length, path).await.map(|()| header)
 }
 

@@ -15,6 +15,7 @@
 //! | `synced` | the file that tells a cut log from an incomplete write |
 //! | `rewriting` | what a rewrite of the AOF has to wait for |
 //! | `fetching` | fetches the base of another member |
+//! | `room` | whether a base fits on the disk |
 //! | `remainder` | what a member without data has instead of a snapshot |
 
 pub(crate) mod changing;
@@ -23,6 +24,7 @@ pub(crate) mod fetching;
 pub(crate) mod reading;
 pub(super) mod remainder;
 pub(super) mod rewriting;
+pub(crate) mod room;
 pub(crate) mod scanning;
 pub(super) mod segments;
 pub(crate) mod synced;

@@ -203,12 +203,13 @@ impl Engine {
         self.replication.is_replica() && (self.config.replica_read_only || self.group.is_some())
     }
 
-    /// Whether this node never evicts keys, since its primary does (`replica-ignore-maxmemory`).
+    /// Whether this node evicts no keys, since its primary does (`replica-ignore-maxmemory`), or the next one will.
     #[inline]
     pub(crate) fn leaves_memory_to_primary(&self) -> bool {
         self.replication.is_replica()
             && (self.config.replica_ignore_maxmemory || self.group.is_some())
             && !self.replication.faults.evicts_as_replica
+            || self.group.as_ref().is_some_and(|state| state.group.postpones_eviction())
     }
 
     /// Whether the data may be stale and must not be shown (`replica-serve-stale-data no`).
