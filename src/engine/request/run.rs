@@ -6,6 +6,7 @@ use seawall_base::time::Now;
 use super::admit::Admitted;
 use super::running::{Running, Source};
 use crate::clients::session::{ReplyMode, SessionHandle};
+use crate::command::flow::Job;
 use crate::command::flow::Stop;
 use crate::{Engine, Flow, Prepared};
 
@@ -100,12 +101,13 @@ impl Engine {
             self.tracked_request_ended(client);
         }
         // What the command has sent to its own client follows the reply.
-        let outbox = &mut self.sessions[client].outbox;
-        if !outbox.is_empty() {
-            out.extend_from_slice(&std::mem::take(outbox));
-        }
+        let mut messages = std::mem::take(&mut self.sessions[client].outbox);
         let flow = match flow {
             Flow::Job(job) if !wanted => Flow::SilentJob(job),
+            // The job completes the reply, which may be an array that has begun.
+            Flow::Job(job) if !messages.is_empty() => {
+                Flow::Job(Job::Several(vec![(job, std::mem::take(&mut messages))]))
+            }
             Flow::Blocked => {
                 if let Some(blocked) = &mut self.sessions[client].blocked {
                     blocked.silent = !wanted;
@@ -114,6 +116,7 @@ impl Engine {
             }
             flow => flow,
         };
+        out.extend_from_slice(&messages);
         self.hold_reply_of_flush(flow, out, start)
     }
 

@@ -56,18 +56,21 @@ impl Clocks {
             .filter(|_| members.has_majority(|voter| excess(voter).is_some()))
     }
 
-    /// A clock counts as wrong if another differs from it, and no majority agrees with it. That of a primary which
-    /// serves counts as wrong only if a majority differs.
-    pub fn obstacle(&self, own: DiskId, own_ms: i64, members: &Membership, serves: bool) -> Option<Obstacle> {
+    /// A clock counts as wrong if another differs from it, and no majority agrees with it. One that agrees with the
+    /// primary that serves counts as wrong only if a majority differs.
+    pub fn obstacle(
+        &self,
+        own: DiskId,
+        own_ms: i64,
+        members: &Membership,
+        serving: Option<DiskId>,
+    ) -> Option<Obstacle> {
         let lead = |voter| if voter == own { Some(0) } else { self.lead_ms(voter, own_ms) };
         let is_near = |lead: &i64| (-TOLERATED_MS..=TOLERATED_MS).contains(lead);
         let least = members.voters().filter_map(lead).filter(|lead| !is_near(lead)).min()?;
         let is_confirmed = members.has_majority(|voter| lead(voter).as_ref().is_some_and(is_near));
         let is_outvoted = members.has_majority(|voter| lead(voter).is_some_and(|lead| !is_near(&lead)));
-        (is_outvoted || !is_confirmed && !serves).then_some(if least < 0 {
-            Obstacle::ClockAhead
-        } else {
-            Obstacle::ClockBehind
-        })
+        (is_outvoted || !is_confirmed && !serving.and_then(lead).as_ref().is_some_and(is_near))
+            .then_some(if least < 0 { Obstacle::ClockAhead } else { Obstacle::ClockBehind })
     }
 }

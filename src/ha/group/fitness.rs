@@ -117,12 +117,12 @@ impl Group {
         if self.raft.is_some() {
             self.clocks.keep_only(&members);
         }
-        let wrong = self.clocks.obstacle(
-            self.disk(),
-            self.local.wall_less_monotonic_ms,
-            &members,
-            self.local.is_serving,
-        );
+        let is_sound = |disk: &DiskId| {
+            self.hello_of(*disk).is_some_and(|it| it.is_primary && it.obstacles.worst().is_none())
+        };
+        let serving =
+            self.local.is_serving.then_some(self.disk()).or(self.timers.seen.primary.filter(is_sound));
+        let wrong = self.clocks.obstacle(self.disk(), self.local.wall_less_monotonic_ms, &members, serving);
         self.wrong_clock = wrong.filter(|_| !self.faults.ignores_clocks);
     }
 }

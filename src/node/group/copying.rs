@@ -45,10 +45,10 @@ async fn send<R: Runtime>(shared: &Shared<R>, stream: &mut Wire<R::Stream>) -> i
     let line = format!("+{} {}\r\n", base.file.length()?, header.text());
     R::timeout(patience, stream.write_all(line.as_bytes())).await??;
     while let Some(chunk) = base.next()? {
-        R::timeout(patience, stream.write_all(chunk)).await??;
         if buggify!("group: sending the base breaks off") {
             return Err(io::ErrorKind::ConnectionReset.into());
         }
+        R::timeout(patience, stream.write_all(chunk)).await??;
         R::yield_now().await;
     }
     R::timeout(patience, stream.shutdown()).await?
@@ -79,6 +79,7 @@ impl<R: Runtime> Chunks<R> {
 /// Copies the base of another member, and installs it if the state machine wants that.
 pub(super) async fn fetch<R: Runtime>(shared: Rc<Shared<R>>, from: Address) {
     info!("Copying the group's data from {from}.");
+    sometimes!("group: copying a snapshot begins");
     if let Err(e) = room::attempt(&shared, try_fetch(&shared, from)).await {
         sometimes!("group: copying a snapshot fails");
         warn!("Can't copy the group's data: {e}");

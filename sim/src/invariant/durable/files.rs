@@ -185,5 +185,8 @@ fn is_all_synced(engine: &Engine) -> bool {
     let policy = &engine.aof.policy;
     let is_between_batches = !engine.is_script_suspended() && !engine.effects.is_within_batch();
     // A member of a group applies the end of its log only when a majority is there.
-    is_between_batches && !engine.has_group_log() && engine.effects.is_empty() && policy.synced() == policy.accepted()
+    is_between_batches
+        && !engine.has_group_log()
+        && engine.effects.is_empty()
+        && policy.synced() == policy.accepted()
 }

@@ -17,6 +17,7 @@ const SCRIPT_WORDS_MAX: usize = 7000;
 /// Commands that change the state of a connection or of the server, and no data.
 const SETTINGS: &[&str] = &[
     "HELLO 3",
+    "HELLO 3",
     "HELLO 2",
     "RESET",
     "WATCH K",

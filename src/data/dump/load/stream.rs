@@ -65,7 +65,10 @@ impl Building {
             }
             Stage::Groups(0) if form.has_producers() => {
                 let limits = ProducerLimits::new(from.length()?, from.length()?)?;
-                stream.producers_mut().set_limits(limits);
+                // This form has limits also for a stream that is yet to get the configured ones.
+                if limits != ProducerLimits::default() || form == Form::StreamIdempotent {
+                    stream.producers_mut().set_limits(limits);
+                }
                 self.stage = Stage::Producers(from.count()?);
             }
             Stage::Groups(0) => self.stage = Stage::Ended,
