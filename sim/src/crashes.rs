@@ -287,8 +287,8 @@ impl CrashInjector {
         {
             let harm =
                 Some(self.random.pick(&[Harm::Kill, Harm::PowerLoss])).filter(|_| !self.fault.is_error());
-            simulation.set_trap(node, trap_in_save(&mut self.random, harm));
-            return self.sleep(500, 1500).await;
+            (0..times).for_each(|_| simulation.set_trap(node, trap_in_save(&mut self.random, harm)));
+            return self.sleep(500, 3000).await;
         }
         match self.fault {
             DiskFault::Nothing | DiskFault::ReadErrors | DiskFault::Rot => {}

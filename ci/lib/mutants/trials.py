@@ -19,6 +19,7 @@ RUNS_WITHOUT_DIFFERENCE = 3
 RUN_BYTES_MAX = 6 << 30
 # A transcript is short, and further seeds of it seldom show more.
 NEW_SEEDS_MAX = 30
+NEW_RANDOM_SEEDS_MAX = 400
 PASSED, INCONCLUSIVE = 0, 3
 # The transcripts of the Raft core are tests of this program beside the simulator, and count as one run.
 CORE_TESTS, CORE = "engine-tests", "group_core"
@@ -126,8 +127,9 @@ def candidates(mutant: int, survey: list[Result]) -> Iterator[Run]:
     differing = in_turns([result for result in reaching if result.differs[mutant]])
     yield from differing or in_turns(reaching)[:RUNS_WITHOUT_DIFFERENCE]
     first = 1 + max(result.run.seed for result in survey)
-    for seed in range(first, first + NEW_SEEDS_MAX):
-        yield from (Run(scenario, seed) for scenario in dict.fromkeys(run.scenario for run in differing) if scenario != CORE)
+    for seed in range(first, first + NEW_RANDOM_SEEDS_MAX):
+        runs = (Run(scenario, seed) for scenario in dict.fromkeys(run.scenario for run in differing) if scenario != CORE)
+        yield from (run for run in runs if not run.is_transcript or seed < first + NEW_SEEDS_MAX)
 
 
 def try_mutant(simulator: Path, mutant: int, survey: list[Result], cpu_max_s: float) -> Verdict:

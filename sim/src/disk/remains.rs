@@ -43,6 +43,10 @@ impl Disk {
         if slowest > SYNC_MAX { now + slowest } else { Duration::from_nanos(self.failed_at) }
     }
 
+    pub(crate) fn has_just_failed(&self, now: Duration) -> bool {
+        self.failed_at > 0 && now < Duration::from_nanos(self.failed_at) + SYNC_MAX
+    }
+
     /// When an operator or bit rot last changed the disk.
     pub(crate) fn touched_at(&self) -> Option<Duration> {
         self.touched_at.map(Duration::from_nanos)

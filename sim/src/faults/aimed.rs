@@ -34,10 +34,10 @@ const WAIT_MAX: Duration = Duration::from_secs(2);
 const PAUSE_MAX: Duration = Duration::from_secs(3);
 
 impl FaultInjector {
-    /// Injects aimed faults until `stop` is set, of the kinds that its list allows. Half of the runs have none, and
-    /// keep the quiet times that slow effects need.
+    /// Injects aimed faults until `stop` is set, of the kinds that its list allows. A quarter of the runs has none, and
+    /// keeps the quiet times that slow effects need.
     pub(crate) async fn run_aimed(mut self) {
-        if self.below(2) == 0 {
+        if self.below(4) == 0 {
             return;
         }
         self.pause_max = PAUSE_MAX;

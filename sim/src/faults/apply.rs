@@ -65,15 +65,23 @@ pub(crate) fn directions(one: NodeId, other: NodeId, bits: u64) -> Vec<(NodeId, 
 
 /// Cuts off a group of machines from others for this time.
 pub(crate) async fn part(sim: &Simulation, group: &[NodeId], others: &[NodeId], lasting: Duration) {
+    part_until(sim, group, others, SimRuntime::sleep(lasting)).await
+}
+
+pub(super) async fn part_until(sim: &Simulation, group: &[NodeId], others: &[NodeId], end: impl Future) {
     sim.partition(group, others);
-    SimRuntime::sleep(lasting).await;
+    end.await;
     sim.join(group, others);
 }
 
 /// Stops processes for this time. One that is killed meanwhile is not continued.
 pub(crate) async fn pause(sim: &Simulation, nodes: &[NodeId], lasting: Duration) {
+    pause_until(sim, nodes, SimRuntime::sleep(lasting)).await
+}
+
+pub(super) async fn pause_until(sim: &Simulation, nodes: &[NodeId], end: impl Future) {
     nodes.iter().for_each(|node| sim.pause(*node));
-    SimRuntime::sleep(lasting).await;
+    end.await;
     nodes.iter().for_each(|node| sim.resume_if_paused(*node));
 }
 

@@ -78,7 +78,10 @@ impl FaultInjector {
     pub(super) async fn inflict(&self, kind: Kind, victim: Number) {
         let lasting =
             if matches!(kind, Kind::End(_)) { self.millis(1, 6000) } else { self.millis(100, 5000) };
-        self.strike(kind, &self.target(kind, victim), lasting / self.tempo()).await
+        let severity = Severity { ends_at_points: self.below(3) == 0, ..Severity::USUAL };
+        let lasting = if severity.ends_at_points { lasting } else { lasting / self.tempo() };
+        self.strike_by(Striker { severity, ..self.striker() }, kind, &self.target(kind, victim), lasting)
+            .await
     }
 
     async fn inflict_on_primary(&self, fault: Fault, victim: Number) {
@@ -100,12 +103,16 @@ impl FaultInjector {
 
     /// Applies a fault and undoes it. Victims that are no servers are sentinels.
     pub(super) async fn strike(&self, kind: Kind, target: &Target, lasting: Duration) {
+        self.strike_by(self.striker(), kind, target, lasting).await
+    }
+
+    async fn strike_by(&self, striker: Striker, kind: Kind, target: &Target, lasting: Duration) {
         let primary = self.shared.primary.get();
         let restart = |machine| match self.number_of(machine) {
             Some(node) => self.come_back(node, node == primary),
             None => self.striker().restart_if_down(machine),
         };
-        self.striker().strike(kind, target, lasting, &restart).await;
+        striker.strike(kind, target, lasting, &restart).await;
     }
 }
 

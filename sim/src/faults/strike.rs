@@ -114,6 +114,8 @@ pub(crate) struct Severity {
     pub jump_max: Duration,
     /// Whether reads and writes of a slow disk block the process. Syncs are always slow.
     pub has_blocking_disks: bool,
+    /// Whether a fault ends early when a server meets a rare point. Its victim then returns in the middle of something.
+    pub ends_at_points: bool,
 }
 
 impl Severity {
@@ -124,6 +126,7 @@ impl Severity {
         short_io: 0.3,
         jump_max: Duration::from_secs(10),
         has_blocking_disks: true,
+        ends_at_points: false,
     };
 }
 
@@ -152,17 +155,28 @@ impl Striker {
             Kind::HeldConnection => self.hold_connection(target, lasting).await,
             Kind::Names => self.break_names(SimRuntime::sleep(lasting)).await,
             Kind::Links(harm) => self.break_links(harm, target, lasting).await,
-            Kind::Partition => apply::part(sim, &target.victims, &target.peers, lasting).await,
+            Kind::Partition => {
+                apply::part_until(sim, &target.victims, &target.peers, self.last(lasting)).await
+            }
             Kind::Flapping => self.flap(target).await,
             Kind::Reset => target.pairs().for_each(|(one, other)| _ = sim.reset_connections(one, other)),
             Kind::DelayedConnection => self.delay_connection(target, lasting).await,
             Kind::ShortIo => self.shorten_io(lasting).await,
-            Kind::Pause => apply::pause(sim, &self.running(target), lasting).await,
+            Kind::Pause => apply::pause_until(sim, &self.running(target), self.last(lasting)).await,
             Kind::Jump | Kind::Drift => {
                 target.victims.iter().for_each(|victim| self.break_clock(kind, *victim))
             }
             _ => self.break_machines(kind, target, lasting, restart).await,
         }
+    }
+
+    async fn last(&self, lasting: Duration) {
+        if !self.severity.ends_at_points {
+            return SimRuntime::sleep(lasting).await;
+        }
+        let random = self.random.clone();
+        let point = self.sim.next_event(move |met| random.borrow_mut().below(3 + met.times * met.times) == 0);
+        _ = SimRuntime::timeout(lasting, point).await;
     }
 
     async fn break_links(&self, harm: Option<Harm>, target: &Target, lasting: Duration) {
@@ -176,7 +190,7 @@ impl Striker {
         let bad = BadLink { latency, rate: slowest + self.below(fastest - slowest) };
         let fault = LinkFault { links: links.collect(), harm, bad };
         fault.begin(&self.sim);
-        SimRuntime::sleep(lasting).await;
+        self.last(lasting).await;
         fault.end(&self.sim);
     }
 
@@ -232,7 +246,7 @@ impl Striker {
             if matches!(kind, Kind::End(_)) { self.running(target) } else { target.victims.clone() };
         if !victims.is_empty() {
             victims.iter().for_each(|victim| self.break_machine(kind, *victim));
-            SimRuntime::sleep(lasting).await;
+            self.last(lasting).await;
             victims.iter().for_each(|victim| self.mend_machine(kind, *victim, restart));
         }
     }

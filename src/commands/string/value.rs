@@ -4,12 +4,15 @@ use std::ops::Range;
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::text::number::{INTEGER_BYTES_MAX, parse_i64};
+use seawall_base::tuned;
 use seawall_data::keyspace::{Entry, EntryRef, Expiry, NewValue, Object, Value};
 use seawall_engine::Failure;
 
 /// Replies with a string of at least this length share its memory. Below it, copying costs less than the
 /// additional write to the socket.
 const SHARED_BYTES_MIN: usize = 256 * 1024;
+/// The reply with a shorter string does not ask for that limit.
+const SHORT_BYTES: usize = 128;
 
 /// The form in which a string is stored: as an integer if it is one in canonical form.
 #[inline(always)]
@@ -42,7 +45,7 @@ pub(super) fn store(
 pub(super) fn answer(reply: &mut Reply<'_>, entry: EntryRef<'_>) -> Result<(), Failure> {
     match entry.value() {
         Value::Int(number) => reply.bulk_integer(number),
-        Value::Bytes(bytes) if bytes.len() < SHARED_BYTES_MIN => reply.bulk(bytes),
+        Value::Bytes(bytes) if bytes.len() < SHORT_BYTES => reply.bulk(bytes),
         Value::Bytes(bytes) => answer_part(reply, entry, bytes, 0..bytes.len()),
         Value::Object(_) => return Err(Failure::WRONG_TYPE),
     }
@@ -51,7 +54,7 @@ pub(super) fn answer(reply: &mut Reply<'_>, entry: EntryRef<'_>) -> Result<(), F
 
 /// Replies with a part of the entry's string. A large part is not copied.
 pub(super) fn answer_part(reply: &mut Reply<'_>, entry: EntryRef<'_>, bytes: &[u8], part: Range<usize>) {
-    if part.len() >= SHARED_BYTES_MIN
+    if part.len() >= tuned!(SHARED_BYTES_MIN, 128..=512)
         && reply.may_have_gaps()
         && let Some(string) = entry.share()
     {

@@ -5,6 +5,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use seawall_base::protocol::request::LargeArgument;
+use seawall_base::tuned;
 use seawall_engine::secrets::may_have_password;
 use seawall_engine::session::Closing;
 use seawall_engine::{Engine, address_text};
@@ -77,7 +78,7 @@ impl<R: Runtime> Connection<R> {
     pub(super) fn begin_large(&mut self) {
         self.large = self.parser.take_large(&mut self.input);
         if let Some(large) = &self.large
-            && large.length() >= COPIED_BYTES_MIN
+            && large.length() >= tuned!(COPIED_BYTES_MIN, 32..=128)
         {
             self.copy = self.shared.engine.borrow().begin_copy();
             self.copy_large();

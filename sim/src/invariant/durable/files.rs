@@ -118,7 +118,11 @@ impl Files {
         disk.is_replaced = true;
         // Each step gets its turn, although the first one of a rewrite could use all the time.
         self.turn += 1;
-        if !self.turn.is_multiple_of(5) || !loads.allows(Need::Event) || !has_aof(scene, subjects, node) {
+        // What follows an error is rare.
+        let has_failed = subjects.disk(node, |disk| disk.has_just_failed(scene.now));
+        if !(has_failed || self.turn.is_multiple_of(5) && loads.allows(Need::Event))
+            || !has_aof(scene, subjects, node)
+        {
             return Ok(());
         }
         let (witness, Some(start)) = (writes.durable(context, node), Start::of(subjects, node, true)) else {

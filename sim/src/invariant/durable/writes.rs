@@ -9,6 +9,7 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
+use memchr::memmem::rfind;
 use seawall_checker::durability::Effect;
 use seawall_config::AppendFsync;
 use seawall_engine::Engine;
@@ -17,7 +18,7 @@ use seawall_ha::replication::ReplicationId;
 use super::loads::{Loads, Need, Start};
 use crate::deployment::{Number, number_of};
 use crate::disk::Disk;
-use crate::invariant::rule::{Checked, Rule};
+use crate::invariant::rule::{Broken, Checked, Rule};
 use crate::invariant::scene::{Ack, Scene};
 use crate::invariant::subjects::Subjects;
 use crate::invariant::waited::{Found, holds};
@@ -34,12 +35,14 @@ const AGE_MAX: Duration = Duration::from_secs(10);
 pub(in crate::invariant) struct Witness {
     ack: Ack,
     effect: Rc<Effect>,
+    /// Its batch has appended another element, too.
+    is_part: bool,
 }
 
 impl Witness {
     pub fn of(ack: Ack, effects: &[Effect]) -> Option<Witness> {
-        let effect = effects.iter().find(|effect| matches!(effect, Effect::Append { .. }))?;
-        Some(Witness { ack, effect: Rc::new(effect.clone()) })
+        let mut appended = effects.iter().filter(|effect| matches!(effect, Effect::Append { .. }));
+        Some(Witness { ack, effect: Rc::new(appended.next()?.clone()), is_part: appended.next().is_some() })
     }
 
     pub(super) fn is_in(&self, engine: &Engine) -> bool {
@@ -47,15 +50,17 @@ impl Witness {
         (0..engine.keyspace.databases.len()).any(|db| holds(engine, db, effects) == Found::There)
     }
 
-    /// Whether a durable increment of the durable manifest has the element as an argument.
-    fn is_logged(&self, disk: &Disk, directory: &Path, manifest: &str) -> bool {
-        let Effect::Append { element, .. } = &*self.effect else { return false };
+    /// `None` unless a durable increment of the durable manifest has the element as an argument. Otherwise whether
+    /// that is within a transaction.
+    fn find_logged(&self, disk: &Disk, directory: &Path, manifest: &str) -> Option<bool> {
+        let Effect::Append { element, .. } = &*self.effect else { return None };
         let argument = [b"\r\n", &element[..], b"\r\n"].concat();
         let manifest = String::from_utf8_lossy(disk.durable(&directory.join(manifest)).unwrap_or_default());
         let mut increments = manifest.lines().rev().filter(|line| line.contains(" type i"));
-        increments.any(|line| {
-            let bytes = line.split(' ').nth(1).and_then(|name| disk.durable(&directory.join(name)));
-            memchr::memmem::rfind(bytes.unwrap_or_default(), &argument).is_some()
+        increments.find_map(|line| {
+            let bytes = disk.durable(&directory.join(line.split(' ').nth(1)?))?;
+            let before = &bytes[..rfind(bytes, &argument)?];
+            Some(rfind(before, b"\nMULTI\r") > rfind(before, b"\nEXEC\r"))
         })
     }
 
@@ -204,10 +209,15 @@ impl Writes {
         }
         scene.applies(rule);
         self.0[node].durable = Some(witness.clone());
-        if is_logged(subjects, node, witness)
-            || !loads.allows(Need::Doubt)
-            || !is_kept(subjects, node, witness)
-        {
+        let logged = find_logged(subjects, node, witness);
+        if logged == Some(false) && witness.is_part {
+            let what = format!(
+                "a crash could leave a part of a batch: the AOF has no MULTI before {}",
+                witness.describe()
+            );
+            return Err(Broken { rule: Rule::WholeAof, machine: node, what });
+        }
+        if logged.is_some() || !loads.allows(Need::Doubt) || !is_kept(subjects, node, witness) {
             return Ok(());
         }
         let Some(start) = Start::of(subjects, node, true) else { return Ok(()) };
@@ -230,12 +240,12 @@ fn is_kept(subjects: &Subjects, node: Number, witness: &Witness) -> bool {
     subjects.engine(node, |engine| witness.is_in(engine)) == Some(true)
 }
 
-fn is_logged(subjects: &Subjects, node: Number, witness: &Witness) -> bool {
-    let is_logged = |engine: &Engine| {
+fn find_logged(subjects: &Subjects, node: Number, witness: &Witness) -> Option<bool> {
+    let find = |engine: &Engine| {
         let config = &engine.config;
         let (directory, manifest) =
             (config.in_directory(&config.appenddirname), format!("{}.manifest", config.appendfilename));
-        subjects.disk(node, |disk| witness.is_logged(disk, &directory, &manifest))
+        subjects.disk(node, |disk| witness.find_logged(disk, &directory, &manifest))
     };
-    subjects.engine(node, is_logged) == Some(true)
+    subjects.engine(node, find)?
 }

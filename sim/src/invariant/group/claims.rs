@@ -3,16 +3,30 @@
 
 use seawall_engine::Engine;
 use seawall_engine::group::Data;
+use seawall_ha::group::Position;
 use seawall_ha::group::raft::Raft;
 
 use crate::environment::NodeId;
 use crate::invariant::durable::twin;
 use crate::world::World;
 
-/// `keeps_names` chooses between the two worst power losses. The error says what the second node lacks.
-pub(super) fn check(machine: NodeId, engine: &Engine, raft: &Raft, keeps_names: bool) -> Result<(), String> {
+/// `keeps_names` chooses between the two worst power losses. The error says what the second node lacks. Otherwise
+/// `look` gets it, with the position of its data if it has any.
+pub(super) fn check<T>(
+    machine: NodeId,
+    (engine, raft): (&Engine, &Raft),
+    keeps_names: bool,
+    look: impl FnOnce(&Engine, Position) -> T,
+) -> Result<Option<T>, String> {
     let files = World::current().on_disk(machine, |disk, _| disk.remains(keeps_names));
-    twin::load(&files, twin::config_like(&engine.config, true), |second| compare(raft, second))?
+    twin::load(&files, twin::config_like(&engine.config, true), |second| {
+        compare(raft, second).map(|()| position_of(second).map(|at| look(second, at)))
+    })?
+}
+
+fn position_of(engine: &Engine) -> Option<Position> {
+    let state = engine.group.as_ref().filter(|state| state.follows_log() && !state.is_serving())?;
+    state.group.raft()?.log().position(engine.replication.stream.offset())
 }
 
 fn compare(told: &Raft, second: &Engine) -> Result<(), String> {

@@ -18,6 +18,13 @@ use crate::probe::decline;
 const ONE_LOG: Rule =
     Rule::new("one-log", "Equal positions mean equal entries, and each entry can be applied.").of("P14");
 
+/// The data of a member: those that it has, or those that it would load.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Whose {
+    Memory,
+    Files,
+}
+
 #[derive(Default)]
 pub(super) struct OneLog {
     /// For each epoch: where it has begun, and its bytes.
@@ -25,7 +32,7 @@ pub(super) struct OneLog {
     /// The first committed data that were seen, as commands.
     origin: Option<(Position, Vec<OwnedRequest>)>,
     /// For each member, an engine with the data at the position of the last comparison.
-    engines: BTreeMap<Number, (Position, BareEngine)>,
+    engines: BTreeMap<(Number, Whose), (Position, BareEngine)>,
 }
 
 impl OneLog {
@@ -65,7 +72,12 @@ impl OneLog {
     }
 
     /// The member's data must be exactly at this position.
-    pub fn check_data(&mut self, node: Number, engine: &Engine, at: Position) -> Result<(), Box<Finding>> {
+    pub fn check_data(
+        &mut self,
+        node: (Number, Whose),
+        engine: &Engine,
+        at: Position,
+    ) -> Result<(), Box<Finding>> {
         if self.origin.is_none() && at.offset <= engine.committed_offset() && !engine.is_serving_group() {
             self.origin = Some((at, commands_for(engine)));
         }
@@ -82,7 +94,7 @@ impl OneLog {
     }
 
     /// An engine, and the entries that bring it to a position.
-    fn engine_before(&mut self, node: Number, to: Position) -> Option<(BareEngine, Vec<u8>)> {
+    fn engine_before(&mut self, node: (Number, Whose), to: Position) -> Option<(BareEngine, Vec<u8>)> {
         if let Some(found) =
             self.engines.remove(&node).and_then(|(from, bare)| Some((bare, self.between(from, to)?)))
         {
@@ -114,8 +126,9 @@ fn apply(bare: &mut BareEngine, bytes: &[u8]) -> Result<(), String> {
     commands.try_for_each(|index| bare.apply(batches.request(index, bytes)))
 }
 
-fn difference(node: Number, at: Position, own: &Engine, right: &Engine) -> Finding {
-    let text = format!("node {node} holds other data than the log gives at {at:?}");
+fn difference((node, whose): (Number, Whose), at: Position, own: &Engine, right: &Engine) -> Finding {
+    let place = if whose == Whose::Files { " in its files" } else { "" };
+    let text = format!("node {node} holds other data{place} than the log gives at {at:?}");
     let [found, expected] = [own, right].map(|engine| engine.keyspace.fingerprints());
     let Some((db, key)) = found.keys().chain(expected.keys()).find(|key| found.get(key) != expected.get(key))
     else {

@@ -17,7 +17,7 @@ use crate::deployment::{Deployment, Number};
 use crate::events::{Finding, Rule};
 use crate::probe::decline;
 use crate::world::World;
-use log::OneLog;
+use log::{OneLog, Whose};
 use quorums::{Rounds, is_majority, may_have_voted};
 
 const ONE_GROUP: Rule =
@@ -109,6 +109,7 @@ pub(crate) struct Rules {
     pub altered: Option<Number>,
     log: OneLog,
     rounds: Rounds,
+    pending_names: BTreeMap<Number, usize>,
     /// The last checks of each node's data, and of its disk.
     sampled: BTreeMap<Number, [Sampled; 2]>,
 }
@@ -188,7 +189,7 @@ impl Rules {
             [seen.life.into(), engine.group.as_ref().map_or(0, |it| it.generation), raft.ballot().epoch];
         let now = Sampled { at: deployment.now(), stage, offset: at.offset };
         let is_due = self.sampled.entry(seen.node).or_default()[0].is_due(now, DATA_PERIOD);
-        if is_due { self.log.check_data(seen.node, engine, at) } else { Ok(()) }
+        if is_due { self.log.check_data((seen.node, Whose::Memory), engine, at) } else { Ok(()) }
     }
 
     fn check_claims(
@@ -201,14 +202,23 @@ impl Rules {
         let (stage, node) =
             ([seen.life.into(), raft.log().base(), raft.is_changing_files().into()], seen.node);
         let now = Sampled { at: deployment.now(), stage, offset: seen.synced.offset };
-        if !self.sampled.entry(node).or_default()[1].is_due(now, CLAIM_PERIOD) {
+        // A file has been replaced. That matters most while the log is not synced.
+        let names = World::current().on_disk(deployment.id(node), |disk, _| disk.pending_names());
+        let one_in = if raft.commit() > seen.synced.offset { 2 } else { 24 };
+        let is_at_step = self.pending_names.insert(node, names) != Some(names)
+            && (now.at.as_micros() / 2).is_multiple_of(one_in);
+        if !self.sampled.entry(node).or_default()[1].is_due(now, CLAIM_PERIOD) && !is_at_step {
             return Ok(());
-        } else if !is_untouched || self.is_forced {
+        } else if !is_untouched || self.is_forced || self.altered.is_some() {
             decline("sync-kept", "new or changed files");
             return Ok(());
         }
-        let checked = claims::check(deployment.id(node), engine, raft, now.at.as_micros().is_multiple_of(2));
-        checked.map_err(|why| SYNC_KEPT.broken(format!("after a power loss of node {node}: {why}")).into())
+        let look = |second: &Engine, at| self.log.check_data((node, Whose::Files), second, at);
+        let checked =
+            claims::check(deployment.id(node), (engine, raft), now.at.as_micros().is_multiple_of(2), look);
+        checked
+            .map_err(|why| SYNC_KEPT.broken(format!("after a power loss of node {node}: {why}")))?
+            .unwrap_or(Ok(()))
     }
 
     /// Returns whether the member belongs to the present group.

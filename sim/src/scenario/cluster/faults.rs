@@ -14,7 +14,7 @@ use crate::faults::strike::Kind;
 use crate::faults::{Fault, FaultInjector};
 use crate::runtime::SimRuntime;
 
-const FAULTS_LAST: Duration = Duration::from_secs(8);
+const FAULTS_LAST: Duration = Duration::from_secs(20);
 /// These lead to failovers.
 const OUTAGES: [Fault; 5] = [Fault::Partition, Fault::Cut, Fault::Pause, Fault::Crash, Fault::PowerLoss];
 const HANDOVER: Action = Action::Command("CLUSTER FAILOVER", &["CLUSTER", "FAILOVER"]);
@@ -36,8 +36,21 @@ pub(super) async fn inject(run: &ClusterRun) -> Result<(), String> {
         run.inject(async move { injector.run_episodes(&leading, &OWN).await });
     }
     run.inject(injector(3).run_aimed());
+    run.inject(strike_primaries(run.clone(), injector(4)));
     run.pass(FAULTS_LAST).await?;
     stop.set(true);
     run.finish_faults(Duration::ZERO).await?;
     run.restore().await
+}
+
+/// Injectors prefer the node that the run names as its primary. That is each of the cluster's in turn.
+async fn strike_primaries(run: ClusterRun, injector: FaultInjector) {
+    while !injector.stop.get() {
+        let primaries = run.nodes.primaries();
+        run.shared
+            .primary
+            .set(primaries.get(run.below(primaries.len() as u64) as usize).copied().unwrap_or(0));
+        injector.strike_primary(&OUTAGES).await;
+        SimRuntime::sleep(Duration::from_millis(1 + run.below(4000))).await;
+    }
 }

@@ -26,8 +26,8 @@ pub(super) async fn request(run: &ClusterRun) -> Result<(), String> {
     pass(150).await;
     one(run).await?;
     match run.below(4) {
-        0 if run.below(2) == 0 => forced(run).await,
-        0 => lose_winner(run).await,
+        0 => forced(run).await,
+        1 => lose_winner(run).await,
         _ => many(run).await,
     }
 }

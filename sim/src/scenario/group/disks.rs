@@ -97,12 +97,22 @@ pub(super) fn wipe_majority(run: &Run<Group>) -> Pending<'_, Result<(), String>>
             return Err(format!("GROUP FORCE is answered with {reply:?}"));
         }
         // A new server may have copied the data before the primary stepped down.
-        run.pass(Duration::from_secs(3)).await?;
-        for node in run.topology.voters() {
+        rejoin(run).await
+    })
+}
+
+/// After GROUP FORCE, the operator sends GROUP JOIN to each member as soon as that says that it is replaced.
+pub(super) async fn rejoin(run: &Run<Group>) -> Result<(), String> {
+    let until = run.now() + REPLACEMENT_MAX / 4;
+    let state =
+        |node| run.deployment.inspect(node, |it| Some(it.group.as_ref()?.group.state_word())).flatten();
+    while run.topology.check_order().is_err() && run.now() < until {
+        for node in run.topology.voters().into_iter().filter(|node| state(*node) == Some("replaced")) {
             ask(node, &["GROUP", "JOIN"]).await;
         }
-        Ok(())
-    })
+        run.pass(timeout(run) / 2).await?;
+    }
+    Ok(())
 }
 
 pub(super) type Files = Vec<(PathBuf, Vec<u8>)>;

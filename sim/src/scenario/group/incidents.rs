@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use seawall_scenario::Harm;
 
-use super::disks::{edit_file, files_of, put_files};
+use super::disks::{edit_file, files_of, put_files, rejoin};
 use super::operator::{Step, stop, timeout};
 use crate::deployment::Number;
 use crate::faults::apply;
@@ -180,8 +180,5 @@ async fn lose_majority(run: &Run<Group>, node: Number) -> Result<(), String> {
     {}
     run.pass(2 * timeout(run)).await?;
     run.topology.voters().into_iter().for_each(|node| run.revive(node));
-    for node in run.topology.voters() {
-        ask(node, &["GROUP", "JOIN"]).await;
-    }
-    Ok(())
+    rejoin(run).await
 }

@@ -171,7 +171,7 @@ fn start(sim: &Simulation, bug: Option<Bug>, mode: &Mode) -> Run<Group> {
 
 /// Each node's configuration, and the node that it follows.
 fn nodes(mode: &Mode, count: usize, random: &mut Random) -> Vec<(String, Option<Number>)> {
-    let saves = random.pick(&["save ''", "save ''", "save 2 1"]);
+    let saves = random.pick(&["save ''", "save ''\naof-timestamp-enabled yes", "save 2 1"]);
     let rewrites = random.pick(&["64mb", "16kb"]);
     let common = format!(
         "appendonly yes\n{saves}\nauto-aof-rewrite-min-size {rewrites}\nrepl-diskless-sync-delay 0\nrepl-timeout 5\nrepl-ping-replica-period 1\n"

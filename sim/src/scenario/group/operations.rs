@@ -33,7 +33,7 @@ pub(in crate::scenario) const SCENARIO: Scenario = Scenario {
 const NAMED: Rule =
     Rule::new("group-named", "As a sentinel, each member names the member that serves.").of("P14");
 
-const EPISODES: u64 = 3;
+const EPISODES: u64 = 5;
 
 async fn simulate(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, (Seen, History)) {
     let run = start(&sim, bug);

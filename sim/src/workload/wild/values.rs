@@ -94,7 +94,9 @@ impl Values {
     /// An element, member, field or value. Some are longer than the limits of compact encodings.
     pub fn text(&self, random: &mut Random) -> Vec<u8> {
         match random.below(20) {
-            0 => vec![b'x'; (12 * long_tailed(400, random)).min(self.value_bytes_max)],
+            0 => {
+                vec![b'x'; (random.pick(&[12, 12, 200]) * long_tailed(400, random)).min(self.value_bytes_max)]
+            }
             1 => random.word().to_le_bytes().to_vec(),
             2 => (random.word() as i64 >> random.below(64)).to_string().into_bytes(),
             3..6 => random.below(300).to_string().into_bytes(),

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use std::ops::Range;
 
 use seawall_base::protocol::client::{begin_argument, encode_argument, encode_count};
+use seawall_base::tuned;
 use seawall_ha::replication::Blocks;
 
 use super::{Audience, Reader};
@@ -186,7 +187,7 @@ impl Stream {
     /// blocks.
     pub(super) fn take_for(&mut self, reader: Reader, mut each: impl FnMut(Piece<'_>)) {
         let is_plain = self.apart.is_empty() && self.parts.iter().all(|part| part.audience.has(reader));
-        if is_plain && self.bytes.len() > COPIED_BYTES_MAX {
+        if is_plain && self.bytes.len() > tuned!(COPIED_BYTES_MAX, 64..=1024) {
             return each(Piece::Buffer(std::mem::take(&mut self.bytes)));
         }
         let mut from = 0;
