@@ -26,7 +26,8 @@ const LONG_WRITE: &str = "redis.call('INCR', KEYS[1]) for i = 1, 60000 do end re
 const DELAYS_US: [u64; 4] = [1, 1_000, 10_000, 100_000];
 
 /// Each row has the fault that an injector's list must have for it.
-const TABLE: [(Fault, Action); 18] = [
+const TABLE: [(Fault, Action); 19] = [
+    (Fault::Cut, Action::World(Kind::CachedNames)),
     (Fault::Reset, Action::Command("killed link", &["CLIENT", "KILL", "TYPE", "master"])),
     (Fault::Crash, Action::World(Kind::Step(None))),
     (Fault::Crash, Action::World(Kind::Step(Some(Harm::Kill)))),

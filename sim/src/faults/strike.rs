@@ -14,6 +14,7 @@ use crate::environment::{NodeId, Status};
 use crate::random::Random;
 use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
+use crate::world::World;
 
 /// By these factors a slow processor is slower. With the last one, a request takes milliseconds.
 const SLOWDOWNS: [u64; 3] = [30, 200, 1000];
@@ -37,6 +38,8 @@ pub(crate) enum Kind {
     HeldConnection,
     /// The name server is slow, or fails.
     Names,
+    /// The names of the victims vanish for a moment, and caches keep that answer.
+    CachedNames,
     /// Reads and writes on all sockets transfer fewer bytes than they could.
     ShortIo,
     Pause,
@@ -68,6 +71,7 @@ impl Kind {
             Kind::DelayedConnection => "delayed connection",
             Kind::HeldConnection => "held connection",
             Kind::Names => "bad name server",
+            Kind::CachedNames => "cached lack of a name",
             Kind::ShortIo => "short I/O",
             Kind::Pause => "pause",
             Kind::End(Harm::PowerLoss) => "power loss",
@@ -154,6 +158,7 @@ impl Striker {
             }
             Kind::HeldConnection => self.hold_connection(target, lasting).await,
             Kind::Names => self.break_names(SimRuntime::sleep(lasting)).await,
+            Kind::CachedNames => self.hide_names(target, lasting).await,
             Kind::Links(harm) => self.break_links(harm, target, lasting).await,
             Kind::Partition => {
                 apply::part_until(sim, &target.victims, &target.peers, self.last(lasting)).await
@@ -224,6 +229,16 @@ impl Striker {
         let outcome = meanwhile.await;
         self.sim.change_lookups(|it| (it.latency, it.failure) = (usual.latency, usual.failure));
         outcome
+    }
+
+    async fn hide_names(&self, target: &Target, lasting: Duration) {
+        self.sim.change_lookups(|it| it.cached = lasting);
+        for victim in &target.victims {
+            let name = World::current().on_env(|env| env.node(*victim).name.clone());
+            self.sim.change_name(&name, &[]);
+            self.sim.change_name(&name, &[*victim]);
+        }
+        SimRuntime::sleep(lasting).await;
     }
 
     async fn shorten_io(&self, lasting: Duration) {

@@ -198,6 +198,9 @@ impl Monitor {
         (server.changes, server.removals) = (changes, removals);
         let before = (server.role != Some(role)).then(|| server.set_role(role, now)).flatten();
         server.set_offset(offset, now);
+        if role.is_stopping && self.subjects.engine(node, Engine::is_script_suspended) == Some(true) {
+            server.since.scripts = now;
+        }
         if let Some(before) = before {
             self.on_role(node, &before, &role, is_still)?;
         }

@@ -58,8 +58,9 @@ impl Reference {
 
     fn copy_keys(&mut self, command: &Command, call: &Call<'_>) -> Result<(), &'static str> {
         // Some commands of modules ask whether their value would fit.
-        if command.module.is_some() && call.engine.config.maxmemory_bytes != 0 {
-            return Err("maxmemory");
+        let limits = [call.engine.config.maxmemory_bytes, call.engine.config.modules.json_document_bytes_max];
+        if command.module.is_some() && limits != [0, 0] {
+            return Err("limit of memory");
         }
         let is_listed = |names: &str| names.split(' ').any(|name| command.name.starts_with(name));
         UNDETERMINED.iter().find(|(_, names)| is_listed(names)).map_or(Ok(()), |(reason, _)| Err(*reason))?;

@@ -82,7 +82,9 @@ async fn load_and_read(deployment: &Deployment, random: &mut Random) -> io::Resu
     let host = address(0).ip().to_string();
     Client::connect(address(1), PATIENCE).await?.call(&["REPLICAOF", &host, "6379"]).await?;
 
-    let mut refused = 0;
+    let (mut refused, begins) =
+        (0, deployment.sim().next_event(|met| met.name == "replica: old data are dropped"));
+    _ = SimRuntime::timeout(10 * PATIENCE, begins).await;
     for mut reader in readers {
         SimRuntime::sleep(Duration::from_micros(random.below(PAUSE_MICROS_MAX))).await;
         match reader.call(&["EXEC"]).await? {

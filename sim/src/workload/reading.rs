@@ -35,7 +35,7 @@ pub(super) async fn read_database(client: &mut Client, reading: &mut Reading) ->
     Ok(())
 }
 
-/// Reads a key and its expiry in one transaction. Returns `None` if it has expired.
+/// Reads a key and its expiry in one transaction. Returns `None` if it has expired, or if another shard owns it.
 async fn read_key(client: &mut Client, key: &str) -> io::Result<Option<Found>> {
     let read: &[&str] = match key.split(':').next() {
         Some("list") => &["LRANGE", key, "0", "-1"],
@@ -46,10 +46,12 @@ async fn read_key(client: &mut Client, key: &str) -> io::Result<Option<Found>> {
     };
     let words = |words: &[&str]| words.iter().map(|word| word.as_bytes().to_vec()).collect();
     client.send(&[words(&["MULTI"]), words(read), words(&["PEXPIRETIME", key]), words(&["EXEC"])]).await?;
+    let mut is_foreign = false;
     for _ in 0..3 {
-        client.receive().await?;
+        is_foreign |= client.receive().await?.as_error().is_some_and(|text| text.starts_with(b"MOVED"));
     }
-    let (value, expiry) = match refuse(client.receive().await?)? {
+    let Some(reply) = Some(client.receive().await?).filter(|_| !is_foreign) else { return Ok(None) };
+    let (value, expiry) = match refuse(reply)? {
         Value::Array(both) => match <[Value; 2]>::try_from(both) {
             Ok([value, Value::Integer(expiry)]) => (value, expiry),
             _ => return Err(io::ErrorKind::InvalidData.into()),

@@ -154,7 +154,7 @@ fn xcfgset(call: &mut Call<'_>) -> Result<(), Failure> {
     let wanted = Wanted::parse(call)?;
     let edited = call.edit(&key, |stream: &mut Stream, around| {
         let mut producers = stream.producers_mut();
-        let before = match producers.has_own_limits() {
+        let before = match producers.has_own_limits() || producers.is_used() {
             true => producers.figures().limits,
             false => default_limits(around.config),
         };

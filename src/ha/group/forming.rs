@@ -100,7 +100,8 @@ impl Group {
     /// But a forced group that is elsewhere may be a copy, which still dials the addresses of the original.
     pub(super) fn may_join(&self, hello: &Hello) -> bool {
         let known: Vec<ReplicationId> = self.links.answering().filter_map(|(_, it)| it.group).collect();
-        let is_only_one = known.is_empty() && self.links.have_tried_all() && hello.predecessor.is_none();
+        let is_trusted = hello.predecessor.is_none() || self.wish == Some(Wish::Join);
+        let is_only_one = known.is_empty() && self.links.have_tried_all() && is_trusted;
         hello.group.is_some_and(|id| known.contains(&id) || is_only_one)
     }
 

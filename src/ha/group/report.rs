@@ -83,7 +83,7 @@ impl Group {
                 "The group exists, and this server has data of its own. GROUP JOIN drops them.".into()
             }
             Some(hello) if hello.predecessor.is_some() && !self.peers().any(|it| self.may_join(it)) => format!(
-                "A group made by GROUP FORCE calls from outside the parameter 'group'. To join it, list its members. {}",
+                "A group made by GROUP FORCE calls from outside the parameter 'group'. If it is no copy, send GROUP JOIN. {}",
                 self.absent().join(" ")
             ),
             Some(_) if self.primary_hello().is_none() => NO_PRIMARY.into(),

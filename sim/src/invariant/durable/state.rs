@@ -180,17 +180,21 @@ impl Debug for Peer {
 /// `running` one has given.
 fn of_sentinel(sentinel: &Sentinel, running: &Sentinel) -> Knowledge<Vec<String>> {
     let by_name = sentinel.settings().resolve_hostnames;
+    // The running one may have looked up a name since it has saved it.
+    let place = |address: &seawall_ha::sentinel::Address| match crate::deployment::number_of(&address.host) {
+        Some(node) if !by_name => format!("node {node}:{}", address.port),
+        _ => address.with_port(by_name),
+    };
     let vital = |group: &Group| {
         let has_voted = running.group(group.name()).is_some_and(|group| group.vote().leader.is_some());
-        let (primary, vote) =
-            (group.primary().address().with_port(by_name), has_voted.then_some(group.vote().epoch));
+        let (primary, vote) = (place(group.primary().address()), has_voted.then_some(group.vote().epoch));
         format!(", {} at {primary} since epoch {}, vote {vote:?}", group.name(), group.config_epoch())
     };
     let mut rest = vec![format!("epoch {}, {:?}", sentinel.epoch(), sentinel.settings())];
     for group in sentinel.groups() {
         let peer = |id| Some(format!("{id} at {}", sentinel.peer(id)?.address().with_port(by_name)));
         rest.push(format!("{:?}", group.options()));
-        rest.extend(group.servers().map(|(_, server)| server.address().with_port(by_name)));
+        rest.extend(group.servers().map(|(_, server)| place(server.address())));
         rest.extend(group.members().filter_map(|(id, _)| peer(id)));
     }
     rest.sort();

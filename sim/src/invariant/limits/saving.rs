@@ -79,7 +79,14 @@ impl Saving {
 /// SHUTDOWN FAILOVER may wait twice: for a successor, and for the replicas.
 fn check_shutdown(scene: &Scene, node: Number, role: &Role) -> Checked {
     let (since, conditions) = (&scene.servers[node].since, &scene.conditions);
-    let from = [since.saving, since.stream, since.fsync, since.parameters, conditions.works_since(node)];
+    let from = [
+        since.saving,
+        since.scripts,
+        since.stream,
+        since.fsync,
+        since.parameters,
+        conditions.works_since(node),
+    ];
     let waited = scene.ago(from.into_iter().fold(since.stopping, Duration::max));
     let waits = if role.shard.is_some() || !scene.sentinels.is_empty() { 2 } else { 1 };
     let limit = conditions.at_most(seconds(role.parameters.shutdown_timeout_seconds) * waits + STOP_SLACK);

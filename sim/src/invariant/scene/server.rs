@@ -154,6 +154,8 @@ pub(in crate::invariant) struct Since {
     pub link: Duration,
     pub pause: Duration,
     pub stopping: Duration,
+    /// No script has been suspended.
+    pub scripts: Duration,
     pub saving: Duration,
     pub disk_failure: Duration,
     pub fsync: Duration,

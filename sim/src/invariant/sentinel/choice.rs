@@ -118,9 +118,13 @@ impl Choice {
         let former = sight.primary.and_then(|primary| view.looks[primary].as_ref());
         let is_all_gone = former.is_some_and(|look| look.id() == taken.id())
             && view.looks.iter().flatten().all(|look| look.keys == 0);
-        if taken.keys == 0 && primary.keys > 0 && (seemed_empty || is_all_gone) {
+        // One that is in the primary's stream has lost nothing. It is behind, and offsets judge it.
+        let is_emptied = taken.keys == 0
+            && primary.keys > 0
+            && !(taken.is_settled && place(taken, primary.stream).is_some());
+        if is_emptied && (seemed_empty || is_all_gone) {
             decline(BEST_REPLICA.name, if seemed_empty { "first writes" } else { "all servers are empty" });
-        } else if taken.keys == 0 && primary.keys > 0 {
+        } else if is_emptied {
             return Err(format!(
                 "node {chosen} is promoted without data, and the primary had {}",
                 primary.keys

@@ -101,13 +101,13 @@ pub(super) fn wipe_majority(run: &Run<Group>) -> Pending<'_, Result<(), String>>
     })
 }
 
-/// After GROUP FORCE, the operator sends GROUP JOIN to each member as soon as that says that it is replaced.
+/// After GROUP FORCE, the operator sends GROUP JOIN to each member whose problem asks for it. No drill may run.
 pub(super) async fn rejoin(run: &Run<Group>) -> Result<(), String> {
     let until = run.now() + REPLACEMENT_MAX / 4;
-    let state =
-        |node| run.deployment.inspect(node, |it| Some(it.group.as_ref()?.group.state_word())).flatten();
+    let problem = |node| run.deployment.inspect(node, |it| it.group.as_ref()?.group.problem()).flatten();
+    let asks = |text: String| text.contains("GROUP FORCE") && text.contains("GROUP JOIN");
     while run.topology.check_order().is_err() && run.now() < until {
-        for node in run.topology.voters().into_iter().filter(|node| state(*node) == Some("replaced")) {
+        for node in run.topology.voters().into_iter().filter(|node| problem(*node).is_some_and(asks)) {
             ask(node, &["GROUP", "JOIN"]).await;
         }
         run.pass(timeout(run) / 2).await?;

@@ -38,7 +38,7 @@ pub(super) const HARMLESS: [Incident; 5] = [
 /// They need all other members.
 pub(super) const DESTRUCTIVE: [Incident; 6] = [
     ("jump at the primary", |run, _| Box::pin(jump(run))),
-    ("wipe", |run, node| Box::pin(kill(run, run.pick(&[0, node]), Harm::Wipe))),
+    ("wipe", |run, node| Box::pin(wipe(run, run.pick(&[0, node])))),
     ("cut log", |run, node| Box::pin(outage(run, node, cut_log))),
     ("changed base", |run, node| Box::pin(outage(run, node, |run, node| change_base(run, node, false)))),
     ("exchanged directories", |run, node| Box::pin(outage(run, node, exchange_directories))),
@@ -180,5 +180,18 @@ async fn lose_majority(run: &Run<Group>, node: Number) -> Result<(), String> {
     {}
     run.pass(2 * timeout(run)).await?;
     run.topology.voters().into_iter().for_each(|node| run.revive(node));
+    admit_empty(run).await
+}
+
+async fn wipe(run: &Run<Group>, node: Number) -> Result<(), String> {
+    kill(run, node, Harm::Wipe).await?;
+    admit_empty(run).await
+}
+
+/// Empty servers get time to choose a group by themselves. Then a drill on the last machine ends.
+async fn admit_empty(run: &Run<Group>) -> Result<(), String> {
+    run.pass(2 * timeout(run)).await?;
+    run.sim.crash(run.machine(run.deployment.len() - 1));
+    run.pass(timeout(run) / 4).await?;
     rejoin(run).await
 }
