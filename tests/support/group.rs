@@ -24,6 +24,10 @@ const LEFT_OUT: &[&str] = &[
     "server/replicaof",
     "transactions/stale",
     // These are about a primary without replicas. Followers count as replicas.
+    "connection/client-eviction",
+    "connection/client-filters",
+    "connection/client-kill",
+    "connection/client-name",
     "replication/failover",
     "replication/min-replicas",
     "replication/wait",

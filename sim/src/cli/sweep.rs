@@ -142,7 +142,7 @@ pub fn sweep(arguments: &Sweep) -> Result<ExitCode, String> {
     let next = sweeper.seeds.start + tallies.iter().map(Tally::runs).max().unwrap_or_default();
     print_line!("{}", summary(sweeper.reporter.suites(), next));
     let is_good = |tally: &Tally| {
-        tally.inconclusive == 0 && if bug.is_some() { tally.has_found } else { tally.failed == 0 }
+        if bug.is_some() { tally.has_found } else { tally.failed + tally.inconclusive == 0 }
     };
     Ok(if has_all_points && tallies.iter().all(is_good) { ExitCode::SUCCESS } else { ExitCode::from(1) })
 }
@@ -198,10 +198,8 @@ impl Sweeper<'_> {
         }
         clear_progress();
         print_line!("{report}{more}\n");
-        match (self.bug, &report.judgement) {
-            (Some(bug), Judgement::Failed(why)) => tally.has_found = shows(bug, outline, why)?,
-            (Some(_), _) => return Ok(false),
-            (None, _) => {}
+        if let (Some(bug), Judgement::Failed(why)) = (self.bug, &report.judgement) {
+            tally.has_found = shows(bug, outline, why)?;
         }
         Ok(!tally.has_found
             && (self.bug.is_some() || tally.failed + tally.inconclusive < self.arguments.failures))

@@ -49,6 +49,8 @@ struct Entry {
     is_auto: bool,
     /// The last attempt to add it.
     write: Option<WriteId>,
+    /// When it was first sent. A replica may have it since then.
+    first_sent: Option<Duration>,
 }
 
 /// A connection to the primary.
@@ -70,7 +72,12 @@ impl Producer {
     }
 
     fn new_entry(&mut self) -> Entry {
-        Entry { element: self.shared.new_value(), is_auto: self.random.below(3) == 0, write: None }
+        Entry {
+            element: self.shared.new_value(),
+            is_auto: self.random.below(3) == 0,
+            write: None,
+            first_sent: None,
+        }
     }
 
     async fn pause(&mut self) {
@@ -93,6 +100,7 @@ impl Producer {
     async fn add(&mut self, connection: &mut Connection, entry: &mut Entry) -> io::Result<()> {
         let invoked = self.shared.now();
         let write = self.note_attempt(connection, entry, invoked);
+        let first_sent = *entry.first_sent.get_or_insert(invoked);
         let add = self.command(entry);
         let add: Vec<&str> = add.iter().map(String::as_str).collect();
         if self.random.below(4) == 0 {
@@ -105,7 +113,7 @@ impl Producer {
             self.add_and_look(connection, &add, entry).await?;
         }
         self.shared.ledger.borrow_mut().acknowledge(write, &[], self.shared.now());
-        self.ask(connection, write, entry, invoked).await
+        self.ask(connection, write, entry, first_sent).await
     }
 
     fn note_attempt(&self, connection: &Connection, entry: &mut Entry, at: Duration) -> WriteId {

@@ -44,6 +44,8 @@ pub(super) struct Request {
     pub since: Monotonic,
     /// The primary's offset after it has paused writes.
     pub final_offset: Option<u64>,
+    /// The primary's writes were paused at some moment after this one. `None` with FORCE.
+    pub paused_at: Option<Monotonic>,
     /// Whether votes may be asked for.
     pub is_ready: bool,
 }

@@ -11,6 +11,7 @@ use super::attempt::{ExpiredHandover, Handover, Request};
 use super::election::is_of_same_stream;
 use super::id::NodeId;
 use super::message::{Body, Header, flag};
+use super::restart::START_DELAY;
 use super::state::Cluster;
 
 /// The pause outlasts the replica's attempt by this time, so that news of a late success can arrive.
@@ -38,11 +39,14 @@ impl Cluster {
             sometimes!("cluster: takeover");
         } else if !self.request.is_some_and(|request| request.is_ready) {
             let is_ready = mode == FailoverMode::Force;
-            self.request = Some(Request { since: self.now.mono, final_offset: None, is_ready });
+            self.request =
+                Some(Request { since: self.now.mono, final_offset: None, paused_at: None, is_ready });
             self.candidacy = None;
             if !is_ready {
                 self.send(&[primary], &self.message(Body::HandoverRequest));
             }
+        } else if let Some(request) = self.request.as_mut().filter(|_| mode == FailoverMode::Force) {
+            request.paused_at = None;
         }
         Ok(())
     }
@@ -121,11 +125,16 @@ impl Cluster {
     /// Only an answer to a later PING proves that the pause is that of this attempt, and not of an earlier one.
     pub(super) fn note_final_offset(&mut self, header: &Header, asked_at: Option<Monotonic>) {
         let is_paused = header.flags & flag::PAUSED != 0 && self.myself().primary() == Some(header.sender);
-        let Some(request) = self.request.as_mut().filter(|request| is_paused && !request.is_ready) else {
+        let Some(request) = self
+            .request
+            .as_mut()
+            .filter(|request| is_paused && (!request.is_ready || request.paused_at.is_some()))
+        else {
             return;
         };
         if asked_at.is_some_and(|at| at >= request.since) {
             request.final_offset = Some(header.offset);
+            request.paused_at = request.paused_at.max(asked_at);
             sometimes!("cluster: replica learns the final offset");
         } else {
             self.ping(header.sender);
@@ -162,6 +171,11 @@ impl Cluster {
             self.local.linked_at.is_some() && is_of_same_stream(self.my_head(), Some(self.status()));
         if self.age(request.since) >= self.handover_time() {
             self.give_up_request(request);
+        } else if request.paused_at.is_some_and(|at| self.age(at) >= START_DELAY) {
+            // The primary may have restarted, and so have forgotten the pause. It could accept writes from now on.
+            self.request = Some(Request { final_offset: None, paused_at: None, is_ready: false, ..request });
+            self.candidacy = None;
+            sometimes!("cluster: pause of the primary is no longer proven");
         } else if !request.is_ready
             && is_linked
             && request.final_offset.is_some_and(|offset| self.myself().offset >= offset)

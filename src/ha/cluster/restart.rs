@@ -11,7 +11,7 @@ use super::slots::{OpenSlot, SlotSet};
 use super::state::Cluster;
 
 /// How long a primary waits for news of a successor after its start.
-const START_DELAY: Duration = Duration::from_secs(2);
+pub(super) const START_DELAY: Duration = Duration::from_secs(2);
 /// A replica of another kind gets three node timeouts to take over, but at least this time.
 const SUCCESSION_MIN: Duration = Duration::from_secs(5);
 

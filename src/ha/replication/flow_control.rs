@@ -25,7 +25,6 @@ use std::time::Duration;
 
 use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
-use seawall_base::tuned;
 use seawall_config::OutputLimit;
 
 use super::replica_progress::Readiness;
@@ -70,7 +69,7 @@ impl Pace {
         if std::mem::take(&mut self.has_taken) || has_all {
             self.took_at = now;
         }
-        if has_all || self.taken >= tuned!(WINDOW_BYTES_MIN, 256..=4096) {
+        if has_all || self.taken >= WINDOW_BYTES_MIN {
             self.begin_window(true, now);
         } else if now - self.since >= WINDOW {
             sometimes!("primary: replica makes no progress");

@@ -58,9 +58,12 @@ pub(crate) async fn save_at_end<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
     }
     info!("Saving the final RDB snapshot before exiting.");
     shared.aof.borrow_mut().is_ending = true;
+    let generation = || shared.engine.borrow().group.as_ref().map(|state| state.generation);
+    let saved = generation();
     let begun = shared.engine.borrow_mut().begin_save(Purpose::Dump, now::<R>());
     let is_durable = match begun {
-        Ok(head) => save(shared, head).await,
+        // A member that drops its data cancels the save, and has nothing left to save.
+        Ok(head) => save(shared, head).await || generation() != saved,
         Err(_) => false,
     };
     let shutdown = shared.engine.borrow().shutdown;

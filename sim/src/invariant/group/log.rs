@@ -85,6 +85,7 @@ impl OneLog {
             decline("same-data", "before the first known data");
             return Ok(());
         };
+        bare.engine.config.hll_sparse_max_bytes = engine.config.hll_sparse_max_bytes;
         apart(|| apply(&mut bare, &bytes))
             .map_err(|why| ONE_LOG.broken(format!("in the log before {at:?}, {why}")))?;
         let finding = (fingerprint_of(engine) != fingerprint_of(&bare.engine))

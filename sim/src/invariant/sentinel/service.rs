@@ -58,7 +58,9 @@ impl Service {
             self.calm = (working, view.now);
             self.promoted = None;
         }
-        let is_calm = view.now - self.calm.1 > CALM_MIN && 2 * self.calm.0.len() > view.sights.len();
+        // Sentinels that share an id have one vote.
+        let voters: BTreeSet<&str> = view.working().map(|(_, sight)| sight.id.as_str()).collect();
+        let is_calm = view.now - self.calm.1 > CALM_MIN && 2 * voters.len() > view.sights.len();
         self.check_service(view, is_calm)?;
         self.check_names(view, is_calm)
     }

@@ -65,8 +65,8 @@ impl Building {
             }
             Stage::Groups(0) if form.has_producers() => {
                 let limits = ProducerLimits::new(from.length()?, from.length()?)?;
-                // This form has limits also for a stream that is yet to get the configured ones.
-                if limits != ProducerLimits::default() || form == Form::StreamIdempotent {
+                // These forms have limits also for a stream that is yet to get the configured ones.
+                if limits != ProducerLimits::default() {
                     stream.producers_mut().set_limits(limits);
                 }
                 self.stage = Stage::Producers(from.count()?);

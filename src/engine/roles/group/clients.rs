@@ -91,9 +91,10 @@ impl Engine {
 
     /// Libraries that were told of this member as a replica learn its new role from a new connection. Sentinels close
     /// the clients of a promoted server, too.
-    pub(super) fn close_replica_readers(&mut self) {
-        let was_listed =
-            self.config.group.replica_reads && self.group.as_ref().is_some_and(|it| it.has_had_primary);
+    pub(super) fn close_replica_readers(&mut self, is_successor: bool) {
+        let was_listed = is_successor
+            && self.config.group.replica_reads
+            && self.group.as_ref().is_some_and(|it| it.has_had_primary);
         for client in self.clients().into_iter().filter(|_| was_listed) {
             if !self.sessions[client].waiting && !self.is_only_inspecting(client) {
                 self.end_after_handover(client);

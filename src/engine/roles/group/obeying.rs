@@ -111,7 +111,7 @@ impl Engine {
         info!("Serving as the primary of epoch {epoch}, from offset {}.", self.replication.stream.offset());
         sometimes!("group: primary serves");
         self.group.iter_mut().for_each(|state| (state.serving, state.data) = (Some(epoch), Data::Current));
-        self.close_replica_readers();
+        self.close_replica_readers(epoch > 1);
         self.change_role(Role::GroupPrimary, now);
         self.wake_held_back();
     }
