@@ -3,6 +3,7 @@
 
 use seawall_base::protocol::client::Value;
 use seawall_data::keyspace::digest::entry_checksum;
+use seawall_engine::activity::Activity;
 use seawall_engine::command::{Command, Flag};
 use seawall_engine::{Call, Engine};
 
@@ -69,6 +70,12 @@ impl Reference {
             || call.request.iter().any(|it| it.eq_ignore_ascii_case(b"bylex"))
         {
             return Err("layout");
+        }
+        // During a pause, a hash stays when its last field expires, as in Redis. The bare engine is never paused.
+        if call.engine.keyspace.databases[call.db_index()].fields_may_be_due(call.now.wall.millis())
+            && !call.engine.may_run(Activity::LazyExpiry, call.now.mono)
+        {
+            return Err("fields expire during a pause");
         }
         let entries =
             || command.keys_of(call.request).filter_map(|(key, _)| stored(call.engine, call.db_index(), key));

@@ -12,6 +12,7 @@ use seawall_runtime::Runtime;
 
 use super::Connection;
 use crate::clock::now;
+use crate::persistence::save_if_due;
 
 /// Duration of a slice in simulations, where the instructions of a script take no time.
 const SLICE: Duration = Duration::from_millis(10);
@@ -44,6 +45,8 @@ impl<R: Runtime> Connection<R> {
     /// Sends the reply of a script that has ended.
     pub async fn end_script(&mut self, reply: Vec<u8>) {
         self.output.push(reply);
+        // Where such scripts follow each other, each tick may fall within one.
+        save_if_due(&self.shared);
         self.unparsed = !self.input.is_empty();
         if self.unparsed {
             // The next request may be such a script too. So the reply is sent and other tasks run first.
