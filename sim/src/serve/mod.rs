@@ -88,6 +88,7 @@ pub struct Ended {
 struct Inside {
     scenario: Arc<Scenario>,
     options: Options,
+    started_unix: Duration,
     inward: Receiver<Inward>,
     outward: UnboundedSender<Outward>,
 }
@@ -98,7 +99,14 @@ struct Inside {
 pub fn serve(scenario: &Scenario, options: &Options, print: &dyn Fn(&str)) -> Result<Ended, String> {
     check(scenario, options)?;
     let ((to_inside, inward), (outward, from_inside)) = (channel(), unbounded_channel());
-    let inside = Inside { scenario: Arc::new(scenario.clone()), options: options.clone(), inward, outward };
+    let started_unix = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+    let inside = Inside {
+        scenario: Arc::new(scenario.clone()),
+        options: options.clone(),
+        started_unix,
+        inward,
+        outward,
+    };
     let simulation = std::thread::spawn(move || inside.simulate());
     Sockets { base: options.port, inward: to_inside, outward: from_inside, print }.run()?;
     simulation.join().map_err(|_| "the simulation has panicked")?
@@ -164,6 +172,10 @@ impl Inside {
     /// Forms the deployment as fast as it can be simulated, and waits for its ports.
     async fn start(&self, run: Run<dyn Topology>) -> Result<Served, String> {
         let (endpoints, outward) = (Endpoint::all(&run), self.outward.clone());
+        // A primary of a group gives up its role if its clock jumps far, so this cannot wait until there is one.
+        if run.topology.group().is_some() {
+            served::set_clocks(&run, &endpoints, self.started_unix);
+        }
         run.topology.form().await?;
         run.shared.wait(FORMING_MAX, "at the start", || run.topology.check_order()).await?;
         _ = outward.send(Outward::Formed(endpoints.iter().map(|endpoint| endpoint.name.clone()).collect()));

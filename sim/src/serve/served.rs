@@ -74,10 +74,7 @@ impl Served {
 
     /// Sets all wall clocks to the real one, which programs use for EXPIREAT.
     pub fn set_clocks(&self) {
-        let (sim, unix) = (&self.run.sim, (self.began_unix + self.now()).as_micros() as i64);
-        self.endpoints
-            .iter()
-            .for_each(|it| sim.jump_wall_clock(it.machine, unix - sim.wall_clock_of(it.machine).0));
+        set_clocks(&self.run, &self.endpoints, self.began_unix + self.now());
     }
 
     pub fn reach(&self, endpoint: &Endpoint) -> Reach {
@@ -92,4 +89,9 @@ impl Served {
             Status::Running | Status::Paused => Reach::Open,
         }
     }
+}
+
+pub(super) fn set_clocks(run: &Run<dyn Topology>, endpoints: &[Endpoint], unix: Duration) {
+    let (sim, unix) = (&run.sim, unix.as_micros() as i64);
+    endpoints.iter().for_each(|it| sim.jump_wall_clock(it.machine, unix - sim.wall_clock_of(it.machine).0));
 }
