@@ -2,10 +2,13 @@
 
 use std::time::Duration;
 
+use seawall_runtime::Runtime;
+
 use crate::coverage::Counter;
 use crate::environment::NodeId;
 use crate::events::{FaultKind, faults};
 use crate::probe::{self, Met};
+use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
 use crate::trace::Kind;
 use crate::world::World;
@@ -49,6 +52,17 @@ impl Simulation {
             env.node_mut(node).cpu.set_slowdown(factor);
             env.record(Kind::Fault, node.0.into(), 300 + factor.unwrap_or(0));
         });
+    }
+
+    /// Waits until a slow node has done the work that it has begun, which can take seconds. Its fault lasts that long.
+    pub(crate) async fn finish_slow_work(&self, node: NodeId) {
+        let left = World::current().on_env(|env| {
+            let now = env.now;
+            let cpu = &mut env.node_mut(node).cpu;
+            cpu.set_slowdown(cpu.is_slow().then_some(1));
+            cpu.time(now) - now
+        });
+        SimRuntime::sleep(Duration::from_nanos(left)).await;
     }
 
     /// Holds back one direction of one connection between these pairs of nodes, until `release` is ready.

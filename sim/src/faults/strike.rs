@@ -262,6 +262,9 @@ impl Striker {
         if !victims.is_empty() {
             victims.iter().for_each(|victim| self.break_machine(kind, *victim));
             self.last(lasting).await;
+            for victim in victims.iter().filter(|_| matches!(kind, Kind::SlowCpu)) {
+                self.sim.finish_slow_work(*victim).await;
+            }
             victims.iter().for_each(|victim| self.mend_machine(kind, *victim, restart));
         }
     }

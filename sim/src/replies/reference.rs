@@ -71,12 +71,7 @@ impl Reference {
         {
             return Err("layout");
         }
-        // During a pause, a hash stays when its last field expires, as in Redis. The bare engine is never paused.
-        if call.engine.keyspace.databases[call.db_index()].fields_may_be_due(call.now.wall.millis())
-            && !call.engine.may_run(Activity::LazyExpiry, call.now.mono)
-        {
-            return Err("fields expire during a pause");
-        }
+        self.take_role(call);
         let entries =
             || command.keys_of(call.request).filter_map(|(key, _)| stored(call.engine, call.db_index(), key));
         let bytes: usize = entries().map(|entry| entry.memory_bytes()).sum();
@@ -94,6 +89,19 @@ impl Reference {
         entries()
             .try_for_each(|entry| self.bare.apply(restoring(call.engine, entry).request()))
             .map_err(|_| "copy")
+    }
+
+    /// At a replica and during a pause, a hash stays when its last field expires, as in Redis. The bare engine then
+    /// is a replica that takes writes.
+    fn take_role(&mut self, call: &Call<'_>) {
+        let (bare, Call { engine, now, .. }) = (&mut self.bare.engine, call);
+        bare.config.replica_read_only = false;
+        let keeps_fields = engine.replication.is_replica() || !engine.may_run(Activity::LazyExpiry, now.mono);
+        if keeps_fields && engine.keyspace.databases[call.db_index()].fields_may_be_due(now.wall.millis()) {
+            bare.follow("primary", 1, *now);
+        } else if bare.replication.is_replica() {
+            bare.promote(*now);
+        }
     }
 
     fn run(&mut self, command: &Command, call: &Call<'_>) -> Option<Expected> {

@@ -48,6 +48,9 @@ impl Injector {
         let window = run.shared.ledger.borrow_mut().fault_begins(&fault.what(), from);
         self.set(true);
         SimRuntime::sleep(fault.lasting).await;
+        for host in fault.hosts.iter().filter(|_| fault.harm == SimHarm::SlowCpu) {
+            run.sim.finish_slow_work(self.machine(*host)).await;
+        }
         self.set(false);
         run.shared.ledger.borrow_mut().fault_ends(window, run.now());
         let seconds = |at: Duration| (at - *began).as_secs_f64();
