@@ -88,7 +88,7 @@ impl Operator {
                 }
                 Err(_) => {
                     if silence.is_dead(self.shared.deployment.now()) && self.promotes {
-                        self.promote("promotion after silence", |_| true).await;
+                        self.promote("promotion after silence").await;
                         silence.end();
                         continue;
                     }
@@ -121,9 +121,7 @@ impl Operator {
                 return;
             }
             let is_told = !view.is_primary && view.follows == Some(wanted);
-            if is_told && view.is_refusing {
-                self.resolve(node, &view.id, wanted == primary).await;
-            } else if !is_told {
+            if !is_told {
                 if view.is_primary {
                     self.shared.deployment.sim().count("primary made a replica");
                 }
@@ -142,26 +140,8 @@ impl Operator {
         }
     }
 
-    /// Handles a replica that refuses the data of the node that it follows. If that node is itself a replica,
-    /// the decision about the data has already been made.
-    async fn resolve(&mut self, node: Number, id: &str, follows_primary: bool) {
-        if self.promotes && follows_primary && self.random.below(3) > 0 {
-            id.clone_into(&mut self.replication_id);
-            // Only a replica that still has the old data, not one that has already taken over the empty data
-            // set.
-            let holds_ours = |view: &View| view.id == id;
-            self.promote("promotion instead of an empty primary", holds_ours).await;
-            return;
-        }
-        self.shared.deployment.sim().count("empty primary accepted");
-        if order(node, &["CONFIG", "SET", "replica-accept-empty-primary", "yes"]).await.is_ok() {
-            SimRuntime::sleep(Duration::from_secs(3)).await;
-            let _ = order(node, &["CONFIG", "SET", "replica-accept-empty-primary", "no"]).await;
-        }
-    }
-
     /// Promotes one of the other nodes, if any answers.
-    async fn promote(&mut self, why: &str, is_candidate: impl Fn(&View) -> bool) {
+    async fn promote(&mut self, why: &str) {
         let old = self.shared.primary.get();
         let decided = self.shared.deployment.now();
         let mut answers = Vec::new();
@@ -174,7 +154,7 @@ impl Operator {
         if self.shared.primary.get() != old || self.busy.get() || self.shared.stop.get() {
             return;
         }
-        let candidates = Candidates::new(answers.into_iter().filter(|(_, view)| is_candidate(view)));
+        let candidates = Candidates::new(answers.into_iter());
         let Some(chosen) = candidates.choose(self.rule, &self.replication_id, &mut self.random) else {
             return;
         };

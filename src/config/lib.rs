@@ -28,6 +28,7 @@ mod roles;
 pub mod row;
 pub mod rows;
 pub mod sentinel;
+mod sentinel_state;
 pub mod settings;
 mod store;
 mod threads;

@@ -43,9 +43,9 @@ impl Config {
 
     /// The new text of a file that has only a sentinel's own directives.
     pub fn rewrite_state(&self, old: &[u8], lines: &[SentinelLine]) -> Vec<u8> {
-        let mut page = Page::read(old, true);
+        let mut page = Page::read(&super::sentinel_state::without_basis(old), true);
         self.put_sentinel(&mut page, lines);
-        page.text()
+        [self.basis_of_state(), page.text()].concat()
     }
 
     /// As [`Self::rewrite`], but writes parameters with default values too.

@@ -52,6 +52,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         if shared.may_run(Activity::Cleanup) {
             shared.engine.borrow_mut().tick_imports(now::<R>());
             persistence::expire_history(&shared);
+            persistence::record_last_save(&shared);
             persistence::backup::tick(&shared);
         }
         shared.engine.borrow_mut().tend_replicas(R::now());

@@ -50,6 +50,9 @@ impl<R: Runtime> Node<R> {
             sentinel::load::<R>(&mut engine, faults.sentinel)?;
             None
         } else {
+            if !engine.identity.config_file.is_empty() {
+                crate::config_file::remove_leftovers::<R>(engine.identity.config_file.as_ref());
+            }
             Some(persistence::find::<R>(&mut engine)?)
         };
         let shared = Rc::new(Shared::new(engine, host, faults, Rc::new(tls)));

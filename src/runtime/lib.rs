@@ -128,6 +128,10 @@ pub trait File: 'static {
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<usize>;
     /// The file's length in bytes.
     fn length(&self) -> io::Result<u64>;
+    /// When its content was last changed, if that is known.
+    fn modified(&self) -> Option<UnixTime> {
+        None
+    }
     /// Truncates the file, or extends it with zeros.
     fn set_length(&self, length: u64) -> io::Result<()>;
     /// Makes content and length durable. Runs outside the event loop, where it may have to wait for a free
@@ -332,6 +336,10 @@ pub trait Runtime: Sized + 'static {
     fn free_bytes(directory: &Path) -> Option<u64> {
         let _ = directory;
         None
+    }
+    /// Whether this file exists and may be written. A runtime without permissions does not look.
+    fn is_writable(_: &Path) -> bool {
+        true
     }
     /// Makes the names in a directory durable.
     fn sync_directory(path: &Path) -> impl Future<Output = io::Result<()>> + 'static;

@@ -301,7 +301,7 @@ bugs! {
         => Switch(|s| s.replication.refuses_late = true);
     /// Sentinels consider a primary down that is refused by a replica which cannot be promoted.
     BelievedRefusal("believed-refusal", "operator-sentinel", ["a healthy deployment does not serve"])
-        => Switch(|s| s.sentinel.believes_any_refusal = true);
+        => Switch(|s| (s.sentinel.believes_any_refusal, s.replication.refuses_without_end) = (true, true));
     /// Replicas refuse a primary that has loaded the backup of another deployment.
     UndoneRestore("undone-restore", "operator-sentinel", ["A reachable server had it"])
         => Switch(|s| s.replication.refuses_restored_primary = true);

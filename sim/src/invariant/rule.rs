@@ -32,7 +32,7 @@ rules! {
     ReadOnly("read-only", "P4", "A replica acknowledges no write.");
     MinReplicas("min-replicas", "P5", "Writes are refused while too few replicas have all data older than the lag.");
     ReplTimeout("repl-timeout", "P4", "A replica gives up a silent link after repl-timeout.");
-    EmptyPrimary("empty-primary", "P15", "A replica keeps its data for a minute if its primary returns empty.");
+    EmptyPrimary("empty-primary", "P15", "A replica that can be promoted keeps its data for a failover if its primary returns empty.");
     SavePoints("save-points", "P3", "A save begins when a save point is reached.");
     ShutdownTimeout("shutdown-timeout", "P10", "A shutdown waits no longer than shutdown-timeout.");
 

@@ -19,7 +19,7 @@ pub(crate) use independent::Independent;
 pub(crate) use operated_group::OperatedGroup;
 pub(crate) use operator::OperatorTask;
 pub(crate) use pods::Operated;
-pub(crate) use replicated::{Replicated, check_followers, check_refusals};
+pub(crate) use replicated::{Replicated, check_followers};
 pub(crate) use sentinel::Sentinel;
 
 use crate::deployment::Number;

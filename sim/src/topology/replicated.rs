@@ -77,19 +77,6 @@ pub(crate) fn check_followers(shared: &Shared, nodes: &[Number]) -> Result<(), S
     })
 }
 
-/// Checks that no replica waits on purpose. One that may not take over refuses an empty primary for a minute.
-pub(crate) fn check_refusals(deployment: &Deployment) -> Result<(), String> {
-    let waits = |node: &Number| {
-        deployment.look(*node).is_some_and(|look| look.is_refusing)
-            && deployment.inspect(*node, |engine| engine.config.replica_priority) == Some(0)
-    };
-    deployment
-        .members()
-        .into_iter()
-        .find(waits)
-        .map_or(Ok(()), |node| Err(format!("node {node} refuses its primary")))
-}
-
 fn check_role(deployment: &Deployment, node: Number, is_primary: bool) -> Result<(), String> {
     let look = deployment.look(node).ok_or(format!("node {node} does not run"))?;
     let wrong = match (is_primary, look.upstream.is_some()) {

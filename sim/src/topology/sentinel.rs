@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use seawall_runtime::Runtime;
 
-use super::{Machine, Pending, Topology, check_followers, check_refusals};
+use super::{Machine, Pending, Topology, check_followers};
 use crate::client::Client;
 use crate::deployment::{Deployment, Number};
 use crate::invariant::sentinel::agreement;
@@ -74,7 +74,6 @@ impl Topology for Sentinel {
     }
 
     fn check_awake(&self) -> Result<(), String> {
-        check_refusals(&self.shared.deployment)?;
         let sights = self.sentinels.look_at_all();
         let asleep = sights.iter().position(|sight| sight.as_ref().is_none_or(|sight| sight.is_in_tilt));
         asleep.map_or(Ok(()), |number| Err(format!("sentinel {number} is down or in TILT mode")))

@@ -118,8 +118,9 @@ fn publish(call: &mut Call<'_>) -> Result<(), Failure> {
     let message = call.arg(2);
     let at = call.now.mono;
     sentinel(call)?.on_hello(message, at);
+    // 0 tells the sender that this sentinel cannot vote. Redis ignores the number.
+    let reply = if sentinel(call)?.saves().failure.is_some() { b":0\r\n" } else { b":1\r\n" }.to_vec();
     // A new configuration must reach clients and servers at once.
-    let reply = b":1\r\n".to_vec();
     call.then(Flow::Job(Job::SentinelSaved(NO_CHANGE, [reply.clone(), reply])));
     Ok(())
 }

@@ -76,7 +76,9 @@ fn check_quorum(call: &mut Call<'_>) -> Result<(), Failure> {
     let sentinel = sentinel(call)?;
     let group = sentinel.group(&name).ok_or(NO_SUCH_GROUP)?;
     let unsaved = sentinel.saves().failure.clone();
-    let usable = group.reachable_sentinels() - usize::from(unsaved.is_some());
+    let up = group.members().filter(|(_, member)| member.down_since().is_none());
+    let others_unsaved = up.filter_map(|(id, _)| sentinel.peer(id)).filter(|peer| peer.cannot_vote()).count();
+    let usable = group.reachable_sentinels() - others_unsaved - usize::from(unsaved.is_some());
     let lacks_quorum = usable < group.options().quorum as usize;
     let lacks_majority = usable < group.members().len().div_ceil(2) + 1;
     if !lacks_quorum && !lacks_majority {
@@ -92,6 +94,9 @@ fn check_quorum(call: &mut Call<'_>) -> Result<(), Failure> {
     if lacks_majority {
         text.push_str(if lacks_quorum { ". " } else { "" });
         text.push_str("Not enough available Sentinels to reach the majority and authorize a failover");
+    }
+    if others_unsaved > 0 {
+        text.push_str(&format!(". {others_unsaved} of the other Sentinels cannot save a vote"));
     }
     if let Some(reason) = unsaved {
         text.push_str(&format!(". This Sentinel cannot vote, because it cannot save its state: {reason}"));

@@ -47,6 +47,9 @@ impl Cluster {
             sometimes!("cluster: claim may be outdated");
             return self.ask_again(id);
         }
+        if self.has_forgotten_election(header) {
+            return;
+        }
         match claim.primary {
             Some(primary) => self.note_replica(id, primary, claim),
             None => {
@@ -55,6 +58,27 @@ impl Cluster {
                 self.resolve_collision(id, claim);
             }
         }
+    }
+
+    /// Whether an owner of slots says that it follows its own replica, in an epoch from before it was elected. It has
+    /// started with an old nodes.conf. To believe it would leave the slots without an owner.
+    fn has_forgotten_election(&self, Header { sender, claim, .. }: &Header) -> bool {
+        let followed = claim.primary.and_then(|id| self.member(id));
+        followed.is_some_and(|followed| followed.primary() == Some(*sender))
+            && self.member(*sender).is_some_and(|owner| owner.is_voter() && claim.epoch < owner.config_epoch)
+    }
+
+    /// Others know this replica as the owner of its primary's slots, in an epoch that its file lacks.
+    fn take_role_back(&mut self, epoch: u64, slots: &SlotSet) {
+        warn!(
+            "The other nodes know me as a master with configEpoch {epoch}, so my configuration file was outdated"
+        );
+        sometimes!("cluster: owner with an old file takes its role back");
+        self.note_epoch(epoch);
+        self.assign(&self.my_head().slots.without(slots), None);
+        self.replace_primary(epoch, "a start with an outdated configuration file");
+        self.assign(&self.won_by(self.id, epoch, slots), Some(self.id));
+        self.service.empty_since = self.local.offset.is_none().then_some(self.now.mono);
     }
 
     /// The PING waits for the next tick. Two nodes that disagree would otherwise ask each other without a break.
@@ -100,6 +124,11 @@ impl Cluster {
         if owner != self.id && self.member(owner).is_some_and(is_news) {
             self.note_epoch(epoch);
             self.note_primary(owner, epoch, slots);
+        } else if owner == self.id
+            && is_news(self.myself())
+            && self.my_primary().is_some_and(|primary| is_news(primary) && primary.slots.overlaps(slots))
+        {
+            self.take_role_back(epoch, slots);
         }
     }
 
@@ -249,7 +278,9 @@ impl Cluster {
     /// Tells the sender of an outdated claim which node owns the slots.
     pub(super) fn correct(&mut self, link: LinkId, header: &Header) {
         // This node's own claim is in the header of each message, once it is on disk.
-        let is_third = |owner: &&Member| owner.id != self.id && owner.id != header.sender;
+        let is_third = |owner: &&Member| {
+            owner.id != self.id && (owner.id != header.sender || self.has_forgotten_election(header))
+        };
         if let Some(owner) = self.newer_owner(&header.claim).filter(is_third) {
             let slots = claimed_by(owner);
             sometimes!("cluster: outdated claim is corrected");

@@ -1,18 +1,20 @@
-//! Which replica is promoted, and why another is not.
+//! Describes the servers of a group as candidates, between which `selection.rs` decides.
 
-use std::cmp::Reverse;
 use std::time::Duration;
 
-use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
 use super::address::Address;
 use super::demoted::Source;
 use super::group::Group;
-use super::info::{Role, Upstream};
+use super::info::{Role, Upstream, is_id};
 use super::link::ServerId;
+use super::selection::{self, Data, Named, Plan, Presence};
+pub use super::selection::{Candidate, Standing};
 use super::server::Server;
 
+/// How long a server counts as one that has just come back.
+const HEALING: Duration = Duration::from_millis(1500);
 /// An older reply to INFO says too little about a replica.
 const INFO_AGE_MAX: Duration = Duration::from_secs(5);
 /// The tolerance when times are compared that INFO shows in whole seconds.
@@ -21,42 +23,6 @@ const ROUNDING: Duration = Duration::from_secs(2);
 const UNKNOWN_STREAM: usize = usize::MAX;
 /// Within this time, sentinels of another group would have said that a server is their primary.
 const FOREIGN_SHOWS: Duration = Duration::from_secs(6);
-
-/// Whether a replica may be promoted.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Standing {
-    /// It followed the primary when that failed.
-    Good,
-    /// It may lack writes that others have. It is promoted only if no good one comes back.
-    Doubtful(&'static str),
-    /// It must not be promoted.
-    Excluded(&'static str),
-}
-
-/// A replica as a candidate for promotion.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Candidate {
-    /// The replica.
-    pub id: ServerId,
-    /// Whether it may be promoted.
-    pub standing: Standing,
-    /// `replica-priority`: lower ones are preferred.
-    pub priority: u32,
-    /// The place of its replication ID among those of the group. The latest has the lowest number.
-    pub stream: usize,
-    /// Its replication offset. Offsets can only be compared within one replication stream.
-    pub offset: u64,
-    /// The id of its process.
-    pub run_id: String,
-}
-
-impl Candidate {
-    fn rank(&self) -> impl Ord + use<> {
-        let is_doubtful = self.standing != Standing::Good;
-        let is_last_resort = is_doubtful && self.stream == UNKNOWN_STREAM;
-        (is_doubtful, is_last_resort, self.priority, self.stream, Reverse(self.offset), self.run_id.clone())
-    }
-}
 
 /// How long a replica has received nothing from its primary. `None` if it never has. It may notice late that
 /// the primary has failed or restarted, so the silence says more than the state of the link.
@@ -69,56 +35,30 @@ fn outage(server: &Server, now: Monotonic) -> Option<Duration> {
     Some(silence + server.said_at.map_or(Duration::ZERO, |said| now - said))
 }
 
-/// Whether a promoted replica has all that another server has of the primary's writes. That one may have become a
-/// primary too, by a restart.
-fn covers(promoted: &Server, other: &Server) -> bool {
-    let (stream, end) = (&promoted.info.streams[1], promoted.info.stream_end);
-    let is_outranked = other.has_restarted() && !promoted.has_restarted();
-    match &other.info.streams {
-        [own, _] if own == stream => other.info.offset <= end,
-        [_, before] => before == stream && is_outranked && other.info.stream_end <= end,
-    }
+/// The replication ID that a primary has got by a restart stands for no promotion, and is left out.
+fn history(server: &Server) -> Vec<(String, u64)> {
+    let info = &server.info;
+    let all = info.streams.clone().into_iter().zip([info.offset, info.stream_end]);
+    let all = all.skip(usize::from(info.role == Role::Primary && server.has_restarted()));
+    all.filter(|(id, _)| is_id(id)).collect()
 }
 
 impl Group {
-    /// All replicas as candidates, the best first. Excluded ones come last.
-    pub(super) fn candidates(&self, now: Monotonic) -> Vec<Candidate> {
-        let mut all: Vec<Candidate> =
-            self.replicas().map(|(id, server)| self.candidate(id, server, now)).collect();
-        // A doubt is about writes that it may lack. More of the same stream than a good replica has ends it.
-        let good = all.iter().filter(|candidate| candidate.standing == Standing::Good);
-        let good: Vec<_> = good.map(|good| (&self.servers[&good.id].info.streams[0], good.offset)).collect();
-        for candidate in
-            all.iter_mut().filter(|candidate| matches!(candidate.standing, Standing::Doubtful(_)))
-        {
-            let info = &self.servers[&candidate.id].info;
-            let has_more =
-                |(stream, offset): &(&String, u64)| **stream == info.streams[0] && *offset < info.offset;
-            if info.role == Role::Replica && !info.streams[0].is_empty() && good.iter().any(has_more) {
-                candidate.standing = Standing::Good;
-                sometimes!("sentinel: doubtful replica has more than a good one");
-            }
-        }
-        all.sort_by_key(|candidate| (matches!(candidate.standing, Standing::Excluded(_)), candidate.rank()));
-        all
+    /// What is to be done about the primary. A reply to INFO counts if it is younger than `age_max`.
+    pub(super) fn plan(&self, waited: Duration, age_max: Duration, now: Monotonic) -> Plan {
+        let named = self.candidate(self.primary, age_max, now);
+        selection::plan(self.state_of_primary(now), &named, &self.sorted_replicas(age_max, now), waited)
     }
 
-    /// A replica that has been promoted already, with all that the others have. The sentinel that did it may
-    /// have stopped before it could tell. Promoting another one would lose what this one has accepted since.
-    pub(super) fn already_promoted(&self, now: Monotonic) -> Option<ServerId> {
-        // After a start, only the replicas can tell the primary's replication ID.
-        let stream = self.streams.first().or_else(|| self.last_stream(now))?;
-        let mut fit = self.candidates(now);
-        fit.retain(|candidate| !matches!(candidate.standing, Standing::Excluded(_)));
-        let servers = || fit.iter().map(|candidate| (candidate.id, &self.servers[&candidate.id]));
-        let continues =
-            |server: &Server| server.info.role == Role::Primary && server.info.streams[1] == *stream;
-        // A replica that restarts from its files as a primary looks promoted too. One that is down may have more.
-        let (id, promoted) =
-            servers().filter(|(_, it)| continues(it)).min_by_key(|(_, it)| it.has_restarted())?;
-        let is_doubtful = promoted.has_restarted() && !self.replicas().all(|(_, other)| other.is_reachable());
-        let has_all = servers().all(|(other, server)| other == id || covers(promoted, server));
-        (!is_doubtful && has_all).then_some(id)
+    /// All replicas as candidates, the best first. Excluded ones come last.
+    pub(super) fn candidates(&self, now: Monotonic) -> Vec<Candidate> {
+        self.sorted_replicas(INFO_AGE_MAX, now)
+    }
+
+    fn sorted_replicas(&self, age_max: Duration, now: Monotonic) -> Vec<Candidate> {
+        let mut all: Vec<_> = self.replicas().map(|(id, _)| self.candidate(id, age_max, now)).collect();
+        selection::sort(&mut all);
+        all
     }
 
     /// The replication ID that the primary had when it failed. It may have restarted since it last answered a
@@ -151,20 +91,61 @@ impl Group {
         outage > (now - failed_at) + ROUNDING + self.options.down_after
     }
 
-    fn candidate(&self, id: ServerId, server: &Server, now: Monotonic) -> Candidate {
-        let streams = &server.info.streams;
-        let place = |wanted: &String| self.streams.iter().position(|known| known == wanted);
-        let is_last = self.last_stream(now).is_some_and(|last| streams.contains(last));
-        let known = streams.iter().find_map(place).map(|place| place + 1);
-        let has_data = server.info.keys > 0 && self.is_fed_by_primary(server);
-        let stream = is_last.then_some(0).or(known).or(has_data.then_some(UNKNOWN_STREAM - 1));
+    fn candidate(&self, id: ServerId, age_max: Duration, now: Monotonic) -> Candidate {
+        let server = &self.servers[&id];
+        let (data, stream) = self.data_of(server, now);
+        let presence = self.presence(id, data, age_max, now);
+        let excluded = self.exclusion(id, data, presence, now).map(Standing::Excluded);
         Candidate {
             id,
-            standing: self.standing(id, stream.is_some(), now),
+            standing: excluded
+                .or_else(|| self.doubt(id, data, now).map(Standing::Doubtful))
+                .unwrap_or(Standing::Good),
             priority: server.info.priority,
-            stream: stream.unwrap_or(UNKNOWN_STREAM),
+            stream,
             offset: server.info.offset,
             run_id: server.info.run_id.clone(),
+            data,
+            history: history(server),
+            presence,
+            is_primary: server.info.role == Role::Primary,
+            has_restarted: server.has_restarted() && server.info.run_id != self.led_by,
+        }
+    }
+
+    /// The kind of a server's data, and the place of their replication ID. Servers that share an ID have the same kind.
+    fn data_of(&self, server: &Server, now: Monotonic) -> (Data, usize) {
+        let streams = &server.info.streams;
+        let is_alike = |it: &&Server| std::ptr::eq(*it, server) || it.info.streams.iter().any(|id| is_id(id) && streams.contains(id));
+        let alike = || self.replicas_and_primary().filter(is_alike);
+        let is_last = self.last_stream(now).is_some_and(|last| streams.contains(last));
+        let known = streams.iter().find_map(|own| self.streams.iter().position(|known| known == own));
+        let is_copy = |it: &Server| match it.info.keys {
+            0 => (self.streams.is_empty() || streams[0].is_empty()) && self.was_in_sync(it),
+            _ => self.is_fed_by_primary(it),
+        };
+        let place = is_last.then_some(0).or(known.map(|place| place + 1));
+        match place.or_else(|| alike().any(is_copy).then_some(UNKNOWN_STREAM - 1)) {
+            _ if alike().any(|it| self.refuses_primary(it) && it.info.streams[0] == streams[0]) => (Data::Kept, 0),
+            Some(place) => (Data::Known, place),
+            None if alike().any(|it| it.info.keys > 0) => (Data::Unknown, UNKNOWN_STREAM),
+            None => (Data::Empty, UNKNOWN_STREAM),
+        }
+    }
+
+    fn presence(&self, id: ServerId, data: Data, age_max: Duration, now: Monotonic) -> Presence {
+        let server = &self.servers[&id];
+        let is_new = server.hellos.age(now).is_some_and(|age| age <= FOREIGN_SHOWS);
+        if !self.answers(id) || id == self.primary && self.state_of_primary(now) == Named::Failed {
+            Presence::Down
+        } else if server.info.is_loading || data == Data::Unknown && !self.streams.is_empty() && is_new {
+            Presence::Starting
+        } else if server.said_at.is_none_or(|said| now - said > age_max) {
+            Presence::Silent
+        } else if server.back_at.is_some_and(|at| now - at < HEALING) {
+            Presence::Returned
+        } else {
+            Presence::Here
         }
     }
 
@@ -175,33 +156,34 @@ impl Group {
         server.follows(primary) || self.replicas().any(|(_, other)| is_between(other))
     }
 
-    fn standing(&self, id: ServerId, has_our_data: bool, now: Monotonic) -> Standing {
-        let server = &self.servers[&id];
-        let is_known = !self.streams.is_empty() && !server.info.streams[0].is_empty();
-        let had_data = self.keys != Some(0);
-        if !server.is_reachable() {
-            Standing::Excluded("down")
-        } else if server.is_foreign(now) {
-            Standing::Excluded("belongs to another group now")
-        } else if server.info.priority == 0 {
-            Standing::Excluded("replica-priority is 0")
-        } else if now - server.contact.pulse.valid_at > INFO_AGE_MAX
-            || server.said_at.is_none_or(|said| now - said > self.info_age_max())
-        {
-            Standing::Excluded("no recent reply")
-        } else if server.info.is_loading {
-            Standing::Excluded("loading its data")
-        } else if server.info.is_ending {
-            Standing::Excluded("is shutting down")
-        } else if self.follows_other_primary(id) {
-            Standing::Excluded("follows another primary")
-        } else if is_known && !has_our_data && had_data {
-            self.standing_with_unknown_data(server, now)
-        } else if !is_known && server.info.keys == 0 && had_data && !self.was_in_sync(server) {
-            Standing::Excluded("is empty, and the primary may have had data")
-        } else {
-            self.doubts(server, now).map_or(Standing::Good, Standing::Doubtful)
-        }
+    /// Why a server must not be promoted.
+    fn exclusion(
+        &self,
+        id: ServerId,
+        data: Data,
+        presence: Presence,
+        now: Monotonic,
+    ) -> Option<&'static str> {
+        let (server, is_replica) = (&self.servers[&id], id != self.primary);
+        // While the primary is up, replicas are asked less often.
+        let age_max = if self.primary().down_since.is_some() { INFO_AGE_MAX } else { 6 * INFO_AGE_MAX };
+        let is_late =
+            now - server.contact.pulse.valid_at > INFO_AGE_MAX || !server.has_said_within(age_max, now);
+        let has_strangers =
+            server.info.replicas.iter().any(|(host, port)| self.find(&Address::new(host, *port)).is_none());
+        let has_other_ties = has_strangers || data == Data::Unknown && self.follows_outside(server);
+        let may_be_foreign = is_replica && data > Data::Known && !self.streams.is_empty() && has_other_ties;
+        let reasons = [
+            (presence == Presence::Down, "down"),
+            (server.is_foreign(now), "belongs to another group now"),
+            (is_replica && server.info.priority == 0, "replica-priority is 0"),
+            (is_late, "no recent reply"),
+            (server.info.is_loading, "loading its data"),
+            (server.info.is_ending, "is shutting down"),
+            (is_replica && self.follows_other_primary(id), "follows another primary"),
+            (may_be_foreign || presence == Presence::Starting, "does not have this group's data"),
+        ];
+        reasons.into_iter().find_map(|(applies, reason)| applies.then_some(reason))
     }
 
     /// Whether a replica has been in sync with the primary since its own start. It is a copy then, also
@@ -224,34 +206,20 @@ impl Group {
             }
     }
 
-    /// A server whose replication IDs are not the group's has nothing, or the data of another group. Or it
-    /// has restarted with this group's data, which gives it a new ID. That is assumed only as a last resort.
-    fn standing_with_unknown_data(&self, server: &Server, now: Monotonic) -> Standing {
-        let is_ours = |(host, port): &(String, u16)| self.find(&Address::new(host, *port)).is_some();
-        let has_strangers = !server.info.replicas.iter().chain(&server.info.follows).all(is_ours);
-        let is_unclaimed = server.hellos.age(now).is_some_and(|age| age > FOREIGN_SHOWS);
-        if server.info.keys > 0 && is_unclaimed && !has_strangers {
-            Standing::Doubtful("has restarted with data of unknown age")
-        } else {
-            Standing::Excluded("does not have this group's data")
-        }
-    }
-
-    /// While the primary is up, replicas are asked less often.
-    fn info_age_max(&self) -> Duration {
-        if self.primary().down_since.is_some() { INFO_AGE_MAX } else { 6 * INFO_AGE_MAX }
-    }
-
-    /// Why a replica may lack writes that others have.
-    fn doubts(&self, server: &Server, now: Monotonic) -> Option<&'static str> {
-        match server.info.upstream {
-            Upstream::Up => None,
-            Upstream::Never if self.keys == Some(0) => None,
-            Upstream::Never => Some("has restarted since the primary failed"),
-            Upstream::Down(duration) if self.is_long(duration, now) => {
+    /// Why a server may lack writes that others have.
+    fn doubt(&self, id: ServerId, data: Data, now: Monotonic) -> Option<&'static str> {
+        let info = &self.servers[&id].info;
+        match (data, info.upstream) {
+            (Data::Kept, _) => None,
+            (Data::Known, _) if id == self.primary && info.run_id == self.led_by => None,
+            (_, Upstream::Never) if self.keys == Some(0) => None,
+            (Data::Empty, _) => Some("is empty, and the primary may have had data"),
+            (Data::Unknown, _) if !self.streams.is_empty() => Some("has restarted with data of unknown age"),
+            (_, Upstream::Never) => Some("has restarted since the primary failed"),
+            (_, Upstream::Down(time)) if self.is_long(time, now) => {
                 Some("had lost the primary before that failed")
             }
-            Upstream::Down(_) => None,
+            _ => None,
         }
     }
 }

@@ -14,9 +14,10 @@ use super::context::Context;
 use super::events::Level;
 use super::group::{Claim, Group, Subject};
 use super::hello::Hello;
-use super::info::{Info, Role};
+use super::info::{Info, Role, is_id};
 use super::link::ServerId;
 use super::server::Server;
+use super::stage::Stage;
 
 /// How long an unknown primary may take to show its data.
 const CLAIM_LASTS: Duration = Duration::from_secs(5);
@@ -100,7 +101,7 @@ impl Group {
     pub(super) fn known_streams(&self) -> impl Iterator<Item = &String> {
         let told = self.replicas().filter(|(_, server)| !self.follows_outside(server));
         let told = told.flat_map(|(_, server)| &server.info.streams);
-        self.streams.iter().chain(told).filter(|id| id.bytes().any(|digit| digit != b'0'))
+        self.streams.iter().chain(told).filter(|id| is_id(id))
     }
 
     /// Stops examining the primary that another sentinel has named.
@@ -115,6 +116,7 @@ impl Group {
         let is_same = hello.primary.is_same(&self.primary().address);
         if hello.config_epoch > self.config_epoch && is_same {
             self.config_epoch = hello.config_epoch;
+            self.failover.take_if(|own| own.epoch <= hello.config_epoch && own.stage != Stage::Reconfiguring);
             sometimes!("sentinel: same primary in a higher epoch");
             context.changed();
         } else if hello.config_epoch > self.config_epoch || !is_same && self.gives_way(context, hello, now) {

@@ -44,6 +44,10 @@ pub struct Peer {
     pub(super) contact: Contact,
     /// Whether another sentinel has moved to its address since its last hello message.
     pub(super) has_lost_address: bool,
+    /// The id of the sentinel that answers at its address. Redis tells it since 6.2.
+    pub(super) answers_as: Option<String>,
+    /// Whether it says that it cannot save a vote.
+    pub(super) cannot_vote: bool,
 }
 
 /// What all groups of a sentinel share.

@@ -1,14 +1,7 @@
-//! The group's primary says that it is a replica: an operator has told it to, or its file is old.
+//! A primary that answers but may have to be replaced: it says that it is a replica, or a replica refuses it.
 //!
-//! | it follows | what the sentinels do |
-//! |---|---|
-//! | a server of the group that is a primary | they adopt that one, by a failover that changes no role |
-//! | such a server that is empty, while another has keys | they fail over, since adopting it would wipe the keys |
-//! | such a server that it refuses, while no other has keys | it gets its role back |
-//! | a primary outside the group | they report it and wait, since a promotion would make a second primary |
-//! | itself, or no primary | it gets its role back if no replica can have more. Otherwise they fail over |
-//!
-//! If none of this is evident, it is considered down after the time that Redis takes.
+//! It counts as down as soon as the plan names another server, or has to wait. Without such evidence, one that says
+//! that it is a replica is down after the time that Redis takes.
 
 use std::time::Duration;
 
@@ -19,9 +12,10 @@ use super::address::Address;
 use super::context::Context;
 use super::events::Level;
 use super::group::{Group, Subject};
-use super::info::{Info, Role};
+use super::info::Role;
 use super::link::ServerId;
 use super::orders::ORDER_LASTS;
+use super::selection::{Named, Plan};
 use super::server::Server;
 
 /// Where a replica's data comes from, through any chain of the group's replicas.
@@ -51,10 +45,8 @@ impl Group {
             if server.info.role == Role::Primary {
                 return Source::Listed(id);
             }
-            let next = self.followed_by(id);
-            match next
-                .filter(|next| self.servers[next].is_reachable() && self.servers[next].said_at.is_some())
-            {
+            let next = self.followed_by(server);
+            match next.filter(|next| self.answers(*next) && self.servers[next].said_at.is_some()) {
                 Some(next) => id = next,
                 // A link to a machine that has vanished stays up until `repl-timeout`.
                 None if next.is_some() && server.is_linked() && server.info.silence > Some(SILENCE_MAX) => {
@@ -68,15 +60,18 @@ impl Group {
         Source::Nowhere
     }
 
-    /// The server of the group that this one follows. Pods often start as replicas of their own loopback
-    /// address.
-    fn followed_by(&self, id: ServerId) -> Option<ServerId> {
+    /// Whether a server can be asked. The primary may count as down although it can.
+    pub(super) fn answers(&self, id: ServerId) -> bool {
         let server = &self.servers[&id];
+        server.is_reachable()
+            || id == self.primary && server.contact.link.is_open() && server.contact.pulse.is_answering()
+    }
+
+    /// The server of the group that this one follows.
+    fn followed_by(&self, server: &Server) -> Option<ServerId> {
         let (host, port) = server.info.follows.as_ref()?;
-        let named = Address::new(host, *port);
-        let is_loopback = host == "localhost" || named.ip.is_some_and(|ip| ip.is_loopback());
-        let own = (is_loopback && *port == server.address.port).then_some(id);
-        self.find(&named).or_else(|| self.primary_by_stream(server)).or(own)
+        let own = || self.find(&server.address).filter(|_| server.follows_own_loopback());
+        self.find(&Address::new(host, *port)).or_else(|| self.primary_by_stream(server)).or_else(own)
     }
 
     /// The server of the group that writes the stream which a replica receives. The replica may know it by a
@@ -88,121 +83,81 @@ impl Group {
         self.servers.iter().find(|(_, server)| writes(server)).map(|(id, _)| *id)
     }
 
-    /// The source of the group's primary, if that answers and says that it is a replica.
-    fn source_of_primary(&self) -> Option<Source> {
+    pub(super) fn state_of_primary(&self, now: Monotonic) -> Named {
         let primary = self.primary();
-        let is_demoted = primary.info.role == Role::Replica && primary.contact.pulse.is_answering();
-        (is_demoted && primary.contact.link.is_open()).then(|| self.source_of(self.primary))
+        let info = &primary.info;
+        let is_attached = primary.is_linked() || info.is_syncing || info.is_refusing;
+        match self.source_of(self.primary) {
+            _ if !self.answers(self.primary) || self.has_failed(now) => Named::Failed,
+            Source::Listed(id) if id == self.primary => Named::Serves,
+            Source::Listed(id)
+                if is_attached || self.servers[&id].info.streams.contains(&info.streams[0]) =>
+            {
+                Named::Follows(id)
+            }
+            Source::Listed(_) | Source::Unknown => Named::Unlinked,
+            Source::Outside => Named::Standby,
+            Source::Nowhere => Named::Orphaned,
+        }
     }
 
-    /// The server of the group that has become the primary without the sentinels. It continues the primary's
-    /// replication stream, or the primary has begun to copy it.
-    fn followed_primary(&self) -> Option<ServerId> {
-        let Source::Listed(id) = self.source_of_primary()? else { return None };
-        let primary = self.primary();
-        let is_continued = self.servers[&id].info.streams.contains(&primary.info.streams[0]);
-        (is_continued || primary.is_linked() || primary.info.is_syncing).then_some(id)
+    /// Whether the primary is silent, or has restarted and loads its data for too long.
+    pub(super) fn has_failed(&self, now: Monotonic) -> bool {
+        let (primary, reboot_after) = (self.primary(), self.options.reboot_down_after);
+        primary.contact.pulse.silent_since().is_some_and(|since| now - since > self.options.down_after)
+            || !reboot_after.is_zero()
+                && primary.rebooting_since.is_some_and(|since| now - since > reboot_after)
     }
 
-    /// The server that has become the primary without the sentinels, if they may adopt it.
-    pub(super) fn successor(&self, now: Monotonic) -> Option<ServerId> {
-        self.followed_primary().filter(|id| !self.would_wipe_data(*id, now))
+    /// Whether a server keeps data that the primary has lost in a restart.
+    pub(super) fn is_primary_refused(&self) -> bool {
+        self.replicas_and_primary().any(|server| self.refuses_primary(server))
     }
 
-    /// Whether this server is empty and has none of the group's replication IDs, while another one that could be
-    /// promoted has keys.
-    fn would_wipe_data(&self, id: ServerId, now: Monotonic) -> bool {
-        let info = &self.servers[&id].info;
-        let is_continued = info.streams.iter().any(|stream| self.streams.contains(stream));
-        let has_data = |server: &Server| {
-            let is_ours = !server.is_foreign(now) && !self.follows_outside(server);
-            is_ours && server.is_reachable() && server.info.priority > 0 && server.info.keys > 0
-        };
-        let is_empty = info.keys == 0 && !is_continued;
-        is_empty && self.keys != Some(0) && self.replicas().any(|(_, server)| has_data(server))
+    /// Whether a server refuses the data that the primary has or follows, be it at the end of a chain.
+    pub(super) fn refuses_primary(&self, server: &Server) -> bool {
+        let has_source = |id| self.answers(id) && self.source_of(id) == self.source_of(self.primary);
+        server.info.is_refusing && self.find(&server.address).is_some_and(has_source)
     }
 
-    /// Whether the primary gets its data from a primary outside the group.
-    pub(super) fn is_standby(&self) -> bool {
-        self.source_of_primary() == Some(Source::Outside)
-    }
-
-    /// Whether the primary has been a replica for a while although most sentinels name it.
+    /// Whether the primary is a replica although most sentinels name it. News of a failover get their time to arrive,
+    /// unless a refusal would end meanwhile.
     fn is_demoted(&self, context: &Context, now: Monotonic) -> bool {
         let primary = self.primary();
         primary.info.role == Role::Replica
             && primary.has_reported(now)
             && primary.told_at.is_none_or(|told| now - told > ORDER_LASTS)
-            && now - primary.role_since > 4 * context.periods.publish
+            && (now - primary.role_since > 4 * context.periods.publish || self.is_primary_refused())
             && self.is_confirmed_since(primary.role_since)
     }
 
-    /// Whether the primary has lost its role to another server, or has to because a replica has more.
-    pub(super) fn needs_successor(&self, context: &Context, now: Monotonic) -> bool {
-        let has_more =
-            |server: &Server| server.is_reachable() && !has_all_of(&self.primary().info, &server.info);
-        self.is_demoted(context, now)
-            && !self.restores_by_mistake(context)
-            && match self.source_of(self.primary) {
-                Source::Listed(_) => self.followed_primary().is_some(),
-                Source::Nowhere => self.replicas().any(|(_, server)| has_more(server)),
-                Source::Outside | Source::Unknown => false,
+    /// The plan before an election, if there is evidence against a primary that answers.
+    pub(super) fn early_plan(&self, context: &Context, now: Monotonic) -> Option<Plan> {
+        // Without enough votes there is no failover, and clients would only be kept from a primary that serves.
+        let is_refused = self.is_primary_refused() && self.reachable_sentinels() >= self.votes_needed();
+        let faults = context.faults;
+        match self.state_of_primary(now) {
+            Named::Serves if is_refused && faults.believes_any_refusal => Some(Plan::Wait),
+            Named::Serves if is_refused => Some(self.plan(Duration::ZERO, INFO_AGE_MAX, now)),
+            _ if !self.is_demoted(context, now) => None,
+            Named::Orphaned if faults.restores_stale_primary && self.primary().info.keys > 0 => {
+                Some(Plan::Restore)
             }
+            Named::Standby if faults.restores_standby => Some(Plan::Restore),
+            Named::Follows(_) if faults.undoes_role_swap => Some(Plan::Restore),
+            Named::Follows(_) | Named::Orphaned => Some(self.plan(Duration::ZERO, INFO_AGE_MAX, now)),
+            Named::Serves | Named::Failed | Named::Unlinked | Named::Standby => None,
+        }
     }
 
-    /// Gives the primary its role back, if it gets no data from a primary and has all that any replica has.
+    /// Gives the primary its role back. A server that it has followed is demoted like a replaced primary.
     pub(super) fn restore_primary(&mut self, context: &mut Context, now: Monotonic) {
-        let is_missing = self.failover.is_none() && self.is_demoted(context, now);
-        let is_best = || match self.source_of(self.primary) {
-            Source::Nowhere => self.has_lost_nothing(now),
-            Source::Listed(_) => self.keeps_the_only_data(now),
-            Source::Outside | Source::Unknown => false,
-        };
-        let is_due = is_missing && (is_best() || self.restores_by_mistake(context));
-        if is_due && self.tell_to_follow(context, self.primary, None, now) {
+        if let Named::Follows(id) = self.state_of_primary(now) {
+            self.servers.entry(id).and_modify(|server| server.is_replaced = true);
+        }
+        if self.tell_to_follow(context, self.primary, None, now) {
             sometimes!("sentinel: primary gets its role back");
             self.tell(context, Level::Warning, "+restore-master", Subject::Primary, "");
         }
-    }
-
-    /// Whether an injected bug gives the primary its role back.
-    fn restores_by_mistake(&self, context: &Context) -> bool {
-        match self.source_of(self.primary) {
-            Source::Nowhere => context.faults.restores_stale_primary && self.primary().info.keys > 0,
-            Source::Outside => context.faults.restores_standby,
-            Source::Listed(_) => context.faults.undoes_role_swap,
-            Source::Unknown => false,
-        }
-    }
-
-    /// Whether the primary refuses the server that it follows, and all other servers have just said that they are empty.
-    fn keeps_the_only_data(&self, now: Monotonic) -> bool {
-        let is_empty = |server: &Server| {
-            let is_known = server.is_reachable() && server.has_said_within(INFO_AGE_MAX, now);
-            is_known && !server.info.is_loading && server.info.keys == 0
-        };
-        let primary = &self.primary().info;
-        primary.is_refusing && primary.keys > 0 && self.replicas().all(|(_, server)| is_empty(server))
-    }
-
-    /// A replica that is down may have more, unless the primary's process is still the one that took the
-    /// writes.
-    fn has_lost_nothing(&self, now: Monotonic) -> bool {
-        let primary = &self.primary().info;
-        self.replicas().all(|(_, server)| match server.is_reachable() {
-            true => server.has_said_within(INFO_AGE_MAX, now) && has_all_of(primary, &server.info),
-            false => primary.run_id == self.led_by,
-        })
-    }
-}
-
-/// Whether a server evidently has all data of another.
-fn has_all_of(server: &Info, other: &Info) -> bool {
-    let [stream, before] = &server.streams;
-    match &other.streams[0] {
-        _ if other.is_loading => false,
-        theirs if theirs == stream => server.offset >= other.offset,
-        theirs if theirs == before => server.stream_end >= other.offset,
-        _ => other.keys == 0 && other.offset <= 1,
     }
 }

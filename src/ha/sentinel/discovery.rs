@@ -129,7 +129,7 @@ impl Group {
             return;
         }
         self.meet(context, hello, now);
-        self.adopt_epoch(context, hello.epoch);
+        self.adopt_epoch(context, hello.epoch.max(hello.config_epoch));
         self.compare(context, hello, now);
     }
 
@@ -156,7 +156,7 @@ impl Group {
         match context.peers.get_mut(&hello.id) {
             None => context.add_peer(&hello.id, hello.address.clone(), now),
             Some(peer) if peer.address.is_same(&hello.address) => peer.has_lost_address = false,
-            Some(_) => self.move_peer(context, hello, now),
+            Some(_) => self.move_peer(context, hello),
         }
         let is_new = !self.members.contains_key(&hello.id);
         let member = self.members.entry(hello.id.clone()).or_insert_with(|| Member::new(now));
@@ -170,7 +170,7 @@ impl Group {
     }
 
     /// A known sentinel has another address now.
-    fn move_peer(&self, context: &mut Context, hello: &Hello, now: Monotonic) {
+    fn move_peer(&self, context: &mut Context, hello: &Hello) {
         let Some(peer) = context.peers.get_mut(&hello.id) else { return };
         peer.contact.link.close(&mut context.out);
         peer.address = hello.address.clone();
@@ -178,16 +178,19 @@ impl Group {
         sometimes!("sentinel: other sentinel has a new address");
         context.changed();
         self.tell(context, Level::Notice, "+sentinel-address-switch", Subject::Sentinel(&hello.id), "");
-        for id in context.take_address_from_others(hello, now) {
-            self.tell(context, Level::Notice, "+sentinel-invalid-addr", Subject::Sentinel(&id), "");
-        }
     }
 }
 
 impl Peer {
     /// Another sentinel to which there is no connection yet.
     pub(super) fn new(address: Address, now: Monotonic) -> Peer {
-        Peer { address, contact: Contact::new(now), has_lost_address: false }
+        Peer {
+            address,
+            contact: Contact::new(now),
+            has_lost_address: false,
+            answers_as: None,
+            cannot_vote: false,
+        }
     }
 
     fn is_at(&self, address: &Address) -> bool {
@@ -219,20 +222,5 @@ impl Context {
         self.replaced
             .extend(self.peers.iter().find(|(_, peer)| peer.is_at(&address)).map(|(id, _)| id.clone()));
         self.peers.insert(id.to_owned(), Peer::new(address, now));
-    }
-
-    /// Stops asking the sentinels that are listed with the sender's address, since its replies would make them seem
-    /// to be up. They stay listed, since they may run elsewhere. Returns their ids.
-    fn take_address_from_others(&mut self, hello: &Hello, now: Monotonic) -> Vec<String> {
-        let mut ids = Vec::new();
-        for (id, peer) in &mut self.peers {
-            if *id != hello.id && peer.is_at(&hello.address) {
-                peer.contact.link.close(&mut self.out);
-                peer.contact = Contact::new(now);
-                peer.has_lost_address = true;
-                ids.push(id.clone());
-            }
-        }
-        ids
     }
 }

@@ -15,6 +15,7 @@ use super::crash::Moment;
 use super::events::Level;
 use super::group::{Answer, Group, Member, Subject, Vote};
 use super::saves::{Change, NO_CHANGE};
+use super::selection::Named;
 use super::stage::{Failover, Request, Stage};
 
 /// The shortest wait after an election without a winner. It doubles each time, and a random time is added.
@@ -97,8 +98,17 @@ impl Group {
         if self.reachable_sentinels() < self.votes_needed() {
             self.next_attempt = now + REUNION;
             sometimes!("sentinel: too few sentinels for an election");
-        } else if self.has_replica_to_promote() && !self.is_standby() || self.successor(now).is_some() {
+        } else if self.has_server_to_promote(now) {
             self.begin_failover(context, None, now);
+        }
+    }
+
+    /// Whether an election can lead to a primary.
+    pub(super) fn has_server_to_promote(&self, now: Monotonic) -> bool {
+        match self.state_of_primary(now) {
+            Named::Standby => false,
+            Named::Follows(_) | Named::Orphaned => true,
+            _ => self.replicas().any(|(_, server)| server.is_reachable() && server.info.priority > 0),
         }
     }
 

@@ -9,7 +9,7 @@ use super::context::Context;
 use super::effects::Effect;
 use super::events::Level;
 use super::group::{Answer, Group};
-use super::info::{Info, Role};
+use super::info::{Info, Role, is_id};
 use super::json::json;
 use super::link::ServerId;
 use super::report::{Decision, Detail, Details, Report, shown};
@@ -74,7 +74,9 @@ impl Group {
         // A PING may just be under way to a primary that is down for another reason.
         let is_silent =
             |since: Monotonic| primary.info.role != Role::Replica || now - since >= self.options.down_after;
-        let reason = if primary.contact.pulse.silent_since().is_some_and(is_silent) {
+        let reason = if self.is_primary_refused() && !self.has_failed(now) {
+            "has restarted with less data than a replica has".to_owned()
+        } else if primary.contact.pulse.silent_since().is_some_and(is_silent) {
             match primary.contact.link.trouble.trim_end_matches('.') {
                 "" => format!("has not answered since {}", shown(heard_at)),
                 trouble => format!("has not answered since {} ({trouble})", shown(heard_at)),
@@ -301,7 +303,7 @@ impl Group {
         if now - since < NOTICED_WITHIN {
             return;
         }
-        let Some(reason) = self.hindrance(context) else { return };
+        let Some(reason) = self.hindrance(context, now) else { return };
         let text = format!("the primary seems to be down, but there is no failover: {reason}");
         if !self.reports.contains(&text) {
             let details = vec![("sentinels", self.opinions(context, None, now))];
@@ -309,10 +311,10 @@ impl Group {
         }
     }
 
-    fn hindrance(&self, context: &Context) -> Option<String> {
+    fn hindrance(&self, context: &Context, now: Monotonic) -> Option<String> {
         let reachable = self.reachable_sentinels();
         let needed = self.votes_needed();
-        if !self.has_replica_to_promote() {
+        if !self.has_server_to_promote(now) {
             Some("there is no replica that can be promoted".to_owned())
         } else if context.tilt.is_on() {
             Some("this sentinel was stopped for a while, and only watches (TILT mode)".to_owned())
@@ -437,7 +439,7 @@ fn difference(candidate: &Candidate, best: &Candidate) -> String {
 /// How many bytes of the old primary's replication stream the new one lacks. `None` if their data cannot be
 /// compared.
 fn unreplicated(old: &Info, new: &Info) -> Option<u64> {
-    let stream = Some(&new.streams[1]).filter(|stream| stream.bytes().any(|digit| digit != b'0'))?;
+    let stream = Some(&new.streams[1]).filter(|stream| is_id(stream))?;
     if old.streams[0] == *stream {
         return Some(old.offset.saturating_sub(new.stream_end));
     }

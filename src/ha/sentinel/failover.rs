@@ -15,23 +15,19 @@ use std::time::Duration;
 use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
-use super::choice::Standing;
 use super::context::Context;
 use super::crash::Moment;
 use super::events::Level;
 use super::group::{Group, Subject};
 use super::info::Role;
 use super::link::ServerId;
+use super::selection::{GRACE_PERIOD, Named, Plan, Standing};
 use super::stage::{Failover, Stage};
 
 /// How long the selection waits for replies to INFO.
 pub const INFO_WAIT: Duration = Duration::from_millis(500);
 /// How long the selection waits for a primary to which there is a connection again.
 const ANSWER_WAIT: Duration = Duration::from_millis(200);
-/// How long the selection waits for further replicas after one has come back.
-const HEALING: Duration = Duration::from_millis(1500);
-/// How long the selection waits for a better replica than a doubtful one.
-const PATIENCE: Duration = Duration::from_secs(10);
 
 impl Group {
     /// Asks whether a failover is needed, begins one if it is, and continues the one in progress.
@@ -112,51 +108,37 @@ impl Group {
                 None => self.abort(context, "-failover-abort-no-good-slave", now),
             };
         }
-        // A replica that is silent, but not down yet, may have writes that a restarted one lacks.
-        let awaits_silent = |id| is_missing && now - since < PATIENCE && self.servers[&id].has_restarted();
-        let successor = self.successor(now);
         // Roles may have changed again since an earlier reply.
-        if successor.is_some_and(|id| is_late(self.servers[&id].said_at) || is_late(self.primary().said_at)) {
-            if now - since >= PATIENCE {
-                self.abort(context, "-failover-abort-no-good-slave", now);
-            }
-            return;
-        }
-        if let Some(id) = successor.or_else(|| self.already_promoted(now)) {
-            if awaits_silent(id) {
-                return;
-            }
-            sometimes!("sentinel: adopts a server that is promoted already");
-            return self.select_replica(context, id, now);
-        }
-        if self.is_standby() {
-            return self.abort(context, "-failover-abort-no-good-slave", now);
-        }
-        let best = self.candidates(now).into_iter().next();
-        if best.as_ref().is_some_and(|best| self.is_needless(best.id, now)) {
-            return self.abort(context, "-failover-abort-master-is-back", now);
-        }
-        // Another one may come back only if there is one that is not here.
-        let is_complete = self.replicas().all(|(_, server)| server.is_reachable());
-        let is_patient = now - since < PATIENCE && !is_complete;
-        sometimes!(
-            "sentinel: best replica is doubtful",
-            best.as_ref().is_some_and(|best| matches!(best.standing, Standing::Doubtful(_)))
-        );
-        sometimes!(
-            "sentinel: no replica may be promoted",
-            best.as_ref().is_none_or(|best| matches!(best.standing, Standing::Excluded(_)))
-        );
-        sometimes!("sentinel: selection waits for returning replicas", !is_complete && self.is_healing(now));
-        match best.map(|best| (best.id, best.standing)) {
-            _ if now - since < PATIENCE && (is_missing || !is_complete) && self.is_healing(now) => {}
-            Some((id, Standing::Good | Standing::Doubtful(_))) if awaits_silent(id) => {}
-            Some((id, Standing::Good)) => self.select_replica(context, id, now),
+        let is_outdated = |id| is_late(self.servers[&id].said_at) || is_late(self.primary().said_at);
+        let plan = match self.state_of_primary(now) {
+            Named::Follows(id) if is_outdated(id) && now - since < GRACE_PERIOD => return,
+            Named::Follows(id) if is_outdated(id) => Plan::GiveUp,
+            _ => self.plan(now - since, now - since, now),
+        };
+        self.follow_plan(context, plan, epoch, now);
+    }
+
+    fn follow_plan(&mut self, context: &mut Context, plan: Plan, epoch: u64, now: Monotonic) {
+        let has_good = self.candidates(now).first().is_some_and(|best| best.standing == Standing::Good);
+        let is_adopted = matches!(plan, Plan::Promote(id) if self.servers[&id].info.role == Role::Primary);
+        sometimes!("sentinel: adopts a server that is promoted already", is_adopted);
+        sometimes!("sentinel: best replica is doubtful", !has_good && matches!(plan, Plan::Promote(_)));
+        sometimes!("sentinel: no replica may be promoted", plan == Plan::GiveUp);
+        sometimes!("sentinel: selection waits for returning replicas", plan == Plan::Wait);
+        match plan {
+            Plan::Keep => self.abort(context, "-failover-abort-master-is-back", now),
+            Plan::Wait if has_good => {}
             // The leader of a later epoch may have promoted a better one meanwhile.
-            _ if self.vote.epoch > epoch => self.abort(context, "-failover-abort-later-epoch", now),
-            Some((id, Standing::Doubtful(_))) if !is_patient => self.select_replica(context, id, now),
-            _ if is_patient => self.explain_no_choice(context, now),
-            _ => self.abort(context, "-failover-abort-no-good-slave", now),
+            _ if self.vote.epoch > epoch && !has_good && !is_adopted => {
+                self.abort(context, "-failover-abort-later-epoch", now)
+            }
+            Plan::Wait => self.explain_no_choice(context, now),
+            Plan::GiveUp => self.abort(context, "-failover-abort-no-good-slave", now),
+            Plan::Promote(id) => self.select_replica(context, id, now),
+            Plan::Restore => {
+                self.restore_primary(context, now);
+                self.retry_later(context, now);
+            }
         }
     }
 
@@ -166,13 +148,8 @@ impl Group {
         let primary = self.primary();
         let replica = &self.servers[&id];
         let is_recent =
-            self.config_epoch > 0 && primary.is_reachable() && now - primary.role_since < PATIENCE;
+            self.config_epoch > 0 && primary.is_reachable() && now - primary.role_since < GRACE_PERIOD;
         is_recent && replica.info.role == Role::Replica && !replica.follows(&primary.address)
-    }
-
-    /// Whether a replica has just come back. If a partition has ended, better ones may follow in a moment.
-    fn is_healing(&self, now: Monotonic) -> bool {
-        self.replicas().any(|(_, server)| server.back_at.is_some_and(|at| now - at < HEALING))
     }
 
     fn select_replica(&mut self, context: &mut Context, id: ServerId, now: Monotonic) {
@@ -245,6 +222,7 @@ impl Group {
         now: Monotonic,
     ) {
         debug_assert_ne!(to, self.primary, "a switch is to another server");
+        debug_assert!(epoch >= self.config_epoch, "the epoch of a configuration never falls");
         self.explain_switch(context, to, epoch, now);
         let by_name = context.settings.announce_hostnames;
         let place = |group: &Group| {

@@ -57,6 +57,7 @@ impl Group {
         let is_ours =
             |address: &Address| self.replicas_and_primary().any(|server| server.address.is_same(address));
         primary.is_some_and(|primary| !is_ours(&primary))
+            && (server.is_linked() || !server.follows_own_loopback())
     }
 
     fn forget_replica(&mut self, context: &mut Context, id: ServerId) {

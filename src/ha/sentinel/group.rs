@@ -1,7 +1,6 @@
 //! A group: a primary and its replicas, watched under one name.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -13,7 +12,7 @@ use super::effects::Effect;
 use super::events::{Event, Level};
 use super::fence::Fence;
 use super::hello::Hello;
-use super::info::Role;
+use super::info::{Role, is_id};
 use super::link::ServerId;
 use super::periods::Periods;
 use super::report::Reports;
@@ -109,8 +108,8 @@ pub struct Member {
     pub(super) asked_at: Option<Monotonic>,
     /// When it was asked for its primary, if it then named the one of this group.
     pub(super) confirmed_at: Option<Monotonic>,
-    /// The IP address and port from which its answer and its confirmation came.
-    pub(super) source: Option<SocketAddr>,
+    /// The id of the sentinel from which its answer and its confirmation came, or else its IP address and port.
+    pub(super) source: Option<String>,
 }
 
 /// Another sentinel names a primary that this one does not know.
@@ -301,7 +300,7 @@ impl Group {
 
     /// Remembers the replication IDs of the primary.
     pub(super) fn remember_streams(&mut self, streams: &[String; 2]) {
-        for id in streams.iter().rev().filter(|id| id.bytes().any(|digit| digit != b'0')) {
+        for id in streams.iter().rev().filter(|id| is_id(id)) {
             self.streams.retain(|known| known != id);
             self.streams.insert(0, id.clone());
         }
@@ -331,11 +330,6 @@ impl Group {
     /// Whether this many sentinels are a majority of all that are known.
     pub(super) fn is_majority(&self, sentinels: usize) -> bool {
         2 * sentinels > self.members.len() + 1
-    }
-
-    /// Whether there may be a replica that a failover can promote.
-    pub(super) fn has_replica_to_promote(&self) -> bool {
-        self.replicas().any(|(_, server)| server.is_reachable() && server.info.priority > 0)
     }
 
     /// The number of sentinels that are up, with this one.

@@ -5,20 +5,16 @@ use std::time::Duration;
 use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 
-use super::choice::{Candidate, Standing};
 use super::contact::PENDING_MAX;
 use super::context::Context;
 use super::events::Level;
 use super::group::{Group, Subject};
 use super::info::Role;
 use super::link::{Question, ServerId};
-use super::server::Server;
+use super::selection::Plan;
 
 /// An answer of another sentinel counts for this many ask periods.
 const ANSWER_PERIODS: u32 = 5;
-
-/// While the primary is refused, replicas are asked every second.
-const REPLY_AGE_MAX: Duration = Duration::from_secs(2);
 
 impl Group {
     /// Decides which servers and sentinels this sentinel considers down.
@@ -64,62 +60,14 @@ impl Group {
         let server = &self.servers[&id];
         let down_after = self.options.down_after;
         let is_silent = is_silent(context, server.contact.pulse.silent_since(), down_after, now);
-        let is_primary = id == self.primary;
+        if is_silent || id != self.primary {
+            return is_silent;
+        }
         // A primary that has become a replica, by hand or by its file, will not accept writes.
         let demoted_after = down_after + 2 * context.periods.info;
-        let is_demoted =
-            is_primary && server.info.role == Role::Replica && now - server.role_since > demoted_after;
-        let reboot_after = self.options.reboot_down_after;
-        let is_rebooting = is_primary
-            && !reboot_after.is_zero()
-            && server.rebooting_since.is_some_and(|since| now - since > reboot_after);
-        let is_outdated = is_primary && (self.has_lost_its_data(now) || self.needs_successor(context, now));
-        let is_misjudged = is_primary && context.faults.believes_any_refusal && self.is_primary_refused();
-        is_silent || is_demoted || is_rebooting || is_outdated || is_misjudged
-    }
-
-    /// Whether a replica refuses to follow the primary, because that has restarted without its data.
-    pub(super) fn is_primary_refused(&self) -> bool {
-        self.replicas().any(|(_, server)| self.refuses_primary(server))
-    }
-
-    fn refuses_primary(&self, server: &Server) -> bool {
-        server.is_reachable() && server.info.is_refusing && server.follows(&self.primary().address)
-    }
-
-    /// Whether a replica refuses the primary, or has the data of one that does and is not about to copy the primary.
-    fn keeps_lost_data(&self, server: &Server) -> bool {
-        let stream = &server.info.streams[0];
-        let is_chained = server.info.role == Role::Replica && !server.follows(&self.primary().address);
-        let has_the_same = |other: &Server| self.refuses_primary(other) && other.info.streams[0] == *stream;
-        self.refuses_primary(server) || is_chained && self.replicas().any(|(_, other)| has_the_same(other))
-    }
-
-    /// Whether the primary answers and is refused, but this replica has not kept the data. The replica may have
-    /// returned and copied the primary since the election.
-    pub(super) fn is_needless(&self, replica: ServerId, now: Monotonic) -> bool {
-        let primary = self.primary();
-        let answers = primary.contact.link.is_open() && primary.contact.pulse.is_answering();
-        let is_silent =
-            primary.contact.pulse.silent_since().is_some_and(|since| now - since >= self.options.down_after);
-        let serves = answers && !is_silent && primary.info.role == Role::Primary;
-        serves && self.is_primary_refused() && !self.keeps_lost_data(&self.servers[&replica])
-    }
-
-    /// Whether a failover would save data that the primary has lost. The primary answers, so a failover to
-    /// any other replica would only lose writes.
-    fn has_lost_its_data(&self, now: Monotonic) -> bool {
-        let saves_data = |best: &Candidate| {
-            !matches!(best.standing, Standing::Excluded(_)) && self.keeps_lost_data(&self.servers[&best.id])
-        };
-        // Another replica may have copied the primary since its last reply.
-        let age_max = REPLY_AGE_MAX.min(now - self.primary().role_since);
-        let is_known = |server: &Server| !server.is_reachable() || server.has_said_within(age_max, now);
-        // Without enough votes there is no failover, and clients would only be kept from a primary that serves.
-        self.is_primary_refused()
-            && self.reachable_sentinels() >= self.votes_needed()
-            && self.replicas().all(|(_, server)| is_known(server))
-            && self.candidates(now).first().is_some_and(saves_data)
+        server.info.role == Role::Replica && now - server.role_since > demoted_after
+            || self.has_failed(now)
+            || matches!(self.early_plan(context, now), Some(Plan::Promote(_) | Plan::Wait))
     }
 
     fn check_sentinels_down(&mut self, context: &mut Context, now: Monotonic) {

@@ -11,6 +11,10 @@ pub const HELLO_CHANNEL: &[u8] = b"__sentinel__:hello";
 
 /// What a primary publishes there while it waits for a failover, before it shuts down.
 pub const SHUTDOWN: &[u8] = b"shutdown";
+/// What a replica publishes there when it begins to refuse its primary.
+pub const REFUSAL: &[u8] = b"refusal";
+/// The library name by which a server knows a sentinel that acts on a refusal.
+pub const LIBRARY_NAME: &[u8] = b"seawall-sentinel";
 /// The length of a sentinel's id.
 pub const ID_DIGITS: usize = 40;
 /// The longest name in the DNS.

@@ -143,6 +143,11 @@ impl Info {
     }
 }
 
+/// INFO shows zeros where there is no replication ID.
+pub(super) fn is_id(text: &str) -> bool {
+    text.bytes().any(|digit| digit != b'0')
+}
+
 /// `keys=2,expires=0,avg_ttl=0`
 fn count_of_keys(value: &str) -> u64 {
     let count = value.strip_prefix("keys=").and_then(|rest| rest.split(',').next());

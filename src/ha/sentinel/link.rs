@@ -40,8 +40,10 @@ pub enum Question {
     Login,
     /// PING, and when it was sent.
     Ping(Monotonic),
-    /// PUBLISH of a hello message through a server. It waits while writes are paused there.
+    /// PUBLISH of a hello message. At a server it waits while writes are paused.
     Hello,
+    /// SENTINEL MYID
+    Id,
     /// INFO
     Info,
     /// SENTINEL IS-MASTER-DOWN-BY-ADDR for a primary of this group.

@@ -16,7 +16,7 @@
 //! | `busy` | ends scripts that keep servers from answering |
 //! | `discovery`, `configuration` | new servers and sentinels; which configuration is valid |
 //! | `health`, `tilt` | which instances are down; whether this sentinel can tell |
-//! | `election`, `choice` | votes; the replica to promote |
+//! | `election`, `choice`, `selection` | votes; the candidates; which of them is to be the primary |
 //! | `stage`, `failover`, `reconfiguring`, `orders` | the stages of a failover, and what is done in each |
 //! | `manual`, `fence` | failovers that an operator requests; delays writes that would be lost |
 //! | `risks`, `warnings` | reports what would prevent a failover |
@@ -66,6 +66,7 @@ mod reconfiguring;
 mod released;
 mod repair;
 mod replies;
+mod selection;
 mod stage;
 mod state;
 #[cfg(test)]

@@ -11,6 +11,7 @@ use super::group::{Group, Subject};
 use super::info::Role;
 use super::link::ServerId;
 use super::orders::ORDER_LASTS;
+use super::selection::Plan;
 use super::server::Server;
 
 /// An older reply of the primary to INFO does not show that it is one. Operators swap roles by hand.
@@ -20,13 +21,16 @@ impl Group {
     /// Tells servers to follow the primary that do something else.
     pub(super) fn repair(&mut self, context: &mut Context, now: Monotonic) {
         self.ask_if_in_doubt(context, now);
-        self.restore_primary(context, now);
+        // This changes no configuration, so it needs no election.
+        if self.failover.is_none() && self.early_plan(context, now) == Some(Plan::Restore) {
+            self.restore_primary(context, now);
+        }
         let primary = self.primary();
         let is_sound = primary.is_reachable()
             && primary.info.role == Role::Primary
             && primary.has_reported(now)
             && primary.has_said_within(INFO_AGE_MAX, now);
-        if !is_sound || self.is_primary_fenced() {
+        if !is_sound || self.is_primary_fenced() || self.is_primary_refused() {
             return;
         }
         for id in self.replica_ids() {
@@ -81,7 +85,6 @@ impl Group {
         // A replica that is told to follow an empty primary copies it, and then no failover saves the data.
         !server.follows(&self.primary().address)
             && !self.may_soon_be_refused(now)
-            && !self.is_primary_refused()
             && now - server.follows_since > patience
             && self.is_certain_since(context, server.follows_since)
     }

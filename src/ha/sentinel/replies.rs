@@ -1,11 +1,10 @@
 //! Replies of servers and other sentinels: each goes to the handler of the request that it answers.
 
-use std::net::SocketAddr;
-
 use seawall_base::protocol::client::Value;
 use seawall_base::time::Monotonic;
 
 use super::Sentinel;
+use super::contact::Contact;
 use super::context::Context;
 use super::events::Level;
 use super::group::{Answer, Group, Subject, Vote};
@@ -24,9 +23,13 @@ impl Sentinel {
             group.tell(&mut self.context, Level::Warning, "-auth-refused", Subject::Sentinel(id), &error);
         }
         let Some(peer) = self.context.peers.get_mut(id) else { return };
-        let source = peer.address.ip.map(|ip| SocketAddr::new(ip, peer.address.port));
+        let source = peer.answers_as.clone().or_else(|| Some(peer.address.with_port(false)));
         match question {
             Some(Question::Ping(sent)) => peer.contact.on_pong(sent, &value, now),
+            Some(Question::Id) => {
+                peer.answers_as = value.as_bytes().map(|id| String::from_utf8_lossy(id).into())
+            }
+            Some(Question::Hello) => peer.cannot_vote = value.as_integer() == Some(0),
             Some(Question::IsDown(name)) => {
                 let answer = parse_answer(&value, now);
                 if let (Some(group), Some(answer)) = (self.groups.get_mut(&name), answer) {
@@ -43,19 +46,35 @@ impl Sentinel {
             }
             _ => {}
         }
+        self.check_identity(id, now);
+    }
+
+    /// Stops asking at an address at which another known sentinel answers, whose replies would make this one seem to be
+    /// up. It stays listed, since it may run elsewhere.
+    fn check_identity(&mut self, id: &str, now: Monotonic) {
+        let context = &mut self.context;
+        let is_other =
+            |other: &String| other != id && (*other == context.id || context.peers.contains_key(other));
+        let is_taken = context.peers.get(id).and_then(|peer| peer.answers_as.as_ref()).is_some_and(is_other);
+        let Some(peer) = context.peers.get_mut(id).filter(|_| is_taken) else { return };
+        peer.contact.link.close(&mut context.out);
+        (peer.contact, peer.answers_as, peer.has_lost_address) = (Contact::new(now), None, true);
+        if let Some(group) = self.groups.values().find(|group| group.has_member(id)) {
+            group.tell(context, Level::Notice, "+sentinel-invalid-addr", Subject::Sentinel(id), "");
+        }
     }
 }
 
 impl Group {
-    /// Forgets what has come from this address under another id. Several entries can lead to one sentinel, by old
+    /// Forgets what has come from this sentinel under another id. Several entries can lead to one sentinel, by old
     /// addresses or by host names, and it must count once.
-    fn note_source(&mut self, id: &str, source: Option<SocketAddr>) {
+    fn note_source(&mut self, id: &str, source: Option<String>) {
         for (other, member) in &mut self.members {
             let has_moved = other == id && member.source != source;
             let is_double = other != id && member.source == source;
             if has_moved || is_double {
                 (member.answer, member.confirmed_at) = (None, None);
-                member.source = source.filter(|_| has_moved);
+                member.source = source.clone().filter(|_| has_moved);
             }
         }
     }

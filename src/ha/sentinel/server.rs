@@ -1,5 +1,6 @@
 //! What a sentinel knows of a server.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use seawall_base::time::Monotonic;
@@ -159,6 +160,13 @@ impl Server {
     pub(super) fn follows(&self, primary: &Address) -> bool {
         let named = self.info.follows.as_ref().map(|(host, port)| Address::new(host, *port));
         self.info.role == Role::Replica && named.is_some_and(|named| named.is_same(primary))
+    }
+
+    /// Pods often start as replicas of their own loopback address.
+    pub(super) fn follows_own_loopback(&self) -> bool {
+        let is_loopback =
+            |host: &str| host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
+        self.info.follows.as_ref().is_some_and(|(host, port)| *port == self.address.port && is_loopback(host))
     }
 
     /// Whether its link to its primary is up.

@@ -17,7 +17,7 @@ use super::effects::Effect;
 use super::events::Level;
 use super::faults::SentinelFaults;
 use super::group::Group;
-use super::hello::{Hello, SHUTDOWN};
+use super::hello::{Hello, REFUSAL, SHUTDOWN};
 use super::link::{ConnectionId, Owner, ServerId};
 use super::scripts::Action;
 use super::settings::Settings;
@@ -237,7 +237,7 @@ impl Sentinel {
         if is_foreign {
             server.foreign_at = Some(now);
         }
-        if message == SHUTDOWN {
+        if message == SHUTDOWN || message == REFUSAL {
             // Any client could have sent it. INFO shows whether it is true.
             server.asked_at = None;
         }

@@ -8,7 +8,7 @@ use seawall_base::time::Monotonic;
 use super::contact::{Contact, PENDING_MAX, Target};
 use super::context::Context;
 use super::group::Group;
-use super::hello::{HELLO_CHANNEL, Hello};
+use super::hello::{HELLO_CHANNEL, Hello, LIBRARY_NAME};
 use super::info::Role;
 use super::link::{Owner, Question, ServerId};
 use super::stage::{Failover, Stage};
@@ -143,7 +143,7 @@ impl Group {
             let words = [b"PUBLISH".to_vec(), HELLO_CHANNEL.to_vec(), self.hello(context, &ip.to_string())];
             let Some(peer) = context.peers.get_mut(id) else { continue };
             if peer.contact.link.pending() < PENDING_MAX {
-                peer.contact.link.ask(&mut context.out, &words, Question::Anything);
+                peer.contact.link.ask(&mut context.out, &words, Question::Hello);
             }
         }
     }
@@ -161,6 +161,8 @@ impl Group {
         let purpose = if is_for_hellos { "pubsub" } else { "cmd" };
         let name = format!("sentinel-{}-{purpose}", &context.id[..8.min(context.id.len())]).into_bytes();
         let name = [self.command("CLIENT"), b"SETNAME".to_vec(), name];
+        let library =
+            [self.command("CLIENT"), b"SETINFO".to_vec(), b"LIB-NAME".to_vec(), LIBRARY_NAME.to_vec()];
         let subscribe = [self.command("SUBSCRIBE"), HELLO_CHANNEL.to_vec()];
         let Some(server) = self.servers.get_mut(&id) else { return };
         let link = if is_for_hellos { &mut server.hellos } else { &mut server.contact.link };
@@ -172,6 +174,7 @@ impl Group {
             link.ask(&mut context.out, &subscribe, Question::Anything);
             server.heard_at = now;
         } else {
+            link.ask(&mut context.out, &library, Question::Anything);
             // Its state may have changed while there was no connection.
             server.asked_at = None;
             server.contact.pulse.pinged_at = None;
@@ -217,6 +220,7 @@ impl Context {
         }
         let name = format!("sentinel-{}-cmd", &self.id[..8.min(self.id.len())]);
         link.ask(&mut self.out, &["CLIENT", "SETNAME", &name], Question::Anything);
+        link.ask(&mut self.out, &["SENTINEL", "MYID"], Question::Id);
         peer.contact.pulse.pinged_at = None;
     }
 }

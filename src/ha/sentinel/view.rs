@@ -206,6 +206,12 @@ impl Peer {
         &self.address
     }
 
+    /// Whether it says that it cannot save a vote.
+    #[doc(hidden)]
+    pub fn cannot_vote(&self) -> bool {
+        self.cannot_vote
+    }
+
     /// The connection to it.
     pub fn contact(&self) -> &Contact {
         &self.contact

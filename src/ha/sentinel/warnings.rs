@@ -5,12 +5,12 @@ use std::time::Duration;
 use seawall_base::time::Monotonic;
 
 use super::address::Address;
-use super::choice::Standing;
 use super::context::Context;
 use super::discovery::SENTINELS_MAX;
 use super::events::Level;
 use super::group::{Group, Subject};
 use super::risks::Risk;
+use super::selection::{Named, Standing};
 
 /// How often a group is examined.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -52,7 +52,7 @@ impl Group {
         let (host, port) = self.primary().info.follows.clone().unwrap_or_default();
         let source =
             format!("#it follows {host} {port}, so no replica is promoted. Monitor that server instead");
-        self.report(context, Risk::Standby, self.is_standby(), &source, now);
+        self.report(context, Risk::Standby, self.state_of_primary(now) == Named::Standby, &source, now);
         let refusal =
             "#a replica keeps data that the primary has lost. SENTINEL FAILOVER NAME TO promotes it";
         self.report(context, Risk::RefusedResync, self.is_primary_refused(), refusal, now);
@@ -68,7 +68,9 @@ impl Group {
     }
 
     fn report(&mut self, context: &mut Context, risk: Risk, exists: bool, details: &str, now: Monotonic) {
-        let patience = PATIENCE.max(self.options.down_after);
+        // A refusal lasts only seconds.
+        let patience =
+            if risk == Risk::RefusedResync { 3 * PERIOD } else { PATIENCE.max(self.options.down_after) };
         if let Some(event) = self.risks.note(risk, exists, patience, now) {
             let details = if exists { details } else { "" };
             self.tell(context, Level::Warning, event, Subject::Primary, details);

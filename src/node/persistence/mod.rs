@@ -21,7 +21,8 @@
 //! | `history` | removes replaced files of the AOF when they are old enough |
 //! | `backup` | BACKUP |
 //! | `group` | the AOF as the log of a group |
-//! | `owned`, `fingerprint` | know which files belong to this node |
+//! | `replaced` | keeps data that a full resync replaces |
+//! | `owned`, `last_save`, `fingerprint` | know which files belong to this node |
 //! | `files`, `pace` | paths and errors; delays for tests |
 
 pub(super) mod aof;
@@ -34,6 +35,7 @@ mod form;
 pub(super) mod group;
 mod held;
 mod history;
+mod last_save;
 mod load;
 mod load_aof;
 mod owned;
@@ -42,6 +44,7 @@ mod places;
 mod portion;
 mod preload;
 mod reload;
+mod replaced;
 mod replay;
 mod rewrite;
 mod save;
@@ -56,10 +59,12 @@ pub(super) use aof_writer::AofWriter;
 pub(super) use behind::Behind;
 pub(super) use files::{directory_of, read_manifest};
 pub(super) use history::expire_history;
+pub(super) use last_save::record_last_save;
 pub(super) use load::{Intake, load_rdb};
 pub(super) use load_aof::load_aof;
 pub(super) use pace::Pace;
 pub(super) use reload::reload;
+pub(super) use replaced::keep_replaced;
 pub(super) use rewrite::leave_if_off;
 pub(super) use save::{end as end_snapshot, keeps_from_saving, remove_temporary, save, write_parts};
 pub(super) use snapshot::Snapshot;

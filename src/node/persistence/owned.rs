@@ -32,6 +32,12 @@ struct Home<R: Runtime> {
     note: Option<R::File>,
 }
 
+/// The record of the last save, until `last_save.rs` writes it.
+pub(super) struct LastSave {
+    pub path: PathBuf,
+    pub text: String,
+}
+
 /// The files that belong to this node.
 pub(crate) struct Owned<R: Runtime> {
     /// The path of the protected RDB file. If CONFIG SET names another file later, that may be replaced,
@@ -48,6 +54,7 @@ pub(crate) struct Owned<R: Runtime> {
     /// Whether a foreign RDB file was renamed. That is done only once, because otherwise two servers with the
     /// same file name would fill the disk.
     has_moved: bool,
+    pub(super) last_save: Option<LastSave>,
 }
 
 impl<R: Runtime> Default for Owned<R> {
@@ -59,6 +66,7 @@ impl<R: Runtime> Default for Owned<R> {
             home: None,
             reported: None,
             has_moved: false,
+            last_save: None,
         }
     }
 }

@@ -108,7 +108,9 @@ async fn write<R: Runtime>(shared: &Rc<Shared<R>>, head: &SaveHead) -> io::Resul
         return Err(e);
     }
     sometimes!("rdb: file is renamed, and its name not synced yet");
-    R::sync_directory(directory_of(&path)).await
+    R::sync_directory(directory_of(&path)).await?;
+    super::last_save::note(shared, &path);
+    Ok(())
 }
 
 /// Writes the new file, then replaces the old one with it.

@@ -202,6 +202,9 @@ async fn load_dump<R: Runtime>(shared: &Rc<Shared<R>>, found: &load::Found<R>) -
     shared.engine.borrow_mut().replication.origin = None;
     load::load(shared, found).await?;
     shared.engine.borrow_mut().end_dump_load();
+    if super::last_save::is_own(shared) {
+        shared.engine.borrow_mut().note_own_file_loaded(R::now());
+    }
     Ok(())
 }
 

@@ -14,6 +14,7 @@ pub(crate) mod tasks;
 
 use std::io;
 use std::rc::Rc;
+use std::time::Duration;
 
 use seawall_base::saves::{Change, Saves};
 use seawall_engine::{Engine, random_id};
@@ -46,6 +47,7 @@ pub(super) fn load<R: Runtime>(engine: &mut Engine, faults: SentinelFaults) -> i
 
 /// Ticks until the node ends.
 pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
+    R::spawn(watch_disk(shared.clone()));
     loop {
         with(&shared, |sentinel, now| sentinel.tick(now));
         let at = next_tick(&shared);
@@ -53,6 +55,18 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
             biased;
             () = wait_for_earlier_tick(&shared, at) => {}
             () = R::sleep_until(at) => {}
+        }
+    }
+}
+
+/// Tries a save when the disk begins to look unfit for one. Otherwise the first vote would show it, which is too late.
+async fn watch_disk<R: Runtime>(shared: Rc<Shared<R>>) {
+    let mut seemed_writable = true;
+    loop {
+        R::sleep(Duration::from_secs(1)).await;
+        let seems_writable = saving::seems_writable::<R>(&saving::file(&shared.engine.borrow()));
+        if std::mem::replace(&mut seemed_writable, seems_writable) && !seems_writable {
+            with(&shared, |sentinel, _| _ = sentinel.request_save());
         }
     }
 }

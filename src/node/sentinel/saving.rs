@@ -52,3 +52,10 @@ pub(super) async fn save<R: Runtime>(shared: &Shared<R>) -> Result<(), String> {
         replaced => replaced.map_err(|e| e.to_string()),
     }
 }
+
+/// Whether the file may be written, and a second one fits beside it. It writes nothing.
+pub(super) fn seems_writable<R: Runtime>(path: &Path) -> bool {
+    let has_room =
+        |free| R::open(path, OpenMode::Read).and_then(|file| file.length()).is_ok_and(|bytes| bytes < free);
+    R::is_writable(path) && R::free_bytes(crate::persistence::directory_of(path)).is_none_or(has_room)
+}

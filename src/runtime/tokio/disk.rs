@@ -65,6 +65,12 @@ impl File for DiskFile {
         self.append.metadata().map(|m| m.len())
     }
 
+    fn modified(&self) -> Option<crate::UnixTime> {
+        let since =
+            self.append.metadata().ok()?.modified().ok()?.duration_since(std::time::UNIX_EPOCH).ok()?;
+        since.as_micros().try_into().ok().map(crate::UnixTime)
+    }
+
     fn set_length(&self, length: u64) -> io::Result<()> {
         self.append.set_len(length)
     }

@@ -228,6 +228,10 @@ impl Runtime for Tokio {
         disk::create_directory(path)
     }
 
+    fn is_writable(path: &Path) -> bool {
+        nix::unistd::access(path, nix::unistd::AccessFlags::W_OK).is_ok()
+    }
+
     fn free_bytes(directory: &Path) -> Option<u64> {
         disk::free_bytes(directory)
     }

@@ -10,7 +10,9 @@ use crate::deployment::Number;
 use crate::invariant::rule::{Checked, Rule};
 use crate::invariant::scene::{Ack, Role, Scene};
 
-/// A replica that connects within 10 s of the primary's start refuses its snapshot, until 60 s after that start.
+/// With sentinels, a refusal lasts 8 s.
+const WITH_SENTINELS: Duration = millis(7500);
+/// In a cluster, a replica that connects within 10 s of the primary's start refuses its snapshot, until 60 s after that start.
 const BEGINS_WITHIN: Duration = millis(9500);
 const LASTS: Duration = millis(59_000);
 
@@ -73,10 +75,12 @@ impl EmptyPrimary {
         heir.has_refused |= role.is_refusing;
         let Heir { primary, life, started, id, has_refused } = *heir;
         let (age, limit) = (scene.ago(started), if has_refused { LASTS } else { BEGINS_WITHIN });
+        let limit = if role.shard.is_some() { limit } else { WITH_SENTINELS };
         let is_same = scene.servers[primary].role.is_some_and(|theirs| theirs.life == life);
         // The last commands of the old process may have deleted the keys.
         if age > scene.conditions.at_least(limit)
             || !is_same
+            || role.is_unwatched && !has_refused
             || role.id == id && !role.has_keys && role.is_settled
         {
             self.heirs.remove(&node);

@@ -46,6 +46,7 @@ fn role(upstream: Option<Number>, shard: Option<Shard>) -> Role {
         is_linked: upstream.is_some(),
         is_settled: true,
         is_refusing: false,
+        is_unwatched: false,
         has_keys: true,
         has_loaded: false,
         is_paused: false,
@@ -253,8 +254,11 @@ fn a_silent_link_is_given_up() {
 
 #[test]
 fn a_replica_keeps_its_data_from_an_empty_primary() {
-    for (is_refusing, times) in [(false, [9600, 9400]), (true, [60_000, 58_000])] {
+    let cases = [(false, true, [7600, 7400]), (true, false, [9600, 9400]), (true, true, [60_000, 58_000])];
+    for (is_in_cluster, is_refusing, times) in cases {
         bound(Rule::EmptyPrimary, Stage::replicated, times, |stage, time_ms| {
+            let shard = Stage::cluster().scene.role(0).and_then(|role| role.shard).filter(|_| is_in_cluster);
+            stage.change(1, |role| role.shard = shard.map(|shard| Shard { has_slots: false, ..shard }));
             stage.restart(0, |role| (role.id, role.has_keys) = (stream(7), false));
             stage.change(1, |role| (role.is_linked, role.is_refusing) = (false, is_refusing));
             stage.pass(time_ms);

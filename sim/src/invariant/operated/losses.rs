@@ -5,10 +5,10 @@
 //!
 //! The documented behaviour allows three exceptions:
 //!
-//! - A primary that starts with older data keeps its role, as in Redis. That is also how a backup is restored.
-//! - A primary that starts empty may be replaced by a replica with the earlier data (P15). What it has accepted
-//!   since its start is lost then.
-//! - The earlier data are saved only if the best replica has them. One that has copied the empty primary is better.
+//! - A primary that starts with an older AOF, or a file that is not its last save, keeps its role, as in Redis.
+//! - A primary that starts empty or with its last save may be replaced by a replica with more (P15). What it has
+//!   accepted since its start is lost then.
+//! - In a cluster, a replica that has copied the empty primary prevents that.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -139,8 +139,10 @@ impl Losses {
 
     fn compare_with_all(&mut self, topology: &dyn Watched, primary: Number, how: Rise) {
         let (record, own) = (topology.record(), self.processes[&primary]);
+        let has_own_file =
+            record.shared.deployment.inspect(primary, |it| it.own_start(Default::default()).has_own_file);
         let is_allowed = match how {
-            Rise::Started if has_lost_all(record, primary, own.started_at) => {
+            Rise::Started if has_own_file == Some(true) || has_lost_all(record, primary, own.started_at) => {
                 self.empty_starts.push(own.started_at);
                 false
             }
@@ -199,13 +201,14 @@ impl Stake {
             && excuse().inspect(|reason| decline(KEPT.name, reason)).is_none()
     }
 
-    /// Whether a replica other than the holder has the primary's data.
+    /// Whether, in a cluster, a replica other than the holder has the primary's data.
     fn is_copied(&self, record: &Record) -> bool {
         let deployment = &record.shared.deployment;
         let stream = |node| deployment.look(node).map(|look| look.id());
         let mut others =
             deployment.members().into_iter().filter(|node| ![self.holder.0, self.primary.0].contains(node));
-        others.any(|node| stream(node) == stream(self.primary.0))
+        deployment.inspect(self.primary.0, |engine| engine.cluster.is_some()) == Some(true)
+            && others.any(|node| stream(node) == stream(self.primary.0))
     }
 
     fn check(&self, topology: &dyn Watched) -> Result<(), String> {

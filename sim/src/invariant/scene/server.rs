@@ -54,6 +54,8 @@ pub(in crate::invariant) struct Role {
     /// Whether its data belong to its replication offset.
     pub is_settled: bool,
     pub is_refusing: bool,
+    /// Whether it is a replica without a link, and nothing would promote it if it refused its primary.
+    pub is_unwatched: bool,
     pub has_keys: bool,
     /// Whether its process has started with data from a file.
     pub has_loaded: bool,
@@ -123,6 +125,7 @@ impl Role {
             is_linked: upstream.is_some_and(|upstream| upstream.link == Link::Connected),
             is_settled: has_place && engine.persistence.loading().is_none(),
             is_refusing: engine.is_refusing(),
+            is_unwatched: upstream.is_some_and(|it| !it.is_connected()) && !engine.can_take_over(),
             has_keys: !engine.keyspace.is_empty(),
             has_loaded: replication.has_loaded,
             is_paused: engine.pause.is_for(PausePurpose::Client),

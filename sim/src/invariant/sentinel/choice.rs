@@ -1,5 +1,5 @@
 //! Invariant: no replica that could have been promoted had more of the primary's last replication stream than
-//! the one that was. No empty replica is promoted if the primary had data.
+//! the one that was. An empty replica is promoted only if none has keys, and a stopped primary has had time to return.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,6 +20,9 @@ const BEST_REPLICA: Rule =
 
 /// How often a sentinel asks a primary for INFO.
 const INFO_PERIOD: Duration = Duration::from_secs(10);
+
+/// The selection waits 10 s before it promotes an empty replica.
+const GRACE_PERIOD: Duration = Duration::from_millis(9500);
 
 /// A primary as it was last seen.
 #[derive(Clone, Copy, Debug)]
@@ -114,22 +117,29 @@ impl Choice {
         // No sentinel can know of first writes that came after its last INFO.
         let seemed_empty =
             sight.keys == Some(0) && primary.empty_at.is_some_and(|at| primary.at - at < INFO_PERIOD);
-        // By an old `replicaof` line the primary has copied the empty server, and no other server has keys left.
-        let former = sight.primary.and_then(|primary| view.looks[primary].as_ref());
-        let is_all_gone = former.is_some_and(|look| look.id() == taken.id())
-            && view.looks.iter().flatten().all(|look| look.keys == 0);
+        let is_stopped =
+            sight.primary.is_some_and(|node| before[node].is_none() && view.looks[node].is_none());
+        let is_early = sight.failover.as_ref().is_some_and(|failover| failover.since - since < GRACE_PERIOD);
         // One that is in the primary's stream has lost nothing. It is behind, and offsets judge it.
         let is_emptied = taken.keys == 0
             && primary.keys > 0
             && !(taken.is_settled && place(taken, primary.stream).is_some());
-        if is_emptied && (seemed_empty || is_all_gone) {
-            decline(BEST_REPLICA.name, if seemed_empty { "first writes" } else { "all servers are empty" });
-        } else if is_emptied {
+        if is_emptied && seemed_empty {
+            decline(BEST_REPLICA.name, "first writes");
+        } else if is_emptied && is_stopped && is_early {
             return Err(format!(
                 "node {chosen} is promoted without data, and the primary had {}",
                 primary.keys
             ));
         }
+        // What a primary has written since it lost its data counts less than what a replica has kept (P15).
+        let refusing = before
+            .iter()
+            .chain(view.looks)
+            .flatten()
+            .find(|look| look.is_refusing && look.upstream.map(|it| it.0) == sight.primary);
+        let primary =
+            Primary { stream: refusing.filter(|_| !is_stopped).map_or(primary.stream, Look::id), ..*primary };
         // A promotion soon after another one makes the server forget the older stream, not its data.
         let earlier = before[chosen].as_ref().filter(|look| look.life == taken.life);
         let has = place(taken, primary.stream).max(earlier.and_then(|look| place(look, primary.stream)));
@@ -144,7 +154,10 @@ impl Choice {
                     && known.said_at.is_some_and(|said| said >= since)
             });
             let could = look.upstream.is_some() && look.is_settled && is_old && has_told;
-            if could && self.are_equals(chosen, other) && place(look, primary.stream) > has {
+            if could
+                && self.are_equals(chosen, other)
+                && (place(look, primary.stream) > has || is_emptied && !seemed_empty && look.keys > 0)
+            {
                 return Err(format!(
                     "node {chosen} is promoted with {has:?} of the primary's stream, and node {other} had {:?}",
                     place(look, primary.stream)

@@ -116,7 +116,7 @@ pub(super) const ASYNC: Mode = Mode {
     spares_primary: false,
     rules: &[Rule::Furthest, Rule::Random, Rule::First],
     asks: &[Asks::Nothing, Asks::Nothing, Asks::Nothing, Asks::Wait(1)],
-    meets: &["promotion after silence", "promotion instead of an empty primary"],
+    meets: &["promotion after silence"],
     ..PLAIN
 };
 

@@ -41,6 +41,7 @@ fn replconf(call: &mut Call<'_>) -> Result<(), Failure> {
             b"set-cluster-node-id" if call.engine.cluster.is_some() => {}
             b"rdb-only" => only_snapshot(call, at + 1)?,
             b"rdb-filter-only" => parts(call, at + 1)?,
+            b"refused" => return refused(call, at + 1),
             // These two get no reply. GETACK is meant for a replica: it comes from the primary and is handled
             // where the replication stream is applied.
             b"ack" => return ack(call, at),
@@ -58,6 +59,15 @@ fn replconf(call: &mut Call<'_>) -> Result<(), Failure> {
 fn replica<'c>(call: &'c mut Call<'_>) -> &'c mut seawall_ha::replication::Replica {
     let (client, now) = (call.client, call.now);
     call.engine.replica_mut(client, now)
+}
+
+/// A replica refuses the snapshot with this replication ID. The reply is how many milliseconds writes wait.
+fn refused(call: &mut Call<'_>, at: usize) -> Result<(), Failure> {
+    let (id, now) = (call.arg(at), call.now.mono);
+    let held = call.engine.hold_for_refusal(id, now);
+    let held = held.ok_or(Failure::fixed("ERR This server is not the master of that replication ID"))?;
+    call.reply.integer(held.as_millis() as i64);
+    Ok(())
 }
 
 fn port(call: &mut Call<'_>, at: usize) -> Result<(), Failure> {

@@ -41,8 +41,7 @@ impl Engine {
             Some(cluster) => (!cluster.myself().is_voter()).then_some("this node has no slots"),
             None if self.has_replica_left() => Some("a replica has left"),
             None if self.shutdown.how.now => Some("NOW leaves the sentinels no time"),
-            None => (self.pubsub.subscribers(Space::Channels, HELLO_CHANNEL) == 0)
-                .then_some("no sentinel is connected"),
+            None => (!self.has_sentinel()).then_some("no sentinel is connected"),
         }
     }
 
@@ -127,7 +126,7 @@ impl Engine {
     }
 
     /// SHUTDOWN NOSAVE does not wait for a script.
-    fn is_ending_script(&self) -> bool {
+    pub(super) fn is_ending_script(&self) -> bool {
         self.is_script_suspended() && self.shutdown.how.save == Some(false)
     }
 

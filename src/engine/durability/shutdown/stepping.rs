@@ -102,7 +102,12 @@ impl Engine {
     /// Notes the offset that replicas must reach, and asks them for an acknowledgement. This happens at the
     /// beginning, and again when a script that was running has ended.
     pub(super) fn ask_replicas(&mut self) {
-        let offset = self.replication_offset();
+        // What a script has written is never sent if the script does not end.
+        let offset = if self.is_ending_script() {
+            self.replication.stream.offset()
+        } else {
+            self.replication_offset()
+        };
         if self.shutdown.asked_at == Some(offset) {
             return;
         }

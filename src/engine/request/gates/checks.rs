@@ -199,8 +199,16 @@ pub(super) fn not_a_monitor(admission: &Admission<'_>) -> Verdict {
 pub(super) fn unpaused(admission: &Admission<'_>) -> Verdict {
     let &Admission { engine, session, intent, now, .. } = admission;
     let Some((scope, until)) = engine.pause.active(now.mono) else { return Pass };
-    let is_paused = scope == PauseScope::All || intent.may_replicate();
+    let is_paused = scope == PauseScope::All || intent.may_replicate() && !is_hello_during_refusal(admission);
     if is_paused && session.role != ClientRole::Replica { Wait(until) } else { Pass }
+}
+
+/// The sentinel's order that ends this pause would wait behind its hello message.
+#[inline(always)]
+fn is_hello_during_refusal(&Admission { engine, row, request, now, .. }: &Admission<'_>) -> bool {
+    engine.is_held_for_refusal(now.mono)
+        && row.command.name == "publish"
+        && request.iter_from(1).next() == Some(seawall_ha::sentinel::HELLO_CHANNEL)
 }
 
 #[inline(always)]

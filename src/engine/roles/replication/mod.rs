@@ -56,6 +56,8 @@ pub struct ReplicationFaults {
     pub refuses_emptied_primary: bool,
     /// A replica refuses a primary that has started empty, however long ago that was.
     pub refuses_late: bool,
+    /// A replica goes on refusing its primary although no promotion comes.
+    pub refuses_without_end: bool,
     /// A replica refuses a primary that has loaded a file of another deployment.
     pub refuses_restored_primary: bool,
     /// `/readyz` does not wait for a replica's resync.

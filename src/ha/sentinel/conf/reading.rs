@@ -125,7 +125,9 @@ impl Group {
                 context.peers.insert(text(id)?.to_owned(), Peer::new(address_of(host, port)?, now));
                 self.members.insert(text(id)?.to_owned(), Member::new(now));
             }
-            ("known-sentinel", [_, _, _]) => {}
+            ("known-sentinel", [_, _, _]) => {
+                warn!("A known-sentinel line has this sentinel's own id, and is ignored")
+            }
             ("rename-command", [command, other]) => {
                 self.options.renames.insert(text(command)?.to_ascii_lowercase(), other.to_vec());
             }

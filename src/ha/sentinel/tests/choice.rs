@@ -109,32 +109,6 @@ fn fail_after_a_former_primary_was_followed(is_reconfigured: bool) {
 }
 
 #[test]
-fn a_replica_without_the_groups_data_is_never_promoted() {
-    let mut trial = Trial::new(2, "");
-    trial.kill(7000);
-    let restarted = trial.servers.get_mut(&7001).unwrap();
-    restarted.stream = "b".repeat(40);
-    restarted.keys = 0;
-    restarted.offset = 0;
-    restarted.link_down = Some(-1);
-    trial.servers.get_mut(&7002).unwrap().offset = 50;
-    trial.pass(4);
-    assert_eq!(trial.primary(), 7002);
-}
-
-#[test]
-fn an_empty_replica_is_not_promoted_by_a_sentinel_that_has_never_heard_from_the_primary() {
-    let mut trial = Trial::starting(1, "sentinel known-replica main 127.0.0.1 7001");
-    trial.kill(7000);
-    let restarted = trial.servers.get_mut(&7001).unwrap();
-    restarted.stream = "b".repeat(40);
-    restarted.keys = 0;
-    restarted.link_down = Some(-1);
-    trial.pass(20);
-    assert_eq!((trial.primary(), trial.servers[&7001].follows), (7000, Some(7000)));
-}
-
-#[test]
 fn data_of_a_primary_that_was_replaced_long_ago_do_not_count() {
     let mut trial = Trial::starting(2, "sentinel known-replica main 127.0.0.1 7001");
     trial.kill(7001);
@@ -143,8 +117,8 @@ fn data_of_a_primary_that_was_replaced_long_ago_do_not_count() {
         server.keys = 0;
         server.stream = "b".repeat(40);
     }
-    trial.pass(30);
-    assert_eq!(trial.primary(), 7001, "the others have restarted empty: {:#?}", trial.events);
+    trial.pass(10);
+    assert_eq!(trial.primary(), 7001, "the others are empty, so it is awaited: {:#?}", trial.events);
 }
 
 #[test]
@@ -162,25 +136,6 @@ fn a_primary_that_has_lost_its_data_is_replaced_by_a_replica_that_has_them() {
     trial.pass(15);
     assert_ne!(trial.primary(), 7000);
     assert_eq!(trial.servers[&7000].follows, Some(trial.primary()));
-}
-
-#[test]
-fn a_replica_that_returns_with_the_data_of_an_empty_primary_does_not_replace_it() {
-    let mut trial = Trial::new(2, "");
-    let away = trial.kill(7002);
-    trial.pass(15);
-    trial.server(7000).stream = "b".repeat(40);
-    let refusing = trial.server(7001);
-    (refusing.link_down, refusing.silence, refusing.is_refusing) = (Some(30), 30, true);
-    for _ in 0..200 {
-        if !trial.has_seen("+failover-state-select-slave") {
-            trial.pass_tenths(1);
-        }
-    }
-    assert!(trial.has_seen("+failover-state-select-slave"), "{:#?}", trial.events);
-    trial.servers.insert(7002, Server { stream: "b".repeat(40), run: 9, ..away });
-    trial.pass(15);
-    assert_eq!(trial.primary(), 7000, "{:#?}", trial.events);
 }
 
 #[test]

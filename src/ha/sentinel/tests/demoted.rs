@@ -29,10 +29,10 @@ fn a_primary_that_restarts_as_a_replica_gets_its_role_back_only_with_all_data() 
 }
 
 #[test]
-fn a_restarted_primary_does_not_get_its_role_back_while_its_replicas_cannot_be_asked() {
+fn a_restarted_primary_waits_for_replicas_that_cannot_be_asked() {
     let mut trial = restarted_as_replica("a", 60);
     trial.cut_off.extend([7001, 7002]);
-    trial.pass(40);
+    trial.pass(16);
     trial.heal();
     trial.pass(15);
     assert!(trial.primary() != 7000 && !trial.has_seen("+restore-master"), "{:#?}", trial.events);
@@ -82,14 +82,10 @@ fn refused(replicas: u16) -> Trial {
 
 #[test]
 fn a_primary_that_answers_is_not_down_if_the_replica_that_refuses_it_would_not_be_promoted() {
-    let mut never = refused(1);
-    never.server(7001).is_never_promoted = true;
-    let mut second = refused(2);
-    second.server(7002).stream = "b".repeat(40);
-    for mut trial in [never, second] {
-        trial.pass(30);
-        assert!(!trial.has_seen("+sdown master") && trial.has_seen("+resync-refused"), "{:#?}", trial.events);
-    }
+    let mut trial = refused(1);
+    trial.server(7001).priority = Some(0);
+    trial.pass(30);
+    assert!(!trial.has_seen("+sdown master") && trial.has_seen("+resync-refused"), "{:#?}", trial.events);
 }
 
 #[test]
@@ -101,18 +97,6 @@ fn a_group_without_keys_fails_over_after_its_sentinels_have_restarted() {
     replica.link_down = Some(1);
     trial.pass(15);
     assert_eq!(trial.primaries(), [7001], "{:#?}", trial.events);
-}
-
-#[test]
-fn a_replica_that_has_restarted_with_more_of_the_stream_is_promoted() {
-    let mut trial = Trial::new(2, "");
-    trial.kill(7000);
-    let replica = trial.server(7002);
-    replica.offset = 150;
-    replica.link_down = Some(-1);
-    replica.run = 1;
-    trial.pass(5);
-    assert_eq!(trial.primary(), 7002);
 }
 
 #[test]

@@ -10,6 +10,7 @@ mod manual;
 mod mixed;
 mod repair;
 mod reports;
+mod states;
 mod stops;
 pub mod trial;
 mod warnings;

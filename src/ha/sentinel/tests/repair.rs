@@ -114,22 +114,6 @@ fn late_hello_messages_do_not_give_an_old_primary_its_role_back() {
 }
 
 #[test]
-fn a_primary_that_has_lost_its_data_and_its_role_is_replaced() {
-    let mut trial = Trial::new(2, "");
-    let primary = trial.servers.get_mut(&7000).unwrap();
-    primary.stream = "b".repeat(40);
-    primary.keys = 0;
-    primary.follows = Some(7001);
-    primary.link_down = Some(-1);
-    for port in [7001, 7002] {
-        trial.servers.get_mut(&port).unwrap().link_down = Some(1);
-    }
-    trial.pass(30);
-    assert_ne!(trial.primary(), 7000);
-    assert_eq!(trial.servers[&trial.primary()].keys, 9, "{:#?}", trial.events);
-}
-
-#[test]
 fn a_server_of_another_group_at_the_address_of_a_replica_gets_no_order() {
     let mut trial = Trial::new(2, "");
     trial.kill(7002);

@@ -57,8 +57,8 @@ pub struct Server {
     pub is_busy: bool,
     /// The password that it wants; empty for none.
     pub password: String,
-    /// `replica-priority 0`
-    pub is_never_promoted: bool,
+    /// `replica-priority`, if it is not 100.
+    pub priority: Option<u32>,
     /// It accepts FAILOVER, and gives it up at once.
     pub gives_up_handover: bool,
     /// It waits for a failover before it shuts down.
@@ -325,6 +325,7 @@ impl Trial {
             "PING" if !password.is_empty() => Value::Error(b"NOAUTH Authentication required.".to_vec()),
             "PING" if self.servers.get(&port).is_some_and(|server| server.is_busy) => busy(),
             "PING" => Value::Simple(b"PONG".to_vec()),
+            "SENTINEL" if request[1] == "MYID" => text(&format!("{port:040}")),
             "SENTINEL" if request.len() == 3 => {
                 let primary = self.named_elsewhere.map_or(self.primary(), |(port, _)| port);
                 Value::Array(vec![text("127.0.0.1"), text(&primary.to_string())])
@@ -447,7 +448,7 @@ impl Server {
         let Server { offset, stream, keys, run, .. } = self;
         let mut text =
             format!("run_id:{run:020}{port:020}\r\nmaster_replid:{stream}\r\ndb0:keys={keys},expires=0\r\n");
-        text += if self.is_never_promoted { "slave_priority:0\r\n" } else { "" };
+        text += &format!("slave_priority:{}\r\n", self.priority.unwrap_or(100));
         text += if self.is_shutting_down { "shutdown_failover_requested:1\r\n" } else { "" };
         if let Some((stream, offset)) = &self.followed {
             text += &format!("master_replid2:{stream}\r\nsecond_repl_offset:{}\r\n", offset + 1);

@@ -53,7 +53,14 @@ impl Applier {
         for span in batches.whole() {
             let requests = span.commands().map(|index| (batches.request(index, input), prepared[index]));
             engine.begin_batch(laps.now());
+            let is_transaction = span.requests.len() > 1;
+            if is_transaction {
+                engine.show_applied(client, b"MULTI", laps.now());
+            }
             let applied = apply_batch(engine, client, requests, replies, &mut laps);
+            if is_transaction {
+                engine.show_applied(client, b"EXEC", laps.now());
+            }
             engine.end_batch(laps.now());
             match applied {
                 Ok(false) => {}

@@ -31,11 +31,11 @@ use seawall_runtime::{File, Monotonic, OpenMode, Runtime, UnixTime};
 use tracing::info;
 
 use super::checksum::Seal;
-use super::invalid;
 use super::peek::Peek;
 use super::snapshot_body::Body;
+use super::{invalid, refusing};
 use crate::clock::now;
-use crate::peer::Connection;
+use crate::peer::{Connection, Peer};
 use crate::persistence::{self, Behind, Intake, Pace};
 use crate::shared::Shared;
 
@@ -55,10 +55,16 @@ type MaybePlace = Option<(ReplicationId, u64)>;
 /// link.
 pub(super) async fn receive<R: Runtime>(
     shared: &Rc<Shared<R>>,
+    primary: &Peer,
     connection: &mut Connection<R>,
     place: MaybePlace,
 ) -> io::Result<()> {
-    let sync = Sync { shared, place, stages: RefCell::new(vec![("wait for the snapshot", R::wall_clock())]) };
+    let sync = Sync {
+        shared,
+        primary,
+        place,
+        stages: RefCell::new(vec![("wait for the snapshot", R::wall_clock())]),
+    };
     let received = receive_snapshot(&sync, connection).await;
     shared.engine.borrow_mut().trace_work(
         "full resync",
@@ -196,6 +202,7 @@ impl<R: Runtime> Drop for Loading<'_, R> {
 
 struct Sync<'a, R: Runtime> {
     shared: &'a Rc<Shared<R>>,
+    primary: &'a Peer,
     place: MaybePlace,
     /// For its span: its stages so far, each with its beginning.
     stages: RefCell<Vec<(&'static str, UnixTime)>>,
@@ -227,7 +234,8 @@ impl<R: Runtime> Sync<'_, R> {
                 None => return Err(invalid("the snapshot ends too early")),
             }
         }
-        self.refuse_if_lost(&peek)?;
+        self.refuse_if_lost(&peek).await?;
+        self.keep_other_data(&peek, connection).await?;
         let mut turns = Turns::new::<R>();
         turns.wait_for_data(self.shared, connection).await;
         let loading = Loading::begin(self.shared, body.total(), instead);
@@ -282,8 +290,11 @@ impl<R: Runtime> Sync<'_, R> {
             (Peek::new(self.shared, has_data), Seal::default(), Vec::new());
         while let Some(piece) = body.next(connection, self.hears()).await? {
             if !peek.is_done() {
+                let is_judged = peek.seen.is_some();
                 peek.see(piece)?;
-                self.refuse_if_lost(&peek)?;
+                if !is_judged {
+                    self.refuse_if_lost(&peek).await?;
+                }
             }
             seal.add(piece);
             gathered.extend_from_slice(piece);
@@ -297,6 +308,7 @@ impl<R: Runtime> Sync<'_, R> {
         let verifies = self.shared.engine.borrow().config.rdbchecksum;
         seal.check(peek.version(), verifies)?;
         sometimes!("replica: snapshot is in its file");
+        self.keep_other_data(&peek, connection).await?;
         self.load(&file, connection).await
     }
 
@@ -324,23 +336,25 @@ impl<R: Runtime> Sync<'_, R> {
         loading.end(self.place, &[])
     }
 
-    /// Refuses the snapshot if the primary has lost the data that this replica holds (P15 in
-    /// `docs/promises.md`).
-    fn refuse_if_lost(&self, peek: &Peek) -> io::Result<()> {
-        let mut engine = self.shared.engine.borrow_mut();
+    async fn refuse_if_lost(&self, peek: &Peek) -> io::Result<()> {
+        self.shared.engine.borrow_mut().note_continued(peek.seen.and_then(|glimpse| glimpse.start?.previous));
+        let Some(glimpse) = peek.seen else { return Ok(()) };
+        refusing::check(self.shared, self.primary, self.place.map(|(id, _)| id), glimpse).await
+    }
+
+    /// Saves the data to a file of their own, if the snapshot would replace what may be their last copy.
+    async fn keep_other_data(&self, peek: &Peek, connection: &mut Connection<R>) -> io::Result<()> {
         let id = self.place.map(|(id, _)| id);
-        engine.note_continued(peek.seen.and_then(|glimpse| glimpse.start?.previous));
-        let Some(lost) = peek.seen.and_then(|glimpse| engine.refusal(id, glimpse)) else { return Ok(()) };
-        let its_id =
-            id.map_or("no replication ID".to_owned(), |id| format!("an unknown replication ID ({id})"));
-        let why = format!(
-            "The primary {lost} and has {its_id}, but this replica has {} keys. Full resync refused to \
-             prevent data loss. To accept it and lose these keys, set replica-accept-empty-primary to yes.",
-            engine.keyspace.len()
-        );
-        sometimes!("replica: refuses an empty primary");
-        engine.note_refused(&why);
-        Err(io::Error::other(why))
+        if !peek.seen.is_some_and(|glimpse| self.shared.engine.borrow().replaces_other_data(id, glimpse)) {
+            return Ok(());
+        }
+        let mut keeping = std::pin::pin!(persistence::keep_replaced(self.shared));
+        loop {
+            match R::timeout(ALIVE, &mut keeping).await {
+                Ok(kept) => return kept,
+                Err(_) => connection.report(b"\n"),
+            }
+        }
     }
 }
 

@@ -19,17 +19,12 @@ use seawall_runtime::{Address, Now, Runtime};
 use tracing::{info, warn};
 
 use super::handshake::{self, Agreed};
-use super::{apply, full_sync};
+use super::{apply, full_sync, refusing};
 use crate::clock::now;
 use crate::effects::flush_effects;
 use crate::peer::{self, Peer};
 use crate::persistence;
 use crate::shared::Shared;
-
-/// How often a wait checks whether `replica-accept-empty-primary` has changed.
-const LOOK: Duration = Duration::from_secs(1);
-/// The wait after an empty primary was refused. Each attempt costs the primary a snapshot.
-const RETRY_REFUSED: Duration = Duration::from_secs(10);
 
 /// REPLICAOF: follows this primary from now on, or none.
 pub(crate) async fn follow<R: Runtime>(shared: &Rc<Shared<R>>, primary: Option<(String, u16)>) {
@@ -103,23 +98,12 @@ async fn keep_up<R: Runtime>(shared: &Rc<Shared<R>>) {
             info!("Retrying to connect to MASTER in {} seconds", wait.as_secs());
         }
         if shared.engine.borrow().is_refusing() {
-            wait_while_refusing(shared).await;
+            refusing::wait(shared).await;
             return Duration::ZERO;
         }
         wait
     })
     .await
-}
-
-async fn wait_while_refusing<R: Runtime>(shared: &Rc<Shared<R>>) {
-    let until = R::now() + RETRY_REFUSED;
-    loop {
-        R::sleep(LOOK).await;
-        let accepts = shared.engine.borrow().config.replica_accept_empty_primary;
-        if accepts || R::now() >= until {
-            return;
-        }
-    }
 }
 
 /// How a link has ended.
@@ -174,7 +158,9 @@ async fn attempt<R: Runtime>(shared: &Rc<Shared<R>>) -> Result<std::convert::Inf
     let unsynced = |e: io::Error| Ended::new(e.to_string(), is_lasting(e.kind()), None);
     match handshake::greet(shared, &mut connection).await.map_err(about)? {
         Agreed::Continue(id) => resume(shared, id).await,
-        Agreed::Full(place) => full_sync::receive(shared, &mut connection, place).await.map_err(unsynced)?,
+        Agreed::Full(place) => {
+            full_sync::receive(shared, &primary, &mut connection, place).await.map_err(unsynced)?
+        }
     }
     shared.engine.borrow_mut().note_resynced(now::<R>());
     let client = Guest::enter(shared, peer, local);

@@ -7,6 +7,7 @@
 //! | `full_sync` | receives a snapshot, in one of the three ways of `repl-diskless-load` |
 //! | `snapshot_body` | the snapshot's bytes: of a given length, or up to a mark |
 //! | `peek` | reads the beginning of a snapshot, and checks whether it can be loaded |
+//! | `refusing` | refuses the snapshot of a primary that has lost data, and tells that primary |
 //! | `checksum` | the snapshot's checksum |
 //! | `apply`, `applier` | receive the replication stream, and apply it |
 
@@ -17,6 +18,7 @@ mod full_sync;
 mod handshake;
 pub(crate) mod link;
 mod peek;
+mod refusing;
 mod snapshot_body;
 
 use std::io;

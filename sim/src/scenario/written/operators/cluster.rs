@@ -41,7 +41,7 @@ pub(super) fn draw(seed: u64, random: Random) -> String {
     draft.line(format!("node-timeout-ms {}", node_timeout * 1000.0));
     let mut state = State { has_replicas: replicas > 0, machines: primaries * (1 + replicas), node_timeout };
     draft.add_actions(main, ACTIONS, &mut state);
-    draft.add_ordinary_faults(true, 2.0 * node_timeout);
+    draft.add_ordinary_faults(2.0 * node_timeout);
     draft.text()
 }
 
@@ -80,13 +80,12 @@ fn change_replicas(draft: &mut Draft, state: &mut State) {
     }
 }
 
-/// The first nodes.conf has the first roles, so a failover comes first. A primary is spared: as the replica of its
-/// own replica it would leave its shard without a primary, as in Redis.
+/// The first nodes.conf has the first roles, so a failover comes first.
 fn reset_server(draft: &mut Draft, state: &mut State) {
     if state.has_replicas {
         draft.strike("failover replica", 0.0, 2.0);
     }
-    draft.strike(if state.has_replicas { "reset-server replica" } else { "restart any" }, 0.0, 6.0);
+    draft.strike(if state.has_replicas { "reset-server any" } else { "restart any" }, 0.0, 6.0);
 }
 
 fn leave_files(draft: &mut Draft, _: &mut State) {

@@ -66,10 +66,6 @@ impl Draft {
         }
     }
 
-    pub fn has_aof(&self) -> bool {
-        AOF.contains(&self.persistence)
-    }
-
     pub fn is_first(&self) -> bool {
         self.strikes.is_empty()
     }
@@ -120,9 +116,9 @@ impl Draft {
     }
 
     /// Adds up to two ordinary faults at any time, in half of the runs.
-    pub fn add_ordinary_faults(&mut self, may_end_processes: bool, lasting_max: f64) {
+    pub fn add_ordinary_faults(&mut self, lasting_max: f64) {
         for _ in 0..self.random.pick(&[0, 0, 1, 2]) {
-            let kinds = if may_end_processes && self.random.percent(50) { ENDS } else { DELAYS };
+            let kinds = if self.random.percent(50) { ENDS } else { DELAYS };
             let (fault, lasting) = (self.random.pick(kinds), self.between(0.1, lasting_max));
             let at = self.between(self.undisturbed_until, self.now.max(self.undisturbed_until));
             self.strike_at(fault, at, lasting);

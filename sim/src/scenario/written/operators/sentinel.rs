@@ -2,7 +2,7 @@
 //!
 //! docs/sentinel.md names two states in which there is no failover until an operator forces one: most of the known
 //! sentinels are gone, or no replica may be promoted. So an action that takes the primary away for good is drawn
-//! only while a majority is left. After it only servers with an AOF are killed, since others may restart empty.
+//! only while a majority is left.
 
 use seawall_scenario::Persistence;
 
@@ -23,8 +23,6 @@ pub(super) struct State {
     /// The number of sentinels that are gone, and that others may still know.
     gone: usize,
     down_after: f64,
-    /// Whether an action has needed a replica with data.
-    needs_replica: bool,
 }
 
 /// Each action, with the numbers of pods at which it is most telling.
@@ -47,6 +45,7 @@ const ACTIONS: &[(&[usize], Action<State>)] = &[
     (&[2, 3], Action { files: ANY_FILES, add: switch_off }),
     (&[3], Action { files: ANY_FILES, add: leave_files }),
     (&[3, 4], Action { files: ANY_FILES, add: end_process }),
+    (&[3, 2], Action { files: &[Persistence::Default], add: crash_after_save }),
 ];
 
 /// The seed's remainder chooses the main action, so that a short range of seeds has each.
@@ -55,7 +54,7 @@ pub(super) fn draw(seed: u64, random: Random) -> String {
     let mut draft = Draft::new(random, main, seed / ACTIONS.len() as u64);
     let pods = if draft.is_plain { draft.random.pick(sizes) } else { draft.random.pick(&[2, 3, 4, 5]) };
     let down_after = draft.random.pick(&[2.0, 3.0, 5.0]);
-    let mut state = State { pods, has_second_sentinel: pods == 2, gone: 0, down_after, needs_replica: false };
+    let mut state = State { pods, has_second_sentinel: pods == 2, gone: 0, down_after };
     draft.line(format!(
         "topology sentinel\nnodes {pods}\nquorum {QUORUM}\ndown-after-ms {}",
         down_after * 1000.0
@@ -65,7 +64,7 @@ pub(super) fn draw(seed: u64, random: Random) -> String {
     }
     let all: Vec<Action<State>> = ACTIONS.iter().map(|(_, action)| Action { ..*action }).collect();
     draft.add_actions(main, &all, &mut state);
-    draft.add_ordinary_faults(state.may_end_processes(&draft), 2.0 * down_after);
+    draft.add_ordinary_faults(2.0 * down_after);
     draft.text()
 }
 
@@ -74,17 +73,10 @@ impl State {
         self.pods + usize::from(self.has_second_sentinel)
     }
 
-    /// Whether the sentinels can fail over when this many more are gone. If so, the action may rely on that.
-    fn rely_on_failover(&mut self, leaving: usize) -> bool {
+    /// Whether the sentinels can fail over when this many more are gone.
+    fn can_fail_over(&self, leaving: usize) -> bool {
         let left = self.sentinels() - leaving;
-        let is_possible = self.pods > 1 && left >= QUORUM && left > self.gone + leaving;
-        self.needs_replica |= is_possible;
-        is_possible
-    }
-
-    /// A procedure may begin late, so any later fault may overlap with it.
-    fn may_end_processes(&self, draft: &Draft) -> bool {
-        draft.has_aof() || !self.needs_replica
+        self.pods > 1 && left >= QUORUM && left > self.gone + leaving
     }
 
     fn remove_replica(&mut self, draft: &mut Draft) {
@@ -94,7 +86,7 @@ impl State {
 }
 
 fn follow_self(draft: &mut Draft, state: &mut State) {
-    if state.rely_on_failover(0) {
+    if state.can_fail_over(0) {
         let after = draft.between(1.0, 3.0);
         draft.strike("follow-self primary", after, after + ADOPTION);
     }
@@ -114,14 +106,14 @@ fn scale_down(draft: &mut Draft, state: &mut State) {
 }
 
 fn swap_roles(draft: &mut Draft, state: &mut State) {
-    if state.rely_on_failover(0) {
+    if state.can_fail_over(0) {
         draft.strike("swap-roles replica", 0.0, ADOPTION + 6.0);
     }
 }
 
 /// A replica has an old RDB file, and all servers of a cache restart. The primary comes first.
 fn restart_with_leftovers(draft: &mut Draft, state: &mut State) {
-    if state.pods > 1 && state.may_end_processes(draft) {
+    if state.pods > 1 {
         draft.strike("leftover-files replica", 1.0, 5.0);
         draft.strike("restart replica", 5.0, 0.5);
         draft.strike("kill primary", 0.1, 10.0);
@@ -129,18 +121,17 @@ fn restart_with_leftovers(draft: &mut Draft, state: &mut State) {
 }
 
 /// Sentinels know only the first primary by its host name. They would never find another one again.
-fn change_address(draft: &mut Draft, state: &mut State) {
+fn change_address(draft: &mut Draft, _: &mut State) {
     let away = draft.between(0.0, 1.0);
     if draft.is_first() {
         draft.strike("change-address 1", away, 6.0);
         draft.undisturbed_until = draft.now;
     }
-    state.needs_replica = true;
 }
 
 /// The primary dies, and the operator does not wait for an election. Often none is possible.
 fn force_failover(draft: &mut Draft, state: &mut State) {
-    if state.pods > 1 && state.may_end_processes(draft) {
+    if state.pods > 1 {
         if !state.has_second_sentinel && draft.random.percent(75) {
             (2..state.pods).for_each(|_| state.remove_replica(draft));
         }
@@ -162,7 +153,7 @@ fn flush_while_away(draft: &mut Draft, state: &mut State) {
 
 /// The primary loses its data while a replica is away for long.
 fn return_late(draft: &mut Draft, state: &mut State) {
-    if state.pods > 1 && state.may_end_processes(draft) {
+    if state.pods > 1 {
         let away = draft.between(15.0, 18.0);
         draft.strike("restart replica", away, 1.0);
         draft.strike("wipe primary", 0.0, away + 2.0);
@@ -176,7 +167,6 @@ fn reset_sentinels(draft: &mut Draft, state: &mut State) {
     }
     let whom = draft.random.pick(&["reset-sentinel all", "reset-sentinel all", "reset-sentinel any"]);
     draft.strike(whom, 12.0, 16.0);
-    state.needs_replica = true;
 }
 
 /// The primary of a cache restarts, and no replica may be promoted.
@@ -189,7 +179,7 @@ fn restart_without_successor(draft: &mut Draft, _: &mut State) {
 }
 
 fn reset_server(draft: &mut Draft, state: &mut State) {
-    if state.rely_on_failover(0) {
+    if state.can_fail_over(0) {
         draft.strike("failover replica", 0.0, 3.0);
         let whom = draft.random.pick(&["reset-server primary", "reset-server replica", "reset-server all"]);
         draft.strike(whom, 0.0, ADOPTION);
@@ -199,7 +189,7 @@ fn reset_server(draft: &mut Draft, state: &mut State) {
 fn replace(draft: &mut Draft, state: &mut State) {
     for _ in 0..1 + draft.random.below(2) {
         if state.pods > 1 && !state.has_second_sentinel {
-            let is_primary = draft.random.percent(40) && state.rely_on_failover(1);
+            let is_primary = draft.random.percent(40) && state.can_fail_over(1);
             draft.strike(if is_primary { "replace primary" } else { "replace replica" }, 0.0, DISCOVERY);
             state.gone += 1;
         }
@@ -212,7 +202,7 @@ fn scale_up(draft: &mut Draft, state: &mut State) {
 }
 
 fn rolling_restart(draft: &mut Draft, state: &mut State) {
-    if state.rely_on_failover(0) {
+    if state.can_fail_over(0) {
         draft.strike("rolling-restart all", 0.0, 4.0 * state.pods as f64);
     }
 }
@@ -229,9 +219,13 @@ fn leave_files(draft: &mut Draft, _: &mut State) {
 }
 
 fn end_process(draft: &mut Draft, state: &mut State) {
-    if state.may_end_processes(draft) {
-        let fault = if draft.random.percent(30) { "wipe primary" } else { draft.random.pick(ENDS) };
-        let lasting = draft.between(0.0, 2.0 * state.down_after);
-        draft.strike(fault, lasting, lasting + 3.0);
-    }
+    let fault = if draft.random.percent(30) { "wipe primary" } else { draft.random.pick(ENDS) };
+    let lasting = draft.between(0.0, 2.0 * state.down_after);
+    draft.strike(fault, lasting, lasting + 3.0);
+}
+
+/// The primary saves as it stops. After a later crash it is back with that file before it counts as down.
+fn crash_after_save(draft: &mut Draft, _: &mut State) {
+    draft.strike("restart primary", 0.0, 8.0);
+    draft.strike("kill primary", 0.2, 6.0);
 }

@@ -19,7 +19,7 @@ use crate::invariant::operated::{self, Record, Rise, Watched};
 use crate::runtime::SimRuntime;
 use crate::sentinels::{GROUP, Sentinels, address};
 use crate::session::Way;
-use crate::topology::{Machine, Operated, Pending, Topology, check_followers, check_refusals};
+use crate::topology::{Machine, Operated, Pending, Topology, check_followers};
 use crate::workload::replicated::Shared;
 use view::Named;
 
@@ -252,10 +252,6 @@ impl Topology for SentinelPods {
             keeps_primary: client % 2 == 1,
             kept: None,
         }
-    }
-
-    fn check_awake(&self) -> Result<(), String> {
-        check_refusals(self.pods.deployment())
     }
 
     fn check_order(&self) -> Result<(), String> {

@@ -19,7 +19,7 @@
 //! | this one | the state that only a replica has |
 //! | `primary` | REPLICAOF, promotion, the state of the link, and what a replica must not do |
 //! | `sync` | a full resync: a snapshot replaces the data |
-//! | `refusal` | the rule for primaries that have lost their data |
+//! | `refusal`, `refused` | the rule for primaries that have lost data: at the replica, and at that primary |
 //! | `reload` | an RDB file replaces the data, for tests |
 //! | `stream` | applying the primary's stream |
 //! | `place` | the replication ID and offset after a restart |
@@ -29,6 +29,7 @@ mod expiries;
 mod place;
 mod primary;
 mod refusal;
+mod refused;
 mod reload;
 mod stream;
 mod sync;
@@ -37,6 +38,7 @@ pub use sync::{Glimpse, Instead};
 
 use std::collections::BTreeSet;
 
+use seawall_base::time::Monotonic;
 use seawall_data::keyspace::Keyspace;
 use seawall_ha::replication::ReplicationId;
 
@@ -85,6 +87,16 @@ pub struct Following {
     pub(crate) script: ScriptTrace,
     /// Whether this node has had a link to a primary since it became a replica.
     pub was_linked: bool,
+    refusal: Option<refusal::Refusal>,
+    /// `Engine::changes` after the last part of the stream that has changed data, and the offset there.
+    last_write: Option<(u64, u64)>,
+    /// When this primary had loaded the RDB file of its own last save.
+    own_file_loaded_at: Option<Monotonic>,
+    /// Until then writes wait at this primary, because a replica refuses it.
+    held_until: Option<Monotonic>,
+    /// The replication ID and offset of the data that were last saved before a full resync replaced them.
+    #[doc(hidden)]
+    pub kept: Option<(ReplicationId, u64)>,
     /// Bytes received from primaries.
     pub received_bytes: u64,
     /// The last snapshot came from Valkey or from Redis before 8, whose JSON.DEL keeps a document that it empties.

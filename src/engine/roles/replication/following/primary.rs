@@ -44,6 +44,7 @@ impl Engine {
             upstream.left_at = before.left_at.or(before.is_connected().then_some(before.heard_at));
         } else {
             sometimes!("primary: becomes a replica");
+            self.forget_start();
             self.accept_edits();
             self.disconnect_waiting(now);
             if upstream.has_position {

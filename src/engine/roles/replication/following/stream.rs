@@ -5,6 +5,7 @@ use seawall_base::time::Now;
 use crate::Engine;
 use crate::activity::Activity;
 use crate::clients::session::{ClientRole, Session, SessionHandle};
+use crate::{Call, Engine, Failure, Flow, Nested, Prepared, Source};
 
 impl Engine {
     /// Begins to apply the stream, with this session.
@@ -55,6 +56,22 @@ impl Engine {
         if let Some(upstream) = &mut self.replication.upstream {
             upstream.db = db;
         }
+        self.following.last_write = Some((self.changes, self.offset_of_last_write()));
         self.trim_backlog();
+    }
+
+    /// An offset after which the stream has had only PINGs and messages.
+    pub(super) fn offset_of_last_write(&self) -> u64 {
+        let last = self.following.last_write.filter(|(changes, _)| *changes == self.changes);
+        last.map_or(self.replication.stream.offset(), |(_, offset)| offset)
+    }
+
+    /// Shows MULTI or EXEC of the stream to MONITOR. Neither runs as a command.
+    #[doc(hidden)]
+    #[inline]
+    pub fn show_applied(&mut self, client: SessionHandle, word: &[u8], now: Now) {
+        if self.monitors > 0 {
+            self.feed_monitors(client, &[word], Source::Client, now);
+        }
     }
 }
