@@ -343,7 +343,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: seawall, instance: a}
             exp_annotations:
-              summary: 'The primary of a has lost its data. The replica keeps its own for a minute'
+              summary: 'The primary of a has lost its data. The replica keeps its own for a failover'
               runbook: docs/alerts.md#seawallsyncrefused
       - {alertname: SeawallSyncRefused, eval_time: 30s, exp_alerts: []}
 

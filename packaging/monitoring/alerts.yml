@@ -198,7 +198,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'The primary of {{ $labels.instance }} has lost its data. The replica keeps its own for a minute'
+          summary: 'The primary of {{ $labels.instance }} has lost its data. The replica keeps its own for a failover'
           runbook: docs/alerts.md#seawallsyncrefused
 
       - alert: SeawallLinkStopped

@@ -579,6 +579,7 @@ def empty_primary(place):
     primary, replica = place.pair()
     in_step(primary, replica)
     size = replica.call("DBSIZE")
+    replica.call("CLIENT", "SETINFO", "LIB-NAME", "seawall-sentinel")
     primary.kill()
     primary.start()
     wait_for("the replica says that it refuses", lambda: "refused" in tell_refusal(replica) or tell_link(replica))

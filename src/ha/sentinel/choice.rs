@@ -116,7 +116,9 @@ impl Group {
     /// The kind of a server's data, and the place of their replication ID. Servers that share an ID have the same kind.
     fn data_of(&self, server: &Server, now: Monotonic) -> (Data, usize) {
         let streams = &server.info.streams;
-        let is_alike = |it: &&Server| std::ptr::eq(*it, server) || it.info.streams.iter().any(|id| is_id(id) && streams.contains(id));
+        let is_alike = |it: &&Server| {
+            std::ptr::eq(*it, server) || it.info.streams.iter().any(|id| is_id(id) && streams.contains(id))
+        };
         let alike = || self.replicas_and_primary().filter(is_alike);
         let is_last = self.last_stream(now).is_some_and(|last| streams.contains(last));
         let known = streams.iter().find_map(|own| self.streams.iter().position(|known| known == own));
@@ -126,7 +128,9 @@ impl Group {
         };
         let place = is_last.then_some(0).or(known.map(|place| place + 1));
         match place.or_else(|| alike().any(is_copy).then_some(UNKNOWN_STREAM - 1)) {
-            _ if alike().any(|it| self.refuses_primary(it) && it.info.streams[0] == streams[0]) => (Data::Kept, 0),
+            _ if alike().any(|it| self.refuses_primary(it) && it.info.streams[0] == streams[0]) => {
+                (Data::Kept, 0)
+            }
             Some(place) => (Data::Known, place),
             None if alike().any(|it| it.info.keys > 0) => (Data::Unknown, UNKNOWN_STREAM),
             None => (Data::Empty, UNKNOWN_STREAM),
@@ -212,7 +216,7 @@ impl Group {
         match (data, info.upstream) {
             (Data::Kept, _) => None,
             (Data::Known, _) if id == self.primary && info.run_id == self.led_by => None,
-            (_, Upstream::Never) if self.keys == Some(0) => None,
+            (_, Upstream::Never) if self.keys == Some(0) && info.keys == 0 => None,
             (Data::Empty, _) => Some("is empty, and the primary may have had data"),
             (Data::Unknown, _) if !self.streams.is_empty() => Some("has restarted with data of unknown age"),
             (_, Upstream::Never) => Some("has restarted since the primary failed"),

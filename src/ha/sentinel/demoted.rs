@@ -128,7 +128,7 @@ impl Group {
             && primary.has_reported(now)
             && primary.told_at.is_none_or(|told| now - told > ORDER_LASTS)
             && (now - primary.role_since > 4 * context.periods.publish || self.is_primary_refused())
-            && self.is_confirmed_since(primary.role_since)
+            && (self.is_confirmed_since(primary.role_since) || self.members.is_empty() && self.is_primary_refused())
     }
 
     /// The plan before an election, if there is evidence against a primary that answers.

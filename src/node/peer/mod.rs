@@ -31,6 +31,7 @@ use seawall_runtime::{Runtime, Stream};
 const HANDSHAKE_MIN: Duration = Duration::from_secs(3);
 
 /// Another server, and how to reach it.
+#[derive(Clone)]
 pub(super) struct Peer {
     /// Its host name or IP address.
     pub host: String,

@@ -173,6 +173,7 @@ fn figures_of(material: &Material) -> TlsFigures {
 }
 
 /// Makes a [`Wire`] of a socket that this node has opened.
+#[derive(Clone)]
 pub(crate) struct Dialler(Option<Rc<Secured>>);
 
 impl Dialler {

@@ -342,3 +342,48 @@ proptest! {
         let _ = try_load(&[b"sentinel monitor m 127.0.0.1 1 2\nsentinel ", line.as_bytes(), b"\n", &text].concat());
     }
 }
+
+/// A sentinel with this file of the user's, and this state.
+fn with_state(given: &str, state: &[u8]) -> Loaded {
+    let (mut config, mut read) = (Config::of_sentinel(), |_: &str| Ok(Vec::new()));
+    let given = format!("sentinel state-config-file state.conf\n{given}");
+    config.load("sentinel.conf", given.as_bytes(), &mut read).unwrap();
+    config.part_from_state();
+    config.load_state("state.conf", state, &mut read).unwrap();
+    let sentinel = Sentinel::load(&config, OWN_ID.into(), 1, Monotonic(0)).unwrap();
+    Loaded(config, sentinel)
+}
+
+#[test]
+fn edits_of_the_users_file_win_over_the_state() {
+    let given = "sentinel monitor m 10.0.0.1 6379 2\nsentinel parallel-syncs m 3";
+    let learnt = "sentinel monitor m 10.0.0.2 6379 1\nsentinel parallel-syncs m 4\nsentinel config-epoch m 7\n\
+        sentinel leader-epoch m 8\nsentinel known-replica m 10.0.0.1 6379\nsentinel known-replica m 10.0.0.3 6379\n\
+        sentinel monitor added 10.0.1.1 6379 1\n";
+    let state = with_state(given, learnt.as_bytes()).page(b"");
+    let cases = [
+        ("", "", Some("10.0.0.2 quorum 1 syncs 4 servers 3 vote 8")),
+        ("6379 2", "6379 3", Some("10.0.0.2 quorum 3 syncs 4 servers 3 vote 8")),
+        ("m 3", "m 5", Some("10.0.0.2 quorum 1 syncs 5 servers 3 vote 8")),
+        ("10.0.0.1", "10.0.0.3", Some("10.0.0.2 quorum 1 syncs 4 servers 3 vote 8")),
+        ("10.0.0.1", "10.0.0.9", Some("10.0.0.9 quorum 2 syncs 4 servers 1 vote 8")),
+        (given, "", None),
+    ];
+    for (old, new, expected) in cases {
+        let edited = given.replace(old, new);
+        let first = with_state(&edited, &state);
+        for Loaded(_, sentinel) in [with_state(&edited, &first.page(&state)), first] {
+            let found = sentinel.group("m").map(|group| {
+                let (host, options) = (&group.primary().address().host, group.options());
+                let (servers, vote) = (group.servers().count(), group.vote().epoch);
+                format!(
+                    "{host} quorum {} syncs {} servers {servers} vote {vote}",
+                    options.quorum, options.parallel_syncs
+                )
+            });
+            assert_eq!(found.as_deref(), expected, "{edited}");
+            assert!(sentinel.group("added").is_some());
+        }
+    }
+    assert_eq!(with_state("", b"sentinel leader-epoch m 8\n").1.groups().len(), 0);
+}

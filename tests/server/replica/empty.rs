@@ -12,6 +12,19 @@ fn has_begun_anew(client: &mut Client) -> bool {
     text(client, &["INFO", "replication"]).contains("has restarted without its data")
 }
 
+/// A replica refuses its primary only while such a connection is open.
+fn watch(server: &Server) -> Client {
+    let mut sentinel = server.client();
+    sentinel.run(&["CLIENT SETINFO LIB-NAME seawall-sentinel"]);
+    sentinel
+}
+
+/// The replica asks the primary to hold writes, and leaves.
+fn expect_refusal(primary: &Primary, mut link: Link) {
+    assert_eq!(primary.accept().next(), Some(["REPLCONF", "refused", OTHER].map(str::to_owned).to_vec()));
+    assert_eq!(link.next(), None);
+}
+
 /// Offers a replica a full resync with an unknown replication ID. The snapshot has one key, and belongs to a
 /// data set that began with the replication ID `origin`.
 fn offer(primary: &Primary, origin: Option<&str>) -> Link {
@@ -36,11 +49,12 @@ fn an_empty_primary_that_nobody_knows_is_refused_until_it_is_accepted() {
     for mode in ["disabled", "swapdb"] {
         let (test_dir, primary) = (TestDir::new(&format!("refused-{mode}")), Primary::new());
         let server = replica(&test_dir.0, &primary, &["--repl-diskless-load", mode]);
+        let _sentinel = watch(&server);
         drop(primary.synced(&[("old", "data")], 10));
         let (mut link, _) = primary.greet();
         link.send_text(&format!("+FULLRESYNC {OTHER} 0\r\n"));
         link.send_snapshot(&snapshot(&[]), true);
-        assert_eq!(link.next(), None, "the replica leaves");
+        expect_refusal(&primary, link);
         wait_for_role(&server, "refused");
         let mut client = server.client();
         assert_eq!(text(&mut client, &["GET", "old"]), "data");
@@ -59,6 +73,7 @@ fn an_empty_primary_that_nobody_knows_is_refused_until_it_is_accepted() {
 fn what_a_known_primary_has_emptied_is_empty() {
     let (test_dir, primary) = (TestDir::new("emptied"), Primary::new());
     let server = replica(&test_dir.0, &primary, &[]);
+    let _sentinel = watch(&server);
     drop(primary.synced(&[("old", "data")], 10));
     let (mut link, _) = primary.greet();
     link.send_text(&format!("+FULLRESYNC {ID} 5000\r\n"));
@@ -71,6 +86,7 @@ fn what_a_known_primary_has_emptied_is_empty() {
 fn who_holds_nothing_takes_nothing() {
     let (test_dir, primary) = (TestDir::new("nothing"), Primary::new());
     let server = replica(&test_dir.0, &primary, &[]);
+    let _sentinel = watch(&server);
     let mut link = primary.synced(&[], 0);
     link.write(&["SELECT 0", "SET a 1"]);
     wait_for(&server, "a", "1");
@@ -81,7 +97,8 @@ fn a_primary_that_began_anew_is_refused_though_it_was_written_to() {
     for mode in ["disabled", "on-empty-db", "swapdb"] {
         let (test_dir, primary) = (TestDir::new(&format!("empty-{mode}")), Primary::new());
         let server = holding(&test_dir, &primary, &["--repl-diskless-load", mode]);
-        assert_eq!(offer(&primary, Some(OTHER)).next(), None, "the replica leaves");
+        let _sentinel = watch(&server);
+        expect_refusal(&primary, offer(&primary, Some(OTHER)));
         wait_for_role(&server, "refused");
         let mut client = server.client();
         assert!(has_begun_anew(&mut client));
@@ -100,6 +117,7 @@ fn a_primary_whose_data_began_as_ours_or_that_does_not_say_is_taken() {
     for (name, origin) in [("same", Some(ID)), ("unsaid", None)] {
         let (test_dir, primary) = (TestDir::new(&format!("origin-{name}")), Primary::new());
         let server = holding(&test_dir, &primary, &[]);
+        let _sentinel = watch(&server);
         offer(&primary, origin).wait_for_ack(0);
         wait_for(&server, "new", "1");
     }
@@ -109,6 +127,7 @@ fn a_primary_whose_data_began_as_ours_or_that_does_not_say_is_taken() {
 fn who_is_told_to_follow_another_takes_what_that_has() {
     let (test_dir, primary, other) = (TestDir::new("told"), Primary::new(), Primary::new());
     let server = holding(&test_dir, &primary, &[]);
+    let _sentinel = watch(&server);
     server.client().run(&[&format!("REPLICAOF 127.0.0.1 {}", other.port)]);
     offer(&other, Some(OTHER)).wait_for_ack(0);
     wait_for(&server, "new", "1");
@@ -127,12 +146,14 @@ fn after_a_restart_a_replica_knows_whose_data_it_has() {
         server.client().send(&["SHUTDOWN", "SAVE"]);
         server.ended();
         let server = replica(&test_dir.0, &primary, &options);
-        assert_eq!(offer(&primary, Some(OTHER)).next(), None, "the replica leaves");
+        let _sentinel = watch(&server);
+        expect_refusal(&primary, offer(&primary, Some(OTHER)));
         wait_for_role(&server, "refused");
         assert_eq!(text(&mut server.client(), &["GET", "old"]), "data");
         server.kill();
         // The configuration now names another primary.
         let server = replica(&test_dir.0, &other, &options);
+        let _sentinel = watch(&server);
         offer(&other, Some(OTHER)).wait_for_ack(0);
         wait_for(&server, "new", "1");
     }
@@ -154,11 +175,10 @@ fn a_node_that_comes_back_without_its_data_does_not_take_that_of_its_replicas() 
         let replica = follow(&test_dirs[1], port);
         let last = follow(&test_dirs[2], replica.port);
         wait_for(&last, "old", "data");
+        let _sentinel = watch(&replica);
         primary.kill();
         let primary = Server::start_at(OURS, &test_dirs[0].0, port, &options);
-        primary.client().run(&["SET new 1"]);
-        // If the replica connected before that write, it saw an empty primary first.
-        replica.wait_until("it refuses", has_begun_anew);
+        wait_for_role(&replica, "refused");
         for server in [&replica, &last] {
             assert_eq!(text(&mut server.client(), &["GET", "old"]), "data");
         }
@@ -172,10 +192,13 @@ fn a_node_that_comes_back_without_its_data_does_not_take_that_of_its_replicas() 
 fn only_a_primary_that_has_just_lost_this_replicas_data_is_refused() {
     let (written, none) = (&[("new", "1")][..], &[][..]);
     let (before, after) = (format!("5 empty {ID} 9"), format!("5 empty {ID} 11"));
+    let (older, whole) = (format!("5 loaded {ID} 9 own"), format!("5 loaded {ID} 10 own"));
     let cases = [
         ("young", OTHER, "5000 empty", written, true),
         ("old", OTHER, "3600000 empty", written, false),
         ("restored", OTHER, "5 loaded", written, false),
+        ("own-older-file", ID, &older, written, true),
+        ("own-whole-file", ID, &whole, written, false),
         ("restarted-twice", OTHER, "5 loaded", none, true),
         ("emptied-by-clients", ID, "5 loaded", none, false),
         ("saved-before-our-keys", OTHER, &before, none, true),
@@ -184,6 +207,7 @@ fn only_a_primary_that_has_just_lost_this_replicas_data_is_refused() {
     for (name, origin, start, keys, is_refused) in cases {
         let (test_dir, primary) = (TestDir::new(name), Primary::new());
         let server = holding(&test_dir, &primary, &[]);
+        let _sentinel = watch(&server);
         let (mut link, _) = primary.greet();
         link.send_text(&format!("+FULLRESYNC {OTHER} 0\r\n"));
         link.send_snapshot(&snapshot_with(&[("repl-origin", origin), ("repl-start", start)], keys), false);
@@ -199,6 +223,7 @@ fn keys_from_a_leftover_file_do_not_replace_a_cache() {
     server.client().send(&["SHUTDOWN", "SAVE"]);
     server.ended();
     let server = replica(&test_dir.0, &primary, &[]);
+    let _sentinel = watch(&server);
     offer(&primary, Some(OTHER)).wait_for_ack(0);
     wait_for(&server, "old", "(nil)");
 }
@@ -212,6 +237,7 @@ fn a_backup_of_another_deployment_reaches_the_replica() {
     primary.client().run(&["SET key old"]);
     let replica = Server::start(OURS, &test_dirs[1].0, &["--replicaof", &format!("127.0.0.1 {port}")]);
     wait_for(&replica, "key", "old");
+    let _sentinel = watch(&replica);
     primary.kill();
     std::fs::copy(test_dirs[2].dump(), test_dirs[0].dump()).unwrap();
     let _primary = Server::start_at(OURS, &test_dirs[0].0, port, &options);

@@ -193,12 +193,17 @@ impl Stake {
         let excuse = || match self.how {
             _ if !record.delays.none_since().is_some_and(is_undelayed) => Some("messages were delayed"),
             Rise::Started if !topology.can_replace(self.primary.0) => Some("no failover is possible"),
+            Rise::Started if self.is_unwatched(record) => Some("no sentinel has found the replica yet"),
             Rise::Started if self.is_copied(record) => Some("another replica has copied the empty primary"),
             _ => None,
         };
         look(self.holder).is_some()
             && look(self.primary).is_some_and(|look| look.upstream.is_none())
             && excuse().inspect(|reason| decline(KEPT.name, reason)).is_none()
+    }
+
+    fn is_unwatched(&self, record: &Record) -> bool {
+        record.shared.deployment.inspect(self.holder.0, |it| it.cluster.is_none() && !it.has_sentinel()) == Some(true)
     }
 
     /// Whether, in a cluster, a replica other than the holder has the primary's data.

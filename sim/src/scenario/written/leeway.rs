@@ -13,8 +13,8 @@ use crate::topology::Topology;
 /// The limits of a topology for its start and its recovery hold for timeouts up to these.
 const USUAL_DOWN_AFTER: Duration = Duration::from_secs(5);
 const USUAL_FAILOVER_TIMEOUT: Duration = Duration::from_secs(20);
-/// No run waits longer for the delay of one snapshot.
-const DELAY_MAX: Duration = Duration::from_secs(60);
+/// The longest wait for a snapshot, or for the end of a refusal in a cluster (promise P15).
+const WAIT_MAX: Duration = Duration::from_secs(60);
 /// No run lasts as long.
 const NEVER: Duration = Duration::from_secs(7 * 24 * 3600);
 
@@ -31,7 +31,7 @@ impl Leeway {
     pub fn of(scenario: &Scenario) -> Leeway {
         let Ok(settings) = Settings::of(scenario) else { return Leeway::default() };
         let hindrance = settings.hindrance(scenario);
-        let longer = longer(&settings, scenario) + hindrance.map_or(Duration::ZERO, |_| REFUSAL);
+        let longer = longer(&settings, scenario) + hindrance.map_or(Duration::ZERO, |_| WAIT_MAX);
         Leeway { hindrance, longer, has_own_lines: !scenario.lines.is_empty() && !scenario.has_requests() }
     }
 
@@ -70,6 +70,6 @@ fn longer(settings: &Settings, scenario: &Scenario) -> Duration {
     let of_sentinels = settings.group.down_after.saturating_sub(USUAL_DOWN_AFTER)
         + 2 * settings.group.failover_timeout.saturating_sub(USUAL_FAILOVER_TIMEOUT);
     // With `parallel-syncs 1` each replica may wait for a snapshot of its own.
-    delay.min(DELAY_MAX) * u32::from(has_delay) * scenario.replica_count() as u32
+    delay.min(WAIT_MAX) * u32::from(has_delay) * scenario.replica_count() as u32
         + of_sentinels * u32::from(scenario.topology == Arrangement::Sentinel)
 }

@@ -148,7 +148,7 @@ async fn attempt<R: Runtime>(shared: &Rc<Shared<R>>) -> Result<std::convert::Inf
     info!("Connecting to MASTER {}:{}", primary.host, primary.port);
     set_link(shared, Link::Connecting);
     let failed = |e: io::Error| Ended::before_resync("Unable to connect to MASTER", &e, true);
-    let mut connection = primary.connect::<R>().await.map_err(failed)?;
+    let mut connection = primary.clone().connect::<R>().await.map_err(failed)?;
     info!("MASTER <-> REPLICA sync started");
     let (peer, local) = connection.addresses().map_err(failed)?;
     set_link(shared, Link::Handshake);

@@ -4,13 +4,14 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::protocol::client::Greeting;
 use seawall_base::sometimes;
 use seawall_base::text::number::parse_u64;
 use seawall_engine::replication::following::Glimpse;
 use seawall_ha::replication::ReplicationId;
 use seawall_runtime::Runtime;
 
-use crate::peer::{Greeting, Peer};
+use crate::peer::Peer;
 use crate::shared::Shared;
 
 /// Sentinels connect within this time after a server's start.
@@ -65,7 +66,7 @@ async fn ask_to_hold<R: Runtime>(
         greeting
             .add("refused", &[b"REPLCONF", b"refused", id.filter(|_| engine.cluster.is_none())?.as_bytes()]);
     }
-    let mut connection = primary.connect::<R>().await.ok()?;
+    let mut connection = primary.clone().connect::<R>().await.ok()?;
     connection.send(greeting.bytes()).await.ok()?;
     let mut answer = Vec::new();
     for _ in greeting.names() {

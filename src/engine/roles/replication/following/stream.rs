@@ -2,10 +2,9 @@
 
 use seawall_base::time::Now;
 
-use crate::Engine;
 use crate::activity::Activity;
 use crate::clients::session::{ClientRole, Session, SessionHandle};
-use crate::{Call, Engine, Failure, Flow, Nested, Prepared, Source};
+use crate::{Engine, Source};
 
 impl Engine {
     /// Begins to apply the stream, with this session.
