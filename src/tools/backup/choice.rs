@@ -2,7 +2,22 @@
 
 use std::cmp::Reverse;
 
-use crate::deployment::{Deployment, Kind, Node, Role, Shard, Slots, slots_text};
+use super::history;
+use crate::deployment::{Deployment, Kind, Node, Role, Shard, Slots, missing_slots, slots_text};
+
+/// What the operator asks for.
+#[derive(Clone, Copy, Default, clap::Args)]
+pub struct Wishes {
+    /// Take the snapshots from primaries, also where there are replicas
+    #[arg(long)]
+    from_primary: bool,
+    /// Take a replica's snapshot although its primary does not answer. It may lack the last writes
+    #[arg(long)]
+    allow_stale: bool,
+    /// Back up a cluster although some slots have no owner
+    #[arg(long)]
+    allow_partial: bool,
+}
 
 /// A snapshot that the backup needs.
 pub struct Wanted<'a> {
@@ -12,17 +27,31 @@ pub struct Wanted<'a> {
     pub slots: Option<Slots>,
     /// The nodes that may give it, the best first.
     pub nodes: Vec<&'a Node>,
-    /// The primary's offset when the backup began. A replica must have reached it.
-    pub offset: Option<u64>,
+    /// The snapshot must have all that this node had when the backup began: the primary, if it has answered.
+    pub origin: &'a Node,
 }
 
 impl Wanted<'_> {
     /// The shard, for messages.
     pub fn title(&self) -> String {
-        self.slots
-            .as_ref()
-            .map_or("the deployment".into(), |it| format!("the shard with slots {}", slots_text(it)))
+        title_of(self.slots.as_ref())
     }
+
+    /// Says how old the data may be, if the primary has not answered.
+    pub fn staleness(&self) -> Option<String> {
+        let Node { address, info, .. } = Some(self.origin).filter(|node| node.role() != Role::Primary)?;
+        let heard = info
+            .get("master_last_io_seconds_ago")
+            .map(|it| format!(" It has last heard from it {it} s ago."));
+        Some(format!(
+            "The primary of {address} has not answered, so that replica may lack writes.{}",
+            heard.unwrap_or_default()
+        ))
+    }
+}
+
+fn title_of(slots: Option<&Slots>) -> String {
+    slots.map_or("the deployment".into(), |it| format!("the shard with slots {}", slots_text(it)))
 }
 
 /// The shards that hold data. Fails unless that is one deployment whose slots are not being moved.
@@ -63,47 +92,76 @@ fn check_own_slots(found: &Deployment, shard: &Shard) -> Result<(), String> {
     })
 }
 
-/// A key that moves between the snapshots of two shards would be in neither.
+/// A key that moves between the snapshots of two shards would be in neither. Epochs show a slot that has come back.
 pub fn check_same_slots(before: &Deployment, after: &Deployment) -> Result<(), String> {
-    let slots = |found| Ok::<Vec<_>, String>(shards(found)?.into_iter().map(|it| it.slots.clone()).collect());
-    match slots(before)? == slots(after)? {
+    match claims(before)? == claims(after)? {
         true => Ok(()),
-        false => Err("Slots were moved during the backup, so it could lack keys. Try again.".into()),
+        false => {
+            Err("Slots have changed their owner during the backup, so it could lack keys. Try again.".into())
+        }
     }
 }
 
+fn claims(found: &Deployment) -> Result<Vec<(&Slots, Option<u64>)>, String> {
+    let told = |shard: &Shard| found.cluster_view().iter().find(|line| line.id == shard.name);
+    let epoch = |shard| Some(primary_of(found, shard).and_then(Node::myself).or_else(|| told(shard))?.epoch);
+    Ok(shards(found)?.into_iter().map(|shard| (&shard.slots, epoch(shard))).collect())
+}
+
 /// One snapshot for each shard.
-pub fn wanted(found: &Deployment, from_primary: bool) -> Result<Vec<Wanted<'_>>, String> {
-    let numbered = (1..).zip(shards(found)?);
-    numbered.map(|(number, shard)| wanted_of(found, shard, number, from_primary)).collect()
+pub fn wanted(found: &Deployment, wishes: Wishes) -> Result<Vec<Wanted<'_>>, String> {
+    let shards = shards(found)?;
+    let missing = missing_slots(shards.iter().map(|shard| &shard.slots));
+    if found.kind == Kind::Cluster && !missing.is_empty() && !wishes.allow_partial {
+        return Err(format!(
+            "No node has the slots {}. --allow-partial backs up the others.",
+            slots_text(&missing)
+        ));
+    }
+    let all = (1..).zip(shards).map(|(number, shard)| wanted_of(found, shard, number, wishes));
+    let all: Vec<Wanted<'_>> = all.collect::<Result<_, _>>()?;
+    match all.iter().find_map(Wanted::staleness).filter(|_| !wishes.allow_stale) {
+        Some(why) => Err(format!("{why} --allow-stale takes its data.")),
+        None => Ok(all),
+    }
 }
 
 fn wanted_of<'a>(
     found: &'a Deployment,
     shard: &Shard,
     number: usize,
-    from_primary: bool,
+    wishes: Wishes,
 ) -> Result<Wanted<'a>, String> {
     let primary = primary_of(found, shard);
-    let mut replicas = if from_primary { Vec::new() } else { replicas_of(found, shard) };
+    primary.filter(|_| !wishes.from_primary).map_or(Ok(()), |it| check_one_history(found, shard, it))?;
+    let mut replicas = if wishes.from_primary { Vec::new() } else { replicas_of(found, shard) };
     // Sentinels still list a replica that was given another primary.
     let stream = primary.and_then(stream_of).or_else(|| named_stream(found));
     replicas.retain(|node| stream.is_none() || stream_of(node) == stream);
     let slots = (found.kind == Kind::Cluster).then(|| shard.slots.clone());
-    let wanted = Wanted {
-        file: if slots.is_some() { format!("shard-{number}.rdb") } else { "dump.rdb".into() },
-        slots,
-        nodes: replicas.into_iter().chain(primary).collect(),
-        offset: primary.and_then(offset_of),
+    let Some(origin) = primary.or(replicas.first().copied()) else {
+        let title = title_of(slots.as_ref());
+        return Err(format!("No node of {title} has answered with current data.{}", failures(found, shard)));
     };
-    match wanted.nodes.is_empty() {
-        true => Err(format!(
-            "No node of {} has answered with current data.{}",
-            wanted.title(),
-            failures(found, shard)
-        )),
-        false => Ok(wanted),
-    }
+    let file = if slots.is_some() { format!("shard-{number}.rdb") } else { "dump.rdb".into() };
+    Ok(Wanted { file, slots, nodes: replicas.into_iter().chain(primary).collect(), origin })
+}
+
+/// The primary may have lost its data. A replica counts as evidence if it says so, or if the operator has named it.
+fn check_one_history(found: &Deployment, shard: &Shard, primary: &Node) -> Result<(), String> {
+    let refuses = |node: &Node| node.info.get("master_sync_refused").is_some_and(|why| !why.is_empty());
+    let mut witnesses = shard
+        .replicas
+        .iter()
+        .filter(|it| **it == 0 || refuses(&found.nodes[**it]))
+        .map(|it| &found.nodes[*it]);
+    witnesses.find(|node| history::has_other_data(&node.info, &primary.info)).map_or(Ok(()), |node| {
+        Err(format!(
+            "{} has other data than its primary {}, which may have lost them. To save those, send it BGSAVE and copy its \
+             RDB file. --from-primary takes the primary's.",
+            node.address, primary.address
+        ))
+    })
 }
 
 /// The primary of a shard, if it has answered. Behind NAT or a tunnel, its address can lead to another server.
@@ -180,7 +238,10 @@ mod tests {
     /// The addresses that may give the snapshot of each shard.
     fn chosen(nodes: Vec<Node>) -> Result<Vec<String>, String> {
         let addresses = |it: &Wanted<'_>| Vec::from_iter(it.nodes.iter().map(|it| &*it.address)).join(" ");
-        Ok(wanted(&Deployment::of(nodes), false)?.iter().map(addresses).collect())
+        Ok(wanted(&Deployment::of(nodes), Wishes { allow_stale: true, ..Wishes::default() })?
+            .iter()
+            .map(addresses)
+            .collect())
     }
 
     #[test]

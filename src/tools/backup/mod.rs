@@ -3,6 +3,7 @@
 //! | file | what it does |
 //! |---|---|
 //! | `choice` | which nodes may give the snapshot of a shard |
+//! | `history` | whether a node still has what was there when the backup began |
 //! | `snapshot` | fetches one, and checks it while it arrives |
 //! | `description` | backup.json, whose presence says that the backup is complete |
 //! | `directory`, `terminal` | the target directory, results and progress; `seawall restore` uses them too |
@@ -10,6 +11,7 @@
 pub mod choice;
 pub mod description;
 pub mod directory;
+mod history;
 pub mod snapshot;
 pub mod terminal;
 
@@ -44,9 +46,8 @@ pub struct Arguments {
     /// A directory that is empty, or does not exist yet
     #[arg(value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
     directory: PathBuf,
-    /// Take the snapshots from primaries, also where there are replicas
-    #[arg(long)]
-    from_primary: bool,
+    #[command(flatten)]
+    wishes: choice::Wishes,
     #[command(flatten)]
     search: Search,
 }
@@ -54,7 +55,8 @@ pub struct Arguments {
 pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
     NewDirectory::check(&arguments.directory)?;
     let found = deployment::find(&arguments.address, &arguments.search, SEARCH_TIMEOUT)?;
-    let wanted = choice::wanted(&found, arguments.from_primary)?;
+    let wanted = choice::wanted(&found, arguments.wishes)?;
+    wanted.iter().filter_map(Wanted::staleness).for_each(|text| note(&text));
     let directory = NewDirectory::create(&arguments.directory)?;
     let shards = fetch_all(&wanted, &arguments.search, &directory)?;
     if found.kind == Kind::Cluster {

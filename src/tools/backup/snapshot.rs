@@ -14,9 +14,10 @@ use seawall_data::types::HashKey;
 use super::TRANSFER_TIMEOUT;
 use super::choice::Wanted;
 use super::description::{ShardFile, checksum};
+use super::history::{Relation, relation};
 use super::terminal::Progress;
 use crate::connection::{Connection, Login};
-use crate::deployment::{Node, Role};
+use crate::deployment::Node;
 use crate::replies::{Fields, printable};
 
 const CHUNK_BYTES: usize = 256 << 10;
@@ -35,9 +36,7 @@ pub fn fetch(
     progress: &Progress,
 ) -> io::Result<ShardFile> {
     let mut connection = open(node, login)?;
-    if node.role() == Role::Replica {
-        wait_for_offset(&mut connection, wanted.offset.unwrap_or(0))?;
-    }
+    wait_for_history(&mut connection, &wanted.origin.info)?;
     let report = receive(request(connection, node)?, file, progress)?;
     file.set_len(report.bytes)?;
     Ok(describe(node, wanted, &report, checksum(file, |_| ())?))
@@ -59,14 +58,17 @@ pub fn limits() -> Limits {
         .with_types(seawall_commands::table().loaders())
 }
 
-fn wait_for_offset(connection: &mut Connection, offset: u64) -> io::Result<()> {
+/// The snapshot is asked for on the same connection, which a restart or a full resync of the node would close.
+fn wait_for_history(connection: &mut Connection, then: &Fields) -> io::Result<()> {
     let end = Instant::now() + CATCH_UP_MAX;
     while Instant::now() < end {
-        let info = Fields::of_lines(&connection.ask_ok(&["INFO", "replication"])?);
-        if info.number("master_repl_offset").is_some_and(|reached: u64| reached >= offset) {
-            return Ok(());
+        match relation(then, &Fields::of_lines(&connection.ask_ok(&["INFO"])?)) {
+            Relation::Continues => return Ok(()),
+            Relation::Lags => std::thread::sleep(POLL),
+            Relation::Differs => {
+                return Err(io::Error::other("it has other data than when the backup began"));
+            }
         }
-        std::thread::sleep(POLL);
     }
     Err(io::Error::other("it lags behind its primary"))
 }

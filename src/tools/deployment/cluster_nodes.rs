@@ -75,3 +75,15 @@ pub fn slots_text(slots: &[RangeInclusive<u16>]) -> String {
     };
     slots.iter().map(text).collect::<Vec<_>>().join(" ")
 }
+
+/// The slots that none of these has.
+pub fn missing_slots<'a>(all: impl IntoIterator<Item = &'a Slots>) -> Slots {
+    let mut ranges: Vec<_> = all.into_iter().flatten().map(|range| (*range.start(), *range.end())).collect();
+    ranges.sort_unstable();
+    let (mut missing, mut next) = (Slots::new(), 0);
+    for (first, last) in ranges.into_iter().filter(|(first, last)| first <= last).chain([(SLOT_MAX + 1, 0)]) {
+        missing.extend((next < first).then(|| next..=first - 1));
+        next = next.max(last + 1);
+    }
+    missing
+}

@@ -10,9 +10,8 @@ mod search;
 mod shards;
 mod visit;
 
-#[cfg(test)]
 pub use cluster_nodes::parse as parse_cluster_nodes;
-pub use cluster_nodes::{ClusterNode, Slots, slots_text};
+pub use cluster_nodes::{ClusterNode, Slots, missing_slots, slots_text};
 pub use node::{Denied, Failure, Monitored, Node, Role};
 pub use search::{find, in_parallel};
 pub use shards::{Deployment, Kind, Shard};

@@ -23,6 +23,8 @@ pub struct Contents {
     pub module_types: BTreeMap<&'static str, Vec<u8>>,
     /// Keys that had expired at this time, in Unix milliseconds, are left out.
     pub now_ms: i64,
+    /// The number of keys by their database, and by the logarithm of the milliseconds for which they last at least.
+    lives: BTreeMap<(u64, u32), u64>,
     expired: u64,
     foreign: u64,
 }
@@ -55,13 +57,27 @@ impl Contents {
         }
         let (keys, volatile) = self.databases.entry(entry.db).or_default();
         (*keys, *volatile) = (*keys + 1, *volatile + usize::from(entry.expiry_ms.is_some()));
-        let version = Form::of(entry.value, VERSION_MIN).version();
+        let form = Form::of(entry.value, VERSION_MIN);
+        // A hash vanishes with its last field.
+        let end_ms =
+            if matches!(form, Form::HashTimed | Form::HashTimedListpack) { Some(0) } else { entry.expiry_ms };
+        *self.lives.entry((entry.db, self.life_until(end_ms.unwrap_or(i64::MAX)))).or_default() += 1;
+        let version = form.version();
         if version > self.version.0 {
             self.version = (version, entry.key.to_vec());
         }
         if let Value::Object(ObjectRef::Module(value)) = entry.value {
             self.module_types.entry(value.value_type().name).or_insert_with(|| entry.key.to_vec());
         }
+    }
+
+    fn life_until(&self, end_ms: i64) -> u32 {
+        end_ms.saturating_sub(self.now_ms).max(1).ilog2()
+    }
+
+    /// At least this many keys of a database have not expired at a time.
+    pub fn lasting(&self, db: u64, at_ms: i64) -> u64 {
+        self.lives.range((db, self.life_until(at_ms) + 1)..=(db, u32::MAX)).map(|(_, count)| count).sum()
     }
 
     /// Each shard has its own copy of a library. If they differ, the first is taken.

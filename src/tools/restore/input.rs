@@ -68,6 +68,16 @@ impl Input {
         Ok(chunk)
     }
 
+    /// A server would load only the first of several snapshots that were joined. Returns the position.
+    fn check_end(&self, position: u64, progress: &Progress) -> Result<u64, String> {
+        match self.chunk(position, &mut [0; 5], progress)? {
+            b"REDIS" | b"VALKE" => {
+                Err(self.damaged("a second snapshot follows the first. Name each as a file of its own"))
+            }
+            _ => Ok(position),
+        }
+    }
+
     /// The checksum as backup.json has it.
     pub fn checksum(&self, progress: &Progress) -> Result<String, String> {
         checksum(&self.file, |bytes| progress.advance(bytes)).map_err(|e| self.damaged(e))
@@ -86,7 +96,7 @@ impl Input {
             (Loader::new(limits(), self.bytes, true), vec![0; CHUNK_BYTES], 0);
         loop {
             match loader.next().map_err(|broken| self.damaged(broken))? {
-                Some(Part::End) => return Ok(loader.position()),
+                Some(Part::End) => return self.check_end(loader.position(), progress),
                 Some(part) => {
                     if each(part)?.is_break() {
                         return Ok(loader.position());

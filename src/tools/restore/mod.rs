@@ -4,13 +4,16 @@
 //!
 //! | file | what it does |
 //! |---|---|
+//! | `confirming` | checks that a deployment has kept what was sent |
 //! | `to_file`, `to_servers` | write the keys |
 //! | `contents` | checks the sources, and counts what they hold |
 //! | `data`, `replay` | give the keys of one source: from a snapshot as it is read, or after commands were applied |
 //! | `timeline`, `survey` | which times can be reached, and where the commands must end |
 //! | `source`, `input` | find and read the files |
+//! | `whole` | whether the sources are all shards of their cluster |
 //! | `moment` | times as people write them |
 
+mod confirming;
 mod contents;
 mod data;
 mod input;
@@ -21,6 +24,7 @@ mod survey;
 mod timeline;
 mod to_file;
 mod to_servers;
+mod whole;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -34,7 +38,7 @@ use crate::deployment::{self, Search};
 use contents::Contents;
 use data::Data;
 use survey::Goal;
-use to_servers::Servers;
+use to_servers::{PARTLY, Servers};
 
 /// Restores a backup, or an earlier state of an AOF, into a new directory or an empty deployment
 ///
@@ -59,6 +63,9 @@ pub struct Arguments {
     /// Restore the state before the last such command, as in FLUSHALL or 'DEL user:1'
     #[arg(long, value_name = "COMMAND")]
     before_last: Option<String>,
+    /// Restore some shards of a cluster without the others
+    #[arg(long)]
+    allow_partial: bool,
     #[command(flatten)]
     search: Search,
 }
@@ -74,8 +81,7 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
         || target.as_ref().map(|found| Servers::connect(found, &arguments.search.login)).transpose();
     // The check of the source may take longer than a server keeps an idle connection.
     drop(connect()?);
-    let (all, contents) =
-        read(&arguments.sources, &goal).map_err(|why| format!("{why}\nNothing was changed."))?;
+    let (all, contents) = read(&arguments, &goal).map_err(|why| format!("{why}\nNothing was changed."))?;
     print(&contents.text());
     if let Some(directory) = &arguments.to {
         to_file::write(directory, &all, &contents)?;
@@ -83,6 +89,8 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
     }
     if let (Some(servers), Some(address)) = (connect()?, &arguments.into) {
         servers.fill(&all, &contents)?;
+        let counted = find(address).and_then(|after| confirming::check_counts(&after, &contents));
+        counted.map_err(|why| format!("{why}\n{PARTLY}"))?;
         print(&format!("Restored into {address}."));
     }
     Ok(ExitCode::SUCCESS)
@@ -113,7 +121,11 @@ fn goal_of(arguments: &Arguments) -> Result<Goal, String> {
 }
 
 /// Reads all sources once.
-fn read(paths: &[PathBuf], goal: &Goal) -> Result<(Vec<Data>, Contents), String> {
+fn read(arguments: &Arguments, goal: &Goal) -> Result<(Vec<Data>, Contents), String> {
+    let paths = whole::expanded(&arguments.sources)?;
+    if (arguments.to.is_some() || arguments.into.is_some()) && !arguments.allow_partial {
+        whole::check(&paths)?;
+    }
     let sources = paths.iter().map(|path| source::find(path)).collect::<Result<Vec<_>, _>>()?;
     let chosen = sources.into_iter().flatten().map(|source| timeline::choose(source, goal));
     let mut all = chosen.collect::<Result<Vec<Data>, _>>()?;

@@ -130,7 +130,7 @@ fn manifests_below(paths: &[PathBuf]) -> Result<Vec<PathBuf>, String> {
     Ok(found)
 }
 
-fn read_text(path: &Path) -> Result<Vec<u8>, String> {
+pub fn read_text(path: &Path) -> Result<Vec<u8>, String> {
     let input = Input::open(path, false)?;
     if input.bytes > TEXT_BYTES_MAX {
         return Err(input.damaged("it is too large for a list of files"));

@@ -9,12 +9,15 @@ use seawall_data::dump::{
     self, VERSION_7_4, VERSION_8_6, VERSION_8_8, VERSION_MIN, VERSION_VALKEY_9, Version,
 };
 
+use super::confirming;
 use super::contents::Contents;
 use super::data::{Data, Entry};
 use crate::backup::{choice, snapshot};
 use crate::connection::{Connection, Login};
 use crate::deployment::{Deployment, Kind, Node, Shard};
 use crate::replies::{Fields, printable};
+
+pub const PARTLY: &str = "The target may have a part of the data. Empty it before the next attempt.";
 
 /// Requests are sent when they have this size. The replies to the last such batch are read after that.
 const BATCH_BYTES: usize = 128 << 10;
@@ -58,9 +61,7 @@ impl Servers {
     pub fn fill(mut self, all: &[Data], contents: &Contents) -> Result<(), String> {
         let checked = self.primaries.iter_mut().try_for_each(|primary| primary.check(contents));
         checked.map_err(|why| format!("{why}\nNothing was changed."))?;
-        self.send(all, contents).map_err(|why| {
-            format!("{why}\nThe target may have a part of the data. Empty it before the next attempt.")
-        })
+        self.send(all, contents).map_err(|why| format!("{why}\n{PARTLY}"))
     }
 
     fn send(&mut self, all: &[Data], contents: &Contents) -> Result<(), String> {
@@ -245,7 +246,7 @@ impl Primary {
         let after = Fields::of_lines(&self.ask(&["INFO", "stats"])?);
         let evicted = |info: &Fields| info.number::<u64>("evicted_keys").unwrap_or(0);
         match evicted(&after).saturating_sub(evicted(&self.info)) {
-            0 => Ok(()),
+            0 => confirming::wait_for_copies(&mut self.connection, &self.address).map_err(|e| self.about(e)),
             count => Err(self.about(format!("it has evicted {count} keys. Raise its maxmemory."))),
         }
     }

@@ -20,7 +20,7 @@ fn owner(key: &str, shards: usize) -> usize {
     usize::from(hash_slot(key.as_bytes())) / 16384_usize.div_ceil(shards)
 }
 
-fn cluster(shards: usize) -> Vec<Server> {
+pub fn cluster(shards: usize) -> Vec<Server> {
     let buses: Vec<String> = (0..shards).map(|_| free_port().to_string()).collect();
     let start = |bus: &String| {
         Server::ours(&[&PROMPT[..], &["--cluster-enabled", "yes", "--cluster-port", bus]].concat())
@@ -56,7 +56,7 @@ fn contents(nodes: &[Server]) -> BTreeMap<String, (String, Value)> {
     all
 }
 
-fn fill(nodes: &[Server]) {
+pub fn fill(nodes: &[Server]) {
     for (number, mut client) in nodes.iter().map(Server::client).enumerate() {
         let keys = (0..KEYS).map(|it| format!("key:{it}")).filter(|key| owner(key, nodes.len()) == number);
         client.run_together(&keys.map(|key| format!("SET {key} {key} PXAT {EXPIRY_MS}")).collect::<Vec<_>>());

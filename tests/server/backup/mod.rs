@@ -4,6 +4,7 @@ mod cluster;
 mod command;
 mod history;
 mod refusals;
+mod whole;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
