@@ -1,10 +1,11 @@
 //! A blocking connection to a server.
 
 use std::io::{self, Read, Write};
-use std::net::{IpAddr, TcpStream, ToSocketAddrs};
+use std::net::{IpAddr, Ipv4Addr, TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
 use seawall_base::protocol::client::{DecodeLimits, Decoder, Value, encode};
+use socket2::{Domain, SockAddr, Type};
 
 use crate::replies::{host_of, printable};
 use crate::tls::{self, Tls};
@@ -55,16 +56,25 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Connects to `HOST:PORT` and logs in. `timeout` limits each wait for the server.
+    /// Connects to `HOST:PORT` or a Unix socket, and logs in. `timeout` limits each wait for the server.
     pub fn open(address: &str, login: &Login, timeout: Duration) -> io::Result<Connection> {
         let mut connection = Connection::anonymous(address, &login.tls, timeout)?;
         connection.log_in(login)?;
         Ok(connection)
     }
 
-    /// Connects to `HOST:PORT`, and sends no password.
+    /// Connects to `HOST:PORT` or a Unix socket, and sends no password.
     pub fn anonymous(address: &str, tls: &Tls, timeout: Duration) -> io::Result<Connection> {
-        let socket = connect(address, timeout).map_err(explained)?;
+        Connection::begin(connect(address, timeout)?, address, tls)
+    }
+
+    /// Does the handshake of TLS on a socket from [`connect`]. No server has TLS on a Unix socket.
+    pub fn begin(socket: socket2::Socket, address: &str, tls: &Tls) -> io::Result<Connection> {
+        if is_unix_socket(address) {
+            let peer = Peer { ip: Some(Ipv4Addr::LOCALHOST.into()), ..Peer::default() };
+            return Ok(Connection { peer, ..Connection::over(socket) });
+        }
+        let socket = TcpStream::from(socket);
         let mut peer = Peer { ip: socket.peer_addr().ok().map(|it| it.ip()), ..Peer::default() };
         if !tls.is_on {
             return Ok(Connection { peer, ..Connection::over(socket) });
@@ -137,7 +147,7 @@ impl Connection {
 }
 
 /// The same kind of error, in words for an operator.
-fn explained(error: io::Error) -> io::Error {
+pub fn explained(error: io::Error) -> io::Error {
     let text = match (error.kind(), error.get_ref().and_then(|inner| inner.downcast_ref())) {
         (_, Some(cause)) => tls::explain(cause),
         (io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut, _) => {
@@ -149,8 +159,29 @@ fn explained(error: io::Error) -> io::Error {
     io::Error::new(error.kind(), text)
 }
 
+pub fn is_unix_socket(address: &str) -> bool {
+    address.contains('/')
+}
+
+/// `timeout` limits the wait for the connection, and each later read and write.
+pub fn connect(address: &str, timeout: Duration) -> io::Result<socket2::Socket> {
+    match is_unix_socket(address) {
+        true => connect_unix(address, timeout).map_err(explained),
+        false => connect_tcp(address, timeout).map(Into::into).map_err(explained),
+    }
+}
+
+/// The timeout for writes also limits the wait at a server whose backlog is full.
+fn connect_unix(path: &str, timeout: Duration) -> io::Result<socket2::Socket> {
+    let socket = socket2::Socket::new(Domain::UNIX, Type::STREAM, None)?;
+    socket.set_read_timeout(Some(timeout))?;
+    socket.set_write_timeout(Some(timeout))?;
+    socket.connect(&SockAddr::unix(path)?)?;
+    Ok(socket)
+}
+
 /// Connects to the first of the host's addresses that accepts.
-fn connect(address: &str, timeout: Duration) -> io::Result<TcpStream> {
+fn connect_tcp(address: &str, timeout: Duration) -> io::Result<TcpStream> {
     let mut failure = io::ErrorKind::NotFound.into();
     for address in address.to_socket_addrs()? {
         match TcpStream::connect_timeout(&address, timeout) {

@@ -4,6 +4,7 @@
 //! files directly.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "the tools are not simulated")]
 
+mod address;
 mod backup;
 mod connection;
 mod deployment;
@@ -17,7 +18,8 @@ mod tls;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::{CommandFactory, Parser};
+use clap::error::ErrorKind;
+use clap::{CommandFactory, FromArgMatches, Parser};
 
 /// The tools.
 #[derive(Parser)]
@@ -31,7 +33,10 @@ enum Tool {
 
 /// The command lines of all tools, from which help, completions and the man page are made.
 pub fn command() -> clap::Command {
-    Tool::command()
+    Tool::command().mut_subcommands(|tool| match habits::Place::of(&tool) {
+        Some(_) => tool.after_help(habits::HELP),
+        None => tool,
+    })
 }
 
 /// Whether a tool has this name.
@@ -41,26 +46,36 @@ pub fn is_tool(name: &str) -> bool {
 
 /// Runs the tool that the arguments name. The first argument is the program.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let arguments: Vec<OsString> = arguments.into_iter().filter(|it| it != habits::NO_AUTH_WARNING).collect();
-    let ended = match Tool::try_parse_from(&arguments).unwrap_or_else(|error| exit_with(&error, &arguments)) {
+    let arguments: Vec<OsString> = arguments.into_iter().collect();
+    let ended = match parse(&arguments).unwrap_or_else(|error| exit_with(&error, &arguments)) {
         Tool::Playground(arguments) => playground::run(arguments),
         Tool::Doctor(arguments) => doctor::run(arguments),
         Tool::Backup(arguments) => backup::run(arguments),
         Tool::Restore(arguments) => restore::run(arguments),
     };
     ended.unwrap_or_else(|message| {
-        eprintln!("{message}");
+        eprintln!("{}", habits::without_passwords(&message, &arguments));
         ExitCode::FAILURE
     })
 }
 
+fn parse(arguments: &[OsString]) -> Result<Tool, clap::Error> {
+    let (command, mut words) = (command(), arguments.to_vec());
+    if let Some(tool) = arguments.get(1).and_then(|name| command.find_subcommand(name)) {
+        let rest = habits::rewritten(tool, &words.split_off(2));
+        words.extend(rest.map_err(|why| clap::Error::raw(ErrorKind::InvalidValue, why + "\n"))?);
+    }
+    Tool::from_arg_matches(&command.try_get_matches_from(words)?)
+}
+
 /// Prints the help or the error. clap's status for an error is 2, by which the doctor reports dangers.
 fn exit_with(error: &clap::Error, arguments: &[OsString]) -> ! {
-    let refusal = habits::refusal(error, arguments);
-    let error = refusal.as_ref().unwrap_or(error);
-    if error.use_stderr() && arguments.get(1).is_some_and(|name| name == "doctor") {
-        let _ = error.print();
-        std::process::exit(doctor::CANNOT_EXAMINE.into());
+    if !error.use_stderr() {
+        error.exit();
     }
-    error.exit()
+    eprint!("{}", habits::without_passwords(&error.to_string(), arguments));
+    std::process::exit(match arguments.get(1).and_then(|name| name.to_str()) {
+        Some("doctor") => doctor::CANNOT_EXAMINE.into(),
+        _ => error.exit_code(),
+    })
 }

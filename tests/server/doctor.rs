@@ -136,28 +136,6 @@ fn the_user_of_the_manual_is_enough_and_other_nodes_are_announced() {
     assert_refused(primary.port, login, "Give a user that has +info");
 }
 
-/// Status 0 would tell a script that there is a backup, or no finding.
-#[test]
-fn a_server_that_is_named_as_for_redis_cli_is_an_error() {
-    for (line, status, text) in [
-        ("doctor -h 127.0.0.1 -p 1", 3, "must be HOST:PORT"),
-        ("backup -h 127.0.0.1 -p 1 monday", 2, "must be HOST:PORT"),
-        ("restore monday -h 127.0.0.1", 2, "must be HOST:PORT"),
-        ("doctor -p 1", 3, "must be HOST:PORT"),
-        ("doctor -u redis://:hunter2@127.0.0.1:1", 3, "--user and -a"),
-        ("doctor rediss://:hunter2@127.0.0.1:1", 3, "--tls"),
-        ("doctor ./redis.sock", 3, "Unix socket"),
-        ("doctor 127.0.0.1:1,127.0.0.1:2", 3, "must be HOST:PORT"),
-        ("doctor 127.0.0.1:1 -h", 0, "Usage:"),
-        ("doctor -h --json", 0, "Usage:"),
-    ] {
-        let output = Command::new(OURS).args(line.split(' ')).output().unwrap();
-        let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert_eq!(output.status.code(), Some(status), "{line}: {said}");
-        assert!(said.contains(text) && !said.contains("hunter2"), "{line}: {said}");
-    }
-}
-
 fn assert_refused(port: u16, options: &str, why: &str) {
     let output = run(port, options);
     assert!(

@@ -5,6 +5,7 @@
     reason = "clients outside the server: they need real sockets, processes and files"
 )]
 
+mod addresses;
 mod aof;
 mod backup;
 mod cluster;

@@ -54,7 +54,7 @@ pub struct Denied {
 
 #[derive(Clone, Debug, Default)]
 pub struct Node {
-    /// `HOST:PORT`, where it was first reached.
+    /// `HOST:PORT` or the path of a Unix socket, where it was first reached.
     pub address: String,
     /// Other addresses that lead to the same node.
     pub aliases: Vec<String>,

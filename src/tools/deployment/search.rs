@@ -8,8 +8,7 @@ use std::time::Duration;
 use super::node::{Failure, Node, Role};
 use super::shards::Deployment;
 use super::visit::{Search, Session};
-use crate::connection::CLOSED;
-use crate::habits;
+use crate::connection::{CLOSED, is_unix_socket};
 use crate::replies::printable;
 
 /// The most addresses that are visited.
@@ -17,12 +16,13 @@ const ADDRESSES_MAX: usize = 2000;
 /// The most nodes that are asked at a time.
 const THREADS_MAX: usize = 32;
 
-/// Finds the deployment of the node at `HOST:PORT`. `timeout` limits each wait for a node.
+/// Finds the deployment of the node at this address. `timeout` limits each wait for a node. The login of a URL must
+/// have been applied to `search`.
 ///
 /// If there is a password, the addresses of other nodes go to standard error before they are used. Only the
 /// first node has to answer. The error is a text for the operator.
 pub fn find(address: &str, search: &Search, timeout: Duration) -> Result<Deployment, String> {
-    let mut finder = Finder::begin(address, search, timeout)?;
+    let mut finder = Finder::begin(&crate::address::parse(address)?.address, search, timeout)?;
     let mut visited = 0;
     while visited < finder.nodes.len() {
         let next = finder.new_addresses(visited)?;
@@ -53,7 +53,6 @@ struct Finder<'a> {
 
 impl<'a> Finder<'a> {
     fn begin(address: &str, search: &'a Search, timeout: Duration) -> Result<Finder<'a>, String> {
-        check_address(address)?;
         let unreached = |why| format!("Cannot examine {address}: {}", with_hint(&why, search));
         let session = Session::open(address, false, search, timeout).map_err(unreached)?;
         let is_sentinel = session.node.role() == Role::Sentinel;
@@ -87,7 +86,12 @@ impl<'a> Finder<'a> {
     }
 
     fn visit(&self, named: &Named) -> Node {
-        let node = match Session::open(&named.address, named.is_sentinel, self.search, self.timeout) {
+        // A server must not direct the tool to a socket of the operator's machine.
+        let opened = match is_unix_socket(&named.address) {
+            true => Err(Failure::Silent("its address is not HOST:PORT".into())),
+            false => Session::open(&named.address, named.is_sentinel, self.search, self.timeout),
+        };
+        let node = match opened {
             Ok(session) => session.visit(&self.names),
             Err(why) => Node { address: named.address.clone(), failure: Some(why), ..Node::default() },
         };
@@ -109,15 +113,6 @@ impl<'a> Finder<'a> {
 fn names_sentinel(node: &Node, address: &str) -> bool {
     let listed = node.monitored.iter().flat_map(|it| &it.sentinels).filter_map(|it| it.address("ip", "port"));
     listed.chain(node.hellos.iter().map(|(sentinel, _)| sentinel.clone())).any(|it| it == address)
-}
-
-fn check_address(address: &str) -> Result<(), String> {
-    let is_host =
-        |host: &str| !host.is_empty() && !host.contains(['/', '@', ',']) && !host.contains(char::is_control);
-    match address.rsplit_once(':') {
-        Some((host, port)) if is_host(host) && port.parse::<u16>().is_ok() => Ok(()),
-        _ => Err(habits::wrong_address(address)),
-    }
 }
 
 fn with_hint(failure: &Failure, search: &Search) -> String {
