@@ -7,6 +7,7 @@
 mod address;
 mod backup;
 mod connection;
+mod copy;
 mod deployment;
 mod doctor;
 mod habits;
@@ -29,6 +30,7 @@ enum Tool {
     Doctor(doctor::Arguments),
     Backup(backup::Arguments),
     Restore(restore::Arguments),
+    Copy(Box<copy::Arguments>),
 }
 
 /// The command lines of all tools, from which help, completions and the man page are made.
@@ -52,6 +54,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Tool::Doctor(arguments) => doctor::run(arguments),
         Tool::Backup(arguments) => backup::run(arguments),
         Tool::Restore(arguments) => restore::run(arguments),
+        Tool::Copy(arguments) => copy::run(*arguments),
     };
     ended.unwrap_or_else(|message| {
         eprintln!("{}", habits::without_passwords(&message, &arguments));

@@ -10,6 +10,7 @@ mod aof;
 mod backup;
 mod cluster;
 mod config;
+mod copy;
 mod doctor;
 mod dump;
 mod group;

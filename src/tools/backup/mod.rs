@@ -11,7 +11,7 @@
 pub mod choice;
 pub mod description;
 pub mod directory;
-mod history;
+pub mod history;
 pub mod snapshot;
 pub mod terminal;
 

@@ -147,7 +147,7 @@ impl Reading<'_> {
     }
 }
 
-fn view<'a>(loaded: &'a Loaded<'_>) -> Value<'a> {
+pub fn view<'a>(loaded: &'a Loaded<'_>) -> Value<'a> {
     match loaded {
         Loaded::Int(number) => Value::Int(*number),
         Loaded::Text(text) => Value::Bytes(text),

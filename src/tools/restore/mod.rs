@@ -13,9 +13,9 @@
 //! | `whole` | whether the sources are all shards of their cluster |
 //! | `moment` | times as people write them |
 
-mod confirming;
+pub mod confirming;
 mod contents;
-mod data;
+pub mod data;
 mod input;
 mod moment;
 mod replay;
@@ -23,7 +23,7 @@ mod source;
 mod survey;
 mod timeline;
 mod to_file;
-mod to_servers;
+pub mod to_servers;
 mod whole;
 
 use std::path::PathBuf;

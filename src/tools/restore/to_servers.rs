@@ -83,7 +83,7 @@ fn owners(shards: &[&Shard]) -> Result<Vec<usize>, String> {
 }
 
 /// The RDB version up to which a server has all types, and the one in which values are written for it.
-fn versions(info: &Fields) -> (Version, Version) {
+pub fn versions(info: &Fields) -> (Version, Version) {
     let release = |field: &str| {
         let mut numbers = info.get(field)?.split('.').map(|number| number.parse::<u32>().ok());
         Some((numbers.next()??, numbers.next()??))
@@ -253,7 +253,7 @@ impl Primary {
 }
 
 /// A text in a reply of names and values.
-fn field<'a>(reply: &'a Value, name: &str) -> &'a [u8] {
+pub fn field<'a>(reply: &'a Value, name: &str) -> &'a [u8] {
     let mut pairs = reply.as_values().unwrap_or_default().chunks_exact(2);
     let pair = pairs.find(|pair| pair[0].as_bytes() == Some(name.as_bytes()));
     pair.and_then(|pair| pair[1].as_bytes()).unwrap_or_default()

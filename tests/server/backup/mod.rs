@@ -1,6 +1,6 @@
 //! BACKUP, `seawall backup` and `seawall restore` with real processes and files.
 
-mod cluster;
+pub mod cluster;
 mod command;
 mod history;
 mod refusals;

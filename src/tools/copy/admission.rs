@@ -1,0 +1,142 @@
+//! What is checked before anything is written: at the start, and after each interruption.
+
+use seawall_base::protocol::client::Value;
+
+use super::error::{Error, Result};
+use super::link::Link;
+use super::plan::{Existing, Mode, Route, Tally};
+use super::side::Scan;
+use super::transfer::Transfer;
+use crate::backup::terminal::{Progress, note};
+use crate::replies::{counted, printable};
+
+/// Connects to the primaries of both sides.
+pub fn connect(transfer: &mut Transfer) -> Result<()> {
+    let source = transfer.source.open()?;
+    if let Some(link) = transfer.source.discontinued(&source) {
+        return Err(Error::Fatal(format!(
+            "{} has restarted or was replaced, and writes may have been lost with it. The copy has stopped, because \
+             the target may hold their only copy. Check the source before you run it again.",
+            link.title
+        )));
+    }
+    transfer.source.adopt(source);
+    let target = transfer.target.open()?;
+    target.iter().try_for_each(|link| check_distinct(transfer, link))?;
+    check_same_target(transfer, &target)?;
+    transfer.target.adopt(target);
+    Ok(())
+}
+
+fn check_distinct(transfer: &Transfer, target: &Link) -> Result<()> {
+    let shares_id =
+        |source: &Link| ["run_id", "master_replid"].iter().any(|id| source.status.shares(&target.status, id));
+    match transfer
+        .source
+        .links
+        .iter()
+        .any(|source| shares_id(source) || source.node.is_at(&target.node.address))
+    {
+        true => Err(Error::Fatal(format!(
+            "Source and target are the same deployment: both have the primary {}.",
+            target.node.address
+        ))),
+        false => Ok(()),
+    }
+}
+
+/// After REPLICAOF, the target's address leads to a primary whose keys the operator has not offered.
+fn check_same_target(transfer: &Transfer, links: &[Link]) -> Result<()> {
+    let is_known = |it: &Link| {
+        it.node.is_in_cluster() || transfer.target.endpoint.known.iter().any(|at| it.node.is_at(at))
+    };
+    match links.iter().find(|link| !is_known(link)).filter(|_| transfer.target.discontinued(links).is_some())
+    {
+        Some(link) => {
+            Err(Error::Fatal(format!("The target now follows {}, which has other data.", link.node.address)))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Fails unless the target can take the source's databases, and the operator has decided about its keys.
+pub fn admit(transfer: &mut Transfer) -> Result<()> {
+    if let Some(link) = transfer.target.links.iter().find(|link| !link.format.is_supported()) {
+        return Err(Error::Fatal(format!(
+            "{} is older than Redis 7.0, which is the oldest target.",
+            link.title
+        )));
+    }
+    let routes = transfer.routes()?;
+    routes.iter().try_for_each(|route| transfer.target.require_database(route.to))?;
+    transfer.had_keys = has_keys(transfer, &routes)?;
+    if transfer.had_keys {
+        check_existing(transfer, &routes)?;
+    }
+    transfer.clock_warning().iter().for_each(|text| note(text));
+    Ok(())
+}
+
+/// Asks SCAN, since the INFO of a proxy may count only some of its keys.
+fn has_keys(transfer: &mut Transfer, routes: &[Route]) -> Result<bool> {
+    for route in routes {
+        let mut scan = Scan::default();
+        while let Some(keys) = transfer.target.scan(route.to, &mut scan)? {
+            if !keys.is_empty() {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
+}
+
+fn check_existing(transfer: &mut Transfer, routes: &[Route]) -> Result<()> {
+    let total = transfer.target.key_count(routes.iter().map(|it| it.to)).all;
+    let progress = Progress::new("Checking the keys of the target", Some(total));
+    match transfer.existing {
+        Existing::Refuse => routes.iter().try_for_each(|route| check_subset(transfer, *route, &progress)),
+        Existing::Mirror if transfer.source.key_count(routes.iter().map(|it| it.from)).all == 0 => {
+            Err(Error::Fatal(format!(
+                "The source is empty, so --mirror would delete the target's {}. Are they in the wrong order? \
+                 FLUSHALL empties a server.",
+                counted(total, "key")
+            )))
+        }
+        Existing::Mirror | Existing::Replace => Ok(()),
+    }
+}
+
+fn check_subset(transfer: &mut Transfer, route: Route, progress: &Progress) -> Result<()> {
+    let (mut scan, mut tally) = (Scan::default(), Tally::default());
+    while let Some(keys) = transfer.target.scan(route.to, &mut scan)? {
+        transfer.sync(route, &keys, Mode::Inspect, &mut tally)?;
+        if tally.differences() > 0 {
+            return Err(Error::Fatal(format!(
+                "The target has data that the source does not have:\n{}\n--mirror makes the target equal to the \
+                 source, as after an earlier copy. --replace overwrites keys of the same name, and keeps the others.",
+                tally.examples.join("\n")
+            )));
+        }
+        progress.advance(keys.len() as u64);
+    }
+    Ok(())
+}
+
+/// Notes the source's search indexes, and the databases that its URL excludes.
+pub fn note_left_out(transfer: &mut Transfer) -> Result<()> {
+    let databases = transfer.source.databases();
+    databases.named.map_or(Ok(()), |db| transfer.source.require_database(db))?;
+    let others = databases.with_keys.iter().filter(|db| databases.named.is_some_and(|named| named != **db));
+    transfer
+        .left_out
+        .extend(others.map(|db| format!("database {db}, because the source's URL names another")));
+    for link in &mut transfer.source.links {
+        let reply = link.try_ask(&["FT._LIST"])?;
+        let names = reply.as_values().unwrap_or_default().iter().filter_map(Value::as_bytes);
+        transfer.left_out.extend(names.map(|name| format!("the search index '{}'", printable(name))));
+        if reply.as_error().is_some_and(|text| text.starts_with(b"NOPERM")) {
+            transfer.left_out.insert("search indexes, if there are any".into());
+        }
+    }
+    Ok(())
+}

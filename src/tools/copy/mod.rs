@@ -1,0 +1,138 @@
+//! `seawall copy`: copies keys with SCAN, DUMP and RESTORE, follows their changes, and compares both sides.
+//!
+//! It transfers states and never commands, so any step can be repeated. Success rests on the last comparison alone:
+//! it has seen each key equal, and no primary has changed its role, its slots or a whole database meanwhile.
+//!
+//! | file, from the top layer down | what it does |
+//! |---|---|
+//! | `run`, `options` | the stages, and the attempts after an interruption |
+//! | `admission`, `following`, `functions` | checks before the first write; `--follow`; function libraries |
+//! | `passes`, `changes` | which keys are transferred; the names that the source reports |
+//! | `transfer` | reads, compares and writes a batch |
+//! | `side`, `link`, `endpoint` | a deployment as one keyspace; one primary; the search for the primaries |
+//! | `plan`, `values`, `checksum`, `status`, `error` | the decisions, which are pure |
+
+mod admission;
+mod changes;
+mod checksum;
+mod endpoint;
+mod error;
+mod following;
+mod functions;
+mod link;
+mod options;
+mod passes;
+mod plan;
+mod run;
+mod side;
+mod status;
+mod transfer;
+mod values;
+
+use std::process::ExitCode;
+
+use crate::backup::terminal::print;
+use crate::replies::counted;
+use options::{Behaviour, SourceLogin, TargetLogin};
+use plan::Existing;
+use run::{Outcome, Run};
+use side::Side;
+use transfer::Transfer;
+
+/// Copies live data from one deployment into another, and compares both
+///
+/// Each side is a server, a sentinel, a node of a cluster or a member of a group, of Seawall, Redis or Valkey. The
+/// source is only read, and needs neither SYNC nor CONFIG. The passwords can be in SEAWALL_SOURCE_PASSWORD and
+/// SEAWALL_TARGET_PASSWORD.
+#[derive(clap::Args)]
+pub struct Arguments {
+    /// Any node of the source: HOST:PORT, a socket or a URL. A database in the URL limits the copy to it
+    source: String,
+    /// Any node of the target. Without --mirror or --replace, it may only have keys that are equal in the source
+    target: String,
+    #[command(flatten)]
+    behaviour: Behaviour,
+    #[command(flatten)]
+    source_login: SourceLogin,
+    #[command(flatten)]
+    target_login: TargetLogin,
+}
+
+pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
+    let behaviour = arguments.behaviour;
+    let source = arguments.source_login.endpoint(&arguments.source, behaviour.timeout())?;
+    let target = arguments.target_login.endpoint(&arguments.target, behaviour.timeout())?;
+    if behaviour.follows() {
+        following::catch_signals().map_err(|e| format!("Cannot wait for signals: {e}"))?;
+    }
+    let mut transfer = Transfer::new(Side::new(source), Side::new(target), behaviour.existing());
+    transfer
+        .left_out
+        .extend(behaviour.no_functions.then(|| "function libraries, because of --no-functions".into()));
+    let outcome = Run::new(behaviour)
+        .complete(&mut transfer)
+        .map_err(|why| format!("{why}\n{}", state_after_failure(&transfer)))?;
+    transfer.left_out.iter().for_each(|what| print(&format!("Left out: {what}.")));
+    if behaviour.compare {
+        Ok(report_comparison(&outcome))
+    } else {
+        report_copy(&outcome, &transfer, behaviour)
+    }
+}
+
+/// It must not advise --mirror for a target that has data of its own.
+fn state_after_failure(transfer: &Transfer) -> &'static str {
+    let is_shared = transfer.target.links.iter().any(|link| link.has_other_writers);
+    match transfer.existing {
+        _ if !transfer.has_sent => "Nothing was changed.",
+        Existing::Refuse if !is_shared => {
+            "The copy is not complete. With --mirror, another run continues it."
+        }
+        _ => "The copy is not complete.",
+    }
+}
+
+fn contents(outcome: &Outcome) -> String {
+    let keys = counted(outcome.tally.keys, "key");
+    match outcome.libraries {
+        0 => keys,
+        1 => format!("{keys} and 1 function library"),
+        count => format!("{keys} and {count} function libraries"),
+    }
+}
+
+fn report_comparison(outcome: &Outcome) -> ExitCode {
+    if outcome.is_source_written {
+        print("Clients have written to the source during the comparison.");
+    }
+    if outcome.tally.differences() == 0 {
+        print(&format!("Both sides are equal: {}.", contents(outcome)));
+        return ExitCode::SUCCESS;
+    }
+    print(&format!("{}\n{}.", outcome.tally.examples.join("\n"), outcome.tally.summary()));
+    ExitCode::FAILURE
+}
+
+fn report_copy(outcome: &Outcome, transfer: &Transfer, behaviour: Behaviour) -> Result<ExitCode, String> {
+    print(&format!("{} written, {} deleted.", counted(transfer.written, "key"), transfer.deleted));
+    let (contents, others) = (contents(outcome), outcome.tally.only_in_target);
+    if others > 0 {
+        print(&format!("The target keeps {} that the source does not have.", counted(others, "key")));
+    }
+    let later =
+        "Clients still write to the source, and the target may lack their writes since the comparison began.";
+    match (outcome.is_source_written, others) {
+        (true, _) if behaviour.follows() => {
+            return Err(format!("{later}\n{}", state_after_failure(transfer)));
+        }
+        (true, _) => {
+            print(&format!("Copied and compared: {contents}.\n{later} --follow keeps copying them."))
+        }
+        (false, 0) => print(&format!("The copy is complete, and both sides are equal: {contents}.")),
+        (false, _) => print(&format!("The copy is complete: {contents}.")),
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+#[cfg(test)]
+mod tests;

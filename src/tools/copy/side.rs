@@ -1,0 +1,211 @@
+//! The source or the target as one keyspace. The requests of a batch go to all its primaries before a reply is read.
+
+use std::collections::BTreeSet;
+
+use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
+use seawall_base::protocol::client::Value;
+
+use super::endpoint::Endpoint;
+use super::error::{Error, Result};
+use super::link::Link;
+use super::plan::{BATCH_BYTES_MAX, BATCH_KEYS_MAX, Databases, key_title};
+use super::status::{KeyCount, Status};
+use super::values::{Codec, Key, Stored};
+
+/// A key with the state that it is to get.
+pub type Update<'a> = (&'a [u8], Option<&'a Stored>);
+
+pub struct Side {
+    pub endpoint: Endpoint,
+    pub links: Vec<Link>,
+    /// The index of the link for each slot.
+    owners: Vec<usize>,
+}
+
+/// A position in the scan of one database over all primaries.
+#[derive(Default)]
+pub struct Scan {
+    link: usize,
+    cursor: Option<Vec<u8>>,
+    /// How many names the servers have given.
+    pub count: u64,
+}
+
+impl Side {
+    pub fn new(endpoint: Endpoint) -> Side {
+        Side { endpoint, links: Vec::new(), owners: vec![0; SLOT_COUNT.into()] }
+    }
+
+    /// Connects to the present primaries. They are used after [`Side::adopt`].
+    pub fn open(&mut self) -> Result<Vec<Link>> {
+        let nodes = self.endpoint.find_primaries()?;
+        let open = |node| Link::open(&self.endpoint, node).and_then(|mut link| link.refresh().map(|()| link));
+        nodes.iter().map(open).collect()
+    }
+
+    pub fn adopt(&mut self, mut links: Vec<Link>) {
+        self.owners.fill(0);
+        for (index, link) in links.iter_mut().enumerate() {
+            self.links.iter().for_each(|earlier| link.resume(earlier));
+            let slots = link.node.myself().into_iter().flat_map(|own| own.slots.iter().cloned().flatten());
+            slots.for_each(|slot| self.owners[usize::from(slot)] = index);
+        }
+        self.links = links;
+    }
+
+    /// A primary whose writes none of these has in full.
+    pub fn discontinued(&self, links: &[Link]) -> Option<&Link> {
+        self.links.iter().find(|earlier| !links.iter().any(|link| link.status.continues(&earlier.status)))
+    }
+
+    /// Asks the whole deployment, since a primary that is cut off does not know that it was replaced.
+    pub fn check_same_primaries(&mut self) -> Result<()> {
+        let now = self.endpoint.find_primaries()?;
+        match self
+            .links
+            .iter()
+            .find(|it| !now.iter().any(|node| node.is_same(&it.node) || node.is_at(&it.node.address)))
+        {
+            Some(link) => Err(Error::Interrupted(format!("{} is no longer the primary.", link.title))),
+            None => self.refresh(),
+        }
+    }
+
+    pub fn refresh(&mut self) -> Result<()> {
+        self.links.iter_mut().try_for_each(Link::refresh)
+    }
+
+    pub fn refresh_owners<'a>(&mut self, keys: impl Iterator<Item = &'a [u8]>) -> Result<()> {
+        let owners: BTreeSet<usize> = keys.map(|key| self.owner(key)).collect();
+        owners.into_iter().try_for_each(|index| self.links[index].refresh())
+    }
+
+    pub fn statuses(&self) -> Vec<Status> {
+        self.links.iter().map(|link| link.status.clone()).collect()
+    }
+
+    /// The earliest time of its primaries.
+    pub fn now_ms(&self) -> i64 {
+        self.links.iter().map(Link::now_ms).min().unwrap_or(0)
+    }
+
+    pub fn databases(&self) -> Databases {
+        let with_keys = self.links.iter().flat_map(|link| link.status.databases().into_keys()).collect();
+        Databases { named: self.endpoint.database, with_keys }
+    }
+
+    /// The keys in these databases, by the last INFO.
+    pub fn key_count(&self, databases: impl Iterator<Item = u64>) -> KeyCount {
+        let wanted = BTreeSet::from_iter(databases);
+        let each =
+            self.links.iter().flat_map(|link| link.status.databases()).filter(|(db, _)| wanted.contains(db));
+        each.fold(KeyCount::default(), |sum, (_, it)| KeyCount {
+            all: sum.all + it.all,
+            without_ttl: sum.without_ttl + it.without_ttl,
+        })
+    }
+
+    fn owner(&self, key: &[u8]) -> usize {
+        if self.links.len() == 1 { 0 } else { self.owners[usize::from(hash_slot(key))] }
+    }
+
+    pub fn link_of(&mut self, key: &[u8]) -> &mut Link {
+        let owner = self.owner(key);
+        &mut self.links[owner]
+    }
+
+    /// Returns whether the deployment has this database.
+    fn select(&mut self, db: u64) -> Result<bool> {
+        self.links.iter_mut().try_fold(true, |all, link| Ok(link.select(db)? && all))
+    }
+
+    pub fn require_database(&mut self, db: u64) -> Result<()> {
+        let why = |name| {
+            format!(
+                "The {name} has no database {db}. To copy one database into another, name both in URLs, as in \
+             redis://SOURCE/1 redis://TARGET/0."
+            )
+        };
+        if self.select(db)? { Ok(()) } else { Err(Error::Fatal(why(self.endpoint.name))) }
+    }
+
+    fn flush(&mut self) -> Result<()> {
+        self.links.iter_mut().try_for_each(Link::flush)
+    }
+
+    /// The next keys, or `None` at the end. Leftovers in a slot of another node are left out: no client can read them.
+    pub fn scan(&mut self, db: u64, scan: &mut Scan) -> Result<Option<Vec<Key>>> {
+        if scan.link == self.links.len() || !self.select(db)? {
+            return Ok(None);
+        }
+        let (link, count) = (&mut self.links[scan.link], BATCH_KEYS_MAX.to_string());
+        let reply =
+            link.ask(&[b"SCAN", scan.cursor.as_deref().unwrap_or(b"0"), b"COUNT", count.as_bytes()])?;
+        let (cursor, mut keys) = scanned(&reply).ok_or_else(|| link.unexpected("SCAN"))?;
+        scan.count += keys.len() as u64;
+        keys.retain(|key| self.owner(key) == scan.link);
+        scan.cursor = (cursor != b"0").then(|| cursor.to_vec());
+        scan.link += usize::from(scan.cursor.is_none());
+        Ok(Some(keys))
+    }
+
+    /// The state of the first keys: of at least one, and of no more than fit into a batch.
+    pub fn read<K: AsRef<[u8]>>(&mut self, db: u64, keys: &[K]) -> Result<Vec<Option<Stored>>> {
+        if !self.select(db)? {
+            return Ok(vec![None; keys.len()]);
+        }
+        keys.iter().map(K::as_ref).for_each(|key| self.link_of(key).queue_read(key));
+        self.flush()?;
+        let (mut all, mut bytes) = (Vec::with_capacity(keys.len()), 0);
+        for key in keys.iter().map(K::as_ref) {
+            let stored = self.link_of(key).receive_stored(|| key_title(key, db))?;
+            if bytes < BATCH_BYTES_MAX {
+                bytes += stored.as_ref().map_or(0, |it| it.payload.len());
+                all.push(stored);
+            }
+        }
+        Ok(all)
+    }
+
+    /// Those of the keys that do not exist.
+    pub fn absent(&mut self, db: u64, keys: Vec<Key>) -> Result<Vec<Key>> {
+        if !self.select(db)? {
+            return Ok(keys);
+        }
+        keys.iter().for_each(|key| self.link_of(key).queue_expiry(key));
+        self.flush()?;
+        let mut absent = Vec::new();
+        for key in keys {
+            if self.link_of(&key).receive_expiry(|| key_title(&key, db))?.is_none() {
+                absent.push(key);
+            }
+        }
+        Ok(absent)
+    }
+
+    /// Returns how many keys were written, and how many deleted.
+    pub fn write(&mut self, db: u64, updates: &[Update<'_>], codec: &Codec) -> Result<(u64, u64)> {
+        self.require_database(db)?;
+        updates.iter().for_each(|update| self.queue_update(*update, codec));
+        self.flush()?;
+        updates.iter().try_fold((0, 0), |(written, deleted), (key, stored)| {
+            let command = if stored.is_some() { "RESTORE" } else { "UNLINK" };
+            let reply = self.link_of(key).receive(|| format!("{command} of {}", key_title(key, db)))?;
+            Ok((written + u64::from(reply.is_ok()), deleted + u64::from(reply == Value::Integer(1))))
+        })
+    }
+
+    fn queue_update(&mut self, (key, stored): Update<'_>, codec: &Codec) {
+        let link = self.link_of(key);
+        let Some(stored) = stored else { return link.queue_write(&[b"UNLINK", key]) };
+        let (expiry, payload) =
+            (stored.expiry_ms.unwrap_or(0).to_string(), codec.payload_for(stored, link.format));
+        link.queue_write(&[b"RESTORE", key, expiry.as_bytes(), &payload, b"REPLACE", b"ABSTTL"]);
+    }
+}
+
+fn scanned(reply: &Value) -> Option<(&[u8], Vec<Key>)> {
+    let [cursor, keys] = reply.as_values()? else { return None };
+    let keys = keys.as_values()?.iter().map(|key| key.as_bytes().map(<[u8]>::to_vec));
+    Some((cursor.as_bytes()?, keys.collect::<Option<_>>()?))
+}

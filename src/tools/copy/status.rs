@@ -1,0 +1,111 @@
+//! What the INFO of a primary says about a copy, and what two of them say about the time between. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
+
+use seawall_engine::command::Flag;
+
+use crate::backup::history::{Relation, relation};
+use crate::replies::Fields;
+
+/// The commands with which a copy writes keys.
+const OWN_COMMANDS: [&str; 2] = ["restore", "unlink"];
+/// They change whole databases, and name no keys.
+const DATABASE_COMMANDS: [&str; 3] = ["flushall", "flushdb", "swapdb"];
+/// They move keys between the nodes of a cluster.
+const MIGRATION_COMMANDS: [&str; 2] = ["migrate", "restore-asking"];
+
+/// The commands that write keys, in lower case.
+static WRITE_COMMANDS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
+    let table = seawall_commands::table();
+    let writing = table.names().filter(|(_, id)| table.row(*id).has(Flag::Write));
+    writing.map(|(name, _)| String::from_utf8_lossy(name).to_lowercase()).collect()
+});
+
+/// INFO with the section `commandstats`, if the server gives that.
+#[derive(Clone, Default)]
+pub struct Status(pub Fields);
+
+#[derive(Clone, Copy, Default)]
+pub struct KeyCount {
+    pub all: u64,
+    pub without_ttl: u64,
+}
+
+impl Status {
+    pub fn count(&self, field: &str) -> u64 {
+        self.0.number(field).unwrap_or(0)
+    }
+
+    pub fn is_primary(&self) -> bool {
+        let is_elected = self.0.get("group_state").is_none_or(|state| state == "primary");
+        self.0.is("role", "master") && is_elected && !self.0.is("loading", "1")
+    }
+
+    /// The databases that have keys.
+    pub fn databases(&self) -> BTreeMap<u64, KeyCount> {
+        let database = |(name, list): (&String, &String)| {
+            let (number, all) = (name.strip_prefix("db")?.parse().ok()?, listed(list, "keys="));
+            (all > 0).then(|| {
+                (number, KeyCount { all, without_ttl: all.saturating_sub(listed(list, "expires=")) })
+            })
+        };
+        self.0.0.iter().filter_map(database).collect()
+    }
+
+    fn calls(&self, counts: impl Fn(&str) -> bool) -> u64 {
+        let is_counted =
+            |name: &str| name.strip_prefix("cmdstat_").is_some_and(|it| counts(&it.to_lowercase()));
+        self.0.0.iter().filter(|(name, _)| is_counted(name)).map(|(_, list)| listed(list, "calls=")).sum()
+    }
+
+    /// The calls of the commands with which a copy writes, by any client.
+    pub fn copy_calls(&self) -> u64 {
+        self.calls(|name| OWN_COMMANDS.contains(&name))
+    }
+
+    /// The calls of all other commands that change keys.
+    pub fn other_write_calls(&self) -> u64 {
+        self.calls(|it| {
+            WRITE_COMMANDS.contains(it) && !OWN_COMMANDS.contains(&it) && !MIGRATION_COMMANDS.contains(&it)
+        })
+    }
+
+    pub fn has_replaced_database_since(&self, before: &Status) -> bool {
+        let calls = |status: &Status| status.calls(|name| DATABASE_COMMANDS.contains(&name));
+        calls(self) > calls(before)
+    }
+
+    /// Whether both have this ID. Some proxies fill IDs with zeros.
+    pub fn shares(&self, other: &Status, field: &str) -> bool {
+        self.0.get(field).is_some_and(|id| id.bytes().any(|digit| digit != b'0') && other.0.is(field, id))
+    }
+
+    /// Whether this primary has all writes that the earlier one had. A group keeps them over any number of elections.
+    pub fn continues(&self, before: &Status) -> bool {
+        let is_later = |field| before.0.get(field).is_some() && self.count(field) >= before.count(field);
+        relation(&before.0, &self.0) == Relation::Continues
+            || is_later("group_epoch") && is_later("master_repl_offset")
+    }
+
+    /// Whether clients have written. `None` if the count of changes does not tell: a save resets it, and an expiry
+    /// can raise it.
+    fn is_written_since(&self, before: &Status) -> Option<bool> {
+        let changes = |status: &Status| status.0.number::<u64>("rdb_changes_since_last_save");
+        let are_same = |fields: &[&str]| fields.iter().all(|field| self.0.get(field) == before.0.get(field));
+        let has_changes = changes(self)? != changes(before)?;
+        let is_unambiguous = !has_changes || are_same(&["expired_keys", "expired_subkeys", "expired_fields"]);
+        (is_unambiguous && are_same(&["rdb_saves", "rdb_last_save_time"])).then_some(has_changes)
+    }
+}
+
+/// Whether clients have written to any of these primaries. `None` if that is not known.
+pub fn is_written(before: &[Status], now: &[Status]) -> Option<bool> {
+    let each: Vec<_> = now.iter().zip(before).map(|(now, before)| now.is_written_since(before)).collect();
+    if each.contains(&Some(true)) { Some(true) } else { (!each.contains(&None)).then_some(false) }
+}
+
+/// A number in `name=1,other=2`.
+fn listed(list: &str, prefix: &str) -> u64 {
+    list.split(',').find_map(|pair| pair.strip_prefix(prefix)?.parse().ok()).unwrap_or(0)
+}

@@ -1,0 +1,186 @@
+//! Brings named keys of the target to the state that they have at the source. Every write of a key happens here.
+
+use std::collections::BTreeSet;
+use std::hash::RandomState;
+
+use super::error::{Error, Result};
+use super::plan::{self, Existing, Mode, Route, Tally, key_title};
+use super::side::{Side, Update};
+use super::values::{CLOCK_TOLERANCE_MS, Codec, Comparison, Key, Stored};
+use crate::backup::snapshot::limits;
+use crate::replies::counted;
+
+pub struct Transfer {
+    pub source: Side,
+    pub target: Side,
+    pub existing: Existing,
+    /// Whether the target had keys at the start.
+    pub had_keys: bool,
+    /// Whether a write was sent to the target, even if no reply has come.
+    pub has_sent: bool,
+    pub written: u64,
+    pub deleted: u64,
+    pub batches: u64,
+    /// What the source has and the target does not get, for the report.
+    pub left_out: BTreeSet<String>,
+    codec: Codec,
+    batch_keys: usize,
+}
+
+impl Transfer {
+    pub fn new(source: Side, target: Side, existing: Existing) -> Transfer {
+        let (had_keys, has_sent, written, deleted, batches, left_out) = Default::default();
+        let codec = Codec::new(limits(), RandomState::new());
+        Transfer {
+            source,
+            target,
+            existing,
+            had_keys,
+            has_sent,
+            written,
+            deleted,
+            batches,
+            left_out,
+            codec,
+            batch_keys: 1,
+        }
+    }
+
+    /// The databases to go over, by the last INFO.
+    pub fn routes(&self) -> Result<Vec<Route>> {
+        plan::routes(&self.source.databases(), &self.target.databases()).map_err(Error::Fatal)
+    }
+
+    pub fn refresh(&mut self) -> Result<()> {
+        self.source.refresh().and_then(|()| self.target.refresh())
+    }
+
+    pub fn may_delete(&self) -> bool {
+        self.existing.may_delete(self.had_keys || self.target.links.iter().any(|link| link.has_other_writers))
+    }
+
+    /// Fails if, by its last INFO, the target drops keys, or has clients whose writes the copy would undo.
+    pub fn check_target(&self) -> Result<()> {
+        self.target.links.iter().try_for_each(|link| match link.evicted_keys {
+            0 if !link.has_other_writers || self.existing == Existing::Replace => Ok(()),
+            0 => Err(Error::Fatal(
+                "Another client has written to the target. The copy has stopped, so that it does not undo such \
+                 writes. --replace copies into a target that is in use."
+                    .into(),
+            )),
+            count => Err(Error::Fatal(format!("{} has evicted {}. Raise its maxmemory.", link.title, counted(count, "key")))),
+        })
+    }
+
+    /// Says so if the clocks of the two sides differ.
+    pub fn clock_warning(&self) -> Option<String> {
+        let now_ms = self.source.now_ms();
+        let ahead_ms =
+            self.target.links.iter().map(|link| link.now_ms() - now_ms).max_by_key(|it| it.abs())?;
+        let (seconds, how) = (ahead_ms.abs() / 1000, if ahead_ms > 0 { "earlier" } else { "later" });
+        (ahead_ms.abs() > CLOCK_TOLERANCE_MS).then(|| {
+            format!("The clocks of source and target differ, so keys expire {seconds} s {how} in the target.")
+        })
+    }
+
+    pub fn sync(&mut self, route: Route, mut keys: &[Key], mode: Mode, tally: &mut Tally) -> Result<()> {
+        while !keys.is_empty() {
+            let done = self.sync_batch(route, &keys[..keys.len().min(self.batch_keys)], mode, tally)?;
+            (keys, self.batches) = (&keys[done..], self.batches + 1);
+        }
+        Ok(())
+    }
+
+    /// Returns how many of the keys have fitted into the batch.
+    fn sync_batch(&mut self, route: Route, keys: &[Key], mode: Mode, tally: &mut Tally) -> Result<usize> {
+        let (found, may_delete) = (self.read_both(route, keys, mode)?, self.may_delete());
+        let mut updates = Vec::new();
+        for (key, (stored, comparison)) in keys.iter().zip(&found) {
+            tally.keys += u64::from(stored.is_some());
+            stored.iter().for_each(|stored| self.note_left_out(key, stored));
+            if plan::is_sent(mode, *comparison, stored.is_some(), may_delete) {
+                tally.changed += u64::from(comparison.is_some_and(|it| !it.is_match()));
+                updates.push((key.as_slice(), stored.as_ref()));
+            } else if let Some(comparison) = comparison {
+                tally.add(*comparison, || key_title(key, route.to));
+            }
+        }
+        let count = self.write(route.to, &mut updates)?;
+        match mode {
+            Mode::Write => tally.changed += count,
+            Mode::Repair | Mode::Inspect => self.read_back(route.to, &updates)?,
+        }
+        Ok(found.len())
+    }
+
+    fn read_both(
+        &mut self,
+        route: Route,
+        keys: &[Key],
+        mode: Mode,
+    ) -> Result<Vec<(Option<Stored>, Option<Comparison>)>> {
+        let source = self.source.read(route.from, keys)?;
+        let next = |limit, all: &[Option<Stored>]| {
+            plan::next_batch_keys(limit, all.len(), all.iter().flatten().map(|it| it.payload.len()).sum())
+        };
+        self.batch_keys = next(self.batch_keys, &source);
+        if mode == Mode::Write {
+            return Ok(source.into_iter().map(|stored| (stored, None)).collect());
+        }
+        let (target, now_ms) = (self.target.read(route.to, &keys[..source.len()])?, self.source.now_ms());
+        self.batch_keys = self.batch_keys.min(next(self.batch_keys, &target));
+        let compared = |(source, target): (Option<Stored>, Option<Stored>)| {
+            let comparison = self.codec.compare(source.as_ref(), target.as_ref(), now_ms);
+            (source, Some(comparison))
+        };
+        Ok(source.into_iter().zip(target).map(compared).collect())
+    }
+
+    /// Both sides are checked first. A source that has become the replica of an empty server must not empty the target.
+    fn write(&mut self, db: u64, updates: &mut Vec<Update<'_>>) -> Result<u64> {
+        if updates.is_empty() {
+            return Ok(0);
+        }
+        self.source.refresh_owners(updates.iter().map(|(key, _)| *key))?;
+        self.target.refresh_owners(updates.iter().map(|(key, _)| *key))?;
+        self.check_target()?;
+        updates.retain(|(_, stored)| stored.is_some() || self.may_delete());
+        self.has_sent = true;
+        let (written, deleted) = self.target.write(db, updates, &self.codec)?;
+        (self.written, self.deleted) = (self.written + written, self.deleted + deleted);
+        Ok(written + deleted)
+    }
+
+    /// Compares with what was sent, and not with the source, where a busy key would always be ahead.
+    fn read_back(&mut self, db: u64, mut updates: &[Update<'_>]) -> Result<()> {
+        while !updates.is_empty() {
+            let keys: Vec<&[u8]> = updates.iter().map(|(key, _)| *key).collect();
+            let (found, now_ms) = (self.target.read(db, &keys)?, self.source.now_ms());
+            for ((key, sent), kept) in updates.iter().zip(&found) {
+                if !self.codec.compare(*sent, kept.as_ref(), now_ms).is_match() {
+                    return self.fail_at(&key_title(key, db));
+                }
+            }
+            updates = &updates[found.len()..];
+        }
+        Ok(())
+    }
+
+    fn fail_at(&mut self, key: &str) -> Result<()> {
+        self.refresh().and_then(|()| self.check_target())?;
+        let cause =
+            self.clock_warning().unwrap_or("Its version may not be able to store all of that value.".into());
+        Err(Error::Fatal(format!("The target has not kept {key} as it was written. {cause}")))
+    }
+
+    fn note_left_out(&mut self, key: &[u8], stored: &Stored) {
+        if stored.is_time_series()
+            && !(self.source.link_of(key).format.is_seawall && self.target.link_of(key).format.is_seawall)
+        {
+            self.left_out.insert("compaction rules of time series, if there are any".into());
+        }
+        if self.codec.loses_producers(stored, self.target.link_of(key).format) {
+            self.left_out.insert("idempotent producers of streams, which Valkey does not have".into());
+        }
+    }
+}
