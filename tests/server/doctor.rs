@@ -1,5 +1,7 @@
 //! `seawall doctor` with real processes: how it finds nodes and logs in. The checks have tests of their own.
 
+mod service;
+
 use std::process::{Command, Output};
 use std::time::{Duration, Instant};
 
@@ -13,10 +15,9 @@ const ONE_HOST: &str = "--ignore shard-on-one-host,majority-on-one-host";
 const SOUND: [&str; 4] = ["--maxmemory", "50mb", "--repl-diskless-sync-delay", "0"];
 
 fn run(port: u16, options: &str) -> Output {
-    let mut command = Command::new(OURS);
-    command
-        .args(["doctor", &format!("127.0.0.1:{port}"), "--timeout", "100"])
-        .args(options.split_whitespace());
+    let mut command = Command::new(std::env::var("SEAWALL_TEST_PROGRAM").unwrap_or(OURS.into()));
+    command.args(["doctor", &format!("127.0.0.1:{port}")]).args(options.split_whitespace());
+    command.args((!options.contains("--timeout")).then_some("--timeout=100"));
     command.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/tls"));
     command.env_remove("REDISCLI_AUTH").env("SSL_CERT_FILE", "authority.pem").output().unwrap()
 }
@@ -90,6 +91,13 @@ fn shards_are_found_with_their_slots() {
         json!([[address(&nodes[1]), "0-99 101"], [address(&nodes[0]), "102-16383"]])
     );
     assert_eq!(report["findings"][3]["problem"], "No primary owns 1 slot (100).");
+    assert_eq!(report["write"]["answer"], "no");
+    nodes[0].client().run(&["CLUSTER ADDSLOTS 100"]);
+    let write = wait_for(nodes[0].port, "", 2, &["no-replica", "few-voters"])["write"].take();
+    assert_eq!(
+        json!([write["shards"][0]["why"], write["shards"][1]]),
+        json!(["The primary accepts writes.", null])
+    );
 }
 
 #[test]
@@ -104,6 +112,8 @@ fn a_group_is_found_from_a_member_and_from_its_port_for_sentinels() {
     });
     for (port, nodes) in [(ports[0].0, 3), (ports[1].1, 6)] {
         let report = wait_for(port, "", nodes, &[]);
+        assert_eq!(report["write"]["shards"][0]["why"], "The primary accepts writes.");
+        assert_eq!(report["losses"]["partition"][0]["loses"], "nothing");
         assert_eq!(
             (&report["kind"], report["shards"][0]["replicas"].as_array().unwrap().len()),
             (&json!("group"), 2)

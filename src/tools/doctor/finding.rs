@@ -64,3 +64,24 @@ pub fn some_of(items: &[String]) -> String {
         _ => items.join(", "),
     }
 }
+
+/// Items that differ only in their nodes become one.
+pub fn merged<T, K: PartialEq>(
+    items: Vec<T>,
+    key: fn(&T) -> K,
+    nodes: fn(&mut T) -> &mut Vec<String>,
+) -> Vec<T> {
+    let mut all: Vec<(K, T)> = Vec::new();
+    for (own, mut item) in items.into_iter().map(|item| (key(&item), item)) {
+        match all.iter_mut().find(|(known, _)| *known == own) {
+            Some((_, first)) => nodes(first).append(nodes(&mut item)),
+            None => all.push((own, item)),
+        }
+    }
+    let tidied = |(_, mut item): (K, T)| {
+        nodes(&mut item).sort();
+        nodes(&mut item).dedup();
+        item
+    };
+    all.into_iter().map(tidied).collect()
+}

@@ -1,18 +1,24 @@
 //! What could not be checked, and why.
 
+use super::checks::is_sentinel_user_unclear;
 use super::survey::{Examined, Survey};
-use crate::deployment::{Denied, Failure, Role};
+use crate::deployment::{Denied, Failure, Kind, Role};
 
 /// The beginnings of commands, and what cannot be checked without them.
-const NEEDED_FOR: [(&str, &str); 9] = [
-    ("CONFIG GET", "Save points, masterauth, the replica buffer, timeouts and 'bind'"),
-    ("ACL LIST", "Users, and whether masterauth is right"),
+const NEEDED_FOR: [(&str, &str); 11] = [
+    (
+        "CONFIG GET",
+        "Save points, appendfsync, min-replicas-to-write, masterauth, the replica buffer, timeouts and 'bind'",
+    ),
+    ("ACL LIST", "Users, their rights, and whether masterauth is right"),
     ("CLUSTER NODES", "The other nodes, shards and slots"),
     ("CLUSTER INFO", "The state of the cluster"),
     ("GROUP INFO", "The other members and their votes"),
     ("SENTINEL", "Primaries, replicas, other sentinels and the quorum"),
     ("PUBSUB", "Sentinels (begin at one to examine them)"),
     ("SUBSCRIBE", "Sentinels (begin at one to examine them)"),
+    ("CLIENT LIST", "Which user the sentinels have"),
+    ("COMMAND INFO", "Whether commands that sentinels need are renamed"),
     ("INFO tls", "Certificates that the node does not show to clients"),
 ];
 
@@ -26,8 +32,12 @@ pub struct Gap {
 pub fn of(survey: &Survey) -> Vec<Gap> {
     let of_nodes = survey.nodes().flat_map(|node| {
         let denied = node.denied.iter().chain(&node.details.denied).map(of_command);
-        let gaps: Vec<_> =
-            denied.chain(of_refusal(survey, node)).chain(of_parameters(node)).chain(of_rate(node)).collect();
+        let gaps: Vec<_> = denied
+            .chain(of_refusal(survey, node))
+            .chain(of_parameters(node))
+            .chain(of_rate(node))
+            .chain(of_sentinel_user(survey, node))
+            .collect();
         gaps.into_iter().map(move |(what, why)| Gap {
             what: what.into(),
             why,
@@ -63,9 +73,15 @@ fn of_parameters(node: Examined) -> Option<(&'static str, String)> {
 }
 
 fn of_rate(node: Examined) -> Option<(&'static str, String)> {
-    let is_needed = node.role() == Role::Primary && node.online_replicas() > 0;
+    let is_needed = node.role() == Role::Primary && node.online_replicas().count() > 0;
     let is_missing = is_needed && node.details.written_bytes_per_second.is_none();
     is_missing.then(|| ("The backlog and the replica buffer", "the rate of writes was not measured".into()))
+}
+
+fn of_sentinel_user(survey: &Survey, node: Examined) -> Option<(&'static str, String)> {
+    let why = "to find it, the doctor needs +client|list, and the sentinels +client|setname";
+    (survey.is(Kind::Sentinel) && is_sentinel_user_unclear(node))
+        .then(|| ("The rights of the sentinels' user", why.into()))
 }
 
 fn of_backups(survey: &Survey) -> Option<Gap> {

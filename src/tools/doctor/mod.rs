@@ -1,14 +1,20 @@
-//! `seawall doctor`: tells what a running deployment can lose, and how to prevent that. It only reads.
+//! `seawall doctor`: tells what a running deployment can lose, and how to prevent that. It changes nothing.
 //!
-//! `survey.rs` collects replies, `checks/` are pure functions of those, and `report.rs` writes the result.
+//! `collect.rs` and `probe.rs` fill the survey. `writes.rs`, `losses/` and `checks/` are pure functions of that, and
+//! `report.rs` writes the result.
 
 mod checks;
+mod collect;
 mod finding;
 mod gaps;
+mod losses;
+mod probe;
 mod report;
+mod rights;
 mod survey;
 #[cfg(test)]
 mod tests;
+mod writes;
 
 use std::io::Write;
 use std::process::ExitCode;
@@ -18,6 +24,7 @@ use clap::builder::PossibleValuesParser;
 use clap::value_parser;
 
 use crate::deployment::{self, Search};
+use collect::Collector;
 use report::Report;
 use survey::Survey;
 
@@ -74,7 +81,7 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
 fn examine(arguments: &Arguments) -> Result<Survey, String> {
     let (timeout, sample) = (Duration::from_secs(arguments.timeout), Duration::from_secs(arguments.sample));
     let deployment = deployment::find(&arguments.address, &arguments.search, timeout)?;
-    let details = survey::collect(&deployment, &arguments.search, timeout, sample);
+    let details = Collector { deployment: &deployment, search: &arguments.search, timeout, sample }.collect();
     let backup_age_max_seconds = i64::from(arguments.backup_age) * 3600;
     Ok(Survey { deployment, details, now_seconds: chrono::Utc::now().timestamp(), backup_age_max_seconds })
 }

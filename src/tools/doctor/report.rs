@@ -5,9 +5,11 @@ use std::cmp::Reverse;
 use serde::Serialize;
 
 use super::checks;
-use super::finding::{Check, Finding, Severity, some_of};
+use super::finding::{Check, Finding, Severity, merged, some_of};
 use super::gaps::{self, Gap};
+use super::losses::{self, Loss, Losses};
 use super::survey::{Examined, Survey};
+use super::writes::{self, Answer, ShardAnswer};
 use crate::deployment::{Kind, Role, Shard, slots_text};
 use crate::replies::counted;
 
@@ -18,11 +20,21 @@ const COLUMNS: usize = 100;
 pub struct Report {
     /// The exit status.
     status: u8,
+    write: Write,
+    losses: Losses,
     kind: Kind,
     nodes: Vec<NodeLine>,
     shards: Vec<ShardLine>,
     pub findings: Vec<Entry>,
     pub not_checked: Vec<Gap>,
+}
+
+/// Whether a write would succeed now.
+#[derive(Serialize)]
+struct Write {
+    /// The worst of the shards.
+    answer: Answer,
+    shards: Vec<ShardAnswer>,
 }
 
 #[derive(Serialize)]
@@ -59,6 +71,8 @@ impl Report {
         findings.sort_by_key(|entry| Reverse(entry.finding.severity));
         Report {
             status: findings.first().map_or(0, |entry| entry.finding.severity as u8),
+            write: Write::of(survey),
+            losses: losses::of(survey),
             kind: survey.deployment.kind,
             nodes: survey.nodes().map(node_line).collect(),
             shards: survey.deployment.shards.iter().map(|shard| shard_line(survey, shard)).collect(),
@@ -77,8 +91,10 @@ impl Report {
 
     pub fn text(&self) -> String {
         let findings = self.findings.iter().map(Entry::text);
-        let parts =
-            [self.overview()].into_iter().chain(findings).chain(self.not_checked.iter().map(gap_text));
+        let parts = [self.write.text() + &losses_text(&self.losses), self.overview()]
+            .into_iter()
+            .chain(findings)
+            .chain(self.not_checked.iter().map(gap_text));
         parts.chain([self.summary()]).collect::<Vec<_>>().join("\n")
     }
 
@@ -155,23 +171,6 @@ fn entries(check: &Check, survey: &Survey) -> impl Iterator<Item = Entry> {
     findings.into_iter().map(|finding| Entry { check: check.name, finding, risk: check.risk, fix: check.fix })
 }
 
-/// Items that differ only in their nodes become one.
-fn merged<T, K: PartialEq>(items: Vec<T>, key: fn(&T) -> K, nodes: fn(&mut T) -> &mut Vec<String>) -> Vec<T> {
-    let mut all: Vec<(K, T)> = Vec::new();
-    for (own, mut item) in items.into_iter().map(|item| (key(&item), item)) {
-        match all.iter_mut().find(|(known, _)| *known == own) {
-            Some((_, first)) => nodes(first).append(nodes(&mut item)),
-            None => all.push((own, item)),
-        }
-    }
-    let tidied = |(_, mut item): (K, T)| {
-        nodes(&mut item).sort();
-        nodes(&mut item).dedup();
-        item
-    };
-    all.into_iter().map(tidied).collect()
-}
-
 fn node_line(node: Examined) -> NodeLine {
     let error = node.failure.as_ref().map(ToString::to_string);
     NodeLine { address: node.address.clone(), role: node.role(), version: node.product(), error }
@@ -188,6 +187,46 @@ fn shard_line(survey: &Survey, shard: &Shard) -> ShardLine {
     }
 }
 
+impl Write {
+    fn of(survey: &Survey) -> Write {
+        let mut shards = merged(writes::of(survey), |it| it.why.clone(), |it| &mut it.nodes);
+        shards.sort_by_key(|it| Reverse(it.answer));
+        Write { answer: shards.first().map_or(Answer::Unknown, |it| it.answer), shards }
+    }
+
+    fn text(&self) -> String {
+        let head = match self.answer {
+            Answer::Yes => return "A write would succeed now.\n".into(),
+            Answer::Unknown => "It is not known whether a write would succeed now:",
+            Answer::No if self.shards.iter().all(|it| it.answer == Answer::No) => "A write would FAIL now:",
+            Answer::No => "A write would FAIL now, for some keys:",
+        };
+        format!("{head}\n{}", String::from_iter(self.shards.iter().map(|it| item(&it.nodes, &it.why))))
+    }
+}
+
+fn losses_text(Losses { crash, power_loss, partition, unsaved_changes }: &Losses) -> String {
+    let unsaved =
+        format!("In no snapshot and no AOF of a primary now: {}.", counted(unsaved_changes, "change"));
+    let unsaved = if *unsaved_changes > 0 { item(&[], &unsaved) } else { String::new() };
+    loss_text("A crash", crash)
+        + &unsaved
+        + &loss_text("A power loss", power_loss)
+        + &loss_text("A partition", partition)
+}
+
+/// The primaries are named only if they differ.
+fn loss_text(failure: &str, losses: &[Loss]) -> String {
+    let differ = losses.windows(2).any(|two| two[0].nodes != two[1].nodes);
+    let items = losses.iter().map(|it| item(if differ { &it.nodes } else { &[] }, &it.text));
+    format!("{failure} would lose:\n{}", String::from_iter(items))
+}
+
+fn item(nodes: &[String], text: &str) -> String {
+    let place = if nodes.is_empty() { String::new() } else { format!("{}: ", some_of(nodes)) };
+    wrapped("  - ", &(place + text))
+}
+
 impl Entry {
     fn text(&self) -> String {
         let Finding { severity, nodes, problem } = &self.finding;
@@ -202,14 +241,18 @@ fn gap_text(gap: &Gap) -> String {
     format!("NOT CHECKED\n{}", String::from_iter(parts.map(|(label, text)| labelled(label, text))))
 }
 
-/// The text, wrapped, beside its label. Nothing for an empty text.
 fn labelled(label: &str, text: &str) -> String {
+    wrapped(&format!("  {:7}", format!("{label}:")), text)
+}
+
+/// The text, wrapped, beside the start of its first line. Nothing for an empty text.
+fn wrapped(start: &str, text: &str) -> String {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split_whitespace() {
         match lines.last_mut() {
             Some(line) if line.len() + word.len() < COLUMNS => line.extend([" ", word]),
-            Some(_) => lines.push(format!("{:9}{word}", "")),
-            None => lines.push(format!("  {:7}{word}", format!("{label}:"))),
+            Some(_) => lines.push(" ".repeat(start.len()) + word),
+            None => lines.push(format!("{start}{word}")),
         }
     }
     lines.into_iter().map(|line| line + "\n").collect()

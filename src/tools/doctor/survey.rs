@@ -1,28 +1,25 @@
-//! All that the checks look at, and how it is asked for.
+//! All that the checks look at.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
-use std::time::{Duration, Instant};
 
-use seawall_base::protocol::client::Value;
+use super::rights::Rights;
+use crate::deployment::{Denied, Deployment, Failure, Kind, Node, Role, Shard};
+use crate::replies::Fields;
 
-use crate::deployment::{Denied, Deployment, Failure, Kind, Node, Role, Search, Session, Shard, in_parallel};
-use crate::replies::{Fields, printable};
+/// Replicas acknowledge once a second. One that has not for this long has stopped.
+const SILENCE_SECONDS: u64 = 5;
 
-/// They are asked for one by one: patterns do not find all, and would return every secret.
-const PARAMETERS: [&str; 11] = [
-    "save",
-    "bind",
-    "port",
-    "protected-mode",
-    "masterauth",
-    "masteruser",
-    "tls-auth-clients",
-    "tls-auth-clients-user",
-    "client-output-buffer-limit",
-    "cluster-node-timeout",
-    "group-timeout",
-];
+/// How a primary has answered a write that was queued, and never run.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub enum Probe {
+    #[default]
+    Untried,
+    Accepted,
+    /// The error.
+    Refused(String),
+    TimedOut,
+}
 
 /// Users by name, each with the words of its rules.
 pub type Users = BTreeMap<String, Vec<String>>;
@@ -30,7 +27,7 @@ pub type Users = BTreeMap<String, Vec<String>>;
 /// What a node has told beyond what the search has asked.
 #[derive(Clone, Default)]
 pub struct Details {
-    /// Those of [`PARAMETERS`] that it has told.
+    /// The parameters that it has told.
     pub config: Fields,
     pub users: Option<Users>,
     /// INFO TLS.
@@ -39,6 +36,15 @@ pub struct Details {
     pub cluster_info: Fields,
     /// At a primary with replicas: how fast its replication stream grows.
     pub written_bytes_per_second: Option<u64>,
+    /// INFO SAFETY, which only Seawall has.
+    pub safety: Fields,
+    pub probe: Probe,
+    /// At a replica with a link: how much of what was written before the search it has still not applied.
+    pub behind_bytes: Option<u64>,
+    /// The users with which sentinels are logged in, if their connections have names.
+    pub sentinel_users: BTreeSet<String>,
+    /// Of the commands that sentinels send, those that are renamed or removed.
+    pub missing_commands: Vec<&'static str>,
     pub denied: Vec<Denied>,
 }
 
@@ -75,9 +81,47 @@ impl Examined<'_> {
         matches!(self.role(), Role::Primary | Role::Replica)
     }
 
-    /// The replicas that it reports as up to date, whether or not they answer here.
-    pub fn online_replicas(&self) -> usize {
-        self.info.numbered("slave").filter(|it| it.is("state", "online") && !it.is("port", "0")).count()
+    pub fn is_seawall(&self) -> bool {
+        self.info.get("seawall_version").is_some()
+    }
+
+    /// The replicas that it streams to, whether or not they answer here.
+    pub fn online_replicas(&self) -> impl Iterator<Item = Fields> {
+        self.info.numbered("slave").filter(|it| it.is("state", "online") && !it.is("port", "0"))
+    }
+
+    /// The sum over all databases of `keys` or `expires`.
+    pub fn count_of(&self, what: &str) -> u64 {
+        let databases = self.info.0.iter().filter(|(name, _)| name.starts_with("db"));
+        let pairs = databases.flat_map(|(_, list)| list.split(',')).filter_map(|pair| pair.split_once('='));
+        pairs.filter(|it| it.0 == what).filter_map(|it| it.1.parse().ok()).fold(0, u64::saturating_add)
+    }
+
+    /// The memory that is compared with `maxmemory`.
+    pub fn counted_bytes(&self) -> Option<u64> {
+        let buffers = self.info.number("mem_not_counted_for_evict").unwrap_or(0);
+        Some(self.info.number::<u64>("used_memory")?.saturating_sub(buffers))
+    }
+
+    pub fn maxmemory_bytes(&self) -> Option<u64> {
+        self.info.number("maxmemory").filter(|limit| *limit > 0)
+    }
+
+    /// Whether its `maxmemory-policy` finds no key to evict.
+    pub fn evicts_nothing(&self) -> bool {
+        let policy = self.info.get("maxmemory_policy").unwrap_or_default();
+        policy == "noeviction" || policy.starts_with("volatile") && self.count_of("expires") == 0
+    }
+
+    /// `min-replicas-to-write` and `min-replicas-max-lag`, if they are in force.
+    pub fn min_replicas(&self) -> Option<(usize, u64)> {
+        let config = &self.details.config;
+        let both = (config.number("min-replicas-to-write")?, config.number("min-replicas-max-lag")?);
+        (both.0 > 0 && both.1 > 0).then_some(both)
+    }
+
+    pub fn rights_of(&self, user: &str) -> Option<Rights> {
+        Rights::of(self.details.users.as_ref()?.get(user)?)
     }
 }
 
@@ -103,6 +147,47 @@ impl Survey {
         shard.servers().map(|place| self.at(place)).collect()
     }
 
+    /// The shard's primary, if it has answered as one.
+    pub fn primary_of(&self, shard: &Shard) -> Option<Examined<'_>> {
+        Some(self.at(shard.primary?)).filter(|it| it.role() == Role::Primary)
+    }
+
+    /// Whether its own settings keep a replica from being promoted automatically.
+    pub fn is_barred(&self, replica: &Examined) -> bool {
+        match self.deployment.kind {
+            Kind::Sentinel => replica.info.is("slave_priority", "0"),
+            Kind::Cluster => replica.myself().is_some_and(|line| line.has("nofailover")),
+            _ => false,
+        }
+    }
+
+    /// The replicas that may become the primary.
+    pub fn candidates(&self, shard: &Shard) -> Vec<Examined<'_>> {
+        let replicas = shard.replicas.iter().map(|place| self.at(*place));
+        replicas
+            .filter(|it| !self.is_barred(it) && (!self.is(Kind::Group) || it.is_member() && it.has_data()))
+            .collect()
+    }
+
+    /// The other servers that are up to date with this primary. If a member has not told, one is assumed.
+    pub fn copies(&self, primary: Examined) -> usize {
+        let replicas = primary.online_replicas().filter(|line| self.is_up_to_date(line)).count();
+        let members =
+            primary.group.numbered("member").filter(|it| it.is("link", "up") && !it.is("data", "no"));
+        match primary.is_member() {
+            true if primary.group.0.is_empty() => 1,
+            true => members.count().saturating_sub(1) + replicas,
+            false => replicas,
+        }
+    }
+
+    /// `line` is what the primary says of a replica.
+    fn is_up_to_date(&self, line: &Fields) -> bool {
+        let replica = line.address("ip", "port").and_then(|address| self.deployment.at(&address));
+        line.number("lag") < Some(SILENCE_SECONDS)
+            && replica.is_none_or(|at| self.details[at].behind_bytes.is_none())
+    }
+
     pub fn is(&self, kind: Kind) -> bool {
         self.deployment.kind == kind
     }
@@ -111,72 +196,4 @@ impl Survey {
     pub fn fails_over(&self) -> bool {
         !self.is(Kind::Single) && !self.is(Kind::Replicas)
     }
-}
-
-/// Asks each server that has answered. The rate of writes is measured for `sample`.
-pub fn collect(
-    deployment: &Deployment,
-    search: &Search,
-    timeout: Duration,
-    sample: Duration,
-) -> Vec<Details> {
-    in_parallel(&deployment.nodes, |node| {
-        if node.failure.is_some() {
-            return Details::default();
-        }
-        match Session::open(&node.address, node.role() == Role::Sentinel, search, timeout) {
-            Ok(session) => ask(session, sample),
-            Err(why) => Details {
-                denied: vec![Denied { command: "INFO".into(), error: why.to_string() }],
-                ..Details::default()
-            },
-        }
-    })
-}
-
-fn ask(mut session: Session, sample: Duration) -> Details {
-    let (mut details, began) = (Details::default(), Instant::now());
-    details.tls = text_of(&mut session, &["INFO", "tls"]);
-    if session.node.role() != Role::Sentinel {
-        details.config = parameters(&mut session);
-        details.users = session.ask(&["ACL", "LIST"]).map(|reply| users_in(&reply));
-    }
-    if session.node.is_in_cluster() {
-        details.cluster_info = text_of(&mut session, &["CLUSTER", "INFO"]);
-    }
-    if !sample.is_zero() && session.node.info.number::<u64>("connected_slaves") > Some(0) {
-        details.written_bytes_per_second = write_rate(&mut session, began, sample);
-    }
-    Details { denied: session.node.denied, ..details }
-}
-
-fn text_of(session: &mut Session, words: &[&str]) -> Fields {
-    session.ask(words).map(|reply| Fields::of_lines(&reply)).unwrap_or_default()
-}
-
-fn parameters(session: &mut Session) -> Fields {
-    let replies = PARAMETERS.iter().map_while(|name| session.ask(&["CONFIG", "GET", name]));
-    Fields(replies.flat_map(|reply| Fields::of_pairs(&reply).0).collect())
-}
-
-/// From the reply of ACL LIST.
-pub fn users_in(reply: &Value) -> Users {
-    let user = |line: &Value| {
-        let text = printable(line.as_bytes()?);
-        let mut words = text.strip_prefix("user ")?.split(' ').map(String::from);
-        Some((words.next()?, words.collect()))
-    };
-    reply.as_values().unwrap_or_default().iter().filter_map(user).collect()
-}
-
-/// `began` is when the session has read INFO.
-fn write_rate(session: &mut Session, began: Instant, sample: Duration) -> Option<u64> {
-    let before = session
-        .node
-        .info
-        .number::<u64>("master_repl_offset")
-        .filter(|_| session.node.role() == Role::Primary)?;
-    std::thread::sleep(sample.saturating_sub(began.elapsed()));
-    let after: u64 = text_of(session, &["INFO", "replication"]).number("master_repl_offset")?;
-    Some((after.checked_sub(before)? as f64 / began.elapsed().as_secs_f64()) as u64)
 }

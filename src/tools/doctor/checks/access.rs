@@ -23,9 +23,16 @@ pub const CHECKS: &[Check] = &[
     },
     Check {
         name: "masterauth",
-        run: masterauth,
+        run: |survey| for_links(survey, why_refused),
         risk: "As a replica it gets no data. After a failover the new primary can be the only copy.",
         fix: "Set masterauth, and masteruser if there is one, at all servers of the shard, also at the primary.",
+    },
+    Check {
+        name: "replication-rights",
+        run: |survey| for_links(survey, lacking_rights),
+        risk: "A link that is up stays, but the next one fails or needs a full resync. After a failover the new \
+               primary can be the only copy.",
+        fix: "Add these rules to the user at all servers (ACL SETUSER), and keep them with ACL SAVE or CONFIG REWRITE.",
     },
     Check {
         name: "users-differ",
@@ -95,13 +102,14 @@ fn is_private(ip: IpAddr) -> bool {
     }
 }
 
-fn masterauth(survey: &Survey) -> Vec<Finding> {
+/// Runs a check on each server and each other one that it may follow.
+fn for_links(survey: &Survey, check: fn(Examined, Examined) -> Option<String>) -> Vec<Finding> {
     let of_shard = |shard: &Shard| {
         let servers = survey.servers_of(shard);
         let finding = |node: &Examined| {
             let mut others =
                 servers.iter().filter(|it| it.address != node.address && may_follow(survey, node, it));
-            let problem = others.find_map(|other| why_refused(*node, *other))?;
+            let problem = others.find_map(|other| check(*node, *other))?;
             Some(Finding::at([*node], Severity::danger_if(survey.fails_over()), problem))
         };
         servers.iter().filter_map(finding).collect::<Vec<_>>()
@@ -133,6 +141,21 @@ fn why_refused(node: Examined, other: Examined) -> Option<String> {
     let users = other.details.users.as_ref().filter(|_| !password.contains(['\\', '\u{fffd}']))?;
     (!accepts(users, user, Some(password)))
         .then(|| format!("{address} would refuse its masterauth for the user '{user}'."))
+}
+
+/// What the user with which `node` logs in as a replica lacks at `other`. Without a password it sends no name.
+fn lacking_rights(node: Examined, other: Examined) -> Option<String> {
+    let config = &node.details.config;
+    let has_password = !config.get("masterauth")?.is_empty();
+    let has_certificate = other.details.config.get("tls-auth-clients-user").is_some_and(|it| it != "off");
+    let user = config.get("masteruser").filter(|user| has_password && !user.is_empty()).unwrap_or("default");
+    let rights = other.rights_of(user).filter(|_| has_password || !has_certificate)?;
+    let rules = rights.lacking(if node.is_member() {
+        &["group|link", "group|base"]
+    } else {
+        &["psync", "replconf"]
+    })?;
+    Some(format!("At {}, its masteruser '{user}' lacks {rules}.", other.address))
 }
 
 fn accepts(users: &Users, user: &str, password: Option<&str>) -> bool {

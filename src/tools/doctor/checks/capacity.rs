@@ -2,14 +2,17 @@
 
 use seawall_base::text::size::human;
 
+use crate::deployment::Role;
 use crate::doctor::finding::Severity::Warning;
-use crate::doctor::finding::{Check, Finding, for_nodes};
+use crate::doctor::finding::{Check, Finding, Severity, for_nodes};
 use crate::doctor::survey::{Examined, Survey};
 
 /// A replica that was away for this long should get a partial resync. It is the default of `repl-timeout`.
 const ABSENCE_SECONDS: u64 = 60;
 /// The assumed speed of a full resync, with saving, sending and loading.
 const RESYNC_BYTES_PER_SECOND: u64 = 50 << 20;
+/// A full server falls a little below its limit whenever a client leaves, and then takes a few writes.
+const FULL_PERCENT: u64 = 98;
 
 pub const CHECKS: &[Check] = &[
     Check {
@@ -34,7 +37,7 @@ pub const CHECKS: &[Check] = &[
         name: "memory-full",
         run: memory_full,
         risk: "At the limit, writes fail.",
-        fix: "Raise maxmemory, delete keys, or choose a maxmemory-policy that evicts.",
+        fix: "Raise maxmemory, delete keys, or choose a maxmemory-policy that evicts. The volatile ones evict only keys with a TTL.",
     },
 ];
 
@@ -93,9 +96,10 @@ fn no_maxmemory(survey: &Survey) -> Vec<Finding> {
 
 fn memory_full(survey: &Survey) -> Vec<Finding> {
     for_nodes(survey, |node| {
-        let (used, limit) = (node.info.number::<u64>("used_memory")?, node.info.number::<u64>("maxmemory")?);
+        let (used, limit) = (node.counted_bytes()?, node.maxmemory_bytes()?);
         let percent = used.saturating_mul(100).checked_div(limit).filter(|percent| *percent >= 90)?;
         let problem = format!("It uses {percent} % of maxmemory, and evicts nothing.");
-        (node.has_data() && node.info.is("maxmemory_policy", "noeviction")).then_some((Warning, problem))
+        let severity = Severity::danger_if(percent >= FULL_PERCENT && node.role() == Role::Primary);
+        (node.has_data() && node.evicts_nothing()).then_some((severity, problem))
     })
 }

@@ -4,15 +4,29 @@ mod access;
 mod capacity;
 mod cluster;
 mod disk;
+mod failover_rights;
 mod group;
+mod links;
 mod placement;
 mod replication;
 mod sentinel;
+mod service;
 
 use super::finding::Check;
+pub use failover_rights::is_sentinel_user_unclear;
 
 pub fn all() -> impl Iterator<Item = &'static Check> {
-    let of_topology =
-        [replication::CHECKS, placement::CHECKS, sentinel::CHECKS, cluster::CHECKS, group::CHECKS];
-    of_topology.into_iter().chain([disk::CHECKS, capacity::CHECKS, access::CHECKS]).flatten()
+    let of_topology = [
+        service::CHECKS,
+        replication::CHECKS,
+        links::CHECKS,
+        placement::CHECKS,
+        sentinel::CHECKS,
+        cluster::CHECKS,
+        group::CHECKS,
+    ];
+    of_topology
+        .into_iter()
+        .chain([disk::CHECKS, capacity::CHECKS, access::CHECKS, failover_rights::CHECKS])
+        .flatten()
 }

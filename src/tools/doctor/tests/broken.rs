@@ -2,12 +2,25 @@
 //! names is near a broken one, but sound.
 
 use super::sound::{FOLLOWS, Model, PASSWORD, cluster, group, replicas, sentinel, sentinels, single};
+use crate::doctor::survey::Probe;
 
 type Cases = Vec<(&'static str, Model)>;
 
 pub fn all() -> Cases {
-    [replication(), placement(), of_sentinels(), of_cluster(), of_group(), disk(), capacity(), access()]
-        .concat()
+    [
+        service(),
+        links(),
+        rights(),
+        replication(),
+        placement(),
+        of_sentinels(),
+        of_cluster(),
+        of_group(),
+        disk(),
+        capacity(),
+        access(),
+    ]
+    .concat()
 }
 
 fn link_down(model: Model) -> Model {
@@ -28,6 +41,96 @@ fn replication() -> Cases {
         ("no-candidate!", sentinel().with(1, "priority:100", "priority:0")),
         ("no-candidate!", cluster().with(4, "myself,slave", "myself,slave,nofailover")),
         ("", replicas().with(1, "priority:100", "priority:0")),
+    ]
+}
+
+fn service() -> Cases {
+    let full = |policy| replicas().with(0, "used_memory:5", "used_memory:11").with(0, "noeviction", policy);
+    let safety = |lines: &str| replicas().with(0, "[tls]", &format!("[safety]\n{lines}\n[tls]"));
+    let unsaved = replicas().with(0, "status:ok", "status:err");
+    let small = || {
+        sentinel()
+            .with(1, "maxmemory:1000000000", "maxmemory:400000000")
+            .everywhere("noeviction", "allkeys-lru")
+    };
+    let barred = || small().with_second_replica().with(1, "priority:100", "priority:0");
+    let clients = |count: u32| sentinel().saying(0, &format!("maxclients:100\nconnected_clients:{count}"));
+    vec![
+        ("writes-fail! no-spare-replica", replicas().needing(3).saying(0, "min_slaves_good_slaves:1")),
+        ("writes-fail! memory-full!", full("noeviction")),
+        ("writes-fail! memory-full!", full("volatile-lru").saying(0, "db0:keys=9,expires=0")),
+        ("", full("volatile-lru").saying(0, "db0:keys=9,expires=0\ndb3:keys=9,expires=9")),
+        ("", full("noeviction").saying(0, "mem_not_counted_for_evict:600000000")),
+        ("writes-fail!", full("allkeys-lru")),
+        ("writes-fail!", group().saying(0, "paused_reason:client_pause\npaused_timeout_milliseconds:9000")),
+        ("writes-fail!", replicas().saying(0, "master_failover_state:waiting-for-sync")),
+        ("writes-fail!", replicas().probed(Probe::TimedOut)),
+        ("writes-fail!", cluster().probed(Probe::Refused("NOREPLICAS".into())).denying("CONFIG GET")),
+        ("writes-fail!", safety("accepts_writes:0\nwrites_delayed_fence:1")),
+        ("writes-fail!", safety("accepts_writes:1\nunsynced_seconds:9.000")),
+        ("", safety("accepts_writes:1\nwrites_delayed_migration:1\nunsynced_seconds:0.900")),
+        (
+            "writes-fail! failed-save!",
+            unsaved.with(0, "[config]", "[config]\nstop-writes-on-bgsave-error=yes"),
+        ),
+        ("no-spare-replica!", sentinel().with_second_replica().needing(2)),
+        ("no-spare-replica!", sentinel().with(1, "to-write=0", "to-write=1")),
+        ("no-spare-replica!", group().needing(2)),
+        ("", sentinel().with_second_replica().needing(1)),
+        ("small-replica!", small()),
+        ("", barred()),
+        ("small-replica", barred().with(1, "[config]", "[config]\nreplica-ignore-maxmemory=no")),
+        ("small-replica!", clients(50).saying(1, "maxclients:40")),
+        ("many-clients", clients(95)),
+        ("many-clients!", clients(99).saying(0, "connected_slaves:1")),
+    ]
+}
+
+/// The replica has lost its link 20 s ago, with 1000 keys at the offset 700 of the stream `old`.
+fn links() -> Cases {
+    const REPLICA: &str =
+        "master_replid:old\nmaster_repl_offset:700\nmaster_link_down_since_seconds:20\ndb0:keys=1000";
+    const LOST: &str = "primary-lacks-data! no-replica";
+    const KEPT: &str = "no-replica link-down";
+    let beside =
+        |primary: &str| link_down(replicas()).saying(1, REPLICA).saying(0, &primary.replace(' ', "\n"));
+    let restarted = |more: &str| beside(&format!("master_replid:new uptime_in_seconds:15 {more}"));
+    vec![
+        (LOST, link_down(replicas()).saying(1, "master_sync_refused:it has restarted without data")),
+        (LOST, restarted("")),
+        (LOST, restarted("db0:keys=2000")),
+        (LOST, restarted("db0:keys=1000 master_replid2:old second_repl_offset:700")),
+        (LOST, beside("master_replid:new uptime_in_seconds:9000 db0:keys=10")),
+        (KEPT, restarted("db0:keys=10 master_replid2:old second_repl_offset:701")),
+        (KEPT, restarted("db0:keys=1000").with(0, "aof_enabled:0", "aof_enabled:1")),
+        (KEPT, restarted("").with(1, "db0:keys=1000", "")),
+        (KEPT, beside("master_replid:old db0:keys=10")),
+        (KEPT, beside("master_replid:new uptime_in_seconds:9000 db0:keys=2000")),
+        ("no-replica! replica-behind!", sentinel().behind(1)),
+        ("replica-behind", sentinel().with_second_replica().behind(1)),
+        ("no-replica! no-answer", sentinel().with(0, "state=online", "state=online,lag=30").silent(1)),
+    ]
+}
+
+fn rights() -> Cases {
+    let copying =
+        |model: Model, rules| model.with_user("copier", rules).everywhere("masteruser=", "masteruser=copier");
+    vec![
+        ("", copying(sentinel(), "-@all +psync +replconf +ping")),
+        ("", copying(sentinel(), "-@all (-@all +@admin)")),
+        ("replication-rights!", copying(sentinel(), "-@all +replconf +ping")),
+        ("replication-rights!", copying(cluster(), "+@all -@dangerous")),
+        ("replication-rights!", copying(group(), "-@all +psync +replconf +ping")),
+        ("", copying(group(), "-@all +group|link +group|base")),
+        ("replication-rights", replicas().everywhere("+@all", "+@all -psync")),
+        ("", sentinel().watched_by("&* -@all +ping +info +multi +exec +slaveof +config|rewrite +client")),
+        ("sentinel-rights!", sentinel().watched_by("&* +@all -slaveof -replicaof").of_seawall()),
+        ("sentinel-rights!", sentinel().watched_by("&* +@all -config")),
+        ("sentinel-rights", sentinel().watched_by("&* +@all -config").of_seawall()),
+        ("sentinel-rights!", sentinel().with_user("watcher", "&__sentinel__:hello +@all -@admin")),
+        ("sentinel-rights!", sentinel().everywhere("+@all", "+@all -slaveof")),
+        ("", sentinel().with_user("app", "&* +@all -@admin")),
+        ("renamed-command", sentinel().denying("SLAVEOF")),
     ]
 }
 

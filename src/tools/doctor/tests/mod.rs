@@ -1,6 +1,7 @@
 //! Each check has a broken deployment, which is a sound one with a few other replies.
 
 mod broken;
+mod outlook;
 mod sound;
 
 use std::collections::BTreeSet;

@@ -4,7 +4,8 @@ use seawall_base::protocol::client::Value;
 
 use crate::connection::Peer;
 use crate::deployment::{Denied, Deployment, Failure, Monitored, Node, parse_cluster_nodes};
-use crate::doctor::survey::{Details, Survey, users_in};
+use crate::doctor::collect::{sentinel_users_in, users_in};
+use crate::doctor::survey::{Details, Probe, Survey};
 use crate::replies::{Fields, host_of};
 
 const NOW_SECONDS: i64 = 1_800_000_000;
@@ -18,6 +19,7 @@ pub struct Model {
     failures: Vec<(usize, Failure)>,
     denied: Vec<&'static str>,
     written_bytes_per_second: u64,
+    probe: Probe,
 }
 
 fn server(host: usize, replication: &str) -> String {
@@ -27,6 +29,7 @@ fn server(host: usize, replication: &str) -> String {
          repl_backlog_size:1048576\nlast_backup_time:1799990000\n\
          [config]\nsave=3600 1\nbind=* -::*\nport=6379\nprotected-mode=yes\nmasterauth=secret\nmasteruser=\n\
          client-output-buffer-limit=normal 0 0 0 slave 268435456 67108864 60\ncluster-node-timeout=15000\n\
+         appendfsync=everysec\nno-appendfsync-on-rewrite=no\nmin-replicas-to-write=0\nmin-replicas-max-lag=10\n\
          group-timeout=2000\n[users]\nuser default on {PASSWORD} ~* &* +@all\n\
          [tls]\ntls_server_cert_serial:01\ntls_server_cert_expires_in_seconds:9000000\n\
          tls_client_cert_serial:none\ntls_client_cert_expires_in_seconds:0\n"
@@ -47,7 +50,12 @@ fn replica(host: usize, primary: usize) -> String {
 }
 
 fn model(nodes: impl IntoIterator<Item = String>) -> Model {
-    Model { nodes: nodes.into_iter().collect(), written_bytes_per_second: 1000, ..Model::default() }
+    Model {
+        nodes: nodes.into_iter().collect(),
+        written_bytes_per_second: 1000,
+        probe: Probe::Accepted,
+        ..Model::default()
+    }
 }
 
 pub fn single() -> Model {
@@ -118,6 +126,43 @@ impl Model {
         self
     }
 
+    /// Adds lines to the INFO of one node.
+    pub fn saying(self, place: usize, lines: &str) -> Model {
+        self.with(place, "[info]", &format!("[info]\n{lines}"))
+    }
+
+    pub fn of_seawall(self) -> Model {
+        self.everywhere("[info]", "[info]\nseawall_version:0.1.0")
+    }
+
+    pub fn with_second_replica(mut self) -> Model {
+        self.nodes.push(replica(3, 1));
+        self.saying(0, "slave1:ip=10.0.0.3,port=6379,state=online")
+    }
+
+    pub fn needing(self, replicas: usize) -> Model {
+        self.everywhere("to-write=0", &format!("to-write={replicas}"))
+    }
+
+    pub fn behind(self, place: usize) -> Model {
+        self.with(place, "[tls]", "[behind]\n5000\n[tls]")
+    }
+
+    pub fn with_user(self, name: &str, rules: &str) -> Model {
+        self.everywhere("[users]", &format!("[users]\nuser {name} on {PASSWORD} {rules}"))
+    }
+
+    /// The sentinels log in as a user with these rules.
+    pub fn watched_by(self, rules: &str) -> Model {
+        let clients =
+            "[clients]\nid=7 name=sentinel-0a1b2c3d-pubsub user=watcher\nid=8 name= user=app\n[tls]";
+        self.with_user("watcher", rules).with_user("app", "&* +@all -@admin").everywhere("[tls]", clients)
+    }
+
+    pub fn probed(self, probe: Probe) -> Model {
+        Model { probe, ..self }
+    }
+
     pub fn silent(mut self, place: usize) -> Model {
         self.failures.push((place, Failure::Silent("Connection refused".into())));
         self
@@ -168,6 +213,11 @@ impl Model {
             tls: fields(text, "tls"),
             cluster_info: fields(text, "cluster"),
             written_bytes_per_second: text.contains("slave0").then_some(self.written_bytes_per_second),
+            safety: fields(text, "safety"),
+            probe: self.probe.clone(),
+            behind_bytes: part(text, "behind").parse().ok(),
+            sentinel_users: sentinel_users_in(&bulk(part(text, "clients"))),
+            missing_commands: Vec::from_iter(self.denied.contains(&"SLAVEOF").then_some("slaveof")),
             denied: self.denied.iter().map(denied).collect(),
         }
     }
