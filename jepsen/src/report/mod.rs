@@ -130,7 +130,8 @@ fn proof(text: &str) -> Vec<Line> {
 }
 
 fn place(place: &Place, loss: &Loss) -> String {
-    let faults = if place.faults.is_empty() { "no fault".into() } else { place.faults.join(", ") };
+    let faults =
+        if place.faults.is_empty() { "no fault at that time".into() } else { place.faults.join(", ") };
     let cause = place.cause.map(|cause| format!("; {cause}")).unwrap_or_default();
     let (node, first, last) = (place.node + 1, s(loss.first), s(loss.last));
     format!("  {} by n{node} from {first:.1} to {last:.1} s, {faults}{cause}", loss.count)

@@ -134,6 +134,15 @@ pub enum Allowance {
 }
 
 impl Allowance {
+    /// When the node was deposed, or else when the writes were lost. `None` if the allowance does not show it.
+    pub(super) fn moment(&self) -> Option<Duration> {
+        match self {
+            Allowance::Acknowledged { time, cause: Cause::Deposed, .. } => Some(time.start),
+            Allowance::Acknowledged { time, .. } => Some(time.end).filter(|end| *end != Duration::MAX),
+            Allowance::Tagged(_) => None,
+        }
+    }
+
     /// The cause of the loss, if this write is among those that may be lost.
     pub(super) fn cause_for(&self, write: &Write) -> Option<Cause> {
         match self {

@@ -42,7 +42,7 @@ pub struct Loss {
     pub cause: Cause,
     /// The event that caused it, by its position in the ledger.
     pub event: Option<usize>,
-    /// The latest fault that was in effect between the acknowledgement and the event.
+    /// The latest fault that was in effect between the acknowledgement and the event, or else the last one before.
     pub window: Option<String>,
     /// How long before the event the write was acknowledged.
     pub before: Duration,

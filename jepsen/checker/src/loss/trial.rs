@@ -6,7 +6,7 @@ use std::fmt;
 use std::time::Duration;
 
 use super::evidence::{self, Trace, Weighed};
-use super::ledger::{Durability, Event, Kept, Ledger, Write};
+use super::ledger::{Allowance, Durability, Event, Kept, Ledger, Write};
 use super::report::{Cause, Fate, Loss};
 use crate::durability;
 
@@ -190,9 +190,10 @@ fn deposed_by(ledger: &Ledger, write: &Write, at: Duration) -> Option<usize> {
 fn loss(ledger: &Ledger, write: &Write, acknowledged: Duration, seen: Duration) -> Loss {
     let first = cover(ledger, write, Duration::ZERO);
     let later = cover(ledger, write, seen);
+    let allowed = allowed(ledger, write);
     // If no later event explains the loss, the first event that removed the guarantee does.
     let (cause, event) = match if later == Cover::Whole { first } else { later } {
-        Cover::Whole => (allowed(ledger, write).unwrap_or(Cause::Unexplained), None),
+        Cover::Whole => (allowed.map_or(Cause::Unexplained, |(cause, _)| cause), None),
         Cover::Deposed(event) => (Cause::Deposed, Some(event)),
         Cover::Gone(event) => match &ledger.events[event] {
             Event::Promoted(promotion) if promotion.is_furthest => (Cause::PromotedFurthest, Some(event)),
@@ -201,13 +202,27 @@ fn loss(ledger: &Ledger, write: &Write, acknowledged: Duration, seen: Duration) 
         },
     };
     let at = event.map(|event| ledger.events[event].at());
+    let at = at.or_else(|| allowed?.1.moment().or_else(|| next_fault(ledger, acknowledged)));
     let before = at.map(|at| at.saturating_sub(acknowledged)).unwrap_or_default();
     let after = at.map(|at| acknowledged.saturating_sub(at)).unwrap_or_default();
-    Loss { cause, event, window: window(ledger, acknowledged, at), before, after }
+    let window = window(ledger, acknowledged, at).or_else(|| last_ended(ledger, at?.max(acknowledged)));
+    Loss { cause, event, window, before, after }
 }
 
-fn allowed(ledger: &Ledger, write: &Write) -> Option<Cause> {
-    ledger.allowances.iter().find_map(|allowance| allowance.cause_for(write))
+fn allowed<'a>(ledger: &'a Ledger, write: &Write) -> Option<(Cause, &'a Allowance)> {
+    ledger.allowances.iter().find_map(|allowance| Some((allowance.cause_for(write)?, allowance)))
+}
+
+/// The first moment from `since` on at which a fault was in effect.
+fn next_fault(ledger: &Ledger, since: Duration) -> Option<Duration> {
+    let not_over = ledger.windows.iter().filter(|window| window.until.is_none_or(|end| end >= since));
+    not_over.map(|window| window.from.max(since)).min()
+}
+
+/// The name of the fault that was the last to end before `at`. A failover or a restart can outlast its fault.
+fn last_ended(ledger: &Ledger, at: Duration) -> Option<String> {
+    let ended = ledger.windows.iter().filter(|window| window.until.is_some_and(|end| end <= at));
+    ended.max_by_key(|window| window.until).map(|window| window.name.clone())
 }
 
 /// The name of the latest fault that was in effect between the acknowledgement of a write and the event that

@@ -4,7 +4,8 @@
 use proptest::prelude::*;
 use seawall_checker::durability::{Content, Effect, Found, Reading};
 use seawall_checker::loss::{
-    Cause, Durability, Fate, Kept, Ledger, Promise, Promotion, Report, Settings, WriteId, elements, measure,
+    Allowance, Cause, Durability, Fate, Kept, Ledger, Promise, Promotion, Report, Settings, WriteId,
+    elements, measure,
 };
 use std::time::Duration;
 
@@ -378,4 +379,40 @@ proptest! {
         let report = measure(&ledger, &Settings::default());
         prop_assert!(report.broken.iter().any(|broken| broken.text.contains("a hole")), "{report}");
     }
+}
+
+/// The loss of a write of a cluster. Its node is down from 1 s to 2 s, between two other faults.
+fn allowed_loss(
+    sent: u64,
+    time: std::ops::Range<Duration>,
+    cause: Cause,
+) -> (Option<String>, Duration, Duration) {
+    let mut story = Story { ledger: Ledger::of_cluster(2) };
+    story.append(0, "a", sent);
+    for (name, from, until) in [("slow", 0, 50), ("kill", 1000, 2000), ("pause", 8000, 9000)] {
+        let fault = story.ledger.fault_begins(name, at(from));
+        story.ledger.fault_ends(fault, at(until));
+    }
+    story.ledger.allow(Allowance::Acknowledged { node: 0, time, cause });
+    let row = story.ends_with(&[]).rows.remove(0);
+    (row.window, row.oldest, row.newest_after)
+}
+
+#[test]
+fn a_loss_in_a_cluster_names_its_fault_and_its_age() {
+    let kill = |before, after| (Some("kill".to_owned()), at(before), at(after));
+    assert_eq!(allowed_loss(95, at(0)..at(2010), Cause::Restarted), kill(1910, 0));
+    assert_eq!(allowed_loss(95, at(90)..at(1500), Cause::PromotedBehind), kill(1400, 0));
+    assert_eq!(allowed_loss(95, at(0)..Duration::MAX, Cause::Restarted), kill(900, 0));
+    assert_eq!(allowed_loss(2095, at(1500)..at(8500), Cause::Deposed), kill(0, 600));
+}
+
+#[test]
+fn a_failover_that_outlasts_its_fault_names_it() {
+    let mut story = Story::new();
+    let pause = story.ledger.fault_begins("pause", at(0));
+    story.ledger.fault_ends(pause, at(900));
+    story.append(0, "a", 950);
+    story.promote(1, &[1, 2], true, 1000);
+    assert_eq!(story.ends_with(&[]).rows[0].window.as_deref(), Some("pause"));
 }
