@@ -79,7 +79,13 @@ fn check_monitors(conf: &Conf, program: Program) -> Result<(), String> {
     // The server's own message about a misspelt line says more.
     let is_misspelt = conf.lines.iter().any(|line| line.name().is_empty() && line.meant().is_some());
     let is_of_server = conf.lines.iter().any(|line| line.is_among(&["append*", "dbfilename", "save"]));
-    if monitors.is_empty() && !is_misspelt && (program == Program::Simulator || is_of_server) {
+    // Charts add the `monitor` line when the pod starts.
+    let is_of_sentinel =
+        |line: &Line| line.is_for_sentinels() || line.name() == "port" && line.word(1) == "26379";
+    if !conf.lines.iter().any(is_of_sentinel)
+        && !is_misspelt
+        && (program == Program::Simulator || is_of_server)
+    {
         return Err(format!(
             "{}: there is no line 'sentinel monitor', so this is not a sentinel.conf",
             conf.name

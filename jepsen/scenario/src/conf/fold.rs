@@ -1,5 +1,7 @@
 //! Puts a user's files and options together. Options win over files, and `--set` wins over both.
 
+use std::collections::BTreeSet;
+
 use seawall_base::text::lines::lines;
 
 use super::files::{Conf, Files};
@@ -118,8 +120,10 @@ impl<'a> Fold<'a> {
     fn load(&self) -> Result<Settings, String> {
         let known =
             |lines: &[Line]| lines.iter().filter(|line| !self.is_foreign(line)).cloned().collect::<Vec<_>>();
-        let start = monitor(&self.group, &self.setup.scenario.quorum.max(1).to_string());
-        Settings::load(&known(&self.server), &[vec![start], known(&self.sentinel)].concat(), &self.group)
+        let quorum = self.setup.scenario.quorum.max(1).to_string();
+        let of_file = self.files.sentinel.iter().flat_map(|conf| monitored(&conf.lines));
+        let start = of_file.chain([&*self.group]).map(|group| monitor(group, &quorum)).collect();
+        Settings::load(&known(&self.server), &[start, known(&self.sentinel)].concat(), &self.group)
     }
 
     /// Whether Seawall does not know the directive, but a module or the harness's server may.
@@ -200,10 +204,18 @@ fn given_lines(asked: &Scenario, command: &CommandLine, versus: &[String]) -> Re
     }
 }
 
+/// The names of the primaries that a file monitors. Without any `monitor` line, those that its lines are about.
+fn monitored(lines: &[Line]) -> impl Iterator<Item = &str> {
+    let has_monitor = last(lines, "sentinel monitor").is_some();
+    let naming = lines.iter().filter(move |line| !has_monitor || line.name() == "sentinel monitor");
+    let mut seen = BTreeSet::new();
+    naming.filter_map(Line::group).filter(move |name| seen.insert(*name))
+}
+
 fn choose_group(files: &Files, lines: &[Line], given: &[Line]) -> Result<String, String> {
-    let monitors = || lines.iter().filter(|line| line.name() == "sentinel monitor").filter_map(Line::group);
+    let monitors = || monitored(lines);
     match (&files.group, &files.sentinel) {
-        (Some(group), Some(conf)) if monitors().all(|name| name != group) => {
+        (Some(group), Some(conf)) if monitors().next().is_some() && monitors().all(|name| name != group) => {
             let names: Vec<String> = monitors().map(|name| name.escape_debug().to_string()).collect();
             Err(format!("--group: {} monitors only {}", conf.name, names.join(", ")))
         }

@@ -92,6 +92,18 @@ impl Layout<'_, '_> {
         if has_file {
             self.count_sentinels();
         }
+        if has_file && !takes_quorum && !self.has("quorum") {
+            self.assume_quorum();
+        }
+    }
+
+    fn assume_quorum(&mut self) {
+        let setup = &mut self.fold.setup;
+        let quorum = setup.scenario.sentinels() / 2 + 1;
+        setup.scenario.quorum = quorum;
+        setup
+            .assumed
+            .push(format!("quorum {quorum}, as there is no line 'sentinel monitor'; --quorum gives another"));
     }
 
     fn count_sentinels(&mut self) {

@@ -30,6 +30,8 @@ mod line;
 mod rules;
 mod settings;
 mod setup;
+#[cfg(test)]
+mod tests;
 
 pub use checks::check_ranges;
 pub use command::CommandLine;
