@@ -23,10 +23,18 @@ use startup::invocation::{self, Invocation};
 #[global_allocator]
 static ALLOCATOR: Allocator = Allocator;
 
+/// Under these names the program is `seawall cli`.
+const CLIENT_NAMES: [&str; 3] = ["redis-cli", "valkey-cli", "seawall-cli"];
+
 fn main() -> ExitCode {
     startup::die_on_panic();
     let words: Vec<Vec<u8>> = std::env::args_os().map(|word| word.into_encoded_bytes()).collect();
     let program = words.first().map_or("seawall".into(), |word| String::from_utf8_lossy(word).into_owned());
+    if CLIENT_NAMES.contains(&program.rsplit('/').next().unwrap_or_default()) {
+        return seawall_tools::run(
+            ["seawall".into(), "cli".into()].into_iter().chain(std::env::args_os().skip(1)),
+        );
+    }
     let invocation = Invocation::of(&program, words.iter().skip(1).map(Vec::as_slice).collect());
     if invocation.is_tool() {
         return seawall_tools::run(std::env::args_os());

@@ -30,7 +30,8 @@ pub struct Login {
 impl Login {
     /// The password of the option, or else of the environment.
     pub fn secret(&self) -> Option<String> {
-        self.password.clone().or_else(|| std::env::var("REDISCLI_AUTH").ok().filter(|it| !it.is_empty()))
+        let variable = |name: &str| std::env::var(name).ok().filter(|it| !it.is_empty());
+        self.password.clone().or_else(|| ["REDISCLI_AUTH", "VALKEYCLI_AUTH"].into_iter().find_map(variable))
     }
 }
 

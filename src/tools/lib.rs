@@ -1,4 +1,4 @@
-//! The tools that are subcommands of the program: `seawall playground`, `doctor`, `backup` and `restore`.
+//! The tools that are subcommands of the program: `seawall cli`, `playground`, `doctor`, `backup` and `restore`.
 //!
 //! They are clients and work on files. They never run in the simulator, so they use threads, sockets and
 //! files directly.
@@ -6,12 +6,14 @@
 
 mod address;
 mod backup;
+mod cli;
 mod connection;
 mod copy;
 mod deployment;
 mod doctor;
 mod habits;
 mod playground;
+mod prompt;
 mod replies;
 mod restore;
 mod tls;
@@ -26,6 +28,7 @@ use clap::{CommandFactory, FromArgMatches, Parser};
 #[derive(Parser)]
 #[command(name = "seawall")]
 enum Tool {
+    Cli(Box<cli::Arguments>),
     Playground(playground::Arguments),
     Doctor(doctor::Arguments),
     Backup(backup::Arguments),
@@ -50,6 +53,7 @@ pub fn is_tool(name: &str) -> bool {
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
     let ended = match parse(&arguments).unwrap_or_else(|error| exit_with(&error, &arguments)) {
+        Tool::Cli(arguments) => Ok(cli::run(*arguments)),
         Tool::Playground(arguments) => playground::run(arguments),
         Tool::Doctor(arguments) => doctor::run(arguments),
         Tool::Backup(arguments) => backup::run(arguments),
@@ -71,14 +75,17 @@ fn parse(arguments: &[OsString]) -> Result<Tool, clap::Error> {
     Tool::from_arg_matches(&command.try_get_matches_from(words)?)
 }
 
-/// Prints the help or the error. clap's status for an error is 2, by which the doctor reports dangers.
+/// Prints the help or the error. clap's status for an error is 2, by which the doctor reports dangers. That of
+/// redis-cli is 1.
 fn exit_with(error: &clap::Error, arguments: &[OsString]) -> ! {
     if !error.use_stderr() {
         error.exit();
     }
-    eprint!("{}", habits::without_passwords(&error.to_string(), arguments));
-    std::process::exit(match arguments.get(1).and_then(|name| name.to_str()) {
-        Some("doctor") => doctor::CANNOT_EXAMINE.into(),
-        _ => error.exit_code(),
-    })
+    let (text, status) = match arguments.get(1).and_then(|name| name.to_str()) {
+        Some("cli") => (cli::refusal(error), 1),
+        Some("doctor") => (None, doctor::CANNOT_EXAMINE.into()),
+        _ => (None, error.exit_code()),
+    };
+    eprint!("{}", habits::without_passwords(&text.unwrap_or_else(|| error.to_string()), arguments));
+    std::process::exit(status)
 }

@@ -8,6 +8,7 @@
 mod addresses;
 mod aof;
 mod backup;
+mod cli;
 mod cluster;
 mod config;
 mod copy;

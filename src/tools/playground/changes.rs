@@ -7,12 +7,12 @@ use nix::sys::signal::Signal;
 
 use super::addresses::Port;
 use super::forming::Forming;
-use super::input::Interrupt;
 use super::line::{Change, Name, resolve};
 use super::nodes::Nodes;
 use super::plan::{NodeId, listed};
 use super::screen::Screen;
 use super::view::{State, View};
+use crate::prompt::Interrupt;
 
 /// After this long, a node that is to shut down is killed. It is more than `shutdown-timeout`.
 const SHUTDOWN_MAX: Duration = Duration::from_secs(30);

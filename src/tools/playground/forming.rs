@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use super::addresses::Port;
 use super::child::log_tail;
-use super::input::Interrupt;
 use super::links::{Links, reason};
 use super::nodes::Nodes;
 use super::observation::Role;
 use super::plan::{NODES_MAX, NodeId, Plan, Topology};
 use super::view::{State, View};
+use crate::prompt::Interrupt;
 
 /// For all steps together. It is enough for a busy machine.
 const FORMING_MAX: Duration = Duration::from_secs(90);

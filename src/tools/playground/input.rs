@@ -3,46 +3,19 @@
 use std::fs::File;
 use std::io::{self, BufRead, IsTerminal, Read};
 use std::path::Path;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread;
 use std::time::Duration;
 
-use nix::sys::signal::{SigSet, Signal};
 use seawall_base::text::lines::{decode, lines};
 
 use super::line;
+use super::terminal::Terminal;
+use crate::prompt::Interrupt;
 
 /// Of a script, and of a line of the standard input.
 const BYTES_MAX: usize = 1 << 20;
 const IDLE: Duration = Duration::from_millis(100);
-
-/// Whether Ctrl-C was pressed at the prompt. Without a prompt the signal ends the playground.
-#[derive(Clone, Default)]
-pub struct Interrupt(Arc<AtomicBool>);
-
-impl Interrupt {
-    /// Call it before any thread is started, so that all of them block the signal.
-    fn catch(&self) -> io::Result<()> {
-        let (signals, raised) = (SigSet::from(Signal::SIGINT), self.0.clone());
-        signals.thread_block()?;
-        let listen = move || {
-            while signals.wait().is_ok() {
-                raised.store(true, Ordering::SeqCst);
-            }
-        };
-        thread::Builder::new().spawn(listen).map(drop)
-    }
-
-    pub fn is_raised(&self) -> bool {
-        self.0.load(Ordering::SeqCst)
-    }
-
-    pub fn take(&self) -> bool {
-        self.0.swap(false, Ordering::SeqCst)
-    }
-}
 
 pub enum Next {
     Line(Vec<u8>),
@@ -56,6 +29,7 @@ pub struct Input {
     name: String,
     number: usize,
     pub is_interactive: bool,
+    pub terminal: Option<Terminal>,
     pub interrupt: Interrupt,
 }
 
@@ -68,15 +42,12 @@ impl Input {
             (script.is_none() && io::stdin().is_terminal(), Interrupt::default());
         let known = script.map(|path| read_script(path, &name)).transpose()?;
         let (sender, lines) = sync_channel(0);
-        let send = move || match known {
-            Some(lines) => drop(lines.into_iter().try_for_each(|line| sender.send(Ok(line)))),
-            None => send_standard_input(&sender),
+        let terminal = match is_interactive {
+            true => Terminal::start(sender, interrupt.clone()).map(Some),
+            false => thread::Builder::new().spawn(move || send_lines(known, &sender)).map(|_| None),
         };
-        let caught = if is_interactive { interrupt.catch() } else { Ok(()) };
-        caught
-            .and_then(|()| thread::Builder::new().spawn(send))
-            .map_err(|e| format!("Cannot read {name}: {e}"))?;
-        Ok(Input { lines, name, number: 0, is_interactive, interrupt })
+        let terminal = terminal.map_err(|e| format!("Cannot read {name}: {e}"))?;
+        Ok(Input { lines, name, number: 0, is_interactive, terminal, interrupt })
     }
 
     pub fn next(&mut self) -> Result<Next, String> {
@@ -107,6 +78,13 @@ fn read_script(path: &Path, name: &str) -> Result<Vec<Vec<u8>>, String> {
         line::parse(line).map(|_| line.to_vec()).map_err(|problem| format!("{name}:{number}: {problem}"))
     };
     lines(&text).zip(1..).map(checked).collect()
+}
+
+fn send_lines(script: Option<Vec<Vec<u8>>>, sender: &SyncSender<Result<Vec<u8>, String>>) {
+    match script {
+        Some(lines) => drop(lines.into_iter().try_for_each(|line| sender.send(Ok(line)))),
+        None => send_standard_input(sender),
+    }
 }
 
 fn send_standard_input(sender: &SyncSender<Result<Vec<u8>, String>>) {

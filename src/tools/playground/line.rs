@@ -26,6 +26,20 @@ Put a name first to ask another node: replica GET greeting
 Names are node1, node2, sentinel1 and so on, or primary, replica, primary2, replica2,
 primaries, replicas, sentinels and all.";
 
+/// The playground's own commands, for completion.
+pub const COMMANDS: [&str; 13] = [
+    "add", "cut", "heal", "help", "kill", "log", "quit", "restart", "resume", "status", "stop", "wait",
+    "wipe",
+];
+
+/// The names that nodes can have, for completion.
+pub fn names() -> Vec<String> {
+    let numbered = (1..=NODES_MAX).flat_map(|it| [NodeId(it), NodeId::sentinel(it)]).map(|id| id.to_string());
+    numbered
+        .chain(["primary", "primaries", "replica", "replicas", "sentinels", "all"].map(String::from))
+        .collect()
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Name {
     Node(NodeId),
@@ -128,10 +142,7 @@ pub fn parse(line: &[u8]) -> Result<Option<Command>, String> {
         return Ok(None);
     }
     if line.iter().any(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace()) {
-        return Err(
-            "The line has a control character, as from an arrow key. In double quotes, write \\xHH for one."
-                .into(),
-        );
+        return Err("The line has a control character. In double quotes, write \\xHH for one.".into());
     }
     let words = split_args(line).map_err(|_| "A quote is not closed, or no space follows it.")?;
     let lower: Vec<String> = words.iter().map(|word| String::from_utf8_lossy(word).to_lowercase()).collect();

@@ -2,8 +2,8 @@
 //!
 //! | files | job |
 //! |---|---|
-//! | `session`, `input`, `line` | the prompt and scripts |
-//! | `report`, `timeline`, `status`, `reply`, `screen` | what is printed |
+//! | `session`, `input`, `terminal`, `line` | the prompt and scripts |
+//! | `report`, `timeline`, `status`, `screen` | what is printed |
 //! | `requests`, `writer`, `watcher`, `links` | clients: the user's commands, the steady writes, a poll of each node |
 //! | `view`, `observation`, `settling` | what is known of the nodes, and whether a fault is over. They are pure |
 //! | `changes`, `forming`, `nodes`, `config`, `plan`, `observe` | the servers, their faults, and the programs that monitor them |
@@ -24,13 +24,13 @@ mod observation;
 mod observe;
 mod plan;
 mod relay;
-mod reply;
 mod report;
 mod requests;
 mod screen;
 mod session;
 mod settling;
 mod status;
+mod terminal;
 mod timeline;
 mod view;
 mod watcher;

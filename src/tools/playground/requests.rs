@@ -10,9 +10,9 @@ use super::input::Input;
 use super::line::{Name, resolve};
 use super::links::{Links, reason};
 use super::plan::{NodeId, Topology};
-use super::reply::{begins_with, shown};
 use super::screen::{Screen, Tone};
 use super::view::{State, View};
+use crate::prompt::reply::{begins_with, shown};
 
 /// How long a script waits for a reply. A person waits until Ctrl-C.
 const REPLY_MAX: Duration = Duration::from_secs(60);

@@ -3,9 +3,9 @@
 use std::cell::Cell;
 use std::io::{self, IsTerminal, Write};
 
+use super::terminal::{PROMPT, Terminal};
 use crate::replies::printable;
 
-const PROMPT: &str = "playground> ";
 const CLEAR_LINE: &str = "\r\x1b[K";
 
 #[derive(Clone, Copy)]
@@ -18,19 +18,28 @@ pub enum Tone {
 }
 
 pub struct Screen {
+    /// The prompt, if it is on this screen.
+    prompt: Option<Terminal>,
     is_terminal: bool,
     has_colours: bool,
-    /// Whether the cursor's line has a prompt or a display of progress, which the next output replaces.
+    /// Whether the cursor's line has a display of progress, which the next output replaces.
     has_passing_line: Cell<bool>,
     is_closed: Cell<bool>,
 }
 
 impl Screen {
-    pub fn new() -> Screen {
+    pub fn new(prompt: Option<Terminal>) -> Screen {
+        let prompt = prompt.filter(|_| io::stdout().is_terminal());
         let is_terminal =
             io::stdout().is_terminal() && std::env::var_os("TERM").is_some_and(|it| it != "dumb");
         let has_colours = is_terminal && std::env::var_os("NO_COLOR").is_none_or(|it| it.is_empty());
-        Screen { is_terminal, has_colours, has_passing_line: Cell::new(false), is_closed: Cell::new(false) }
+        Screen {
+            prompt,
+            is_terminal,
+            has_colours,
+            has_passing_line: Cell::new(false),
+            is_closed: Cell::new(false),
+        }
     }
 
     /// Whether the reader has gone away.
@@ -56,30 +65,22 @@ impl Screen {
         self.write(&format!("{}\n", line.trim_end_matches(' ')));
     }
 
-    /// Shows a line of a script as if it had been typed.
+    /// Shows a line as if it had been typed here, unless it was.
     pub fn echo(&self, line: &[u8]) {
-        self.parts(&[(Tone::Strong, PROMPT), (Tone::Plain, &String::from_utf8_lossy(line))]);
-    }
-
-    pub fn prompt(&self) {
-        self.write(&self.painted(Tone::Strong, PROMPT));
-        self.has_passing_line.set(true);
-    }
-
-    /// The terminal has ended the prompt's line.
-    pub fn on_line_entered(&self) {
-        self.has_passing_line.set(false);
+        if self.prompt.is_none() {
+            self.parts(&[(Tone::Strong, PROMPT), (Tone::Plain, &String::from_utf8_lossy(line))]);
+        }
     }
 
     /// Only a terminal shows it. It is short enough not to wrap, since only one line is cleared.
     pub fn progress(&self, text: &str) {
-        if self.is_terminal {
+        if self.is_terminal && !self.prompt.as_ref().is_some_and(Terminal::is_editing) {
             self.write(&self.painted(Tone::Faint, &format!("  {text:.76}")));
             self.has_passing_line.set(true);
         }
     }
 
-    /// Removes a prompt or a display of progress.
+    /// Removes a display of progress.
     pub fn clear(&self) {
         self.write("");
     }
@@ -96,8 +97,10 @@ impl Screen {
     }
 
     fn write(&self, text: &str) {
-        let clear = if self.is_terminal { CLEAR_LINE } else { "\n" };
-        let before = if self.has_passing_line.take() { clear } else { "" };
+        if self.prompt.as_ref().is_some_and(|prompt| prompt.print_above(text)) {
+            return;
+        }
+        let before = if self.has_passing_line.take() { CLEAR_LINE } else { "" };
         let mut stdout = io::stdout().lock();
         if stdout.write_all([before, text].concat().as_bytes()).and_then(|()| stdout.flush()).is_err() {
             self.is_closed.set(true);

@@ -52,7 +52,15 @@ impl Session {
             writers.collect::<Result<_, _>>().map_err(|e| format!("Cannot start the client: {e}"))?;
         let observers = observes.then(|| Observers::start(&nodes.launcher, addresses, &plan)).transpose()?;
         let (reporter, client) = (Reporter::new(writers, addresses), Client::new(addresses));
-        Ok(Session { observers, nodes, plan, reporter, client, input, screen: Screen::new() })
+        Ok(Session {
+            observers,
+            nodes,
+            plan,
+            reporter,
+            client,
+            screen: Screen::new(input.terminal.clone()),
+            input,
+        })
     }
 
     pub fn run(mut self) -> Result<(), String> {
@@ -90,7 +98,7 @@ impl Session {
             }
             _ => ("", String::new()),
         };
-        let client = format!("redis-cli{cluster} -h {} -p {}{sentinels}", primary.ip(), primary.port());
+        let client = format!("seawall cli{cluster} -h {} -p {}{sentinels}", primary.ip(), primary.port());
         self.screen.field("connect", Tone::Plain, &client);
         self.screen.field("files", Tone::Plain, &self.nodes.launcher.directory.display().to_string());
         self.observers.iter_mut().for_each(|observers| observers.print(&self.screen));
@@ -134,36 +142,32 @@ impl Session {
 
     fn next_line(&mut self) -> Result<Option<Vec<u8>>, String> {
         self.prompt();
-        let mut has_waited = false;
-        while !self.screen.is_closed() && !self.input.interrupt.take() {
+        while !self.screen.is_closed() {
             match self.input.next()? {
                 Next::Line(line) => {
-                    self.show(&line, has_waited);
+                    self.accept(&line);
                     return Ok(Some(line));
                 }
                 Next::Idle if self.input.is_interactive => self.report_news(),
                 Next::Idle => {}
                 Next::End => break,
             }
-            has_waited = true;
         }
         Ok(None)
     }
 
-    /// A terminal has shown a line behind the prompt, unless it was pasted or typed ahead.
-    fn show(&self, line: &[u8], has_waited: bool) {
-        if self.input.is_interactive && has_waited {
-            self.screen.on_line_entered();
-        } else if line::parse(line) != Ok(None) {
+    /// An earlier Ctrl-C must not end the command in this line.
+    fn accept(&self, line: &[u8]) {
+        self.input.interrupt.take();
+        if line::parse(line) != Ok(None) {
             self.screen.echo(line.trim_ascii());
         }
     }
 
-    /// A Ctrl-C that has ended the last command must not end the playground.
     fn prompt(&self) {
-        if self.input.is_interactive {
-            self.input.interrupt.take();
-            self.screen.prompt();
+        if let Some(terminal) = &self.input.terminal {
+            self.screen.clear();
+            terminal.prompt();
         }
     }
 
@@ -171,7 +175,6 @@ impl Session {
     fn report_news(&mut self) {
         if self.note_ended_nodes() || self.reporter.has_news(&self.view()) {
             self.wait(Duration::ZERO).unwrap_or_else(|problem| self.screen.note(Tone::Bad, &problem));
-            self.prompt();
         }
     }
 

@@ -1,10 +1,11 @@
 //! Replies in the form in which redis-cli shows them at a terminal.
 
 use seawall_base::protocol::client::Value;
+use seawall_base::text::DoubleText;
 use seawall_base::text::quote::write_quoted;
 
 /// The commands whose replies are texts for people, which are shown without quotes.
-const TEXTS: [&[&str]; 12] = [
+const TEXTS: [&[&str]; 14] = [
     &["info"],
     &["lolwut"],
     &["client", "info"],
@@ -17,6 +18,8 @@ const TEXTS: [&[&str]; 12] = [
     &["memory", "doctor"],
     &["memory", "malloc-stats"],
     &["debug", "htstats"],
+    &["debug", "htstats-key"],
+    &["debug", "client-eviction"],
 ];
 
 /// Whether a request begins with these words, in any case.
@@ -25,9 +28,14 @@ pub fn begins_with(request: &[Vec<u8>], words: &[&str]) -> bool {
         && words.iter().zip(request).all(|(a, b)| a.as_bytes().eq_ignore_ascii_case(b))
 }
 
+/// Whether the reply to this request is a text for people.
+pub fn is_text(request: &[Vec<u8>]) -> bool {
+    TEXTS.iter().any(|words| begins_with(request, words))
+}
+
 pub fn shown(request: &[Vec<u8>], reply: &Value) -> Vec<String> {
     match reply {
-        Value::Bulk(text) if TEXTS.iter().any(|words| begins_with(request, words)) => raw(text),
+        Value::Bulk(text) if is_text(request) => raw(text),
         _ => lines(reply),
     }
 }
@@ -36,12 +44,12 @@ fn raw(text: &[u8]) -> Vec<String> {
     String::from_utf8_lossy(text).lines().map(String::from).collect()
 }
 
-fn lines(value: &Value) -> Vec<String> {
+pub fn lines(value: &Value) -> Vec<String> {
     let line = match value {
         Value::Simple(text) => String::from_utf8_lossy(text).into_owned(),
         Value::Error(text) => format!("(error) {}", String::from_utf8_lossy(text)),
         Value::Integer(number) => format!("(integer) {number}"),
-        Value::Double(number) => format!("(double) {number}"),
+        Value::Double(number) => format!("(double) {}", DoubleText::of(*number).escape_ascii()),
         Value::BigNumber(digits) => format!("(big number) {}", String::from_utf8_lossy(digits)),
         Value::Boolean(truth) => format!("({truth})"),
         Value::Null => "(nil)".into(),
@@ -56,7 +64,7 @@ fn lines(value: &Value) -> Vec<String> {
     vec![line]
 }
 
-fn quoted(bytes: &[u8]) -> String {
+pub fn quoted(bytes: &[u8]) -> String {
     let mut text = Vec::new();
     write_quoted(&mut text, bytes);
     String::from_utf8_lossy(&text).into_owned()
@@ -66,7 +74,7 @@ fn pair((key, value): &(Value, Value)) -> Vec<String> {
     let (key, value) = (lines(key).join(" "), lines(value));
     match &value[..] {
         [line] => vec![format!("{key} => {line}")],
-        _ => [vec![format!("{key} =>")], value].concat(),
+        _ => [vec![format!("{key} => ")], value].concat(),
     }
 }
 
