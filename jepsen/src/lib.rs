@@ -6,11 +6,12 @@
 //! | module | what it does |
 //! |---|---|
 //! | [`comparison`] | repeated runs of two servers, side by side |
-//! | [`series`] | the runs that check strong mode |
+//! | [`series`] | the runs that check strong mode, and those that check the tools |
 //! | `batch` | executes many runs, several at a time |
 //! | [`options`] | the command line |
 //! | [`report`] | results on the terminal and as JSON |
 //! | [`page`] | results as a page with charts |
+//! | [`tools`] | runs a backup, a restore or a copy during the faults, and judges it |
 //! | [`run`] | starts servers, runs clients and faults, heals, reads the final state |
 //! | [`verdict`] | what was promised, and whether it was kept |
 //! | [`workload`] | what clients do, and how the result is judged |
@@ -42,6 +43,7 @@ pub mod report;
 pub mod run;
 pub mod series;
 pub mod tally;
+pub mod tools;
 pub mod verdict;
 pub mod workload;
 

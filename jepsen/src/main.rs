@@ -15,7 +15,7 @@ use seawall_jepsen::deployment::{PORT, SENTINEL_PORT};
 use seawall_jepsen::options::Options;
 use seawall_jepsen::page::{self, About, Section};
 use seawall_jepsen::run::Run;
-use seawall_jepsen::series::Series;
+use seawall_jepsen::series::{Series, ToolSeries};
 use seawall_jepsen::verdict::Verdict;
 use seawall_jepsen::{namespaces, report};
 use seawall_report::files::Files;
@@ -54,6 +54,11 @@ fn main() -> ExitCode {
     }
     if std::env::args().nth(1).is_some_and(|first| first == "--group") {
         let series = Series::parse_from(std::env::args().skip(1));
+        let lacking = series.lacking();
+        return if lacking.is_empty() { ExitCode::from(series.run()) } else { refuse(&lacking) };
+    }
+    if std::env::args().nth(1).is_some_and(|first| first == "--tools") {
+        let series = ToolSeries::parse_from(std::env::args().skip(1));
         let lacking = series.lacking();
         return if lacking.is_empty() { ExitCode::from(series.run()) } else { refuse(&lacking) };
     }
@@ -174,10 +179,12 @@ fn run_seed(options: &Options, seed: u64) -> Result<Finished, String> {
         tell: &tell,
     };
     println!("{}, {}, seed {seed}", version(&plan.server), options.deployment());
-    let outcomes = run.execute(options.topology()?);
+    let outcomes = options.tools.execute(&run, &options.scenario, options.topology()?);
     clear();
-    let (outcomes, promise) = (outcomes?, options.promise(&strikes));
+    let ((outcomes, tool), promise) = (outcomes?, options.promise(&strikes));
     let verdict = Verdict::of(&promise, &outcomes.account, &outcomes.record.faults, outcomes.stalled);
+    let verdict = tool.iter().fold(verdict, |of_servers, tool| tool.verdict(of_servers));
+    tool.iter().for_each(|tool| println!("{tool}"));
     println!("{}", report::text(&promise, &outcomes, &verdict));
     if matches!(verdict, Verdict::Broken(_)) {
         // The next run uses the same directory.
@@ -195,10 +202,14 @@ fn run_seed(options: &Options, seed: u64) -> Result<Finished, String> {
         let path = options.out.join("history.edn");
         std::fs::write(&path, history).map_err(|e| format!("{}: {e}", path.display()))?;
     }
+    let mut result = report::json(seed, &promise, &outcomes, &verdict);
+    if let Some(tool) = tool {
+        result["tool"] = json!(tool);
+    }
     Ok(Finished {
         promise: Some(promise.id),
         explained: page::explain(&promise, &outcomes, &verdict),
-        result: report::json(seed, &promise, &outcomes, &verdict),
+        result,
         section: page::section(seed, &promise, &outcomes, &verdict),
         verdict,
     })

@@ -31,6 +31,19 @@ pub fn lacking(programs: &[String], devices: &[(&str, &str)]) -> Vec<String> {
     lacking
 }
 
+/// The program of the server with this name. Seawall is built together with this program. A name with a slash
+/// is a path.
+pub(crate) fn program(name: &str) -> String {
+    match name {
+        "seawall" => {
+            let beside = std::env::current_exe().map(|path| path.with_file_name("seawall"));
+            beside.map_or_else(|_| name.to_owned(), |path| path.display().to_string())
+        }
+        path if path.contains('/') => path.to_owned(),
+        name => format!("{name}-server"),
+    }
+}
+
 /// Finds a program by its path, or by its name on the PATH.
 pub fn find(program: &str) -> Option<PathBuf> {
     if program.contains('/') {

@@ -15,7 +15,9 @@ use seawall_scenario::{
 
 use crate::client::Passwords;
 use crate::deployment::{Clock, Cluster, Group, Plan, Pods, Replicated, Sentinel, Single, Topology};
+use crate::namespaces::program;
 use crate::run::Load;
+use crate::tools::ToolOptions;
 use crate::verdict::{Bound, Promise, promises};
 use crate::workload::{Append, Expiry, Jobs, Lock, Queue, Requests, Set, Stream, Strings, Use, Workload};
 
@@ -46,7 +48,8 @@ pub enum Disks {
 ///
 /// Needs root. The exit status is 0 if the servers kept their promise, 1 if not, 2 if a requirement is
 /// missing, 3 if a run was inconclusive. With --compare as the first argument it compares two servers: see
-/// --compare --help. With --group it runs a series of tests of strong mode: see --group --help.
+/// --compare --help. With --group it runs a series of tests of strong mode: see --group --help. With
+/// --tools it runs one of backups, restores and copies: see --tools --help.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "jepsen", args_override_self = true, after_help = recipes::list())]
 pub struct Options {
@@ -70,6 +73,9 @@ pub struct Options {
     /// The user's files. They count once [`Options::with_files`] has read them.
     #[command(flatten)]
     pub paths: Paths,
+    /// A backup, a restore or a copy during the faults.
+    #[command(flatten)]
+    pub tools: ToolOptions,
     /// What a sync makes durable on the simulated disks, which are in memory. Nodes get them only if a fault
     /// such as power-loss needs them.
     #[arg(long, value_enum, default_value = "ext4")]
@@ -163,6 +169,7 @@ impl Options {
             .into_iter()
             .chain(self.servers.iter().map(|name| program(name)))
             .chain(sentinels)
+            .chain(self.tools.program())
             .collect()
     }
 
@@ -180,6 +187,7 @@ impl Options {
         if self.is_group() {
             self.check_group()?;
         }
+        self.tools.check(&self.scenario, &self.passwords())?;
         self.scenario.check_real_procedures(self.seed)?;
         if self.scenario.sentinels() != self.scenario.nodes + usize::from(self.scenario.second_sentinel) {
             return Err(
@@ -390,19 +398,6 @@ impl Options {
         self.scenario.topology == Arrangement::Replicated
             && self.scenario.rule() == Rule::Last
             && !matches!(self.scenario.workload, Task::Queue | Task::Expiry | Task::Lock | Task::Jobs)
-    }
-}
-
-/// The program of the server with this name. Seawall is built together with this program. A name with a slash
-/// is a path.
-pub(crate) fn program(name: &str) -> String {
-    match name {
-        "seawall" => {
-            let beside = std::env::current_exe().map(|path| path.with_file_name("seawall"));
-            beside.map_or_else(|_| name.to_owned(), |path| path.display().to_string())
-        }
-        path if path.contains('/') => path.to_owned(),
-        name => format!("{name}-server"),
     }
 }
 

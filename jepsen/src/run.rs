@@ -92,6 +92,26 @@ fn judge_pods(
     Ok(primaries)
 }
 
+/// Further work on the deployment of a run.
+pub(crate) trait Hooks: Send {
+    /// Called once the new deployment is healthy.
+    fn prepare(&mut self, _deployment: &Deployment) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Runs beside clients and faults, which start at `began`. Healing waits for it.
+    fn work(&mut self, _deployment: &Deployment, _began: Instant) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Called once the deployment has healed.
+    fn conclude(&mut self, _deployment: &Deployment, _outcomes: &Outcomes) -> Result<(), String> {
+        Ok(())
+    }
+}
+
+impl Hooks for () {}
+
 /// The parameters of a run.
 pub struct Run<'a> {
     /// How the servers are started.
@@ -113,27 +133,37 @@ pub struct Run<'a> {
 impl Run<'_> {
     /// Executes the run. Fails if it could not be executed, or if the final state could not be read.
     pub fn execute(&self, topology: Box<dyn Topology>) -> Result<Outcomes, String> {
+        self.execute_with(topology, &mut ())
+    }
+
+    pub(crate) fn execute_with(
+        &self,
+        topology: Box<dyn Topology>,
+        hooks: &mut dyn Hooks,
+    ) -> Result<Outcomes, String> {
         (self.tell)(&format!("starting {} nodes", self.plan.nodes));
         let deployment = Deployment::start(self.plan, topology)?;
         let is_over = AtomicBool::new(false);
         std::thread::scope(|scope| {
             scope.spawn(|| deployment.topology.tend(&deployment.nodes, &is_over));
-            let outcomes = self.execute_on(&deployment);
+            let outcomes = self.execute_on(&deployment, hooks);
+            let outcomes = outcomes.and_then(|it| hooks.conclude(&deployment, &it).map(|()| it));
             is_over.store(true, Ordering::Relaxed);
             outcomes
         })
     }
 
-    fn execute_on(&self, deployment: &Deployment) -> Result<Outcomes, String> {
+    fn execute_on(&self, deployment: &Deployment, hooks: &mut dyn Hooks) -> Result<Outcomes, String> {
         let primaries = deployment.wait_until_healthy(START_MAX);
         let primaries = primaries.map_err(|why| format!("the servers do not come together: {why}"))?;
         self.try_waiting(deployment, primaries[0])?;
+        hooks.prepare(deployment)?;
         let (began, is_whole) = (Instant::now(), AtomicBool::new(false));
         // Roles are recorded until the deployment has healed, because a failover in that time can lose writes
         // too.
         let (roles, played) = std::thread::scope(|scope| {
             let roles = scope.spawn(|| watch(&deployment.nodes, began, &is_whole));
-            let played = self.work_and_heal(deployment, began);
+            let played = self.work_and_heal(deployment, began, hooks);
             is_whole.store(true, Ordering::Relaxed);
             (roles.join().expect("it only looks"), played)
         });
@@ -153,8 +183,17 @@ impl Run<'_> {
         Ok(Outcomes { record, beliefs, account, worked, stalled, healed, primaries })
     }
 
-    fn work_and_heal(&self, deployment: &Deployment, began: Instant) -> Result<Played, String> {
-        let mut played = self.work(deployment, began);
+    fn work_and_heal(
+        &self,
+        deployment: &Deployment,
+        began: Instant,
+        hooks: &mut dyn Hooks,
+    ) -> Result<Played, String> {
+        let mut played = std::thread::scope(|scope| {
+            let beside = scope.spawn(|| hooks.work(deployment, began));
+            let played = self.work(deployment, began);
+            beside.join().expect("it returns its errors").map(|()| played)
+        })?;
         played.worked = began.elapsed();
         (self.tell)("healing");
         deployment.nodes.network.switch.links().heal();

@@ -8,7 +8,7 @@ use clap::Parser;
 use seawall_scenario::recipes;
 
 use self::table::{Figures, Row};
-use crate::options::program;
+use crate::namespaces::program;
 use crate::{batch, namespaces};
 
 /// Plays what operators do with Seawall and with Redis, and prints lost writes and seconds without writes side

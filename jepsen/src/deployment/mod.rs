@@ -5,7 +5,7 @@
 
 mod clock;
 mod cluster;
-mod conf;
+pub(crate) mod conf;
 mod group;
 mod in_step;
 mod member;
@@ -27,6 +27,7 @@ pub use group::Group;
 pub use nodes::{Node, Nodes, PORT, SENTINEL_PORT, Service, data};
 pub use pods::{BACKUP_KEY, Pods};
 pub use process::Process;
+pub(crate) use process::Program;
 pub use replicated::Replicated;
 pub use sentinel::Sentinel;
 pub use single::Single;

@@ -1,7 +1,10 @@
 //! A series of runs that checks strong mode: every workload and every fault, with three and with five members.
+//! [`ToolSeries`] checks backups, restores and copies.
 
 mod cases;
 mod table;
+mod tool_cases;
+mod tools;
 
 use std::path::PathBuf;
 
@@ -9,7 +12,8 @@ use clap::Parser;
 use serde_json::Value;
 
 use self::cases::Case;
-use crate::options::program;
+pub use self::tools::ToolSeries;
+use crate::namespaces::program;
 use crate::{batch, namespaces};
 
 /// Tests groups of three and five members with all workloads and faults. Some further runs, the controls, give up

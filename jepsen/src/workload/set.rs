@@ -22,7 +22,7 @@ pub struct Set {
 }
 
 impl Set {
-    fn key(&self, number: u64) -> String {
+    pub(crate) fn key(&self, number: u64) -> String {
         format!("set:{}", number % self.keys)
     }
 
