@@ -15,7 +15,7 @@ use tracing::{error, info, warn};
 
 use super::aof_writer::{AofWriter, Task};
 use super::files::error_text;
-use super::{group, places, rewrite};
+use super::{group, places, rewrite, time_file};
 use crate::clock::now;
 use crate::effects::hand_over_effects;
 use crate::gate::open_gate;
@@ -38,6 +38,7 @@ pub(crate) fn tick<R: Runtime>(shared: &Rc<Shared<R>>) {
     }
     engine.aof.decide(|policy, out| policy.on_tick(now, out));
     execute(shared, &mut engine, &mut log);
+    time_file::update(&engine, &mut log);
 }
 
 /// Tells the policy that other tasks have run.

@@ -44,6 +44,8 @@ pub(crate) struct AofWriter<R: Runtime> {
     /// The next write is delayed until this time (DEBUG AOF-FLUSH-SLEEP).
     pub(super) delayed_until: Option<Monotonic>,
     pub(super) annotator: Annotator,
+    /// The Unix time that was last written to the time file.
+    pub(super) recorded_seconds: i64,
     pub(super) places: PlaceWriter,
     /// Checksum of everything since the last checksum line, and when the last periodic one was due.
     pub(super) sums: Sums,
@@ -78,6 +80,7 @@ impl<R: Runtime> Default for AofWriter<R> {
             arrivals: None,
             delayed_until: None,
             annotator: Annotator::default(),
+            recorded_seconds: 0,
             places: PlaceWriter::default(),
             sums: Sums::default(),
             sealed_at: Monotonic::default(),

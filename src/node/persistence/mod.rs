@@ -19,6 +19,7 @@
 //! | `aof_writer`, `held`, `portion` | the AOF's state, with effects that are not written yet |
 //! | `rewrite`, `steps` | rewrite the AOF, and change its manifest step by step |
 //! | `history` | removes replaced files of the AOF when they are old enough |
+//! | `time_file` | records up to which time the AOF is complete |
 //! | `backup` | BACKUP |
 //! | `group` | the AOF as the log of a group |
 //! | `owned`, `fingerprint` | know which files belong to this node |
@@ -49,6 +50,7 @@ mod snapshot;
 mod start;
 mod steps;
 mod switching;
+mod time_file;
 mod triggers;
 
 pub(super) use aof::tick;

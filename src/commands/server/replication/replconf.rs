@@ -41,6 +41,10 @@ fn replconf(call: &mut Call<'_>) -> Result<(), Failure> {
             b"set-cluster-node-id" if call.engine.cluster.is_some() => {}
             b"rdb-only" => only_snapshot(call, at + 1)?,
             b"rdb-filter-only" => parts(call, at + 1)?,
+            // Seawall's own. It is no subcommand of BACKUP, so that `seawall backup` needs no further right.
+            b"backup" if call.arg_is(at + 1, "complete") => {
+                call.engine.backup.note_reported(call.now.wall.seconds());
+            }
             // These two get no reply. GETACK is meant for a replica: it comes from the primary and is handled
             // where the replication stream is applied.
             b"ack" => return ack(call, at),

@@ -76,6 +76,8 @@ pub struct Backup {
     pub number: u64,
     /// The number of the last backup that was sealed, and the time of its seal in Unix seconds.
     pub last_sealed: Option<(u64, i64)>,
+    /// When `seawall backup` last reported a complete backup, in Unix seconds.
+    pub last_reported: Option<i64>,
     /// Where its files are. CONFIG SET dir does not move them.
     pub directory: PathBuf,
     /// Whether a task is writing or removing files. Only one may.
@@ -128,6 +130,16 @@ impl Backup {
     /// Notes that the manifest is durable.
     pub fn end_seal(&mut self, sealed: i64) {
         (self.stage, self.last_sealed) = (Stage::Sealed, Some((self.number, sealed)));
+    }
+
+    /// Notes that a client has stored a complete backup elsewhere.
+    pub fn note_reported(&mut self, seconds: i64) {
+        self.last_reported = Some(seconds);
+    }
+
+    /// When the last backup was sealed or reported, in Unix seconds.
+    pub(crate) fn last_time(&self) -> Option<i64> {
+        self.last_sealed.map(|(_, at)| at).max(self.last_reported)
     }
 
     /// When the present backup was sealed, in Unix seconds.

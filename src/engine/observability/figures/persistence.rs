@@ -57,9 +57,9 @@ pub(super) const ROWS: &[Row] = &[
     gauge("aof_pending_bio_fsync", Count, |view| aof(view).map(AofPolicy::is_syncing).into()),
     counter("aof_delayed_fsync", Count, |view| aof(view).map(AofPolicy::delayed_syncs).into()),
     own(
-        "When BACKUP SEAL last succeeded, in Unix seconds. After a restart it is known only if that backup is \
-         still there.",
-        gauge("last_backup_time", Seconds, |view| view.engine.backup.last_sealed.map(|(_, at)| at).into()),
+        "When BACKUP SEAL or `seawall backup` last succeeded, in Unix seconds. After a restart it is known only \
+         if a sealed backup is still there.",
+        gauge("last_backup_time", Seconds, |view| view.engine.backup.last_time().into()),
     ),
     gauge("loading_start_time", Seconds, |view| loading(view).map(|load| load.since.wall.seconds()).into()),
     gauge("loading_total_bytes", Bytes, |view| loading(view).map(|load| load.total_bytes).into()),
