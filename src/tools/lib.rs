@@ -16,6 +16,7 @@ mod playground;
 mod prompt;
 mod replies;
 mod restore;
+mod storage;
 mod tls;
 
 use std::ffi::OsString;

@@ -74,7 +74,7 @@ impl Tls {
     }
 }
 
-fn system_authorities() -> Result<PathBuf, String> {
+pub fn system_authorities() -> Result<PathBuf, String> {
     let usual = || SYSTEM_AUTHORITIES.iter().map(Path::new).find(|file| file.exists()).map(PathBuf::from);
     let found = std::env::var_os("SSL_CERT_FILE").map(PathBuf::from).or_else(usual);
     found.ok_or("this system has no trusted authorities. Name yours with --cacert".into())

@@ -1,9 +1,12 @@
-//! Decides which nodes may give the snapshot of each shard.
+//! Decides which nodes may give the snapshot of each shard. Pure.
 
 use std::cmp::Reverse;
 
-use super::history;
-use crate::deployment::{Deployment, Kind, Node, Role, Shard, Slots, missing_slots, slots_text};
+use super::failover::{self, Obstacle};
+use super::history::{Relation, has_keys, has_other_data, relation};
+use crate::deployment::{
+    Denied, Deployment, Failure, Kind, Node, Role, Shard, Slots, missing_slots, slots_text,
+};
 
 /// What the operator asks for.
 #[derive(Clone, Copy, Default, clap::Args)]
@@ -11,7 +14,7 @@ pub struct Wishes {
     /// Take the snapshots from primaries, also where there are replicas
     #[arg(long)]
     from_primary: bool,
-    /// Take a replica's snapshot although its primary does not answer. It may lack the last writes
+    /// If a primary does not answer or has lost its data, take those of a replica. They may lack the last writes
     #[arg(long)]
     allow_stale: bool,
     /// Back up a cluster although some slots have no owner
@@ -29,6 +32,8 @@ pub struct Wanted<'a> {
     pub nodes: Vec<&'a Node>,
     /// The snapshot must have all that this node had when the backup began: the primary, if it has answered.
     pub origin: &'a Node,
+    /// Why that node may lack writes.
+    doubt: Option<String>,
 }
 
 impl Wanted<'_> {
@@ -37,16 +42,9 @@ impl Wanted<'_> {
         title_of(self.slots.as_ref())
     }
 
-    /// Says how old the data may be, if the primary has not answered.
+    /// Says why the snapshot may lack writes, and how old it may be.
     pub fn staleness(&self) -> Option<String> {
-        let Node { address, info, .. } = Some(self.origin).filter(|node| node.role() != Role::Primary)?;
-        let heard = info
-            .get("master_last_io_seconds_ago")
-            .map(|it| format!(" It has last heard from it {it} s ago."));
-        Some(format!(
-            "The primary of {address} has not answered, so that replica may lack writes.{}",
-            heard.unwrap_or_default()
-        ))
+        self.doubt.clone()
     }
 }
 
@@ -56,24 +54,39 @@ fn title_of(slots: Option<&Slots>) -> String {
 
 /// The shards that hold data. Fails unless that is one deployment whose slots are not being moved.
 pub fn shards(found: &Deployment) -> Result<Vec<&Shard>, String> {
+    Ok(agreed_shards(found)?)
+}
+
+/// [`shards`], with an error that says whether waiting helps.
+pub fn agreed_shards(found: &Deployment) -> Result<Vec<&Shard>, Obstacle> {
     if found.kind == Kind::Cluster {
         check_no_open_slot(found)?;
         let owners: Vec<&Shard> = found.shards.iter().filter(|shard| !shard.slots.is_empty()).collect();
-        owners.iter().try_for_each(|shard| check_own_slots(found, shard))?;
-        return if owners.is_empty() { Err(no_owner(found)) } else { Ok(owners) };
+        owners.iter().try_for_each(|shard| check_own_slots(found, shard)).map_err(Obstacle::Transient)?;
+        return if owners.is_empty() {
+            Err(no_shard(found, "No node of this cluster has slots."))
+        } else {
+            Ok(owners)
+        };
     }
     let names: Vec<&str> = found.shards.iter().map(|shard| shard.name.as_str()).collect();
     match &found.shards[..] {
         [shard] => Ok(vec![shard]),
-        [] => Err("This sentinel monitors no primary.".into()),
-        _ => Err(format!("The sentinels monitor {}. Choose one with --primary-name.", names.join(", "))),
+        [] => Err(no_shard(found, "This sentinel monitors no primary.")),
+        _ => {
+            Err(format!("The sentinels monitor {}. Choose one with --primary-name.", names.join(", ")).into())
+        }
     }
 }
 
-fn no_owner(found: &Deployment) -> String {
+/// The node may have refused the question, or may have failed while it was asked.
+fn no_shard(found: &Deployment, otherwise: &str) -> Obstacle {
     match found.nodes.iter().flat_map(|node| &node.denied).next() {
-        Some(denied) => format!("{} is refused: {}", denied.command, denied.error),
-        None => "No node of this cluster has slots.".into(),
+        Some(Denied { command, error }) if error.starts_with("NOPERM") || error.starts_with("ERR") => {
+            Obstacle::Final(format!("{command} is refused: {error}"))
+        }
+        Some(Denied { command, error }) => Obstacle::Transient(format!("{command} has failed: {error}")),
+        None => Obstacle::Final(otherwise.into()),
     }
 }
 
@@ -96,9 +109,7 @@ fn check_own_slots(found: &Deployment, shard: &Shard) -> Result<(), String> {
 pub fn check_same_slots(before: &Deployment, after: &Deployment) -> Result<(), String> {
     match claims(before)? == claims(after)? {
         true => Ok(()),
-        false => {
-            Err("Slots have changed their owner during the backup, so it could lack keys. Try again.".into())
-        }
+        false => Err("Slots have changed their owner during the backup, so it could lack keys.".into()),
     }
 }
 
@@ -108,22 +119,38 @@ fn claims(found: &Deployment) -> Result<Vec<(&Slots, Option<u64>)>, String> {
     Ok(shards(found)?.into_iter().map(|shard| (&shard.slots, epoch(shard))).collect())
 }
 
+/// The slots of a cluster that no node has.
+pub fn unowned_slots(found: &Deployment) -> Slots {
+    let all = found.shards.iter().map(|shard| &shard.slots);
+    if found.kind == Kind::Cluster { missing_slots(all) } else { Slots::new() }
+}
+
 /// One snapshot for each shard.
-pub fn wanted(found: &Deployment, wishes: Wishes) -> Result<Vec<Wanted<'_>>, String> {
-    let shards = shards(found)?;
-    let missing = missing_slots(shards.iter().map(|shard| &shard.slots));
-    if found.kind == Kind::Cluster && !missing.is_empty() && !wishes.allow_partial {
-        return Err(format!(
-            "No node has the slots {}. --allow-partial backs up the others.",
-            slots_text(&missing)
-        ));
+pub fn wanted(found: &Deployment, wishes: Wishes) -> Result<Vec<Wanted<'_>>, Obstacle> {
+    let (shards, missing) = (agreed_shards(found)?, slots_text(&unowned_slots(found)));
+    if !missing.is_empty() && !wishes.allow_partial {
+        return Err(format!("No node has the slots {missing}. --allow-partial backs up the others.").into());
     }
-    let all = (1..).zip(shards).map(|(number, shard)| wanted_of(found, shard, number, wishes));
-    let all: Vec<Wanted<'_>> = all.collect::<Result<_, _>>()?;
-    match all.iter().find_map(Wanted::staleness).filter(|_| !wishes.allow_stale) {
-        Some(why) => Err(format!("{why} --allow-stale takes its data.")),
-        None => Ok(all),
-    }
+    (1..).zip(shards).map(|(number, shard)| wanted_of(found, shard, number, wishes)).collect()
+}
+
+/// Fails unless a backup of `now` has all that the deployment had at the `first` search.
+pub fn check_continues(first: &Deployment, now: &Deployment, wishes: Wishes) -> Result<(), Obstacle> {
+    let all = wanted(now, wishes)?;
+    let continues = |then: &Node, node: &Node| relation(&then.info, &node.info) == Relation::Continues;
+    let owners = first.shards.iter().filter(|shard| first.kind != Kind::Cluster || !shard.slots.is_empty());
+    let mut origins =
+        owners.filter_map(|shard| origin_of(first, shard, wishes)).filter(|it| has_keys(&it.info));
+    let Some(lost) = origins.find(|then| !all.iter().any(|it| continues(then, it.origin))) else {
+        return Ok(());
+    };
+    let why = format!(
+        "The deployment has other data than when the backup began: it may have lost writes that {} had. There is no \
+         backup. Another run takes what it has now.",
+        lost.address
+    );
+    let may_return = now.nodes.iter().any(|node| continues(lost, node));
+    Err(if may_return { Obstacle::Transient(why) } else { Obstacle::Final(why) })
 }
 
 fn wanted_of<'a>(
@@ -131,37 +158,90 @@ fn wanted_of<'a>(
     shard: &Shard,
     number: usize,
     wishes: Wishes,
-) -> Result<Wanted<'a>, String> {
-    let primary = primary_of(found, shard);
-    primary.filter(|_| !wishes.from_primary).map_or(Ok(()), |it| check_one_history(found, shard, it))?;
-    let mut replicas = if wishes.from_primary { Vec::new() } else { replicas_of(found, shard) };
-    // Sentinels still list a replica that was given another primary.
-    let stream = primary.and_then(stream_of).or_else(|| named_stream(found));
-    replicas.retain(|node| stream.is_none() || stream_of(node) == stream);
+) -> Result<Wanted<'a>, Obstacle> {
     let slots = (found.kind == Kind::Cluster).then(|| shard.slots.clone());
-    let Some(origin) = primary.or(replicas.first().copied()) else {
-        let title = title_of(slots.as_ref());
-        return Err(format!("No node of {title} has answered with current data.{}", failures(found, shard)));
-    };
+    let silent = || format!("No node of {} has answered with current data.", title_of(slots.as_ref()));
+    let origin = origin_of(found, shard, wishes).ok_or_else(|| obstacle(found, shard, &silent()))?;
+    let doubt = doubt_of(found, shard, origin);
+    if let Some(why) = doubt.as_ref().filter(|_| !wishes.allow_stale) {
+        return Err(obstacle(
+            found,
+            shard,
+            &format!("{why} --allow-stale takes the data of {}.", origin.address),
+        ));
+    }
+    let mut nodes = if wishes.from_primary { Vec::new() } else { replicas_of(found, shard) };
+    // Sentinels still list a replica that was given another primary.
+    nodes
+        .retain(|it| it.is_following() && stream_of(it) == stream_of(origin) && it.address != origin.address);
+    nodes.insert(if origin.role() == Role::Primary { nodes.len() } else { 0 }, origin);
     let file = if slots.is_some() { format!("shard-{number}.rdb") } else { "dump.rdb".into() };
-    Ok(Wanted { file, slots, nodes: replicas.into_iter().chain(primary).collect(), origin })
+    Ok(Wanted { file, slots, nodes, origin, doubt })
 }
 
-/// The primary may have lost its data. A replica counts as evidence if it says so, or if the operator has named it.
-fn check_one_history(found: &Deployment, shard: &Shard, primary: &Node) -> Result<(), String> {
-    let refuses = |node: &Node| node.info.get("master_sync_refused").is_some_and(|why| !why.is_empty());
-    let mut witnesses = shard
-        .replicas
-        .iter()
-        .filter(|it| **it == 0 || refuses(&found.nodes[**it]))
-        .map(|it| &found.nodes[*it]);
-    witnesses.find(|node| history::has_other_data(&node.info, &primary.info)).map_or(Ok(()), |node| {
-        Err(format!(
-            "{} has other data than its primary {}, which may have lost them. To save those, send it BGSAVE and copy its \
-             RDB file. --from-primary takes the primary's.",
-            node.address, primary.address
-        ))
-    })
+/// No failover replaces a primary that runs and refuses the login.
+fn obstacle(found: &Deployment, shard: &Shard, why: &str) -> Obstacle {
+    let why = format!("{why}{}", failures(found, shard));
+    let is_refused =
+        shard.primary.is_some_and(|it| matches!(found.nodes[it].failure, Some(Failure::Refused(_))));
+    if is_refused { Obstacle::Final(why) } else { Obstacle::Transient(why) }
+}
+
+/// The node with the latest data of a shard, as far as the search tells.
+fn origin_of<'a>(found: &'a Deployment, shard: &Shard, wishes: Wishes) -> Option<&'a Node> {
+    let mut replicas = replicas_of(found, shard).into_iter();
+    match primary_of(found, shard) {
+        primary if wishes.from_primary => primary,
+        Some(primary) => replicas.find(|it| has_lost_writes(found, it, primary)).or(Some(primary)),
+        None => replicas.find(|it| it.is_following() || has_keys(&it.info)),
+    }
+}
+
+/// Whether a replica has writes that its primary lacks. After a failover that is usual, and they are given up. So it
+/// counts only if the operator has named it, if it refuses the primary, or if the primary has nothing.
+fn has_lost_writes(found: &Deployment, replica: &Node, primary: &Node) -> bool {
+    let is_named = found.at(&replica.address) == Some(0);
+    let refuses = replica.info.get("master_sync_refused").is_some_and(|why| !why.is_empty());
+    let is_emptied =
+        !has_keys(&primary.info) && replica.primary_address().is_some_and(|it| primary.is_at(&it));
+    has_other_data(&replica.info, &primary.info)
+        && !primary.is_member()
+        && (is_named || refuses || is_emptied)
+}
+
+fn doubt_of(found: &Deployment, shard: &Shard, origin: &Node) -> Option<String> {
+    let (address, age) = (&origin.address, age_text(origin));
+    match primary_of(found, shard) {
+        _ if origin.role() == Role::Primary => failover::doubt(found, shard, origin),
+        Some(Node { address: primary, .. }) => Some(format!(
+            "{address} has other data than its primary {primary}, which may have lost them. {age}"
+        )),
+        None => {
+            Some(format!("The primary of {address} has not answered, so that replica may lack writes. {age}"))
+        }
+    }
+}
+
+fn age_text(replica: &Node) -> String {
+    let number = |field| replica.info.number::<u64>(field);
+    let heard = number("master_last_io_milliseconds_ago")
+        .map(|ms| ms / 1000)
+        .or(number("master_last_io_seconds_ago"));
+    match (heard, number("master_link_down_since_seconds")) {
+        (Some(seconds), _) => format!("It last heard from a primary {seconds} s ago."),
+        (_, Some(seconds)) => format!("Its link has been down for {seconds} s."),
+        _ => "The age of its data is not known.".into(),
+    }
+}
+
+/// The primary of each shard. Fails while one is missing, or may have been replaced.
+pub fn primaries(found: &Deployment) -> Result<Vec<&Node>, Obstacle> {
+    let settled = |shard| {
+        let none = || obstacle(found, shard, "The target has a shard without a primary.");
+        let primary = primary_of(found, shard).ok_or_else(none)?;
+        failover::doubt(found, shard, primary).map_or(Ok(primary), |why| Err(Obstacle::Transient(why)))
+    };
+    agreed_shards(found)?.into_iter().map(settled).collect()
 }
 
 /// The primary of a shard, if it has answered. Behind NAT or a tunnel, its address can lead to another server.
@@ -186,8 +266,9 @@ fn stream_of(node: &Node) -> Option<&str> {
 fn replicas_of<'a>(found: &'a Deployment, shard: &Shard) -> Vec<&'a Node> {
     let may_differ = |node: &Node| node.info.is("slave_read_only", "0");
     let places = shard.replicas.iter().map(|place| (*place == 0, &found.nodes[*place]));
-    let mut fit: Vec<_> =
-        places.filter(|(is_named, it)| it.is_following() && (*is_named || !may_differ(it))).collect();
+    let mut fit: Vec<_> = places
+        .filter(|(is_named, it)| it.role() == Role::Replica && (*is_named || !may_differ(it)))
+        .collect();
     fit.sort_by_key(|(is_named, node)| Reverse((*is_named, offset_of(node))));
     fit.into_iter().map(|(_, node)| node).collect()
 }
@@ -250,6 +331,17 @@ mod tests {
         assert_eq!(chosen(nodes), Ok(vec!["b:1 a:1".into()]));
         let nodes = vec![replica("b:1", "x"), primary("d:1", "y"), replica("c:1", "y")];
         assert_eq!(chosen(nodes), Ok(vec!["b:1".into()]));
+    }
+
+    #[test]
+    fn a_later_search_must_find_the_writes_of_the_first() {
+        let single = |info: &str| Deployment::of(vec![node("a:1", &format!("role:master {info}"))]);
+        let first = single("master_replid:x master_repl_offset:50 run_id:1 db0:keys=1");
+        let passes = |info| check_continues(&first, &single(info), Wishes::default()).is_ok();
+        assert!(passes("master_replid:x master_repl_offset:50"));
+        assert!(passes("master_replid:y master_replid2:x second_repl_offset:51"));
+        assert!(!passes("master_replid:y master_replid2:x second_repl_offset:50 master_repl_offset:99"));
+        assert!(!passes("master_replid:y run_id:2 repl_backlog_active:0"));
     }
 
     #[test]

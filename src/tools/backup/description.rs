@@ -32,6 +32,9 @@ pub struct ShardFile {
     pub slots: Option<Vec<[u16; 2]>>,
     /// The moment of the snapshot, in Unix seconds by the node's clock.
     pub time: Option<i64>,
+    /// Why it may lack writes from before that moment. Only `--allow-stale` takes such a snapshot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stale: Option<String>,
     /// The address of the node that has given it, and its program.
     pub node: String,
     pub server: Option<String>,

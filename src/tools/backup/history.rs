@@ -37,9 +37,34 @@ fn is_same_primary(then: &Fields, now: &Fields) -> bool {
         && [then, now].iter().all(|it| it.is("role", "master"))
 }
 
-/// Whether a replica follows a primary that has none of its replication stream, and so may hold the only copy.
+/// Whether a snapshot at this position has all writes of `then`. `now` is its node's INFO just before the request.
+///
+/// A server may pass on an earlier snapshot that it is making for a replica.
+pub fn covers(then: &Fields, now: &Fields, id: &str, offset: u64) -> bool {
+    match then.is("master_replid", id) || now.is("master_replid", id) {
+        true => Some(offset) >= then.number("master_repl_offset"),
+        false => now.is("role", "master") && now.is("repl_backlog_active", "0"),
+    }
+}
+
+/// Whether a replica has applied and loaded nothing between two replies.
+pub fn is_unchanged(then: &Fields, now: &Fields) -> bool {
+    let fields = ["role", "master_replid", "master_repl_offset"];
+    fields.iter().all(|it| then.get(it) == now.get(it)) && databases(then).eq(databases(now))
+}
+
+/// The databases that have keys, with the number of those.
+pub fn databases(info: &Fields) -> impl Iterator<Item = (u64, u64)> {
+    let keys = |text: &str| text.strip_prefix("keys=")?.split(',').next()?.parse().ok().filter(|it| *it > 0);
+    info.0.iter().filter_map(move |(name, text)| Some((name.strip_prefix("db")?.parse().ok()?, keys(text)?)))
+}
+
+/// The keys of a node that is loading do not count.
+pub fn has_keys(info: &Fields) -> bool {
+    databases(info).next().is_some() && !info.is("loading", "1")
+}
+
+/// Whether a replica has writes that this primary lacks, and so may hold their only copy.
 pub fn has_other_data(replica: &Fields, primary: &Fields) -> bool {
-    let is_stream = |field| primary.get(field) == replica.get("master_replid");
-    let has_keys = replica.0.iter().any(|(name, value)| name.starts_with("db") && value.starts_with("keys="));
-    has_keys && !is_stream("master_replid") && !is_stream("master_replid2")
+    has_keys(replica) && relation(replica, primary) == Relation::Differs
 }

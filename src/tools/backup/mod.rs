@@ -2,39 +2,48 @@
 //!
 //! | file | what it does |
 //! |---|---|
+//! | `tracker` | searches again while a failover may come |
+//! | `snapshot`, `scan` | fetch the snapshot of one node, and check it |
 //! | `choice` | which nodes may give the snapshot of a shard |
+//! | `failover` | whether a primary may have been replaced |
 //! | `history` | whether a node still has what was there when the backup began |
-//! | `snapshot` | fetches one, and checks it while it arrives |
 //! | `description` | backup.json, whose presence says that the backup is complete |
-//! | `directory`, `terminal` | the target directory, results and progress; `seawall restore` uses them too |
 
 pub mod choice;
 pub mod description;
-pub mod directory;
+pub mod failover;
 pub mod history;
+mod scan;
 pub mod snapshot;
-pub mod terminal;
+pub mod tracker;
 
-use std::io::{self, ErrorKind};
+use std::fs::File;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use seawall_base::text::size::human;
 
-use crate::deployment::{self, Deployment, Kind, Search, in_parallel};
+use crate::deployment::{Deployment, Kind, Node, Search, Session, Shard, in_parallel, slots_text};
 use crate::replies::counted;
+use crate::storage::target::Target;
+pub use crate::storage::terminal;
+use crate::storage::{Location, s3, signals, spool};
 use choice::Wanted;
 use description::{Description, ShardFile};
-use directory::NewDirectory;
-use terminal::{Progress, note, print, shown};
+use failover::Obstacle;
+use terminal::{Progress, note, print};
+use tracker::{Tracker, Waiting};
 
+/// How often the snapshots are fetched at most, and the pause before they are fetched again.
+const ATTEMPTS: u32 = 3;
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// The longest wait for a node that is asked what it is.
 pub const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest silence of a node while data are transferred. It is the default of `repl-timeout`.
 pub const TRANSFER_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Copies the data of a server, or of all shards of a cluster, into a directory
+/// Copies the data of a server, or of all shards of a cluster, into a directory, a pipe or S3
 ///
 /// It needs no access to the servers' disks, and works with Redis and Valkey too. Each snapshot comes from a
 /// replica if one is up to date, and is checked while it arrives.
@@ -43,75 +52,133 @@ pub struct Arguments {
     /// Any node: a server, a sentinel, a node of a cluster or a member of a group
     #[arg(value_name = "HOST:PORT")]
     address: String,
-    /// A directory that is empty, or does not exist yet
-    #[arg(value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
-    directory: PathBuf,
+    /// A directory that is empty or does not exist yet, s3://BUCKET/PREFIX, or - for a tar archive on standard output
+    #[arg(value_name = "TARGET", value_hint = clap::ValueHint::DirPath)]
+    target: PathBuf,
     #[command(flatten)]
     wishes: choice::Wishes,
+    #[command(flatten)]
+    waiting: Waiting,
+    #[command(flatten)]
+    s3: s3::Options,
     #[command(flatten)]
     search: Search,
 }
 
 pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
-    NewDirectory::check(&arguments.directory)?;
-    let found = deployment::find(&arguments.address, &arguments.search, SEARCH_TIMEOUT)?;
-    let wanted = choice::wanted(&found, arguments.wishes)?;
-    wanted.iter().filter_map(Wanted::staleness).for_each(|text| note(&text));
-    let directory = NewDirectory::create(&arguments.directory)?;
-    let shards = fetch_all(&wanted, &arguments.search, &directory)?;
-    if found.kind == Kind::Cluster {
-        choice::check_same_slots(&found, &find_again(&arguments, &shards)?)?;
+    signals::watch();
+    let location = Location::of(&arguments.target, &arguments.s3)?;
+    Target::check(&location)?;
+    let tracker = Tracker::begin(&arguments.address, &arguments.search, arguments.waiting)?;
+    Backup { arguments, location, tracker }.run().map(|()| ExitCode::SUCCESS)
+}
+
+struct Backup {
+    arguments: Arguments,
+    location: Location,
+    tracker: Tracker,
+}
+
+impl Backup {
+    fn run(&self) -> Result<(), String> {
+        let check =
+            |now: &Deployment| choice::check_continues(&self.tracker.first, now, self.arguments.wishes);
+        let mut found = self.tracker.first_or_wait(check)?;
+        for _ in 1..ATTEMPTS {
+            match self.attempt(&found) {
+                Err(Obstacle::Transient(why)) => note(&format!("{why} Trying again.")),
+                ended => return Ok(ended?),
+            }
+            std::thread::sleep(RETRY_PAUSE);
+            found = self.tracker.wait(check)?;
+        }
+        self.attempt(&found).map_err(|obstacle| match obstacle {
+            Obstacle::Transient(why) => format!("{why} There is no backup."),
+            Obstacle::Final(why) => why,
+        })
     }
-    let description = Description::of(shards);
-    directory.write(description::NAME, description.text().as_bytes())?;
-    directory.publish()?;
-    report(&description, &arguments);
-    Ok(ExitCode::SUCCESS)
-}
 
-/// The node that the operator has named may have failed meanwhile.
-fn find_again(arguments: &Arguments, shards: &[ShardFile]) -> Result<Deployment, String> {
-    let find = |address: &str| deployment::find(address, &arguments.search, SEARCH_TIMEOUT);
-    find(&arguments.address).or_else(|why| shards.iter().find_map(|shard| find(&shard.node).ok()).ok_or(why))
-}
+    fn attempt(&self, found: &Deployment) -> Result<(), Obstacle> {
+        let wanted = choice::wanted(found, self.arguments.wishes)?;
+        wanted.iter().filter_map(Wanted::staleness).for_each(|text| note(&text));
+        let mut target = Target::create(&self.location)?;
+        let description = Description::of(self.fetch_all(&wanted, &mut target)?);
+        if found.kind == Kind::Cluster {
+            let after = self.tracker.wait(|now| choice::agreed_shards(now).map(drop))?;
+            choice::check_same_slots(found, &after).map_err(Obstacle::Transient)?;
+        }
+        target.write(description::NAME, description.text().as_bytes())?;
+        target.publish()?;
+        self.report(found, &description);
+        Ok(())
+    }
 
-/// All shards are asked at once, so that their snapshots are of nearly the same moment.
-fn fetch_all(
-    wanted: &[Wanted<'_>],
-    search: &Search,
-    directory: &NewDirectory,
-) -> Result<Vec<ShardFile>, String> {
-    let progress = Progress::new("Receiving", None);
-    in_parallel(wanted, |shard| fetch_one(shard, search, directory, &progress)).into_iter().collect()
-}
+    /// All shards are asked at once, so that their snapshots are of nearly the same moment.
+    fn fetch_all(&self, wanted: &[Wanted<'_>], target: &mut Target) -> Result<Vec<ShardFile>, Obstacle> {
+        let files = wanted.iter().map(|shard| target.file(&shard.file).map(|file| (shard, file)));
+        let (files, progress) = (files.collect::<Result<Vec<_>, _>>()?, Progress::new("Receiving", None));
+        in_parallel(&files, |(shard, file)| self.fetch_one(shard, file, target, &progress))
+            .into_iter()
+            .collect()
+    }
 
-fn fetch_one(
-    wanted: &Wanted<'_>,
-    search: &Search,
-    directory: &NewDirectory,
-    progress: &Progress,
-) -> Result<ShardFile, String> {
-    let file = directory.file(&wanted.file)?;
-    for node in &wanted.nodes {
-        match snapshot::fetch(node, wanted, &search.login, &file, progress) {
-            Ok(shard) => return Ok(shard),
-            Err(e) if is_full(&e) => return Err(directory.failure(e)),
-            Err(why) => note(&format!("No snapshot from {}: {why}", node.address)),
+    fn fetch_one(
+        &self,
+        wanted: &Wanted<'_>,
+        file: &File,
+        target: &Target,
+        progress: &Progress,
+    ) -> Result<ShardFile, Obstacle> {
+        for node in &wanted.nodes {
+            match snapshot::fetch(node, wanted, &self.arguments.search.login, file, progress) {
+                Ok(shard) => return Ok(shard),
+                // No other node is asked, for which a snapshot is much work.
+                Err(e) if spool::is_full(&e) => return Err(target.failure(e).into()),
+                Err(why) => note(&format!("No snapshot from {}: {why}", node.address)),
+            }
+        }
+        Err(Obstacle::Transient(format!("No node of {} has given a snapshot.", wanted.title())))
+    }
+
+    fn report(&self, found: &Deployment, description: &Description) {
+        let print = if matches!(self.location, Location::Pipe) { note } else { print };
+        for shard in &description.shards {
+            let (keys, size) = (counted(shard.keys, "key"), human(shard.bytes));
+            print(&format!("{}: {keys}, {size}, from {}", shard.file, shard.node));
+        }
+        let keys = counted(description.shards.iter().map(|shard| shard.keys).sum::<u64>(), "key");
+        let lack = lack_of(found, description);
+        print(&format!(
+            "The backup in {} {}: {keys}.",
+            self.location.name(),
+            lack.as_deref().unwrap_or("is complete")
+        ));
+        if lack.is_none() {
+            tell_servers(found, &self.arguments.search);
         }
     }
-    Err(format!("No node of {} has given a snapshot. There is no backup.", wanted.title()))
 }
 
-/// Then no other node is asked, for which a snapshot is much work.
-fn is_full(error: &io::Error) -> bool {
-    matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded | ErrorKind::FileTooLarge)
-}
-
-fn report(description: &Description, arguments: &Arguments) {
-    for shard in &description.shards {
-        let (keys, size) = (counted(shard.keys, "key"), human(shard.bytes));
-        print(&format!("{}: {keys}, {size}, from {}", shard.file, shard.node));
+fn lack_of(found: &Deployment, description: &Description) -> Option<String> {
+    match &choice::unowned_slots(found)[..] {
+        [] => description.shards.iter().any(|it| it.stale.is_some()).then(|| "may lack writes".into()),
+        missing => Some(format!("lacks the slots {}", slots_text(missing))),
     }
-    let keys = counted(description.shards.iter().map(|shard| shard.keys).sum::<u64>(), "key");
-    print(&format!("The backup in {} is complete: {keys}.", shown(&arguments.directory)));
+}
+
+/// Sets `last_backup_time` at all servers, since any may raise an alert for it. The backup is complete without that.
+fn tell_servers(found: &Deployment, search: &Search) {
+    let copies = |shard: &Shard| {
+        let stream = choice::primary_of(found, shard).and_then(|it| it.info.get("master_replid"));
+        Vec::from_iter(
+            shard.servers().map(|it| &found.nodes[it]).filter(|it| it.info.get("master_replid") == stream),
+        )
+    };
+    let ours: Vec<&Node> =
+        found.shards.iter().flat_map(copies).filter(|it| it.info.get("seawall_version").is_some()).collect();
+    in_parallel(&ours, |node| {
+        Session::open(&node.address, false, search, SEARCH_TIMEOUT)
+            .ok()?
+            .ask(&["REPLCONF", "backup", "complete"])
+    });
 }

@@ -14,7 +14,8 @@ use seawall_data::types::HashKey;
 use super::TRANSFER_TIMEOUT;
 use super::choice::Wanted;
 use super::description::{ShardFile, checksum};
-use super::history::{Relation, relation};
+use super::history::{Relation, covers, relation};
+use super::scan;
 use super::terminal::Progress;
 use crate::connection::{Connection, Login};
 use crate::deployment::Node;
@@ -36,10 +37,18 @@ pub fn fetch(
     progress: &Progress,
 ) -> io::Result<ShardFile> {
     let mut connection = open(node, login)?;
-    wait_for_history(&mut connection, &wanted.origin.info)?;
-    let report = receive(request(connection, node)?, file, progress)?;
+    let now = wait_for_history(&mut connection, &wanted.origin.info)?;
+    let report = match wanted.staleness().is_some() && now.is("master_link_status", "down") {
+        true => scan::write(&mut connection, &now, file, progress).and_then(|()| check_file(file))?,
+        false => receive(request(connection, node)?, file, progress)?,
+    };
     file.set_len(report.bytes)?;
-    Ok(describe(node, wanted, &report, checksum(file, |_| ())?))
+    let shard = describe(node, wanted, &report, checksum(file, |_| ())?);
+    let position = shard.replication_id.as_ref().zip(shard.replication_offset);
+    match position.is_none_or(|(id, offset)| covers(&wanted.origin.info, &now, id, offset)) {
+        true => Ok(shard),
+        false => Err(io::Error::other("its snapshot lacks writes from before the backup")),
+    }
 }
 
 /// Connects to a node that a search has found. One that needs no password gets none, unless a user is named.
@@ -58,12 +67,14 @@ pub fn limits() -> Limits {
         .with_types(seawall_commands::table().loaders())
 }
 
-/// The snapshot is asked for on the same connection, which a restart or a full resync of the node would close.
-fn wait_for_history(connection: &mut Connection, then: &Fields) -> io::Result<()> {
+/// Returns the node's INFO. The snapshot is asked for on the same connection, which a restart would close.
+fn wait_for_history(connection: &mut Connection, then: &Fields) -> io::Result<Fields> {
     let end = Instant::now() + CATCH_UP_MAX;
     while Instant::now() < end {
-        match relation(then, &Fields::of_lines(&connection.ask_ok(&["INFO"])?)) {
-            Relation::Continues => return Ok(()),
+        let now = Fields::of_lines(&connection.ask_ok(&["INFO"])?);
+        match relation(then, &now) {
+            Relation::Continues => return Ok(now),
+            Relation::Lags if now.is("master_link_status", "down") => break,
             Relation::Lags => std::thread::sleep(POLL),
             Relation::Differs => {
                 return Err(io::Error::other("it has other data than when the backup began"));
@@ -110,9 +121,23 @@ fn receive(mut input: impl Read, file: &File, progress: &Progress) -> io::Result
         written += chunk.len() as u64;
         progress.advance(chunk.len() as u64);
         if !check.feed(chunk) {
-            break;
+            return verdict(check);
         }
     }
+}
+
+fn check_file(file: &File) -> io::Result<Report> {
+    let (mut check, mut buffer, mut read) = (Check::new(limits(), u64::MAX, 0), vec![0; CHUNK_BYTES], 0);
+    loop {
+        let length = file.read_at(&mut buffer, read)?;
+        read += length as u64;
+        if length == 0 || !check.feed(&buffer[..length]) {
+            return verdict(check);
+        }
+    }
+}
+
+fn verdict(check: Check) -> io::Result<Report> {
     match check.finish() {
         Report { broken: Some(why), .. } => {
             Err(io::Error::other(format!("its snapshot cannot be restored: {why}")))
@@ -148,6 +173,7 @@ fn describe(node: &Node, wanted: &Wanted<'_>, report: &Report, crc64: String) ->
         keys: report.databases.values().map(Keys::count).sum(),
         slots: wanted.slots.as_ref().map(|all| all.iter().map(|it| [*it.start(), *it.end()]).collect()),
         time: field("ctime").and_then(|text| text.parse().ok()),
+        stale: wanted.staleness(),
         node: node.address.clone(),
         server: node.product(),
         replication_id: field("repl-id"),

@@ -1,15 +1,17 @@
 //! Reads all sources to their end before anything is written, and notes what a target has to offer.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
 use seawall_data::dump::{Form, VERSION_MIN, Version};
 use seawall_data::types::{ObjectRef, Value};
 
-use super::data::{Data, Each, Entry};
+use super::data::{Data, Each, Entry, Libraries};
 use super::replay::{load_library, new_engine};
-use crate::backup::terminal::note;
+use super::selection::{Outcome, Selection, Times};
+use crate::backup::snapshot::limits;
 use crate::replies::{counted, printable};
+use crate::storage::terminal::note;
 
 #[derive(Default)]
 pub struct Contents {
@@ -25,36 +27,63 @@ pub struct Contents {
     pub now_ms: i64,
     /// The number of keys by their database, and by the logarithm of the milliseconds for which they last at least.
     lives: BTreeMap<(u64, u32), u64>,
-    expired: u64,
-    foreign: u64,
+    /// For each slot, the index of the source that has keys of it.
+    owners: Vec<Option<usize>>,
+    /// The databases of the sources from which keys are taken.
+    taken_from: BTreeSet<u64>,
+    outcomes: BTreeMap<Outcome, u64>,
+    selection: Selection,
 }
 
 impl Contents {
-    pub fn of(all: &[Data]) -> Result<Contents, String> {
-        let mut contents = Contents { now_ms: chrono::Utc::now().timestamp_millis(), ..Contents::default() };
-        let mut owners = vec![None; usize::from(SLOT_COUNT)];
+    pub fn of(all: &[Data], selection: &Selection) -> Result<Contents, String> {
+        let (now_ms, owners) = (chrono::Utc::now().timestamp_millis(), vec![None; usize::from(SLOT_COUNT)]);
+        let mut contents = Contents { now_ms, owners, selection: selection.clone(), ..Contents::default() };
         for (index, data) in all.iter().enumerate() {
-            let libraries = data.read("Checking", &mut |entry| {
-                if data.is_foreign(entry.key) {
-                    contents.foreign += 1;
-                    return Ok(());
-                }
-                contents.count(&entry);
-                claim_slot(&mut owners, all, index, entry.key)
-            })?;
-            contents.add_libraries(libraries, &data.name)?;
+            let libraries = contents.add_keys(all, index, selection)?;
+            contents.add_libraries(if selection.is_part() { Vec::new() } else { libraries }, &data.name)?;
         }
-        Ok(contents)
+        contents.check_selection().map(|()| contents)
     }
 
-    fn is_expired(&self, entry: &Entry<'_>) -> bool {
-        entry.expiry_ms.is_some_and(|at_ms| at_ms < self.now_ms)
+    fn add_keys(&mut self, all: &[Data], index: usize, selection: &Selection) -> Result<Libraries, String> {
+        let (data, growth) = (&all[index], limits().hash);
+        data.read("Checking", &mut |entry| {
+            let mut outcome = Outcome::Foreign;
+            if !data.is_foreign(entry.key) {
+                claim_slot(&mut self.owners, all, index, entry.key)?;
+                outcome = selection.pass(&entry, self.times(data), growth, &mut |taken| {
+                    self.taken_from.insert(entry.db);
+                    self.count(&taken);
+                    Ok(())
+                })?;
+            }
+            *self.outcomes.entry(outcome).or_default() += 1;
+            Ok(())
+        })
+    }
+
+    fn check_selection(&self) -> Result<(), String> {
+        match self.taken_from.len() {
+            0 if self.selection.is_part() => Err(format!("No key is selected.{}", self.outcomes_text())),
+            2.. if self.selection.into_db.is_some() => {
+                Err("--into-db takes the keys of one database, and these are of several. Add --from-db."
+                    .into())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn times(&self, data: &Data) -> Times {
+        Times { state_ms: data.time.unwrap_or(0).saturating_mul(1000), now_ms: self.now_ms }
+    }
+
+    /// The slots in which the sources have keys, selected or not.
+    pub fn used_slots(&self) -> Vec<u16> {
+        (0..).zip(&self.owners).filter_map(|(slot, owner)| owner.and(Some(slot))).collect()
     }
 
     fn count(&mut self, entry: &Entry<'_>) {
-        if self.is_expired(entry) {
-            return self.expired += 1;
-        }
         let (keys, volatile) = self.databases.entry(entry.db).or_default();
         (*keys, *volatile) = (*keys + 1, *volatile + usize::from(entry.expiry_ms.is_some()));
         let form = Form::of(entry.value, VERSION_MIN);
@@ -98,9 +127,12 @@ impl Contents {
 
     /// Gives `each` the keys that were counted.
     pub fn read(&self, all: &[Data], doing: &str, each: Each<'_>) -> Result<(), String> {
+        let growth = limits().hash;
         for data in all {
-            let is_left_out = |entry: &Entry<'_>| self.is_expired(entry) || data.is_foreign(entry.key);
-            data.read(doing, &mut |entry| if is_left_out(&entry) { Ok(()) } else { each(entry) })?;
+            data.read(doing, &mut |entry| match data.is_foreign(entry.key) {
+                true => Ok(()),
+                false => self.selection.pass(&entry, self.times(data), growth, each).map(drop),
+            })?;
         }
         Ok(())
     }
@@ -114,13 +146,17 @@ impl Contents {
             1 => " and 1 function library".into(),
             count => format!(" and {count} function libraries"),
         };
-        format!("Checked: {keys}{}{libraries}.{}", databases.unwrap_or_default(), self.left_out_text())
+        format!("Checked: {keys}{}{libraries}.{}", databases.unwrap_or_default(), self.outcomes_text())
     }
 
-    fn left_out_text(&self) -> String {
-        let causes = [("they have expired", self.expired), ("another shard has their slot", self.foreign)];
-        let found = causes.iter().filter(|(_, count)| *count > 0);
-        found.map(|(cause, count)| format!(" Left out because {cause}: {count}.")).collect()
+    fn outcomes_text(&self) -> String {
+        let texts = [
+            (Outcome::Expired, "Left out because they have expired"),
+            (Outcome::Foreign, "Left out because another shard has their slot"),
+            (Outcome::Unselected, "Left out because they are not selected"),
+            (Outcome::Persisted, "Taken without a TTL that has ended"),
+        ];
+        texts.iter().filter_map(|(it, text)| Some(format!(" {text}: {}.", self.outcomes.get(it)?))).collect()
     }
 }
 

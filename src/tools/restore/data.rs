@@ -9,7 +9,7 @@ use seawall_engine::Engine;
 use super::input::{Input, MORE};
 use super::replay;
 use super::survey::{Place, Survey};
-use crate::backup::terminal::Progress;
+use crate::storage::terminal::Progress;
 
 /// Progress is reported after this many keys from memory.
 const KEYS_PER_STEP: u64 = 1024;
@@ -31,7 +31,9 @@ pub type Libraries = Vec<Vec<u8>>;
 
 pub struct Data {
     pub name: String,
-    inputs: Vec<Input>,
+    /// Its state is not earlier than this, in Unix seconds.
+    pub time: Option<i64>,
+    pub inputs: Vec<Input>,
     cut: Option<Place>,
     /// Whether commands have to be applied. Otherwise the first file is read as a stream.
     has_commands: bool,
@@ -44,7 +46,15 @@ impl Data {
     pub fn new(name: String, inputs: Vec<Input>, survey: &Survey, foreign_slots: Vec<bool>) -> Data {
         let has_writes = survey.first_write.is_some_and(|first| survey.cut.is_none_or(|cut| first < cut));
         let has_commands = has_writes || inputs.first().is_none_or(|first| !first.has_rdb());
-        Data { name, inputs, cut: survey.cut, has_commands, foreign_slots, engine: None }
+        Data {
+            name,
+            time: survey.state_time.max(survey.base_time),
+            inputs,
+            cut: survey.cut,
+            has_commands,
+            foreign_slots,
+            engine: None,
+        }
     }
 
     /// Whether the key is a leftover in a slot of another shard. No client could read it here.
@@ -74,24 +84,15 @@ impl Data {
     }
 }
 
-/// A walk shows each key once, since nothing changes meanwhile.
 fn read_engine(engine: &Engine, what: &str, each: Each<'_>) -> Result<Libraries, String> {
     let (progress, mut count) = (Progress::new(what, Some(engine.keyspace.len() as u64)), 0);
-    for (db, database) in (0..).zip(&engine.keyspace.databases).filter(|(_, it)| !it.is_empty()) {
-        let (mut cursor, mut result) = (Some(0), Ok(()));
-        while let Some(at) = cursor.filter(|_| result.is_ok()) {
-            let next = database.scan(at, |it| {
-                let entry = Entry { db, key: it.key(), value: it.value(), expiry_ms: it.expiry() };
-                result = std::mem::replace(&mut result, Ok(())).and_then(|()| each(entry));
-                count += 1;
-            });
-            cursor = Some(next).filter(|next| *next != 0);
-            if count >= KEYS_PER_STEP {
-                progress.advance(std::mem::take(&mut count));
-            }
+    replay::each_key(engine, |db, it| {
+        count += 1;
+        if count == KEYS_PER_STEP {
+            progress.advance(std::mem::take(&mut count));
         }
-        result?;
-    }
+        each(Entry { db, key: it.key(), value: it.value(), expiry_ms: it.expiry() })
+    })?;
     Ok(engine.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect())
 }
 

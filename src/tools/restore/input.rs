@@ -1,9 +1,11 @@
 //! Reads one file of a source: RDB data, commands, or one after the other.
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::fs::{self, File};
 use std::ops::ControlFlow;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use seawall_data::persistence::aof::{AtomicBatch, Next, Reader, Torn};
@@ -11,9 +13,11 @@ use seawall_data::persistence::rdb::{Loader, Part};
 
 use crate::backup::description::checksum;
 use crate::backup::snapshot::limits;
-use crate::backup::terminal::{Progress, shown};
+use crate::storage::terminal::{Progress, shown};
 
 const CHUNK_BYTES: usize = 256 << 10;
+/// A larger file is neither a manifest nor a description.
+const TEXT_BYTES_MAX: u64 = 64 << 20;
 const RDB_MAGIC: [&[u8]; 2] = [b"REDIS", b"VALKEY"];
 
 /// What a reader's callback returns: whether it wants more.
@@ -30,19 +34,68 @@ pub struct Input {
     pub head: Vec<u8>,
     /// Whether it is the data of one moment, and not a sequence of writes.
     pub is_snapshot: bool,
+    /// Its time in the file system, in Unix seconds and nanoseconds.
+    pub modified: (i64, i64),
+    /// Sentences about what was read and cannot be restored.
+    pub skipped: RefCell<BTreeSet<String>>,
+}
+
+pub fn read_text(path: &Path) -> Result<Vec<u8>, String> {
+    Input::open(path, false)?.text()
 }
 
 impl Input {
     pub fn open(path: &Path, is_snapshot: bool) -> Result<Input, String> {
         let about = |e: std::io::Error| format!("Cannot read {}: {e}", shown(path));
         if !fs::metadata(path).map_err(about)?.is_file() {
-            return Err(format!("{} is not a regular file. A source is read twice.", shown(path)));
+            return Err(format!("{} is not a regular file. For a pipe, name '-'.", shown(path)));
         }
-        let file = File::open(path).map_err(about)?;
-        let bytes = file.metadata().map_err(about)?.len();
+        Input::of(File::open(path).map_err(about)?, path, is_snapshot)
+    }
+
+    /// `path` only names the file.
+    pub fn of(file: File, path: &Path, is_snapshot: bool) -> Result<Input, String> {
+        let about = |e: std::io::Error| format!("Cannot read {}: {e}", shown(path));
+        let found = file.metadata().map_err(about)?;
+        let (bytes, modified) = (found.len(), (found.mtime(), found.mtime_nsec()));
         let mut head = vec![0; bytes.min(8) as usize];
         file.read_exact_at(&mut head, 0).map_err(about)?;
-        Ok(Input { path: path.to_owned(), file, bytes, head, is_snapshot })
+        Ok(Input {
+            path: path.to_owned(),
+            file,
+            bytes,
+            head,
+            is_snapshot,
+            modified,
+            skipped: RefCell::default(),
+        })
+    }
+
+    pub fn name(&self) -> String {
+        shown(&self.path)
+    }
+
+    /// All of a small file.
+    pub fn text(&self) -> Result<Vec<u8>, String> {
+        if self.bytes > TEXT_BYTES_MAX {
+            return Err(self.damaged("it is too large for a list of files"));
+        }
+        let mut text = vec![0; self.bytes as usize];
+        self.file.read_exact_at(&mut text, 0).map(|()| text).map_err(|e| self.damaged(e))
+    }
+
+    /// Whether a base has a key, or a command in place of one.
+    pub fn has_data(&self, progress: &Progress) -> Result<bool, String> {
+        let mut has_data = false;
+        let mut note = |is_data| {
+            has_data = is_data;
+            if is_data { ENOUGH } else { MORE }
+        };
+        match self.has_rdb() {
+            true => _ = self.read_rdb(progress, |part| note(matches!(part, Part::Entry { .. })))?,
+            false => _ = self.read_commands(0, progress, |_| note(true))?,
+        }
+        Ok(has_data)
     }
 
     /// Whether it begins with RDB data.
@@ -68,11 +121,16 @@ impl Input {
         Ok(chunk)
     }
 
-    /// A server would load only the first of several snapshots that were joined. Returns the position.
-    fn check_end(&self, position: u64, progress: &Progress) -> Result<u64, String> {
+    /// A server would load only the first of several files that were joined. Returns the position.
+    fn end_rdb(&self, loader: &mut Loader, progress: &Progress) -> Result<u64, String> {
+        self.skipped.borrow_mut().extend(loader.take_skipped_modules().iter().map(|it| module_text(it)));
+        let position = loader.position();
         match self.chunk(position, &mut [0; 5], progress)? {
             b"REDIS" | b"VALKE" => {
                 Err(self.damaged("a second snapshot follows the first. Name each as a file of its own"))
+            }
+            [b'*', b'1'..=b'9', ..] | [b'#', b'T', b'S', ..] if self.is_snapshot => {
+                Err(self.damaged("commands follow its snapshot. Give it a name that ends in .aof"))
             }
             _ => Ok(position),
         }
@@ -96,7 +154,7 @@ impl Input {
             (Loader::new(limits(), self.bytes, true), vec![0; CHUNK_BYTES], 0);
         loop {
             match loader.next().map_err(|broken| self.damaged(broken))? {
-                Some(Part::End) => return self.check_end(loader.position(), progress),
+                Some(Part::End) => return self.end_rdb(&mut loader, progress),
                 Some(part) => {
                     if each(part)?.is_break() {
                         return Ok(loader.position());
@@ -132,4 +190,11 @@ impl Input {
             }
         }
     }
+}
+
+/// Modules write such data even if they were never used.
+fn module_text(name: &str) -> String {
+    let what =
+        if name == "ft_index0" { "search indexes, if there are any" } else { "what belongs to no key" };
+    format!("Left out: {what} (auxiliary data of the module type {name}).")
 }

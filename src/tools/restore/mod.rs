@@ -4,58 +4,82 @@
 //!
 //! | file | what it does |
 //! |---|---|
-//! | `confirming` | checks that a deployment has kept what was sent |
+//! | `target` | restores into a deployment, and begins again after a failover |
 //! | `to_file`, `to_servers` | write the keys |
-//! | `contents` | checks the sources, and counts what they hold |
+//! | `confirming` | checks that a deployment has kept what was sent |
+//! | `contents`, `selection` | check the sources, and count what is taken from them |
+//! | `timeline`, `common_moment` | which times can be reached, and one for all shards |
+//! | `rivals` | whether an AOF has the data of the RDB file beside it |
 //! | `data`, `replay` | give the keys of one source: from a snapshot as it is read, or after commands were applied |
-//! | `timeline`, `survey` | which times can be reached, and where the commands must end |
-//! | `source`, `input` | find and read the files |
+//! | `survey` | where the commands must end |
+//! | `opening`, `source`, `input` | fetch, find and read the files |
 //! | `whole` | whether the sources are all shards of their cluster |
-//! | `moment` | times as people write them |
+//! | `moment`, `zone` | times as people write them |
 
+mod common_moment;
 pub mod confirming;
 mod contents;
 pub mod data;
 mod input;
 mod moment;
+mod opening;
 mod replay;
+mod rivals;
+mod selection;
 mod source;
 mod survey;
+mod target;
 mod timeline;
 mod to_file;
 pub mod to_servers;
 mod whole;
+mod zone;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use seawall_base::text::quote::split_args;
 
-use crate::backup::SEARCH_TIMEOUT;
-use crate::backup::directory::{NewDirectory, check_local};
-use crate::backup::terminal::{print, shown};
-use crate::deployment::{self, Search};
+use crate::backup::tracker::Waiting;
+use crate::deployment::Search;
+use crate::storage::directory::NewDirectory;
+use crate::storage::signals::{self, Cleanup};
+use crate::storage::terminal::{note, print, shown};
+use crate::storage::{Location, s3};
 use contents::Contents;
 use data::Data;
 use survey::Goal;
-use to_servers::{PARTLY, Servers};
+use target::Target;
+use to_servers::Existing;
 
-/// Restores a backup, or an earlier state of an AOF, into a new directory or an empty deployment
+const UNCHANGED: &str = "Nothing was changed.";
+/// A server records that a second has begun within this time.
+const RECORD_MS: i64 = 250;
+
+/// Restores a backup, or an earlier state of an AOF, into a new directory or a running deployment
 ///
 /// The source is never changed, so it may belong to a running server. Without --to and --into, it is only
 /// checked, and the times that can be restored are printed.
 #[derive(clap::Args)]
 pub struct Arguments {
     /// What `seawall backup` or BACKUP has written, the directory of a server or an AOF, or an RDB file. For
-    /// the directories of a cluster's nodes, name one for each shard
+    /// the directories of a cluster's nodes, name one for each shard. Also s3://BUCKET/PREFIX, and - for standard input
     #[arg(value_name = "SOURCE", required = true, value_hint = clap::ValueHint::AnyPath)]
     sources: Vec<PathBuf>,
     /// Write dump.rdb into this directory, which is empty or does not exist yet
     #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath, conflicts_with = "into")]
     to: Option<PathBuf>,
-    /// Send the keys to this server, which has none, or to the cluster, group or primary that it knows
+    /// Send the keys to this server, or to the cluster, group or primary that it knows
     #[arg(long, value_name = "HOST:PORT")]
     into: Option<String>,
+    /// Restore into a deployment that has keys, and keep or replace those that the source has too
+    #[arg(long, value_name = "ACTION", requires = "into", conflicts_with = "to")]
+    existing: Option<Existing>,
+    /// For which server dump.rdb stores the TTLs of hash fields. The default is that of the source
+    #[arg(long, value_name = "SERVER", requires = "to", conflicts_with = "into")]
+    dialect: Option<to_file::Dialect>,
     /// Restore the state at the end of this second, as in '2026-03-01 14:05:30 +01:00', '14:05' or '10 minutes
     /// ago'. Without a zone it is local time
     #[arg(long, value_name = "TIME", conflicts_with = "before_last")]
@@ -67,51 +91,53 @@ pub struct Arguments {
     #[arg(long)]
     allow_partial: bool,
     #[command(flatten)]
+    leeway: timeline::Leeway,
+    #[command(flatten)]
+    selection: selection::Selection,
+    #[command(flatten)]
+    waiting: Waiting,
+    #[command(flatten)]
+    s3: s3::Options,
+    #[command(flatten)]
     search: Search,
 }
 
 pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
-    let goal = goal_of(&arguments)?;
-    arguments.sources.iter().try_for_each(|path| check_local(path))?;
-    check_last_source(&arguments)?;
+    signals::watch();
+    let (goal, locations) = (goal_of(&arguments)?, locations_of(&arguments)?);
     arguments.to.as_deref().map_or(Ok(()), NewDirectory::check)?;
-    let find = |address: &String| deployment::find(address, &arguments.search, SEARCH_TIMEOUT);
-    let target = arguments.into.as_ref().map(find).transpose()?;
-    let connect =
-        || target.as_ref().map(|found| Servers::connect(found, &arguments.search.login)).transpose();
-    // The check of the source may take longer than a server keeps an idle connection.
-    drop(connect()?);
-    let (all, contents) = read(&arguments, &goal).map_err(|why| format!("{why}\nNothing was changed."))?;
+    let examine =
+        |address: &String| Target::examine(address, &arguments.search, arguments.waiting, arguments.existing);
+    let target = arguments.into.as_ref().map(examine).transpose()?;
+    let (all, contents) = read(&locations, &goal, &arguments).map_err(|why| format!("{why}\n{UNCHANGED}"))?;
     print(&contents.text());
     if let Some(directory) = &arguments.to {
-        to_file::write(directory, &all, &contents)?;
+        to_file::write(directory, arguments.dialect, &all, &contents)?;
         print(&format!("Restored to {}. Start a server with this directory as its dir.", shown(directory)));
     }
-    if let (Some(servers), Some(address)) = (connect()?, &arguments.into) {
-        servers.fill(&all, &contents)?;
-        let counted = find(address).and_then(|after| confirming::check_counts(&after, &contents));
-        counted.map_err(|why| format!("{why}\n{PARTLY}"))?;
-        print(&format!("Restored into {address}."));
-    }
-    Ok(ExitCode::SUCCESS)
+    target.map_or(Ok(()), |it| it.restore(&all, &contents)).map(|()| ExitCode::SUCCESS)
 }
 
 /// As for `cp`, the last argument may be meant as the target.
-fn check_last_source(arguments: &Arguments) -> Result<(), String> {
-    match &arguments.sources[..] {
-        [_, .., last] if arguments.to.is_none() && arguments.into.is_none() && !last.exists() => {
+fn locations_of(arguments: &Arguments) -> Result<Vec<Location>, String> {
+    let all: Vec<Location> =
+        arguments.sources.iter().map(|it| Location::of(it, &arguments.s3)).collect::<Result<_, _>>()?;
+    match &all[..] {
+        [_, .., Location::Path(last)]
+            if arguments.to.is_none() && arguments.into.is_none() && !last.exists() =>
+        {
             Err(format!(
                 "The source {} does not exist. A target needs --to DIR or --into HOST:PORT.",
                 shown(last)
             ))
         }
-        _ => Ok(()),
+        _ => Ok(all),
     }
 }
 
 fn goal_of(arguments: &Arguments) -> Result<Goal, String> {
     match (&arguments.until, &arguments.before_last) {
-        (Some(time), _) => moment::parse(time, chrono::Local::now()).map(Goal::Until),
+        (Some(time), _) => moment::parse_local(time).map(Goal::Until),
         (_, Some(command)) => match split_args(command.as_bytes()) {
             Ok(words) if !words.is_empty() => Ok(Goal::BeforeLast(words)),
             _ => Err("--before-last needs a command, as in FLUSHALL or 'DEL \"a key\"'.".into()),
@@ -120,19 +146,50 @@ fn goal_of(arguments: &Arguments) -> Result<Goal, String> {
     }
 }
 
+/// Lets running servers record the end of the second that is wanted.
+fn wait_for_records(goal: &Goal, sources: usize) {
+    let left_ms = match goal {
+        Goal::Until(second) => {
+            (second + 1).saturating_mul(1000).saturating_sub(chrono::Utc::now().timestamp_millis())
+                + RECORD_MS
+        }
+        Goal::BeforeLast(_) if sources > 1 => 1000 + RECORD_MS,
+        _ => 0,
+    };
+    std::thread::sleep(Duration::from_millis(left_ms.try_into().unwrap_or(0)));
+}
+
 /// Reads all sources once.
-fn read(arguments: &Arguments, goal: &Goal) -> Result<(Vec<Data>, Contents), String> {
-    let paths = whole::expanded(&arguments.sources)?;
-    if (arguments.to.is_some() || arguments.into.is_some()) && !arguments.allow_partial {
-        whole::check(&paths)?;
-    }
-    let sources = paths.iter().map(|path| source::find(path)).collect::<Result<Vec<_>, _>>()?;
-    let chosen = sources.into_iter().flatten().map(|source| timeline::choose(source, goal));
-    let mut all = chosen.collect::<Result<Vec<Data>, _>>()?;
+fn read(locations: &[Location], goal: &Goal, arguments: &Arguments) -> Result<(Vec<Data>, Contents), String> {
+    let _cleanup = Cleanup::new(|| UNCHANGED.into());
+    wait_for_records(goal, locations.len());
+    let sources = Vec::from_iter(
+        locations.iter().map(opening::open).collect::<Result<Vec<_>, _>>()?.into_iter().flatten(),
+    );
+    let shares = Vec::from_iter(sources.iter().map(|it| it.share.clone()));
+    let mut all = timeline::choose(sources, goal, arguments.leeway)?;
     // With several sources, only one is in memory at a time, so their commands are applied twice.
     if let [only] = &mut all[..] {
         only.keep_in_memory()?;
     }
-    let contents = Contents::of(&all)?;
-    Ok((all, contents))
+    let contents = Contents::of(&all, &arguments.selection)?;
+    BTreeSet::from_iter(all.iter().flat_map(|it| &it.inputs).flat_map(|it| it.skipped.take()))
+        .iter()
+        .for_each(|it| note(it));
+    check_whole(&shares, &contents, arguments).map(|()| (all, contents))
+}
+
+/// One file that says nothing of a cluster is all that was named, and one node's files may be looked at by themselves.
+fn check_whole(
+    shares: &[Option<whole::Share>],
+    contents: &Contents,
+    arguments: &Arguments,
+) -> Result<(), String> {
+    let Some(why) = whole::lack(shares, &contents.used_slots()) else { return Ok(()) };
+    let has_target = arguments.to.is_some() || arguments.into.is_some();
+    if !arguments.allow_partial && !matches!((shares, has_target), ([None], _) | ([_], false)) {
+        return Err(format!("{why} Name one for each shard, or add --allow-partial."));
+    }
+    note(&why);
+    Ok(())
 }

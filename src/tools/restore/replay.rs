@@ -3,6 +3,7 @@
 use seawall_base::address::Address;
 use seawall_base::time::{Monotonic, Now, UnixTime};
 use seawall_config::Config;
+use seawall_data::keyspace::EntryRef;
 use seawall_data::persistence::aof::AtomicBatch;
 use seawall_data::persistence::rdb::{ACTIVITY, Activity, Part};
 use seawall_engine::session::{SessionHandle, User};
@@ -10,8 +11,8 @@ use seawall_engine::{Engine, Existing, Identity};
 
 use super::input::{ENOUGH, Input, MORE};
 use super::survey::Place;
-use crate::backup::terminal::Progress;
 use crate::replies::printable;
+use crate::storage::terminal::Progress;
 
 /// The number of databases. The files do not say how many their server had.
 const DATABASES: u16 = 4096;
@@ -40,6 +41,23 @@ pub fn load(inputs: &[Input], cut: Option<Place>, progress: &Progress) -> Result
     Ok(replay.engine)
 }
 
+/// Gives `each` all keys with their databases. A walk shows each key once, since nothing changes meanwhile.
+pub fn each_key(
+    engine: &Engine,
+    mut each: impl FnMut(u64, EntryRef<'_>) -> Result<(), String>,
+) -> Result<(), String> {
+    for (db, database) in (0..).zip(&engine.keyspace.databases).filter(|(_, it)| !it.is_empty()) {
+        let (mut cursor, mut result) = (Some(0), Ok(()));
+        while let Some(at) = cursor.filter(|_| result.is_ok()) {
+            let next = database
+                .scan(at, |it| result = std::mem::replace(&mut result, Ok(())).and_then(|()| each(db, it)));
+            cursor = Some(next).filter(|next| *next != 0);
+        }
+        result?;
+    }
+    Ok(())
+}
+
 struct Replay {
     engine: Engine,
     client: SessionHandle,
@@ -59,7 +77,7 @@ impl Replay {
         // Each file starts in database 0.
         self.engine.sessions[self.client].db = 0;
         let torn = input.read_commands(from, progress, |batch| match batch.start < end {
-            true => self.apply(batch).map_err(|why| input.damaged(why)).and(MORE),
+            true => self.apply(batch, input).map_err(|why| input.damaged(why)).and(MORE),
             false => ENOUGH,
         })?;
         torn.filter(|_| input.is_snapshot).map_or(Ok(()), |torn| Err(input.damaged(format!("it {torn}"))))
@@ -83,11 +101,16 @@ impl Replay {
         Ok(())
     }
 
-    fn apply(&mut self, batch: AtomicBatch<'_>) -> Result<(), String> {
+    fn apply(&mut self, batch: AtomicBatch<'_>, input: &Input) -> Result<(), String> {
         for command in batch.commands() {
             self.reply.clear();
             let applied = self.engine.replay(self.client, command, &mut self.reply, self.now);
             applied.map_err(|why| format!("{why}, at offset {}", batch.start))?;
+            // The engine passes over those that only change an index, and fails at the others.
+            if command.name().get(..3).is_some_and(|it| it.eq_ignore_ascii_case(b"ft.")) {
+                let index = printable(command.get(1).unwrap_or_default());
+                input.skipped.borrow_mut().insert(format!("Left out: the search index {index}."));
+            }
         }
         // No periodic work frees what the commands have deleted.
         while self.engine.garbage_bytes() > 0 && self.engine.free_garbage() {}

@@ -4,17 +4,18 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use seawall_base::hash_slot::SLOT_COUNT;
+use seawall_base::text::size::human;
 use seawall_data::persistence::aof::{Manifest, Names, SealedBackup};
 use seawall_data::persistence::rdb::Part;
 
-use super::input::{ENOUGH, Input, MORE};
+use super::input::{ENOUGH, Input, MORE, read_text};
+use super::moment;
+use super::whole::{self, Share};
 use crate::backup::description::{self, Description, ShardFile};
-use crate::backup::directory::TEMPORARY;
-use crate::backup::terminal::{Progress, note, shown};
+use crate::storage::directory::TEMPORARY;
+use crate::storage::terminal::{Progress, note, shown};
 
 const MANIFEST: &str = ".manifest";
-/// A larger file is neither a manifest nor a description.
-const TEXT_BYTES_MAX: u64 = 64 << 20;
 /// The first bytes of files that have to be unpacked: gzip, zstd, xz, bzip2, zip and LZ4.
 const PACKED: [&[u8]; 6] =
     [b"\x1f\x8b", b"\x28\xb5\x2f\xfd", b"\xfd7zXZ", b"BZh", b"PK\x03\x04", b"\x04\x22\x4d\x18"];
@@ -30,6 +31,14 @@ pub struct Source {
     pub earlier: Vec<Earlier>,
     /// For each slot, whether another shard of the same backup has it. May be empty.
     pub foreign_slots: Vec<bool>,
+    /// Its part of a cluster, if that is known.
+    pub share: Option<Share>,
+    /// The RDB files beside an AOF that was found in a directory.
+    pub rivals: Vec<Input>,
+    /// By its time file, an AOF has all writes from before this second.
+    pub complete_at: Option<i64>,
+    /// Why it is not the last state of its server.
+    pub outdated: Option<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -58,18 +67,63 @@ impl Earlier {
 
 impl Source {
     fn of(path: &Path, kind: Kind, inputs: Vec<Input>) -> Source {
-        Source { name: shown(path), kind, inputs, earlier: Vec::new(), foreign_slots: Vec::new() }
+        let (earlier, foreign_slots, share, rivals, complete_at, outdated) = Default::default();
+        Source {
+            name: shown(path),
+            kind,
+            inputs,
+            earlier,
+            foreign_slots,
+            share,
+            rivals,
+            complete_at,
+            outdated,
+        }
     }
 }
 
 /// The sources at a path. Only the backup of a cluster has several.
 pub fn find(path: &Path) -> Result<Vec<Source>, String> {
-    let file = if path.is_dir() { main_file(path)? } else { path.to_owned() };
-    match name_of(&file) {
-        name if name.ends_with(".json") => of_description(&file),
-        name if name.ends_with(MANIFEST) => of_running_manifest(&file).map(|source| vec![source]),
-        _ => of_file(&file).map(|source| vec![source]),
-    }
+    // The RDB files are opened first, so that they have nothing that a running server has not written to its AOF.
+    let (file, rivals) = if path.is_dir() { main_file(path)? } else { (path.to_owned(), Vec::new()) };
+    let beside = |name: &str| Input::open(&file.with_file_name(name), true);
+    let source = match name_of(&file) {
+        name if name.ends_with(".json") => return of_description(&Input::open(&file, false)?, beside),
+        name if name.ends_with(MANIFEST) => of_running_manifest(&file)?,
+        _ => of_file(Input::open(&file, false)?)?,
+    };
+    Ok(vec![Source { rivals, share: whole::share_of(&file), outdated: lone_base(&file), ..source }])
+}
+
+/// A base is all of its AOF only if the manifest says so.
+fn lone_base(path: &Path) -> Option<String> {
+    let name = name_of(path);
+    let (stem, _) = name.strip_suffix(".base.rdb").or(name.strip_suffix(".base.aof"))?.rsplit_once('.')?;
+    let aof = of_running_manifest(&path.with_file_name(format!("{stem}{MANIFEST}")));
+    let is_all = aof.is_ok_and(|aof| aof.inputs.iter().all(|it| it.bytes == 0 || name_of(&it.path) == name));
+    (!is_all).then(|| {
+        format!(
+            "{} is only the base of an AOF, without the writes after it. Name its directory.",
+            shown(path)
+        )
+    })
+}
+
+/// One line about files between which the operator may have to choose.
+pub fn candidate<'a>(name: &str, inputs: impl IntoIterator<Item = &'a Input>) -> String {
+    let (bytes, time) =
+        inputs.into_iter().fold((0, 0), |(bytes, time), it| (bytes + it.bytes, it.modified.0.max(time)));
+    format!("{name}: {}, written at {}", human(bytes), moment::text(time))
+}
+
+fn choices(files: &[PathBuf]) -> String {
+    let line = |file: &PathBuf| match file.is_file().then(|| find(file)) {
+        Some(Ok(all)) => candidate(&shown(file), all.iter().flat_map(|it| &it.inputs)),
+        Some(Err(why)) => why,
+        None => shown(file),
+    };
+    let lines = Vec::from_iter(files.iter().map(line)).join("\n  ");
+    format!("Name one of these, or all if they are the shards of a cluster:\n  {lines}")
 }
 
 fn name_of(path: &Path) -> String {
@@ -89,32 +143,25 @@ fn ending_in(paths: &[PathBuf], ending: &str) -> Vec<PathBuf> {
     paths.iter().filter(|path| name_of(path).ends_with(ending)).cloned().collect()
 }
 
-/// The file in a directory that says what its data are. As for a server, an AOF counts before an RDB file.
-fn main_file(directory: &Path) -> Result<PathBuf, String> {
+/// The file in a directory that says what its data are, and the RDB files that it counts before.
+fn main_file(directory: &Path) -> Result<(PathBuf, Vec<Input>), String> {
     let paths = listing(directory)?;
-    let described = paths.iter().filter(|path| name_of(path) == description::NAME).cloned().collect();
-    let mut kinds = [described, ending_in(&paths, MANIFEST)].into_iter();
-    let found = kinds.find(|files: &Vec<PathBuf>| !files.is_empty()).map_or_else(|| of_server(&paths), Ok)?;
-    match &found[..] {
-        [file] => Ok(file.clone()),
-        [] => Err(format!("{} has no complete backup, no AOF and no RDB file.", shown(directory))),
-        _ => Err(format!("Name one of these: {}.", found.iter().map(shown).collect::<Vec<_>>().join(", "))),
-    }
-}
-
-/// The AOFs in the directory of a server, or else its RDB files.
-fn of_server(paths: &[PathBuf]) -> Result<Vec<PathBuf>, String> {
     let is_part =
         |name: &str| name.starts_with("shard-") || name.contains(".base.") || name.contains(".incr.");
-    let whole: Vec<PathBuf> = paths.iter().filter(|path| !is_part(&name_of(path))).cloned().collect();
-    let mut aofs = manifests_below(paths)?;
-    aofs.extend(ending_in(&whole, ".aof").into_iter().filter(|path| path.is_file()));
-    let snapshots = ending_in(&whole, ".rdb");
-    if let ([aof], [snapshot, ..]) = (&aofs[..], &snapshots[..]) {
-        let (aof, snapshot) = (shown(aof), shown(snapshot));
-        note(&format!("Reading {aof}. If the server runs with appendonly no, name {snapshot} instead."));
+    let whole = Vec::from_iter(paths.iter().filter(|it| it.is_file() && !is_part(&name_of(it))).cloned());
+    let (mut found, snapshots) = (ending_in(&paths, MANIFEST), ending_in(&whole, ".rdb"));
+    if found.is_empty() {
+        found = [manifests_below(&paths)?, ending_in(&whole, ".aof")].concat();
     }
-    Ok(if aofs.is_empty() { snapshots } else { aofs })
+    found.extend(paths.iter().find(|it| name_of(it) == description::NAME).cloned());
+    match (&found[..], &snapshots[..]) {
+        ([], []) => Err(format!("{} has no complete backup, no AOF and no RDB file.", shown(directory))),
+        ([], [file]) => Ok((file.clone(), Vec::new())),
+        ([file], _) => {
+            Ok((file.clone(), snapshots.iter().filter_map(|it| Input::open(it, true).ok()).collect()))
+        }
+        ([], all) | (all, _) => Err(choices(all)),
+    }
 }
 
 /// The manifests in the directories among these paths, without those of backups.
@@ -130,20 +177,11 @@ fn manifests_below(paths: &[PathBuf]) -> Result<Vec<PathBuf>, String> {
     Ok(found)
 }
 
-pub fn read_text(path: &Path) -> Result<Vec<u8>, String> {
-    let input = Input::open(path, false)?;
-    if input.bytes > TEXT_BYTES_MAX {
-        return Err(input.damaged("it is too large for a list of files"));
-    }
-    fs::read(path).map_err(|e| format!("Cannot read {}: {e}", shown(path)))
-}
-
 /// An RDB file, or the single file of an AOF from before Redis 7.
-fn of_file(path: &Path) -> Result<Source, String> {
-    let name = name_of(path);
-    let mut input = Input::open(path, name.ends_with(".rdb"))?;
-    input.is_snapshot |= input.has_rdb() && !name.contains(".aof");
-    input.is_snapshot &= !is_preamble(&input);
+pub fn of_file(mut input: Input) -> Result<Source, String> {
+    let (path, name) = (&input.path.clone(), name_of(&input.path));
+    input.is_snapshot =
+        (name.ends_with(".rdb") || input.has_rdb() && !name.contains(".aof")) && !is_preamble(&input);
     let has_commands = input.head.starts_with(b"*") || input.head.starts_with(b"#TS:");
     match input.has_rdb() {
         _ if name.ends_with(".incr.aof") => {
@@ -174,25 +212,36 @@ fn is_preamble(input: &Input) -> bool {
     read.is_ok() && is_preamble
 }
 
-fn of_description(path: &Path) -> Result<Vec<Source>, String> {
-    let found = Description::parse(&read_text(path)?);
-    let shards = found.map_err(|why| format!("{}: {}.", shown(path), shown(why)))?.shards;
+/// `open` gives a file of the backup by its name.
+pub fn of_description(
+    input: &Input,
+    open: impl Fn(&str) -> Result<Input, String>,
+) -> Result<Vec<Source>, String> {
+    let found = Description::parse(&input.text()?);
+    let shards = found.map_err(|why| format!("{}: {}.", input.name(), shown(why)))?.shards;
     let total = shards.iter().fold(0, |sum, shard| shard.bytes.saturating_add(sum));
     let progress = Progress::new("Comparing checksums", Some(total));
     let mut owned = vec![false; usize::from(SLOT_COUNT)];
     shards.iter().for_each(|shard| shard.mark_slots(&mut owned, true));
-    shards.iter().map(|shard| of_shard(&path.with_file_name(&shard.file), shard, &owned, &progress)).collect()
+    shards.iter().map(|shard| of_shard(open(&shard.file)?, shard, &owned, &progress)).collect()
 }
 
 /// `owned` has the slots of all shards. Keys of a slot without an owner are restored.
-fn of_shard(path: &Path, shard: &ShardFile, owned: &[bool], progress: &Progress) -> Result<Source, String> {
-    let input = Input::open(path, true)?;
+fn of_shard(input: Input, shard: &ShardFile, owned: &[bool], progress: &Progress) -> Result<Source, String> {
     if input.bytes != shard.bytes || input.checksum(progress)? != shard.crc64 {
         return Err(input.damaged("it is damaged, or belongs to another backup"));
     }
     let mut foreign_slots = owned.to_vec();
     shard.mark_slots(&mut foreign_slots, false);
-    Ok(Source { foreign_slots, ..Source::of(path, Kind::Snapshot, vec![input]) })
+    shard
+        .stale
+        .iter()
+        .for_each(|why| note(&format!("{} was taken with --allow-stale: {}", input.name(), shown(why))));
+    Ok(Source {
+        foreign_slots,
+        share: Share::of_backup(shard),
+        ..Source::of(&input.path.clone(), Kind::Snapshot, vec![input])
+    })
 }
 
 /// A running server may remove files between the reading of the manifest and their opening.
@@ -210,6 +259,7 @@ fn of_manifest(path: &Path, text: &[u8]) -> Result<Source, String> {
     let about = |why: String| format!("{}: {why}.", shown(path));
     let names = Names { file: name_of(path).trim_end_matches(MANIFEST).to_owned() };
     let manifest = Manifest::parse(names, text).map_err(|e| about(e.to_string()))?;
+    let recorded = read_text(&path.with_extension("time")).unwrap_or_default();
     let inputs = open_live(path, &manifest)?;
     let sizes: Vec<u64> = inputs.iter().map(|input| input.bytes).collect();
     let kind = match SealedBackup::parse(text) {
@@ -217,7 +267,16 @@ fn of_manifest(path: &Path, text: &[u8]) -> Result<Source, String> {
         _ if inputs.is_empty() => return Err(about("it names no files".into())),
         _ => Kind::Aof,
     };
-    Ok(Source { earlier: earlier_of(path, &manifest), ..Source::of(path, kind, inputs) })
+    let complete_at = complete_at(&recorded, &manifest, &sizes);
+    Ok(Source { earlier: earlier_of(path, &manifest), complete_at, ..Source::of(path, kind, inputs) })
+}
+
+/// The time in a time file, unless that was copied later than the increment.
+fn complete_at(recorded: &[u8], manifest: &Manifest, sizes: &[u64]) -> Option<i64> {
+    let mut words = str::from_utf8(recorded).ok()?.split_whitespace();
+    let seconds = words.next()?.parse().ok()?;
+    let needed = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
+    ((manifest.increments.last()?.sequence, *sizes.last()?) >= needed).then_some(seconds)
 }
 
 /// The last file is opened first. If it has data, a running server has stopped appending to those before it.

@@ -6,7 +6,7 @@ use seawall_data::persistence::aof::{AtomicBatch, Torn};
 use seawall_data::persistence::rdb::Part;
 
 use super::input::{ENOUGH, Input, MORE, Wanted};
-use crate::backup::terminal::Progress;
+use crate::storage::terminal::Progress;
 
 /// Which state is to be restored.
 pub enum Goal {
@@ -29,20 +29,25 @@ pub struct Place {
 }
 
 /// What was found. Times are Unix seconds.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Survey {
     /// The moment of the base.
     pub base_time: Option<i64>,
     /// The first and the last timestamp of a write.
-    first_time: Option<i64>,
+    pub first_time: Option<i64>,
     pub last_time: Option<i64>,
     /// Whether writes without a timestamp come before the first with one.
-    begins_untimed: bool,
+    pub begins_untimed: bool,
     pub first_write: Option<Place>,
+    pub last_write: Option<Place>,
+    /// The time of the last write that is applied, or of the command of [`Goal::BeforeLast`].
+    pub state_time: Option<i64>,
     /// The first batch that must not be applied.
     pub cut: Option<Place>,
     /// How many batches have the command of [`Goal::BeforeLast`].
     pub matches: u64,
+    /// The times of those that have one.
+    pub match_times: Vec<i64>,
     /// The last of those batches but one.
     pub earlier_match: Option<Place>,
     /// The incomplete end of the last file.
@@ -120,6 +125,7 @@ impl Survey {
         if !batch.commands().any(is_write) {
             return;
         }
+        self.last_write = Some(place);
         self.first_write.get_or_insert(place);
         self.begins_untimed |= self.first_time.or(place.seconds).is_none();
         self.first_time = self.first_time.or(place.seconds);
@@ -131,7 +137,10 @@ impl Survey {
             Goal::Until(second) if place.seconds > Some(*second) => _ = self.cut.get_or_insert(place),
             Goal::BeforeLast(words) if batch.commands().any(|command| is_match(command, words)) => {
                 (self.earlier_match, self.matches) = (self.cut.replace(place), self.matches + 1);
+                self.match_times.extend(place.seconds);
+                self.state_time = place.seconds;
             }
+            _ if self.cut.is_none() => self.state_time = self.last_time,
             _ => {}
         }
     }

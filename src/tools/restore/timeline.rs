@@ -2,35 +2,147 @@
 
 use std::ops::RangeInclusive;
 
+use super::common_moment::{self, End};
 use super::data::Data;
 use super::input::Input;
-use super::moment;
 use super::source::{Earlier, Kind, Source};
 use super::survey::{Goal, Place, Survey};
-use crate::backup::terminal::{Progress, note, print};
-use crate::replies::printable;
+use super::{moment, rivals};
+use crate::replies::{counted, printable};
+use crate::storage::terminal::{Progress, note, print};
 
-/// The end of the span of the files in use: no later write is known.
+/// The end of the span of the files in use. [`Timeline::last_second`] says how far they reach.
 const OPEN: i64 = i64::MAX;
 
 /// The seconds whose state some files give, in Unix time.
 type Span = RangeInclusive<i64>;
 
-pub fn choose(mut source: Source, goal: &Goal) -> Result<Data, String> {
-    let progress = Progress::new(&format!("Reading {}", source.name), None);
-    let latest = Survey::of(&source.inputs, goal, &progress)?;
-    check_end(&source, &latest)?;
-    let spans = spans(&source, &latest, &progress);
-    print(&format!("{}: {}", source.name, describe(source.kind, &spans, &latest)));
-    let earlier = match goal {
-        Goal::End => None,
-        Goal::Until(second) => find_time(&source, &spans, *second, goal, &progress)?,
-        Goal::BeforeLast(_) if latest.cut.is_some() => None,
-        Goal::BeforeLast(words) => Some(find_command(&source, words, goal, &progress)?),
+/// By these the operator accepts another state than the one that was asked for.
+#[derive(Clone, Copy, clap::Args)]
+pub struct Leeway {
+    /// Take the last state of an AOF that ends before the time that is asked for, or a base without its increments
+    #[arg(long)]
+    allow_stale: bool,
+    /// With --before-last, accept that the shards of a cluster are restored to slightly different moments
+    #[arg(long)]
+    allow_inexact: bool,
+}
+
+/// The files of a state, unless they are the latest, and where their commands end.
+type Found = (Option<Vec<Input>>, Survey);
+
+pub fn choose(sources: Vec<Source>, goal: &Goal, leeway: Leeway) -> Result<Vec<Data>, String> {
+    let all: Vec<Timeline> =
+        sources.into_iter().map(|it| Timeline::of(it, goal, leeway)).collect::<Result<_, _>>()?;
+    let found = match goal {
+        Goal::End => all.iter().map(Timeline::at_end).collect(),
+        Goal::Until(second) => all.iter().map(|it| it.at(*second, it.latest.clone())).collect(),
+        Goal::BeforeLast(words) => before_last(&all, words, goal, leeway),
     };
-    let (inputs, survey) = earlier.unwrap_or((std::mem::take(&mut source.inputs), latest));
-    print_goal(goal, &survey);
-    Ok(Data::new(source.name, inputs, &survey, source.foreign_slots))
+    Ok(all.into_iter().zip(found?).map(|(it, found)| it.into_data(found)).collect())
+}
+
+fn before_last(
+    all: &[Timeline],
+    words: &[Vec<u8>],
+    goal: &Goal,
+    leeway: Leeway,
+) -> Result<Vec<Found>, String> {
+    let own: Vec<Found> = all.iter().map(|it| it.find_command(goal)).collect::<Result<_, _>>()?;
+    let surveys: Vec<&Survey> = own.iter().map(|(_, survey)| survey).collect();
+    let unclear = unclear_text(all, &surveys, words);
+    let ends = match &surveys[..] {
+        _ if surveys.iter().all(|it| it.cut.is_none()) => return Err(no_command_text(all, words)),
+        [_] => vec![End::BeforeOwn],
+        _ => common_moment::ends(&surveys, leeway.allow_inexact).ok_or(&unclear)?,
+    };
+    let chosen = all.iter().zip(own).zip(ends).map(|((timeline, own), end)| match end {
+        End::BeforeOwn => {
+            print_command(words, &own.1);
+            Ok(own)
+        }
+        End::After(seconds) => timeline.after(&seconds)?.ok_or(unclear.clone()),
+    });
+    chosen.collect()
+}
+
+struct Timeline {
+    source: Source,
+    spans: Vec<Option<Span>>,
+    latest: Survey,
+    leeway: Leeway,
+    progress: Progress,
+}
+
+impl Timeline {
+    fn of(source: Source, goal: &Goal, leeway: Leeway) -> Result<Timeline, String> {
+        if let Some(why) = source.outdated.as_ref().filter(|_| !leeway.allow_stale) {
+            return Err(format!("{why} --allow-stale takes it as it is."));
+        }
+        let progress = Progress::new(&format!("Reading {}", source.name), None);
+        let latest = Survey::of(&source.inputs, goal, &progress)?;
+        check_end(&source, &latest)?;
+        let spans = spans(&source, &latest, &progress);
+        print(&format!("{}: {}", source.name, describe(source.kind, &spans, &latest)));
+        Ok(Timeline { source, spans, latest, leeway, progress })
+    }
+
+    fn into_data(self, (earlier, survey): Found) -> Data {
+        let Source { name, inputs, foreign_slots, .. } = self.source;
+        Data::new(name, earlier.unwrap_or(inputs), &survey, foreign_slots)
+    }
+
+    fn at_end(&self) -> Result<Found, String> {
+        rivals::check(&self.source, &self.latest).map(|()| (None, self.latest.clone()))
+    }
+
+    /// The last second in which an AOF is known to have been in use.
+    fn last_second(&self) -> Option<i64> {
+        let last = self.latest.last_time.max(self.latest.base_time).max(self.source.complete_at);
+        last.filter(|_| self.source.kind == Kind::Aof)
+    }
+
+    fn check_reach(&self, second: i64) -> Result<(), String> {
+        let Some(last) = self.last_second().filter(|last| *last <= second) else { return Ok(()) };
+        let end = format!("It ends at {}, and its server may have had later writes.", moment::text(last));
+        if last < second && !self.leeway.allow_stale {
+            return Err(format!("{} {end} --allow-stale takes its last state.", self.lack_text(second)));
+        }
+        note(&format!("{}: {end}", self.source.name));
+        Ok(())
+    }
+
+    fn lack_text(&self, second: i64) -> String {
+        format!("{} does not have the state of {}.", self.source.name, moment::text(second))
+    }
+
+    /// `latest` is the survey of the latest files for this second.
+    fn at(&self, second: i64, latest: Survey) -> Result<Found, String> {
+        let hint =
+            if self.source.kind == Kind::Aof { " aof-history-seconds keeps earlier times." } else { "" };
+        let index = self.spans.iter().rposition(|span| span.as_ref().is_some_and(|it| it.contains(&second)));
+        let earlier = self.source.earlier.get(index.ok_or_else(|| self.lack_text(second) + hint)?);
+        let last = self.last_second().filter(|_| earlier.is_none());
+        last.map_or(Ok(()), |_| self.check_reach(second))?;
+        print(&format!("Taking the state of {}.", moment::text(last.unwrap_or(second).min(second))));
+        earlier.map_or(Ok((None, latest)), |it| read_earlier(it, &Goal::Until(second), &self.progress))
+    }
+
+    /// `None` if a write in these seconds makes that state inexact.
+    fn after(&self, seconds: &Span) -> Result<Option<Found>, String> {
+        let latest = Survey::of(&self.source.inputs, &Goal::Until(*seconds.end()), &self.progress)?;
+        let (inputs, survey) = self.at(*seconds.end(), latest)?;
+        let is_exact = survey.state_time.max(survey.base_time) < Some(*seconds.start());
+        Ok((is_exact || self.leeway.allow_inexact).then_some((inputs, survey)))
+    }
+
+    /// The survey has no cut if there is no such command. Files that cannot be read end the search, since it may be in them.
+    fn find_command(&self, goal: &Goal) -> Result<Found, String> {
+        let earlier = self.source.earlier.iter().rev().take_while(|_| self.latest.cut.is_none());
+        let mut found = earlier.map(|it| read_earlier(it, goal, &self.progress));
+        let found = found.find(|it| !it.as_ref().is_ok_and(|(_, survey)| survey.cut.is_none()));
+        found.unwrap_or_else(|| Ok((None, self.latest.clone())))
+    }
 }
 
 fn check_end(source: &Source, latest: &Survey) -> Result<(), String> {
@@ -115,44 +227,30 @@ fn span_text(span: &Span, latest: &Survey) -> String {
     format!("from {} to {end}", moment::text(*span.start()))
 }
 
-type Found = (Vec<Input>, Survey);
-
-/// The earlier files that have this second. `None` if the latest have it.
-fn find_time(
-    source: &Source,
-    spans: &[Option<Span>],
-    second: i64,
-    goal: &Goal,
-    progress: &Progress,
-) -> Result<Option<Found>, String> {
-    let Some(index) = spans.iter().rposition(|span| span.as_ref().is_some_and(|it| it.contains(&second)))
-    else {
-        let hint = if source.kind == Kind::Aof { " aof-history-seconds keeps earlier times." } else { "" };
-        return Err(format!("{} does not have the state of {}.{hint}", source.name, moment::text(second)));
+fn no_command_text(all: &[Timeline], words: &[Vec<u8>]) -> String {
+    let lines = all.iter().map(|it| format!("{} has no command {}.", it.source.name, command_text(words)));
+    let hint = match all.iter().any(|it| it.source.kind == Kind::Aof) {
+        true => " Either none was run, or a rewrite has dropped it. aof-history-seconds keeps such commands.",
+        false => "",
     };
-    source.earlier.get(index).map(|earlier| read_earlier(earlier, goal, progress)).transpose()
+    Vec::from_iter(lines).join("\n") + hint
 }
 
-/// Files that cannot be read end the search, because the command may be in them.
-fn find_command(
-    source: &Source,
-    words: &[Vec<u8>],
-    goal: &Goal,
-    progress: &Progress,
-) -> Result<Found, String> {
-    for earlier in source.earlier.iter().rev() {
-        let (inputs, survey) = read_earlier(earlier, goal, progress)?;
-        if survey.cut.is_some() {
-            return Ok((inputs, survey));
-        }
-    }
-    let hint = match source.kind {
-        Kind::Aof => {
-            " Either none was run, or a rewrite has dropped it. aof-history-seconds keeps such commands."
-        }
-        _ => "",
-    };
-    Err(format!("{} has no command {}.{hint}", source.name, command_text(words)))
+fn unclear_text(all: &[Timeline], surveys: &[&Survey], words: &[Vec<u8>]) -> String {
+    let lines = all.iter().zip(surveys).map(|(it, survey)| {
+        format!(
+            "  {}: {}{}",
+            it.source.name,
+            counted(survey.matches, "time"),
+            time_text(", last at", survey.cut)
+        )
+    });
+    format!(
+        "The shards have no clear common moment before the last {}. They have run it:\n{}\nName an earlier second with \
+         --until. --allow-inexact accepts slightly different moments.",
+        command_text(words),
+        Vec::from_iter(lines).join("\n")
+    )
 }
 
 fn read_earlier(earlier: &Earlier, goal: &Goal, progress: &Progress) -> Result<Found, String> {
@@ -161,7 +259,7 @@ fn read_earlier(earlier: &Earlier, goal: &Goal, progress: &Progress) -> Result<F
     // Files that the AOF has left after an error of the disk may end within a write.
     match (survey.torn, inputs.last()) {
         (Some(torn), Some(last)) if earlier.is_continued => Err(last.damaged(format!("it {torn}"))),
-        _ => Ok((inputs, survey)),
+        _ => Ok((Some(inputs), survey)),
     }
 }
 
@@ -169,19 +267,16 @@ fn command_text(words: &[Vec<u8>]) -> String {
     printable(&words.join(&b' '))
 }
 
-fn print_goal(goal: &Goal, survey: &Survey) {
-    match goal {
-        Goal::End => {}
-        Goal::Until(second) => print(&format!("Taking the state of {}.", moment::text(*second))),
-        Goal::BeforeLast(words) => {
-            let time = time_text(", at", survey.cut);
-            print(&format!("Taking the state before the last {}{time}.", command_text(words)));
-            if survey.matches > 1 {
-                let (count, time) = (survey.matches - 1, time_text(", the latest at", survey.earlier_match));
-                let hint = if time.is_empty() { "" } else { " --until restores an earlier state." };
-                print(&format!("{count} more came before it{time}.{hint}"));
-            }
-        }
+fn print_command(words: &[Vec<u8>], survey: &Survey) {
+    print(&format!(
+        "Taking the state before the last {}{}.",
+        command_text(words),
+        time_text(", at", survey.cut)
+    ));
+    if survey.matches > 1 {
+        let (count, time) = (survey.matches - 1, time_text(", the latest at", survey.earlier_match));
+        let hint = if time.is_empty() { "" } else { " --until restores an earlier state." };
+        print(&format!("{count} more came before it{time}.{hint}"));
     }
 }
 

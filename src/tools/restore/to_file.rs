@@ -7,20 +7,42 @@ use std::io::{self, Write};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use seawall_data::dump::VERSION_MIN;
+use seawall_data::dump::{VERSION_7_4, VERSION_MIN, VERSION_VALKEY_9, Version};
 use seawall_data::persistence::rdb::{Options, Saver, Used};
 use seawall_engine::REDIS_VERSION;
 
 use super::contents::Contents;
 use super::data::{Data, Entry};
-use crate::backup::directory::NewDirectory;
+use crate::replies::printable;
+use crate::storage::directory::NewDirectory;
 
 /// The size of one write.
 const CHUNK_BYTES: usize = 1 << 20;
 
-pub fn write(path: &Path, all: &[Data], contents: &Contents) -> Result<(), String> {
+/// Redis and Valkey store the TTLs of hash fields in different forms. Seawall reads both.
+#[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
+pub enum Dialect {
+    Redis,
+    Valkey,
+}
+
+/// Without such TTLs, one file serves all servers.
+fn readers(wanted: Option<Dialect>, all: &[Data], contents: &Contents) -> Result<Version, String> {
+    let is_from_valkey = || all.iter().flat_map(|it| &it.inputs).any(|it| it.head.starts_with(b"VALKEY"));
+    match (&contents.version, wanted) {
+        ((VERSION_7_4, _), Some(Dialect::Valkey)) => Ok(VERSION_VALKEY_9),
+        ((VERSION_7_4, _), None) if is_from_valkey() => Ok(VERSION_VALKEY_9),
+        ((version, key), Some(Dialect::Valkey)) if *version > VERSION_7_4 => {
+            Err(format!("Valkey has no form for the key '{}'. Nothing was changed.", printable(key)))
+        }
+        _ => Ok(VERSION_MIN),
+    }
+}
+
+pub fn write(path: &Path, dialect: Option<Dialect>, all: &[Data], contents: &Contents) -> Result<(), String> {
+    let readers = readers(dialect, all, contents)?;
     let directory = NewDirectory::create(path)?;
-    let mut output = Output::begin(directory.file("dump.rdb")?, contents);
+    let mut output = Output::begin(directory.file("dump.rdb")?, readers, contents);
     contents
         .read(all, "Writing", &mut |entry| output.add(&entry, contents).map_err(|e| directory.failure(e)))?;
     output.end().map_err(|e| directory.failure(e))?;
@@ -34,9 +56,8 @@ struct Output {
 
 impl Output {
     /// Redis 7.0 can read the file, unless a value needs a later version.
-    fn begin(file: File, contents: &Contents) -> Output {
-        let mut saver =
-            Saver::new(Options { compress: true, checksum: true, readers: VERSION_MIN, header: None });
+    fn begin(file: File, readers: Version, contents: &Contents) -> Output {
+        let mut saver = Saver::new(Options { compress: true, checksum: true, readers, header: None });
         saver.aux("redis-ver", REDIS_VERSION.as_bytes());
         saver.aux("ctime", (contents.now_ms / 1000).to_string().as_bytes());
         contents.libraries.values().for_each(|code| saver.library(code));

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::fmt::Display;
+use std::io;
 
 use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
 use seawall_base::protocol::client::{Value, encode};
@@ -9,18 +10,37 @@ use seawall_data::dump::{
     self, VERSION_7_4, VERSION_8_6, VERSION_8_8, VERSION_MIN, VERSION_VALKEY_9, Version,
 };
 
-use super::confirming;
+use super::confirming::{self, Written};
 use super::contents::Contents;
 use super::data::{Data, Entry};
-use crate::backup::{choice, snapshot};
+use crate::backup::failover::Obstacle;
+use crate::backup::{choice, history, snapshot};
 use crate::connection::{Connection, Login};
 use crate::deployment::{Deployment, Kind, Node, Shard};
 use crate::replies::{Fields, printable};
 
-pub const PARTLY: &str = "The target may have a part of the data. Empty it before the next attempt.";
+/// What becomes of a key or a library that the target has already.
+#[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
+pub enum Existing {
+    Keep,
+    Replace,
+}
 
 /// Requests are sent when they have this size. The replies to the last such batch are read after that.
 const BATCH_BYTES: usize = 128 << 10;
+
+/// The errors of a server that is being replaced, or cannot write for the moment.
+const TRANSIENT: [&str; 9] = [
+    "CLUSTERDOWN",
+    "LOADING",
+    "MASTERDOWN",
+    "MISCONF",
+    "MOVED",
+    "NOREPLICAS",
+    "READONLY",
+    "TRYAGAIN",
+    "UNBLOCKED",
+];
 
 /// The types of modules, each with a command that only a server with that type has. The names of modules would not do:
 /// Redis and Valkey both have `bf`, with different types.
@@ -36,7 +56,7 @@ const MODULE_TYPES: [(&str, &str); 9] = [
     ("vectorset", "VADD"),
 ];
 
-/// The primaries of a deployment without keys.
+/// The primaries of a deployment.
 pub struct Servers {
     primaries: Vec<Primary>,
     /// The index of the primary for each slot. Empty outside a cluster.
@@ -44,33 +64,47 @@ pub struct Servers {
 }
 
 impl Servers {
-    /// Fails unless every slot has a primary that answers and has no keys.
-    pub fn connect(found: &Deployment, login: &Login) -> Result<Servers, String> {
+    /// Fails unless every slot has a primary that answers. Without `existing`, none may have keys.
+    pub fn connect(found: &Deployment, login: &Login, existing: Option<Existing>) -> Result<Servers, String> {
         let shards = choice::shards(found)?;
         let owners = if found.kind == Kind::Cluster { owners(&shards)? } else { Vec::new() };
-        let open = |shard: &&Shard| match choice::primary_of(found, shard) {
-            Some(node) => Primary::open(node, login),
-            None => {
-                Err(format!("The target has a shard without a primary.{}", choice::failures(found, shard)))
-            }
-        };
-        Ok(Servers { primaries: shards.iter().map(open).collect::<Result<_, _>>()?, owners })
+        let primaries =
+            choice::primaries(found)?.into_iter().map(|node| Primary::open(node, login, existing));
+        Ok(Servers { primaries: primaries.collect::<Result<_, _>>()?, owners })
     }
 
-    /// Sends the libraries and the keys, after it has checked that all servers can take them.
-    pub fn fill(mut self, all: &[Data], contents: &Contents) -> Result<(), String> {
-        let checked = self.primaries.iter_mut().try_for_each(|primary| primary.check(contents));
-        checked.map_err(|why| format!("{why}\nNothing was changed."))?;
-        self.send(all, contents).map_err(|why| format!("{why}\n{PARTLY}"))
+    /// Checks that all servers can take the keys.
+    pub fn check(&mut self, contents: &Contents) -> Result<(), String> {
+        self.primaries.iter_mut().try_for_each(|primary| primary.check(contents))
     }
 
-    fn send(&mut self, all: &[Data], contents: &Contents) -> Result<(), String> {
+    /// Sends the libraries and the keys, and waits for replicas and disks.
+    pub fn fill(mut self, all: &[Data], contents: &Contents) -> Result<Vec<Written>, Obstacle> {
+        self.send(all, contents).map_err(|why| match self.primaries.iter().any(|it| it.is_unavailable) {
+            true => Obstacle::Transient(why),
+            false => Obstacle::Final(why),
+        })
+    }
+
+    fn send(&mut self, all: &[Data], contents: &Contents) -> Result<Vec<Written>, String> {
         self.primaries.iter_mut().try_for_each(Primary::load_libraries)?;
         contents.read(all, "Sending", &mut |entry| {
             let owner = self.owners.get(usize::from(hash_slot(entry.key))).copied().unwrap_or(0);
             self.primaries[owner].restore(&entry)
         })?;
-        self.primaries.iter_mut().try_for_each(Primary::end)
+        self.primaries.iter_mut().try_for_each(Primary::finish_requests)?;
+        self.primaries.iter_mut().map(|primary| primary.end(all)).collect()
+    }
+}
+
+pub fn check_empty(address: &str, info: &Fields, existing: Option<Existing>) -> Result<(), String> {
+    match history::databases(info).next().filter(|_| existing.is_none()) {
+        Some((db, keys)) => Err(format!(
+            "{address} is not empty: db{db} has keys={keys}. Nothing was changed.\nTo restore into it, add --existing keep \
+             or --existing replace."
+        )),
+        None if info.is("loading", "1") => Err(format!("{address}: it is loading data.")),
+        None => Ok(()),
     }
 }
 
@@ -106,6 +140,11 @@ struct Primary {
     /// Its INFO before anything was sent.
     info: Fields,
     writes: Version,
+    existing: Option<Existing>,
+    /// How many keys it had already, and has kept.
+    kept: u64,
+    /// Whether it has failed in a way that a failover or a little time may mend.
+    is_unavailable: bool,
     /// The libraries that it lacks.
     libraries: Vec<Vec<u8>>,
     db: u64,
@@ -116,36 +155,43 @@ struct Primary {
 }
 
 impl Primary {
-    fn open(node: &Node, login: &Login) -> Result<Primary, String> {
+    fn open(node: &Node, login: &Login, existing: Option<Existing>) -> Result<Primary, String> {
         let about = |e| format!("{}: {e}", node.address);
         let mut connection = snapshot::open(node, login).map_err(about)?;
-        let info = Fields::of_lines(&connection.ask_ok(&["INFO"]).map_err(about)?);
+        let info = confirming::full_info(&mut connection).map_err(about)?;
         let (address, (_, writes)) = (node.address.clone(), versions(&info));
         let (libraries, requests, keys) = Default::default();
-        let primary =
-            Primary { address, connection, info, writes, libraries, db: 0, requests, keys, sent: 0 };
-        primary.check_empty().map(|()| primary)
+        let primary = Primary {
+            address,
+            connection,
+            info,
+            writes,
+            existing,
+            kept: 0,
+            is_unavailable: false,
+            libraries,
+            db: 0,
+            requests,
+            keys,
+            sent: 0,
+        };
+        check_empty(&node.address, &primary.info, existing).map(|()| primary)
     }
 
     fn about(&self, why: impl Display) -> String {
         format!("{}: {why}", self.address)
     }
 
-    fn ask<A: AsRef<[u8]>>(&mut self, words: &[A]) -> Result<Value, String> {
-        self.connection.ask_ok(words).map_err(|e| self.about(e))
+    /// An error of the kind `Other` is a reply, and any other is one of the connection.
+    fn failure(&mut self, lead: &str, error: &io::Error) -> String {
+        let why = error.to_string();
+        self.is_unavailable =
+            error.kind() != io::ErrorKind::Other || TRANSIENT.iter().any(|it| why.starts_with(it));
+        self.about(format!("{lead}{why}"))
     }
 
-    fn check_empty(&self) -> Result<(), String> {
-        let is_database =
-            |name: &str| name.strip_prefix("db").is_some_and(|number| number.parse::<u32>().is_ok());
-        match self.info.0.iter().find(|(name, keys)| is_database(name) && !keys.starts_with("keys=0,")) {
-            Some((name, keys)) => {
-                let keys = keys.split(',').next().unwrap_or_default();
-                Err(format!("{} is not empty: {name} has {keys}. Nothing was changed.", self.address))
-            }
-            None if self.info.is("loading", "1") => Err(self.about("it is loading data.")),
-            None => Ok(()),
-        }
+    fn ask<A: AsRef<[u8]>>(&mut self, words: &[A]) -> Result<Value, String> {
+        self.connection.ask_ok(words).map_err(|e| self.failure("", &e))
     }
 
     fn check(&mut self, contents: &Contents) -> Result<(), String> {
@@ -186,8 +232,15 @@ impl Primary {
             if missing.is_empty() { Value::Null } else { self.ask(&["FUNCTION", "LIST", "WITHCODE"])? };
         for library in listed.as_values().unwrap_or_default() {
             let name = field(library, "library_name");
-            if missing.remove(name).is_some_and(|code| code != field(library, "library_code")) {
-                return Err(self.about(format!("it has another library with the name {}.", printable(name))));
+            let differs = missing.get(name).is_some_and(|code| code != field(library, "library_code"));
+            match self.existing {
+                None if differs => {
+                    return Err(
+                        self.about(format!("it has another library with the name {}.", printable(name)))
+                    );
+                }
+                Some(Existing::Replace) if differs => {}
+                _ => _ = missing.remove(name),
             }
         }
         Ok(missing.into_values().collect())
@@ -195,7 +248,7 @@ impl Primary {
 
     fn load_libraries(&mut self) -> Result<(), String> {
         let all = std::mem::take(&mut self.libraries);
-        all.iter().try_for_each(|code| self.ask(&[&b"FUNCTION"[..], b"LOAD", code]).map(drop))
+        all.iter().try_for_each(|code| self.ask(&[&b"FUNCTION"[..], b"LOAD", b"REPLACE", code]).map(drop))
     }
 
     fn restore(&mut self, entry: &Entry<'_>) -> Result<(), String> {
@@ -205,10 +258,11 @@ impl Primary {
             self.ask(&["SELECT", &entry.db.to_string()])?;
         }
         let (payload, expiry) =
-            (dump::payload(entry.value, self.writes, false), entry.expiry_ms.unwrap_or(0));
+            (dump::payload(entry.value, self.writes, false), entry.expiry_ms.unwrap_or(0).to_string());
+        let words = [&b"RESTORE"[..], entry.key, expiry.as_bytes(), &payload, b"ABSTTL", b"REPLACE"];
         encode(
             &mut self.requests,
-            &[&b"RESTORE"[..], entry.key, expiry.to_string().as_bytes(), &payload, b"ABSTTL"],
+            if self.existing == Some(Existing::Replace) { &words } else { &words[..5] },
         );
         self.keys.push_back(entry.key.to_vec());
         if self.requests.len() < BATCH_BYTES { Ok(()) } else { self.send_batch() }
@@ -228,11 +282,17 @@ impl Primary {
     fn read_reply(&mut self) -> Result<(), String> {
         let key = self.keys.pop_front().unwrap_or_default();
         let why = match self.connection.receive() {
-            Ok(Value::Error(text)) => printable(&text),
+            Ok(Value::Error(text))
+                if self.existing == Some(Existing::Keep) && text.starts_with(b"BUSYKEY") =>
+            {
+                self.kept += 1;
+                return Ok(());
+            }
+            Ok(Value::Error(text)) => io::Error::other(printable(&text)),
             Ok(_) => return Ok(()),
-            Err(e) => e.to_string(),
+            Err(e) => e,
         };
-        Err(self.about(format!("RESTORE of the key '{}' has failed: {why}", printable(&key))))
+        Err(self.failure(&format!("RESTORE of the key '{}' has failed: ", printable(&key)), &why))
     }
 
     fn finish_requests(&mut self) -> Result<(), String> {
@@ -240,15 +300,13 @@ impl Primary {
         (0..std::mem::take(&mut self.sent)).try_for_each(|_| self.read_reply())
     }
 
-    /// A server with `maxmemory` may accept all keys, and drop some.
-    fn end(&mut self) -> Result<(), String> {
-        self.finish_requests()?;
-        let after = Fields::of_lines(&self.ask(&["INFO", "stats"])?);
-        let evicted = |info: &Fields| info.number::<u64>("evicted_keys").unwrap_or(0);
-        match evicted(&after).saturating_sub(evicted(&self.info)) {
-            0 => confirming::wait_for_copies(&mut self.connection, &self.address).map_err(|e| self.about(e)),
-            count => Err(self.about(format!("it has evicted {count} keys. Raise its maxmemory."))),
-        }
+    fn end(&mut self, all: &[Data]) -> Result<Written, String> {
+        let info = confirming::make_durable(&mut self.connection, &self.address, &self.info, all);
+        Ok(Written {
+            info: info.map_err(|e| self.failure("", &e))?,
+            address: self.address.clone(),
+            kept: self.kept,
+        })
     }
 }
 

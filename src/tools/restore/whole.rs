@@ -4,19 +4,37 @@
 
 use std::path::{Path, PathBuf};
 
+use seawall_base::hash_slot::SLOT_COUNT;
 use seawall_base::protocol::client::Value;
 use serde::Deserialize;
 
-use super::source::read_text;
-use crate::backup::terminal::shown;
+use super::input::read_text;
+use crate::backup::description::{self, Description, ShardFile};
 use crate::deployment::{Slots, missing_slots, parse_cluster_nodes, slots_text};
+use crate::storage::terminal::shown;
 
 const LIST: &str = "nodes.json";
 
-/// The slots of one source, and those of each shard of its cluster.
-struct Share {
-    own: Slots,
-    all: Vec<Slots>,
+/// A gap between the keys' slots that is less likely than this is a missing shard. It is this low since
+/// the CRCs of numbered keys are not independent.
+const CHANCE_MIN: f64 = 1e-40;
+
+/// What a source tells of its cluster.
+#[derive(Clone)]
+pub struct Share {
+    slots: Slots,
+    /// The IDs of the cluster's nodes. May be empty.
+    nodes: Vec<String>,
+}
+
+impl Share {
+    pub fn of_backup(shard: &ShardFile) -> Option<Share> {
+        Some(Share { slots: ranges(shard.slots.as_ref()?), nodes: Vec::new() })
+    }
+}
+
+fn ranges(pairs: &[[u16; 2]]) -> Slots {
+    pairs.iter().map(|[first, last]| *first..=*last.min(&(SLOT_COUNT - 1))).collect()
 }
 
 /// A node in nodes.json.
@@ -29,12 +47,10 @@ struct Listed {
 }
 
 impl Listed {
-    fn file(&self) -> String {
-        format!("redis-node-{}-{}-{}.rdb", self.host, self.port, self.name)
-    }
-
-    fn slots(&self) -> Slots {
-        self.slots.iter().map(|[first, last]| *first..=*last.min(&16383)).collect()
+    fn file(&self, directory: &Path) -> PathBuf {
+        let by =
+            |program| directory.join(format!("{program}-node-{}-{}-{}.rdb", self.host, self.port, self.name));
+        Some(by("valkey")).filter(|it| it.exists()).unwrap_or_else(|| by("redis"))
     }
 }
 
@@ -44,51 +60,76 @@ fn listed_in(directory: &Path) -> Result<Vec<Listed>, String> {
     if !path.is_file() {
         return Ok(Vec::new());
     }
-    let all = serde_json::from_slice::<Vec<Listed>>(&read_text(&path)?)
-        .map_err(|e| format!("{}: {e}.", shown(&path)))?;
+    let text = read_text(&path)?;
+    let all =
+        serde_json::from_slice::<Vec<Listed>>(text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text))
+            .map_err(|e| format!("{}: {e}.", shown(&path)))?;
     Ok(all.into_iter().filter(|node| !node.slots.is_empty()).collect())
 }
 
-/// The paths, with the files of each directory that redis-cli has written in its place.
-pub fn expanded(paths: &[PathBuf]) -> Result<Vec<PathBuf>, String> {
-    let expand = |path: &PathBuf| {
-        let files: Vec<PathBuf> = listed_in(path)?.iter().map(|node| path.join(node.file())).collect();
-        Ok(if files.is_empty() { vec![path.clone()] } else { files })
-    };
-    paths.iter().map(expand).collect::<Result<Vec<_>, String>>().map(|all| all.concat())
+/// The files of a directory that redis-cli has written, or else the path itself.
+pub fn expanded(path: &Path) -> Result<Vec<PathBuf>, String> {
+    let directory = path.parent().filter(|_| path.ends_with(LIST)).unwrap_or(path);
+    let files: Vec<PathBuf> = listed_in(directory)?.iter().map(|node| node.file(directory)).collect();
+    Ok(if files.is_empty() { vec![path.to_owned()] } else { files })
 }
 
-fn share_of(path: &Path) -> Option<Share> {
-    let path = path.canonicalize().ok()?;
-    let directory = if path.is_dir() { &path } else { path.parent()? };
-    let home = if directory.ends_with("appendonlydir") { directory.parent()? } else { directory };
-    share_by_list(&path, directory).or_else(|| share_by_nodes_conf(home))
+/// By the files beside an RDB file or an AOF.
+pub fn share_of(file: &Path) -> Option<Share> {
+    let file = file.canonicalize().ok()?;
+    let directory = file.parent()?;
+    let home =
+        if file.extension().is_some_and(|it| it == "manifest") { directory.parent()? } else { directory };
+    share_by_list(&file, directory).or_else(|| share_by_description(&file)).or_else(|| share_in_home(home))
 }
 
 fn share_by_list(file: &Path, directory: &Path) -> Option<Share> {
     let all = listed_in(directory).ok()?;
-    let own = all.iter().find(|node| file.ends_with(node.file()))?.slots();
-    Some(Share { own, all: all.iter().map(Listed::slots).collect() })
+    let slots = ranges(&all.iter().find(|node| file == node.file(directory))?.slots);
+    Some(Share { slots, nodes: all.into_iter().map(|node| node.name).collect() })
 }
 
-fn share_by_nodes_conf(home: &Path) -> Option<Share> {
-    let lines = parse_cluster_nodes(&Value::Bulk(read_text(&home.join("nodes.conf")).ok()?), "");
+fn share_by_description(file: &Path) -> Option<Share> {
+    let found = Description::parse(&read_text(&file.with_file_name(description::NAME)).ok()?).ok()?;
+    Share::of_backup(found.shards.iter().find(|shard| file.ends_with(&shard.file))?)
+}
+
+/// `cluster-config-file` may have any name. If several nodes share a directory, it is not known which one is meant.
+fn share_in_home(home: &Path) -> Option<Share> {
+    let paths = home.read_dir().ok()?.flatten().map(|entry| entry.path());
+    let is_conf = |path: &PathBuf| path.extension().is_some_and(|it| it == "conf");
+    let mut all = paths.filter(is_conf).filter_map(|path| share_by_nodes_conf(&path));
+    all.next().filter(|_| all.next().is_none())
+}
+
+fn share_by_nodes_conf(path: &Path) -> Option<Share> {
+    let lines = parse_cluster_nodes(&Value::Bulk(read_text(path).ok()?), "");
     let myself = lines.iter().find(|line| line.has("myself"))?;
     let head = lines.iter().find(|line| Some(&line.id) == myself.primary.as_ref()).unwrap_or(myself);
-    Some(Share { own: head.slots.clone(), all: lines.iter().map(|line| line.slots.clone()).collect() })
+    Some(Share { slots: head.slots.clone(), nodes: lines.iter().map(|line| line.id.clone()).collect() })
 }
 
-/// A source that does not tell its slots may have any.
-pub fn check(paths: &[PathBuf]) -> Result<(), String> {
-    let Some(shares) = paths.iter().map(|path| share_of(path)).collect::<Option<Vec<Share>>>() else {
-        return Ok(());
-    };
-    let unowned = missing_slots(shares.iter().flat_map(|share| &share.all));
-    match &missing_slots(shares.iter().map(|share| &share.own).chain([&unowned]))[..] {
-        [] => Ok(()),
-        missing => Err(format!(
-            "The sources are a part of a cluster, and lack the slots {}. Name one for each shard, or add --allow-partial.",
-            slots_text(missing)
-        )),
+/// Why the sources are not all of one cluster. `used` has the slots that their keys are in, in order. Pure.
+pub fn lack(shares: &[Option<Share>], used: &[u16]) -> Option<String> {
+    let known: Vec<&Share> = shares.iter().flatten().collect();
+    let named: Vec<&Vec<String>> = known.iter().map(|it| &it.nodes).filter(|it| !it.is_empty()).collect();
+    let missing = slots_text(&missing_slots(known.iter().map(|it| &it.slots)));
+    if named.windows(2).any(|two| !two[0].iter().any(|id| two[1].contains(id))) {
+        Some("The sources are from different clusters.".into())
+    } else if known.len() == shares.len() {
+        (!missing.is_empty())
+            .then(|| format!("The sources are a part of a cluster, and lack the slots {missing}."))
+    } else {
+        unlikely_gap(used)
+            .map(|it| format!("The sources seem to be a part of a cluster: no key is in the slots {it}."))
     }
+}
+
+/// Hashes spread evenly, also with hash tags if each slot counts once.
+fn unlikely_gap(used: &[u16]) -> Option<String> {
+    let gap = missing_slots([&used.iter().map(|slot| *slot..=*slot).collect()])
+        .into_iter()
+        .max_by_key(|it| it.len())?;
+    let (count, share) = (used.len() as f64, gap.len() as f64 / f64::from(SLOT_COUNT));
+    ((count + 1.0) * (1.0 - share).powf(count) < CHANCE_MIN).then(|| slots_text(&[gap]))
 }

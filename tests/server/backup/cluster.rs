@@ -96,7 +96,7 @@ fn check_keys_outside_the_slots_of_their_shard(test_dir: &TestDir) {
     let unowned = description.split_whitespace().collect::<String>().replace("[[0,5461]]", "[]");
     let check = |text: &str| {
         std::fs::write(test_dir.0.join("backup/edited.json"), text).unwrap();
-        succeed(test_dir, &["restore", "backup/edited.json"])
+        succeed(test_dir, &["restore", "backup/edited.json", "--allow-partial"])
     };
     assert!(check(&unowned).contains(&format!("Checked: {} keys", KEYS + 6)));
     let count = (0..KEYS).filter(|it| owner(&format!("key:{it}"), 3) == 0).count() + 2;

@@ -1,7 +1,8 @@
 //! Restoring an earlier state from the directory of a running server.
 
-use super::{address, digest, refuse, restored, succeed};
-use crate::process::{Client, OURS, Server, TestDir};
+use super::cluster::{cluster, fill};
+use super::{Running, address, command, digest, home_of, refuse, restored, succeed};
+use crate::process::{Client, OURS, Server, TestDir, copy_folder};
 use crate::sample;
 
 /// With `everysec`, a write could still wait for a sync when the tool reads the AOF.
@@ -22,7 +23,7 @@ fn start(test_dir: &TestDir, history_seconds: &str) -> Server {
     )
 }
 
-fn rewrite(server: &Server) {
+pub fn rewrite(server: &Server) {
     let before = server.client().info("aof_rewrites");
     server.client().run(&["BGREWRITEAOF"]);
     server.wait_until("the rewrite ends", |it| {
@@ -31,7 +32,7 @@ fn rewrite(server: &Server) {
 }
 
 /// Returns the present second after it has ended.
-fn end_second(server: &Server) -> String {
+pub fn end_second(server: &Server) -> String {
     let second =
         |client: &mut Client| client.ask(&["TIME"]).as_values().unwrap()[0].as_bytes().unwrap().to_vec();
     let now = second(&mut server.client());
@@ -103,4 +104,91 @@ fn without_history_a_rewrite_takes_the_command_away() {
     rewrite(&server);
     server.kill();
     refuse(&test_dir, &["restore", ".", "--to", "new", "--before-last", "DEL"], "aof-history-seconds");
+}
+
+#[test]
+fn an_aof_reaches_as_far_as_its_server_has_used_it() {
+    let (test_dir, copies) = (TestDir::new("reach"), TestDir::new("copies"));
+    let server = start(&test_dir, "3600");
+    let later_second = || [(); 2].map(|()| end_second(&server))[1].clone();
+    server.client().run(&["SET a 1"]);
+    copy_folder(&test_dir.0, &copies.0.join("early"));
+    server.client().run(&["SET b 2"]);
+    let (idle, file) = (later_second(), "appendonlydir/appendonly.aof.time");
+    assert!(succeed(&test_dir, &["restore", ".", "--until", &idle]).contains("2 keys"));
+    refuse(&copies, &["restore", "early", "--until", &idle], "may have had later writes");
+    // As in a copy that has taken long.
+    std::fs::copy(test_dir.0.join(file), copies.0.join("early").join(file)).unwrap();
+    refuse(&copies, &["restore", "early", "--until", &idle], "may have had later writes");
+    assert!(succeed(&copies, &["restore", "early", "--until", &idle, "--allow-stale"]).contains("1 key."));
+    server.client().run(&["CONFIG SET appendonly no", "SET c 3"]);
+    refuse(&test_dir, &["restore", ".", "--until", &later_second()], "may have had later writes");
+    assert!(succeed(&test_dir, &["restore", ".", "--until", &idle]).contains("2 keys"));
+}
+
+#[test]
+fn all_shards_go_back_to_one_moment() {
+    let (test_dir, nodes) = (TestDir::new("moment"), cluster(3));
+    for node in &nodes {
+        node.client().run(&["CONFIG SET aof-history-seconds 3600 appendfsync always appendonly yes"]);
+        node.wait_until("the AOF is on", |it| {
+            it.info("aof_rewrite_scheduled") + &it.info("aof_rewrite_in_progress") == "00"
+        });
+        node.client().run(&["FLUSHALL"]);
+    }
+    fill(&nodes);
+    // `{b}` is in the first shard, and `{a}` in the last.
+    for (shard, line) in [(0, "SET {b} 1"), (0, "DEL {b}"), (0, "FLUSHALL"), (2, "SET {a} 1")] {
+        end_second(&nodes[0]);
+        nodes[shard].client().run(&[line]);
+    }
+    let [a, b, c] = [0, 1, 2].map(|it| home_of(&nodes[it]));
+    for (command, keys) in [("FLUSHALL", "600 keys"), ("DEL {b}", "601 keys")] {
+        Running::start(&test_dir, &["restore", &a, &b, &c, "--before-last", command]).ends(true, keys);
+    }
+}
+
+/// Writes an AOF with one command for each of these times.
+fn write_aof(test_dir: &TestDir, name: &str, lines: &[(i64, &str)]) {
+    let mut aof = Vec::new();
+    for (second, line) in lines {
+        aof.extend(format!("#TS:{second}\r\n").bytes());
+        seawall::protocol::client::encode(&mut aof, &Vec::from_iter(line.split(' ')));
+    }
+    std::fs::write(test_dir.0.join(name), aof).unwrap();
+}
+
+#[test]
+fn a_write_of_another_shard_in_the_same_second_makes_the_moment_unclear() {
+    let test_dir = TestDir::new("unclear");
+    write_aof(&test_dir, "a.aof", &[(10, "SET a 1"), (20, "FLUSHALL")]);
+    write_aof(&test_dir, "b.aof", &[(10, "SET b 1"), (20, "SET c 1"), (21, "SET d 1")]);
+    let words = ["restore", "a.aof", "b.aof", "--before-last", "FLUSHALL", "--allow-inexact"];
+    refuse(&test_dir, &words[..5], "no clear common moment");
+    assert!(succeed(&test_dir, &words).contains("3 keys"));
+}
+
+/// Restores a time from an AOF that has two keys only at 2025-12-29 05:00:00 UTC.
+fn restore_in_zone(zone: &str, time: &str, succeeds: bool, words: &str) {
+    let (test_dir, second) = (TestDir::new("zone"), 1_766_984_400);
+    write_aof(&test_dir, "a.aof", &[(1, "SET a 1"), (second, "SET b 1"), (second + 1, "SET c 1")]);
+    Running::of(command(&test_dir.0, &["restore", "a.aof", "--until", time]).env("TZ", zone))
+        .ends(succeeds, words);
+}
+
+#[test]
+fn a_zone_that_is_not_found_is_refused_where_it_matters() {
+    for zone in ["CEST", "PST", "America/NewYork", "Europe", "+01:00"] {
+        restore_in_zone(zone, "2025-12-29 05:00", false, "is not found");
+        restore_in_zone(zone, "2025-12-29 05:00Z", true, "2 keys");
+    }
+}
+
+#[test]
+fn times_are_taken_as_logs_and_people_write_them() {
+    for time in
+        ["Mon Dec 29 06:00:00 CET 2025", "20251229T050000Z", "12/29/2025 06:00:00,123", "29.12.25 6am"]
+    {
+        restore_in_zone("CET-1CEST,M3.5.0,M10.5.0/3", time, true, "2 keys");
+    }
 }

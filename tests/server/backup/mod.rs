@@ -2,13 +2,19 @@
 
 pub mod cluster;
 mod command;
+mod failovers;
 mod history;
+mod parts;
+mod pipes;
 mod refusals;
+mod s3;
+mod sources;
 mod whole;
 
 use std::collections::BTreeMap;
+use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Child, Command, Output, Stdio};
 
 use seawall::protocol::client::Value;
 
@@ -17,11 +23,67 @@ use crate::process::{Client, OURS, Server, TestDir};
 /// A server that gives a snapshot at once.
 pub const PROMPT: [&str; 4] = ["--repl-diskless-sync-delay", "0", "--save", ""];
 
-/// Runs a tool in a directory. Returns whether it has succeeded, and all that it has printed.
-fn tool(directory: &Path, words: &[&str]) -> (bool, String) {
-    let mut command = Command::new(OURS);
-    let output = command.args(words).current_dir(directory).env_remove("REDISCLI_AUTH").output().unwrap();
+fn command(directory: &Path, words: &[&str]) -> Command {
+    let mut command = Command::new(std::env::var("SEAWALL_TEST_PROGRAM").unwrap_or(OURS.into()));
+    command.args(words).current_dir(directory).env_remove("REDISCLI_AUTH");
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+}
+
+/// Whether a tool has succeeded, and all that it has printed.
+fn outcome(output: Output) -> (bool, String) {
     (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+}
+
+fn tool(directory: &Path, words: &[&str]) -> (bool, String) {
+    outcome(command(directory, words).output().unwrap())
+}
+
+/// A tool beside which the test goes on.
+pub struct Running(Child);
+
+impl Running {
+    fn of(command: &mut Command) -> Running {
+        Running(command.spawn().unwrap())
+    }
+
+    pub fn start(directory: &TestDir, words: &[&str]) -> Running {
+        Running::of(&mut command(&directory.0, words))
+    }
+
+    /// Reads its notes up to these words.
+    pub fn wait_for(&mut self, words: &str) {
+        let mut notes = Vec::new();
+        while !notes.ends_with(words.as_bytes()) {
+            let count = self.0.stderr.as_mut().unwrap().take(1).read_to_end(&mut notes).unwrap();
+            assert!(count > 0, "it has ended: {}", String::from_utf8_lossy(&notes));
+        }
+    }
+
+    fn signal(&self, name: &str) {
+        assert!(
+            Command::new("sh")
+                .args(["-c", &format!("kill -{name} {}", self.0.id())])
+                .status()
+                .unwrap()
+                .success()
+        );
+    }
+
+    /// Returns the rest of what it prints, which must have these words.
+    pub fn ends(self, succeeds: bool, words: &str) -> String {
+        let (has_succeeded, text) = outcome(self.0.wait_with_output().unwrap());
+        assert!(
+            has_succeeded == succeeds && text.contains(words),
+            "expected {succeeds} and '{words}': {text}"
+        );
+        text
+    }
+}
+
+fn home_of(server: &Server) -> String {
+    let reply = server.client().ask(&["CONFIG", "GET", "dir"]);
+    String::from_utf8_lossy(reply.as_values().unwrap()[1].as_bytes().unwrap()).into_owned()
 }
 
 pub fn succeed(directory: &TestDir, words: &[&str]) -> String {

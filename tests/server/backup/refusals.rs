@@ -8,7 +8,7 @@ use super::{PROMPT, address, back_up_while, digest, files, refuse, succeed};
 use crate::process::{OURS, Server, TestDir};
 
 /// A server with these commands applied, and a directory with its backup in `one`.
-fn backed_up(lines: &[&str]) -> (Server, TestDir) {
+pub fn backed_up(lines: &[&str]) -> (Server, TestDir) {
     let (server, test_dir) = (Server::ours(&PROMPT), TestDir::new("refusals"));
     server.client().run(lines);
     succeed(&test_dir, &["backup", &address(&server), "one"]);
@@ -21,7 +21,7 @@ fn a_target_that_is_not_empty_is_refused() {
     server.client().run(&["FLUSHALL", "SELECT 2", "SET b 1"]);
     let before = digest(&server);
     refuse(&test_dir, &["backup", &address(&server), "one"], "is not empty");
-    refuse(&test_dir, &["backup", &address(&server), "s3://bucket/one"], "local path");
+    refuse(&test_dir, &["backup", &address(&server), "ftp://127.0.0.1/one"], "local path");
     refuse(&test_dir, &["restore", "one", "--to", "-"], "local path");
     refuse(&test_dir, &["restore", "one", "new"], "--to DIR");
     refuse(&test_dir, &["restore", "one", "--to", "."], "is not empty");

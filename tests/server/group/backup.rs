@@ -3,7 +3,7 @@
 use seawall::protocol::client::Value;
 
 use super::Members;
-use crate::backup::{address, begin_backup, restored, succeed};
+use crate::backup::{Running, address, begin_backup, restored, succeed};
 
 #[test]
 fn a_member_is_backed_up_and_a_flushall_is_undone() {
@@ -22,4 +22,21 @@ fn a_member_is_backed_up_and_a_flushall_is_undone() {
     members.server(primary).client().run(&["FLUSHALL"]);
     succeed(&members.directories[primary], &["restore", ".", "--before-last", "FLUSHALL", "--into", &target]);
     assert_eq!(members.server(primary).client().ask(&["INCR", "first"]), Value::Integer(3));
+}
+
+#[test]
+fn without_a_majority_a_backup_waits_or_takes_a_stale_copy() {
+    let mut members = Members::start("group-wait");
+    let (primary, followers) = members.settle();
+    members.wait_for_follower(followers[0], "first");
+    [primary, followers[1]].into_iter().for_each(|it| members.kill(it));
+    let (directory, last) = (&members.directories[followers[0]], address(members.server(followers[0])));
+    assert!(
+        succeed(directory, &["backup", &last, "stale", "--allow-stale"]).contains("may lack writes: 1 key")
+    );
+    let mut backup = Running::start(directory, &["backup", &last, "whole", "--wait", "120"]);
+    backup.wait_for("Waiting");
+    members.timeout_ms = 2000;
+    members.launch(followers[1]);
+    backup.ends(true, "complete: 1 key");
 }

@@ -1,0 +1,142 @@
+//! Makes a snapshot of a replica whose link is down. It refuses SYNC, but its data do not change, so SCAN and DUMP give
+//! those of one moment.
+
+use std::collections::HashSet;
+use std::fs::File;
+use std::hash::{BuildHasher, RandomState};
+use std::io;
+use std::os::unix::fs::FileExt;
+
+use seawall_base::protocol::client::{Value, encode};
+use seawall_data::dump::footer::{self, Checksum};
+use seawall_data::dump::{VERSION_MIN, VERSION_VALKEY_9, Version, Writer};
+use seawall_data::persistence::rdb::HEADER_BYTES;
+
+use super::history::{databases, is_unchanged};
+use super::terminal::Progress;
+use crate::connection::Connection;
+use crate::replies::{Fields, printable};
+
+/// The codes of an RDB file's parts.
+const AUX: u8 = 250;
+const EXPIRY_MS: u8 = 252;
+const DATABASE: u8 = 254;
+const END: u8 = 255;
+const CHUNK_BYTES: usize = 256 << 10;
+
+/// Writes an RDB file. `info` is what the node has just said on this connection.
+pub fn write(connection: &mut Connection, info: &Fields, file: &File, progress: &Progress) -> io::Result<()> {
+    let mut output = Output::begin(file, progress);
+    // Only nodes of a cluster or a group know it.
+    connection.ask(&["READONLY"])?;
+    match connection.ask_ok(&["FUNCTION", "DUMP"]) {
+        Err(e) if e.to_string().starts_with("ERR unknown command") => {}
+        libraries => output.libraries(&libraries?)?,
+    }
+    databases(info).try_for_each(|(db, _)| copy_database(connection, db, &mut output))?;
+    match is_unchanged(info, &Fields::of_lines(&connection.ask_ok(&["INFO"])?)) {
+        true => output.end(),
+        false => Err(io::Error::other("its data have changed while they were read")),
+    }
+}
+
+/// SCAN may repeat a key, which a file must not. Keys are told apart by a hash of 128 bits.
+fn copy_database(connection: &mut Connection, db: u64, output: &mut Output<'_>) -> io::Result<()> {
+    connection.ask_ok(&["SELECT", &db.to_string()])?;
+    output.writer.raw(&[DATABASE]);
+    output.writer.length(db);
+    let (mut seen, hasher, mut cursor) = (HashSet::new(), RandomState::new(), Some(b"0".to_vec()));
+    while let Some(at) = cursor {
+        let reply = connection.ask_ok(&[&b"SCAN"[..], &at, b"COUNT", b"100"])?;
+        let Some([Value::Bulk(next), Value::Array(keys)]) = reply.as_values() else {
+            return Err(unexpected(&reply));
+        };
+        let is_new = |key: &&[u8]| seen.insert([0, 1].map(|half| hasher.hash_one((half, key))));
+        copy_keys(
+            connection,
+            &Vec::from_iter(keys.iter().filter_map(Value::as_bytes).filter(is_new)),
+            output,
+        )?;
+        cursor = (next != b"0").then(|| next.clone());
+    }
+    Ok(())
+}
+
+fn copy_keys(connection: &mut Connection, keys: &[&[u8]], output: &mut Output<'_>) -> io::Result<()> {
+    let mut requests = Vec::new();
+    for key in keys {
+        encode(&mut requests, &[&b"PEXPIRETIME"[..], key]);
+        encode(&mut requests, &[&b"DUMP"[..], key]);
+    }
+    connection.send(&requests)?;
+    keys.iter().try_for_each(|key| match (connection.receive()?, connection.receive()?) {
+        // It has just expired.
+        (_, Value::Null) => Ok(()),
+        (Value::Integer(expiry_ms), payload) => output.entry(key, expiry_ms, &payload),
+        (other, _) => Err(unexpected(&other)),
+    })
+}
+
+fn unexpected(reply: &Value) -> io::Error {
+    io::Error::other(reply.as_error().map_or("it has sent an invalid reply".into(), printable))
+}
+
+/// The header is written last, when the version is known.
+struct Output<'a> {
+    file: &'a File,
+    progress: &'a Progress,
+    writer: Writer,
+    checksum: Checksum,
+    version: Version,
+}
+
+impl<'a> Output<'a> {
+    fn begin(file: &'a File, progress: &'a Progress) -> Output<'a> {
+        let mut writer = Writer::new(vec![AUX], false);
+        writer.text(b"ctime");
+        writer.integer(chrono::Utc::now().timestamp());
+        Output { file, progress, writer, checksum: Checksum::default(), version: VERSION_MIN }
+    }
+
+    fn without_footer<'p>(&mut self, reply: &'p Value) -> io::Result<&'p [u8]> {
+        let payload = reply.as_bytes().unwrap_or_default();
+        let body = footer::open(payload).ok_or_else(|| unexpected(reply))?;
+        self.version = self.version.max(footer::version(payload));
+        Ok(body)
+    }
+
+    fn libraries(&mut self, payload: &Value) -> io::Result<()> {
+        self.without_footer(payload).map(|body| self.writer.raw(body))
+    }
+
+    fn entry(&mut self, key: &[u8], expiry_ms: i64, payload: &Value) -> io::Result<()> {
+        let (form, value) =
+            self.without_footer(payload)?.split_at_checked(1).ok_or_else(|| unexpected(payload))?;
+        if expiry_ms >= 0 {
+            self.writer.raw(&[EXPIRY_MS]);
+            self.writer.raw(&expiry_ms.to_le_bytes());
+        }
+        self.writer.raw(form);
+        self.writer.text(key);
+        self.writer.raw(value);
+        if self.writer.out.len() < CHUNK_BYTES { Ok(()) } else { self.flush() }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        let chunk = std::mem::take(&mut self.writer.out);
+        self.file.write_all_at(&chunk, HEADER_BYTES as u64 + self.checksum.bytes())?;
+        self.checksum.add(&chunk);
+        self.progress.advance(chunk.len() as u64);
+        Ok(())
+    }
+
+    fn end(mut self) -> io::Result<()> {
+        let magic = if self.version >= VERSION_VALKEY_9 { "VALKEY" } else { "REDIS0" };
+        let header = format!("{magic}{:03}", self.version);
+        self.writer.raw(&[END]);
+        self.flush()?;
+        self.writer.raw(&self.checksum.value_after(header.as_bytes()).to_le_bytes());
+        self.flush()?;
+        self.file.write_all_at(header.as_bytes(), 0)
+    }
+}

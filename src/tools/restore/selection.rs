@@ -1,0 +1,97 @@
+//! Which keys of the sources are restored, and as what. Pure.
+
+use std::ffi::OsString;
+
+use seawall_base::text::pattern::{Case, matches};
+use seawall_data::types::{Expiry, Growth, Hash, HashRef, Object, ObjectRef, Payload, Value};
+
+use super::data::{Each, Entry};
+
+#[derive(Clone, Default, clap::Args)]
+pub struct Selection {
+    /// Restore only keys that match this pattern, as in 'user:*'. It can be given several times
+    #[arg(long, value_name = "PATTERN")]
+    pattern: Vec<OsString>,
+    /// Restore only this database of the source. It can be given several times
+    #[arg(long, value_name = "NUMBER")]
+    from_db: Vec<u64>,
+    /// Put the keys into this database. They must all come from one
+    #[arg(long, value_name = "NUMBER")]
+    pub into_db: Option<u32>,
+    /// Also restore keys and fields that have expired since. They get no TTL
+    #[arg(long)]
+    with_expired: bool,
+}
+
+/// What has become of a key.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Outcome {
+    Taken,
+    /// It is taken without a TTL that has ended.
+    Persisted,
+    Expired,
+    Unselected,
+    /// Another shard has its slot.
+    Foreign,
+}
+
+/// In Unix milliseconds: the moment of the source's state, and that of the restore.
+#[derive(Clone, Copy)]
+pub struct Times {
+    pub state_ms: i64,
+    pub now_ms: i64,
+}
+
+impl Selection {
+    pub fn is_part(&self) -> bool {
+        !self.pattern.is_empty() || !self.from_db.is_empty()
+    }
+
+    fn has(&self, entry: &Entry<'_>) -> bool {
+        let is_match = |pattern: &OsString| matches(pattern.as_encoded_bytes(), entry.key, Case::Matters);
+        (self.from_db.is_empty() || self.from_db.contains(&entry.db))
+            && (self.pattern.is_empty() || self.pattern.iter().any(is_match))
+    }
+
+    /// Gives `each` the key as it is to be restored, if it is. What had expired at the time of the state stays out.
+    pub fn pass(
+        &self,
+        entry: &Entry<'_>,
+        times: Times,
+        growth: Growth,
+        each: Each<'_>,
+    ) -> Result<Outcome, String> {
+        let alive_ms = if self.with_expired { times.state_ms.min(times.now_ms) } else { times.now_ms };
+        if !self.has(entry) {
+            return Ok(Outcome::Unselected);
+        } else if is_expired(entry, alive_ms) {
+            return Ok(Outcome::Expired);
+        }
+        let hash = hash_with_expired(entry, times.now_ms).filter(|_| self.with_expired);
+        let hash = hash.map(|it| persisted(it, Times { state_ms: alive_ms, ..times }, growth));
+        let value = hash.as_ref().map_or(entry.value, |it| Value::Object(it.view()));
+        let expiry_ms = entry.expiry_ms.filter(|at_ms| *at_ms >= times.now_ms);
+        each(Entry { db: self.into_db.map_or(entry.db, u64::from), key: entry.key, value, expiry_ms })?;
+        Ok(if hash.is_some() || expiry_ms != entry.expiry_ms { Outcome::Persisted } else { Outcome::Taken })
+    }
+}
+
+fn is_expired(entry: &Entry<'_>, at_ms: i64) -> bool {
+    entry.expiry_ms.is_some_and(|end_ms| end_ms < at_ms)
+        || hash_with_expired(entry, at_ms).is_some_and(|hash| hash.live_len(at_ms) == 0)
+}
+
+fn hash_with_expired<'a>(entry: &Entry<'a>, at_ms: i64) -> Option<HashRef<'a>> {
+    let Value::Object(ObjectRef::Hash(hash)) = entry.value else { return None };
+    (hash.soonest()? < at_ms).then_some(hash)
+}
+
+/// A copy without the TTLs that have ended since the state.
+fn persisted(hash: HashRef<'_>, times: Times, growth: Growth) -> Object {
+    let mut copy = Hash::default();
+    hash.each(times.state_ms, |field| {
+        let expiry = field.expiry.filter(|at_ms| *at_ms >= times.now_ms).map_or(Expiry::Clear, Expiry::At);
+        copy.set(&field.name.to_vec(), &field.value.to_vec(), expiry, growth);
+    });
+    Object::Hash(copy)
+}

@@ -1,0 +1,99 @@
+//! `--into`: sends all keys, and sends them again if a failover or a restart may have lost some.
+
+use std::time::Duration;
+
+use super::confirming::{self, Written};
+use super::contents::Contents;
+use super::data::Data;
+use super::to_servers::{self, Existing, Servers};
+use crate::backup::choice;
+use crate::backup::failover::Obstacle;
+use crate::backup::tracker::{Tracker, Waiting};
+use crate::connection::Login;
+use crate::deployment::{Deployment, Search};
+use crate::replies::counted;
+use crate::storage::signals::Cleanup;
+use crate::storage::terminal::{note, print};
+
+/// The pause before each further attempt.
+const PAUSES_SECONDS: [u64; 4] = [1, 2, 4, 8];
+
+pub struct Target {
+    address: String,
+    tracker: Tracker,
+    login: Login,
+    existing: Option<Existing>,
+}
+
+fn has_primaries(found: &Deployment) -> Result<(), Obstacle> {
+    choice::primaries(found).map(drop)
+}
+
+impl Target {
+    /// Refuses an unfit target before the sources are read, which may take long.
+    pub fn examine(
+        address: &str,
+        search: &Search,
+        waiting: Waiting,
+        existing: Option<Existing>,
+    ) -> Result<Target, String> {
+        let tracker = Tracker::begin(address, search, waiting)?;
+        let found = tracker.first_or_wait(has_primaries)?;
+        choice::primaries(&found)?
+            .iter()
+            .try_for_each(|it| to_servers::check_empty(&it.address, &it.info, existing))?;
+        Ok(Target { address: address.into(), tracker, login: search.login.clone(), existing })
+    }
+
+    pub fn restore(&self, all: &[Data], contents: &Contents) -> Result<(), String> {
+        let mut servers = Servers::connect(&self.tracker.wait(has_primaries)?, &self.login, self.existing)?;
+        servers.check(contents).map_err(|why| format!("{why}\nNothing was changed."))?;
+        let partly = match self.existing {
+            None => {
+                "The target may have a part of the data. Empty it before the next attempt, or add --existing replace."
+            }
+            Some(_) => "The target may have a part of the data. Run the same command again.",
+        };
+        let _cleanup = Cleanup::new(move || partly.into());
+        self.fill(servers, all, contents).map_err(|why| format!("{why}\n{partly}"))?;
+        print(&format!("Restored into {}.", self.address));
+        Ok(())
+    }
+
+    fn fill(&self, servers: Servers, all: &[Data], contents: &Contents) -> Result<(), String> {
+        let mut ended = self.attempt(servers, all, contents).inspect(|written| self.print_kept(written));
+        for seconds in PAUSES_SECONDS {
+            let Err(Obstacle::Transient(why)) = &ended else { break };
+            note(&format!("{why}\nSending all keys again."));
+            std::thread::sleep(Duration::from_secs(seconds));
+            let servers = self.reconnect(&self.tracker.wait(has_primaries)?, contents);
+            ended = servers.map_err(Obstacle::Transient).and_then(|it| self.attempt(it, all, contents));
+        }
+        ended.map(drop).map_err(String::from)
+    }
+
+    /// A target that was empty now has keys of the earlier attempt.
+    fn reconnect(&self, found: &Deployment, contents: &Contents) -> Result<Servers, String> {
+        let mut servers = Servers::connect(found, &self.login, self.existing.or(Some(Existing::Replace)))?;
+        servers.check(contents).map(|()| servers)
+    }
+
+    fn attempt(&self, servers: Servers, all: &[Data], contents: &Contents) -> Result<Vec<Written>, Obstacle> {
+        let written = servers.fill(all, contents)?;
+        let after = self.tracker.wait(has_primaries)?;
+        let primaries = choice::primaries(&after)?;
+        confirming::check_history(&primaries, &written).map_err(Obstacle::Transient)?;
+        if self.existing.is_none() {
+            confirming::check_counts(&primaries, contents)?;
+        }
+        Ok(written)
+    }
+
+    /// Only the first attempt can tell the target's own keys from restored ones.
+    fn print_kept(&self, written: &[Written]) {
+        if self.existing == Some(Existing::Keep) {
+            let count: u64 = written.iter().map(|it| it.kept).sum();
+            print(&format!("The target has kept its own value for {}.", counted(count, "key")));
+        }
+    }
+}

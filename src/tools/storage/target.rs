@@ -1,0 +1,72 @@
+//! The files of a backup while they are written. Nothing passes for a backup until they are published.
+
+use std::fs::File;
+use std::io::{self, IsTerminal};
+use std::os::unix::fs::FileExt;
+use std::sync::Arc;
+
+use super::directory::NewDirectory;
+use super::spool::{self, Files};
+use super::{Location, archive, s3};
+
+pub enum Target {
+    Directory(NewDirectory),
+    Pipe(Files),
+    S3(Files, Arc<s3::Prefix>),
+}
+
+impl Target {
+    /// Fails if a backup cannot go there, before a server has made a snapshot.
+    pub fn check(location: &Location) -> Result<(), String> {
+        match location {
+            Location::Path(path) => NewDirectory::check(path),
+            Location::Pipe if io::stdout().is_terminal() => {
+                Err("The target '-' is standard output, which is a terminal. Redirect it.".into())
+            }
+            Location::Pipe => Ok(()),
+            Location::S3(prefix) => prefix.check_empty(),
+        }
+    }
+
+    pub fn create(location: &Location) -> Result<Target, String> {
+        match location {
+            Location::Path(path) => NewDirectory::create(path).map(Target::Directory),
+            Location::Pipe => Ok(Target::Pipe(Files::new())),
+            Location::S3(prefix) => Ok(Target::S3(Files::new(), prefix.clone())),
+        }
+    }
+
+    /// Write to it at given positions only: its cursor must stay at the beginning.
+    pub fn file(&mut self, name: &str) -> Result<File, String> {
+        match self {
+            Target::Directory(directory) => directory.file(name),
+            Target::Pipe(files) | Target::S3(files, _) => {
+                let file = spool::file()?;
+                files.push((name.into(), file.try_clone().map_err(spool::failure)?));
+                Ok(file)
+            }
+        }
+    }
+
+    pub fn write(&mut self, name: &str, content: &[u8]) -> Result<(), String> {
+        self.file(name)?.write_all_at(content, 0).map_err(|e| self.failure(e))
+    }
+
+    /// The message for an error while one of its files is written.
+    pub fn failure(&self, error: io::Error) -> String {
+        match self {
+            Target::Directory(directory) => directory.failure(error),
+            Target::Pipe(_) | Target::S3(..) => spool::failure(error),
+        }
+    }
+
+    /// Stores the files in the order of their creation.
+    pub fn publish(self) -> Result<(), String> {
+        match self {
+            Target::Directory(directory) => directory.publish(),
+            Target::Pipe(files) => archive::send(&files)
+                .map_err(|e| format!("Cannot write to the pipe: {e}. There is no backup.")),
+            Target::S3(files, prefix) => s3::upload(prefix, &files),
+        }
+    }
+}
