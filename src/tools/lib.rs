@@ -1,37 +1,48 @@
-//! The tools that are subcommands of the program: `seawall playground`, `doctor`, `backup` and `restore`.
+//! The tools that are subcommands of the program: `seawall cli`, `playground`, `doctor`, `backup` and `restore`.
 //!
 //! They are clients and work on files. They never run in the simulator, so they use threads, sockets and
 //! files directly.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "the tools are not simulated")]
 
+mod address;
 mod backup;
+mod cli;
 mod connection;
+mod copy;
 mod deployment;
 mod doctor;
 mod habits;
 mod playground;
+mod prompt;
 mod replies;
 mod restore;
+mod storage;
 mod tls;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::{CommandFactory, Parser};
+use clap::error::ErrorKind;
+use clap::{CommandFactory, FromArgMatches, Parser};
 
 /// The tools.
 #[derive(Parser)]
 #[command(name = "seawall")]
 enum Tool {
+    Cli(Box<cli::Arguments>),
     Playground(playground::Arguments),
     Doctor(doctor::Arguments),
     Backup(backup::Arguments),
     Restore(restore::Arguments),
+    Copy(Box<copy::Arguments>),
 }
 
 /// The command lines of all tools, from which help, completions and the man page are made.
 pub fn command() -> clap::Command {
-    Tool::command()
+    Tool::command().mut_subcommands(|tool| match habits::Place::of(&tool) {
+        Some(_) => tool.after_help(habits::HELP),
+        None => tool,
+    })
 }
 
 /// Whether a tool has this name.
@@ -41,26 +52,41 @@ pub fn is_tool(name: &str) -> bool {
 
 /// Runs the tool that the arguments name. The first argument is the program.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let arguments: Vec<OsString> = arguments.into_iter().filter(|it| it != habits::NO_AUTH_WARNING).collect();
-    let ended = match Tool::try_parse_from(&arguments).unwrap_or_else(|error| exit_with(&error, &arguments)) {
+    let arguments: Vec<OsString> = arguments.into_iter().collect();
+    let ended = match parse(&arguments).unwrap_or_else(|error| exit_with(&error, &arguments)) {
+        Tool::Cli(arguments) => Ok(cli::run(*arguments)),
         Tool::Playground(arguments) => playground::run(arguments),
         Tool::Doctor(arguments) => doctor::run(arguments),
         Tool::Backup(arguments) => backup::run(arguments),
         Tool::Restore(arguments) => restore::run(arguments),
+        Tool::Copy(arguments) => copy::run(*arguments),
     };
     ended.unwrap_or_else(|message| {
-        eprintln!("{message}");
+        eprintln!("{}", habits::without_passwords(&message, &arguments));
         ExitCode::FAILURE
     })
 }
 
-/// Prints the help or the error. clap's status for an error is 2, by which the doctor reports dangers.
-fn exit_with(error: &clap::Error, arguments: &[OsString]) -> ! {
-    let refusal = habits::refusal(error, arguments);
-    let error = refusal.as_ref().unwrap_or(error);
-    if error.use_stderr() && arguments.get(1).is_some_and(|name| name == "doctor") {
-        let _ = error.print();
-        std::process::exit(doctor::CANNOT_EXAMINE.into());
+fn parse(arguments: &[OsString]) -> Result<Tool, clap::Error> {
+    let (command, mut words) = (command(), arguments.to_vec());
+    if let Some(tool) = arguments.get(1).and_then(|name| command.find_subcommand(name)) {
+        let rest = habits::rewritten(tool, &words.split_off(2));
+        words.extend(rest.map_err(|why| clap::Error::raw(ErrorKind::InvalidValue, why + "\n"))?);
     }
-    error.exit()
+    Tool::from_arg_matches(&command.try_get_matches_from(words)?)
+}
+
+/// Prints the help or the error. clap's status for an error is 2, by which the doctor reports dangers. That of
+/// redis-cli is 1.
+fn exit_with(error: &clap::Error, arguments: &[OsString]) -> ! {
+    if !error.use_stderr() {
+        error.exit();
+    }
+    let (text, status) = match arguments.get(1).and_then(|name| name.to_str()) {
+        Some("cli") => (cli::refusal(error), 1),
+        Some("doctor") => (None, doctor::CANNOT_EXAMINE.into()),
+        _ => (None, error.exit_code()),
+    };
+    eprint!("{}", habits::without_passwords(&text.unwrap_or_else(|| error.to_string()), arguments));
+    std::process::exit(status)
 }

@@ -5,10 +5,13 @@
     reason = "clients outside the server: they need real sockets, processes and files"
 )]
 
+mod addresses;
 mod aof;
 mod backup;
+mod cli;
 mod cluster;
 mod config;
+mod copy;
 mod doctor;
 mod dump;
 mod group;

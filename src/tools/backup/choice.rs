@@ -1,8 +1,26 @@
-//! Decides which nodes may give the snapshot of each shard.
+//! Decides which nodes may give the snapshot of each shard. Pure.
 
 use std::cmp::Reverse;
 
-use crate::deployment::{Deployment, Kind, Node, Role, Shard, Slots, slots_text};
+use super::failover::{self, Obstacle};
+use super::history::{Relation, has_keys, has_other_data, relation};
+use crate::deployment::{
+    Denied, Deployment, Failure, Kind, Node, Role, Shard, Slots, missing_slots, slots_text,
+};
+
+/// What the operator asks for.
+#[derive(Clone, Copy, Default, clap::Args)]
+pub struct Wishes {
+    /// Take the snapshots from primaries, also where there are replicas
+    #[arg(long)]
+    from_primary: bool,
+    /// If a primary does not answer or has lost its data, take those of a replica. They may lack the last writes
+    #[arg(long)]
+    allow_stale: bool,
+    /// Back up a cluster although some slots have no owner
+    #[arg(long)]
+    allow_partial: bool,
+}
 
 /// A snapshot that the backup needs.
 pub struct Wanted<'a> {
@@ -12,39 +30,63 @@ pub struct Wanted<'a> {
     pub slots: Option<Slots>,
     /// The nodes that may give it, the best first.
     pub nodes: Vec<&'a Node>,
-    /// The primary's offset when the backup began. A replica must have reached it.
-    pub offset: Option<u64>,
+    /// The snapshot must have all that this node had when the backup began: the primary, if it has answered.
+    pub origin: &'a Node,
+    /// Why that node may lack writes.
+    doubt: Option<String>,
 }
 
 impl Wanted<'_> {
     /// The shard, for messages.
     pub fn title(&self) -> String {
-        self.slots
-            .as_ref()
-            .map_or("the deployment".into(), |it| format!("the shard with slots {}", slots_text(it)))
+        title_of(self.slots.as_ref())
     }
+
+    /// Says why the snapshot may lack writes, and how old it may be.
+    pub fn staleness(&self) -> Option<String> {
+        self.doubt.clone()
+    }
+}
+
+fn title_of(slots: Option<&Slots>) -> String {
+    slots.map_or("the deployment".into(), |it| format!("the shard with slots {}", slots_text(it)))
 }
 
 /// The shards that hold data. Fails unless that is one deployment whose slots are not being moved.
 pub fn shards(found: &Deployment) -> Result<Vec<&Shard>, String> {
+    Ok(agreed_shards(found)?)
+}
+
+/// [`shards`], with an error that says whether waiting helps.
+pub fn agreed_shards(found: &Deployment) -> Result<Vec<&Shard>, Obstacle> {
     if found.kind == Kind::Cluster {
         check_no_open_slot(found)?;
         let owners: Vec<&Shard> = found.shards.iter().filter(|shard| !shard.slots.is_empty()).collect();
-        owners.iter().try_for_each(|shard| check_own_slots(found, shard))?;
-        return if owners.is_empty() { Err(no_owner(found)) } else { Ok(owners) };
+        owners.iter().try_for_each(|shard| check_own_slots(found, shard)).map_err(Obstacle::Transient)?;
+        return if owners.is_empty() {
+            Err(no_shard(found, "No node of this cluster has slots."))
+        } else {
+            Ok(owners)
+        };
     }
     let names: Vec<&str> = found.shards.iter().map(|shard| shard.name.as_str()).collect();
     match &found.shards[..] {
         [shard] => Ok(vec![shard]),
-        [] => Err("This sentinel monitors no primary.".into()),
-        _ => Err(format!("The sentinels monitor {}. Choose one with --primary-name.", names.join(", "))),
+        [] => Err(no_shard(found, "This sentinel monitors no primary.")),
+        _ => {
+            Err(format!("The sentinels monitor {}. Choose one with --primary-name.", names.join(", ")).into())
+        }
     }
 }
 
-fn no_owner(found: &Deployment) -> String {
+/// The node may have refused the question, or may have failed while it was asked.
+fn no_shard(found: &Deployment, otherwise: &str) -> Obstacle {
     match found.nodes.iter().flat_map(|node| &node.denied).next() {
-        Some(denied) => format!("{} is refused: {}", denied.command, denied.error),
-        None => "No node of this cluster has slots.".into(),
+        Some(Denied { command, error }) if error.starts_with("NOPERM") || error.starts_with("ERR") => {
+            Obstacle::Final(format!("{command} is refused: {error}"))
+        }
+        Some(Denied { command, error }) => Obstacle::Transient(format!("{command} has failed: {error}")),
+        None => Obstacle::Final(otherwise.into()),
     }
 }
 
@@ -63,47 +105,143 @@ fn check_own_slots(found: &Deployment, shard: &Shard) -> Result<(), String> {
     })
 }
 
-/// A key that moves between the snapshots of two shards would be in neither.
+/// A key that moves between the snapshots of two shards would be in neither. Epochs show a slot that has come back.
 pub fn check_same_slots(before: &Deployment, after: &Deployment) -> Result<(), String> {
-    let slots = |found| Ok::<Vec<_>, String>(shards(found)?.into_iter().map(|it| it.slots.clone()).collect());
-    match slots(before)? == slots(after)? {
+    match claims(before)? == claims(after)? {
         true => Ok(()),
-        false => Err("Slots were moved during the backup, so it could lack keys. Try again.".into()),
+        false => Err("Slots have changed their owner during the backup, so it could lack keys.".into()),
     }
 }
 
+fn claims(found: &Deployment) -> Result<Vec<(&Slots, Option<u64>)>, String> {
+    let told = |shard: &Shard| found.cluster_view().iter().find(|line| line.id == shard.name);
+    let epoch = |shard| Some(primary_of(found, shard).and_then(Node::myself).or_else(|| told(shard))?.epoch);
+    Ok(shards(found)?.into_iter().map(|shard| (&shard.slots, epoch(shard))).collect())
+}
+
+/// The slots of a cluster that no node has.
+pub fn unowned_slots(found: &Deployment) -> Slots {
+    let all = found.shards.iter().map(|shard| &shard.slots);
+    if found.kind == Kind::Cluster { missing_slots(all) } else { Slots::new() }
+}
+
 /// One snapshot for each shard.
-pub fn wanted(found: &Deployment, from_primary: bool) -> Result<Vec<Wanted<'_>>, String> {
-    let numbered = (1..).zip(shards(found)?);
-    numbered.map(|(number, shard)| wanted_of(found, shard, number, from_primary)).collect()
+pub fn wanted(found: &Deployment, wishes: Wishes) -> Result<Vec<Wanted<'_>>, Obstacle> {
+    let (shards, missing) = (agreed_shards(found)?, slots_text(&unowned_slots(found)));
+    if !missing.is_empty() && !wishes.allow_partial {
+        return Err(format!("No node has the slots {missing}. --allow-partial backs up the others.").into());
+    }
+    (1..).zip(shards).map(|(number, shard)| wanted_of(found, shard, number, wishes)).collect()
+}
+
+/// Fails unless a backup of `now` has all that the deployment had at the `first` search.
+pub fn check_continues(first: &Deployment, now: &Deployment, wishes: Wishes) -> Result<(), Obstacle> {
+    let all = wanted(now, wishes)?;
+    let continues = |then: &Node, node: &Node| relation(&then.info, &node.info) == Relation::Continues;
+    let owners = first.shards.iter().filter(|shard| first.kind != Kind::Cluster || !shard.slots.is_empty());
+    let mut origins =
+        owners.filter_map(|shard| origin_of(first, shard, wishes)).filter(|it| has_keys(&it.info));
+    let Some(lost) = origins.find(|then| !all.iter().any(|it| continues(then, it.origin))) else {
+        return Ok(());
+    };
+    let why = format!(
+        "The deployment has other data than when the backup began: it may have lost writes that {} had. There is no \
+         backup. Another run takes what it has now.",
+        lost.address
+    );
+    let may_return = now.nodes.iter().any(|node| continues(lost, node));
+    Err(if may_return { Obstacle::Transient(why) } else { Obstacle::Final(why) })
 }
 
 fn wanted_of<'a>(
     found: &'a Deployment,
     shard: &Shard,
     number: usize,
-    from_primary: bool,
-) -> Result<Wanted<'a>, String> {
-    let primary = primary_of(found, shard);
-    let mut replicas = if from_primary { Vec::new() } else { replicas_of(found, shard) };
-    // Sentinels still list a replica that was given another primary.
-    let stream = primary.and_then(stream_of).or_else(|| named_stream(found));
-    replicas.retain(|node| stream.is_none() || stream_of(node) == stream);
+    wishes: Wishes,
+) -> Result<Wanted<'a>, Obstacle> {
     let slots = (found.kind == Kind::Cluster).then(|| shard.slots.clone());
-    let wanted = Wanted {
-        file: if slots.is_some() { format!("shard-{number}.rdb") } else { "dump.rdb".into() },
-        slots,
-        nodes: replicas.into_iter().chain(primary).collect(),
-        offset: primary.and_then(offset_of),
-    };
-    match wanted.nodes.is_empty() {
-        true => Err(format!(
-            "No node of {} has answered with current data.{}",
-            wanted.title(),
-            failures(found, shard)
-        )),
-        false => Ok(wanted),
+    let silent = || format!("No node of {} has answered with current data.", title_of(slots.as_ref()));
+    let origin = origin_of(found, shard, wishes).ok_or_else(|| obstacle(found, shard, &silent()))?;
+    let doubt = doubt_of(found, shard, origin);
+    if let Some(why) = doubt.as_ref().filter(|_| !wishes.allow_stale) {
+        return Err(obstacle(
+            found,
+            shard,
+            &format!("{why} --allow-stale takes the data of {}.", origin.address),
+        ));
     }
+    let mut nodes = if wishes.from_primary { Vec::new() } else { replicas_of(found, shard) };
+    // Sentinels still list a replica that was given another primary.
+    nodes
+        .retain(|it| it.is_following() && stream_of(it) == stream_of(origin) && it.address != origin.address);
+    nodes.insert(if origin.role() == Role::Primary { nodes.len() } else { 0 }, origin);
+    let file = if slots.is_some() { format!("shard-{number}.rdb") } else { "dump.rdb".into() };
+    Ok(Wanted { file, slots, nodes, origin, doubt })
+}
+
+/// No failover replaces a primary that runs and refuses the login.
+fn obstacle(found: &Deployment, shard: &Shard, why: &str) -> Obstacle {
+    let why = format!("{why}{}", failures(found, shard));
+    let is_refused =
+        shard.primary.is_some_and(|it| matches!(found.nodes[it].failure, Some(Failure::Refused(_))));
+    if is_refused { Obstacle::Final(why) } else { Obstacle::Transient(why) }
+}
+
+/// The node with the latest data of a shard, as far as the search tells.
+fn origin_of<'a>(found: &'a Deployment, shard: &Shard, wishes: Wishes) -> Option<&'a Node> {
+    let mut replicas = replicas_of(found, shard).into_iter();
+    match primary_of(found, shard) {
+        primary if wishes.from_primary => primary,
+        Some(primary) => replicas.find(|it| has_lost_writes(found, it, primary)).or(Some(primary)),
+        None => replicas.find(|it| it.is_following() || has_keys(&it.info)),
+    }
+}
+
+/// Whether a replica has writes that its primary lacks. After a failover that is usual, and they are given up. So it
+/// counts only if the operator has named it, if it refuses the primary, or if the primary has nothing.
+fn has_lost_writes(found: &Deployment, replica: &Node, primary: &Node) -> bool {
+    let is_named = found.at(&replica.address) == Some(0);
+    let refuses = replica.info.get("master_sync_refused").is_some_and(|why| !why.is_empty());
+    let is_emptied =
+        !has_keys(&primary.info) && replica.primary_address().is_some_and(|it| primary.is_at(&it));
+    has_other_data(&replica.info, &primary.info)
+        && !primary.is_member()
+        && (is_named || refuses || is_emptied)
+}
+
+fn doubt_of(found: &Deployment, shard: &Shard, origin: &Node) -> Option<String> {
+    let (address, age) = (&origin.address, age_text(origin));
+    match primary_of(found, shard) {
+        _ if origin.role() == Role::Primary => failover::doubt(found, shard, origin),
+        Some(Node { address: primary, .. }) => Some(format!(
+            "{address} has other data than its primary {primary}, which may have lost them. {age}"
+        )),
+        None => {
+            Some(format!("The primary of {address} has not answered, so that replica may lack writes. {age}"))
+        }
+    }
+}
+
+fn age_text(replica: &Node) -> String {
+    let number = |field| replica.info.number::<u64>(field);
+    let heard = number("master_last_io_milliseconds_ago")
+        .map(|ms| ms / 1000)
+        .or(number("master_last_io_seconds_ago"));
+    match (heard, number("master_link_down_since_seconds")) {
+        (Some(seconds), _) => format!("It last heard from a primary {seconds} s ago."),
+        (_, Some(seconds)) => format!("Its link has been down for {seconds} s."),
+        _ => "The age of its data is not known.".into(),
+    }
+}
+
+/// The primary of each shard. Fails while one is missing, or may have been replaced.
+pub fn primaries(found: &Deployment) -> Result<Vec<&Node>, Obstacle> {
+    let settled = |shard| {
+        let none = || obstacle(found, shard, "The target has a shard without a primary.");
+        let primary = primary_of(found, shard).ok_or_else(none)?;
+        failover::doubt(found, shard, primary).map_or(Ok(primary), |why| Err(Obstacle::Transient(why)))
+    };
+    agreed_shards(found)?.into_iter().map(settled).collect()
 }
 
 /// The primary of a shard, if it has answered. Behind NAT or a tunnel, its address can lead to another server.
@@ -128,8 +266,9 @@ fn stream_of(node: &Node) -> Option<&str> {
 fn replicas_of<'a>(found: &'a Deployment, shard: &Shard) -> Vec<&'a Node> {
     let may_differ = |node: &Node| node.info.is("slave_read_only", "0");
     let places = shard.replicas.iter().map(|place| (*place == 0, &found.nodes[*place]));
-    let mut fit: Vec<_> =
-        places.filter(|(is_named, it)| it.is_following() && (*is_named || !may_differ(it))).collect();
+    let mut fit: Vec<_> = places
+        .filter(|(is_named, it)| it.role() == Role::Replica && (*is_named || !may_differ(it)))
+        .collect();
     fit.sort_by_key(|(is_named, node)| Reverse((*is_named, offset_of(node))));
     fit.into_iter().map(|(_, node)| node).collect()
 }
@@ -180,7 +319,10 @@ mod tests {
     /// The addresses that may give the snapshot of each shard.
     fn chosen(nodes: Vec<Node>) -> Result<Vec<String>, String> {
         let addresses = |it: &Wanted<'_>| Vec::from_iter(it.nodes.iter().map(|it| &*it.address)).join(" ");
-        Ok(wanted(&Deployment::of(nodes), false)?.iter().map(addresses).collect())
+        Ok(wanted(&Deployment::of(nodes), Wishes { allow_stale: true, ..Wishes::default() })?
+            .iter()
+            .map(addresses)
+            .collect())
     }
 
     #[test]
@@ -189,6 +331,17 @@ mod tests {
         assert_eq!(chosen(nodes), Ok(vec!["b:1 a:1".into()]));
         let nodes = vec![replica("b:1", "x"), primary("d:1", "y"), replica("c:1", "y")];
         assert_eq!(chosen(nodes), Ok(vec!["b:1".into()]));
+    }
+
+    #[test]
+    fn a_later_search_must_find_the_writes_of_the_first() {
+        let single = |info: &str| Deployment::of(vec![node("a:1", &format!("role:master {info}"))]);
+        let first = single("master_replid:x master_repl_offset:50 run_id:1 db0:keys=1");
+        let passes = |info| check_continues(&first, &single(info), Wishes::default()).is_ok();
+        assert!(passes("master_replid:x master_repl_offset:50"));
+        assert!(passes("master_replid:y master_replid2:x second_repl_offset:51"));
+        assert!(!passes("master_replid:y master_replid2:x second_repl_offset:50 master_repl_offset:99"));
+        assert!(!passes("master_replid:y run_id:2 repl_backlog_active:0"));
     }
 
     #[test]

@@ -203,7 +203,8 @@ impl Stake {
     }
 
     fn is_unwatched(&self, record: &Record) -> bool {
-        record.shared.deployment.inspect(self.holder.0, |it| it.cluster.is_none() && !it.has_sentinel()) == Some(true)
+        record.shared.deployment.inspect(self.holder.0, |it| it.cluster.is_none() && !it.has_sentinel())
+            == Some(true)
     }
 
     /// Whether, in a cluster, a replica other than the holder has the primary's data.

@@ -72,7 +72,7 @@ fn no_state_of_three_servers_ends_worse_than_in_redis() {
     let mut worse = 0;
     for (state, is_new) in all
         .flat_map(|state| [(state, false), (state, true)])
-        .step_by(std::env::var("STEP").map_or(1, |it| it.parse().unwrap()))
+        
     {
         let Some((keys, seconds)) = in_redis(state) else { continue };
         let found = here(state, is_new, seconds + 10);

@@ -1,0 +1,70 @@
+//! Decides whether a node has all writes that a shard had when the backup began. Pure.
+
+use crate::replies::Fields;
+
+/// How a node's data relate to those of an earlier moment.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Relation {
+    /// It has all of them.
+    Continues,
+    /// It is in their replication stream, and has not reached them.
+    Lags,
+    /// It has another history, as after a restart or a failover that has lost writes.
+    Differs,
+}
+
+/// Both are replies to INFO: of the node that has defined the moment, and of any node now.
+pub fn relation(then: &Fields, now: &Fields) -> Relation {
+    let offset = |info: &Fields| info.number::<i64>("master_repl_offset");
+    let is_stream = |field| now.get(field) == then.get("master_replid");
+    match () {
+        () if is_stream("master_replid") && offset(now) < offset(then) => Relation::Lags,
+        () if is_stream("master_replid") => Relation::Continues,
+        // That is the first offset which is no longer of the earlier stream.
+        () if is_stream("master_replid2") && now.number("second_repl_offset") > offset(then) => {
+            Relation::Continues
+        }
+        () if is_same_primary(then, now) => Relation::Continues,
+        () => Relation::Differs,
+    }
+}
+
+/// A primary takes a new replication ID when it makes or frees its backlog.
+fn is_same_primary(then: &Fields, now: &Fields) -> bool {
+    let lacks_backlog = [then, now].iter().any(|info| info.is("repl_backlog_active", "0"));
+    lacks_backlog
+        && then.get("run_id") == now.get("run_id")
+        && [then, now].iter().all(|it| it.is("role", "master"))
+}
+
+/// Whether a snapshot at this position has all writes of `then`. `now` is its node's INFO just before the request.
+///
+/// A server may pass on an earlier snapshot that it is making for a replica.
+pub fn covers(then: &Fields, now: &Fields, id: &str, offset: u64) -> bool {
+    match then.is("master_replid", id) || now.is("master_replid", id) {
+        true => Some(offset) >= then.number("master_repl_offset"),
+        false => now.is("role", "master") && now.is("repl_backlog_active", "0"),
+    }
+}
+
+/// Whether a replica has applied and loaded nothing between two replies.
+pub fn is_unchanged(then: &Fields, now: &Fields) -> bool {
+    let fields = ["role", "master_replid", "master_repl_offset"];
+    fields.iter().all(|it| then.get(it) == now.get(it)) && databases(then).eq(databases(now))
+}
+
+/// The databases that have keys, with the number of those.
+pub fn databases(info: &Fields) -> impl Iterator<Item = (u64, u64)> {
+    let keys = |text: &str| text.strip_prefix("keys=")?.split(',').next()?.parse().ok().filter(|it| *it > 0);
+    info.0.iter().filter_map(move |(name, text)| Some((name.strip_prefix("db")?.parse().ok()?, keys(text)?)))
+}
+
+/// The keys of a node that is loading do not count.
+pub fn has_keys(info: &Fields) -> bool {
+    databases(info).next().is_some() && !info.is("loading", "1")
+}
+
+/// Whether a replica has writes that this primary lacks, and so may hold their only copy.
+pub fn has_other_data(replica: &Fields, primary: &Fields) -> bool {
+    has_keys(replica) && relation(replica, primary) == Relation::Differs
+}
