@@ -41,6 +41,9 @@ impl Fields {
         fields.add("quorum", options.quorum);
         fields.add_ms("failover-timeout", options.failover_timeout);
         fields.add("parallel-syncs", options.parallel_syncs);
+        if !options.fence {
+            fields.add("fence", "no");
+        }
         let scripts = [
             ("notification-script", &options.notification_script),
             ("client-reconfig-script", &options.reconfig_script),

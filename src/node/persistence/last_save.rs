@@ -32,21 +32,24 @@ impl LastSave {
     }
 }
 
-/// A save has written the file at this path.
+/// A save has written the file at this path. An earlier record must not outlast it.
 pub(super) fn note<R: Runtime>(shared: &Shared<R>, rdb: &Path) {
     shared.aof.borrow_mut().owned.last_save = LastSave::of::<R>(rdb).ok();
-    record_last_save(shared);
+    write_if(shared, |record| is_needed(shared) || R::open(&record.path, OpenMode::Read).is_ok());
 }
 
 /// Writes the record if it is needed. Call it regularly, since sentinels may come after the save.
 pub(crate) fn record_last_save<R: Runtime>(shared: &Shared<R>) {
+    write_if(shared, |_| is_needed(shared));
+}
+
+fn is_needed<R: Runtime>(shared: &Shared<R>) -> bool {
     let engine = shared.engine.borrow();
-    let due = shared
-        .aof
-        .borrow_mut()
-        .owned
-        .last_save
-        .take_if(|_| engine.has_sentinel() && !engine.config.appendonly);
+    engine.has_sentinel() && !engine.config.appendonly
+}
+
+fn write_if<R: Runtime>(shared: &Shared<R>, is_due: impl FnOnce(&mut LastSave) -> bool) {
+    let due = shared.aof.borrow_mut().owned.last_save.take_if(is_due);
     if let Some(record) = due
         && let Err(e) = record.write::<R>()
     {

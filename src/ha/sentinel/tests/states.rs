@@ -70,10 +70,7 @@ fn no_state_of_three_servers_ends_worse_than_in_redis() {
     let all =
         named.iter().flat_map(|a| first.iter().flat_map(move |b| second.iter().map(move |c| [a, b, c])));
     let mut worse = 0;
-    for (state, is_new) in all
-        .flat_map(|state| [(state, false), (state, true)])
-        
-    {
+    for (state, is_new) in all.flat_map(|state| [(state, false), (state, true)]) {
         let Some((keys, seconds)) = in_redis(state) else { continue };
         let found = here(state, is_new, seconds + 10);
         if found < Some(keys) && (found.is_none() || found != adopted(state)) {
