@@ -3,40 +3,33 @@
 pub mod dry_run;
 mod files;
 pub mod invocation;
+mod loading;
 mod logging;
+mod otel;
 mod sentinel;
 mod spelling;
+mod valid_form;
 
 use std::path::{Path, PathBuf};
 
 use tracing::{info, warn};
 
-use seawall::commands;
-use seawall::config::arguments::{COMMAND_LINE, STANDARD_INPUT, Sources};
-use seawall::config::{Apply, Config, OomScoreAdj, Supervised, Warning};
+use seawall::config::arguments::Sources;
+use seawall::config::{Apply, Config, Endpoint, OomScoreAdj, Supervised};
 use seawall::dump::Limits;
-use seawall::engine::access::is_absent;
 use seawall::engine::{Identity, REDIS_VERSION, Shutdown};
 use seawall::persistence::rdb::{Check, Report};
 use seawall::runtime::tokio::Tokio;
 use seawall::runtime::tokio::oom::{OomScores, set_oom_scores};
 use seawall::runtime::tokio::supervisor::{Supervisor, supervised_by};
-use seawall::runtime::tokio::{allocator, host, input};
+use seawall::runtime::tokio::{allocator, host};
 use seawall::runtime::{File, OpenMode, Runtime};
 use seawall::types::HashKey;
 
+pub use loading::Loaded;
+
 /// How much of a file is read at once where it is checked.
 const CHECK_CHUNK_BYTES: usize = 1 << 20;
-
-/// A configuration, and what there is to say of it.
-pub struct Loaded {
-    pub config: Config,
-    /// Absolute path; empty for none.
-    pub config_file: String,
-    /// Whether nobody gave a file or an option.
-    pub is_default: bool,
-    pub warnings: Vec<Warning>,
-}
 
 /// What `shutdown-on-sigterm` or `shutdown-on-sigint` asks for.
 pub fn on_signal(config: &Config, signal: &str) -> Shutdown {
@@ -83,86 +76,13 @@ pub fn check_rdb(name: &str) -> Result<Report, String> {
 
 /// Reads file, standard input and options, in this order. The error is a text for the operator.
 pub fn load(sources: &Sources) -> Result<Loaded, String> {
-    load_with(sources, open_writable)
+    let (loaded, mistakes) = loading::load(sources, open_writable, 1)?;
+    mistakes.into_iter().next().map_or(Ok(loaded), Err)
 }
 
 /// Creates the file if there is none.
 fn open_writable(file: &Path) -> std::io::Result<()> {
     Tokio::open(file, OpenMode::ReadWrite).map(drop)
-}
-
-/// `writable` tests the file in which a sentinel keeps its state.
-fn load_with(sources: &Sources, writable: files::Writable) -> Result<Loaded, String> {
-    let mut loaded = Loaded {
-        config: if sources.is_sentinel { Config::of_sentinel() } else { Config::default() },
-        config_file: String::new(),
-        is_default: *sources == Sources::default(),
-        warnings: Vec::new(),
-    };
-    // Images set it, because charts start the program without their entry point.
-    let is_unprotected = host::variable("SEAWALL_PROTECTED_MODE").is_some_and(|value| value == "no");
-    let mut texts = Vec::from_iter(is_unprotected.then(|| ("(environment)", b"protected-mode no".to_vec())));
-    if let Some(file) = &sources.file {
-        let unreadable =
-            |e| format!("Fatal error, can't open config file '{file}': {e}{}", spelling::tool_hint(file));
-        let text = input::read(Path::new(file)).map_err(unreadable)?;
-        let path = host::absolute_path(Path::new(file)).map_err(unreadable)?;
-        loaded.config_file = path.display().to_string();
-        texts.push((file.as_str(), text));
-    }
-    if sources.stdin {
-        let text = input::read_standard_input().map_err(|e| format!("Can't read standard input: {e}"))?;
-        texts.push((STANDARD_INPUT, text));
-    }
-    texts.push((COMMAND_LINE, sources.directives.clone()));
-    let texts: Vec<(&str, &[u8])> = texts.iter().map(|(source, text)| (*source, text.as_slice())).collect();
-    loaded.warnings = load_texts(&mut loaded.config, &texts)?;
-    check_renames(&loaded.config)?;
-    check_users(&loaded.config)?;
-    if sources.is_sentinel {
-        loaded.warnings.extend(sentinel::prepare(&mut loaded.config, &loaded.config_file, writable)?);
-    }
-    Ok(loaded)
-}
-
-/// Applies the texts, and the files that they name.
-fn load_texts(config: &mut Config, texts: &[(&str, &[u8])]) -> Result<Vec<Warning>, String> {
-    let mut empty_files = Vec::new();
-    let mut read = |name: &str| {
-        let found = files::included(name)?;
-        empty_files.extend(found.iter().filter(|(_, text)| text.is_empty()).map(|(name, _)| name.clone()));
-        Ok(found)
-    };
-    let warnings = config.load_all(texts, &mut read).map_err(spelling::with_suggestion)?;
-    files::check_acl_pipe(config, &empty_files)?;
-    Ok(warnings)
-}
-
-/// Only the command table can tell whether the rules of users name what exists.
-fn check_users(config: &Config) -> Result<(), String> {
-    let table = commands::table_for(config);
-    config.check_users(&|rule| table.check_rule(rule)).map_err(|e| e.to_string())
-}
-
-/// Only the command table can tell whether `rename-command` makes sense.
-fn check_renames(config: &Config) -> Result<(), String> {
-    let (is_sentinel, servers) = (config.sentinel.is_some(), commands::table());
-    let mut table = commands::table_for(config);
-    for rename in &config.renames {
-        // A sentinel has few commands. To hide one that only servers have changes nothing.
-        let is_elsewhere =
-            is_sentinel && table.find(&rename.from).is_none() && servers.find(&rename.from).is_some();
-        if is_elsewhere || is_absent(&rename.from) {
-            continue;
-        }
-        if table.find(&rename.from).is_none() {
-            return Err(rename.place.error("No such command in rename-command").to_string());
-        }
-        if !table.rename(&rename.from, &rename.to) {
-            return Err(rename.place.error("Target command name already exists").to_string());
-        }
-    }
-    Ok(())
 }
 
 /// Working directory, background, log. The error is a text for the operator.
@@ -196,9 +116,6 @@ fn enter_first_directory(config: &mut Config) -> Result<(), String> {
     })
 }
 
-/// A lower `maxmemory` was probably meant in another unit.
-const MAXMEMORY_MIN: u64 = 1 << 20;
-
 /// The first lines of the log.
 pub fn announce(loaded: &Loaded) {
     info!("oO0OoO0OoO0Oo Seawall is starting oO0OoO0OoO0Oo");
@@ -215,11 +132,10 @@ pub fn announce(loaded: &Loaded) {
     for warning in &loaded.warnings {
         warn!("{warning}");
     }
-    let limit = loaded.config.maxmemory_bytes;
-    if (1..MAXMEMORY_MIN).contains(&limit) {
-        warn!(
-            "WARNING: You specified a maxmemory value that is less than 1MB (current value is {limit} bytes). Are you sure this is what \
-             you really want?"
+    if let Ok(collector) = Endpoint::parse(&loaded.config.trace_environment.endpoint) {
+        info!(
+            "Traces go to {}, as the environment says. 'otlp-endpoint \"\"' turns them off.",
+            collector.authority
         );
     }
     let port = loaded.config.main_port();

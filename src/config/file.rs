@@ -3,7 +3,7 @@
 //! This module opens no files. For each `include`, the caller's closure returns the names and texts of the
 //! files. No text causes a panic. After an error the configuration is only partly loaded, and the server must
 //! not start.
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use seawall_base::text::lines::{Unreadable, decode, lines};
@@ -13,11 +13,12 @@ use super::cluster::BUS_PROTECTION;
 use super::error::{ConfigError, Place, Warning};
 use super::kinds::{Origin, UNBALANCED};
 use super::loadmodule;
+use super::roles::Roles;
 use super::rows;
 use super::sentinel::{self, SentinelDirective};
 use super::store::{Config, Rename};
 use super::user_lines::{Home, UserLine, split_file};
-use crate::acl::DEFAULT;
+use crate::acl::{DEFAULT, Known};
 
 /// Limit on nested includes, because files may include each other.
 const INCLUDE_DEPTH_MAX: usize = 16;
@@ -44,26 +45,26 @@ impl Config {
         sources: &[(&str, &[u8])],
         read: Include<'_>,
     ) -> Result<Vec<Warning>, ConfigError> {
-        let mut loader = Loader {
-            config: self,
-            read,
-            warnings: Vec::new(),
-            seen: BTreeSet::new(),
-            is_behind_include: false,
-            depth: 0,
-            acl_file_at: None,
-            users: Vec::new(),
-        };
-        for (source, text) in sources {
-            loader.text(source, text)?;
+        let mut loader = Loader::new(self, read, 1);
+        loader.load(sources);
+        loader.errors.pop().map_or(Ok(loader.warnings), Err)
+    }
+
+    /// Reads the whole configuration of a server, and goes on until it has found `errors_max` errors. It also warns
+    /// of parameters that lack their prerequisite.
+    #[doc(hidden)]
+    pub fn load_whole(
+        &mut self,
+        sources: &[(&str, &[u8])],
+        read: Include<'_>,
+        errors_max: usize,
+    ) -> (Vec<Warning>, Vec<ConfigError>) {
+        let mut loader = Loader::new(self, read, errors_max);
+        loader.load(sources);
+        for (name, reason) in loader.config.unmet_prerequisites() {
+            loader.warnings.extend(loader.seen.remove(name).map(|place| Warning { place, reason }));
         }
-        if let Some(place) = loader.config.places.get(BUS_PROTECTION) {
-            loader.config.check_bus().map_err(|reason| place.error(reason))?;
-        }
-        loader.acl_file()?;
-        // `Config::check_users` looks at the names of commands later.
-        loader.warnings.extend(loader.config.declare_all(&loader.users, &|_| Ok(()))?);
-        Ok(loader.warnings)
+        (loader.warnings, loader.errors)
     }
 }
 
@@ -71,8 +72,11 @@ struct Loader<'a> {
     config: &'a mut Config,
     read: Include<'a>,
     warnings: Vec<Warning>,
-    /// Parameters that an earlier line has set.
-    seen: BTreeSet<&'static str>,
+    errors: Vec<ConfigError>,
+    /// This limit also ends files that include each other.
+    errors_max: usize,
+    /// Parameters that an earlier line has set, with the last such line.
+    seen: BTreeMap<&'static str, Place>,
     /// Set after an `include`: the next `save` line replaces all earlier ones instead of adding to them.
     /// Redis does the same, and the `save` lines that CONFIG REWRITE appends rely on it.
     is_behind_include: bool,
@@ -83,36 +87,79 @@ struct Loader<'a> {
     users: Vec<UserLine>,
 }
 
-impl Loader<'_> {
-    fn text(&mut self, source: &str, text: &[u8]) -> Result<(), ConfigError> {
-        let whole = |reason: Unreadable| {
-            Place { source: source.to_owned(), line: 1, text: String::new() }.error(reason.0)
-        };
-        let text = decode(text).map_err(whole)?;
-        for (index, line) in lines(&text).enumerate() {
-            let line = line.trim_ascii();
-            if line.is_empty() || line[0] == b'#' {
-                continue;
-            }
-            let text = String::from_utf8_lossy(line).into_owned();
-            let mut place = Place { source: source.to_owned(), line: index + 1, text };
-            // Before the line is parsed, because a malformed line may contain a password too.
-            hide_secret(&mut place, line);
-            let Ok(words) = split_args(line) else {
-                return Err(place.error(UNBALANCED));
-            };
-            if let [name, args @ ..] = words.as_slice() {
-                hide_secret(&mut place, &words.join(&b' '));
-                self.directive(&place, name, args).map_err(|fault| match fault {
-                    Fault::Here(reason) => place.error(reason + advice(name, args)),
-                    Fault::Elsewhere(error) => error,
-                })?;
-            }
+impl<'a> Loader<'a> {
+    fn new(config: &'a mut Config, read: Include<'a>, errors_max: usize) -> Loader<'a> {
+        Loader {
+            config,
+            read,
+            warnings: Vec::new(),
+            errors: Vec::new(),
+            errors_max,
+            seen: BTreeMap::new(),
+            is_behind_include: false,
+            depth: 0,
+            acl_file_at: None,
+            users: Vec::new(),
+        }
+    }
+
+    fn load(&mut self, sources: &[(&str, &[u8])]) {
+        sources.iter().for_each(|(source, text)| self.text(source, text));
+        if let Some(place) = self.config.places.get(BUS_PROTECTION).cloned() {
+            self.attempt(|loader| loader.config.check_bus().map_err(|reason| place.error(reason)));
+        }
+        self.attempt(Loader::acl_file);
+        self.attempt(Loader::declare_users);
+    }
+
+    /// Runs a step and keeps its error, unless there are enough errors.
+    fn attempt(&mut self, step: impl FnOnce(&mut Self) -> Result<(), ConfigError>) {
+        if self.errors.len() < self.errors_max
+            && let Err(error) = step(self)
+        {
+            self.errors.push(error);
+        }
+    }
+
+    /// `Config::check_users` looks at the names of commands later.
+    fn declare_users(&mut self) -> Result<(), ConfigError> {
+        let (lines, any): (_, Known<'_>) = (std::mem::take(&mut self.users), &|_| Ok(()));
+        let roles = Roles::read(&lines, self.config.grammar(any))?;
+        for line in lines.iter().filter(|line| line.home != Home::Role) {
+            self.attempt(|loader| {
+                loader.config.declare_line(line, &roles, any).map(|it| loader.warnings.extend(it))
+            });
         }
         Ok(())
     }
 
-    fn directive(&mut self, place: &Place, name: &[u8], args: &[Vec<u8>]) -> Result<(), Fault> {
+    fn text(&mut self, source: &str, text: &[u8]) {
+        let place = |line, text: &[u8]| Place {
+            source: source.to_owned(),
+            line,
+            text: String::from_utf8_lossy(text).into_owned(),
+        };
+        let text = match decode(text) {
+            Ok(text) => text,
+            Err(Unreadable(reason)) => return self.attempt(|_| Err(place(1, b"").error(reason))),
+        };
+        for (index, line) in lines(&text).map(<[u8]>::trim_ascii).enumerate() {
+            if !line.is_empty() && line[0] != b'#' {
+                self.attempt(|loader| loader.line(place(index + 1, line), line));
+            }
+        }
+    }
+
+    fn line(&mut self, mut place: Place, line: &[u8]) -> Result<(), ConfigError> {
+        // Before the line is parsed, because a malformed line may contain a password too.
+        hide_secret(&mut place, line);
+        let words = split_args(line).map_err(|_| place.error(UNBALANCED))?;
+        let [name, args @ ..] = words.as_slice() else { return Ok(()) };
+        hide_secret(&mut place, &words.join(&b' '));
+        self.directive(&place, name, args).map_err(|reason| place.error(reason + advice(name, args)))
+    }
+
+    fn directive(&mut self, place: &Place, name: &[u8], args: &[Vec<u8>]) -> Result<(), String> {
         match (name.to_ascii_lowercase().as_slice(), args) {
             (b"include", [path]) => self.include(path),
             (b"rename-command", [from, to]) => {
@@ -135,6 +182,10 @@ impl Loader<'_> {
                 Ok(())
             }
             (b"loadmodule", [path, arguments @ ..]) => self.module(place, path, arguments),
+            (name, [_, ..]) if loadmodule::is_skipped_parameter(name) => {
+                self.warn(place, "belongs to a module that Seawall does not have, and has no effect");
+                Ok(())
+            }
             (name, [_]) if OBSOLETE.contains(&name) => {
                 self.warn(place, "is obsolete in Redis and has no effect");
                 Ok(())
@@ -153,7 +204,11 @@ impl Loader<'_> {
     }
 
     /// A module that is built in needs no file, but its arguments count.
-    fn module(&mut self, place: &Place, path: &[u8], arguments: &[Vec<u8>]) -> Result<(), Fault> {
+    fn module(&mut self, place: &Place, path: &[u8], arguments: &[Vec<u8>]) -> Result<(), String> {
+        if loadmodule::is_skipped(path) {
+            self.warn(place, "is skipped: Seawall does not have this module, and its commands are unknown");
+            return Ok(());
+        }
         if !loadmodule::is_built_in(path) {
             return Err(NO_SUCH_MODULE.into());
         }
@@ -177,7 +232,7 @@ impl Loader<'_> {
                 .error("Users can't be declared here if 'aclfile' is set. Move this line to that file"));
         }
         let file = self.config.aclfile.clone();
-        let texts = self.read(&file).map_err(|fault| fault.into_error(&place))?;
+        let texts = self.read(&file).map_err(|reason| place.error(reason))?;
         if texts.is_empty() && file.contains(['*', '?', '[']) {
             // The name looks like a pattern. Without its users the server might have no password.
             return Err(place.error(format!("can't read {file}: No such file or directory")));
@@ -188,7 +243,7 @@ impl Loader<'_> {
         Ok(())
     }
 
-    fn parameter(&mut self, place: &Place, name: &[u8], args: &[Vec<u8>]) -> Result<(), Fault> {
+    fn parameter(&mut self, place: &Place, name: &[u8], args: &[Vec<u8>]) -> Result<(), String> {
         let (row, _) = rows::find(name).ok_or("Bad directive or wrong number of arguments")?;
         if self.config.sentinel.is_some() && sentinel::ignores(row.name) {
             if !matches!(args, [value] if value.is_empty() || value == b"no") {
@@ -198,7 +253,11 @@ impl Loader<'_> {
         }
         let args: Vec<&[u8]> = args.iter().map(Vec::as_slice).collect();
         let replaces = row.name == "save" && std::mem::take(&mut self.is_behind_include);
-        let origin = if self.seen.insert(row.name) || replaces { Origin::First } else { Origin::Further };
+        let origin = if self.seen.insert(row.name, place.clone()).is_none() || replaces {
+            Origin::First
+        } else {
+            Origin::Further
+        };
         self.config.assign(row, &args, origin)?;
         if let "dir" | "logfile" | "io-threads" | BUS_PROTECTION = row.name {
             self.config.places.insert(row.name, place.clone());
@@ -216,15 +275,16 @@ impl Loader<'_> {
         self.warnings.push(Warning { place: place.clone(), reason });
     }
 
-    fn include(&mut self, path: &[u8]) -> Result<(), Fault> {
+    fn include(&mut self, path: &[u8]) -> Result<(), String> {
         if self.depth == INCLUDE_DEPTH_MAX {
             return Err("includes are nested too deeply".into());
         }
         let path = std::str::from_utf8(path).map_err(|_| "argument must be valid UTF-8")?;
+        let files = self.read(path)?;
         self.depth += 1;
-        for (source, text) in self.read(path)? {
+        for (source, text) in files {
             self.is_behind_include = false;
-            self.text(&source, &text).map_err(Fault::Elsewhere)?;
+            self.text(&source, &text);
             self.is_behind_include = true;
         }
         self.depth -= 1;
@@ -232,9 +292,9 @@ impl Loader<'_> {
     }
 
     /// Reads files. A relative path starts at the working directory that earlier lines have set.
-    fn read(&mut self, path: &str) -> Result<Vec<(String, Vec<u8>)>, Fault> {
+    fn read(&mut self, path: &str) -> Result<Vec<(String, Vec<u8>)>, String> {
         let directory = Path::new(&self.config.dir);
-        Ok((self.read)(&directory.join(path).to_string_lossy())?)
+        (self.read)(&directory.join(path).to_string_lossy())
     }
 }
 
@@ -292,39 +352,13 @@ const NO_SUCH_MODULE: &str = "This module is not supported: only JSON, Bloom, ti
 const NOT_A_SENTINEL: &str =
     "sentinel directive while not in sentinel mode. Start a sentinel with the option '--sentinel'";
 
-/// Why a directive failed: by itself, or because of an error in an included file.
-enum Fault {
-    Here(String),
-    Elsewhere(ConfigError),
-}
-
-impl Fault {
-    fn into_error(self, place: &Place) -> ConfigError {
-        match self {
-            Fault::Here(reason) => place.error(reason),
-            Fault::Elsewhere(error) => error,
-        }
-    }
-}
-
-impl From<String> for Fault {
-    fn from(reason: String) -> Self {
-        Fault::Here(reason)
-    }
-}
-
-impl From<&str> for Fault {
-    fn from(reason: &str) -> Self {
-        Fault::Here(reason.to_owned())
-    }
-}
-
 /// Removes passwords from the text that messages show. `line` begins with the directive's name.
 fn hide_secret(place: &mut Place, line: &[u8]) {
-    let name = line.split(|byte| byte.is_ascii_whitespace()).next().unwrap_or_default();
+    let name =
+        line.split(|byte| byte.is_ascii_whitespace() || b":=".contains(byte)).next().unwrap_or_default();
     let is_secret = name.eq_ignore_ascii_case(b"user")
         || name.eq_ignore_ascii_case(b"role")
-        || rows::find(name).is_some_and(|(row, _)| row.secret);
+        || rows::find(name).map_or_else(|| loadmodule::names_password(name), |(row, _)| row.secret);
     if is_secret {
         place.text = format!("{} (hidden)", String::from_utf8_lossy(name));
     }

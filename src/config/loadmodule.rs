@@ -1,8 +1,15 @@
-//! Lines `loadmodule` for modules whose commands are built in. Their arguments stand for parameters.
+//! Lines `loadmodule` for modules that are built in, whose arguments stand for parameters, and for those that are
+//! skipped.
 
 /// The names of their files at Redis, Redis Stack and Valkey, without `lib` and the extension.
 const BUILT_IN: [&str; 8] =
     ["rejson", "redisjson", "redisbloom", "redistimeseries", "json", "valkey_bloom", "vset", "vectorset"];
+
+/// Modules that the files of Redis 8, Redis Stack and Valkey's bundle load whether or not they are used. Any other
+/// module was chosen by the operator, and may be what checks passwords.
+const SKIPPED: [&str; 6] =
+    ["redisearch", "search", "valkeysearch", "rediscompat", "redisgears", "redisgraph"];
+const SKIPPED_PREFIXES: [&str; 3] = ["search-", "search.", "redisgears_2."];
 
 /// Arguments of the modules, in upper case, with their parameters.
 const ARGUMENTS: [(&str, &str); 19] = [
@@ -29,10 +36,24 @@ const ARGUMENTS: [(&str, &str); 19] = [
 
 /// Whether the commands of the module in this file are built in.
 pub fn is_built_in(path: &[u8]) -> bool {
+    is_among(path, &BUILT_IN)
+}
+
+/// Whether the server starts without the module in this file.
+pub(super) fn is_skipped(path: &[u8]) -> bool {
+    is_among(path, &SKIPPED)
+}
+
+/// Whether this is the name of a parameter of such a module.
+pub(super) fn is_skipped_parameter(name: &[u8]) -> bool {
+    SKIPPED_PREFIXES.iter().any(|prefix| name.to_ascii_lowercase().starts_with(prefix.as_bytes()))
+}
+
+fn is_among(path: &[u8], modules: &[&str]) -> bool {
     let path = String::from_utf8_lossy(path).to_ascii_lowercase();
     let file = path.rsplit('/').next().unwrap_or_default();
     let name = file.split(['.', '-']).next().unwrap_or_default();
-    BUILT_IN.contains(&name.strip_prefix("lib").unwrap_or(name))
+    modules.contains(&name.strip_prefix("lib").unwrap_or(name))
 }
 
 /// The parameter for an argument of a module. It may also have the parameter's own name.

@@ -1,5 +1,7 @@
 //! The typed fields of the parameters of HTTP and traces.
 
+use super::values::Secret;
+
 /// The parameters of the HTTP listener. Fields have the names of redis.conf without `http-`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct HttpSettings {
@@ -22,6 +24,20 @@ pub struct TraceSettings {
     pub slower_than_us: i64,
     /// Whether the spans of requests name keys.
     pub shows_keys: bool,
+}
+
+/// What OpenTelemetry's variables say. They are no parameters, so that no rewrite copies them into a file.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct TraceEnvironment {
+    /// The collector while `otlp-endpoint` is not given; empty for none.
+    pub endpoint: String,
+    /// Lines of an HTTP request, with their ends.
+    pub headers: Secret,
+    /// If the variables name a collector, only its host gets the headers.
+    pub headers_host: Option<String>,
+    /// Attributes of the resource. Of two with one name the later counts.
+    pub resource: Vec<(String, String)>,
 }
 
 /// A collector of traces, as `otlp-endpoint` names it.

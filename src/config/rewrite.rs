@@ -305,6 +305,7 @@ fn parameter(line: &[u8], is_sentinel: bool) -> Meaning {
             Meaning::Parameter((SENTINEL, sentinel::subject(&words[1..])))
         }
         None if VERBATIM.iter().any(|known| known.eq_ignore_ascii_case(name)) => Meaning::Kept,
+        None if crate::loadmodule::is_skipped_parameter(name) => Meaning::Kept,
         None => Meaning::Unknown,
     }
 }

@@ -11,6 +11,7 @@ use seawall_base::text::pattern::{Case, matches};
 use super::arguments::COMMAND_LINE;
 use super::error::{Place, SetError};
 use super::kinds::Origin;
+use super::observation::TraceEnvironment;
 use super::row::{Apply, Mutability, Row};
 use super::rows;
 use super::sentinel::SentinelDirective;
@@ -63,6 +64,8 @@ pub struct Changes {
     passwords: Option<(Arc<User>, Option<PasswordHash>)>,
     /// Whether CONFIG SET had given `io-threads` before.
     had_set_io_threads: bool,
+    /// The parameters that lack their prerequisite since this change, with their warnings.
+    unmet: Vec<(&'static str, &'static str)>,
 }
 
 impl Changes {
@@ -97,6 +100,8 @@ pub struct Config {
     pub(super) configured_default: Option<(Arc<User>, Place)>,
     /// Positions of the `user` lines.
     pub(super) user_places: BTreeMap<Vec<u8>, Place>,
+    #[doc(hidden)]
+    pub trace_environment: TraceEnvironment,
 }
 
 /// The text of a value. `Debug` hides it if it is secret.
@@ -141,6 +146,7 @@ impl Default for Config {
             configured_default: None,
             user_places: BTreeMap::new(),
             has_set_io_threads: false,
+            trace_environment: TraceEnvironment::default(),
         };
         for row in rows::all() {
             let written = config.write(row, row.default.as_bytes().to_vec());
@@ -182,6 +188,12 @@ impl Config {
         let written = directives.iter_mut().filter(|found| found.place.source != COMMAND_LINE);
         written.for_each(|found| found.is_elsewhere = true);
         Some(self.in_directory(&path))
+    }
+
+    /// The collector of traces; empty for none.
+    #[doc(hidden)]
+    pub fn trace_endpoint(&self) -> &str {
+        if self.trace.endpoint.is_empty() { &self.trace_environment.endpoint } else { &self.trace.endpoint }
     }
 
     /// Whether the AOF gets timestamps.
@@ -267,6 +279,8 @@ impl Config {
         if next.group.is_enabled() && !next.appendonly {
             return Err(SetError::refused("appendonly", "a member of a group keeps its log in the AOF"));
         }
+        let known = self.unmet_prerequisites();
+        changes.unmet = next.unmet_prerequisites().into_iter().filter(|it| !known.contains(it)).collect();
         *self = next;
         Ok(changes)
     }
@@ -278,7 +292,8 @@ impl Config {
             let (row, name) = rows::find(changed.name.as_bytes())?;
             Some(format!("CONFIG SET: '{name}' {}", row.warning(&self.show(row))?))
         };
-        changes.list.iter().filter_map(warning).collect()
+        let unmet = changes.unmet.iter().map(|(name, warning)| format!("CONFIG SET: '{name}' {warning}"));
+        changes.list.iter().filter_map(warning).chain(unmet).collect()
     }
 
     /// Restores the values from before a [`Config::set`].
@@ -344,6 +359,10 @@ impl Config {
 
     /// Sets a parameter from the given arguments.
     pub(super) fn assign(&mut self, row: &Row, args: &[&[u8]], origin: Origin) -> Result<(), String> {
+        if row.name == "otlp-endpoint" {
+            // An empty value turns traces off, whatever the environment says.
+            self.trace_environment.endpoint.clear();
+        }
         if let [arg] = args
             && let Some(substitute) = row.substitute(arg)
         {

@@ -85,9 +85,15 @@ impl Config {
 
     /// Checks the names of commands and categories in the `user` lines that have been read.
     pub fn check_users(&self, known: Known<'_>) -> Result<(), ConfigError> {
-        let mut declared =
+        self.wrong_users(known).into_iter().next().map_or(Ok(()), Err)
+    }
+
+    /// All errors of [`Config::check_users`].
+    #[doc(hidden)]
+    pub fn wrong_users(&self, known: Known<'_>) -> Vec<ConfigError> {
+        let declared =
             self.user_places.iter().filter_map(|(name, place)| Some((self.users.get(name)?, place)));
-        declared.try_for_each(|(user, place)| user.check(known).map_err(|e| place.error(e.message())))
+        declared.filter_map(|(user, place)| Some(place.error(user.check(known).err()?.message()))).collect()
     }
 
     /// Whether clients need no password.

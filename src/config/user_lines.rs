@@ -103,20 +103,30 @@ impl Config {
         let mut warnings = Vec::new();
         let roles = Roles::read(lines, self.grammar(known))?;
         for line in lines.iter().filter(|line| line.home != Home::Role) {
-            let mut user = self.declared(line, &roles, known).map_err(|reason| line.place.error(reason))?;
-            let mut reasons = Vec::new();
-            if line.name == DEFAULT {
-                reasons.extend(
-                    grant_channels(&mut user, line).into_iter().chain(self.keep_passwords(&mut user, line)),
-                );
-            }
-            let is_repeated =
-                self.user_places.get(&line.name).is_some_and(|first| first.source != line.place.source);
-            reasons.extend((is_repeated && *self.users[&line.name] != user).then_some(OVERRIDES));
-            warnings.extend(reasons.into_iter().map(|reason| Warning { place: line.place.clone(), reason }));
-            self.declare(&line.name, Arc::new(user), &line.place, line.home);
+            warnings.extend(self.declare_line(line, &roles, known)?);
         }
         Ok(warnings)
+    }
+
+    /// An error changes nothing.
+    pub(super) fn declare_line(
+        &mut self,
+        line: &UserLine,
+        roles: &Roles<'_>,
+        known: Known<'_>,
+    ) -> Result<Vec<Warning>, ConfigError> {
+        let mut user = self.declared(line, roles, known).map_err(|reason| line.place.error(reason))?;
+        let mut reasons = Vec::new();
+        if line.name == DEFAULT {
+            reasons.extend(
+                grant_channels(&mut user, line).into_iter().chain(self.keep_passwords(&mut user, line)),
+            );
+        }
+        let is_repeated =
+            self.user_places.get(&line.name).is_some_and(|first| first.source != line.place.source);
+        reasons.extend((is_repeated && *self.users[&line.name] != user).then_some(OVERRIDES));
+        self.declare(&line.name, Arc::new(user), &line.place, line.home);
+        Ok(reasons.into_iter().map(|reason| Warning { place: line.place.clone(), reason }).collect())
     }
 
     fn declare(&mut self, name: &[u8], user: Arc<User>, place: &Place, home: Home) {

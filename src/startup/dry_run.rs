@@ -1,5 +1,6 @@
 //! `--check-config`: what a start checks, without listening and without changing or creating anything.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 
@@ -7,24 +8,51 @@ use seawall::config::{Config, Sources};
 use seawall::node::{check_config, check_data_files};
 use seawall::runtime::tokio::{Tokio, host};
 
-use super::{enter_first_directory, files, load_with, logging, pid_file};
+use super::{Loaded, enter_first_directory, files, loading, logging, pid_file};
 
-/// The warnings and the verdict. The error is the text with which a start would end.
+/// A file with more is probably no configuration.
+const MISTAKES_MAX: usize = 100;
+
+/// The warnings and the verdict. The error lists the mistakes, in the words with which a start would end.
 pub fn check(sources: &Sources) -> Result<String, String> {
-    let loaded = load_with(sources, host::check_writable)?;
-    let mut config = loaded.config;
-    enter_first_directory(&mut config)?;
-    logging::file(&mut config, host::check_writable)?;
-    files::keep_tls_pipes(&config)?;
-    check_addresses(&config)?;
-    check_files(&config)?;
-    check_data(&config)?;
-    let no_file =
-        loaded.is_default.then(|| "No file was named, so only the defaults were checked.".to_owned());
-    let warnings =
-        loaded.warnings.iter().map(ToString::to_string).chain(no_file).chain(later_failures(&config));
-    let lines: String = warnings.map(|warning| format!("Warning: {warning}\n")).collect();
-    Ok(lines + "The configuration is valid.")
+    let (mut loaded, mut mistakes) = loading::load(sources, host::check_writable, MISTAKES_MAX)?;
+    mistakes.extend(on_this_machine(&mut loaded.config, mistakes.is_empty()));
+    if mistakes.is_empty() {
+        Ok(warnings(loaded) + "The configuration is valid.")
+    } else {
+        Err(listed(mistakes))
+    }
+}
+
+/// Addresses and files depend on several lines, so they are checked only if all lines were understood.
+fn on_this_machine(config: &mut Config, is_understood: bool) -> Vec<String> {
+    if let Err(mistake) = enter_first_directory(config) {
+        return vec![mistake];
+    }
+    let mut mistakes = Vec::from_iter(logging::file(config, host::check_writable).err());
+    if is_understood {
+        mistakes.extend(files::keep_tls_pipes(config).and_then(|()| check_addresses(config)).err());
+        mistakes.extend(check_files(config).and_then(|()| check_data(config)).err());
+    }
+    mistakes
+}
+
+fn listed(mut mistakes: Vec<String>) -> String {
+    let (is_cut, mut seen) = (mistakes.len() >= MISTAKES_MAX, BTreeSet::new());
+    mistakes.truncate(MISTAKES_MAX);
+    mistakes.retain(|mistake| seen.insert(mistake.clone()));
+    match mistakes.len() {
+        _ if is_cut => mistakes.push("The check has stopped here. There may be more mistakes.".into()),
+        1 => {}
+        count => mistakes.push(format!("The configuration has {count} mistakes.")),
+    }
+    mistakes.join("\n\n")
+}
+
+fn warnings(Loaded { config, is_default, warnings, .. }: Loaded) -> String {
+    let no_file = is_default.then(|| "No file was named, so only the defaults were checked.".to_owned());
+    let all = warnings.into_iter().chain(no_file).chain(later_failures(&config));
+    all.map(|warning| format!("Warning: {}\n", warning.trim_start_matches("WARNING: "))).collect()
 }
 
 fn check_addresses(config: &Config) -> Result<(), String> {

@@ -2,14 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use seawall::config::{Config, Warning};
+use seawall::config::{Config, ConfigError, Place, SentinelDirective, Warning};
 use seawall::runtime::tokio::Tokio;
 use seawall::runtime::tokio::{host, input};
 use seawall::runtime::{Monotonic, Runtime};
 use seawall::sentinel::Sentinel;
 
 use super::files::Writable;
-use super::spelling::with_suggestion;
 
 /// Directives that name a script, and Redis's error if there is none.
 const SCRIPTS: [(&[u8], &str); 2] = [
@@ -17,18 +16,38 @@ const SCRIPTS: [(&[u8], &str); 2] = [
     (b"client-reconfig-script", "Client reconfiguration script seems non existing or non executable."),
 ];
 
-/// Reads the state, if it has a file of its own, and checks all directives. The error is a text for the operator.
+/// Reads the state, if it has a file of its own. The error is a text for the operator.
 pub fn prepare(config: &mut Config, config_file: &str, writable: Writable) -> Result<Vec<Warning>, String> {
     let own_file = config.part_from_state();
     let file = own_file.clone().unwrap_or_else(|| PathBuf::from(config_file));
     require_writable(&file, writable)?;
-    let warnings = own_file
-        .filter(|file| host::exists(file))
-        .map_or(Ok(Vec::new()), |file| load_state(config, &file))?;
-    // The node does this again. But a process in the background cannot show what is wrong.
-    Sentinel::load(config, String::new(), 0, Monotonic(0)).map_err(with_suggestion)?;
-    check_scripts(config)?;
-    Ok(warnings)
+    own_file.filter(|file| host::exists(file)).map_or(Ok(Vec::new()), |file| load_state(config, &file))
+}
+
+/// The node checks the directives again. But a process in the background cannot show what is wrong.
+pub fn wrong_directives(config: &Config) -> impl Iterator<Item = ConfigError> {
+    let mut rest = Some(config.clone());
+    std::iter::from_fn(move || {
+        let config = rest.take()?;
+        let error = Sentinel::load(&config, String::new(), 0, Monotonic(0))
+            .and_then(|_| check_scripts(&config))
+            .err()?;
+        rest = without(config, &error.place);
+        Some(error)
+    })
+}
+
+/// Removes a wrong directive. With the only `monitor` line of a primary go the lines that would fail for lack of it.
+fn without(mut config: Config, wrong: &Place) -> Option<Config> {
+    let all = config.sentinel.as_mut()?;
+    let removed = all.remove(all.iter().position(|it| it.place == *wrong)?);
+    let has_same_name = |it: &SentinelDirective| it.words.get(1) == removed.words.get(1);
+    let is_monitor =
+        |it: &SentinelDirective| it.words.first().is_some_and(|word| word.eq_ignore_ascii_case(b"monitor"));
+    if is_monitor(&removed) && !all.iter().any(|it| is_monitor(it) && has_same_name(it)) {
+        all.retain(|it| !has_same_name(it));
+    }
+    Some(config)
 }
 
 fn require_writable(file: &Path, writable: Writable) -> Result<(), String> {
@@ -58,13 +77,13 @@ fn load_state(config: &mut Config, file: &Path) -> Result<Vec<Warning>, String> 
     config.load(&name, &text, &mut super::files::included).map_err(|e| e.to_string())
 }
 
-fn check_scripts(config: &Config) -> Result<(), String> {
+fn check_scripts(config: &Config) -> Result<(), ConfigError> {
     for directive in config.sentinel.iter().flatten() {
         let [name, _, path] = directive.words.as_slice() else { continue };
         let script = SCRIPTS.iter().find(|(script, _)| script.eq_ignore_ascii_case(name));
         let path = config.in_directory(&String::from_utf8_lossy(path));
         if let Some((_, reason)) = script.filter(|_| !host::is_executable(&path)) {
-            return Err(directive.place.error(*reason).to_string());
+            return Err(directive.place.error(*reason));
         }
     }
     Ok(())

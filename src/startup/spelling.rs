@@ -6,6 +6,8 @@ use seawall::config::arguments::COMMAND_LINE;
 use seawall::config::{ConfigError, rows, sentinel};
 use seawall::runtime::tokio::host;
 
+use super::valid_form;
+
 /// Directives that are not parameters.
 const DIRECTIVES: [&str; 5] = ["include", "rename-command", "user", "role", "sentinel"];
 /// Options that are not directives.
@@ -13,8 +15,13 @@ const OPTIONS: [&str; 5] = ["check-config", "check-rdb", "check-aof", "help", "v
 /// No name is longer. The time of a comparison grows with the length.
 const NAME_BYTES_MAX: usize = 64;
 
-/// The error's text. If its line has an unknown name that is near a known one, that is suggested.
+/// The error's text. If its line has an unknown name that is near a known one, that is suggested. For a
+/// wrong value a valid form is.
 pub fn with_suggestion(mut error: ConfigError) -> String {
+    error.place.text = escaped(&error.place.text);
+    if let Some(hint) = valid_form::hint(&error.place.text) {
+        return format!("{error}\n{hint}");
+    }
     let line = error.place.text.to_ascii_lowercase();
     let words: Vec<&str> = line.split_ascii_whitespace().take(2).collect();
     let (count, found) = match words[..] {
@@ -27,11 +34,19 @@ pub fn with_suggestion(mut error: ConfigError) -> String {
         _ => (0, None),
     };
     let Some(name) = found else { return error.to_string() };
-    if sentinel::is_secret(name.as_bytes()) || rows::find(name.as_bytes()).is_some_and(|(row, _)| row.secret)
+    if matches!(name, "user" | "role")
+        || sentinel::is_secret(name.as_bytes())
+        || rows::find(name.as_bytes()).is_some_and(|(row, _)| row.secret)
     {
         error.place.text = format!("{} (hidden)", words[..count].join(" "));
     }
     format!("{error}\nDid you mean '{name}'?")
+}
+
+fn escaped(line: &str) -> String {
+    let shown =
+        |it: char| if it.is_control() && it != '\t' { it.escape_debug().to_string() } else { it.into() };
+    line.chars().map(shown).collect()
 }
 
 fn names_in(source: &str) -> impl Iterator<Item = &'static str> + use<> {

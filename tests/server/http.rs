@@ -2,11 +2,12 @@
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::process::Command;
 
 use serde_json::{Value, json};
 
 use crate::ports::free_port;
-use crate::process::{Server, ok};
+use crate::process::{Server, TestDir, ok};
 
 /// A server, and its port for HTTP.
 struct Web(Server, u16);
@@ -184,7 +185,94 @@ fn requests_beyond_the_limits_are_refused_and_idle_connections_keep_nobody_out()
         (server.get("/../etc/passwd").0, server.send(b"HEAD / HTTP/1.0\r\n\r\n")),
         (404, (200, "".into()))
     );
-    let mut idle: Vec<_> = (0..40).map(|_| TcpStream::connect(("127.0.0.1", server.1)).unwrap()).collect();
+    let mut idle: Vec<_> = (0..300).map(|_| TcpStream::connect(("127.0.0.1", server.1)).unwrap()).collect();
     assert_eq!(server.get("/livez").0, 200);
     assert_eq!(idle[0].read(&mut [0]).unwrap(), 0, "the oldest is closed");
+}
+
+#[test]
+fn options_and_whole_urls_are_answered_as_get_is() {
+    let server = Web::start(&[]);
+    let options = |path| server.send(format!("OPTIONS {path} HTTP/1.0\r\n\r\n").as_bytes());
+    assert_eq!(["/primary", "/replica", "*", "/other"].map(|it| options(it).0), [200, 503, 200, 404]);
+    assert_eq!(options("/metrics").1, "OK\n", "it needs no login, so it shows nothing");
+    let urls = ["http://a.test/readyz", "HTTP://[::1]:1", "http://a.test/replica?x", "http://a.test/metrics"];
+    assert_eq!(urls.map(|url| server.get(url).0), [200, 200, 400, 403]);
+}
+
+fn response(mut stream: &TcpStream, request: &str) -> String {
+    stream.write_all(request.as_bytes()).unwrap();
+    std::io::read_to_string(stream).unwrap()
+}
+
+#[test]
+fn each_response_has_a_date() {
+    let server = Web::start(&[]);
+    for request in ["GET /livez HTTP/1.1\r\n\r\n", "PUT / HTTP/1.1\r\n\r\n"] {
+        let text = response(&TcpStream::connect(("127.0.0.1", server.1)).unwrap(), request);
+        let date = text.lines().find_map(|line| line.strip_prefix("Date: ")).expect("a date");
+        assert_eq!(
+            date.replace(char::is_numeric, "0").replace(char::is_alphabetic, "a"),
+            "aaa, 00 aaa 0000 00:00:00 aaa"
+        );
+    }
+}
+
+#[test]
+fn health_checks_that_all_connect_first_are_all_answered() {
+    let server = Web::start(&[]);
+    let checks = Vec::from_iter((0..100).map(|_| TcpStream::connect(("127.0.0.1", server.1)).unwrap()));
+    for check in checks.iter().rev() {
+        assert!(response(check, "GET /readyz HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 200"));
+    }
+}
+
+#[test]
+fn the_status_has_the_error_that_a_write_gets() {
+    for change in [
+        "maxmemory 4mb",
+        "maxmemory 4mb maxmemory-policy volatile-lru",
+        "maxmemory 4mb maxmemory-policy allkeys-lru",
+        "maxmemory 1 maxmemory-policy allkeys-lru",
+        "min-replicas-to-write 1",
+    ] {
+        let server = Web::start(&[]);
+        server.0.client().run(&["SETRANGE large 5000000 x", &format!("CONFIG SET {change}")]);
+        let reply = server.0.client().ask(&["SET", "a", "1"]);
+        let status: Value = serde_json::from_str(&server.get("/status.json").1).unwrap();
+        assert_eq!(status["health"]["write"].as_str().map(str::as_bytes), reply.as_error(), "{change}");
+    }
+}
+
+/// HAProxy with the file of the manual, in front of these servers.
+fn haproxy(servers: [&Web; 2]) -> Server {
+    let (test_dir, port) = (TestDir::new("haproxy"), free_port());
+    let example =
+        include_str!("../../docs/monitoring.md").split("```").find(|it| it.contains("# haproxy.cfg"));
+    let mut text = example.unwrap().replace("bind :6379", &format!("bind 127.0.0.1:{port}"));
+    for (Web(server, http), host) in servers.into_iter().zip(1..) {
+        let own = format!("127.0.0.1:{} check port {http}", server.port);
+        text = text.replace(&format!("10.0.0.{host}:6379 check port 9121"), &own);
+    }
+    assert!(!text.contains("10.0.0.") && text.contains("bind 127.0.0.1"), "all addresses are the test's");
+    std::fs::write(test_dir.0.join("haproxy.cfg"), text).unwrap();
+    let mut command = Command::new("haproxy");
+    command.env("PATH", std::env::var("PATH").unwrap() + ":/usr/sbin").args(["-db", "-f", "haproxy.cfg"]);
+    Server::of(command.current_dir(&test_dir.0), port).expect("haproxy").owning(test_dir)
+}
+
+#[test]
+#[ignore = "needs HAProxy: ci/test servers"]
+fn haproxy_of_the_manual_follows_a_failover() {
+    let old = Web::start(&[]);
+    let new = Web::following(&old);
+    let proxy = haproxy([&old, &new]);
+    let leads_to = |primary: &Web, replica: &str| {
+        proxy.wait_until("the replica is out", |_| proxy.log().contains(&format!("{replica} is DOWN")));
+        proxy.wait_until("a write succeeds", |client| client.ask(&["SET", "a", "1"]) == ok());
+        (0..4).for_each(|_| assert_eq!(proxy.client().info("tcp_port"), primary.0.port.to_string()));
+    };
+    leads_to(&old, "second");
+    old.0.client().run(&["WAIT 1 0", "FAILOVER"]);
+    leads_to(&new, "first");
 }

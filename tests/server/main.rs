@@ -34,3 +34,4 @@ mod shutdown;
 #[allow(dead_code, reason = "the tests of the engine use the rest")]
 mod test_engine;
 mod threads;
+mod traces;

@@ -90,6 +90,7 @@ class Run:
         self.step("all three are replaced", failovers.finish)
         if self.page:
             self.step("page: after the failovers", self.page.finished_failovers, failovers)
+            self.step("page: with full memory", self.page.full_memory)
             self.step("page: with a password", self.page.password)
         if self.alerts:
             self.step("alerts: promtool test rules", self.rules.result)

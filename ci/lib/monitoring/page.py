@@ -111,6 +111,16 @@ class Page:
         self.browser.wait_for_text('[data-result="done"] details li', "127.0.0.1:")
         self.check(f"after a failover in a {kind}")
 
+    def full_memory(self) -> None:
+        server = self.deployments.single
+        server.set("maxmemory", "1")
+        self.watch(server)
+        self.browser.wait_for_text("h1", "Writes fail")
+        self.browser.wait_for_text("#explanation", "OOM")
+        self.browser.wait_for_text("main", "with the error OOM")
+        server.set("maxmemory", "1gb")
+        self.browser.wait_for_text("#explanation", "accepts writes")
+
     def password(self) -> None:
         server = self.deployments.replica
         server.set("requirepass", "first")

@@ -150,6 +150,17 @@ impl Engine {
         self.exceeds_limit(self.garbage.bytes())
     }
 
+    /// Whether `maxmemory` is exceeded, and the policy finds no key to evict.
+    pub(crate) fn cannot_make_room(&self) -> bool {
+        use MaxmemoryPolicy::{AllkeysLfu, AllkeysLrm, AllkeysLru, AllkeysRandom, Noeviction};
+        let has_no_victim = || match self.config.maxmemory_policy {
+            Noeviction => true,
+            AllkeysLfu | AllkeysLrm | AllkeysLru | AllkeysRandom => self.keyspace.is_empty(),
+            _ => self.keyspace.databases.iter().all(|database| database.volatile_len() == 0),
+        };
+        self.is_memory_full() && has_no_victim()
+    }
+
     /// Whether more than `maxmemory` is used, without counting `without` bytes.
     fn exceeds_limit(&self, without: usize) -> bool {
         let limit = self.config.maxmemory_bytes;

@@ -27,7 +27,7 @@ use std::time::Duration;
 
 use seawall_config::Config;
 use seawall_engine::address_text;
-use seawall_runtime::{Listener, Runtime, Stream};
+use seawall_runtime::{Listener, Monotonic, Runtime, Stream};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::oneshot;
 use tracing::{debug, info};
@@ -43,8 +43,12 @@ use routes::Routes;
 const REQUEST_BYTES_MAX: usize = 8 << 10;
 /// The limit on a connection's life. It has one request.
 const CONNECTION_TIME_MAX: Duration = Duration::from_secs(5);
-/// A further connection closes the oldest.
-const CONNECTIONS_MAX: usize = 16;
+/// The limit on connections lies between these. Only the minimum has file descriptors of its own.
+const CONNECTIONS_MIN: usize = 16;
+const CONNECTIONS_MAX: usize = 256;
+/// At the limit a further connection waits until one ends, or until the oldest has had this time and is closed.
+const GRACE_PERIOD: Duration = Duration::from_millis(500);
+const RETRY: Duration = Duration::from_millis(10);
 /// After the response, this much is read and dropped. Closing with unread input would reset the connection, and the
 /// client might never see the response.
 const DRAINED_BYTES_MAX: u64 = 256 << 10;
@@ -78,17 +82,17 @@ pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>, listeners: Vec<R::Listen
 struct Server<R: Runtime> {
     shared: Rc<Shared<R>>,
     routes: Routes<R>,
-    /// For each connection, the oldest first. Dropping it closes the connection.
-    open: RefCell<VecDeque<oneshot::Sender<()>>>,
+    /// When each connection was admitted, the oldest first. Dropping the sender closes the connection.
+    open: RefCell<VecDeque<(Monotonic, oneshot::Sender<()>)>>,
 }
 
 impl<R: Runtime> Server<R> {
     async fn accept_all(self: Rc<Self>, listener: R::Listener) {
         loop {
             match listener.accept().await {
-                Ok(socket) => R::spawn(self.clone().serve(socket, self.admit())),
+                Ok(socket) => R::spawn(self.clone().serve(socket, self.admit().await)),
                 // The most likely reason is a lack of file descriptors.
-                Err(_) => R::sleep(Duration::from_millis(10)).await,
+                Err(_) => R::sleep(RETRY).await,
             }
             // The connection is served, and the oldest is closed, before the next one comes.
             R::yield_now().await;
@@ -96,14 +100,31 @@ impl<R: Runtime> Server<R> {
     }
 
     /// Returns what tells a new connection that it has to end.
-    fn admit(&self) -> oneshot::Receiver<()> {
-        let ((keep, evicted), mut open) = (oneshot::channel(), self.open.borrow_mut());
-        open.retain(|connection| !connection.is_closed());
-        if open.len() == CONNECTIONS_MAX {
+    async fn admit(&self) -> oneshot::Receiver<()> {
+        while !self.make_room() {
+            R::sleep(RETRY).await;
+        }
+        let (keep, evicted) = oneshot::channel();
+        self.open.borrow_mut().push_back((R::now(), keep));
+        evicted
+    }
+
+    /// False if the limit is reached, and no connection is old enough to be closed.
+    fn make_room(&self) -> bool {
+        let (limit, mut open) = (self.limit(), self.open.borrow_mut());
+        open.retain(|(_, connection)| !connection.is_closed());
+        while open.len() >= limit && open.front().is_some_and(|(since, _)| R::now() - *since >= GRACE_PERIOD)
+        {
             open.pop_front();
         }
-        open.push_back(keep);
-        evicted
+        open.len() < limit
+    }
+
+    /// Connections may use half of the file descriptors that clients leave.
+    fn limit(&self) -> usize {
+        let engine = self.shared.engine.borrow();
+        let unused = (engine.config.maxclients as usize).saturating_sub(engine.sessions.len());
+        (CONNECTIONS_MIN + unused / 2).min(CONNECTIONS_MAX)
     }
 
     async fn serve(self: Rc<Self>, socket: R::Stream, evicted: oneshot::Receiver<()>) {
@@ -118,8 +139,12 @@ impl<R: Runtime> Server<R> {
     async fn exchange(&self, socket: R::Stream) -> io::Result<()> {
         let mut wire = self.wire(socket).await?;
         let response = match read(&mut wire).await? {
-            Ok(request) => self.routes.answer(&request, wire.addresses()?).await.encode(request.wants_body),
-            Err(refusal) => refusal.encode(true),
+            Ok(request) => self
+                .routes
+                .answer(&request, wire.addresses()?)
+                .await
+                .encode(request.wants_body, R::wall_clock()),
+            Err(refusal) => refusal.encode(true, R::wall_clock()),
         };
         wire.write_all(&response).await?;
         wire.shutdown().await?;

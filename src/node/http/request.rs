@@ -7,16 +7,17 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use seawall_base::text::pattern::{Case, matches};
 
-use super::response::Response;
+use super::response::{ALLOW, Response};
 
 const HEADERS_MAX: usize = 100;
 
-/// A GET or a HEAD.
+/// A GET, a HEAD or an OPTIONS.
 #[derive(Debug)]
 pub(super) struct Request {
     pub path: String,
     /// False for HEAD.
     pub wants_body: bool,
+    pub is_options: bool,
     query: String,
     host: Option<String>,
     authorization: Option<String>,
@@ -38,18 +39,23 @@ impl Request {
     }
 
     fn of(parsed: &httparse::Request<'_, '_>) -> Result<Request, Response> {
-        if !matches!(parsed.method, Some("GET" | "HEAD")) {
-            return Err(Response::line(405, "Only GET and HEAD exist.").with("Allow: GET, HEAD\r\n"));
+        if !matches!(parsed.method, Some("GET" | "HEAD" | "OPTIONS")) {
+            return Err(Response::line(405, "Only GET, HEAD and OPTIONS exist.").with(ALLOW));
         }
         let header = |name: &str| {
             let found = parsed.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name));
             found.map(|header| String::from_utf8_lossy(header.value).into_owned())
         };
-        let target = parsed.path.unwrap_or_default();
+        let (authority, target) = split_authority(parsed.path.unwrap_or_default());
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
-        let (host, authorization, wants_body) =
-            (header("host"), header("authorization"), parsed.method == Some("GET"));
-        Ok(Request { path: path.to_owned(), query: query.to_owned(), wants_body, host, authorization })
+        Ok(Request {
+            path: if path.is_empty() { "/" } else { path }.to_owned(),
+            query: query.to_owned(),
+            wants_body: parsed.method != Some("HEAD"),
+            is_options: parsed.method == Some("OPTIONS"),
+            host: authority.map(String::from).or_else(|| header("host")),
+            authorization: header("authorization"),
+        })
     }
 
     /// The parameter `max-lag`. One that is mistyped must not pass for none.
@@ -80,6 +86,14 @@ impl Request {
             || host.eq_ignore_ascii_case("localhost")
             || patterns.iter().any(is_listed)
     }
+}
+
+/// A target may be a whole URL. Its authority then counts instead of `Host`.
+fn split_authority(target: &str) -> (Option<&str>, &str) {
+    let is_http = |scheme: &str| ["http", "https"].iter().any(|it| it.eq_ignore_ascii_case(scheme));
+    let Some((_, rest)) = target.split_once("://").filter(|it| is_http(it.0)) else { return (None, target) };
+    let (authority, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+    (authority.rsplit('@').next(), path)
 }
 
 fn without_port(host: &str) -> &str {

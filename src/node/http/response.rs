@@ -1,6 +1,10 @@
 //! HTTP responses.
 
 use bytes::Bytes;
+use chrono::DateTime;
+use seawall_runtime::UnixTime;
+
+pub(super) const ALLOW: &str = "Allow: GET, HEAD, OPTIONS\r\n";
 
 /// The page runs only its own script, and only in a window of its own.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self'; \
@@ -30,11 +34,13 @@ impl Response {
         Response { headers, ..self }
     }
 
-    pub fn encode(&self, has_body: bool) -> Vec<u8> {
+    pub fn encode(&self, has_body: bool, now: UnixTime) -> Vec<u8> {
         let Response { status, content_type, headers, body } = self;
+        let date =
+            DateTime::from_timestamp(now.seconds(), 0).unwrap_or_default().format("%a, %d %b %Y %T GMT");
         let head = format!(
             "HTTP/1.1 {status} {}\r\nContent-Type: {content_type}; charset=utf-8\r\nContent-Length: {}\r\n{headers}\
-             Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\nReferrer-Policy: no-referrer\r\n\
+             Date: {date}\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\nReferrer-Policy: no-referrer\r\n\
              Content-Security-Policy: {POLICY}\r\nConnection: close\r\n\r\n",
             reason(*status),
             body.len()

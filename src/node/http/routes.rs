@@ -11,7 +11,7 @@ use seawall_engine::metrics::Metrics;
 use seawall_runtime::{Address, Monotonic, Now, Runtime};
 
 use super::request::Request;
-use super::response::Response;
+use super::response::{ALLOW, Response};
 use super::status;
 use crate::clock::now;
 use crate::shared::Shared;
@@ -63,7 +63,11 @@ impl<R: Runtime> Routes<R> {
     pub async fn answer(&self, request: &Request, addresses: (Address, Address)) -> Response {
         self.shared.wait_while_frozen().await;
         if let Some(verdict) = health(&self.shared.engine.borrow(), request, R::now()) {
-            return verdict;
+            // HAProxy asks with OPTIONS, and goes by the status.
+            return verdict.with(if request.is_options { ALLOW } else { "" });
+        }
+        if request.is_options && (request.path == "*" || Page::at(&request.path).is_some()) {
+            return Response::line(200, "OK").with(ALLOW);
         }
         // Before the login, or a probe with a mistyped path would seem to need a password.
         let Some(page) = Page::at(&request.path) else { return Response::line(404, PATHS) };

@@ -48,6 +48,7 @@ fn health(engine: &Engine, now: Now) -> Value {
     json!({
         "ready": engine.check_ready(now.mono).err(),
         "primary": engine.check_primary(now.mono).err(),
+        "write": engine.write_error(now.mono).map(|error| error.to_string()),
         "replica": engine.check_replica(None, now.mono).err(),
     })
 }

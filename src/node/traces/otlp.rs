@@ -1,5 +1,7 @@
-//! The messages of OTLP for traces, as far as they are sent. Names and numbers of fields are those of OpenTelemetry's
+//! The messages of OTLP for traces, as far as they are used. Names and numbers of fields are those of OpenTelemetry's
 //! protocol, version 1.
+
+use std::collections::BTreeMap;
 
 use prost::{Message, Oneof};
 use seawall_engine::SEAWALL_VERSION;
@@ -17,6 +19,18 @@ struct ExportTraceServiceRequest {
 }
 
 #[derive(Message)]
+struct ExportTraceServiceResponse {
+    #[prost(message, optional, tag = "1")]
+    partial_success: Option<ExportTracePartialSuccess>,
+}
+
+#[derive(Message)]
+struct ExportTracePartialSuccess {
+    #[prost(int64, tag = "1")]
+    rejected_spans: i64,
+}
+
+#[derive(Message)]
 struct ResourceSpans {
     #[prost(message, required, tag = "1")]
     resource: Resource,
@@ -31,7 +45,17 @@ struct Resource {
 }
 
 #[derive(Message)]
+struct InstrumentationScope {
+    #[prost(string, tag = "1")]
+    name: String,
+    #[prost(string, tag = "2")]
+    version: String,
+}
+
+#[derive(Message)]
 struct ScopeSpans {
+    #[prost(message, required, tag = "1")]
+    scope: InstrumentationScope,
     #[prost(message, repeated, tag = "2")]
     spans: Vec<Span>,
 }
@@ -86,17 +110,27 @@ enum Value {
     Int(i64),
 }
 
-/// The body of a request with the spans of this node.
-pub(super) fn encode(instance: &str, spans: Vec<spans::Span>) -> Vec<u8> {
+/// The body of a request with the spans of this node. `given` adds attributes of the resource, or replaces them.
+pub(super) fn encode(instance: &str, given: &[(String, String)], spans: Vec<spans::Span>) -> Vec<u8> {
     let names = [
         ("service.name", "seawall"),
         ("service.version", SEAWALL_VERSION),
         ("service.instance.id", instance),
     ];
-    let resource = Resource { attributes: names.map(|(key, text)| attribute((key, text.into()))).into() };
-    let scope_spans = vec![ScopeSpans { spans: spans.into_iter().map(span).collect() }];
+    let mut names = BTreeMap::from(names);
+    names.extend(given.iter().map(|(key, text)| (key.as_str(), text.as_str())));
+    let attributes = names.into_iter().map(|(key, text)| attribute((key, Attribute::Text(text.into()))));
+    let resource = Resource { attributes: attributes.collect() };
+    let scope = InstrumentationScope { name: "seawall".into(), version: SEAWALL_VERSION.into() };
+    let scope_spans = vec![ScopeSpans { scope, spans: spans.into_iter().map(span).collect() }];
     ExportTraceServiceRequest { resource_spans: vec![ResourceSpans { resource, scope_spans }] }
         .encode_to_vec()
+}
+
+/// From the body of a reply with a status of success.
+pub(super) fn rejected_spans(body: &[u8]) -> u64 {
+    let partial = ExportTraceServiceResponse::decode(body).ok().and_then(|it| it.partial_success);
+    partial.and_then(|it| it.rejected_spans.try_into().ok()).unwrap_or(0)
 }
 
 fn span(span: spans::Span) -> Span {

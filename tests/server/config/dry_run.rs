@@ -11,7 +11,8 @@ fn run(program: impl AsRef<Path>, test_dir: &TestDir, line: &str, input: &str) -
     let typed = TestDir::new("typed");
     std::fs::write(typed.0.join("input"), input).unwrap();
     let input = Stdio::from(std::fs::File::open(typed.0.join("input")).unwrap());
-    let mut command = Command::new(program.as_ref());
+    let other = std::env::var("SEAWALL_TEST_PROGRAM").ok().filter(|_| program.as_ref() == Path::new(OURS));
+    let mut command = Command::new(other.as_ref().map_or(program.as_ref(), Path::new));
     let output = command.args(line.split(' ')).current_dir(&test_dir.0).stdin(input).output().unwrap();
     (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }
@@ -123,6 +124,91 @@ fn a_check_warns_of_what_has_no_effect_or_would_fail_later() {
     assert!(status == Some(0) && said.contains("Warning: a.conf:1: 'vm-enabled no' is obsolete"), "{said}");
     assert!(said.contains("Warning: Can't write the PID file gone/pid"), "{said}");
     assert!(run(OURS, &with_file(""), "--check-config", "").1.contains("Warning: No file was named"));
+}
+
+fn checked(text: &str) -> (Option<i32>, String) {
+    run(OURS, &with_file(text), "a.conf --check-config", "")
+}
+
+#[test]
+fn check_and_start_warn_of_a_parameter_that_lacks_another() {
+    for (text, warning, remedy) in [
+        (
+            "aof-history-seconds 86400",
+            "a.conf:1: 'aof-history-seconds 86400' has no effect",
+            "appendonly yes",
+        ),
+        ("appendfsync always", "without 'appendonly yes'", "appendonly yes"),
+        ("maxmemory-policy allkeys-lru", "evicts nothing", "maxmemory 1gb"),
+        ("masteruser copier", "without 'masterauth'", "masterauth pw"),
+        ("http-hosts a.example", "without 'http-port'", "http-port 1"),
+        ("maxmemory 2", "less than 1MB", "maxmemory 2gb"),
+    ] {
+        let ((status, said), test_dir) = (checked(text), with_file(text));
+        assert!(status == Some(0) && said.contains(warning), "{said}");
+        let server = Server::start(OURS, &test_dir.0, &["a.conf"]);
+        server.wait_until(warning, |_| server.log().contains(warning));
+        assert_eq!(checked(&format!("{text}\n{remedy}")).1, "The configuration is valid.\n");
+    }
+    let server = Server::ours(&["--appendonly", "yes", "--aof-history-seconds", "60"]);
+    server.client().run(&["CONFIG SET appendonly no"]);
+    server.wait_until("it warns", |_| server.log().contains("'aof-history-seconds' has no effect"));
+}
+
+#[test]
+fn bundled_modules_are_skipped_with_a_warning_and_stay_in_the_file() {
+    let text = "loadmodule /lib/rediscompat.so\nloadmodule /lib/redisearch.so OSS_GLOBAL_PASSWORD hunter2\n\
+        loadmodule /lib/redisgears.so v8-plugin-path /lib/v8.so\nloadmodule libsearch.so\nsearch-timeout 500\n\
+        search-oss-global-password hunter2\n";
+    let ((status, said), test_dir) = (checked(text), with_file(text));
+    assert_eq!(
+        (status, said.matches("Warning: ").count(), said.contains("hunter2")),
+        (Some(0), 6, false),
+        "{said}"
+    );
+    Server::start(OURS, &test_dir.0, &["a.conf"]).client().run(&["CONFIG REWRITE"]);
+    assert!(std::fs::read_to_string(test_dir.0.join("a.conf")).unwrap().starts_with(text));
+}
+
+#[test]
+fn a_check_lists_all_mistakes() {
+    let server = "maxmemroy 1gb\nport 1\ninclude gone\nrequirepass=hunter2\nuser a hunter2\nusr b >hunter2\nuser c +gett\n\
+        user d +sett\nrename-command none a\ndir gone\n\x1b[2J";
+    let sentinel = "prot 1\nsentinel monitor m 127.0.0.1 1 2\nsentinel parallel-sync m 1\n\
+        sentinel monitor n 127.0.0.1 1 0\nsentinel parallel-syncs n 1\nsentinel failover-timeout m 0";
+    for (text, mode, expected) in
+        [(server, "", &[1, 3, 4, 5, 6, 7, 8, 9, 10, 11][..]), (sentinel, " --sentinel", &[1, 3, 4, 6])]
+    {
+        let (status, said) = run(OURS, &with_file(text), &format!("a.conf --check-config{mode}"), "");
+        let mut lines: Vec<u32> =
+            said.lines().filter_map(|it| it.split_once("at line ")?.1.parse().ok()).collect();
+        lines.sort_unstable();
+        assert_eq!((status, &lines[..]), (Some(1), expected), "{said}");
+        assert!(!said.contains("hunter2") && !said.contains('\x1b'), "{said}");
+    }
+    for endless in ["include a.conf\n".repeat(9), "nonsense\n".repeat(100_000)] {
+        assert!(checked(&endless).1.ends_with("There may be more mistakes.\n"));
+    }
+}
+
+#[test]
+fn a_wrong_value_is_shown_in_a_valid_form() {
+    for (wrong, valid) in [
+        ("maxmemory 1.5gb", "maxmemory 1536mb"),
+        ("maxmemory 0.5G", "maxmemory 500m"),
+        ("maxmemory 256Mi", "maxmemory 256mb"),
+        ("repl-backlog-size 2 GiB", "repl-backlog-size 2gb"),
+        ("maxmemory 1tb", "maxmemory 1024gb"),
+        ("maxmemory 80%", "maxmemory 512mb"),
+        ("save 900 1 # a quarter of an hour", "save 900 1"),
+        ("appendonly: true", "appendonly yes"),
+        ("maxmemory-policy = allkeys_lru", "maxmemory-policy allkeys-lru"),
+        ("tcp-keepalive 5m", "tcp-keepalive 300"),
+    ] {
+        let (status, said) = checked(wrong);
+        assert!(status == Some(1) && said.contains(&format!("'{valid}'")), "{said}");
+        assert_eq!(checked(valid).0, Some(0));
+    }
 }
 
 #[test]

@@ -248,7 +248,7 @@ fn a_primary_is_named_under_both_names() {
 
 #[test]
 fn passwords_of_modules_stay_out_of_messages() {
-    for line in ["redisearch.so OSS_GLOBAL_PASSWORD secret", "redistimeseries.so global-password \"secret"] {
+    for line in ["other.so OSS_GLOBAL_PASSWORD secret", "redistimeseries.so global-password \"secret"] {
         let error = load(&mut Config::default(), format!("loadmodule {line}").as_bytes()).unwrap_err();
         assert!(error.place.text.ends_with(".so (hidden)"), "{error}");
     }

@@ -11,9 +11,10 @@ use seawall_ha::replication::{Link, Upstream};
 use seawall_ha::sentinel::{Group, Sentinel};
 
 use super::LinkEnd;
-use crate::Engine;
 use crate::request::gates;
 use crate::roles::group::GroupState;
+use crate::roles::group::gate::DISK_FULL;
+use crate::{Engine, Failure};
 
 /// After this time a sentinel has heard all that answer. It may be the only one.
 const ACQUAINTANCE: Duration = Duration::from_secs(5);
@@ -91,6 +92,15 @@ impl Engine {
             Some("script") if !self.is_busy(now) => Ok(()),
             Some(reason) => Err(format!("Writes wait: {reason}.")),
         }
+    }
+
+    /// The error that a SET would get at this primary for lack of memory, disk or replicas.
+    #[doc(hidden)]
+    pub fn write_error(&self, now: Monotonic) -> Option<Failure> {
+        let is_primary = self.sentinel.is_none() && self.check_role(now).is_ok();
+        let of_memory = self.cannot_make_room().then_some(Failure::OOM);
+        let of_log = self.group.as_ref().filter(|state| state.group.lacks_space()).map(|_| DISK_FULL);
+        of_log.or(of_memory).or_else(|| gates::writes_refused(self, now)).filter(|_| is_primary)
     }
 
     fn check_role(&self, now: Monotonic) -> Verdict {

@@ -74,7 +74,7 @@ pub struct Observation {
 impl Observation {
     pub(crate) fn new(config: &Config) -> Observation {
         let mut observation = Observation::default();
-        observation.spans.is_on = !config.trace.endpoint.is_empty();
+        observation.spans.is_on = !config.trace_endpoint().is_empty();
         observation
     }
 }

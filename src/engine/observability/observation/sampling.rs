@@ -12,7 +12,7 @@ use crate::{Engine, PausePurpose};
 impl Engine {
     /// Call it at each tick, and before figures are shown.
     pub fn observe(&mut self, now: Now) {
-        self.observation.spans.is_on = !self.config.trace.endpoint.is_empty();
+        self.observation.spans.is_on = !self.config.trace_endpoint().is_empty();
         self.sample_replicas(now.mono);
         self.sample_disk(now.mono);
         self.sample_delay(now.mono);

@@ -150,6 +150,9 @@ pub struct Spans {
     pub is_on: bool,
     /// The number of spans that exceeded a limit, or that the collector did not take.
     pub dropped: u64,
+    /// The number of spans that were taken, and are not delivered yet. They count for the limits.
+    #[doc(hidden)]
+    pub in_flight: usize,
     /// The number of IDs that were made. They do not come from the engine's generator, so traces change no decision.
     pub(super) ids: u64,
     queue: VecDeque<Span>,
@@ -159,7 +162,7 @@ pub struct Spans {
 
 impl Spans {
     pub(super) fn push(&mut self, span: Span) {
-        match self.queue.len() < SPANS_MAX {
+        match self.queue.len() + self.in_flight < SPANS_MAX {
             true => self.queue.push_back(span),
             false => self.dropped += 1,
         }
@@ -169,7 +172,8 @@ impl Spans {
     pub(super) fn admit_request(&mut self, spans: usize, now: UnixTime) -> bool {
         let before = if self.of_requests.0 == now.seconds() { self.of_requests.1 } else { 0 };
         self.of_requests = (now.seconds(), before + spans);
-        let is_admitted = before + spans <= REQUEST_SPANS_MAX && self.queue.len() < SPANS_MAX / 2;
+        let is_admitted =
+            before + spans <= REQUEST_SPANS_MAX && self.queue.len() + self.in_flight < SPANS_MAX / 2;
         self.dropped += if is_admitted { 0 } else { spans as u64 };
         is_admitted
     }

@@ -22,7 +22,7 @@ use crate::{Engine, Failure};
 const DEBUG_REFUSED: [&str; 6] =
     ["change-repl-id", "loadaof", "populate", "reload", "replicate", "set-skip-checksum-validation"];
 
-const DISK_FULL: Failure = Failure::fixed(
+pub(crate) const DISK_FULL: Failure = Failure::fixed(
     "MISCONF The disks of this group are nearly full. Reads and deletions are served. See GROUP INFO.",
 );
 const NO_ROOM: Failure = Failure::fixed(

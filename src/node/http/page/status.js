@@ -123,6 +123,7 @@ function verdictOf(status) {
   if (isFenced(status)) return ["bad", "Writes wait at the fence"];
   if (known(status.health.ready)) return ["warn", "This node is not ready"];
   if (status.shards.some((shard) => shardTone(shard) === "bad")) return ["bad", "A primary is missing"];
+  if (known(status.health.write)) return ["bad", "Writes fail"];
   if (known(status.figures.writes_delayed)) return ["warn", "Writes are waiting"];
   if (missing) return ["warn", `${plural(missing, "node")} ${missing === 1 ? "does" : "do"} not answer`];
   if (status.problems.length) return ["warn", plural(status.problems.length, "problem")];
@@ -132,6 +133,7 @@ function verdictOf(status) {
 function explanationOf({ node, health, shards }) {
   if (known(health.ready)) return capital(health.ready);
   if (node.mode === "sentinel") return `This sentinel watches ${plural(shards.length, "group")}.`;
+  if (known(health.write)) return `This node is a primary, and writes fail: ${health.write}`;
   if (!known(health.primary)) return "This node is a primary, and accepts writes.";
   if (!known(health.replica)) return `This node is a ${node.role}, and its link to the primary is up.`;
   return capital(node.role === "primary" ? health.primary : health.replica);
@@ -192,6 +194,18 @@ const LOAD = [
     note: ({ figures }) => figures.maxmemory_bytes > 0 && ` of ${bytes(figures.maxmemory_bytes)}` },
 ];
 
+// 0 if writes pass, 1 if they wait, and 2 if they fail.
+function writesLevel({ node, health, figures }) {
+  if (known(health.write)) return 2;
+  if (known(figures.writes_delayed)) return 1;
+  return !known(health.primary) && node.mode !== "cluster" ? 0 : null;
+}
+
+function writesNote({ health, figures }) {
+  if (known(health.write)) return `with the error ${health.write.split(" ")[0]}`;
+  return ifKnown(figures.writes_delayed, (reason) => `reason: ${reason.replaceAll("_", " ")}`) || "nothing holds them back";
+}
+
 const RISKS = [
   atRisk("At risk in a failover", "unreplicated", "not replicated"),
   atRisk("At risk in a power loss", "unsynced", "not synced"),
@@ -203,9 +217,8 @@ const RISKS = [
   { title: "Fence", read: (status) => (status.node.mode === "sentinel" || known(status.figures.lease_remaining_seconds) ? Number(isFenced(status)) : null),
     format: (on) => (on ? "On" : "Off"), scale: 1, tone: (on) => (on ? "bad" : "plain"),
     note: (status) => (isFenced(status) ? "a primary is cut off" : "holds back no writes") },
-  { title: "Writes", read: ({ node, figures }) => (known(figures.writes_delayed) ? 1 : node.role === "primary" && node.mode !== "cluster" ? 0 : null),
-    format: (wait) => (wait ? "Waiting" : "No delay"), scale: 1, tone: (wait) => (wait ? "warn" : "plain"),
-    note: ({ figures }) => ifKnown(figures.writes_delayed, (reason) => `reason: ${reason.replaceAll("_", " ")}`) || "nothing holds them back" },
+  { title: "Writes", read: writesLevel, format: (level) => ["No delay", "Waiting", "Failing"][level], scale: 1,
+    tone: (level) => ["plain", "warn", "bad"][level], note: writesNote },
   { title: "Nodes up", read: (status) => nodesOf(status).filter((it) => !isMissing(it)).length, format: count, scale: 1,
     note: (status) => `of ${count(nodesOf(status).length)} known`, tone: (up, status) => (up < nodesOf(status).length ? "warn" : "plain") },
 ];
