@@ -274,7 +274,7 @@ impl Nodes {
     /// Sends one request to a server. An error reply is returned as an error.
     pub fn order(&self, node: MachineId, request: &[&str]) -> Result<(), String> {
         let asked = self.look(node, PORT, |connection| refuse(connection.ask(request)?));
-        asked.map(drop).map_err(|e| format!("node {}, {}: {e}", node + 1, request.join(" ")))
+        asked.map(drop).map_err(|e| format!("node {}, {:.100}: {e}", node + 1, request.join(" ")))
     }
 
     /// The replication state of each server; `None` for those that do not answer.

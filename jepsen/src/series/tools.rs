@@ -37,7 +37,7 @@ pub struct ToolSeries {
     #[arg(long, default_value_t = 100)]
     runs: u16,
     /// Number of runs at a time.
-    #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..))]
     jobs: u32,
     /// The directory that gets a directory for each run.
     #[arg(long, default_value = "target/jepsen/tools")]

@@ -55,7 +55,11 @@ impl Tool {
 
     /// About the time that it takes without faults.
     pub fn usual_time(self) -> Duration {
-        Duration::from_secs(if self == Tool::Backup { 3 } else { 5 })
+        Duration::from_secs(match self {
+            Tool::Backup => 3,
+            Tool::Restore => 5,
+            Tool::CopyFrom | Tool::CopyInto => 7,
+        })
     }
 
     fn writes_deployment(self) -> bool {
