@@ -29,7 +29,8 @@ TYPES = {
     "zset": "ZADD K 1.5 a N member-N",
     "geo": "GEOADD K 13.N 38.N place-N",
     "stream": "XADD K * n N; XGROUP CREATE K g 0; XREADGROUP GROUP g c STREAMS K >",
-    "array": "ARMSET K 1 a N b",
+    # The time of a digest grows with the highest index.
+    "array": "ARRING K 300 a N",
     "vectors": "VADD K VALUES 3 1 2 N element-N",
 }
 NAMES = list(TYPES)

@@ -180,7 +180,7 @@ fn wanted_of<'a>(
 }
 
 /// No failover replaces a primary that runs and refuses the login.
-fn obstacle(found: &Deployment, shard: &Shard, why: &str) -> Obstacle {
+pub fn obstacle(found: &Deployment, shard: &Shard, why: &str) -> Obstacle {
     let why = format!("{why}{}", failures(found, shard));
     let is_refused =
         shard.primary.is_some_and(|it| matches!(found.nodes[it].failure, Some(Failure::Refused(_))));
@@ -199,7 +199,7 @@ fn origin_of<'a>(found: &'a Deployment, shard: &Shard, wishes: Wishes) -> Option
 
 /// Whether a replica has writes that its primary lacks. After a failover that is usual, and they are given up. So it
 /// counts only if the operator has named it, if it refuses the primary, or if the primary has nothing.
-fn has_lost_writes(found: &Deployment, replica: &Node, primary: &Node) -> bool {
+pub fn has_lost_writes(found: &Deployment, replica: &Node, primary: &Node) -> bool {
     let is_named = found.at(&replica.address) == Some(0);
     let refuses = replica.info.get("master_sync_refused").is_some_and(|why| !why.is_empty());
     let is_emptied =

@@ -13,12 +13,17 @@ use crate::replies::{counted, printable};
 /// Connects to the primaries of both sides.
 pub fn connect(transfer: &mut Transfer) -> Result<()> {
     let source = transfer.source.open()?;
-    if let Some(link) = transfer.source.discontinued(&source) {
-        return Err(Error::Fatal(format!(
-            "{} has restarted or was replaced, and writes may have been lost with it. The copy has stopped, because \
-             the target may hold their only copy. Check the source before you run it again.",
-            link.title
-        )));
+    if let Some(address) = transfer.source.discontinued(&source) {
+        let why = format!(
+            "The source {address} has restarted or was replaced, and writes may have been lost with it. The target may \
+             hold their only copy, so check the source before another run."
+        );
+        // A failover may yet bring them back.
+        return Err(if transfer.source.endpoint.has_failovers {
+            Error::Interrupted(why)
+        } else {
+            Error::Fatal(why)
+        });
     }
     transfer.source.adopt(source);
     let target = transfer.target.open()?;

@@ -8,12 +8,13 @@ use crate::replies::printable;
 const RESTARTS_MAX: u32 = 10;
 
 /// The codes of errors that end by themselves, as during a failover or a slot migration.
-const TEMPORARY: [&str; 11] = [
+const TEMPORARY: [&str; 12] = [
     "ASK",
     "BUSY",
     "CLUSTERDOWN",
     "LOADING",
     "MASTERDOWN",
+    "MISCONF",
     "MOVED",
     "NOREPLICAS",
     "READONLY",

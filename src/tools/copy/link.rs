@@ -11,7 +11,7 @@ use super::status::Status;
 use super::values::{Format, Stored};
 use crate::connection::Connection;
 use crate::deployment::{Node, parse_cluster_nodes};
-use crate::replies::Fields;
+use crate::replies::{Fields, printable};
 
 pub struct Link {
     /// As in `The source HOST:PORT`.
@@ -37,7 +37,8 @@ impl Link {
     pub fn open(endpoint: &Endpoint, node: &Node) -> Result<Link> {
         let title = format!("The {} {}", endpoint.name, node.address);
         let mut connection = endpoint.open(node).map_err(|e| broken(&title, &e))?;
-        let status = read_status(&mut connection).map_err(|e| broken(&title, &e))?;
+        let status = connection.send(&status_requests()).and_then(|()| receive_status(&mut connection));
+        let status = status.map_err(|e| broken(&title, &e))?;
         // Any node may be asked for this key: a redirection shows that the command is allowed.
         let probe = connection.ask(&["PEXPIRETIME", "seawall"]).map_err(|e| broken(&title, &e))?;
         Ok(Link {
@@ -71,9 +72,17 @@ impl Link {
         self.clock.0 + self.clock.1.elapsed().as_millis() as i64
     }
 
-    /// Reads INFO again. Fails if keys may have come or gone in a way that a scan would miss.
-    pub fn refresh(&mut self) -> Result<()> {
-        let now = read_status(&mut self.connection).map_err(|e| broken(&self.title, &e))?;
+    pub fn request_status(&mut self) -> Result<()> {
+        self.requests.extend(status_requests());
+        if self.node.myself().is_some() {
+            self.queue(&["CLUSTER", "NODES"]);
+        }
+        self.flush()
+    }
+
+    /// The replies to [`Link::request_status`]. Fails if keys may have come or gone in a way that a scan would miss.
+    pub fn check_status(&mut self) -> Result<()> {
+        let now = receive_status(&mut self.connection).map_err(|e| broken(&self.title, &e))?;
         if !now.is_primary() || !now.continues(&self.status) {
             return Err(self.interrupted("has changed its role, or is loading data"));
         }
@@ -95,7 +104,7 @@ impl Link {
     /// The epoch shows a slot that has left and come back.
     fn check_slots(&mut self) -> Result<()> {
         let Some(before) = self.node.myself().cloned() else { return Ok(()) };
-        let lines = parse_cluster_nodes(&self.ask(&["CLUSTER", "NODES"])?, &self.node.address);
+        let lines = parse_cluster_nodes(&self.receive(|| "CLUSTER NODES".into())?, &self.node.address);
         match lines.iter().find(|line| line.has("myself")) {
             Some(now)
                 if now.slots == before.slots && now.epoch == before.epoch && now.open_slots.is_empty() =>
@@ -211,10 +220,17 @@ pub fn broken(title: &str, error: &io::Error) -> Error {
 }
 
 /// The counts of calls are read first, so that a write between the two shows in the keys or in later counts.
-fn read_status(connection: &mut Connection) -> io::Result<Status> {
-    let mut fields = Fields::of_lines(&connection.ask(&["INFO", "commandstats"])?);
-    fields.0.append(&mut Fields::of_lines(&connection.ask_ok(&["INFO"])?).0);
-    Ok(Status(fields))
+fn status_requests() -> Vec<u8> {
+    let mut requests = Vec::new();
+    encode(&mut requests, &["INFO", "commandstats"]);
+    encode(&mut requests, &["INFO"]);
+    requests
+}
+
+fn receive_status(connection: &mut Connection) -> io::Result<Status> {
+    let (mut fields, info) = (Fields::of_lines(&connection.receive()?), connection.receive()?);
+    fields.0.append(&mut Fields::of_lines(&info).0);
+    info.as_error().map_or(Ok(Status(fields)), |text| Err(io::Error::other(printable(text))))
 }
 
 fn clock_of(status: &Status) -> (i64, Instant) {

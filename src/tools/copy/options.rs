@@ -123,5 +123,6 @@ fn endpoint(
         return Err(format!("Give both --{name}-cert and --{name}-key."));
     }
     let database = named.database.map(u64::from);
-    Ok(Endpoint { name, address: named.address, database, search, timeout, known: Vec::new() })
+    let (known, first_seen, has_failovers) = Default::default();
+    Ok(Endpoint { name, address: named.address, database, search, timeout, known, first_seen, has_failovers })
 }

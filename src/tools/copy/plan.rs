@@ -8,6 +8,8 @@ use crate::replies::{counted, printable};
 pub const BATCH_KEYS_MAX: usize = 1000;
 /// A batch ends with the value that reaches this size.
 pub const BATCH_BYTES_MAX: usize = 8 << 20;
+/// A batch may grow by this many keys for each whose size was just seen.
+const GROWTH: usize = 7;
 const EXAMPLES_MAX: usize = 10;
 const KEY_SHOWN_BYTES: usize = 200;
 
@@ -43,10 +45,10 @@ pub fn is_sent(mode: Mode, comparison: Option<Comparison>, is_in_source: bool, m
     mode != Mode::Inspect && comparison != Some(Comparison::Equal) && (is_in_source || may_delete)
 }
 
-/// The size of the next batch. A server holds all replies of a batch in memory, so it grows slowly and shrinks at once.
+/// The size of the next batch. A server holds all replies of a batch in memory, so it grows in steps and shrinks at once.
 pub fn next_batch_keys(limit: usize, keys_read: usize, bytes_read: usize) -> usize {
     let fitting = BATCH_BYTES_MAX / 2 / (bytes_read / keys_read.max(1)).max(1);
-    fitting.min(limit + keys_read).clamp(1, BATCH_KEYS_MAX)
+    fitting.min(limit + GROWTH * keys_read).clamp(1, BATCH_KEYS_MAX)
 }
 
 /// A database of the source, and the one of the target that gets its keys.

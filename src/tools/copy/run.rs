@@ -85,6 +85,7 @@ impl Run {
         } else {
             self.compare(passes, Mode::Repair)
         }?;
+        transfer.target.endpoint.wait_for_replicas()?;
         for link in &mut transfer.target.links {
             wait_for_copies(&mut link.connection, &link.node.address).map_err(|e| broken(&link.title, &e))?;
         }

@@ -11,6 +11,7 @@ use super::link::Link;
 use super::plan::{BATCH_BYTES_MAX, BATCH_KEYS_MAX, Databases, key_title};
 use super::status::{KeyCount, Status};
 use super::values::{Codec, Key, Stored};
+use crate::deployment::in_parallel;
 
 /// A key with the state that it is to get.
 pub type Update<'a> = (&'a [u8], Option<&'a Stored>);
@@ -39,8 +40,9 @@ impl Side {
     /// Connects to the present primaries. They are used after [`Side::adopt`].
     pub fn open(&mut self) -> Result<Vec<Link>> {
         let nodes = self.endpoint.find_primaries()?;
-        let open = |node| Link::open(&self.endpoint, node).and_then(|mut link| link.refresh().map(|()| link));
-        nodes.iter().map(open).collect()
+        let opened = in_parallel(&nodes, |node| Link::open(&self.endpoint, node));
+        let mut links = opened.into_iter().collect::<Result<Vec<Link>>>()?;
+        refresh(&mut links).map(|()| links)
     }
 
     pub fn adopt(&mut self, mut links: Vec<Link>) {
@@ -53,9 +55,18 @@ impl Side {
         self.links = links;
     }
 
-    /// A primary whose writes none of these has in full.
-    pub fn discontinued(&self, links: &[Link]) -> Option<&Link> {
-        self.links.iter().find(|earlier| !links.iter().any(|link| link.status.continues(&earlier.status)))
+    /// The address of an earlier node whose writes none of these primaries has in full.
+    pub fn discontinued(&self, links: &[Link]) -> Option<&str> {
+        let first = self
+            .endpoint
+            .first_seen
+            .iter()
+            .filter(|_| self.links.is_empty())
+            .map(|(at, status)| (at, status));
+        let mut earlier = first.chain(self.links.iter().map(|link| (&link.node.address, &link.status)));
+        earlier
+            .find(|(_, then)| !links.iter().any(|link| link.status.continues(then)))
+            .map(|(at, _)| at.as_str())
     }
 
     /// Asks the whole deployment, since a primary that is cut off does not know that it was replaced.
@@ -72,12 +83,13 @@ impl Side {
     }
 
     pub fn refresh(&mut self) -> Result<()> {
-        self.links.iter_mut().try_for_each(Link::refresh)
+        refresh(&mut self.links)
     }
 
     pub fn refresh_owners<'a>(&mut self, keys: impl Iterator<Item = &'a [u8]>) -> Result<()> {
         let owners: BTreeSet<usize> = keys.map(|key| self.owner(key)).collect();
-        owners.into_iter().try_for_each(|index| self.links[index].refresh())
+        owners.iter().try_for_each(|index| self.links[*index].request_status())?;
+        owners.iter().try_for_each(|index| self.links[*index].check_status())
     }
 
     pub fn statuses(&self) -> Vec<Status> {
@@ -202,6 +214,11 @@ impl Side {
             (stored.expiry_ms.unwrap_or(0).to_string(), codec.payload_for(stored, link.format));
         link.queue_write(&[b"RESTORE", key, expiry.as_bytes(), &payload, b"REPLACE", b"ABSTTL"]);
     }
+}
+
+fn refresh(links: &mut [Link]) -> Result<()> {
+    links.iter_mut().try_for_each(Link::request_status)?;
+    links.iter_mut().try_for_each(Link::check_status)
 }
 
 fn scanned(reply: &Value) -> Option<(&[u8], Vec<Key>)> {

@@ -38,6 +38,26 @@ fn a_source_that_loses_its_data_does_not_empty_the_target() {
 }
 
 #[test]
+fn a_source_that_is_down_at_the_start_and_returns_empty_is_not_copied() {
+    let source = server(&["SET a 1"]);
+    let (replica, target, port) = (replica_of(&source), server(&[]), source.port);
+    source.kill();
+    let mut tool = copy(&replica, &target, &[]);
+    tool.wait_for("No primary answers");
+    replica.kill();
+    let _source = start_at(port, &PROMPT);
+    tool.expect(1, "writes may have been lost");
+}
+
+#[test]
+fn a_replica_of_the_target_that_is_still_connecting_gets_the_keys() {
+    let (source, target) = (server(&["SET a 1"]), server(&["CONFIG SET repl-diskless-sync-delay 3"]));
+    let replica = server(&[&format!("REPLICAOF 127.0.0.1 {}", target.port)]);
+    copy(&source, &replica, &[]).expect(0, EQUAL);
+    assert_eq!(text(&replica, "GET a"), "1");
+}
+
+#[test]
 fn a_target_that_loses_its_data_is_filled_again() {
     let (source, target) = (server(&["DEBUG POPULATE 100"]), server(&[]));
     let tool = follow(&source, &target, &[]);
