@@ -89,7 +89,8 @@ impl Group {
         // A primary that can be reached again gets the time to answer.
         let age = self.primary().contact.link.age(now);
         // One that is not silent has only closed the link, as when another sentinel has given it its role back.
-        let is_reconnecting = !self.primary().has_reported(now) && !self.has_failed(now) && now - since < GRACE_PERIOD;
+        let is_reconnecting =
+            !self.primary().has_reported(now) && !self.has_failed(now) && now - since < GRACE_PERIOD;
         if request.is_none() && (is_reconnecting || age.is_some_and(|age| age < ANSWER_WAIT)) {
             return;
         }

@@ -185,8 +185,7 @@ impl Engine {
         let is_other = glimpse.origin.map_or(glimpse.is_empty, |origin| Some(origin) != replication.origin);
         // A sentinel's order closes all connections but its own, and so the subscriptions too.
         let is_ordered = self.sessions.iter().any(|(_, session)| session.name.starts_with(b"sentinel-"));
-        let is_unasked =
-            is_ordered || replication.upstream.as_ref().is_some_and(|it| it.is_followed);
+        let is_unasked = is_ordered || replication.upstream.as_ref().is_some_and(|it| it.is_followed);
         let is_plain = self.cluster.is_none() && self.group.is_none();
         let has_value =
             self.is_persistent() && !self.keyspace.is_empty() && !self.config.replica_accept_empty_primary;
