@@ -154,7 +154,7 @@ impl Operator {
         if self.shared.primary.get() != old || self.busy.get() || self.shared.stop.get() {
             return;
         }
-        let candidates = Candidates::new(answers.into_iter());
+        let candidates = Candidates::new(answers);
         let Some(chosen) = candidates.choose(self.rule, &self.replication_id, &mut self.random) else {
             return;
         };

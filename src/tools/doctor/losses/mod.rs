@@ -64,7 +64,7 @@ fn after(end: End, survey: &Survey, shard: &Shard, primary: Examined) -> Vec<Los
     let replicas = match extent {
         _ if shard.replicas.is_empty() => "",
         Extent::Nothing => "",
-        _ if end == End::Crash && keeps_replicas_data(survey, shard, extent) => {
+        _ if end == End::Crash && !disk::has_aof(primary) && keeps_replicas_data(survey, shard, extent) => {
             " Replicas keep their data for a limited time, so that one can take over instead."
         }
         _ => " Its replicas then copy that state.",
