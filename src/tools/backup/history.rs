@@ -68,3 +68,21 @@ pub fn has_keys(info: &Fields) -> bool {
 pub fn has_other_data(replica: &Fields, primary: &Fields) -> bool {
     has_keys(replica) && relation(replica, primary) == Relation::Differs
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn info(text: &str) -> Fields {
+        let pairs = text.split(' ').filter_map(|it| it.split_once(':'));
+        Fields(pairs.map(|(name, value)| (name.into(), value.into())).collect())
+    }
+
+    #[test]
+    fn an_earlier_snapshot_or_one_of_another_stream_does_not_count() {
+        let then = info("role:master master_replid:x master_repl_offset:50");
+        assert!(covers(&then, &then, "x", 50));
+        assert!(!covers(&then, &then, "x", 49) && !covers(&then, &then, "y", 99));
+        assert!(covers(&then, &info("role:master master_replid:x repl_backlog_active:0"), "y", 0));
+    }
+}

@@ -144,10 +144,17 @@ fn wait_for_replicas(connection: &mut Connection, goal: Option<u64>) -> io::Resu
     Err(io::Error::other("a replica does not take the keys."))
 }
 
-/// Older servers lack WAITAOF. With `appendfsync no` it times out, and the system decides when the file is synced.
+/// Older servers lack WAITAOF. With `appendfsync no`, the system decides when the file is synced.
 fn wait_for_aof(connection: &mut Connection) -> io::Result<()> {
-    if connection.ask(&["WAITAOF", "1", "0", &SYNC_MAX.as_millis().to_string()])?.as_error().is_some() {
-        std::thread::sleep(SYNC_MAX);
+    let config = Fields::of_pairs(&connection.ask(&["CONFIG", "GET", "appendfsync"])?);
+    let must_sync = config.get("appendfsync").is_some_and(|it| it != "no");
+    let timeout = if must_sync { TRANSFER_TIMEOUT / 2 } else { SYNC_MAX };
+    match connection.ask(&["WAITAOF", "1", "0", &timeout.as_millis().to_string()])? {
+        reply if reply.as_error().is_some() => std::thread::sleep(SYNC_MAX),
+        reply if must_sync && reply.integers().first() == Some(&0) => {
+            return Err(io::Error::new(io::ErrorKind::TimedOut, "it has not synced its AOF in time."));
+        }
+        _ => {}
     }
     match info(connection)?.is("aof_last_write_status", "err") {
         true => Err(io::Error::new(io::ErrorKind::Interrupted, "it cannot write its AOF.")),
@@ -186,4 +193,17 @@ pub fn check_counts(primaries: &[&Node], contents: &Contents) -> Result<(), Stri
 
 fn keys_in(node: &Node, db: u64) -> Option<u64> {
     databases(&node.info).find_map(|(number, keys)| (number == db).then_some(keys))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_flush_that_has_run_meanwhile_is_a_loss() {
+        let stats = |text: &str| Fields([("cmdstat_flushdb".into(), text.into())].into());
+        let once = stats("calls=1,usec=9,rejected_calls=0");
+        assert!(loss(&Fields::default(), &once).is_some_and(|why| why.contains("FLUSHDB")));
+        assert_eq!(loss(&once, &stats("calls=1,usec=9,rejected_calls=1")), None);
+    }
 }
