@@ -5,12 +5,15 @@ use std::time::{Duration, Instant};
 use super::SEARCH_TIMEOUT;
 use super::failover::{Obstacle, is_automatic};
 use super::terminal::note;
+use crate::connection::CLOSED;
 use crate::deployment::{self, Deployment, Kind, Search};
 
 /// Twice the default of Sentinel's `down-after-milliseconds`.
 const FAILOVER_WAIT: Duration = Duration::from_secs(60);
 /// Where no failover is to be expected, a server may still restart.
 const RESTART_WAIT: Duration = Duration::from_secs(10);
+/// It is short, since the address may be mistyped.
+const FIRST_WAIT: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, clap::Args)]
@@ -30,7 +33,7 @@ pub struct Tracker {
 
 impl Tracker {
     pub fn begin(address: &str, search: &Search, waiting: Waiting) -> Result<Tracker, String> {
-        let (first, mut search) = (deployment::find(address, search, SEARCH_TIMEOUT)?, search.clone());
+        let (first, mut search) = (find_first(address, search)?, search.clone());
         if let (Kind::Sentinel, [shard]) = (first.kind, &first.shards[..]) {
             search.primary_name.get_or_insert_with(|| shard.name.clone());
         }
@@ -75,5 +78,16 @@ impl Tracker {
             }
             std::thread::sleep(POLL);
         }
+    }
+}
+
+/// The named node may be restarting.
+fn find_first(address: &str, search: &Search) -> Result<Deployment, String> {
+    match deployment::find(address, search, SEARCH_TIMEOUT) {
+        Err(why) if ["Connection refused", "reset by peer", CLOSED].iter().any(|it| why.contains(it)) => {
+            std::thread::sleep(FIRST_WAIT);
+            deployment::find(address, search, SEARCH_TIMEOUT)
+        }
+        found => found,
     }
 }

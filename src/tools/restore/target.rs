@@ -46,7 +46,10 @@ impl Target {
     }
 
     pub fn restore(&self, all: &[Data], contents: &Contents) -> Result<(), String> {
-        let mut servers = Servers::connect(&self.tracker.wait(has_primaries)?, &self.login, self.existing)?;
+        let connect = |found: Deployment| Servers::connect(&found, &self.login, self.existing);
+        // A primary may fail just after it was found.
+        let mut servers = connect(self.tracker.wait(has_primaries)?)
+            .or_else(|_| connect(self.tracker.wait(has_primaries)?))?;
         servers.check(contents).map_err(|why| format!("{why}\nNothing was changed."))?;
         let partly = match self.existing {
             None => {
