@@ -3,6 +3,7 @@
 import itertools
 import json
 import os
+import shutil
 import subprocess
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -12,6 +13,7 @@ from typing import Any
 from lib.package_tests.case import PATIENCE_S, Case, eventually
 from lib.packages.commands import attempt, run
 from lib.packages.images import PATH
+from lib.packages.program import libraries_of
 from lib.waiting import Failed
 
 # The part of Docker's capabilities that root needs here.
@@ -41,6 +43,14 @@ def unpack(case: Case, pattern: str) -> Image:
     return Image(root, json.loads((layout / docker["Config"]).read_text())["config"])
 
 
+def image_of_program(case: Case, name: str) -> Image:
+    """A program of this machine and its libraries, in place of an image from a registry."""
+    root, program = case.home / f"root-{name}", Path(shutil.which(name) or name)
+    if not root.exists():
+        run("cp", "--parents", "--dereference", program, *libraries_of(program), case.folder(root.name))
+    return Image(root)
+
+
 @dataclass(frozen=True)
 class Options:
     user: int = 0
@@ -51,6 +61,7 @@ class Options:
     # The file of a network namespace. By default it is that of the test.
     network: str | None = None
     hostname: str = "container"
+    root_capabilities: Sequence[str] = tuple(ROOT_CAPABILITIES)
 
 
 class Container:
@@ -100,7 +111,7 @@ class Container:
 
 
 def specification(image: Image, command: Sequence[str], options: Options) -> dict[str, Any]:
-    capabilities = [] if options.user else ROOT_CAPABILITIES
+    capabilities = [] if options.user else list(options.root_capabilities)
     namespaces: list[dict[str, str]] = [{"type": kind} for kind in ["pid", "ipc", "uts", "mount"]]
     return {
         "ociVersion": "1.0.2",

@@ -2,6 +2,7 @@
 
 from lib.package_tests.case import Case, call, eventually, expect, expect_in
 from lib.package_tests.containers import Container, Image, Options, unpack
+from lib.package_tests.entry_point import STARTS, check_start
 from lib.package_tests.network import add_loopback_address
 from lib.packages.debian import USER_ID
 from lib.probes import probe
@@ -27,12 +28,13 @@ def slim(case: Case) -> str:
         wait_for_probe(path)
     expect("the user", primary.user(), USER_ID)
     call(6379, "SET", "greeting", "hello")
+    expect("what its client reads", primary.attempt("redis-cli", "GET", "greeting").stdout, "hello\n")
     following = image.command("--port", "6380", "--replicaof", "primary.test", "6379")
     Container(case, "replica", image, following, Options(user, mounts={"/data": case.folder("b", user), "/etc/hosts": hosts}))
     eventually("a replica finds its primary by name", lambda: call(6380, "GET", "greeting") == b"hello")
     expect("the status after SIGTERM", primary.stop(), 0)
     expect("whether it has saved", (case.home / "a/dump.rdb").exists(), True)
-    return f"user {user}, HTTP probes, a host name, a save at SIGTERM"
+    return f"user {user}, HTTP probes, its client, a host name, a save at SIGTERM"
 
 
 def wait_for_probe(path: str) -> None:
@@ -41,10 +43,23 @@ def wait_for_probe(path: str) -> None:
 
 def default(case: Case) -> str:
     image = unpack(case, "*-image.tar")
+    for name, start in STARTS.items():
+        check_start(case, image, name, start)
+    as_redis_stack(case, image)
     as_with_docker(case, image)
     as_in_a_chart(case, image)
     as_a_sentinel(case, image)
-    return f"entry point, user {USER_ID} and any other, {len(PROBES)} probes of charts, the names of Redis's programs"
+    return f"{len(STARTS)} ways to start it, user {USER_ID} and any other, {len(PROBES)} probes of charts, the names of Redis's programs"
+
+
+def as_redis_stack(case: Case, image: Image) -> None:
+    """Also shows that it starts as a user that cannot write /data."""
+    (config := case.home / "stack.conf").write_text("requirepass secret\n")
+    stack = Container(case, "stack", image, image.command(), Options(1000, mounts={"/redis-stack.conf:ro": config}))
+    eventually("it has the file's password", lambda: call(6379, "AUTH", "secret") == "OK")
+    stack.kill()
+    # runc has made this mount point.
+    (image.root / "redis-stack.conf").unlink()
 
 
 def as_with_docker(case: Case, image: Image) -> None:
@@ -62,6 +77,9 @@ def as_with_docker(case: Case, image: Image) -> None:
     expect_in("redis-check-rdb", second.shell("redis-check-rdb dump.rdb"), "RDB looks OK")
     expect_in("redis-check-aof", second.shell("redis-check-aof appendonlydir/appendonly.aof.manifest"), "valid")
     expect("the status after SIGTERM", second.stop(), 0)
+    case.folder("volume/of-root").chmod(0o700)
+    tool = Container(case, "tool", image, image.command("seawall", "restore", "dump.rdb", "--to", "of-root/new"), options)
+    expect("the status of a tool that writes to a directory of root", tool.wait(), 0)
 
 
 def as_in_a_chart(case: Case, image: Image) -> None:

@@ -4,6 +4,7 @@ import os
 import shutil
 import tempfile
 import time
+import zlib
 from pathlib import Path
 
 from lib.packages.commands import CACHE, run
@@ -16,6 +17,14 @@ SOURCES = f"deb {MIRROR}/debian {SUITE} main\ndeb {MIRROR}/debian-security {SUIT
 USER_ID = 999
 # An image for users must have the latest security updates.
 AGE_MAX_S = 24 * 3600
+# Backups to S3 need the authorities. Compose files may name the user of the valkey image.
+SETUP = f"""apt-get update -qq --error-on=any
+apt-get upgrade -qq -y -o Dpkg::Options::=--force-unsafe-io
+apt-get install -qq -y -o Dpkg::Options::=--force-unsafe-io --no-install-recommends ca-certificates
+groupmod --gid {USER_ID} redis
+usermod --uid {USER_ID} --home /data redis
+groupadd --non-unique --gid {USER_ID} valkey
+useradd --system --non-unique --uid {USER_ID} --gid {USER_ID} --home-dir /data --shell /usr/sbin/nologin valkey"""
 UNNEEDED = [
     "dev/*",
     "usr/bin/redis-check-*",
@@ -31,7 +40,7 @@ UNNEEDED = [
 
 def base_layer(may_be_old: bool) -> Path:
     """A tar file, which is kept for later runs."""
-    layer = CACHE / f"{SUITE}.tar"
+    layer = CACHE / f"{SUITE}-{zlib.crc32(SETUP.encode()):08x}.tar"
     if not layer.exists() or (not may_be_old and time.time() - layer.stat().st_mtime > AGE_MAX_S):
         make(layer)
     return layer
@@ -53,11 +62,7 @@ def make(layer: Path) -> None:
 
 def configure(root: Path) -> None:
     (root / "etc/apt/sources.list").write_text(SOURCES)
-    script = f"""apt-get update -qq --error-on=any
-        apt-get upgrade -qq -y -o Dpkg::Options::=--force-unsafe-io
-        groupmod --gid {USER_ID} redis
-        usermod --uid {USER_ID} --home /data redis"""
-    run("chroot", root, "sh", "-ec", script, env={"DEBIAN_FRONTEND": "noninteractive", "TMPDIR": "/tmp"})
+    run("chroot", root, "sh", "-ec", SETUP, env={"DEBIAN_FRONTEND": "noninteractive", "TMPDIR": "/tmp"})
 
 
 def trim(root: Path) -> None:

@@ -1,4 +1,4 @@
-"""The two images: the default one, which replaces the redis image, and a slim one that has only the program."""
+"""The two images: the default one, which replaces the images of Redis and Valkey, and a slim one that has only the program."""
 
 from pathlib import Path
 from typing import Any
@@ -13,7 +13,9 @@ from lib.waiting import Failed
 
 INPUTS = PACKAGING / "images"
 PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-LINKS = ["redis-server", "redis-sentinel", "redis-check-rdb", "redis-check-aof"]
+LINKS = [f"{product}-{program}" for product in ["redis", "valkey"] for program in ["server", "sentinel", "check-rdb", "check-aof"]]
+# Debian's programs, at the paths that they have in the images of Redis and Valkey.
+DEBIAN_LINKS = {"redis-cli": "redis-cli", "redis-benchmark": "redis-benchmark", "valkey-benchmark": "redis-benchmark"}
 DEBIAN_GLIBC = (2, 36)
 SETTINGS: dict[str, Any] = {"WorkingDir": "/data", "Volumes": {"/data": {}}, "StopSignal": "SIGTERM"}
 
@@ -24,8 +26,7 @@ def image(release: Release) -> dict[str, bytes]:
         raise Failed(f"the program needs glibc {release.program.glibc}, which Debian {SUITE} lacks. Build it there")
     tree = own_files(release)
     tree.file("usr/local/bin/docker-entrypoint.sh", INPUTS / "docker-entrypoint.sh", 0o755)
-    for name in LINKS:
-        tree.link(f"usr/local/bin/{name}", "seawall")
+    add_names_of_peers(tree)
     settings = {
         **SETTINGS,
         "Entrypoint": ["docker-entrypoint.sh"],
@@ -37,9 +38,20 @@ def image(release: Release) -> dict[str, bytes]:
     return {f"{release.stem}-image.tar": image_file(release, release.program.version, layers, settings)}
 
 
+def add_names_of_peers(tree: Tree) -> None:
+    for name in [*LINKS, "redis-stack-server"]:
+        tree.link(f"usr/local/bin/{name}", "seawall")
+    for name, target in DEBIAN_LINKS.items():
+        tree.link(f"usr/local/bin/{name}", f"/usr/bin/{target}")
+    tree.file("usr/local/bin/valkey-cli", INPUTS / "valkey-cli.sh", 0o755)
+    tree.directory("run/valkey", owner=USER_ID)
+
+
 def slim_image(release: Release) -> dict[str, bytes]:
     tree = own_files(release)
     tree.file("etc/seawall/seawall.conf", INPUTS / "slim.conf")
+    for name in ["redis-cli", "valkey-cli"]:
+        tree.link(f"usr/local/bin/{name}", "seawall")
     settings = {
         **SETTINGS,
         "Entrypoint": ["seawall"],
@@ -55,6 +67,7 @@ def slim_image(release: Release) -> dict[str, bytes]:
 def own_files(release: Release) -> Tree:
     tree = Tree()
     tree.file("usr/local/bin/seawall", release.program.stripped, 0o755)
+    tree.link("usr/local/bin/seawall-cli", "seawall")
     tree.directory("data", owner=USER_ID)
     release.add_licenses(tree, "usr/share/doc/seawall")
     return tree
