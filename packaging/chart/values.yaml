@@ -20,6 +20,40 @@ auth:
   existingSecret: ""
   existingSecretKey: password
 
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt. With it, all ports and links have only TLS.
+  # The certificate must be valid for servers and for clients. To turn TLS on or off, all pods must stop.
+  existingSecret: ""
+  # Whether clients need a certificate of that authority, too.
+  authClients: false
+
+# The Service NAME-primary, which leads to the primary through HAProxy. For clients that know no sentinels.
+proxy:
+  enabled: false
+  replicas: 2
+  image: haproxy:3.2
+  # For each of its pods.
+  maxConnections: 9000
+  resources:
+    requests: {cpu: 100m, memory: 64Mi}
+
+backup:
+  # As in a crontab, such as "0 3 * * *". Without one there are no backups. It needs existingClaim or s3.
+  schedule: ""
+  timeZone: Etc/UTC
+  # A PersistentVolumeClaim of yours, and the number of backups that stay on it.
+  existingClaim: ""
+  keep: 7
+  s3:
+    # s3://BUCKET/PREFIX. Nothing is deleted there: give the bucket a lifecycle rule.
+    url: ""
+    # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and if needed AWS_REGION and AWS_ENDPOINT_URL.
+    existingSecret: ""
+  # For all attempts of one backup.
+  timeoutSeconds: 21600
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+
 group:
   members: 3
 
@@ -42,6 +76,8 @@ cluster:
 
 # Fewer members, sentinels, shards or replicas of a shard are refused without this. They must be taken out first.
 allowScaleDown: false
+# An upgrade that would stop a pod while another is not ready is refused without this.
+allowUnreadyPods: false
 
 # More lines for the servers, as in redis.conf.
 config: ""

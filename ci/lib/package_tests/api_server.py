@@ -6,6 +6,8 @@ import ssl
 import subprocess
 import urllib.error
 import urllib.request
+from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 from lib.package_tests.case import Case, eventually
@@ -17,6 +19,7 @@ URL = "https://127.0.0.1:6443"
 NAMESPACE = "test"
 CORE = f"/api/v1/namespaces/{NAMESPACE}"
 APPS = f"/apis/apps/v1/namespaces/{NAMESPACE}"
+BATCH = f"/apis/batch/v1/namespaces/{NAMESPACE}"
 
 
 class ApiServer:
@@ -68,6 +71,14 @@ class ApiServer:
         except urllib.error.HTTPError as error:
             raise Failed(f"the API server refuses {path}: {error.read().decode()[:1000]}") from None
 
+    def set_secret(self, name: str, texts: dict[str, str]) -> None:
+        with suppress(urllib.error.HTTPError):
+            self.send("DELETE", f"{CORE}/secrets/{name}")
+        self.create(f"{CORE}/secrets", {"metadata": {"name": name}, "stringData": texts})
+
+    def set_status(self, path: str, status: object) -> None:
+        self.send("PUT", f"{path}/status", {**self.get(path), "status": status})
+
     def stateful_sets(self, release: str) -> list[Any]:
         return list(self.get(f"{APPS}/statefulsets?labelSelector=app.kubernetes.io/instance={release}")["items"])
 
@@ -77,12 +88,12 @@ class ApiServer:
         env = {**{f"HELM_KUBE{name}": value for name, value in access.items()}, **folders, "KUBECONFIG": "/dev/null"}
         return attempt("helm", "--namespace", NAMESPACE, *words, env=env)
 
-    def refusal(self, release: str, values: dict[str, Any]) -> str:
+    def refusal(self, release: str, values: dict[str, Any], chart: Path | None = None) -> str:
         """Installs or upgrades a release. Returns helm's error, which is empty after a success."""
         (file := self.home / "values.json").write_text(json.dumps(values))
-        done = self.helm("upgrade", "--install", release, self.case.package("*.tgz"), "--values", file)
+        done = self.helm("upgrade", "--install", release, chart or self.case.package("*.tgz"), "--values", file)
         return done.stderr if done.returncode else ""
 
-    def install(self, release: str, values: dict[str, Any]) -> None:
-        if error := self.refusal(release, values):
+    def install(self, release: str, values: dict[str, Any], chart: Path | None = None) -> None:
+        if error := self.refusal(release, values, chart):
             raise Failed(f"{release} is not installed with {values}: {error}")

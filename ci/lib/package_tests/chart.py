@@ -1,8 +1,9 @@
 """The chart in a real API server, and the release workflow."""
 
+from collections.abc import Sequence
 from typing import Any
 
-from lib.package_tests.api_server import CORE, NAMESPACE, ApiServer
+from lib.package_tests.api_server import APPS, BATCH, CORE, NAMESPACE, ApiServer
 from lib.package_tests.case import Case, eventually, expect, expect_in
 from lib.packages.commands import run
 from lib.programs import ROOT
@@ -17,6 +18,9 @@ OPTIONAL: dict[str, Any] = {
     "storage": {"className": "fast"},
     "spread": {"nodes": "preferred"},
     "monitoring": {"serviceMonitor": True, "prometheusRule": True, "labels": {"release": "1"}},
+    "tls": {"existingSecret": "certificate", "authClients": True},
+    "proxy": {"enabled": True},
+    "backup": {"schedule": "*/30 * * * *", "timeZone": "Europe/Paris", "existingClaim": "backups"},
     "podLabels": {"team": "true"},
     "podAnnotations": {"note": "a: b"},
     "nodeSelector": {"disk": "ssd"},
@@ -28,6 +32,11 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("new", {"mode": "raft"}, "mode"),
     ("new", {"group": {"members": 2}}, "members"),
     ("new", {"replicas": 5}, "replicas"),
+    ("new", {"mode": "cluster", "proxy": {"enabled": True}}, "several primaries"),
+    ("new", {"backup": {"schedule": "@daily"}}, "one place"),
+    ("new", {"backup": {"schedule": "@daily", "s3": {"url": "s3://bucket"}}}, "backup.s3.existingSecret"),
+    ("new", {"tls": {"authClients": True}}, "needs tls.existingSecret"),
+    ("group", {"group": {"members": 5}, "tls": {"existingSecret": "certificate"}}, "turn TLS on or off"),
     ("cluster", {"mode": "group"}, "has the mode cluster"),
     ("cluster", {"mode": "cluster"}, "shrink cluster-seawall-shard-3"),
     ("group", {"mode": "group"}, "shrink group-seawall from 5 pods to 3"),
@@ -54,14 +63,42 @@ def chart(case: Case) -> str:
     for release, values, part in REFUSED:
         expect_in(f"the error for {values}", api.refusal(release, values), part)
     api.install("group", {"allowScaleDown": True})
+    with_unready_pods(api)
     with_all_options(api)
     return f"three modes are installed and upgraded, their pods count as restricted, {len(REFUSED)} mistakes are refused"
+
+
+def with_unready_pods(api: ApiServer) -> None:
+    """An update may go on only if it comes to the pods that are down first."""
+    changed = {"config": "maxclients 100"}
+    for down, states in enumerate([(None, True, True), (True, False, True)]):
+        set_readiness(api, "group-seawall", states)
+        expect_in(f"the error with the pods {states}", api.refusal("group", changed), f"group-seawall-{down} is not ready")
+    api.install("group", {"proxy": {"enabled": True}})
+    api.install("group", {**changed, "allowUnreadyPods": True})
+    for number, states in enumerate([(True, True, False), (False, False, False)]):
+        set_readiness(api, "group-seawall", states)
+        api.install("group", {"config": f"maxclients 20{number}"})
+
+
+def set_readiness(api: ApiServer, name: str, states: Sequence[bool | None]) -> None:
+    """Gives a StatefulSet its pods. None stands for one that is missing."""
+    path = f"{APPS}/statefulsets/{name}"
+    api.send("DELETE", f"{CORE}/pods")
+    api.set_status(path, {"replicas": len(states), "readyReplicas": states.count(True)})
+    for number, is_ready in enumerate(states):
+        if is_ready is not None:
+            api.create(f"{CORE}/pods", pod_of(api.get(path), number))
+            api.set_status(f"{CORE}/pods/{name}-{number}", {"conditions": [{"type": "Ready", "status": str(is_ready)}]})
 
 
 def with_all_options(api: ApiServer) -> None:
     release = "a-release.with-the-longest-name-that-helm-allows-5353"
     api.install(release, {"mode": "sentinel", **OPTIONAL})
     admit_pods(api, release)
+    (proxy,), (backup,) = api.get(f"{APPS}/deployments")["items"], api.get(f"{BATCH}/cronjobs")["items"]
+    for owner in [proxy, backup["spec"]["jobTemplate"]]:
+        api.create(f"{CORE}/pods?dryRun=All", {"metadata": {"name": "pod"}, "spec": owner["spec"]["template"]["spec"]})
     (rule,) = api.get(f"/apis/{MONITORING}/v1/namespaces/{NAMESPACE}/prometheusrules")["items"]
     expect_in("the PrometheusRule", str(rule["spec"]["groups"]), "{{ $labels.instance }}")
     expect("the status of helm uninstall", api.helm("uninstall", release).returncode, 0)
@@ -77,11 +114,15 @@ def admit_pods(api: ApiServer, release: str) -> None:
     sets = api.stateful_sets(release)
     expect(f"whether {release} has StatefulSets", bool(sets), True)
     for found in sets:
-        name, template = found["metadata"]["name"], found["spec"]["template"]
-        labels = {**template["metadata"]["labels"], "controller-revision-hash": f"{name}-0123456789"}
-        volumes = [*template["spec"]["volumes"], {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
-        spec = {**template["spec"], "volumes": volumes, "hostname": f"{name}-0", "subdomain": found["spec"]["serviceName"]}
-        api.create(f"{CORE}/pods?dryRun=All", {"metadata": {"name": f"{name}-0", "labels": labels}, "spec": spec})
+        api.create(f"{CORE}/pods?dryRun=All", pod_of(found, 0))
+
+
+def pod_of(stateful_set: Any, number: int) -> dict[str, Any]:
+    name, template = stateful_set["metadata"]["name"], stateful_set["spec"]["template"]
+    labels = {**template["metadata"]["labels"], "controller-revision-hash": f"{name}-0123456789"}
+    volumes = [*template["spec"]["volumes"], {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
+    spec = {**template["spec"], "volumes": volumes, "hostname": f"{name}-{number}", "subdomain": stateful_set["spec"]["serviceName"]}
+    return {"metadata": {"name": f"{name}-{number}", "labels": labels}, "spec": spec}
 
 
 def define_monitoring(api: ApiServer) -> None:

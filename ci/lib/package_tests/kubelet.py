@@ -1,7 +1,7 @@
-"""Runs the pods of a release under runc, in place of the StatefulSet controller, the kubelet and the DNS.
+"""Runs the pods of a release under runc, in place of the StatefulSet controller and the kubelet.
 
 Commands, environment, volumes, user and probes come from the objects in the API server. Each pod has a network namespace,
-and each new pod a new address. Host names are in one hosts file. A container that ends by itself fails the test.
+and each new pod a new address. Host names come from a name server that caches. A container that ends by itself fails the test.
 """
 
 import base64
@@ -12,32 +12,38 @@ from pathlib import Path
 from typing import Any
 
 from lib.package_tests.api_server import CORE, NAMESPACE, ApiServer
-from lib.package_tests.case import PATIENCE_S, Case, expect
+from lib.package_tests.case import PATIENCE_S, Case, eventually, expect
 from lib.package_tests.containers import Container, Image, Options
+from lib.package_tests.name_server import NameServer
 from lib.package_tests.network import Sandbox, add_bridge
+from lib.packages.commands import run
 from lib.probes import probe
 from lib.waiting import Failed, wait_for
 
 
 class Pod:
-    def __init__(self, kubelet: "Kubelet", name: str, stateful_set: Any, number: int) -> None:
+    def __init__(self, kubelet: "Kubelet", name: str, template: Any, number: int, subdomain: str = "") -> None:
         self.kubelet, self.name, self.number = kubelet, name, number
-        self.template = stateful_set["spec"]["template"]
+        self.template = template
         self.spec = self.template["spec"]
-        self.host = f"{name}.{stateful_set['spec']['serviceName']}.{NAMESPACE}.svc.cluster.local"
+        self.host = f"{name}.{subdomain}.{NAMESPACE}.svc.cluster.local"
         self.user = int(self.spec["securityContext"]["runAsUser"])
         self.sandbox = Sandbox(kubelet.case, number)
         self.containers: list[Container] = []
+        self.env: dict[str, str] = {}
 
-    def start(self) -> None:
+    def start(self, image: Image) -> None:
+        hosts = self.kubelet.case.folder("hosts") / self.sandbox.link
+        hosts.write_text(f"127.0.0.1 localhost\n{self.sandbox.ip} {self.host} {self.name}\n")
+        names = {"/etc/hosts:ro": hosts, "/etc/resolv.conf:ro": self.kubelet.names.resolv_conf}
         volumes = {"data": self.claim(), **{volume["name"]: self.volume(volume) for volume in self.spec["volumes"]}}
         for spec in self.spec["containers"]:
             mounts = {it["mountPath"] + ":ro" * it.get("readOnly", False): volumes[it["name"]] for it in spec["volumeMounts"]}
-            env = {variable["name"]: self.value(variable, spec) for variable in spec["env"]}
+            self.env = self.environment(spec)
             is_read_only = spec["securityContext"]["readOnlyRootFilesystem"]
-            options = Options(self.user, env, {**mounts, "/etc/hosts:ro": self.kubelet.hosts}, is_read_only, self.sandbox.path, self.name)
+            options = Options(self.user, self.env, mounts | names, is_read_only, self.sandbox.path, self.name)
             name = f"{self.name}.{spec['name']}"
-            self.containers.append(Container(self.kubelet.case, name, self.kubelet.image, spec["command"], options))
+            self.containers.append(Container(self.kubelet.case, name, image, spec["command"], options))
 
     def claim(self) -> Path:
         folder = self.kubelet.case.folder(f"claims/{self.name}", self.user)
@@ -47,14 +53,30 @@ class Pod:
     def volume(self, volume: Any) -> Path:
         if "configMap" in volume:
             return self.kubelet.config_map(volume["configMap"]["name"])
-        return self.kubelet.case.folder(f"empty/{self.sandbox.link}/{volume['name']}", self.user)
+        if "secret" in volume:
+            return self.kubelet.secret_volume(volume["secret"]["secretName"])
+        if "persistentVolumeClaim" in volume:
+            return self.kubelet.case.folder(f"claims/{volume['persistentVolumeClaim']['claimName']}", self.user)
+        return self.empty_folder(volume["name"], volume["emptyDir"].get("sizeLimit"))
+
+    def empty_folder(self, name: str, size: str | None) -> Path:
+        folder = self.kubelet.case.folder(f"empty/{self.sandbox.link}/{name}", self.user)
+        if size:
+            run("mount", "--types=tmpfs", f"--options=size={size.removesuffix('i')}", "tmpfs", folder)
+            self.kubelet.case.stack.callback(run, "umount", folder)
+        return folder
+
+    def environment(self, container: Any) -> dict[str, str]:
+        secrets = [self.kubelet.secret(source["secretRef"]["name"]) for source in container.get("envFrom", [])]
+        own = {variable["name"]: self.value(variable, container) for variable in container["env"]}
+        return {name: text for secret in secrets for name, text in secret.items()} | own
 
     def value(self, variable: Any, container: Any) -> str:
         match variable.get("valueFrom"):
             case {"fieldRef": {"fieldPath": path}}:
                 return {"metadata.name": self.name, "status.podIP": self.sandbox.ip}[path]
             case {"secretKeyRef": {"name": name, "key": key}}:
-                return self.kubelet.secret(name, key)
+                return self.kubelet.secret(name)[key]
             case {"resourceFieldRef": {"resource": "limits.memory"}}:
                 return str(int(container["resources"]["limits"]["memory"].removesuffix("Gi")) << 30)
         return str(variable["value"])
@@ -72,7 +94,10 @@ class Pod:
         if "exec" in how:
             return container.attempt(*how["exec"]["command"]).returncode == 0 or "its command fails"
         ports = {port["name"]: port["containerPort"] for port in spec["ports"]}
-        return probe(self.sandbox.ip, ports[how["httpGet"]["port"]], how["httpGet"]["path"])
+        return probe(self.sandbox.ip, ports[how["httpGet"]["port"]], how["httpGet"]["path"], how["httpGet"]["scheme"] == "HTTPS")
+
+    def has_ended(self) -> bool:
+        return all(container.process.poll() is not None for container in self.containers)
 
     def signal(self, name: str) -> None:
         for container in self.containers:
@@ -84,28 +109,30 @@ class Kubelet:
         self.case, self.api, self.image, self.release = case, api, image, release
         self.pods: dict[str, Pod] = {}
         self.numbers = itertools.count(2)
-        self.hosts = case.home / "hosts"
-        self.hosts.touch()
         add_bridge()
+        self.names = NameServer(case)
 
     # ---- What pods are given.
 
-    def secret(self, name: str, key: str) -> str:
-        return base64.b64decode(self.api.get(f"{CORE}/secrets/{name}")["data"][key]).decode()
+    def secret(self, name: str) -> dict[str, str]:
+        return {key: base64.b64decode(text).decode() for key, text in self.api.get(f"{CORE}/secrets/{name}")["data"].items()}
+
+    def secret_volume(self, name: str) -> Path:
+        return self.write_volume(f"secrets/{name}", self.secret(name))
 
     def config_map(self, name: str) -> Path:
+        return self.write_volume(f"config-maps/{name}", self.api.get(f"{CORE}/configmaps/{name}")["data"])
+
+    def write_volume(self, name: str, files: dict[str, str]) -> Path:
         """Also brings it up to date for the pods that run."""
-        folder = self.case.folder(f"config-maps/{name}")
-        for key, text in self.api.get(f"{CORE}/configmaps/{name}")["data"].items():
+        folder = self.case.folder(name)
+        for key, text in files.items():
             (folder / ".new").write_text(text)
             (folder / ".new").replace(folder / key)
         return folder
 
     def publish_names(self) -> None:
-        """Overwrites the file in place and at one length, so that it stays mounted and is never empty."""
-        lines = ["127.0.0.1 localhost", *(f"{pod.sandbox.ip} {pod.host} {pod.name}" for pod in self.pods.values())]
-        with self.hosts.open("r+") as file:
-            file.write("\n".join(lines).ljust(4095) + "\n")
+        self.names.addresses = {pod.host: pod.sandbox.ip for pod in self.pods.values()}
 
     # ---- The controller.
 
@@ -114,14 +141,21 @@ class Kubelet:
         sets = self.api.stateful_sets(self.release)
         return {f"{it['metadata']['name']}-{number}": it for it in sets for number in range(it["spec"]["replicas"])}
 
-    def create_missing(self, numbers: Iterable[int] = ()) -> None:
+    def create_missing(self, numbers: Iterable[int] = (), but: str = "") -> None:
         """`numbers` are the last parts of the first addresses."""
         addresses = itertools.chain(numbers, self.numbers)
         for name, stateful_set in self.wanted().items():
-            if name not in self.pods:
-                self.pods[name] = Pod(self, name, stateful_set, next(addresses))
+            if name not in self.pods and name != but:
+                spec = stateful_set["spec"]
+                self.pods[name] = Pod(self, name, spec["template"], next(addresses), spec["serviceName"])
                 self.publish_names()
-                self.pods[name].start()
+                self.pods[name].start(self.image)
+
+    def run(self, name: str, template: Any, image: Image | None = None) -> Pod:
+        """Starts a pod of a Deployment or a Job."""
+        pod = Pod(self, name, template, next(self.numbers))
+        pod.start(image or self.image)
+        return pod
 
     def wait_until_ready(self) -> None:
         for pod in self.pods.values():
@@ -147,6 +181,17 @@ class Kubelet:
             for container in pod.containers:
                 expect(f"the status of {container.log.stem} after SIGTERM", container.wait(), 0)
         self.crash(*pods)
+
+    def replace_all(self) -> None:
+        """Deletes all pods at once. Each is replaced when it has ended, while others may still be stopping."""
+        stopping = list(self.pods.values())
+        for pod in stopping:
+            pod.signal("TERM")
+        while stopping:
+            for pod in eventually("a pod ends", lambda: [it for it in stopping if it.has_ended()]):
+                stopping.remove(pod)
+                self.delete(pod)
+            self.create_missing()
 
     def crash(self, *pods: Pod) -> None:
         """As if their nodes had lost power: no connection is closed."""

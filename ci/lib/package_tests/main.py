@@ -8,13 +8,15 @@
   chart      helm installs each mode into a real API server, and refuses mistakes
   workflow   actionlint
 
---quick runs only those. These take a quarter of an hour:
+--quick runs only those. These take most of an hour:
 
   lintian    no error in the deb
   deb        install, upgrade and purge in a fresh Debian
   image      the default image under runc, started as Docker and as charts do it
   group, sentinel, cluster
-             the chart's pods under runc: first start, failovers, new addresses, lost volumes, an update, scaling
+             the chart's pods under runc: first start, failovers, new addresses, lost volumes, deletion of all, an update, scaling
+  group-options, sentinel-options, cluster-options
+             an upgrade from an earlier chart, the proxy, TLS, backups to a volume and to S3
 
 `ci/install packages` installs the tools from Debian. Those of Kubernetes come by micromamba. A failed test keeps its folder.
 """
@@ -34,8 +36,9 @@ from pathlib import Path
 from lib.package_tests import chart, images, installing, units
 from lib.package_tests.case import Case
 from lib.package_tests.network import enter_new_network
+from lib.package_tests.options import options_of
 from lib.package_tests.pods import pods_of
-from lib.package_tests.tools import CONDA_PROGRAMS, install_from_conda
+from lib.package_tests.tools import install_from_conda
 from lib.packages.commands import run
 from lib.packages.debian import base_layer
 from lib.programs import ROOT, ours
@@ -52,6 +55,7 @@ class Test:
     tools: list[str]
 
 
+MODES = ["group", "sentinel", "cluster"]
 RUNC = ["runc", "umoci"]
 KUBERNETES = ["helm", "kube-apiserver", "etcd", "openssl"]
 QUICK = {
@@ -66,13 +70,13 @@ TESTS = {
     "lintian": Test(installing.lintian, ["deb"], ["lintian"]),
     "deb": Test(installing.deb, ["deb"], ["runc", "debootstrap"]),
     "image": Test(images.default, ["image"], RUNC),
-    **{mode: Test(pods_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in ["group", "sentinel", "cluster"]},
+    **{mode: Test(pods_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in MODES},
+    **{f"{mode}-options": Test(options_of(mode), ["image", "chart"], [*RUNC, *KUBERNETES, "haproxy", "weed"]) for mode in MODES},
 }
 
 
 def with_tools(names: list[str]) -> list[str]:
-    if any(CONDA_PROGRAMS & set(TESTS[name].tools) for name in names):
-        install_from_conda()
+    install_from_conda({tool for name in names for tool in TESTS[name].tools})
     lacks = {name: [tool for tool in ["ip", *TESTS[name].tools] if not shutil.which(tool)] for name in names}
     for name, tools in lacks.items():
         if tools:

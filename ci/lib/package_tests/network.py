@@ -12,6 +12,7 @@ CLONE_NEWNET = 0x40000000
 # From the ranges that are reserved for examples.
 OTHER_ADDRESS = "198.51.100.1"
 SUBNET = "192.0.2"
+BRIDGE_ADDRESS = f"{SUBNET}.1"
 
 
 def enter_new_network() -> None:
@@ -28,7 +29,7 @@ def add_loopback_address() -> str:
 
 
 def add_bridge() -> None:
-    run("ip", "-batch", "-", stdin=f"link add pods type bridge\naddress add {SUBNET}.1/24 dev pods\nlink set pods up\n")
+    run("ip", "-batch", "-", stdin=f"link add pods type bridge\naddress add {BRIDGE_ADDRESS}/24 dev pods\nlink set pods up\n")
 
 
 class Sandbox:

@@ -3,102 +3,17 @@
 Only strong mode promises that after a crash. In the other modes, the replicas have all writes before one.
 """
 
-import base64
 import itertools
-from collections.abc import Callable
-from contextlib import closing
-from typing import Any
+import time
+from collections.abc import Callable, Sequence
 
-from lib.package_tests.api_server import CORE, ApiServer
-from lib.package_tests.case import Case, eventually, expect
-from lib.package_tests.containers import unpack
-from lib.package_tests.kubelet import Kubelet, Pod
-from lib.resp import Connection
-from lib.writers import KEYS, Address, Load, by_sentinels, by_slots
+from lib.package_tests.case import Case, eventually, expect, expect_in
+from lib.package_tests.kubelet import Pod
+from lib.package_tests.name_server import LONG_CACHE_S, SHORT_CACHE_S
+from lib.package_tests.release import Release
 
-PASSWORD = "a \"pass' $word\\ #with ü"
-WRITE_PAUSE_S = 0.02
-# A client notices only by this that its server has lost power.
-CLIENT_TIMEOUT_S = 3
-
-
-class Release:
-    """An installed release whose pods are ready, and its clients."""
-
-    def __init__(self, case: Case, mode: str) -> None:
-        self.mode, self.api = mode, ApiServer(case)
-        self.values: dict[str, Any] = {"mode": mode, "auth": {"existingSecret": "own"}}
-        self.kubelet = Kubelet(case, self.api, unpack(case, "*-image.tar"), "seawall")
-        secret = {"metadata": {"name": "own"}, "data": {"password": base64.b64encode(PASSWORD.encode()).decode()}}
-        self.api.create(f"{CORE}/secrets", secret)
-        self.upgrade()
-        self.load = Load((by_slots if mode == "cluster" else by_sentinels)(self.endpoints, self.connect), WRITE_PAUSE_S)
-        self.service = self.api.get(f"{CORE}/services/seawall")["spec"]
-
-    def upgrade(self, **values: Any) -> None:
-        self.values |= values
-        self.api.install("seawall", self.values)
-        self.kubelet.reconcile()
-
-    def pods(self, component: str = "server") -> list[Pod]:
-        return [pod for _, pod in sorted(self.kubelet.pods.items()) if pod.spec["containers"][0]["name"] == component]
-
-    def endpoints(self) -> list[Address]:
-        """The pods behind the Service for clients."""
-        selector, (port,) = self.service["selector"].items(), self.service["ports"]
-        pods = [pod for pod in list(self.kubelet.pods.values()) if selector <= pod.template["metadata"]["labels"].items()]
-        if not pods:
-            raise ConnectionError("the Service has no pods")
-        return [(pod.host, port["port"]) for pod in pods]
-
-    def connect(self, address: Address) -> Connection:
-        """Knows only host names, so it also shows that clients are given no IP addresses."""
-        ip = {pod.host: pod.sandbox.ip for pod in list(self.kubelet.pods.values())}.get(address[0])
-        if not ip:
-            raise ConnectionError(f"no pod has the name {address[0]}")
-        return Connection(address[1], CLIENT_TIMEOUT_S, [PASSWORD], ip)
-
-    def ask(self, pod: Pod, *words: object, port: int = 6379) -> Any:
-        def reply() -> list[Any]:
-            with closing(self.connect((pod.host, port))) as connection:
-                return [connection.call(*words)]
-
-        return eventually(f"{pod.name} answers {words}", reply)[0]
-
-    def primary(self) -> Pod:
-        """That of the first key."""
-        with closing(eventually("there is a primary", lambda: self.load.writers[0].find(KEYS[0]))) as connection:
-            return next(pod for pod in self.pods() if pod.sandbox.ip == connection.socket.getpeername()[0])
-
-    def replace(self) -> None:
-        self.kubelet.create_missing()
-        self.kubelet.wait_until_ready()
-
-    def wait_for_replicas(self) -> None:
-        """Waits until the replicas have all writes, and the sentinels know them. No client may write meanwhile."""
-        roles = [self.ask(pod, "ROLE") for pod in self.pods()]
-        for pod, role in zip(self.pods(), roles, strict=True):
-            if role[0] == b"slave" and self.mode != "group":
-                self.wait_for_replica(pod)
-        for pod in self.pods("sentinel"):
-            self.wait_for_sentinel(pod)
-
-    def wait_for_replica(self, pod: Pod) -> None:
-        def is_in_step() -> bool | str:
-            role = self.ask(pod, "ROLE")
-            primaries = [it for it in self.pods() if role[1].decode() in (it.host, it.sandbox.ip)]
-            return role[3:] == [b"connected", self.ask(primaries[0], "ROLE")[1]] or str(role) if primaries else str(role)
-
-        eventually(f"{pod.name} has all writes", is_in_step)
-
-    def wait_for_sentinel(self, pod: Pod) -> None:
-        def knows_all() -> bool | str:
-            listed = [*self.ask(pod, "SENTINEL", "REPLICAS", "main", port=26379), *self.ask(pod, "SENTINEL", "SENTINELS", "main", port=26379)]
-            flags = sorted(fields[fields.index(b"flags") + 1] for fields in listed)
-            return flags == [b"sentinel"] * (len(self.pods("sentinel")) - 1) + [b"slave"] * (len(self.pods()) - 1) or str(flags)
-
-        eventually(f"{pod.name} knows the other pods, and no more", knows_all)
-
+# A pod that is late by this time has been taken for failed, in each mode.
+LATE_S = 25
 
 # ---- What happens in every mode.
 
@@ -143,12 +58,77 @@ def all_pods_crash(release: Release) -> None:
         release.kubelet.wait_until_ready()
 
 
+def all_pods_are_deleted(release: Release) -> None:
+    release.kubelet.names.cache_s = LONG_CACHE_S
+    with release.load:
+        release.kubelet.replace_all()
+        release.kubelet.wait_until_ready()
+
+
+def password_is_changed(release: Release) -> None:
+    release.password += " 2"
+    release.api.set_secret("own", {"password": release.password})
+    all_pods_are_deleted(release)
+
+
+def leave_primaries_alone(release: Release) -> list[Pod]:
+    """Deletes the other pods. Except in strong mode, the primaries then get writes that no replica has."""
+    primaries = [pod for pod in release.pods() if release.ask(pod, "ROLE")[0] == b"master"]
+    release.kubelet.delete(*(pod for pod in release.kubelet.pods.values() if pod not in primaries))
+    if release.mode != "group":
+        release.load.advance()
+    return primaries
+
+
+def primary_crashes_last(release: Release) -> None:
+    """Its AOF has all writes, since its machine goes on running."""
+    with release.load:
+        release.kubelet.crash(*leave_primaries_alone(release))
+        release.replace()
+
+
+def primary_stops_last_and_is_found_last(release: Release) -> None:
+    """All pods are deleted, but their nodes do not act at the same moment."""
+    kubelet, primary = release.kubelet, release.primary()
+    with release.load:
+        kubelet.delete(*leave_primaries_alone(release))
+        kubelet.create_missing(but=primary.name)
+        time.sleep(LATE_S)
+        kubelet.names.cache_s = LONG_CACHE_S
+        kubelet.names.cache.clear()
+        expect("the primary's address, which stays in the cache", kubelet.names.look_up(primary.host), None)
+        release.replace()
+
+
+def primary_returns_unseen(release: Release) -> None:
+    """Its new pod runs at once, but the others look for it at its old address, and fail over. Clients find it meanwhile."""
+    kubelet, primary = release.kubelet, release.primary()
+    kubelet.names.cache_s = LONG_CACHE_S
+    kubelet.names.cache.clear()
+    kubelet.names.look_up(primary.host)
+    kubelet.crash(primary)
+    kubelet.create_missing()
+    with release.load:
+        kubelet.wait_until_ready()
+
+
 def rolling_update(release: Release) -> None:
+    release.kubelet.names.cache_s = LONG_CACHE_S
     with release.load:
         release.upgrade(config="maxclients 1234", resources={"limits": {"memory": "1Gi"}}, podAnnotations={"restart": "1"})
     for pod in release.pods():
         expect("maxclients", release.ask(pod, "CONFIG", "GET", "maxclients")[1], b"1234")
         expect("maxmemory", int(release.ask(pod, "CONFIG", "GET", "maxmemory")[1]), (60 << 30) // 100)
+
+
+def follower_and_primary_miss_each_other(release: Release) -> None:
+    """As in an update that has just replaced both. If the follower were ready, the third member would be stopped."""
+    names, primary = release.kubelet.names, release.primary()
+    follower = next(pod for pod in release.pods() if pod is not primary)
+    names.cache = {pod.host: (None, time.monotonic() + LONG_CACHE_S) for pod in (primary, follower)}
+    release.kubelet.delete(follower)
+    release.replace()
+    expect_in("INFO of the ready pod", release.ask(follower, "INFO").decode(), "group_state:follower")
 
 
 # ---- Scaling, as the manual says.
@@ -222,18 +202,35 @@ def wait_for_nodes(release: Release) -> None:
     eventually(f"each pod knows {len(pods)} nodes", are_known)
 
 
-STEPS = [first_start, primary_crashes, primary_is_deleted, primary_loses_its_volume, all_pods_crash, rolling_update]
-SCALING = {"group": scale_group, "sentinel": scale_sentinel, "cluster": scale_cluster}
+STEPS = [
+    first_start,
+    primary_crashes,
+    primary_is_deleted,
+    primary_returns_unseen,
+    primary_loses_its_volume,
+    all_pods_crash,
+    all_pods_are_deleted,
+    password_is_changed,
+    primary_stops_last_and_is_found_last,
+    primary_crashes_last,
+    rolling_update,
+]
+# The clients write from the beginning of these to their end.
+TIMED = [primary_is_deleted, all_pods_are_deleted, password_is_changed, primary_stops_last_and_is_found_last, rolling_update]
+STEPS_OF_MODE = {"group": [follower_and_primary_miss_each_other, scale_group], "sentinel": [scale_sentinel], "cluster": [scale_cluster]}
+
+
+def run_steps(release: Release, steps: Sequence[Callable[[Release], None]]) -> str:
+    for step in steps:
+        release.kubelet.names.cache_s = SHORT_CACHE_S
+        step(release)
+        # A second primary loses its writes only when it has become a replica.
+        release.wait_for_replicas()
+        expect(f"acknowledged writes that are lost after {step.__name__}", release.load.lost(), 0)
+        pause = f": at most {release.load.longest_gap_s():.1f} s between two writes" if step in TIMED else ""
+        print(f"    {step.__name__.replace('_', ' ')}{pause}", flush=True)
+    return f"{release.load.acknowledged()} acknowledged writes, none lost"
 
 
 def pods_of(mode: str) -> Callable[[Case], str]:
-    def test(case: Case) -> str:
-        release = Release(case, mode)
-        for step in [*STEPS, SCALING[mode]]:
-            step(release)
-            expect(f"acknowledged writes that are lost after {step.__name__}", release.load.lost(), 0)
-            print(f"    {step.__name__.replace('_', ' ')}", flush=True)
-            release.wait_for_replicas()
-        return f"{release.load.acknowledged()} acknowledged writes, none lost"
-
-    return test
+    return lambda case: run_steps(Release(case, mode), [*STEPS, *STEPS_OF_MODE[mode]])

@@ -6,10 +6,11 @@ export TMPDIR=/run/seawall
 trap 'exit 0' TERM INT
 
 self=$POD_NAME.$POD_DOMAIN
+read -ra tls_options <<<"${TLS_OPTIONS:-}"
 
 # ask HOST PORT WORD...: prints the reply. Fails after an error, or if there is no reply in time.
 ask() {
-    timeout 3 redis-cli -e --raw -h "$1" -p "$2" "${@:3}" 2>/dev/null </dev/null | tr -d '\r'
+    timeout 3 redis-cli "${tls_options[@]}" -e --raw -h "$1" -p "$2" "${@:3}" 2>/dev/null </dev/null | tr -d '\r'
 }
 
 # has_info HOST PATTERN: whether that server answers, and a line of its INFO matches.
@@ -28,12 +29,12 @@ other_servers() {
     grep -vxF "$self" /etc/seawall/servers
 }
 
-# Prints the epoch, the primary and its flags for each sentinel that answers, the latest epoch first.
+# Prints the epoch, the primary, its flags and the number of replicas for each sentinel that answers, the latest epoch first.
 sentinel_views() {
     local host
     while read -r host; do
         ask "$host" 26379 SENTINEL MASTER "$PRIMARY_NAME" |
-            awk 'NR % 2 { name = $0; next } { it[name] = $0 } END { if (NR) print it["config-epoch"], it["ip"], it["flags"] }' || true
+            awk 'NR % 2 { name = $0; next } { it[name] = $0 } END { if (NR) print it["config-epoch"], it["ip"], it["flags"], it["num-slaves"] }' || true
     done </etc/seawall/sentinels | sort -rn
 }
 

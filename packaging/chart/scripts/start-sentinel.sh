@@ -10,21 +10,21 @@ find_primary() {
     [ -z "$host" ] || { echo "$host"; return; }
     for host in $(other_servers); do
         read -r role upstream _ <<<"$(ask "$host" 6379 ROLE | tr '\n' ' ')"
-        case $role in
-        master) echo "$host"; return ;;
-        slave) echo "$upstream"; return ;;
+        case "$role $upstream" in
+        master* | 'slave 127.0.0.1') echo "$host"; return ;;
+        slave*) echo "$upstream"; return ;;
         esac
     done
     head -n 1 /etc/seawall/servers
 }
 
-# The state file has only what differs from the configuration. So each start must name the same primary there.
+# Each start must name the same primary in the line `monitor`. Another address would discard the saved state.
 if [ ! -s /data/first-primary ]; then
     find_primary >/data/first-primary
     sync /data/first-primary /data
 fi
 
-# After a failover the state file has a line `monitor` of its own, with the quorum of that time.
+# A state file that an earlier version has written after a failover overrides the quorum of the configuration.
 quorum=$(($(wc -l </etc/seawall/sentinels) / 2 + 1))
 if grep -qsE "^sentinel monitor .* [^$quorum]\$" /data/state.conf; then
     sed -E "s/^(sentinel monitor .*) [0-9]+\$/\\1 $quorum/" /data/state.conf >/data/state.new

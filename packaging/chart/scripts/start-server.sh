@@ -3,8 +3,8 @@
 # shellcheck source=common.sh
 source /etc/seawall/common.sh
 
-# How often a primary asks again while it may have been replaced. Sentinels repair the rest only while it runs.
-DOUBTS_MAX=30
+# How long a server waits for a primary that is away. It covers a new pod, and a name server that caches for 30 s.
+PRIMARY_TIMEOUT_S=90
 
 has_files() {
     compgen -G '/data/*.rdb' >/dev/null || compgen -G '/data/*/*.manifest' >/dev/null
@@ -17,31 +17,40 @@ others_are_empty() {
     done
 }
 
-another_is_primary() {
-    local host
-    for host in $(other_servers); do
-        ! has_info "$host" '^role:master' || return 0
-    done
-    return 1
+# is_majority LINES: whether there is a line for most sentinels.
+is_majority() {
+    ((2 * $(grep -c . <<<"$1") > $(wc -l </etc/seawall/sentinels)))
+}
+
+# is_present HOST VIEWS: whether that server has loaded its data and is not stopping, and most sentinels are connected to it.
+is_present() {
+    local info
+    is_majority "$(grep -F " $1 " <<<"$2" | grep -v disconnected)" &&
+        info=$(ask "$1" 6379 INFO) && ! grep -qE '^(loading:1|shutdown_in_milliseconds:)' <<<"$info"
+}
+
+# is_new VIEWS: whether this server has no data, and no sentinel knows a replica that it could promote.
+is_new() {
+    ! has_files && ! grep -qv ' 0$' <<<"$1"
 }
 
 # Sets `primary` to the one that the sentinels name. A pod's number and its earlier role say nothing after a failover.
 find_primary() {
-    local views doubts=0
+    local views asked_at=$SECONDS
     while true; do
         views=$(sentinel_views)
         read -r _ primary _ <<<"$views"
-        if ((2 * $(grep -c . <<<"$views") <= $(wc -l </etc/seawall/sentinels))); then
+        if ! is_majority "$views"; then
             note 'Waiting for a majority of the sentinels, to ask them for the primary.'
-        elif [ "$primary" != "$self" ]; then
-            return 0
-        elif ! has_files && ! others_are_empty; then
+            asked_at=$SECONDS
+        elif [ "$primary" = "$self" ]; then
+            if has_files || others_are_empty; then return 0; fi
             note 'This pod is named as the primary, and has no data.' \
                 'Waiting until the sentinels promote a replica, or all other servers run and are empty.'
-        elif ((doubts++ < DOUBTS_MAX)) && { [[ $views == *failover_in_progress* ]] || another_is_primary; }; then
-            note 'This pod is named as the primary, but a failover seems to be under way. Waiting for its result.'
-        else
+        elif is_new "$views" || is_present "$primary" "$views" || ((SECONDS - asked_at >= PRIMARY_TIMEOUT_S)); then
             return 0
+        else
+            note "Waiting up to $PRIMARY_TIMEOUT_S s for the primary $primary, which may have writes that this server lacks."
         fi
         pause 1
     done
@@ -54,7 +63,10 @@ lines_of_mode() {
     sentinel)
         echo "replica-announce-ip $self"
         find_primary
-        [ "$primary" = "$self" ] || echo "replicaof $primary 6379"
+        # No server starts as a primary, since the sentinels may be choosing another at this moment.
+        # The one that they name follows itself, until they have compared its data and given it the role.
+        [ "$primary" != "$self" ] || primary=127.0.0.1
+        echo "replicaof $primary 6379"
         ;;
     esac
 }

@@ -14,6 +14,19 @@ app.kubernetes.io/name: seawall
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
+{{/* Takes a list of the root and an entry of seawall.sets. */}}
+{{- define "seawall.setSelector" -}}
+{{ include "seawall.selector" (first .) }}
+app.kubernetes.io/component: {{ (last .).component }}
+seawall/set: {{ (last .).name | quote }}
+{{- end }}
+
+{{/* For pods that the servers' Services and policies must not select. Takes a list of the root and the component. */}}
+{{- define "seawall.clientSelector" -}}
+app.kubernetes.io/name: seawall-{{ last . }}
+app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
+{{- end }}
+
 {{- define "seawall.labels" -}}
 {{ include "seawall.selector" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
@@ -64,12 +77,34 @@ http-port 9121
 http-bind * -::*
 {{- end }}
 
+{{/* Empty without TLS. After `--reuse-values` an older release lacks `tls`, `proxy` and `backup`, and their defaults. */}}
+{{- define "seawall.tlsSecret" -}}
+{{ (.Values.tls).existingSecret | default "" }}
+{{- end }}
+
+{{/* Takes a list of the root and the port. */}}
+{{- define "seawall.tls.conf" -}}
+{{- if include "seawall.tlsSecret" (first .) }}
+port 0
+tls-port {{ last . }}
+tls-cert-file /tls/tls.crt
+tls-key-file /tls/tls.key
+tls-ca-cert-file /tls/ca.crt
+tls-auth-clients {{ if (first .).Values.tls.authClients }}yes{{ else }}no{{ end }}
+tls-auto-reload-interval 10
+tls-replication yes
+tls-cluster yes
+http-tls yes
+{{- end }}
+{{- end }}
+
 {{- define "seawall.server.conf" -}}
 dir /data
 protected-mode no
 appendonly yes
 shutdown-on-sigterm failover
 {{ include "seawall.http" . }}
+{{- include "seawall.tls.conf" (list . 6379) }}
 {{- if eq .Values.mode "group" }}
 group {{ .Values.primaryName }} {{ include "seawall.hosts" (list . "server") | trim | replace "\n" " " }}
 {{- else if eq .Values.mode "cluster" }}
@@ -87,6 +122,7 @@ shutdown-timeout 30
 {{- define "seawall.sentinel.conf" -}}
 dir /data
 {{ include "seawall.http" . }}
+{{- include "seawall.tls.conf" (list . 26379) }}
 sentinel state-config-file /data/state.conf
 sentinel announce-hostnames yes
 sentinel down-after-milliseconds {{ .Values.primaryName }} {{ int .Values.sentinel.downAfterMilliseconds }}
@@ -100,16 +136,16 @@ sentinel failover-timeout {{ .Values.primaryName }} {{ int .Values.sentinel.fail
 image: {{ printf "%s:%s" $root.Values.image.repository ($root.Values.image.tag | default $root.Chart.AppVersion) | quote }}
 imagePullPolicy: {{ $root.Values.image.pullPolicy }}
 command: [bash, /etc/seawall/{{ last . }}]
-securityContext:
-  readOnlyRootFilesystem: true
-  allowPrivilegeEscalation: false
-  capabilities: {drop: [ALL]}
+{{ include "seawall.containerSecurity" $root }}
 env:
   - {name: MODE, value: {{ $root.Values.mode }}}
   - {name: PRIMARY_NAME, value: {{ $root.Values.primaryName | quote }}}
   - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
   - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
   - {name: POD_DOMAIN, value: {{ include "seawall.domain" $root | quote }}}
+  {{- if include "seawall.tlsSecret" $root }}
+  - {name: TLS_OPTIONS, value: --tls --cacert /tls/ca.crt --cert /tls/tls.crt --key /tls/tls.key}
+  {{- end }}
   {{- if $root.Values.auth.enabled }}
   - name: REDISCLI_AUTH
     valueFrom:

@@ -1,4 +1,4 @@
-{{- /* Refuses upgrades that would drop data or votes. `lookup` finds nothing in `helm template`. */ -}}
+{{- /* Refuses upgrades that would drop data or votes, or cause an outage. `lookup` finds nothing in `helm template`. */ -}}
 {{- $name := include "seawall.name" . }}
 {{- $mode := dig "data" "mode" .Values.mode (lookup "v1" "ConfigMap" .Release.Namespace $name) }}
 {{- if ne $mode .Values.mode }}
@@ -16,5 +16,32 @@
 {{- $count := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" $.Release.Namespace .name) | int }}
 {{- if and (gt $count (int .count)) (not $.Values.allowScaleDown) }}
 {{- fail (printf "This would shrink %s from %d pods to %d. Take them out first, as Seawall's docs/kubernetes.md says under Scale, and then set allowScaleDown=true." .name $count (int .count)) }}
+{{- end }}
+{{- end }}
+
+{{- $hasTls := not (empty (include "seawall.tlsSecret" .)) }}
+{{- if and (.Values.tls).authClients (not $hasTls) }}
+{{- fail "tls.authClients needs tls.existingSecret." }}
+{{- end }}
+{{- range $set := include "seawall.sets" . | fromYamlArray }}
+{{- with $live := lookup "apps/v1" "StatefulSet" $.Release.Namespace $set.name }}
+{{- if and $live.spec.replicas (ne $hasTls (eq "true" (dig "metadata" "annotations" "seawall/tls" "" $live))) }}
+{{- fail "This would turn TLS on or off, and pods with and without it cannot reach each other. Repeat the release's tls.existingSecret, or stop all pods first, as Seawall's docs/kubernetes.md says under TLS." }}
+{{- end }}
+
+{{- /* An update goes from the highest number down. It waits neither for pods with lower numbers, nor for the disruption budget. */ -}}
+{{- $replacesPods := ne (include "seawall.pod" (list $ $set) | sha256sum) (dig "metadata" "annotations" "checksum/pod" "" $live) }}
+{{- $ready := dig "status" "readyReplicas" 0 $live | int }}
+{{- if and $replacesPods (gt $ready 0) (lt $ready (int $live.spec.replicas)) (not $.Values.allowUnreadyPods) }}
+{{- $down := "" }}
+{{- range until (int $live.spec.replicas) }}
+{{- $pod := printf "%s-%d" $set.name . }}
+{{- if not (include "seawall.isReady" (lookup "v1" "Pod" $.Release.Namespace $pod)) }}
+{{- $down = $pod }}
+{{- else if $down }}
+{{- fail (printf "%s is not ready, and this upgrade would stop %s without waiting for it. Wait until it is ready. If it needs this upgrade, set allowUnreadyPods=true, and expect an outage." $down $pod) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}

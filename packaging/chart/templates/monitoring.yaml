@@ -11,6 +11,13 @@ spec:
   endpoints:
     - port: http
       interval: 15s
+      {{- with include "seawall.tlsSecret" . }}
+      scheme: https
+      tlsConfig:
+        ca: {secret: {name: {{ quote . }}, key: ca.crt}}
+        # All pods have the same certificate.
+        serverName: {{ include "seawall.hosts" (list $ "server") | splitList "\n" | first }}
+      {{- end }}
       relabelings:
         # The alerts and the dashboard expect this job. A pod keeps its name, and not its address.
         - {action: replace, targetLabel: job, replacement: seawall}

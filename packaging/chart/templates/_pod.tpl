@@ -1,0 +1,154 @@
+{{/* The pod template of a StatefulSet. Takes a list of the root and an entry of seawall.sets. */}}
+{{- define "seawall.pod" -}}
+{{- $root := first . }}
+{{- $selector := include "seawall.setSelector" . | fromYaml }}
+{{- $scheme := include "seawall.tlsSecret" $root | empty | ternary "HTTP" "HTTPS" }}
+{{- with last . }}
+{{- $isServer := eq .component "server" }}
+{{- $config := include (printf "seawall.%s.conf" .component) $root -}}
+metadata:
+  labels: {{- merge (dict) $selector $root.Values.podLabels | toYaml | nindent 4 }}
+  annotations:
+    checksum/config: {{ print $config ($root.Files.Glob "scripts/*").AsConfig (ternary "" .count $isServer) | sha256sum }}
+    kubectl.kubernetes.io/default-container: {{ .component }}
+    {{- with $root.Values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  {{- include "seawall.podSettings" $root | nindent 2 }}
+  terminationGracePeriodSeconds: {{ int $root.Values.terminationGracePeriodSeconds }}
+  affinity:
+    podAntiAffinity:
+      {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $selector) }}
+      {{- if eq $root.Values.spread.nodes "required" }}
+      requiredDuringSchedulingIgnoredDuringExecution: {{- list $term | toYaml | nindent 8 }}
+      {{- else }}
+      preferredDuringSchedulingIgnoredDuringExecution: {{- list (dict "weight" 100 "podAffinityTerm" $term) | toYaml | nindent 8 }}
+      {{- end }}
+  topologySpreadConstraints:
+    - topologyKey: {{ quote $root.Values.spread.zoneLabel }}
+      maxSkew: 1
+      whenUnsatisfiable: ScheduleAnyway
+      labelSelector:
+        matchLabels: {{- toYaml $selector | nindent 10 }}
+    {{- if eq $root.Values.mode "cluster" }}
+    # The pods with the number 0 are the first primaries. A node with most of them would stop the cluster.
+    - topologyKey: kubernetes.io/hostname
+      maxSkew: 1
+      whenUnsatisfiable: ScheduleAnyway
+      matchLabelKeys: [apps.kubernetes.io/pod-index]
+      labelSelector:
+        matchLabels: {{- include "seawall.selector" $root | nindent 10 }}
+    {{- end }}
+  containers:
+    - name: {{ .component }}
+      {{- include "seawall.container" (list $root (printf "start-%s.sh" .component)) | nindent 6 }}
+        {{- if and $isServer (dig "limits" "memory" "" ($root.Values.resources | default dict)) }}
+        - {name: MEMORY_LIMIT_BYTES, valueFrom: {resourceFieldRef: {resource: limits.memory}}}
+        - {name: MAXMEMORY_PERCENT, value: {{ quote $root.Values.maxmemoryPercent }}}
+        {{- end }}
+      ports:
+        - {name: http, containerPort: 9121}
+        {{- if $isServer }}
+        - {name: redis, containerPort: 6379}
+        {{- end }}
+        {{- if eq $root.Values.mode "cluster" }}
+        - {name: bus, containerPort: 16379}
+        {{- else if or (not $isServer) (eq $root.Values.mode "group") }}
+        - {name: sentinel, containerPort: 26379}
+        {{- end }}
+      # The script may wait for other pods before the server starts. /livez answers while the data is loaded.
+      startupProbe:
+        httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
+        periodSeconds: 2
+        timeoutSeconds: 2
+        failureThreshold: 900
+      # Two minutes, so that a slow command does not cost a restart.
+      livenessProbe:
+        httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
+        periodSeconds: 10
+        timeoutSeconds: 5
+        failureThreshold: 12
+      readinessProbe:
+        httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
+        periodSeconds: 2
+        timeoutSeconds: 2
+      resources: {{- ternary $root.Values.resources $root.Values.sentinel.resources $isServer | toYaml | nindent 8 }}
+      volumeMounts:
+        - {name: data, mountPath: /data}
+        {{- include "seawall.mounts" $root | nindent 8 }}
+    {{- if ne $root.Values.mode "sentinel" }}
+    - name: join
+      {{- include "seawall.container" (list $root (printf "join-%s.sh" $root.Values.mode)) | nindent 6 }}
+      readinessProbe:
+        exec: {command: [test, -e, /run/seawall/joined]}
+        periodSeconds: 5
+        timeoutSeconds: 5
+      resources:
+        requests: {cpu: 10m, memory: 16Mi}
+        limits: {memory: 64Mi}
+      volumeMounts:
+        {{- include "seawall.mounts" $root | nindent 8 }}
+    {{- end }}
+  volumes: {{- include "seawall.volumes" $root | nindent 4 }}
+{{- end }}
+{{- end }}
+
+{{/* What all pods have. */}}
+{{- define "seawall.podSettings" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The volumes that the scripts need. */}}
+{{- define "seawall.volumes" -}}
+- name: chart
+  configMap: {name: {{ include "seawall.name" $ }}}
+# In memory, because the configuration that is written here has the password.
+- name: run
+  emptyDir: {medium: Memory, sizeLimit: 8Mi}
+{{- with include "seawall.tlsSecret" . }}
+- name: tls
+  secret:
+    secretName: {{ quote . }}
+    items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}, {key: ca.crt, path: ca.crt}]
+{{- end }}
+{{- end }}
+
+{{- define "seawall.mounts" -}}
+- {name: chart, mountPath: /etc/seawall, readOnly: true}
+- {name: run, mountPath: /run/seawall}
+{{- if include "seawall.tlsSecret" . }}
+- {name: tls, mountPath: /tls, readOnly: true}
+{{- end }}
+{{- end }}
+
+{{- define "seawall.containerSecurity" -}}
+securityContext:
+  readOnlyRootFilesystem: true
+  allowPrivilegeEscalation: false
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* Empty unless this Pod exists, is ready, and is not being deleted. */}}
+{{- define "seawall.isReady" -}}
+{{- if not (dig "metadata" "deletionTimestamp" "" .) }}
+{{- range dig "status" "conditions" list . }}
+{{- if and (eq .type "Ready") (eq .status "True") }}true{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,53 @@
+{{- $backup := .Values.backup | default dict }}
+{{- if $backup.schedule }}
+{{- $s3 := $backup.s3 | default dict }}
+{{- if eq (empty $backup.existingClaim) (empty $s3.url) }}
+{{- fail "backup.schedule needs one place for the backups: set either backup.existingClaim or backup.s3.url." }}
+{{- end }}
+{{- if and $s3.url (not $s3.existingSecret) }}
+{{- fail "backup.s3.url needs backup.s3.existingSecret: a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY." }}
+{{- end }}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ include "seawall.name" . }}-backup
+  labels: {{- include "seawall.labels" . | nindent 4 }}
+spec:
+  schedule: {{ quote $backup.schedule }}
+  timeZone: {{ $backup.timeZone | default "Etc/UTC" | quote }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      # A backup fails during a failover. Kubernetes waits 10 s before the second attempt, and then twice as long each time.
+      backoffLimit: 4
+      activeDeadlineSeconds: {{ $backup.timeoutSeconds | default 21600 | int }}
+      template:
+        metadata:
+          labels: {{- merge (include "seawall.clientSelector" (list . "backup") | fromYaml) .Values.podLabels | toYaml | nindent 12 }}
+          annotations: {{- toYaml .Values.podAnnotations | nindent 12 }}
+        spec:
+          restartPolicy: Never
+          {{- include "seawall.podSettings" . | nindent 10 }}
+          containers:
+            - name: backup
+              {{- include "seawall.container" (list . "back-up.sh") | nindent 14 }}
+              {{- if $s3.url }}
+                - {name: S3_URL, value: {{ quote $s3.url }}}
+              envFrom:
+                - secretRef: {name: {{ quote $s3.existingSecret }}}
+              {{- else }}
+                - {name: BACKUP_DIRECTORY, value: /backups/{{ include "seawall.name" . }}}
+                - {name: KEEP, value: {{ $backup.keep | default 7 | int | quote }}}
+              {{- end }}
+              resources: {{- toYaml $backup.resources | nindent 16 }}
+              volumeMounts: {{- include "seawall.mounts" . | nindent 16 }}
+                - {name: backups, mountPath: /backups}
+          volumes: {{- include "seawall.volumes" . | nindent 12 }}
+            - name: backups
+              {{- with $backup.existingClaim }}
+              persistentVolumeClaim: {claimName: {{ quote . }}}
+              {{- else }}
+              # The whole backup is written here before its upload.
+              emptyDir: {}
+              {{- end }}
+{{- end }}
