@@ -24,7 +24,7 @@ SHARDS = 3
 STEP_WRITES, STEP_S = 20, 0.01
 # After the first pass there is one more write for this many keys.
 KEYS_PER_LATE_WRITE = 50
-# The bound that docs/copy.md states for small values.
+# Short names and small values must stay well below the bound in docs/copy.md.
 PEAK_BYTES_MAX = 200 << 20
 
 
