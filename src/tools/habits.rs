@@ -17,7 +17,7 @@ const NO_AUTH_WARNING: &str = "--no-auth-warning";
 const SERVER_OPTIONS: [&str; 4] = ["-u", "-h", "-p", "-s"];
 const TWICE: &str = "The server is named twice. Give either an address, or -h, -p, -s and -u.";
 const DATABASE: &str = "The URL names a database, but each key is restored into the database that it came from. \
-                        Leave the number out.";
+                        Leave the number out, or choose one with --into-db.";
 
 /// Where a tool takes its server.
 #[derive(Clone, Copy, PartialEq)]

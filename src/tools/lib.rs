@@ -1,4 +1,5 @@
-//! The tools that are subcommands of the program: `seawall cli`, `playground`, `doctor`, `backup` and `restore`.
+//! The tools that are subcommands of the program: `seawall cli`, `playground`, `doctor`, `backup`, `restore` and
+//! `copy`.
 //!
 //! They are clients and work on files. They never run in the simulator, so they use threads, sockets and
 //! files directly.
