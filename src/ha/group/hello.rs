@@ -91,6 +91,8 @@ pub(super) struct Readings {
     pub monotonic_ms: Option<i64>,
     /// The least that the receiver's monotonic clock can show meanwhile.
     pub echo_ms: Option<i64>,
+    /// It hears a primary, which the receiver may not.
+    pub has_primary: bool,
 }
 
 impl Readings {
@@ -103,6 +105,7 @@ impl Readings {
             wall_ms: fields.get("wall"),
             monotonic_ms: fields.get("monotonic"),
             echo_ms: fields.get("echo"),
+            has_primary: fields.get("follows").unwrap_or(false),
         }
     }
 
@@ -114,6 +117,7 @@ impl Readings {
             optional("wall", self.wall_ms),
             optional("monotonic", self.monotonic_ms),
             optional("echo", self.echo_ms),
+            optional("follows", self.has_primary.then_some(true)),
         ]
         .concat()
     }

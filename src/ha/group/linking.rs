@@ -195,7 +195,8 @@ impl Group {
             link.echo_offset_ms.map(|it| it.saturating_add(now_ms)),
         );
         if link.dialled.is_none() || link.hello.is_some() {
-            let readings = Readings { end, wall_ms, monotonic_ms: Some(now_ms), echo_ms };
+            let has_primary = self.timers.seen.primary.is_some();
+            let readings = Readings { end, wall_ms, monotonic_ms: Some(now_ms), echo_ms, has_primary };
             frames::push_hello(&mut link.queue, &Hello { dialled: link.dialled.clone(), readings, ..hello });
             self.effects.push(Effect::Attend(id));
         }

@@ -44,6 +44,13 @@ impl Group {
         self.timers.seen.primary.is_some() || self.undeposed_primary_hello().is_some()
     }
 
+    /// The same, also if only another member hears it.
+    #[doc(hidden)]
+    pub fn hears_of_primary(&self) -> bool {
+        let is_own = |hello: &&Hello| self.id().is_none_or(|id| hello.group == Some(id));
+        self.knows_primary() || self.peers().filter(is_own).any(|hello| hello.readings.has_primary)
+    }
+
     pub(super) fn check_successor(&mut self, now: Monotonic) {
         if self.faults.stops_for_successor && self.successor().is_some() {
             return self.on_damage("it is replaced".into(), now);

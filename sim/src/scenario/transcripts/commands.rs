@@ -14,13 +14,14 @@ use seawall_scenario::Harm;
 
 use super::file_commands::FileCommands;
 use super::layout::{Kind, Layout, Member};
-use crate::deployment::Number;
+use crate::deployment::{Number, address};
 use crate::environment::{NodeId, Status};
 use crate::faults::apply;
 use crate::options::LinkSettings;
 use crate::probe;
 use crate::run::Run;
 use crate::runtime::SimRuntime;
+use crate::scenario::written::health;
 use crate::sentinels::Sentinels;
 use crate::topology::{Pending, Topology};
 
@@ -114,6 +115,10 @@ impl Commands {
                 ["lead", node] => self.lead(node).await.map(Reply::from),
                 ["await-copies"] => self.await_copies().await.map(Reply::from),
                 ["await-same-data", one, other] => self.await_same_data(one, other).await.map(Reply::from),
+                ["http", node, path] => {
+                    let status = health::get(address(self.server(node)?), path).await;
+                    Ok(Reply::Integer(status.unwrap_or(0).into()))
+                }
                 ["on", point, _, ..] => self.aim(point, request[2..].to_vec()).map(Reply::from),
                 [name, node, ..] if FileCommands::NAMES.contains(&name) => {
                     self.files.execute(name, self.find(node)?.1, &words[2..], request.get(3..).unwrap_or(&[]))

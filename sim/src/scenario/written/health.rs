@@ -92,7 +92,7 @@ fn judge(seen: Seen) -> Judged {
 }
 
 /// The status of the response to a GET.
-async fn get(server: SocketAddr, path: &str) -> Option<u16> {
+pub(in crate::scenario) async fn get(server: SocketAddr, path: &str) -> Option<u16> {
     let exchange = async {
         let (mut stream, mut response) =
             (SimRuntime::connect((server.ip(), HTTP_PORT).into()).await?, String::new());

@@ -55,7 +55,7 @@ impl Engine {
     fn check_member(&self, state: &GroupState, now: Monotonic) -> Verdict {
         let (group, word) = (&state.group, state.group.state_word());
         let has_waited = self.observation.has_been_in_group || !state.awaits_successor(now);
-        let is_left_out = group.knows_primary() && !self.observation.has_been_in_group;
+        let is_left_out = group.hears_of_primary() && !self.observation.has_been_in_group;
         match (word, group.primary_address()) {
             ("primary" | "follower", Some(_)) => Ok(()),
             ("primary" | "follower", None) if self.observation.has_been_in_group => Ok(()),

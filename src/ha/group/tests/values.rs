@@ -97,14 +97,14 @@ prop_compose! {
         (obstacles, parameters) in ("(no-data|behind|memory|\\+){0,5}", "([a-z-]{1,9}:[0-9]{0,4},){0,3}"),
         (base, wanted_base, forced_at) in any::<(u64, Option<u64>, Option<u64>)>(),
         (run_id, outlived, end) in (option::of(id()), option::of(id()), option::of(position())),
-        (wall_ms, monotonic_ms, echo_ms) in any::<(Option<i64>, Option<i64>, Option<i64>)>(),
+        (wall_ms, monotonic_ms, echo_ms, has_primary) in any::<(Option<i64>, Option<i64>, Option<i64>, bool)>(),
     ) -> Hello {
         Hello {
             name, list, disk, run, standing, group, predecessor, epoch, is_primary, members, wish, address, dialled,
             sentinel_port, base, wanted_base, forced_at, run_id, outlived,
             obstacles: obstacles.parse().expect("any text is valid"),
             parameters: parameters.parse().expect("it is printable"),
-            readings: Readings { end, wall_ms, monotonic_ms, echo_ms },
+            readings: Readings { end, wall_ms, monotonic_ms, echo_ms, has_primary },
         }
     }
 }
