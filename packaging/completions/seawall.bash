@@ -171,7 +171,38 @@ _seawall_server() {
             --tracking-table-max-keys --ts-chunk-size-bytes --ts-compaction-policy --ts-duplicate-policy \
             --ts-encoding --ts-ignore-max-time-diff --ts-ignore-max-val-diff --ts-retention-policy \
             --unixsocket --unixsocketperm --zset-max-listpack-entries --zset-max-listpack-value ;;
-        *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first playground doctor backup restore; else _seawall_paths; fi ;;
+        *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli playground doctor backup restore copy; else _seawall_paths; fi ;;
+    esac
+}
+
+_seawall_cli() {
+    case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --show-pushes)
+            _seawall_words y yes t true on 1 n no f false off 0; return ;;
+        -s | --cacert | --cert | --key | \
+        --eval)
+            _seawall_paths; return ;;
+        -h | -p | -u | -n | \
+        -t | --user | -a | --password | \
+        --pass | --sni | --name | -r | \
+        -i | -X | -d | -D | \
+        --pattern | --quoted-pattern | --count | --pipe-timeout)
+            :; return ;;
+    esac
+    case ${COMP_WORDS[COMP_CWORD]} in
+        -*) _seawall_words -h -p -s -u \
+            -n -t --user -a \
+            --password --pass --tls --cacert \
+            --cert --key --sni --insecure \
+            --askpass --no-auth-warning --name -2 \
+            -3 -c -e -r \
+            -i -x -X --quoted-input \
+            --raw --no-raw --csv --json \
+            --quoted-json -d -D --show-pushes \
+            --scan --pattern --quoted-pattern --count \
+            --pipe --pipe-timeout --eval -v \
+            --version --help ;;
+        *) : ;;
     esac
 }
 
@@ -192,7 +223,7 @@ _seawall_playground() {
 _seawall_doctor() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
         --ignore)
-            _seawall_words no-answer no-primary two-primaries no-replica no-candidate link-down shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full no-password masterauth users-differ login-refused certificate; return ;;
+            _seawall_words writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full no-password masterauth replication-rights users-differ login-refused certificate sentinel-rights renamed-command; return ;;
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --backup-age | --sample | --timeout | --user | \
@@ -214,12 +245,43 @@ _seawall_backup() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
         --cacert | --cert | --key)
             _seawall_paths; return ;;
+        --wait | --s3-endpoint | --s3-region | --s3-profile | \
         --user | -a | --password | --pass | \
         --sni | --sentinel-user | --sentinel-password | --primary-name)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
-        -*) _seawall_words --from-primary --user -a --password \
+        -*) _seawall_words --from-primary --allow-stale --allow-partial --wait \
+            --s3-endpoint --s3-region --s3-profile --user \
+            -a --password --pass --tls \
+            --cacert --cert --key --sni \
+            --insecure --sentinel-user --sentinel-password --primary-name \
+            -h --help ;;
+        *) _seawall_paths ;;
+    esac
+}
+
+_seawall_restore() {
+    case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --existing)
+            _seawall_words keep replace; return ;;
+        --dialect)
+            _seawall_words redis valkey; return ;;
+        --to | --cacert | --cert | --key)
+            _seawall_paths; return ;;
+        --into | --until | --before-last | --pattern | \
+        --from-db | --into-db | --wait | --s3-endpoint | \
+        --s3-region | --s3-profile | --user | -a | \
+        --password | --pass | --sni | --sentinel-user | \
+        --sentinel-password | --primary-name)
+            :; return ;;
+    esac
+    case ${COMP_WORDS[COMP_CWORD]} in
+        -*) _seawall_words --to --into --existing --dialect \
+            --until --before-last --allow-partial --allow-stale \
+            --allow-inexact --pattern --from-db --into-db \
+            --with-expired --wait --s3-endpoint --s3-region \
+            --s3-profile --user -a --password \
             --pass --tls --cacert --cert \
             --key --sni --insecure --sentinel-user \
             --sentinel-password --primary-name -h --help ;;
@@ -227,22 +289,27 @@ _seawall_backup() {
     esac
 }
 
-_seawall_restore() {
+_seawall_copy() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
-        --to | --cacert | --cert | --key)
+        --source-cacert | --source-cert | --source-key | --target-cacert | \
+        --target-cert | --target-key)
             _seawall_paths; return ;;
-        --into | --until | --before-last | --user | \
-        -a | --password | --pass | --sni | \
-        --sentinel-user | --sentinel-password | --primary-name)
+        --until-quiet | --timeout | --source-user | --source-password | \
+        --source-sni | --source-sentinel-user | --source-sentinel-password | --source-primary-name | \
+        --target-user | --target-password | --target-sni | --target-sentinel-user | \
+        --target-sentinel-password | --target-primary-name)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
-        -*) _seawall_words --to --into --until --before-last \
-            --user -a --password --pass \
-            --tls --cacert --cert --key \
-            --sni --insecure --sentinel-user --sentinel-password \
-            --primary-name -h --help ;;
-        *) _seawall_paths ;;
+        -*) _seawall_words --follow --until-quiet --mirror --replace \
+            --compare --no-functions --timeout --source-user \
+            --source-password --source-cacert --source-cert --source-key \
+            --source-sni --source-sentinel-user --source-sentinel-password --source-primary-name \
+            --source-tls --source-insecure --target-user --target-password \
+            --target-cacert --target-cert --target-key --target-sni \
+            --target-sentinel-user --target-sentinel-password --target-primary-name --target-tls \
+            --target-insecure -h --help ;;
+        *) : ;;
     esac
 }
 
@@ -250,10 +317,12 @@ _seawall() {
     COMPREPLY=()
     case $COMP_CWORD:${COMP_WORDS[1]} in
         1:*) _seawall_server ;;
+        *:cli) _seawall_cli ;;
         *:playground) _seawall_playground ;;
         *:doctor) _seawall_doctor ;;
         *:backup) _seawall_backup ;;
         *:restore) _seawall_restore ;;
+        *:copy) _seawall_copy ;;
         *) _seawall_server ;;
     esac
 }

@@ -4,6 +4,7 @@
 //! digest of each thing that the user's file said. It is a comment, so other versions read the file too.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use sha2::{Digest, Sha256};
 
@@ -22,6 +23,8 @@ const LEARNT: [&str; 4] = ["monitor", "config-epoch", "known-replica", "known-se
 const VOTES: [&str; 2] = ["current-epoch", "leader-epoch"];
 
 type Words = [Vec<u8>];
+/// The address of a host.
+type LookUp = fn(&str) -> Option<IpAddr>;
 
 impl Config {
     /// Reads a sentinel's state, without the parts that edits of the user's file have outdated.
@@ -31,12 +34,13 @@ impl Config {
         source: &str,
         text: &[u8],
         read: Include<'_>,
+        look_up: LookUp,
     ) -> Result<Vec<Warning>, ConfigError> {
         let given = self.sentinel.as_ref().map_or(0, Vec::len);
         let mut warnings = self.load(source, text, read)?;
         let all = self.sentinel.get_or_insert_default();
         let saved = all.split_off(given);
-        let files = Files { given: &all.clone(), saved: &saved, basis: basis_in(text) };
+        let files = Files { given: &all.clone(), saved: &saved, basis: basis_in(text), look_up };
         for line in &saved {
             match files.outdated(&line.words) {
                 Some(reason) => warnings.push(Warning { place: line.place.clone(), reason }),
@@ -99,6 +103,7 @@ struct Files<'a> {
     saved: &'a [SentinelDirective],
     /// `None` for the state of a version that did not record it. Nothing counts as edited then.
     basis: Option<BTreeSet<String>>,
+    look_up: LookUp,
 }
 
 impl Files<'_> {
@@ -138,9 +143,17 @@ impl Files<'_> {
         let Some(given) = monitor_in(self.given, group) else { return false };
         let names_it = |saved: &SentinelDirective| {
             matches!(name(&saved.words), "monitor" | "known-replica")
-                && saved.words.get(1..ADDRESS_END) == given.words.get(1..ADDRESS_END)
+                && self.is_same_server(&saved.words, &given.words)
         };
         self.is_new(given, &given.words[..ADDRESS_END]) && !self.saved.iter().any(names_it)
+    }
+
+    /// An edit may only have put a host name in the place of its address.
+    fn is_same_server(&self, saved: &Words, given: &Words) -> bool {
+        let [_, group, host, port, ..] = saved else { return false };
+        let address = |host: &[u8]| (self.look_up)(&String::from_utf8_lossy(host));
+        let is_alias = || address(&given[2]).is_some_and(|ip| address(host) == Some(ip));
+        (group, port) == (&given[1], &given[3]) && (*host == given[2] || is_alias())
     }
 
     fn with_edited_quorum(&self, mut saved: SentinelDirective) -> SentinelDirective {

@@ -128,8 +128,8 @@ pub trait File: 'static {
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<usize>;
     /// The file's length in bytes.
     fn length(&self) -> io::Result<u64>;
-    /// When its content was last changed, if that is known.
-    fn modified(&self) -> Option<UnixTime> {
+    /// When it was last written, renamed or given other attributes, if that is known. No copy can keep this time.
+    fn changed_at(&self) -> Option<UnixTime> {
         None
     }
     /// Truncates the file, or extends it with zeros.

@@ -74,7 +74,9 @@ fn require_writable(file: &Path, writable: Writable) -> Result<(), String> {
 fn load_state(config: &mut Config, file: &Path) -> Result<Vec<Warning>, String> {
     let name = file.display().to_string();
     let text = Tokio::read_file(file).map_err(|e| format!("can't read {name}: {}", host::reason(&e)))?;
-    config.load_state(&name, &text, &mut super::files::included).map_err(|e| e.to_string())
+    config
+        .load_state(&name, &text, &mut super::files::included, |host| Tokio::look_up(host).ok())
+        .map_err(|e| e.to_string())
 }
 
 fn check_scripts(config: &Config) -> Result<(), ConfigError> {

@@ -117,7 +117,15 @@ impl Group {
     /// Whether a server refuses the data that the primary has or follows, be it at the end of a chain.
     pub(super) fn refuses_primary(&self, server: &Server) -> bool {
         let has_source = |id| self.answers(id) && self.source_of(id) == self.source_of(self.primary);
-        server.info.is_refusing && self.find(&server.address).is_some_and(has_source)
+        server.info.is_refusing
+            && self.find(&server.address).is_some_and(has_source)
+            && !self.is_refusal_outdated(server)
+    }
+
+    /// After a failover the refused server follows a primary that has lost nothing, before its replicas notice.
+    fn is_refusal_outdated(&self, server: &Server) -> bool {
+        matches!(self.source_of(self.primary), Source::Listed(source)
+            if self.followed_by(server) != Some(source) && !self.servers[&source].has_restarted())
     }
 
     /// Whether the primary is a replica although most sentinels name it. News of a failover get their time to arrive,

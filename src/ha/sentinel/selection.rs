@@ -104,10 +104,13 @@ impl Candidate {
         !matches!(self.standing, Standing::Excluded(_))
     }
 
-    /// Redis's order, after the kind of data and doubts about them.
+    /// Redis's order, after the kind of data and doubts about them. A doubtful replica may be of any age, so
+    /// its priority counts only among those with the same data.
     fn rank(&self) -> impl Ord + use<> {
         let class = (!self.is_eligible(), self.data, self.standing != Standing::Good);
-        (class, self.priority, self.stream, Reverse(self.offset), self.run_id.clone())
+        let preference =
+            (self.standing == Standing::Good || self.data == Data::Empty).then_some(self.priority);
+        (class, preference, self.stream, Reverse(self.offset), self.priority, self.run_id.clone())
     }
 
     fn has_all_of(&self, other: &Candidate) -> bool {
@@ -161,8 +164,8 @@ pub(super) fn plan(state: Named, named: &Candidate, replicas: &[Candidate], wait
         Presence::Here | Presence::Returned => false,
         Presence::Starting if winner.data == Data::Empty => true,
         _ if waited >= GRACE_PERIOD => false,
-        // The primary has had `down-after-milliseconds` already.
-        Presence::Down if other == named => !is_sure && winner.data == Data::Empty,
+        // The primary has had `down-after-milliseconds` already. But after a stop of all servers it may start next.
+        Presence::Down if other == named => !is_sure && (winner.data == Data::Empty || winner.has_restarted),
         Presence::Silent => winner.has_restarted || is_healing,
         Presence::Starting | Presence::Down => !is_sure || is_healing,
     };

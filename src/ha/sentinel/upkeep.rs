@@ -161,20 +161,21 @@ impl Group {
         let purpose = if is_for_hellos { "pubsub" } else { "cmd" };
         let name = format!("sentinel-{}-{purpose}", &context.id[..8.min(context.id.len())]).into_bytes();
         let name = [self.command("CLIENT"), b"SETNAME".to_vec(), name];
-        let library =
-            [self.command("CLIENT"), b"SETINFO".to_vec(), b"LIB-NAME".to_vec(), LIBRARY_NAME.to_vec()];
+        let library = [self.command("CLIENT"), b"SETNAME".to_vec(), LIBRARY_NAME.to_vec()];
         let subscribe = [self.command("SUBSCRIBE"), HELLO_CHANNEL.to_vec()];
         let Some(server) = self.servers.get_mut(&id) else { return };
         let link = if is_for_hellos { &mut server.hellos } else { &mut server.contact.link };
         if let Some(login) = login {
             link.ask(&mut context.out, &login, Question::Login);
         }
+        if !is_for_hellos {
+            link.ask(&mut context.out, &library, Question::Anything);
+        }
         link.ask(&mut context.out, &name, Question::Anything);
         if is_for_hellos {
             link.ask(&mut context.out, &subscribe, Question::Anything);
             server.heard_at = now;
         } else {
-            link.ask(&mut context.out, &library, Question::Anything);
             // Its state may have changed while there was no connection.
             server.asked_at = None;
             server.contact.pulse.pinged_at = None;

@@ -15,10 +15,11 @@ use super::owned::LastSave;
 use crate::shared::Shared;
 
 impl LastSave {
-    /// A copy of the same content has another time of modification.
+    /// A copy of the same content has another time of change, also after `cp -p`.
     fn of<R: Runtime>(rdb: &Path) -> io::Result<LastSave> {
         let file = R::open(rdb, OpenMode::Read)?;
-        let text = format!("{} {}\n", Fingerprint::of(&file)?.text(), file.modified().unwrap_or_default().0);
+        let text =
+            format!("{} {}\n", Fingerprint::of(&file)?.text(), file.changed_at().unwrap_or_default().0);
         Ok(LastSave { path: rdb.with_added_extension("last"), text })
     }
 

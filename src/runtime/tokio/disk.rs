@@ -65,10 +65,10 @@ impl File for DiskFile {
         self.append.metadata().map(|m| m.len())
     }
 
-    fn modified(&self) -> Option<crate::UnixTime> {
-        let since =
-            self.append.metadata().ok()?.modified().ok()?.duration_since(std::time::UNIX_EPOCH).ok()?;
-        since.as_micros().try_into().ok().map(crate::UnixTime)
+    fn changed_at(&self) -> Option<crate::UnixTime> {
+        use std::os::unix::fs::MetadataExt;
+        let status = self.append.metadata().ok()?;
+        Some(crate::UnixTime(status.ctime().checked_mul(1_000_000)?.checked_add(status.ctime_nsec() / 1000)?))
     }
 
     fn set_length(&self, length: u64) -> io::Result<()> {

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::failover::{self, Obstacle};
-use super::history::{Relation, has_keys, has_other_data, relation};
+use super::history::{self, Relation, has_keys, has_other_data, relation};
 use crate::deployment::{
     Denied, Deployment, Failure, Kind, Node, Role, Shard, Slots, missing_slots, slots_text,
 };
@@ -198,15 +198,16 @@ fn origin_of<'a>(found: &'a Deployment, shard: &Shard, wishes: Wishes) -> Option
 }
 
 /// Whether a replica has writes that its primary lacks. After a failover that is usual, and they are given up. So it
-/// counts only if the operator has named it, if it refuses the primary, or if the primary has nothing.
+/// counts only if the operator has named it, if it refuses the primary, or if the primary has nothing or has
+/// restarted from a snapshot.
 pub fn has_lost_writes(found: &Deployment, replica: &Node, primary: &Node) -> bool {
     let is_named = found.at(&replica.address) == Some(0);
     let refuses = replica.info.get("master_sync_refused").is_some_and(|why| !why.is_empty());
-    let is_emptied =
-        !has_keys(&primary.info) && replica.primary_address().is_some_and(|it| primary.is_at(&it));
+    let is_set_back = (!has_keys(&primary.info) || history::has_restarted(&replica.info, &primary.info))
+        && replica.primary_address().is_some_and(|it| primary.is_at(&it));
     has_other_data(&replica.info, &primary.info)
         && !primary.is_member()
-        && (is_named || refuses || is_emptied)
+        && (is_named || refuses || is_set_back)
 }
 
 fn doubt_of(found: &Deployment, shard: &Shard, origin: &Node) -> Option<String> {
@@ -331,6 +332,19 @@ mod tests {
         assert_eq!(chosen(nodes), Ok(vec!["b:1 a:1".into()]));
         let nodes = vec![replica("b:1", "x"), primary("d:1", "y"), replica("c:1", "y")];
         assert_eq!(chosen(nodes), Ok(vec!["b:1".into()]));
+    }
+
+    #[test]
+    fn a_primary_with_an_older_snapshot_is_doubted_before_its_replica_refuses_it() {
+        let is_doubted = |uptime_s: u64| {
+            let own =
+                format!("role:master master_replid:y aof_enabled:0 uptime_in_seconds:{uptime_s} db0:keys=1");
+            let theirs = "role:slave master_host:a master_port:1 master_link_status:down \
+                master_link_down_since_seconds:20 master_replid:x master_repl_offset:50 db0:keys=9";
+            wanted(&Deployment::of(vec![node("a:1", &own), node("b:1", theirs)]), Wishes::default()).is_err()
+        };
+        assert!(is_doubted(0) && is_doubted(20));
+        assert!(!is_doubted(600), "it was promoted");
     }
 
     #[test]

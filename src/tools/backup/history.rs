@@ -2,6 +2,9 @@
 
 use crate::replies::Fields;
 
+/// A replica may notice a restart of its primary this late, or may have restarted with it.
+const NOTICED_WITHIN_S: u64 = 10;
+
 /// How a node's data relate to those of an earlier moment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Relation {
@@ -62,6 +65,14 @@ pub fn databases(info: &Fields) -> impl Iterator<Item = (u64, u64)> {
 /// The keys of a node that is loading do not count.
 pub fn has_keys(info: &Fields) -> bool {
     databases(info).next().is_some() && !info.is("loading", "1")
+}
+
+/// Whether a primary has started without an AOF since this replica last heard from it. Times are in whole seconds.
+pub fn has_restarted(replica: &Fields, primary: &Fields) -> bool {
+    let silence = ["master_link_down_since_seconds", "master_last_io_seconds_ago"];
+    let silence_s = silence.iter().find_map(|it| replica.number::<u64>(it)).unwrap_or(0);
+    let is_recent = |uptime_s: u64| uptime_s <= silence_s.saturating_add(NOTICED_WITHIN_S);
+    primary.is("aof_enabled", "0") && primary.number("uptime_in_seconds").is_some_and(is_recent)
 }
 
 /// Whether a replica has writes that this primary lacks, and so may hold their only copy.

@@ -12,7 +12,9 @@ use crate::replies::{counted, printable};
 
 /// Connects to the primaries of both sides.
 pub fn connect(transfer: &mut Transfer) -> Result<()> {
+    transfer.is_source_doubted = true;
     let source = transfer.source.open()?;
+    transfer.is_source_doubted = transfer.source.discontinued(&source).is_some();
     if let Some(address) = transfer.source.discontinued(&source) {
         let why = format!(
             "The source {address} has restarted or was replaced, and writes may have been lost with it. The target may \

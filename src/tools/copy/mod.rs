@@ -10,11 +10,10 @@
 //! | `passes`, `changes` | which keys are transferred; the names that the source reports |
 //! | `transfer` | reads, compares and writes a batch |
 //! | `side`, `link`, `endpoint` | a deployment as one keyspace; one primary; the search for the primaries |
-//! | `plan`, `values`, `checksum`, `status`, `error` | the decisions, which are pure |
+//! | `plan`, `values`, `status`, `error` | the decisions, which are pure |
 
 mod admission;
 mod changes;
-mod checksum;
 mod endpoint;
 mod error;
 mod following;
@@ -80,11 +79,14 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
     }
 }
 
-/// It must not advise --mirror for a target that has data of its own.
+/// It must not advise --mirror for a target that has data of its own, or their only copy.
 fn state_after_failure(transfer: &Transfer) -> &'static str {
     let is_shared = transfer.target.links.iter().any(|link| link.has_other_writers);
     match transfer.existing {
         _ if !transfer.has_sent => "Nothing was changed.",
+        _ if transfer.is_source_doubted => {
+            "The copy is not complete. Check that the source still has its data."
+        }
         Existing::Refuse if !is_shared => {
             "The copy is not complete. With --mirror, another run continues it."
         }

@@ -18,6 +18,8 @@ pub struct Transfer {
     pub had_keys: bool,
     /// Whether a write was sent to the target, even if no reply has come.
     pub has_sent: bool,
+    /// Whether the source may have lost writes that the target has.
+    pub is_source_doubted: bool,
     pub written: u64,
     pub deleted: u64,
     pub batches: u64,
@@ -37,6 +39,7 @@ impl Transfer {
             existing,
             had_keys,
             has_sent,
+            is_source_doubted: false,
             written,
             deleted,
             batches,

@@ -6,8 +6,8 @@ use std::hash::RandomState;
 use seawall_data::dump::{self, Form, Limits, Loaded, VERSION_7_4, VERSION_VALKEY_9, footer};
 use seawall_data::types::Object;
 
-use super::checksum::{self, Coverage};
 use super::status::Status;
+use crate::restore::checksum::{self, Coverage};
 use crate::restore::data::view;
 use crate::restore::to_servers::versions;
 

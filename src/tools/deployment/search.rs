@@ -129,9 +129,13 @@ fn with_hint(failure: &Failure, search: &Search) -> String {
     format!("{}.{hint}", why.trim_end_matches('.'))
 }
 
+/// A tool that waits searches again and again, and names each address once.
 fn announce(next: &[Named]) {
-    if !next.is_empty() {
-        let addresses: Vec<&str> = next.iter().map(|it| it.address.as_str()).collect();
+    static NAMED: std::sync::Mutex<Vec<String>> = std::sync::Mutex::new(Vec::new());
+    let Ok(mut named) = NAMED.lock() else { return };
+    let addresses = Vec::from_iter(next.iter().map(|it| it.address.clone()).filter(|it| !named.contains(it)));
+    named.extend_from_slice(&addresses);
+    if !addresses.is_empty() {
         // A reader that has gone away needs no text.
         let _ = writeln!(std::io::stderr(), "Also logging in at {}", addresses.join(", "));
     }

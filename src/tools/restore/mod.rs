@@ -9,13 +9,14 @@
 //! | `confirming` | checks that a deployment has kept what was sent |
 //! | `contents`, `selection` | check the sources, and count what is taken from them |
 //! | `timeline`, `common_moment` | which times can be reached, and one for all shards |
-//! | `rivals` | whether an AOF has the data of the RDB file beside it |
+//! | `rivals`, `checksum` | whether an AOF has the data of the RDB file beside it |
 //! | `data`, `replay` | give the keys of one source: from a snapshot as it is read, or after commands were applied |
 //! | `survey` | where the commands must end |
 //! | `opening`, `source`, `input` | fetch, find and read the files |
 //! | `whole` | whether the sources are all shards of their cluster |
 //! | `moment`, `zone` | times as people write them |
 
+pub mod checksum;
 mod common_moment;
 pub mod confirming;
 mod contents;

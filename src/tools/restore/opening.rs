@@ -17,7 +17,7 @@ pub fn open(location: &Location) -> Result<Vec<Source>, String> {
         Location::S3(prefix) => of_prefix(prefix),
         Location::Pipe => match archive::receive()? {
             Received::Archive(files) => of_archive(Path::new(""), &files),
-            Received::Plain(file) => of_one(file, "the pipe"),
+            Received::Plain(file) => Ok(vec![of_one(file, "the pipe")?]),
         },
     }
 }
@@ -31,17 +31,26 @@ fn of_path(path: &Path) -> Result<Vec<Source>, String> {
     Ok(found.into_iter().flatten().collect())
 }
 
-fn of_one(file: File, name: &str) -> Result<Vec<Source>, String> {
-    Ok(vec![source::of_file(Input::of(file, Path::new(name), false)?)?])
+fn of_one(file: File, name: &str) -> Result<Source, String> {
+    let input = Input::of(file, Path::new(name), false)?;
+    Ok(Source { outdated: source::unnamed_base(&input), ..source::of_file(input)? })
 }
 
 fn of_prefix(prefix: &s3::Prefix) -> Result<Vec<Source>, String> {
     let url = prefix.url();
     let open = |name: &str| Input::of(prefix.download(name)?, &Path::new(&url).join(name), true);
     match open(NAME) {
-        Err(_) if url.ends_with(".rdb") => of_one(prefix.download("")?, &url),
+        Err(_) if url.ends_with(".rdb") => {
+            Ok(vec![Source { share: share_of(prefix), ..of_one(prefix.download("")?, &url)? }])
+        }
         description => source::of_description(&description?, open),
     }
+}
+
+/// By the description beside an object.
+fn share_of(object: &s3::Prefix) -> Option<whole::Share> {
+    let description = Input::of(object.download_beside(NAME).ok()?, Path::new(NAME), false).ok()?;
+    whole::share_in_description(&description.text().ok()?, Path::new(&object.url()))
 }
 
 fn of_archive(path: &Path, files: &Files) -> Result<Vec<Source>, String> {

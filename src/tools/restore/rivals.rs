@@ -6,9 +6,9 @@
 use std::collections::HashSet;
 use std::hash::{BuildHasher, RandomState};
 
-use seawall_data::keyspace::digest::value_digest;
 use seawall_data::persistence::rdb::Part;
 
+use super::checksum::{self, Coverage};
 use super::input::{Input, MORE};
 use super::replay;
 use super::source::{Source, candidate};
@@ -63,10 +63,15 @@ fn doubt(
 fn differ(one: &[Input], other: &[Input], progress: &Progress) -> Result<bool, String> {
     let (hasher, now_ms) = (RandomState::new(), chrono::Utc::now().timestamp_millis());
     let sum = |inputs| {
-        let (engine, mut sum) = (replay::load(inputs, None, progress)?, 0);
+        let engine = replay::load(inputs, None, progress)?;
+        let mut sum =
+            engine.scripts.libraries().iter().fold(0, |sum, (_, it)| sum ^ hasher.hash_one(&it.text[..]));
         replay::each_key(&engine, |db, it| {
-            if it.expiry().is_none_or(|at_ms| at_ms >= now_ms) {
-                sum ^= hasher.hash_one((db, it.key(), value_digest(it)));
+            if it.expiry().is_none_or(|at_ms| at_ms >= now_ms)
+                && let Some(value) =
+                    checksum::of(it.value(), Coverage::Logged { horizon_ms: now_ms }, &hasher)
+            {
+                sum ^= hasher.hash_one((db, it.key(), it.expiry(), value));
             }
             Ok(())
         })
@@ -75,14 +80,18 @@ fn differ(one: &[Input], other: &[Input], progress: &Progress) -> Result<bool, S
     Ok(sum(one)? != sum(other)?)
 }
 
-/// A base that is later than the RDB file lacks what was deleted in between. That counts only if it has no key at all.
+/// A base that is later than the RDB file lacks what was deleted in between. That counts only if it has no key at all,
+/// and is the first of its AOF.
 fn lacks_keys(
     aof: &[Input],
     rival: &Input,
     has_later_base: bool,
     progress: &Progress,
 ) -> Result<bool, String> {
-    if has_later_base && aof.first().map_or(Ok(false), |base| base.has_data(progress))? {
+    let is_rewritten =
+        |base: &Input| base.name().rsplit_once(".base.").is_some_and(|(stem, _)| !stem.ends_with(".1"));
+    let is_sound = |base: &Input| if is_rewritten(base) { Ok(true) } else { base.has_data(progress) };
+    if has_later_base && aof.first().map_or(Ok(false), is_sound)? {
         return Ok(false);
     }
     let (hasher, mut unseen) = (RandomState::new(), HashSet::new());

@@ -48,7 +48,9 @@ impl Selection {
     }
 
     fn has(&self, entry: &Entry<'_>) -> bool {
-        let is_match = |pattern: &OsString| matches(pattern.as_encoded_bytes(), entry.key, Case::Matters);
+        let is_match = |pattern: &OsString| {
+            pattern == "*" || matches(pattern.as_encoded_bytes(), entry.key, Case::Matters)
+        };
         (self.from_db.is_empty() || self.from_db.contains(&entry.db))
             && (self.pattern.is_empty() || self.pattern.iter().any(is_match))
     }

@@ -149,7 +149,7 @@ fn main_file(directory: &Path) -> Result<(PathBuf, Vec<Input>), String> {
     let is_part =
         |name: &str| name.starts_with("shard-") || name.contains(".base.") || name.contains(".incr.");
     let whole = Vec::from_iter(paths.iter().filter(|it| it.is_file() && !is_part(&name_of(it))).cloned());
-    let (mut found, snapshots) = (ending_in(&paths, MANIFEST), ending_in(&whole, ".rdb"));
+    let (mut found, snapshots) = (ending_in(&paths, MANIFEST), snapshots_among(&whole));
     if found.is_empty() {
         found = [manifests_below(&paths)?, ending_in(&whole, ".aof")].concat();
     }
@@ -162,6 +162,19 @@ fn main_file(directory: &Path) -> Result<(PathBuf, Vec<Input>), String> {
         }
         ([], all) | (all, _) => Err(choices(all)),
     }
+}
+
+/// `dbfilename` may be any name. Copies with names such as `dump.rdb.bak` do not count.
+fn snapshots_among(files: &[PathBuf]) -> Vec<PathBuf> {
+    let is_snapshot = |path: &&PathBuf| match name_of(path) {
+        name if name.contains(".rdb") || name.contains(".aof") => name.ends_with(".rdb"),
+        _ => Input::open(path, true).is_ok_and(|it| it.has_rdb() && it.head.get(6..9).is_some_and(is_number)),
+    };
+    files.iter().filter(is_snapshot).cloned().collect()
+}
+
+fn is_number(text: &[u8]) -> bool {
+    text.iter().all(u8::is_ascii_digit)
 }
 
 /// The manifests in the directories among these paths, without those of backups.
@@ -196,6 +209,18 @@ pub fn of_file(mut input: Input) -> Result<Source, String> {
         }
         _ => Err(input.damaged("it is neither an RDB file nor an AOF")),
     }
+}
+
+/// A file that comes without its directory may still say that it is a base.
+pub fn unnamed_base(input: &Input) -> Option<String> {
+    let mut is_base = false;
+    let end = input.read_rdb(&Progress::new("Reading", None), |part| {
+        let Part::Aux { name, value } = part else { return if is_base { MORE } else { ENOUGH } };
+        is_base |= *name == *b"aof-base" && *value == *b"1";
+        MORE
+    });
+    (is_base && end == Ok(input.bytes))
+        .then(|| format!("{} has only the base of an AOF, without the writes after it.", input.name()))
 }
 
 /// Whether RDB data say that commands may follow them. An AOF may have been copied under any name, and a base may

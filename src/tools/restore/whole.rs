@@ -90,7 +90,11 @@ fn share_by_list(file: &Path, directory: &Path) -> Option<Share> {
 }
 
 fn share_by_description(file: &Path) -> Option<Share> {
-    let found = Description::parse(&read_text(&file.with_file_name(description::NAME)).ok()?).ok()?;
+    share_in_description(&read_text(&file.with_file_name(description::NAME)).ok()?, file)
+}
+
+pub fn share_in_description(text: &[u8], file: &Path) -> Option<Share> {
+    let found = Description::parse(text).ok()?;
     Share::of_backup(found.shards.iter().find(|shard| file.ends_with(&shard.file))?)
 }
 

@@ -69,7 +69,13 @@ pub fn unpack(input: impl Read) -> Result<Files, String> {
         }
     }
     // The writer would fail if its padding were not read.
-    io::copy(&mut archive.into_inner(), &mut io::sink()).map(|_| files).map_err(failure)
+    let more = io::BufReader::new(archive.into_inner()).bytes().find(|it| !matches!(it, Ok(0)));
+    match more.transpose().map_err(failure)? {
+        Some(_) => {
+            Err("More data follow the end of the archive. Name each backup as a file of its own.".into())
+        }
+        None => Ok(files),
+    }
 }
 
 fn check_next(files: &Files, name: &str) -> Result<(), String> {

@@ -13,7 +13,7 @@ const AOF: [&str; 6] = ["--appendonly", "yes", "--appendfsync", "always", "--sav
 
 #[test]
 fn an_outdated_aof_does_not_count_before_an_rdb_file() {
-    for (write, waits) in [("SET b 2", false), ("SET a 2", true)] {
+    for (write, waits) in [("SET b 2", false), ("SET a 2", true), ("EXPIRE a 9000", true)] {
         let test_dir = TestDir::new("outdated");
         let server = Server::start(OURS, &test_dir.0, &AOF);
         server.client().run(&["SET a 1", "CONFIG SET appendonly no", write]);
@@ -22,6 +22,42 @@ fn an_outdated_aof_does_not_count_before_an_rdb_file() {
         server.kill();
         refuse(&test_dir, &["restore", ".", "--to", "new"], "./dump.rdb: ");
         assert!(succeed(&test_dir, &["restore", "appendonlydir"]).contains("Checked: 1 key."));
+    }
+}
+
+#[test]
+fn an_rdb_file_counts_under_any_name() {
+    let test_dir = TestDir::new("any-name");
+    Server::start(OURS, &test_dir.0, &[]).client().run(&["SET a 1", "SAVE"]);
+    Server::start(OURS, &test_dir.0, &["--dbfilename", "my.db"]).client().run(&["SET b 2", "SAVE"]);
+    refuse(&test_dir, &["restore", ".", "--to", "new"], "my.db: ");
+}
+
+#[test]
+fn a_rewrite_may_leave_an_empty_base() {
+    let test_dir = TestDir::new("rewritten-empty");
+    let server = Server::start(OURS, &test_dir.0, &AOF);
+    server.client().run(&["SET old 1", "SAVE", "DEL old"]);
+    end_second(&server);
+    rewrite(&server);
+    server.client().ask(&["SET", "", "1"]);
+    assert!(succeed(&test_dir, &["restore", ".", "--pattern", "*"]).contains("Checked: 1 key"));
+}
+
+#[test]
+fn a_pipe_with_two_archives_or_only_a_base_is_refused() {
+    let test_dir = TestDir::new("odd-pipes");
+    let server = Server::start(OURS, &test_dir.0, &AOF);
+    server.client().run(&["SET a 1"]);
+    rewrite(&server);
+    let twice = format!("for n in 1 2; do \"$0\" backup {} -; done", address(&server));
+    for (input, why) in [(&*twice, "More data follow"), ("cat appendonlydir/*.2.base.rdb", "only the base")] {
+        let line = format!("{input} | \"$0\" restore - --to new");
+        let output = Command::new("sh").args(["-c", &line, OURS]).current_dir(&test_dir.0).output().unwrap();
+        assert!(
+            !output.status.success() && String::from_utf8_lossy(&output.stderr).contains(why),
+            "{output:?}"
+        );
     }
 }
 

@@ -349,7 +349,9 @@ fn with_state(given: &str, state: &[u8]) -> Loaded {
     let given = format!("sentinel state-config-file state.conf\n{given}");
     config.load("sentinel.conf", given.as_bytes(), &mut read).unwrap();
     config.part_from_state();
-    config.load_state("state.conf", state, &mut read).unwrap();
+    config
+        .load_state("state.conf", state, &mut read, |host| host.replace("first", "10.0.0.1").parse().ok())
+        .unwrap();
     let sentinel = Sentinel::load(&config, OWN_ID.into(), 1, Monotonic(0)).unwrap();
     Loaded(config, sentinel)
 }
@@ -366,6 +368,11 @@ fn edits_of_the_users_file_win_over_the_state() {
         ("6379 2", "6379 3", Some("10.0.0.2 quorum 3 syncs 4 servers 3 vote 8")),
         ("m 3", "m 5", Some("10.0.0.2 quorum 1 syncs 5 servers 3 vote 8")),
         ("10.0.0.1", "10.0.0.3", Some("10.0.0.2 quorum 1 syncs 4 servers 3 vote 8")),
+        (
+            "sentinel monitor m 10.0.0.1",
+            "sentinel resolve-hostnames yes\nsentinel monitor m first",
+            Some("10.0.0.2 quorum 1 syncs 4 servers 3 vote 8"),
+        ),
         ("10.0.0.1", "10.0.0.9", Some("10.0.0.9 quorum 2 syncs 4 servers 1 vote 8")),
         (given, "", None),
     ];

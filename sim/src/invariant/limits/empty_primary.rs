@@ -62,7 +62,8 @@ impl EmptyPrimary {
 
     fn find_heirs(&mut self, scene: &Scene, primary: Number, before: &Role, role: &Role) {
         for (node, _, replica) in scene.replicas(primary) {
-            if replica.has_keys && replica.is_settled && self.followed.get(&node) == Some(&before.id) {
+            let can_take_over = replica.has_keys && replica.is_settled && !replica.is_unwatched;
+            if can_take_over && self.followed.get(&node) == Some(&before.id) {
                 let heir =
                     Heir { primary, life: role.life, started: scene.now, id: replica.id, has_refused: false };
                 self.heirs.insert(node, heir);

@@ -139,10 +139,10 @@ impl Losses {
 
     fn compare_with_all(&mut self, topology: &dyn Watched, primary: Number, how: Rise) {
         let (record, own) = (topology.record(), self.processes[&primary]);
-        let has_own_file =
-            record.shared.deployment.inspect(primary, |it| it.own_start(Default::default()).has_own_file);
         let is_allowed = match how {
-            Rise::Started if has_own_file == Some(true) || has_lost_all(record, primary, own.started_at) => {
+            Rise::Started
+                if has_earlier_save(record, primary) || has_lost_all(record, primary, own.started_at) =>
+            {
                 self.empty_starts.push(own.started_at);
                 false
             }
@@ -175,6 +175,14 @@ impl Losses {
         let counts = |it: &Process| it.is_reachable(since) && (how == Rise::Started || !it.is_refusing);
         self.processes.iter().filter(|(_, process)| counts(process)).filter_map(stake).collect()
     }
+}
+
+/// Whether a primary has loaded its own last save, and another server has the same data set.
+fn has_earlier_save(record: &Record, primary: Number) -> bool {
+    let deployment = &record.shared.deployment;
+    let origin = |node| deployment.inspect(node, |it| it.replication.origin);
+    deployment.inspect(primary, |it| it.own_start(Default::default()).has_own_file) == Some(true)
+        && deployment.members().into_iter().any(|node| node != primary && origin(node) == origin(primary))
 }
 
 impl Process {

@@ -66,6 +66,10 @@ fn setname(call: &mut Call<'_>) -> Result<(), Failure> {
     if !is_plain(name) {
         return Err(NAME_REFUSED);
     }
+    // The usual ACL user of sentinels may not send CLIENT SETINFO.
+    if name == seawall_ha::sentinel::hello::LIBRARY_NAME {
+        call.session().library_name = name.to_vec();
+    }
     call.session().name = name.to_vec();
     call.reply.ok();
     Ok(())

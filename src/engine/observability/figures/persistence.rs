@@ -51,7 +51,9 @@ pub(super) const ROWS: &[Row] = &[
     flag("module_fork_in_progress", never),
     gauge("module_fork_last_cow_size", Bytes, never),
     gauge("aof_current_size", Bytes, |view| aof(view).map(|aof| aof.sizes().0).into()),
-    gauge("aof_base_size", Bytes, |view| aof(view).map(|aof| aof.sizes().1).into()),
+    gauge("aof_base_size", Bytes, |view| {
+        aof(view).map(|aof| if aof.is_beginning() { 0 } else { aof.sizes().1 }).into()
+    }),
     flag("aof_pending_rewrite", |view| aof(view).map(|_| false).into()),
     gauge("aof_buffer_length", Bytes, |view| aof(view).map(AofPolicy::held).into()),
     gauge("aof_pending_bio_fsync", Count, |view| aof(view).map(AofPolicy::is_syncing).into()),

@@ -20,6 +20,11 @@ pub fn lost(server: Examined, end: End) -> (Extent, String) {
         _ if server.info.is("aof_last_write_status", "err") => {
             (Unbounded, "the writes that the AOF has failed to take")
         }
+        // Redis and Valkey show the size of an earlier AOF until then.
+        _ if is_rewriting(server) && !server.is_seawall() => (
+            Unknown,
+            "what appendfsync allows, or more if the AOF was just turned on: its rewrite has not ended",
+        ),
         None => (Unknown, "what appendfsync allows, which the server does not tell"),
         Some(policy) if end == End::PowerLoss => unsynced(server, policy),
         Some("everysec") => {
@@ -32,9 +37,11 @@ pub fn lost(server: Examined, end: End) -> (Extent, String) {
 
 /// An AOF that has just been turned on holds nothing until its first rewrite has ended.
 pub fn has_aof(server: Examined) -> bool {
-    let is_rewriting =
-        ["aof_rewrite_in_progress", "aof_rewrite_scheduled"].iter().any(|it| server.info.is(it, "1"));
-    server.info.is("aof_enabled", "1") && !(is_rewriting && server.info.is("aof_base_size", "0"))
+    server.info.is("aof_enabled", "1") && !(is_rewriting(server) && server.info.is("aof_base_size", "0"))
+}
+
+fn is_rewriting(server: Examined) -> bool {
+    ["aof_rewrite_in_progress", "aof_rewrite_scheduled"].iter().any(|it| server.info.is(it, "1"))
 }
 
 fn unsynced(server: Examined, policy: &str) -> (Extent, &'static str) {

@@ -57,10 +57,19 @@ impl Prefix {
 
     /// Copies an object into a temporary file. A part that fails is fetched again by itself.
     pub fn download(&self, name: &str) -> Result<File, String> {
+        self.fetch(&self.key(name))
+    }
+
+    /// The same for a neighbour of the object that the prefix itself names.
+    pub fn download_beside(&self, name: &str) -> Result<File, String> {
+        self.fetch(&format!("{}{name}", self.key("").trim_end_matches(|it| it != '/')))
+    }
+
+    fn fetch(&self, key: &str) -> Result<File, String> {
         let (mut file, progress) = (spool::file()?, Progress::new("Downloading", None));
         let mut next = Some(0);
         while let Some(from) = next {
-            let (part, total) = self.part(name, from).map_err(|why| self.unread(name, &why))?;
+            let (part, total) = self.part(key, from).map_err(|why| self.unread(key, &why))?;
             file.write_all(&part).map_err(spool::failure)?;
             progress.advance(part.len() as u64);
             next = Some(from + part.len() as u64).filter(|end| *end < total);
@@ -69,19 +78,19 @@ impl Prefix {
     }
 
     /// Also returns the size of the object.
-    fn part(&self, name: &str, from: u64) -> Result<(Vec<u8>, u64), Failure> {
-        let (key, range) = (self.key(name), format!("bytes={from}-{}", from + PART_BYTES - 1));
-        let action = self.client.bucket.get_object(Some(&self.client.credentials), &key);
+    fn part(&self, key: &str, from: u64) -> Result<(Vec<u8>, u64), Failure> {
+        let range = format!("bytes={from}-{}", from + PART_BYTES - 1);
+        let action = self.client.bucket.get_object(Some(&self.client.credentials), key);
         let reply = self.client.send(action, &[("range", range)], &[])?;
         let total = header(&reply, "content-range").and_then(|it| it.rsplit_once('/')?.1.parse().ok());
         let total = total.or((from == 0).then_some(reply.body().len() as u64));
         total.filter(|_| !reply.body().is_empty()).map(|total| (reply.into_body(), total)).ok_or_else(not_s3)
     }
 
-    fn unread(&self, name: &str, why: &Failure) -> String {
+    fn unread(&self, key: &str, why: &Failure) -> String {
         match why.has_status(404) {
             true => {
-                format!("{} has no complete backup: {} is missing.", shown(self.url()), shown(self.key(name)))
+                format!("{} has no complete backup: {} is missing.", shown(self.url()), shown(key))
             }
             false => format!("Cannot read {}: {why}.", shown(self.url())),
         }

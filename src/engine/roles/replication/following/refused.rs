@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
-use seawall_ha::replication::Start;
+use seawall_ha::replication::{Stage, Start};
 use tracing::warn;
 
 use super::refusal::{BEGINS_WITHIN, HOLD};
@@ -29,7 +29,7 @@ impl Engine {
         self.following.own_file_loaded_at = (!self.replication.is_replica()).then_some(now);
     }
 
-    /// Whether one of these replicas is likely to refuse this node's snapshot. Its writes until then are lost, so the
+    /// Whether a waiting replica is likely to refuse this node's snapshot. Its writes until then are lost, so the
     /// snapshot should not wait.
     pub fn expects_refusal(&self, replicas: &[SessionHandle], now: Monotonic) -> bool {
         let start = self.own_start(now);
@@ -38,7 +38,10 @@ impl Engine {
         let is_likely = if self.cluster.is_some() {
             replicas.iter().all(can_refuse)
         } else {
-            replicas.iter().any(can_refuse)
+            // Replicas of other kinds get a snapshot of their own, which may come first.
+            let is_waiting =
+                |client| matches!(self.replication.replicas[client].stage(), Stage::Waiting { .. });
+            self.replication.replicas.keys().any(|client| can_refuse(client) && is_waiting(client))
         };
         (!start.has_loaded || start.has_own_file) && start.age < BEGINS_WITHIN && is_likely
     }

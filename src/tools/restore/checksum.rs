@@ -18,6 +18,10 @@ pub enum Coverage {
     Lasting {
         horizon_ms: i64,
     },
+    /// What an AOF keeps exactly: the same, without idle consumers, and counts and times of deliveries.
+    Logged {
+        horizon_ms: i64,
+    },
 }
 
 /// `None` if nothing of the value is covered.
@@ -76,7 +80,7 @@ impl Sum<'_> {
             ObjectRef::Hash(hash) => self.hash(hash),
             ObjectRef::Stream(stream) => self.stream(stream),
             ObjectRef::Module(module) => match (module.value_type().name, self.coverage) {
-                ("vectorset", Coverage::Lasting { .. }) => module.digest(self),
+                ("vectorset", Coverage::Lasting { .. } | Coverage::Logged { .. }) => module.digest(self),
                 _ => self.next(module.fingerprint()),
             },
         }
@@ -84,7 +88,11 @@ impl Sum<'_> {
 
     fn hash(&mut self, hash: HashRef<'_>) {
         let since_ms =
-            if let Coverage::Lasting { horizon_ms } = self.coverage { horizon_ms } else { i64::MIN };
+            if let Coverage::Lasting { horizon_ms } | Coverage::Logged { horizon_ms } = self.coverage {
+                horizon_ms
+            } else {
+                i64::MIN
+            };
         hash.each(since_ms, |field| self.member((text(field.name), text(field.value), field.expiry)));
     }
 
@@ -105,16 +113,16 @@ impl Sum<'_> {
     }
 
     fn consumer_groups(&mut self, stream: &Stream) {
+        let is_exact = !matches!(self.coverage, Coverage::Logged { .. });
         for (name, group) in stream.groups().iter() {
-            self.member((name, group.last_id, group.entries_read));
-            group.consumers().for_each(|consumer| self.member((name, consumer.name())));
+            self.member((name, group.last_id, is_exact.then_some(group.entries_read)));
+            group.consumers().filter(|_| is_exact).for_each(|consumer| self.member((name, consumer.name())));
             for (id, pending) in group.pending_from(StreamId::MIN) {
                 self.member((
                     name,
                     id,
                     group.consumer_name(pending),
-                    pending.deliveries,
-                    pending.delivered_ms,
+                    is_exact.then_some((pending.deliveries, pending.delivered_ms)),
                 ));
             }
         }
