@@ -168,7 +168,7 @@ fn main_file(directory: &Path) -> Result<(PathBuf, Vec<Input>), String> {
 fn snapshots_among(files: &[PathBuf]) -> Vec<PathBuf> {
     let is_snapshot = |path: &&PathBuf| match name_of(path) {
         name if name.contains(".rdb") || name.contains(".aof") => name.ends_with(".rdb"),
-        _ => Input::open(path, true).is_ok_and(|it| it.has_rdb() && it.head.get(6..9).is_some_and(is_number)),
+        _ => Input::open(path, true).is_ok_and(|it| it.has_rdb() && it.head.get(6..8).is_some_and(is_number)),
     };
     files.iter().filter(is_snapshot).cloned().collect()
 }

@@ -31,7 +31,7 @@ const TIME_MAX: Duration = Duration::from_secs(3600);
 const PERIOD: Duration = Duration::from_millis(20);
 
 /// The names of all commands but those of [`FileCommands`].
-pub(super) const NAMES: &str = "await-copies await-order await-same-data calls cut delay elapsed heal jump kill lead mark member met \
+pub(super) const NAMES: &str = "await-copies await-order await-same-data calls cut delay elapsed heal http jump kill lead mark member met \
     mute name on pause power-loss program reset resume spare start status terminate throttle wait wipe";
 
 /// The reply to a command.
