@@ -139,7 +139,8 @@ impl Group {
 
     fn presence(&self, id: ServerId, data: Data, age_max: Duration, now: Monotonic) -> Presence {
         let server = &self.servers[&id];
-        let is_new = server.hellos.age(now).is_some_and(|age| age <= FOREIGN_SHOWS);
+        // Not the age of the subscription, which is renewed again and again while no hello arrives.
+        let is_new = server.contact.link.age(now).is_some_and(|age| age <= FOREIGN_SHOWS);
         if !self.answers(id) || id == self.primary && self.state_of_primary(now) == Named::Failed {
             Presence::Down
         } else if server.info.is_loading || data == Data::Unknown && !self.streams.is_empty() && is_new {
