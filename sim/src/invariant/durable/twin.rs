@@ -43,6 +43,10 @@ pub(in crate::invariant) fn config_like(original: &Config, has_aof: bool) -> Con
     config.cluster = usual.cluster.clone();
     (config.io_threads, config.maxmemory_bytes) = (1, 0);
     (config.appendonly, config.aof_load_truncated) = (has_aof, true);
+    // A member starts only from its AOF. Its RDB file is for a single server.
+    if !has_aof {
+        config.group = usual.group.clone();
+    }
     config
 }
 
