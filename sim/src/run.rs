@@ -187,12 +187,20 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
                     all.into_iter().for_each(|(began, it)| self.shared.ledger.borrow_mut().read(began, it));
                     break;
                 }
-                Err(why) if attempt > 1 || self.topology.check_order().is_ok() => return Err(why),
-                Err(_) => self.shared.wait(COPYING_MAX, "in the end", || self.topology.check_order()).await?,
+                Err(why) if attempt > 1 || self.check_readable().is_ok() => return Err(why),
+                Err(_) => self.shared.wait(COPYING_MAX, "in the end", || self.check_readable()).await?,
             }
             self.sim.count("last reading repeated");
         }
         Ok(())
+    }
+
+    /// A server has its role while it still loads its files.
+    fn check_readable(&self) -> Result<(), String> {
+        self.topology.check_order()?;
+        let mut nodes = self.topology.copies().into_iter().flatten();
+        let loading = nodes.find(|node| self.shared.deployment.look(*node).is_some_and(|it| !it.is_settled));
+        loading.map_or(Ok(()), |node| Err(format!("node {node} is loading its data")))
     }
 
     /// Each copy of the data, with the time at which its reading began.
