@@ -37,6 +37,15 @@ impl Failure {
     pub const LOADING: Failure = Failure::fixed("LOADING Redis is loading the dataset in memory");
     /// `maxmemory` is exceeded, and nothing could be evicted.
     pub const OOM: Failure = Failure::fixed("OOM command not allowed when used memory > 'maxmemory'.");
+    /// The reply and the intermediate results exceed [`Call::budget_bytes`](crate::Call::budget_bytes). The command has
+    /// changed nothing, so the engine may run it again when other requests have left more.
+    #[doc(hidden)]
+    pub const OVER_BUDGET: Failure =
+        Failure::fixed("ERR The request needs more memory than 'request-max-memory' allows");
+    /// The work exceeds the budget's time. The command has changed nothing.
+    #[doc(hidden)]
+    pub const OVER_TIME: Failure =
+        Failure::fixed("ERR The request needs more time than 'request-max-time' allows");
 
     /// An error with a constant text, which includes the code.
     pub const fn fixed(text: &'static str) -> Failure {

@@ -2,6 +2,7 @@
 
 pub(crate) mod admit;
 pub(crate) mod apply;
+pub(crate) mod budget;
 pub mod burst;
 pub(crate) mod execute;
 pub(crate) mod gaps;

@@ -13,6 +13,16 @@ pub trait LongRead: Debug {
     ///
     /// All steps write into one buffer, so a position or a deferred length stays valid from one to the next.
     fn step(&mut self, reply: &mut Reply<'_>) -> bool;
+
+    /// Bytes of intermediate results, without the reply and the clones of values. It is asked after each step.
+    fn held_bytes(&self) -> usize {
+        0
+    }
+
+    /// Frees a slice of what the read holds, when it is complete or was ended. True if the rest can be dropped at once.
+    fn dismantle(&mut self) -> bool {
+        true
+    }
 }
 
 /// A client's long read, and its reply so far.
