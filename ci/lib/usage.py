@@ -21,6 +21,10 @@ def resident_bytes(pid: int) -> int:
     return int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
 
 
+def address_space_bytes(pid: int) -> int:
+    return int(Path(f"/proc/{pid}/statm").read_text().split()[0]) * os.sysconf("SC_PAGE_SIZE")
+
+
 def two_cores() -> tuple[int, int]:
     """A core for a server and one for its load. They are the same if this process may use only one."""
     cores = sorted(os.sched_getaffinity(0))

@@ -1,0 +1,1 @@
+"""Sends every command with extreme arguments to a server with little memory. See main.py."""

@@ -1,0 +1,3 @@
+from lib.extremes.main import main
+
+main()

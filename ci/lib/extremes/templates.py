@@ -1,0 +1,73 @@
+"""Usual arguments for a command: those of a transcript, or drawn from the syntax in COMMAND DOCS."""
+
+import re
+from collections.abc import Iterator
+from dataclasses import replace
+from itertools import pairwise
+from random import Random
+
+from lib.extremes.commands import Argument, Command
+from lib.extremes.data import SCRIPT, SCRIPT_SHA
+from lib.extremes.requests import Role, Word
+
+USUAL_BY_NAME = {
+    "path": b"$",
+    "group": b"g",
+    "consumer": b"a",
+    "function": b"a",
+    "pattern": b"*",
+    "cursor": b"0",
+    "script": SCRIPT,
+    "sha1": SCRIPT_SHA,
+    "from": b"-",
+    "to": b"+",
+    "start": b"0",
+    "min": b"0",
+    "max": b"999999",
+    "end": b"999999",
+    "stop": b"999999",
+}
+
+
+def template(random: Random, command: Command) -> list[Word]:
+    if command.samples and random.random() < 0.6:
+        return list(random.choice(random.choice(list(command.samples.values()))))
+    return list(_sequence(random, command, command.arguments))
+
+
+def _sequence(random: Random, command: Command, arguments: list[Argument]) -> Iterator[Word]:
+    # Among many options, some exclude each other.
+    share = 2 / max(3, sum("optional" in it.flags for it in arguments))
+    for argument in arguments:
+        if "optional" not in argument.flags or random.random() < share:
+            yield from _argument(random, command, argument)
+
+
+def _argument(random: Random, command: Command, argument: Argument) -> list[Word]:
+    token = [Word(argument.token, Role.TOKEN)] if argument.token else []
+    words = token + _content(random, command, argument)
+    start = 0 if "multiple_token" in argument.flags else len(token)
+    if "multiple" in argument.flags and words[start:]:
+        words[start] = replace(words[start], span=len(words) - start)
+    return words
+
+
+def _content(random: Random, command: Command, argument: Argument) -> list[Word]:
+    match argument.type:
+        case "pure-token":
+            return []
+        case "oneof":
+            return _argument(random, command, random.choice(argument.children))
+        case "block":
+            return list(_sequence(random, command, argument.children))
+        case "key":
+            return [Word(b"", Role.KEY)]
+    if re.fullmatch(r"num.*s", argument.name):
+        return [Word(b"1", Role.COUNT)]
+    return [Word(USUAL_BY_NAME.get(argument.name) or random.choice(_usual_values(command, argument)))]
+
+
+def _usual_values(command: Command, argument: Argument) -> list[bytes]:
+    samples = (it for options, samples in command.samples.items() if argument.token in options for it in samples)
+    values = [value.text for it in samples for token, value in pairwise(it) if token.text == argument.token]
+    return values or ([b"1", b"1", b"a"] if argument.type == "string" else [b"1", b"2"])
