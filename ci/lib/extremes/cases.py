@@ -106,7 +106,18 @@ class Generator:
         writes = [it for it in self.commands.values() if it.family == family and "denyoom" in it.flags and not it.may_wait]
         creators = [it for it in writes if it.name in self.creators.values()] or writes
         chosen = [*random.choices(creators, k=2), random.choice(writes)] if writes else []
-        return [_request(random, it, [NEW_KEY], copies=16, in_script=False) for it in chosen]
+        requests = [_request(random, it, [NEW_KEY], copies=16, in_script=False) for it in chosen]
+        if family in data.SKETCHES and random.random() < 0.5:
+            requests[:2] = _largest(random, chosen[0])
+        return requests
+
+
+def _largest(random: Random, creator: Command) -> list[Request]:
+    """One of its numbers falls from request to request, so the key gets about the largest that the server accepts."""
+    words = [creator.name.upper().encode(), *(NEW_KEY if it.role is Role.KEY else it.text for it in template(random, creator))]
+    at = random.choice([at for at, it in enumerate(words) if it.isdigit()] or [len(words)])
+    factor = random.choice([1, 2, 5])
+    return [Request([*words[:at], b"%d" % (factor * 10**power), *words[at + 1 :]]) for power in range(8, 1, -1)]
 
 
 def _mode(random: Random, command: Command, number: int) -> Mode:

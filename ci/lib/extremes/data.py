@@ -102,6 +102,7 @@ def _documents() -> Iterator[Words]:
 
 def _series() -> Iterator[Words]:
     shapes = {"small": range(0, 100, 10), "large": range(100_000), "sparse": [0, 9_000_000], "wide": [0, 2**63 - 1]}
+    shapes["sparser"] = [0, 90_000_000]
     for shape, timestamps in shapes.items():
         labels = ["a", LONG, *range(2000)] if shape == "wide" else ["kind", "heat"]
         yield "TS.CREATE", f"ts:{shape}", "DUPLICATE_POLICY", "last", "LABELS", "site", "n", *labels

@@ -46,6 +46,9 @@ def _sequence(random: Random, command: Command, arguments: list[Argument]) -> It
 def _argument(random: Random, command: Command, argument: Argument) -> list[Word]:
     token = [Word(argument.token, Role.TOKEN)] if argument.token else []
     words = token + _content(random, command, argument)
+    recorded = _recorded_after(command, argument.token)
+    if recorded and words[1:] and words[1].role is Role.VALUE:
+        words[1] = replace(words[1], text=random.choice(recorded))
     start = 0 if "multiple_token" in argument.flags else len(token)
     if "multiple" in argument.flags and words[start:]:
         words[start] = replace(words[start], span=len(words) - start)
@@ -64,10 +67,9 @@ def _content(random: Random, command: Command, argument: Argument) -> list[Word]
             return [Word(b"", Role.KEY)]
     if re.fullmatch(r"num.*s", argument.name):
         return [Word(b"1", Role.COUNT)]
-    return [Word(USUAL_BY_NAME.get(argument.name) or random.choice(_usual_values(command, argument)))]
+    return [Word(USUAL_BY_NAME.get(argument.name) or random.choice([b"1", b"1", b"a" if argument.type == "string" else b"2"]))]
 
 
-def _usual_values(command: Command, argument: Argument) -> list[bytes]:
-    samples = (it for options, samples in command.samples.items() if argument.token in options for it in samples)
-    values = [value.text for it in samples for token, value in pairwise(it) if token.text == argument.token]
-    return values or ([b"1", b"1", b"a"] if argument.type == "string" else [b"1", b"2"])
+def _recorded_after(command: Command, token: bytes) -> list[bytes]:
+    samples = (it for options, samples in command.samples.items() if token in options for it in samples)
+    return [value.text for it in samples for before, value in pairwise(it) if before.text == token]
