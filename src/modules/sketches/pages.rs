@@ -7,10 +7,10 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use seawall_base::tuned;
+use seawall_data::types::module::pages;
+pub use seawall_data::types::module::pages::RC_BYTES;
 use seawall_data::types::size_class;
 
-/// `Rc` keeps two counts before the bytes.
-pub const RC_BYTES: usize = 2 * size_of::<usize>();
 /// Pages consist of whole words, so that no counter lies in two of them.
 const WORD_BYTES: usize = 8;
 const PAGE_WORDS: usize = ((16 << 10) - RC_BYTES) / WORD_BYTES;
@@ -19,14 +19,49 @@ const SMALL_PAGES_MAX: usize = 64;
 
 static ZEROS: [u8; PAGE_WORDS * WORD_BYTES] = [0; PAGE_WORDS * WORD_BYTES];
 
-/// `None` stands for the page of zeros.
-type Page = Option<Rc<[u8]>>;
+#[derive(Clone, Debug)]
+enum Page {
+    /// With its length.
+    Zeros(usize),
+    Written(Rc<[u8]>),
+}
+
+impl Page {
+    fn of(bytes: &[u8]) -> Page {
+        if *bytes == ZEROS[..bytes.len()] { Page::Zeros(bytes.len()) } else { Page::Written(bytes.into()) }
+    }
+
+    #[inline]
+    fn bytes(&self) -> &[u8] {
+        match self {
+            Page::Zeros(len) => &ZEROS[..*len],
+            Page::Written(bytes) => bytes,
+        }
+    }
+}
+
+impl pages::Page for Page {
+    type Content = [u8];
+
+    #[inline]
+    fn make_mut(&mut self) -> &mut [u8] {
+        if let Page::Zeros(_) = self {
+            *self = Page::Written(self.bytes().into());
+        }
+        if let Page::Written(bytes) = self { bytes.make_mut() } else { &mut [] }
+    }
+    fn memory_bytes(&self) -> usize {
+        size_class(RC_BYTES + self.bytes().len())
+    }
+    fn unshared_bytes(&self) -> usize {
+        if let Page::Written(bytes) = self { bytes.unshared_bytes() } else { 0 }
+    }
+}
 
 /// Bytes that begin as zeros.
 #[derive(Clone)]
 pub struct Pages {
-    pages: Box<[Page]>,
-    len: usize,
+    pages: pages::Pages<Page>,
     page_bytes: usize,
 }
 
@@ -34,14 +69,11 @@ fn page_bytes(len: usize) -> usize {
     tuned!(PAGE_WORDS, 1..=16).max(len / WORD_BYTES / SMALL_PAGES_MAX).min(PAGE_WORDS) * WORD_BYTES
 }
 
-fn is_zero(bytes: &[u8]) -> bool {
-    *bytes == ZEROS[..bytes.len()]
-}
-
 impl Pages {
     pub fn zeros(len: usize) -> Pages {
         let page_bytes = page_bytes(len);
-        Pages { pages: vec![None; len.div_ceil(page_bytes)].into(), len, page_bytes }
+        let pages = (0..len).step_by(page_bytes).map(|at| Page::Zeros(page_bytes.min(len - at)));
+        Pages { pages: pages.collect(), page_bytes }
     }
 
     pub fn of(bytes: &[u8]) -> Pages {
@@ -51,25 +83,20 @@ impl Pages {
     }
 
     pub fn len(&self) -> usize {
-        self.len
+        self.pages.split_last().map_or(0, |(last, full)| full.len() * self.page_bytes + last.bytes().len())
     }
 
     /// The bytes from `at` to the end of their page.
     #[inline]
     pub fn run(&self, at: usize) -> &[u8] {
-        let (number, offset) = (at / self.page_bytes, at % self.page_bytes);
-        match &self.pages[number] {
-            Some(page) => &page[offset..],
-            None => &ZEROS[..(self.page_bytes - offset).min(self.len - at)],
-        }
+        &self.pages[at / self.page_bytes].bytes()[at % self.page_bytes..]
     }
 
     /// [`Pages::run`] for writing. A shared page is copied.
     #[inline]
     pub fn run_mut(&mut self, at: usize) -> &mut [u8] {
         let (number, offset) = (at / self.page_bytes, at % self.page_bytes);
-        let len = self.page_bytes.min(self.len - (at - offset));
-        &mut Rc::make_mut(self.pages[number].get_or_insert_with(|| ZEROS[..len].into()))[offset..]
+        &mut self.pages.items_mut(number)[offset..]
     }
 
     /// The bytes of a range, page by page.
@@ -114,9 +141,9 @@ impl Pages {
 
     /// The position of the first byte from `at` on that is not 0.
     pub fn next_nonzero(&self, mut at: usize) -> Option<usize> {
-        while at < self.len {
+        while at < self.len() {
             let run = self.run(at);
-            let is_written = self.pages[at / self.page_bytes].is_some();
+            let is_written = matches!(self.pages[at / self.page_bytes], Page::Written(_));
             if is_written && let Some(offset) = run.iter().position(|byte| *byte != 0) {
                 return Some(at + offset);
             }
@@ -126,33 +153,22 @@ impl Pages {
     }
 
     pub fn memory_bytes(&self) -> usize {
-        let (whole, rest) = (self.len / self.page_bytes, self.len % self.page_bytes);
-        let last = if rest == 0 { 0 } else { size_class(RC_BYTES + rest) };
-        self.table_bytes() + whole * size_class(RC_BYTES + self.page_bytes) + last
+        self.pages.memory_bytes()
     }
 
     pub fn unshared_bytes(&self) -> usize {
-        let own = self.pages.iter().flatten().filter(|page| Rc::strong_count(page) == 1);
-        self.table_bytes() + own.map(|page| size_class(RC_BYTES + page.len())).sum::<usize>()
-    }
-
-    fn table_bytes(&self) -> usize {
-        size_class(size_of_val(&*self.pages))
+        self.pages.unshared_bytes()
     }
 
     /// Frees up to `most` pages at the end. True if none is left.
     pub fn dismantle(&mut self, most: usize) -> bool {
-        let count = self.len.div_ceil(self.page_bytes);
-        let kept = count.saturating_sub(most.max(1));
-        self.pages[kept..count].fill(None);
-        self.len = kept * self.page_bytes;
-        kept == 0
+        self.pages.free_step(&mut most.max(1))
     }
 }
 
 impl std::fmt::Debug for Pages {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} bytes", self.len)
+        write!(f, "{} bytes", self.len())
     }
 }
 
@@ -161,14 +177,13 @@ impl std::fmt::Debug for Pages {
 pub struct Filling {
     pages: Vec<Page>,
     begun_page: Vec<u8>,
-    len: usize,
     missing: usize,
     page_bytes: usize,
 }
 
 impl Filling {
     pub fn new(len: usize) -> Filling {
-        Filling { pages: Vec::new(), begun_page: Vec::new(), len, missing: len, page_bytes: page_bytes(len) }
+        Filling { pages: Vec::new(), begun_page: Vec::new(), missing: len, page_bytes: page_bytes(len) }
     }
 
     pub fn missing(&self) -> usize {
@@ -182,7 +197,7 @@ impl Filling {
             self.begun_page.extend_from_slice(piece);
             (self.missing, bytes) = (self.missing - piece.len(), rest);
             if self.begun_page.len() == self.page_bytes || self.missing == 0 {
-                self.pages.push((!is_zero(&self.begun_page)).then(|| self.begun_page[..].into()));
+                self.pages.push(Page::of(&self.begun_page));
                 self.begun_page.clear();
             }
         }
@@ -190,7 +205,7 @@ impl Filling {
 
     /// The pages, once no byte is missing.
     pub fn finish(self) -> Pages {
-        Pages { pages: self.pages.into(), len: self.len, page_bytes: self.page_bytes }
+        Pages { pages: self.pages.into_iter().collect(), page_bytes: self.page_bytes }
     }
 }
 

@@ -185,7 +185,7 @@ fn a_write_copies_only_its_page_and_dismantling_frees_all() {
     drop(clone);
     assert_eq!((pages.unshared_bytes(), pages.memory_bytes()), (counted, counted));
     while !pages.dismantle(2) {}
-    assert_eq!((pages.unshared_bytes(), pages.memory_bytes()), (table_bytes, table_bytes));
+    assert_eq!((pages.unshared_bytes(), pages.memory_bytes()), (0, 0));
 }
 
 #[test]

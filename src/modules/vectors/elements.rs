@@ -5,10 +5,11 @@
 use std::rc::Rc;
 
 use seawall_base::tuned;
+use seawall_data::types::module::pages::{Page, Pages};
 
 use crate::hnsw::Node;
 use crate::kernels::prefetch;
-use crate::rows::{Rows, shared_bytes, table_bytes, trim, unshared_bytes};
+use crate::rows::Rows;
 
 const PAGE_NODES_MAX: usize = 512;
 /// Whether a clone shares a shorter text is not looked up, since that would touch every element.
@@ -32,7 +33,7 @@ impl Element {
     }
 
     fn memory_bytes(&self) -> usize {
-        self.text.as_deref().map_or(0, shared_bytes)
+        self.text.as_ref().map_or(0, Page::memory_bytes)
     }
 
     fn attributes(&self) -> usize {
@@ -51,16 +52,21 @@ pub struct Place {
 pub struct Elements {
     rows: Rows<Element>,
     /// No page is empty.
-    order: Vec<Rc<[Node]>>,
+    order: Pages<Rc<[Node]>>,
     attributes: usize,
     names_bytes: usize,
-    /// The texts, and the pages of the order.
-    allocated_bytes: usize,
+    texts_bytes: usize,
 }
 
 impl Elements {
     pub fn new() -> Elements {
-        Elements { rows: Rows::new(1), order: Vec::new(), attributes: 0, names_bytes: 0, allocated_bytes: 0 }
+        Elements {
+            rows: Rows::new(1),
+            order: Pages::default(),
+            attributes: 0,
+            names_bytes: 0,
+            texts_bytes: 0,
+        }
     }
 
     pub fn len(&self) -> usize {
@@ -149,7 +155,7 @@ impl Elements {
         let last = self.len() as Node - 1;
         if node != last {
             let Place { page, at } = self.place_of(self.name(last));
-            Rc::make_mut(&mut self.order[page])[at] = node;
+            self.order.items_mut(page)[at] = node;
         }
         self.replace(node, Element::default());
         self.rows.swap_remove(node);
@@ -157,7 +163,7 @@ impl Elements {
 
     fn replace(&mut self, node: Node, new: Element) {
         let old = &mut self.rows.get_mut(node)[0];
-        self.allocated_bytes = self.allocated_bytes + new.memory_bytes() - old.memory_bytes();
+        self.texts_bytes = self.texts_bytes + new.memory_bytes() - old.memory_bytes();
         self.attributes = self.attributes + new.attributes() - old.attributes();
         self.names_bytes = self.names_bytes + new.name_len - old.name_len;
         *old = new;
@@ -177,40 +183,35 @@ impl Elements {
         let next = self.order.get(page + 1).filter(|_| nodes.len() < PAGE_NODES_MAX / 4);
         let rest = [&nodes[..at], &nodes[at + 1..], next.map_or(&[], |next| next)].concat();
         self.rewrite(page..page + 1 + usize::from(next.is_some()), &rest);
-        trim(&mut self.order);
     }
 
     /// Replaces pages of the order by as few as these nodes need.
     fn rewrite(&mut self, pages: std::ops::Range<usize>, nodes: &[Node]) {
         let count = nodes.len().div_ceil(tuned!(PAGE_NODES_MAX, 2..=8)).max(1);
         let new = nodes.chunks(nodes.len().div_ceil(count).max(1));
-        self.allocated_bytes += new.clone().map(shared_bytes).sum::<usize>();
-        for old in self.order.splice(pages, new.map(Rc::from)) {
-            self.allocated_bytes -= shared_bytes(&old);
-        }
+        self.order.splice(pages, new.map(Rc::from));
     }
 
     pub fn memory_bytes(&self) -> usize {
-        self.rows.memory_bytes() + table_bytes(&self.order) + self.allocated_bytes
+        self.rows.pages.memory_bytes() + self.order.memory_bytes() + self.texts_bytes
     }
 
     /// Short texts count as shared.
     pub fn unshared_bytes(&self) -> usize {
-        let pages = self.rows.pages().iter().filter(|page| Rc::strong_count(page) == 1);
+        let pages = self.rows.pages.iter().filter(|page| Rc::strong_count(page) == 1);
         let texts = pages.flat_map(|page| page.iter()).filter_map(|element| element.text.as_ref());
-        let texts: usize = texts.filter(|text| text.len() >= LONG_TEXT_BYTES).map(unshared_bytes).sum();
-        let order: usize = self.order.iter().map(unshared_bytes).sum();
-        self.rows.unshared_bytes() + table_bytes(&self.order) + order + texts
+        let texts = texts.filter(|text| text.len() >= LONG_TEXT_BYTES).map(Page::unshared_bytes);
+        self.rows.pages.unshared_bytes() + self.order.unshared_bytes() + texts.sum::<usize>()
     }
 
-    /// Frees a page of elements that are no longer needed. Returns how many allocations that were, or `None` at the end.
-    pub fn free_page(&mut self) -> Option<usize> {
-        if let Some(page) = self.order.pop() {
-            self.allocated_bytes -= shared_bytes(&page);
-            return Some(1);
+    /// Frees elements that are no longer needed, while `allocations` lasts. True if none is left.
+    pub fn free_step(&mut self, allocations: &mut usize) -> bool {
+        while *allocations > 0
+            && let Some(page) = self.rows.pages.pop()
+        {
+            self.texts_bytes -= page.iter().map(Element::memory_bytes).sum::<usize>();
+            *allocations = allocations.saturating_sub(page.len());
         }
-        let page = self.rows.pop_page()?;
-        self.allocated_bytes -= page.iter().map(Element::memory_bytes).sum::<usize>();
-        Some(page.len())
+        self.order.free_step(allocations)
     }
 }

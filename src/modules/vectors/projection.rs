@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use crate::rows::{shared_bytes, unshared_bytes};
+use seawall_data::types::module::pages::Page;
 
 /// The matrix is part of the saved set, since the first versions of Redis 8 chose it at random.
 #[derive(Clone, Debug)]
@@ -54,10 +54,10 @@ impl Projection {
     }
 
     pub fn memory_bytes(&self) -> usize {
-        shared_bytes(&self.weights)
+        self.weights.memory_bytes()
     }
 
     pub fn unshared_bytes(&self) -> usize {
-        unshared_bytes(&self.weights)
+        self.weights.unshared_bytes()
     }
 }

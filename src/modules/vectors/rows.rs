@@ -3,47 +3,23 @@
 use std::rc::Rc;
 
 use seawall_base::tuned;
-use seawall_data::types::size_class;
+use seawall_data::types::module::pages::{Pages, RC_BYTES};
 
 const PAGE_BYTES: usize = 16 * 1024;
 /// Pages of wide rows are larger, to have about this many. The first write after a clone counts a reference to each page.
 const WIDE_ROWS_PER_PAGE: usize = 32;
 const WIDE_PAGE_BYTES_MAX: usize = 256 * 1024;
-/// The two counts that an `Rc` keeps before its value.
-const COUNTS_BYTES: usize = 2 * size_of::<usize>();
-
-/// What an `Rc` of these items has allocated.
-pub fn shared_bytes<T>(items: &[T]) -> usize {
-    size_class(COUNTS_BYTES + size_of_val(items))
-}
-
-/// [`shared_bytes`], or 0 if a clone has the items too.
-pub fn unshared_bytes<T>(items: &Rc<[T]>) -> usize {
-    if Rc::strong_count(items) == 1 { shared_bytes(items) } else { 0 }
-}
-
-/// What a table of pages needs. Its capacity is not used, since a clone has another.
-pub fn table_bytes<T>(table: &[T]) -> usize {
-    size_class(size_of_val(table))
-}
-
-/// Frees the room of a table that has become much shorter.
-pub fn trim<T>(table: &mut Vec<T>) {
-    if table.capacity() > 4 * table.len() {
-        table.shrink_to_fit();
-    }
-}
 
 /// Rows are added and removed at the end. The first page starts with one row and doubles.
 #[derive(Clone, Debug)]
 pub struct Rows<T> {
-    pages: Vec<Rc<[T]>>,
+    /// Other files only count and free them.
+    pub pages: Pages<Rc<[T]>>,
     width: usize,
     rows_per_page: usize,
     /// `u64::MAX / rows_per_page`, which turns a division into a multiplication.
     reciprocal: u64,
     len: usize,
-    pages_bytes: usize,
 }
 
 impl<T: Clone + Default> Rows<T> {
@@ -51,9 +27,9 @@ impl<T: Clone + Default> Rows<T> {
         let row_bytes = width * size_of::<T>();
         let wide_bytes = (tuned!(WIDE_ROWS_PER_PAGE, 1..=3) * row_bytes).next_power_of_two();
         let page_bytes = wide_bytes.min(WIDE_PAGE_BYTES_MAX).max(tuned!(PAGE_BYTES, 16..=256));
-        let rows_per_page = ((page_bytes - COUNTS_BYTES) / row_bytes).max(1);
+        let rows_per_page = ((page_bytes - RC_BYTES) / row_bytes).max(1);
         let reciprocal = u64::MAX / rows_per_page as u64;
-        Rows { pages: Vec::new(), width, rows_per_page, reciprocal, len: 0, pages_bytes: 0 }
+        Rows { pages: Pages::default(), width, rows_per_page, reciprocal, len: 0 }
     }
 
     pub fn len(&self) -> usize {
@@ -75,7 +51,7 @@ impl<T: Clone + Default> Rows<T> {
 
     pub fn get_mut(&mut self, row: u32) -> &mut [T] {
         let (page, start) = self.place(row);
-        &mut Rc::make_mut(&mut self.pages[page])[start..start + self.width]
+        &mut self.pages.items_mut(page)[start..start + self.width]
     }
 
     pub fn push(&mut self, items: &[T]) {
@@ -89,13 +65,11 @@ impl<T: Clone + Default> Rows<T> {
     }
 
     fn grow(&mut self, page: usize) {
-        let old = if page < self.pages.len() { self.pop_page() } else { None };
-        let old = old.as_deref().unwrap_or_default();
+        let old = self.pages.get(page).map_or(&[][..], |old| old);
         let rows = (2 * self.len).clamp(1, self.rows_per_page);
         let added = std::iter::repeat_n(T::default(), rows * self.width - old.len());
         let new: Rc<[T]> = old.iter().cloned().chain(added).collect();
-        self.pages_bytes += shared_bytes(&new);
-        self.pages.push(new);
+        self.pages.splice(page..self.pages.len(), [new]);
     }
 
     /// Removes a row. The last one takes its place.
@@ -107,27 +81,7 @@ impl<T: Clone + Default> Rows<T> {
             self.get_mut(row).clone_from_slice(&moved);
         }
         if self.place(last).1 == 0 {
-            self.pop_page();
-            trim(&mut self.pages);
+            self.pages.pop();
         }
-    }
-
-    /// Removes the last page, and leaves the number of rows as it is.
-    pub fn pop_page(&mut self) -> Option<Rc<[T]>> {
-        let page = self.pages.pop()?;
-        self.pages_bytes -= shared_bytes(&page);
-        Some(page)
-    }
-
-    pub fn pages(&self) -> &[Rc<[T]>] {
-        &self.pages
-    }
-
-    pub fn memory_bytes(&self) -> usize {
-        table_bytes(&self.pages) + self.pages_bytes
-    }
-
-    pub fn unshared_bytes(&self) -> usize {
-        table_bytes(&self.pages) + self.pages.iter().map(unshared_bytes).sum::<usize>()
     }
 }

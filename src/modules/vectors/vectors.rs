@@ -186,17 +186,17 @@ impl Vectors {
 
     /// Bytes that it has allocated.
     pub fn memory_bytes(&self) -> usize {
-        self.rows.memory_bytes()
+        self.rows.pages.memory_bytes()
     }
 
     /// The part of these bytes that no clone shares.
     pub fn unshared_bytes(&self) -> usize {
-        self.rows.unshared_bytes()
+        self.rows.pages.unshared_bytes()
     }
 
-    /// Frees a page of vectors that are no longer needed. False if none is left.
-    pub fn free_page(&mut self) -> bool {
-        self.rows.pop_page().is_some()
+    /// Frees pages of vectors that are no longer needed, while `pages` lasts. True if none is left.
+    pub fn free_step(&mut self, pages: &mut usize) -> bool {
+        self.rows.pages.free_step(pages)
     }
 
     #[inline(always)]

@@ -3,11 +3,13 @@
 //! Such a type implements [`ModuleValue`], and that is all that this crate knows of it. It becomes a [`Kind`](super::Kind) by
 //! that, so handlers read and edit it like a list or a hash.
 //!
-//! Snapshots, COPY and long reads work on clones. So a large value must consist of pages behind `Rc`, which a
-//! write copies with `Rc::make_mut`.
+//! Snapshots, COPY and long reads work on clones. So a large value must consist of shared pages, which a
+//! write copies. `pages::Pages` is a list of them.
 
 mod erased;
 mod fields;
+#[doc(hidden)]
+pub mod pages;
 mod saving;
 mod small;
 

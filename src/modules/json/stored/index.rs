@@ -5,9 +5,10 @@
 
 use std::rc::Rc;
 
+use seawall_data::types::module::pages::Pages;
 use siphasher::sip::SipHasher13;
 
-use super::layout::{chunk_entries, fit, rc_bytes, vec_bytes};
+use super::layout::{chunk_entries, fit, vec_bytes};
 
 /// Page numbers are stored modulo this.
 pub const PAGE_NUMBERS: u64 = 1 << 24;
@@ -21,10 +22,9 @@ type Chunk = Vec<[u16; 3]>;
 #[derive(Clone, Debug)]
 pub struct Index {
     secret: Secret,
-    chunks: Vec<Rc<Chunk>>,
+    chunks: Pages<Rc<Chunk>>,
     /// For each chunk but the first: no entry before it is larger, and none in it is smaller.
     bounds: Vec<u64>,
-    chunks_bytes: usize,
 }
 
 #[inline]
@@ -40,13 +40,9 @@ fn entry_of(whole_hash: u64, page: u64) -> u64 {
     (whole_hash >> 40) * PAGE_NUMBERS + page % PAGE_NUMBERS
 }
 
-fn chunk_bytes(chunk: &Chunk) -> usize {
-    rc_bytes::<Chunk>() + vec_bytes(chunk)
-}
-
 impl Index {
     pub fn new(secret: Secret) -> Index {
-        Index { secret, chunks: Vec::new(), bounds: Vec::new(), chunks_bytes: 0 }
+        Index { secret, chunks: Pages::default(), bounds: Vec::new() }
     }
 
     /// The entry of a name in page 0.
@@ -114,56 +110,36 @@ impl Index {
         let Some((_, number, at)) = self.entries_from(hash + page % PAGE_NUMBERS).next() else { return };
         self.edit(number, |chunk| chunk.remove(at));
         if self.chunks[number].is_empty() {
-            self.remove_chunk(number);
+            self.chunks.remove(number);
+            self.bounds.drain(number.saturating_sub(1)..number.max(1).min(self.bounds.len()));
+            fit(&mut self.bounds);
         }
     }
 
     fn edit<R>(&mut self, number: usize, edit: impl FnOnce(&mut Chunk) -> R) -> R {
-        let chunk = Rc::make_mut(&mut self.chunks[number]);
-        self.chunks_bytes -= chunk_bytes(chunk);
-        let result = edit(chunk);
-        fit(chunk);
-        self.chunks_bytes += chunk_bytes(chunk);
-        result
+        self.chunks.edit(number, |chunk| {
+            let result = edit(chunk);
+            fit(chunk);
+            result
+        })
     }
 
     fn insert_chunk(&mut self, number: usize, chunk: Chunk) {
-        self.chunks_bytes += chunk_bytes(&chunk);
         self.chunks.insert(number, Rc::new(chunk));
-        self.fit();
-    }
-
-    fn remove_chunk(&mut self, number: usize) {
-        self.chunks_bytes -= chunk_bytes(&self.chunks.remove(number));
-        if !self.bounds.is_empty() {
-            self.bounds.remove(number.saturating_sub(1));
-        }
-        self.fit();
-    }
-
-    fn fit(&mut self) {
-        fit(&mut self.chunks);
         fit(&mut self.bounds);
     }
 
-    fn own_bytes(&self) -> usize {
-        vec_bytes(&self.chunks) + vec_bytes(&self.bounds)
-    }
-
     pub fn memory_bytes(&self) -> usize {
-        self.own_bytes() + self.chunks_bytes
+        vec_bytes(&self.bounds) + self.chunks.memory_bytes()
     }
 
     pub fn unshared_bytes(&self) -> usize {
-        let unshared = self.chunks.iter().filter(|chunk| Rc::strong_count(chunk) == 1);
-        self.own_bytes() + unshared.map(|chunk| chunk_bytes(chunk)).sum::<usize>()
+        vec_bytes(&self.bounds) + self.chunks.unshared_bytes()
     }
 
     /// Frees chunks while `pages` lasts.
     pub fn dismantle(&mut self, pages: &mut usize) {
-        while *pages > 0 && !self.chunks.is_empty() {
-            self.remove_chunk(self.chunks.len() - 1);
-            *pages -= 1;
-        }
+        self.bounds = Vec::new();
+        self.chunks.free_step(pages);
     }
 }

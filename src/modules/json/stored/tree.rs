@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::rc::Rc;
 
+use seawall_data::types::module::pages::{PageContent, Pages};
 use seawall_data::types::size_class;
 
 use super::index::{Index, PAGE_NUMBERS, Secret};
@@ -15,11 +16,10 @@ use super::value::{Node, Value};
 pub struct Tree {
     pub shape: Shape,
     count: usize,
-    pages: Vec<Rc<Page>>,
+    pages: Pages<Rc<Page>>,
     /// One for each page, rising. In an array it is the index of the first element. In an object it is the number by which
     /// the index knows the page. The halves of a split page keep the number, so a split does not change the index.
     keys: Vec<u64>,
-    pages_bytes: usize,
     /// Objects have one.
     index: Option<Box<Index>>,
 }
@@ -34,7 +34,7 @@ pub struct Found {
 impl Tree {
     pub fn new(shape: Shape, secret: Secret) -> Tree {
         let index = (shape == Shape::Object).then(|| Box::new(Index::new(secret)));
-        Tree { shape, count: 0, pages: Vec::new(), keys: Vec::new(), pages_bytes: 0, index }
+        Tree { shape, count: 0, pages: Pages::default(), keys: Vec::new(), index }
     }
 
     pub fn count(&self) -> usize {
@@ -165,11 +165,8 @@ impl Tree {
     }
 
     fn edit<R>(&mut self, number: usize, edit: impl FnOnce(&mut Page) -> R) -> R {
-        let page = Rc::make_mut(&mut self.pages[number]);
-        let (bytes, count) = (page.memory_bytes(), page.count);
-        let result = edit(page);
-        self.pages_bytes = self.pages_bytes + page.memory_bytes() - bytes;
-        self.count = self.count + page.count - count;
+        let (before, result) = (self.pages[number].count, self.pages.edit(number, edit));
+        self.count = self.count + self.pages[number].count - before;
         result
     }
 
@@ -184,7 +181,7 @@ impl Tree {
                 self.balance(number + 1);
                 self.balance(number);
             }
-            _ => Rc::get_mut(&mut self.pages[number]).into_iter().for_each(Page::fit),
+            _ => self.pages.edit(number, Page::fit),
         }
     }
 
@@ -194,21 +191,19 @@ impl Tree {
         for page in &new {
             keys.push(key);
             key += if self.index.is_none() { page.count as u64 } else { 0 };
-            (self.count, self.pages_bytes) =
-                (self.count + page.count, self.pages_bytes + page.memory_bytes());
+            self.count += page.count;
         }
+        self.count -= self.pages[old.clone()].iter().map(|page| page.count).sum::<usize>();
         self.keys.splice(old.clone(), keys);
-        for page in self.pages.splice(old, new) {
-            (self.count, self.pages_bytes) =
-                (self.count - page.count, self.pages_bytes - page.memory_bytes());
-        }
+        self.pages.splice(old, new);
         fit(&mut self.keys);
-        fit(&mut self.pages);
     }
 
     /// Gives up the spare capacity that [`Tree::add`] has left.
     pub fn fit(&mut self) {
-        self.pages.last_mut().and_then(Rc::get_mut).into_iter().for_each(Page::fit);
+        if self.pages.last().is_some_and(|page| Rc::strong_count(page) == 1) {
+            self.pages.edit(self.pages.len() - 1, Page::fit);
+        }
     }
 
     /// All entries in one page, if they take at most half of what can be packed. So a value does not change its form
@@ -216,7 +211,7 @@ impl Tree {
     pub fn as_small_page(&self) -> Option<Page> {
         let mut all = Page::new(Vec::new(), 0, self.index.is_some());
         let mut bytes = 0;
-        for page in &self.pages {
+        for page in self.pages() {
             bytes += page.bytes.len();
             (!page.has_links() && all.has_room(2 * bytes, 2 * self.count)).then_some(())?;
         }
@@ -226,34 +221,34 @@ impl Tree {
 
     fn own_bytes(&self) -> usize {
         let index_bytes = if self.index.is_some() { size_class(size_of::<Index>()) } else { 0 };
-        rc_bytes::<Tree>() + vec_bytes(&self.pages) + vec_bytes(&self.keys) + index_bytes
+        rc_bytes::<Tree>() + vec_bytes(&self.keys) + index_bytes
     }
 
     pub fn memory_bytes(&self) -> usize {
-        self.own_bytes() + self.pages_bytes + self.index.as_ref().map_or(0, |index| index.memory_bytes())
+        self.own_bytes() + self.pages.memory_bytes() + self.index.as_deref().map_or(0, Index::memory_bytes)
     }
 
     pub fn unshared_bytes(&self) -> usize {
-        let pages = self.pages.iter().filter(|page| Rc::strong_count(page) == 1);
-        let index_bytes = self.index.as_ref().map_or(0, |index| index.unshared_bytes());
-        self.own_bytes() + index_bytes + pages.map(|page| page.unshared_bytes()).sum::<usize>()
+        let index_bytes = self.index.as_deref().map_or(0, Index::unshared_bytes);
+        self.own_bytes() + self.pages.unshared_bytes() + index_bytes
     }
 
     /// Frees allocations while `pages` lasts. True when no page is left.
     pub fn dismantle(&mut self, pages: &mut usize) -> bool {
         self.index.iter_mut().for_each(|index| index.dismantle(pages));
-        while *pages > 0
-            && let Some(mut page) = self.pages.pop()
-        {
-            self.pages_bytes -= page.memory_bytes();
-            if Rc::get_mut(&mut page).is_none_or(|page| page.dismantle(pages)) {
-                *pages = pages.saturating_sub(1);
-            } else {
-                self.pages_bytes += page.memory_bytes();
-                self.pages.push(page);
-            }
-        }
-        self.pages.is_empty()
+        self.pages.free_step(pages)
+    }
+}
+
+impl PageContent for Page {
+    fn page_bytes(&self) -> usize {
+        self.memory_bytes()
+    }
+    fn unshared_page_bytes(&self) -> usize {
+        self.unshared_bytes()
+    }
+    fn free_parts(&mut self, allocations: &mut usize) -> bool {
+        self.dismantle(allocations)
     }
 }
 

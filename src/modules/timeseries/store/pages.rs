@@ -5,45 +5,37 @@
 use std::rc::Rc;
 
 use seawall_base::tuned;
+use seawall_data::types::module::pages::{self, PageContent, RC_BYTES};
 use seawall_data::types::size_class;
 
-use super::chunk::{Chunk, RC_BYTES};
+use super::chunk::Chunk;
 
 const PAGE_CHUNKS_MAX: usize = 64;
+const OWN_BYTES: usize = size_class(RC_BYTES + size_of::<Pages>());
 
-type Page = Vec<Rc<Chunk>>;
+impl PageContent for Chunk {
+    fn page_bytes(&self) -> usize {
+        self.memory_bytes()
+    }
+}
 
 /// Chunks that are not empty and do not overlap. No page is empty.
 #[derive(Clone, Debug, Default)]
 pub struct Pages {
-    pages: Vec<Rc<Page>>,
+    pages: pages::Pages<Rc<pages::Pages<Rc<Chunk>>>>,
     pub chunks: usize,
     pub samples: usize,
     pub chunks_with_nan: usize,
-    /// The bytes of the pages and their chunks.
-    bytes: usize,
-}
-
-fn page_bytes(page: &Page) -> usize {
-    size_class(RC_BYTES + size_of::<Page>()) + size_class(page.capacity() * size_of::<usize>())
 }
 
 impl Pages {
     /// What it takes behind an `Rc`.
     pub fn memory_bytes(&self) -> usize {
-        self.own_bytes() + self.bytes
-    }
-
-    fn own_bytes(&self) -> usize {
-        size_class(RC_BYTES + size_of::<Pages>()) + size_class(self.pages.capacity() * size_of::<usize>())
+        OWN_BYTES + self.pages.memory_bytes()
     }
 
     pub fn unshared_bytes(&self) -> usize {
-        let of_chunks = |page: &Page| -> usize {
-            page.iter().filter(|it| Rc::strong_count(it) == 1).map(|it| it.memory_bytes()).sum()
-        };
-        let pages = self.pages.iter().filter(|page| Rc::strong_count(page) == 1);
-        self.own_bytes() + pages.map(|page| page_bytes(page) + of_chunks(page)).sum::<usize>()
+        OWN_BYTES + self.pages.unshared_bytes()
     }
 
     /// The page and the index of the first chunk that has a sample at this time or later.
@@ -72,12 +64,13 @@ impl Pages {
         let (page, index) = match (self.locate(chunk.first().time), self.pages.last()) {
             (found @ (page, _), _) if page < self.pages.len() => found,
             ((page, _), Some(last)) if last.len() < page_max => (page - 1, last.len()),
-            ((page, _), _) => return self.insert_page(page, vec![chunk]),
+            ((page, _), _) => return self.pages.insert(page, Rc::new([chunk].into_iter().collect())),
         };
-        self.edit_page(page, |page| page.insert(index, chunk));
+        self.pages.edit(page, |page| page.insert(index, chunk));
         if self.pages[page].len() > page_max {
-            let half = self.edit_page(page, |page| page.split_off(page.len() / 2));
-            self.insert_page(page + 1, half);
+            let (low, high) = self.pages[page].split_at(self.pages[page].len() / 2);
+            let halves = [low, high].map(|half| Rc::new(half.iter().cloned().collect()));
+            self.pages.splice(page..page + 1, halves);
         }
     }
 
@@ -85,9 +78,9 @@ impl Pages {
     pub fn remove(&mut self, time: u64) -> Option<Rc<Chunk>> {
         let (page, index) = self.locate(time);
         self.pages.get(page)?;
-        let chunk = self.edit_page(page, |page| page.remove(index));
+        let chunk = self.pages.edit(page, |page| page.remove(index));
         if self.pages[page].is_empty() {
-            self.bytes -= page_bytes(&self.pages.remove(page));
+            self.pages.remove(page);
         }
         self.count(&chunk, -1);
         Some(chunk)
@@ -96,21 +89,8 @@ impl Pages {
     /// Frees the last page, and returns the number of its chunks.
     pub fn free_page(&mut self) -> Option<usize> {
         let page = self.pages.pop()?;
-        self.bytes -= page_bytes(&page);
         page.iter().for_each(|chunk| self.count(chunk, -1));
         Some(page.len())
-    }
-
-    fn insert_page(&mut self, index: usize, page: Page) {
-        self.bytes += page_bytes(&page);
-        self.pages.insert(index, Rc::new(page));
-    }
-
-    fn edit_page<R>(&mut self, index: usize, edit: impl FnOnce(&mut Page) -> R) -> R {
-        self.bytes -= page_bytes(&self.pages[index]);
-        let result = edit(Rc::make_mut(&mut self.pages[index]));
-        self.bytes += page_bytes(&self.pages[index]);
-        result
     }
 
     fn count(&mut self, chunk: &Chunk, sign: isize) {
@@ -118,6 +98,5 @@ impl Pages {
         add(&mut self.chunks, 1);
         add(&mut self.samples, chunk.len());
         add(&mut self.chunks_with_nan, chunk.has_nan().into());
-        add(&mut self.bytes, chunk.memory_bytes());
     }
 }

@@ -1,11 +1,12 @@
 //! Which nodes there are, in which levels, and with which links.
 
+use seawall_data::types::size_class;
 use siphasher::sip::SipHasher13;
 
 use super::level::Level;
 use super::near::Node;
 use crate::kernels::prefetch;
-use crate::rows::{Rows, table_bytes};
+use crate::rows::Rows;
 
 /// The highest level that a node can have.
 pub const LEVEL_MAX: usize = 16;
@@ -193,22 +194,23 @@ impl Graph {
 
     /// Bytes that it has allocated.
     pub fn memory_bytes(&self) -> usize {
-        let links: usize = self.levels.iter().map(Level::memory_bytes).sum();
-        self.tables_bytes() + links + self.nodes.iter().map(Rows::memory_bytes).sum::<usize>()
+        let links: usize = self.levels.iter().map(|it| it.pages.memory_bytes()).sum();
+        self.tables_bytes() + links + self.nodes.iter().map(|it| it.pages.memory_bytes()).sum::<usize>()
     }
 
     /// The part of these bytes that no clone shares.
     pub fn unshared_bytes(&self) -> usize {
-        let links: usize = self.levels.iter().map(Level::unshared_bytes).sum();
-        self.tables_bytes() + links + self.nodes.iter().map(Rows::unshared_bytes).sum::<usize>()
+        let links: usize = self.levels.iter().map(|it| it.pages.unshared_bytes()).sum();
+        self.tables_bytes() + links + self.nodes.iter().map(|it| it.pages.unshared_bytes()).sum::<usize>()
     }
 
     fn tables_bytes(&self) -> usize {
-        table_bytes(&self.levels) + table_bytes(&self.nodes)
+        size_class(size_of_val(&*self.levels)) + size_class(size_of_val(&*self.nodes))
     }
 
-    /// Frees a page of a graph that is no longer needed. False if none is left.
-    pub fn free_page(&mut self) -> bool {
-        self.levels.iter_mut().any(Level::pop_page) || self.nodes.iter_mut().any(|it| it.pop_page().is_some())
+    /// Frees pages of a graph that is no longer needed, while `pages` lasts. True if none is left.
+    pub fn free_step(&mut self, pages: &mut usize) -> bool {
+        self.levels.iter_mut().all(|it| it.pages.free_step(pages))
+            && self.nodes.iter_mut().all(|it| it.pages.free_step(pages))
     }
 }

@@ -2,8 +2,9 @@
 
 use std::rc::Rc;
 
+use seawall_data::types::module::pages::{self, Pages};
+
 use super::near::Node;
-use crate::rows::{shared_bytes, table_bytes, trim, unshared_bytes};
 
 /// With 32 links a row, a page fills 8 KB.
 const ROWS_PER_PAGE: usize = 60;
@@ -17,19 +18,33 @@ const HEAD: usize = 2;
 const NO_ROW: u32 = u32::MAX;
 
 #[derive(Clone, Debug)]
-struct Page {
+pub(super) struct Page {
     words: Rc<[u32]>,
     /// The words of each row. All rows become wider when one needs it.
     width: usize,
 }
 
+impl pages::Page for Page {
+    type Content = [u32];
+
+    fn make_mut(&mut self) -> &mut [u32] {
+        self.words.make_mut()
+    }
+    fn memory_bytes(&self) -> usize {
+        self.words.memory_bytes()
+    }
+    fn unshared_bytes(&self) -> usize {
+        self.words.unshared_bytes()
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Level {
-    pages: Vec<Page>,
+    /// Other files only count and free them.
+    pub pages: Pages<Page>,
     len: usize,
     /// How many links a node should have at most. A loaded or repaired one may have more.
     pub capacity: usize,
-    pages_bytes: usize,
 }
 
 fn place(row: u32) -> (usize, usize) {
@@ -38,7 +53,7 @@ fn place(row: u32) -> (usize, usize) {
 
 impl Level {
     pub fn new(capacity: usize) -> Level {
-        Level { pages: Vec::new(), len: 0, capacity, pages_bytes: 0 }
+        Level { pages: Pages::default(), len: 0, capacity }
     }
 
     pub fn len(&self) -> usize {
@@ -55,8 +70,8 @@ impl Level {
 
     fn words_mut(&mut self, row: u32) -> &mut [u32] {
         let (page, at) = place(row);
-        let page = &mut self.pages[page];
-        &mut Rc::make_mut(&mut page.words)[at * page.width..][..page.width]
+        let width = self.pages[page].width;
+        &mut self.pages.items_mut(page)[at * width..][..width]
     }
 
     #[inline]
@@ -122,8 +137,7 @@ impl Level {
             self.add_links(row, &links);
         }
         if place(last).1 == 0 {
-            self.pop_page();
-            trim(&mut self.pages);
+            self.pages.pop();
         }
     }
 
@@ -131,8 +145,7 @@ impl Level {
         let width = HEAD + self.capacity.min(FIRST_LINKS_MAX);
         let rows = if self.pages.is_empty() { 1 } else { ROWS_PER_PAGE };
         let words: Rc<[u32]> = std::iter::repeat_n(0, rows * width).collect();
-        self.pages_bytes += shared_bytes(&words);
-        self.pages.push(Page { words, width });
+        self.pages.insert(self.pages.len(), Page { words, width });
     }
 
     fn make_room(&mut self, row: u32, links: usize) {
@@ -152,20 +165,6 @@ impl Level {
         for (new, old) in words.chunks_mut(width).zip(old.words.chunks(old.width)) {
             new[..old.len()].copy_from_slice(old);
         }
-        self.pages_bytes += shared_bytes(&words) - shared_bytes(&old.words);
-        self.pages[page] = Page { words: words.into(), width };
-    }
-
-    /// False if there is none.
-    pub fn pop_page(&mut self) -> bool {
-        self.pages.pop().map(|page| self.pages_bytes -= shared_bytes(&page.words)).is_some()
-    }
-
-    pub fn memory_bytes(&self) -> usize {
-        table_bytes(&self.pages) + self.pages_bytes
-    }
-
-    pub fn unshared_bytes(&self) -> usize {
-        table_bytes(&self.pages) + self.pages.iter().map(|page| unshared_bytes(&page.words)).sum::<usize>()
+        self.pages.splice(page..page + 1, [Page { words: words.into(), width }]);
     }
 }

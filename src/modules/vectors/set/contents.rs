@@ -2,6 +2,9 @@
 
 use std::ops::RangeInclusive;
 
+use seawall_data::types::module::pages::{PageContent, RC_BYTES};
+use seawall_data::types::size_class;
+
 use crate::elements::Elements;
 use crate::hnsw::{Graph, Node, Space};
 use crate::projection::Projection;
@@ -13,6 +16,7 @@ pub const M_RANGE: RangeInclusive<usize> = 4..=4096;
 const ADDING_EF_MAX: usize = 2000;
 /// What finding and ranking a vector costs, in bytes that could be compared meanwhile.
 const DISTANCE_OVERHEAD_BYTES: usize = 256;
+const OWN_BYTES: usize = size_class(RC_BYTES + size_of::<Contents>());
 
 #[derive(Clone, Debug)]
 pub struct Contents {
@@ -70,33 +74,22 @@ impl Contents {
         self.elements.swap_remove(node);
         pairs * self.distance_bytes()
     }
+}
 
-    pub fn memory_bytes(&self) -> usize {
-        let projection = self.projection.as_ref().map_or(0, Projection::memory_bytes);
-        self.elements.memory_bytes() + self.vectors.memory_bytes() + self.graph.memory_bytes() + projection
+impl PageContent for Contents {
+    fn page_bytes(&self) -> usize {
+        let own = OWN_BYTES + self.projection.as_ref().map_or(0, Projection::memory_bytes);
+        own + self.elements.memory_bytes() + self.vectors.memory_bytes() + self.graph.memory_bytes()
     }
 
-    pub fn unshared_bytes(&self) -> usize {
-        let projection = self.projection.as_ref().map_or(0, Projection::unshared_bytes);
-        self.elements.unshared_bytes()
-            + self.vectors.unshared_bytes()
-            + self.graph.unshared_bytes()
-            + projection
+    fn unshared_page_bytes(&self) -> usize {
+        let own = OWN_BYTES + self.projection.as_ref().map_or(0, Projection::unshared_bytes);
+        own + self.elements.unshared_bytes() + self.vectors.unshared_bytes() + self.graph.unshared_bytes()
     }
 
-    /// Frees about this many allocations. True if few are left.
-    pub fn dismantle(&mut self, mut allocations: usize) -> bool {
-        /// Freeing a page takes about as long as freeing this many names.
-        const PAGE: usize = 8;
-        loop {
-            let is_page = self.vectors.free_page() || self.graph.free_page();
-            let Some(freed) = is_page.then_some(PAGE).or_else(|| self.elements.free_page()) else {
-                return true;
-            };
-            allocations = allocations.saturating_sub(freed);
-            if allocations == 0 {
-                return false;
-            }
-        }
+    fn free_parts(&mut self, allocations: &mut usize) -> bool {
+        // Freeing a page takes about as long as freeing eight names.
+        let pages = &mut allocations.div_ceil(8);
+        self.vectors.free_step(pages) && self.graph.free_step(pages) && self.elements.free_step(allocations)
     }
 }

@@ -1,6 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seawall_data::dump::{Fault, Reader, Writer};
+use seawall_data::types::module::pages::PageContent;
 use seawall_data::types::module::{Fields, Piece};
 use siphasher::sip::SipHasher13;
 
@@ -244,15 +245,15 @@ fn names_stay_in_order_over_many_pages() {
 fn counted_memory_equals_a_recount_and_returns() {
     let mut random = Random(7, 0);
     let mut set = filled(Quantization::Floats, 4, 600, &mut random);
-    // `unshared_bytes` looks at each page, and at texts if they are long.
+    // `unshared_page_bytes` looks at each page, and at texts if they are long.
     (0..600).for_each(|node| set.elements.set_attribute(node, &[b'x'; 1024]));
     (0..200).for_each(|_| _ = set.remove(random.below(set.len()) as Node));
-    assert_eq!(set.memory_bytes(), set.unshared_bytes());
+    assert_eq!(set.page_bytes(), set.unshared_page_bytes());
     let mut clone = set.clone();
-    assert!(clone.unshared_bytes() < set.memory_bytes() / 50);
-    while !clone.dismantle(5) {}
+    assert!(clone.unshared_page_bytes() < set.page_bytes() / 50);
+    while !clone.free_parts(&mut 5) {}
     (0..400).for_each(|_| _ = set.remove(0));
-    let empty_bytes = empty(Quantization::Floats, 4).memory_bytes();
-    assert_eq!(set.memory_bytes(), empty_bytes);
-    assert!(clone.memory_bytes() < empty_bytes + 1024);
+    let empty_bytes = empty(Quantization::Floats, 4).page_bytes();
+    assert_eq!(set.page_bytes(), empty_bytes);
+    assert!(clone.page_bytes() < empty_bytes + 1024);
 }

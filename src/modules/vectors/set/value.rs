@@ -5,13 +5,13 @@ use std::rc::Rc;
 
 use seawall_base::tuned;
 use seawall_data::dump::{Reader, TypeLoader, ValueBuilder};
+use seawall_data::types::module::pages::Page;
 use seawall_data::types::module::{DigestSum, Fields, Module, ModuleValue, ValueType};
 
 use super::contents::Contents;
 use super::load::Loading;
 use super::save::Progress;
 use crate::hnsw::{Node, Space};
-use crate::rows::shared_bytes;
 use crate::vectors::Parts;
 
 static TYPE: ValueType = ValueType::of_module("vectorset");
@@ -52,10 +52,6 @@ impl VectorSet {
         self.turn_work_bytes.set(if ends { 0 } else { total });
         ends
     }
-
-    fn own_bytes(&self) -> usize {
-        shared_bytes(std::slice::from_ref(self.contents()))
-    }
 }
 
 impl ValueBuilder for Loading {
@@ -81,15 +77,11 @@ impl ModuleValue for VectorSet {
     }
 
     fn memory_bytes(&self) -> usize {
-        self.own_bytes() + self.contents.memory_bytes()
+        self.contents.memory_bytes()
     }
 
     fn unshared_bytes(&self) -> usize {
-        if Rc::strong_count(&self.contents) > 1 {
-            0
-        } else {
-            self.own_bytes() + self.contents.unshared_bytes()
-        }
+        self.contents.unshared_bytes()
     }
 
     fn save(&self, progress: &mut Progress, out: &mut Fields<'_>) -> bool {
@@ -97,7 +89,7 @@ impl ModuleValue for VectorSet {
     }
 
     fn dismantle(&mut self, pages: usize) -> bool {
-        Rc::get_mut(&mut self.contents).is_none_or(|contents| contents.dismantle(pages))
+        self.contents.free_step(&mut pages.max(1))
     }
 
     fn is_gone(&self) -> bool {
