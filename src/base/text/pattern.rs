@@ -35,49 +35,64 @@ pub fn matches(pattern: &[u8], text: &[u8], case: Case) -> bool {
 /// [`matches()`] with a limit on its work. `may_spend` gets the number of bytes of the pattern that a step
 /// has read. If it returns false, the text does not match.
 #[inline]
-pub fn matches_while(
-    pattern: &[u8],
-    text: &[u8],
-    case: Case,
-    mut may_spend: impl FnMut(usize) -> bool,
-) -> bool {
-    if text.is_empty() {
-        return pattern.is_empty();
-    }
-    let (mut at, mut read) = (0, 0);
-    // The last `*`: the position in the pattern after it, and the position in the text from which the rest
-    // was last tried.
-    let mut star: Option<(usize, usize)> = None;
-    while read < text.len() {
-        if pattern.get(at) == Some(&b'*') {
-            at += 1;
-            if at == pattern.len() {
-                return true;
-            }
-            if !may_spend(1) {
-                return false;
-            }
-            star = Some((at, read));
-            continue;
+pub fn matches_while(pattern: &[u8], text: &[u8], case: Case, may_spend: impl FnMut(usize) -> bool) -> bool {
+    GlobMatch::default().resume(pattern, text, case, may_spend).unwrap_or(false)
+}
+
+/// How far the match of a pattern has come.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default)]
+pub struct GlobMatch {
+    at: usize,
+    read: usize,
+    /// The last `*`: the position in the pattern after it, and the position in the text from which the rest
+    /// was last tried.
+    star: Option<(usize, usize)>,
+}
+
+impl GlobMatch {
+    /// [`matches_while`], but `None` if `may_spend` has refused a step. The next call begins with that step.
+    #[inline(always)]
+    pub fn resume(
+        &mut self,
+        pattern: &[u8],
+        text: &[u8],
+        case: Case,
+        mut may_spend: impl FnMut(usize) -> bool,
+    ) -> Option<bool> {
+        if text.is_empty() {
+            return Some(pattern.is_empty());
         }
-        match element(&pattern[at..], text[read], case) {
-            (length, _) if !may_spend(length) => return false,
-            (length, true) => {
-                at += length;
-                read += 1;
+        let GlobMatch { at, read, star } = self;
+        while *read < text.len() {
+            if pattern.get(*at) == Some(&b'*') {
+                if *at + 1 == pattern.len() {
+                    return Some(true);
+                }
+                may_spend(1).then(|| *at += 1)?;
+                *star = Some((*at, *read));
+                continue;
             }
-            (_, false) => {
-                let Some((after, tried)) = star else { return false };
-                (at, read) = (after, tried + 1);
-                star = Some((after, read));
+            match element(&pattern[*at..], text[*read], case) {
+                (length, _) if !may_spend(length) => return None,
+                (length, true) => (*at, *read) = (*at + length, *read + 1),
+                (_, false) => {
+                    let Some((after, tried)) = star else { return Some(false) };
+                    *tried += 1;
+                    (*at, *read) = (*after, *tried);
+                }
             }
         }
+        while pattern.get(*at) == Some(&b'*') {
+            may_spend(1).then(|| *at += 1)?;
+        }
+        Some(*at == pattern.len())
     }
-    pattern[at..].iter().all(|byte| *byte == b'*' && may_spend(1))
 }
 
 /// The length of the first element of the pattern, and whether it matches `byte`. The element must not be
 /// `*`.
+#[inline]
 fn element(pattern: &[u8], byte: u8, case: Case) -> (usize, bool) {
     match pattern {
         [] => (1, false),

@@ -3,12 +3,17 @@
 //! From the top layer down:
 //!
 //! - `commands`: the AR* commands
-//! - `posix`: the regular expressions of ARGREP
+//! - `filter`: the predicates of ARGREP
+//! - `posix`, `automaton`: its regular expressions, and the search with one
 //! - `rdb`: arrays as values of the keyspace, and their form in RDB files
 //! - `number`: elements as numbers
 //! - `store`: the data structure
+//! - `budget`: the work of a step
 
+mod automaton;
+mod budget;
 mod commands;
+mod filter;
 mod number;
 mod posix;
 mod rdb;

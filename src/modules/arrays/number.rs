@@ -2,12 +2,16 @@
 
 use std::cmp::Ordering;
 
+use seawall_base::text::long_double::LONG_DOUBLE_BYTES_MAX;
 use seawall_base::text::{DoubleText, LongDouble, parse_f64};
 
+use crate::budget::Budget;
 use crate::store::Element;
 
 /// The longest text that [`double_text`] gives for a number without an exponent.
 const DOUBLE_BYTES_MAX: usize = 32;
+/// Reading a byte of a fraction costs about as much as copying this many.
+const PARSING_FACTOR: usize = 16;
 
 /// A number, or a sum of some.
 #[derive(Clone, Copy, Debug)]
@@ -20,10 +24,11 @@ pub enum Number {
 impl Number {
     /// `None` if the element is no number.
     #[inline]
-    pub fn of(element: Element<'_>) -> Option<Number> {
+    pub fn of(element: Element<'_>, budget: &mut Budget) -> Option<Number> {
         match element {
             Element::Integer(number) => Some(Number::Integer(number.into())),
-            Element::Text(text) => real_of(text).map(Number::Real),
+            Element::Text(text) if text.len() > LONG_DOUBLE_BYTES_MAX => None,
+            Element::Text(text) => real_of(text, budget).map(Number::Real),
         }
     }
 
@@ -79,9 +84,20 @@ pub fn double_text(number: f64) -> Vec<u8> {
     [&text[..], if looks_whole { &b".0"[..] } else { b"" }].concat()
 }
 
-fn real_of(text: &[u8]) -> Option<LongDouble> {
+fn real_of(text: &[u8], budget: &mut Budget) -> Option<LongDouble> {
+    budget.spend(PARSING_FACTOR * Element::Text(text).weight_bytes());
     let stored = stored_double(text).map(LongDouble::of_double);
-    stored.or_else(|| short_decimal(text)).or_else(|| LongDouble::parse(text))
+    stored.or_else(|| short_decimal(text)).or_else(|| {
+        budget.spend(exact_parsing_bytes(text));
+        LongDouble::parse(text)
+    })
+}
+
+/// The work of [`LongDouble::parse`], whose integers grow with the digits and with the exponent.
+fn exact_parsing_bytes(text: &[u8]) -> usize {
+    let numeric = text.iter().take_while(|byte| matches!(byte, b'0'..=b'9' | b'+' | b'-' | b'.')).count();
+    let exponent = text.get(numeric + 1..).and_then(|rest| str::from_utf8(rest).ok()?.parse::<i16>().ok());
+    numeric.pow(2) + 64 * usize::from(exponent.unwrap_or(0).unsigned_abs())
 }
 
 /// A fast path of [`LongDouble::parse`], for up to 19 digits with a point.

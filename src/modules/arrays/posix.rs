@@ -1,9 +1,9 @@
 //! The regular expressions of ARGREP: POSIX extended ones over bytes, with the additions of the library TRE, which
-//! Redis uses. They are translated for the crate `regex`, whose syntax differs in brackets and escapes.
+//! Redis uses. They are translated for the crate `regex-automata`, whose syntax differs in brackets and escapes.
 //!
 //! Errors have the texts of Redis.
 
-use regex::bytes::{Regex, RegexBuilder};
+use crate::automaton::Automaton;
 
 /// The largest number in `{}`.
 const REPETITIONS_MAX: u32 = 255;
@@ -19,54 +19,13 @@ const BAD_RANGE: &str = "invalid regular expression: Invalid character range";
 
 type Outcome<T> = Result<T, &'static str>;
 
-/// A compiled pattern.
-#[derive(Debug)]
-pub struct Expression {
-    pub regex: Regex,
-    /// Its characters, classes and assertions, with its repetitions written out. A byte of a text may be tried at each.
-    pub positions: usize,
-}
-
 /// Compiles a pattern into an automaton of at most `bytes_max`. An error is a message for the client.
-pub fn compile(pattern: &[u8], ignores_case: bool, bytes_max: usize) -> Outcome<Expression> {
+pub fn compile(pattern: &[u8], ignores_case: bool, bytes_max: usize) -> Outcome<Automaton> {
     if pattern.is_empty() {
         return Err("regular expression is empty");
     }
-    let (source, positions) = Translation { rest: pattern, ..Translation::default() }.finish()?;
-    let mut builder = RegexBuilder::new(&source);
-    builder.unicode(false).dot_matches_new_line(true).case_insensitive(ignores_case);
-    let built = builder.size_limit(bytes_max).dfa_size_limit(bytes_max).build();
-    built.map(|regex| Expression { regex, positions }).map_err(|_| "regular expression is too complex")
-}
-
-/// Counts [`Expression::positions`].
-#[derive(Default)]
-struct Positions {
-    count: usize,
-    /// The count before the part that a repetition would repeat.
-    before_last: usize,
-    /// The count before each open group.
-    before_groups: Vec<usize>,
-}
-
-impl Positions {
-    fn add(&mut self) {
-        (self.before_last, self.count) = (self.count, self.count.saturating_add(1));
-    }
-
-    fn open_group(&mut self) {
-        self.before_groups.push(self.count);
-        self.before_last = self.count;
-    }
-
-    fn close_group(&mut self) {
-        self.before_last = self.before_groups.pop().unwrap_or_default();
-    }
-
-    fn repeat(&mut self, times: u32) {
-        let repeated = (self.count - self.before_last).saturating_mul(times.max(1) as usize);
-        self.count = self.before_last.saturating_add(repeated);
-    }
+    let source = Translation { rest: pattern, ..Translation::default() }.finish()?;
+    Automaton::new(&source, ignores_case, bytes_max).ok_or("regular expression is too complex")
 }
 
 #[derive(Default)]
@@ -78,11 +37,10 @@ struct Translation<'a> {
     open: Vec<bool>,
     captures: u8,
     highest_reference: Option<u8>,
-    positions: Positions,
 }
 
 impl<'a> Translation<'a> {
-    fn finish(mut self) -> Outcome<(String, usize)> {
+    fn finish(mut self) -> Outcome<String> {
         while let Some(byte) = self.next() {
             self.translate(byte)?;
         }
@@ -92,14 +50,11 @@ impl<'a> Translation<'a> {
                 Err("invalid regular expression: Invalid back reference")
             }
             Some(_) => Err("regular expression backreferences are not supported"),
-            None => Ok((self.out + &")".repeat(self.open.len()), self.positions.count)),
+            None => Ok(self.out + &")".repeat(self.open.len())),
         }
     }
 
     fn translate(&mut self, byte: u8) -> Outcome<()> {
-        if !b"()*+?{|".contains(&byte) {
-            self.positions.add();
-        }
         match byte {
             b'(' => self.open_group()?,
             b')' if self.open.contains(&true) => self.close_group(),
@@ -120,7 +75,6 @@ impl<'a> Translation<'a> {
             if self.take(b"?") { self.flags()? } else { (self.count_capture(), true) };
         self.out += &format!("(?{flags}:");
         self.open.push(needs_closing);
-        self.positions.open_group();
         Ok(())
     }
 
@@ -150,7 +104,6 @@ impl<'a> Translation<'a> {
     fn close_group(&mut self) {
         while let Some(needs_closing) = self.open.pop() {
             self.out.push(')');
-            self.positions.close_group();
             if needs_closing {
                 break;
             }
@@ -180,7 +133,6 @@ impl<'a> Translation<'a> {
         if self.out.is_empty() || self.out.ends_with(['|', ':']) {
             self.out += "(?:)";
         }
-        self.positions.repeat(most.unwrap_or(least));
         self.out += &format!("{{{least},{}}}", most.map(|most| most.to_string()).unwrap_or_default());
         Ok(())
     }
@@ -209,7 +161,6 @@ impl<'a> Translation<'a> {
     fn quoted(&mut self) {
         let text = self.take_until(br"\E").unwrap_or_else(|| std::mem::take(&mut self.rest));
         for byte in text {
-            self.positions.add();
             self.literal(*byte);
         }
         self.out += "(?:)";
@@ -283,16 +234,4 @@ impl<'a> Translation<'a> {
 fn flags_text(flags: [(char, Option<bool>); 2]) -> String {
     let switched = |to| flags.iter().filter(|flag| flag.1 == Some(to)).map(|flag| flag.0).collect::<String>();
     format!("{}-{}", switched(true), switched(false)).trim_end_matches('-').to_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn positions_have_the_repetitions_written_out() {
-        let positions = |pattern: &str| super::compile(pattern.as_bytes(), false, 4 << 20).unwrap().positions;
-        assert_eq!(positions("ab*[cd]+"), 3);
-        assert_eq!(positions(r"\d{1,3}\.\d{3,}"), 7);
-        assert_eq!(positions("x(a|(?i)b{2}){10}y"), 32);
-        assert_eq!(positions("(a{1,20}){1,50}b"), 1001);
-    }
 }

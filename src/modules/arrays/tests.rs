@@ -7,9 +7,12 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use proptest::test_runner::RngSeed;
+use seawall_base::text::{Case, matches};
 use seawall_data::dump::{Fault, Reader, Writer};
 use seawall_data::types::module::{Module, ModuleRef, ModuleValue, Piece};
 
+use crate::budget::{Budget, step_bytes};
+use crate::filter::{Filter, Kind, Pattern};
 use crate::rdb::LOADER;
 use crate::store::{Array, Element, Span};
 
@@ -213,4 +216,42 @@ fn a_text_that_is_saved_in_parts_may_come_first_or_last() {
     let array = array_of(&[Write::Set(0, 1, text.clone()), Write::Set(9, 2, text)]);
     let copy = loaded(&saved(&array), 100_000).unwrap();
     assert!(listed(&copy, 0..u64::MAX, false) == listed(&array, 0..u64::MAX, false));
+}
+
+/// Tests texts with one filter, in the shortest steps.
+fn accepted(pattern: Pattern<'_>, case: Case, texts: &[String]) -> Vec<bool> {
+    let mut filter = Filter::new(&[(Kind::Exact, b"never"), pattern], case, false);
+    filter.compile_some().unwrap();
+    let test = |text: &String| {
+        std::iter::repeat_with(|| filter.test(text.as_bytes(), &mut Budget(1))).flatten().next()
+    };
+    texts.iter().filter_map(test).collect()
+}
+
+#[test]
+fn a_part_is_found_across_the_end_of_a_window() {
+    let texts: Vec<_> = (step_bytes() - 4..step_bytes() + 5).map(|at| "x".repeat(at) + "aBcxxxxx").collect();
+    assert_eq!(accepted((Kind::Match, b"Abc"), Case::Ignored, &texts), [true; 9]);
+    assert_eq!(accepted((Kind::Match, b"Abc"), Case::Matters, &texts), [false; 9]);
+}
+
+proptest! {
+    #[test]
+    fn a_glob_in_steps_matches_as_at_once(
+        pattern in r"(a|b|\*|\?|\[\^a\]){0,6}",
+        texts in prop::collection::vec("[ab]{0,6}", 8),
+    ) {
+        let at_once = texts.iter().map(|text| matches(pattern.as_bytes(), text.as_bytes(), Case::Matters));
+        prop_assert!(at_once.eq(accepted((Kind::Glob, pattern.as_bytes()), Case::Matters, &texts)));
+    }
+
+    #[test]
+    fn a_regular_expression_in_steps_matches_as_the_crate_regex(
+        pattern in r"((a|b|\.|\(ab\| \))(\*|\+|\?|\{2\})?|\^|\$|\||\\<|\\>|\\B){1,5}",
+        texts in prop::collection::vec("[abA ]{0,6}", 8),
+    ) {
+        let regex = regex::bytes::Regex::new(&format!("(?i-u){pattern}")).unwrap();
+        let at_once = texts.iter().map(|text| regex.is_match(text.as_bytes()));
+        prop_assert!(at_once.eq(accepted((Kind::Re, pattern.as_bytes()), Case::Ignored, &texts)));
+    }
 }

@@ -7,12 +7,10 @@ use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
 
 use super::common::{READING, parse_span};
-use super::scan::{self, Budget, Scan};
+use super::scan::{self, Scan, Step};
+use crate::budget::Budget;
 use crate::number::Number;
 use crate::store::{Array, Element, Span};
-
-/// Reading a byte of a fraction costs about as much as copying this many.
-const PARSING_FACTOR: usize = 16;
 
 pub const AROP: Command = Command {
     name: "arop",
@@ -67,12 +65,16 @@ struct Aggregate {
 }
 
 impl Scan for Aggregate {
-    fn step(&mut self, array: &Array, budget: &mut Budget, reply: &mut Reply<'_>) -> bool {
-        let is_complete = self.advance(array, budget);
+    fn step(&mut self, array: &Array, step: &mut Step, reply: &mut Reply<'_>) -> bool {
+        let is_complete = self.advance(array, &mut step.budget);
         if is_complete {
             self.write(reply);
         }
         is_complete
+    }
+
+    fn held_bytes(&self) -> usize {
+        if let Operation::Match(text) = &self.operation { text.len() } else { 0 }
     }
 }
 
@@ -117,9 +119,8 @@ fn fold<T: Copy>(result: &mut Option<T>, new: T, combine: impl FnOnce(T, T) -> T
 
 fn each_number(array: &Array, span: &mut Span, budget: &mut Budget, mut each: impl FnMut(Number)) -> bool {
     array.walk(span, |_, element| {
-        Number::of(element).into_iter().for_each(&mut each);
-        let factor = if let Element::Text(_) = element { PARSING_FACTOR } else { 1 };
-        budget.spend(element.weight_bytes().saturating_mul(factor))
+        Number::of(element, budget).into_iter().for_each(&mut each);
+        budget.spend(element.weight_bytes())
     })
 }
 

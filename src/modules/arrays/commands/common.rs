@@ -8,7 +8,7 @@ use seawall_engine::module::Module;
 use seawall_engine::{Call, Failure};
 
 use crate::rdb::LOADER;
-use crate::store::{Element, Span};
+use crate::store::Span;
 
 static MODULE: Module = Module { loaders: &[LOADER], ..Module::DEFAULT };
 
@@ -63,19 +63,4 @@ pub fn reply_index(reply: &mut Reply<'_>, index: u64) {
         Ok(index) => reply.integer(index),
         Err(_) => reply.big_number(itoa::Buffer::new().format(index)),
     }
-}
-
-#[inline]
-pub fn reply_element(reply: &mut Reply<'_>, element: Option<Element<'_>>) {
-    match element {
-        Some(element) => reply.bulk(element.text(&mut itoa::Buffer::new())),
-        None => reply.null(),
-    }
-}
-
-#[inline]
-pub fn reply_pair(reply: &mut Reply<'_>, index: u64, element: Element<'_>) {
-    reply.array(2);
-    reply_index(reply, index);
-    reply_element(reply, Some(element));
 }

@@ -1,9 +1,11 @@
 //! Reading single elements and figures.
 
+use seawall_base::protocol::reply::Reply;
 use seawall_engine::command::{Command, Flag};
 use seawall_engine::{Call, Failure};
 
-use super::common::{READING, parse_index, reply_element, reply_index};
+use super::common::{READING, parse_index, reply_index};
+use super::scan::{self, LOOKUP_BYTES, Scan, Step};
 use crate::store::Array;
 
 const FAST: Command = Command { flags: &[Flag::ReadOnly, Flag::Fast], arity: 2, syntax: "key", ..READING };
@@ -19,11 +21,18 @@ pub const ARGET: Command = Command {
 };
 
 fn arget(call: &mut Call<'_>) -> Result<(), Failure> {
-    let (key, index) = (call.key(1), call.arg(2));
-    let (array, reply) = call.read_as::<Array>(&key)?;
-    let index = parse_index(index)?;
-    reply_element(reply, array.and_then(|array| array.get(index)));
-    Ok(())
+    let index = call.arg(2);
+    scan::answer(call, |_, _| parse_index(index).map(OneElement))
+}
+
+#[derive(Debug)]
+struct OneElement(u64);
+
+impl Scan for OneElement {
+    fn step(&mut self, array: &Array, step: &mut Step, reply: &mut Reply<'_>) -> bool {
+        step.write(reply, self.0, array.get(self.0));
+        true
+    }
 }
 
 pub const ARMGET: Command = Command {
@@ -37,12 +46,33 @@ pub const ARMGET: Command = Command {
 };
 
 fn armget(call: &mut Call<'_>) -> Result<(), Failure> {
-    let (key, request) = (call.key(1), call.request);
-    let (array, reply) = call.read_as::<Array>(&key)?;
-    let indexes: Vec<u64> = request.iter_from(2).map(parse_index).collect::<Result<_, _>>()?;
-    reply.array(indexes.len());
-    indexes.into_iter().for_each(|index| reply_element(reply, array.and_then(|array| array.get(index))));
-    Ok(())
+    let request = call.request;
+    scan::answer(call, |_, reply| {
+        let indexes: Vec<u64> = request.iter_from(2).map(parse_index).collect::<Result<_, _>>()?;
+        reply.array(indexes.len());
+        Ok(Elements { indexes, written: 0 })
+    })
+}
+
+#[derive(Debug)]
+struct Elements {
+    indexes: Vec<u64>,
+    written: usize,
+}
+
+impl Scan for Elements {
+    fn step(&mut self, array: &Array, step: &mut Step, reply: &mut Reply<'_>) -> bool {
+        while let Some(&index) = self.indexes.get(self.written).filter(|_| step.budget.is_left()) {
+            step.write(reply, index, array.get(index));
+            step.budget.spend(LOOKUP_BYTES);
+            self.written += 1;
+        }
+        self.written == self.indexes.len()
+    }
+
+    fn held_bytes(&self) -> usize {
+        self.indexes.capacity() * size_of::<u64>()
+    }
 }
 
 pub const ARCOUNT: Command = Command {

@@ -1,20 +1,22 @@
 //! ARGREP: the elements of a range that fit some predicates.
 
-use memchr::memmem::Finder;
+use std::collections::VecDeque;
+
 use seawall_base::protocol::reply::Reply;
-use seawall_base::text::{Case, matches};
+use seawall_base::text::Case;
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
 
-use super::common::{READING, parse_index, parse_limit, reply_index, reply_pair};
-use super::scan::{self, Budget, Scan};
-use crate::posix::{self, Expression};
+use super::common::{READING, parse_index, parse_limit, reply_index};
+use super::scan::{self, LOOKUP_BYTES, Scan, Step};
+use crate::budget::Budget;
+use crate::filter::{Filter, Kind, Pattern};
 use crate::store::{Array, Span};
 
 const PREDICATES_MAX: usize = 250;
 const PATTERN_BYTES_MAX: usize = 2048;
-/// The automata of one command share this much, which bounds the time to compile them.
-const AUTOMATA_BYTES_MAX: usize = 4 << 20;
+/// How many lists of found indexes a step frees.
+const FREED_PER_STEP: usize = 64;
 
 pub const ARGREP: Command = Command {
     name: "argrep",
@@ -31,11 +33,13 @@ pub const ARGREP: Command = Command {
 fn argrep(call: &mut Call<'_>) -> Result<(), Failure> {
     let (first, last) = (parse_bound(call.arg(2))?, parse_bound(call.arg(3))?);
     let (patterns, options) = parse_query(call)?;
-    let filter = Filter::new(&patterns, &options)?;
+    let case = if options.ignores_case { Case::Ignored } else { Case::Matters };
+    let mut filter = Filter::new(&patterns, case, options.needs_all);
+    filter.compile_some().map_err(refusal)?;
     scan::answer(call, |array, _| {
         let highest = array.end().saturating_sub(1);
         let span = Span::between(first.unwrap_or(highest), last.unwrap_or(highest));
-        Ok(Search { span, filter, options, found: Vec::new(), count: 0 })
+        Ok(Search { span: Some(span), filter, options, found: VecDeque::new(), count: 0 })
     })
 }
 
@@ -48,15 +52,9 @@ fn parse_bound(text: &[u8]) -> Result<Option<u64>, Failure> {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
-    Exact,
-    Match,
-    Glob,
-    Re,
+fn refusal(message: &str) -> Failure {
+    Failure::new(format!("ERR {message}"))
 }
-
-type Pattern<'a> = (Kind, &'a [u8]);
 
 #[derive(Debug, Default)]
 struct Options {
@@ -99,111 +97,80 @@ fn add_pattern<'a>(patterns: &mut Vec<Pattern<'a>>, (kind, text): Pattern<'a>) -
     Ok(())
 }
 
-#[derive(Debug)]
-enum Predicate {
-    Exact(Vec<u8>),
-    /// With NOCASE, the text to find is in lower case.
-    Contains(Box<Finder<'static>>),
-    Glob(Vec<u8>),
-    Regex(Expression),
-}
-
-impl Predicate {
-    fn new((kind, text): Pattern<'_>, ignores_case: bool, regexes: usize) -> Result<Predicate, Failure> {
-        let contains = |text: &[u8]| Predicate::Contains(Box::new(Finder::new(text).into_owned()));
-        Ok(match kind {
-            Kind::Exact => Predicate::Exact(text.to_vec()),
-            Kind::Match if ignores_case => contains(&text.to_ascii_lowercase()),
-            Kind::Match => contains(text),
-            Kind::Glob => Predicate::Glob(text.to_vec()),
-            Kind::Re => posix::compile(text, ignores_case, AUTOMATA_BYTES_MAX / regexes)
-                .map(Predicate::Regex)
-                .map_err(|message| Failure::new(format!("ERR {message}")))?,
-        })
-    }
-
-    /// `lowered` is a buffer.
-    fn holds(&self, text: &[u8], case: Case, lowered: &mut Vec<u8>) -> bool {
-        match (self, case) {
-            (Predicate::Exact(wanted), Case::Matters) => wanted == text,
-            (Predicate::Exact(wanted), Case::Ignored) => wanted.eq_ignore_ascii_case(text),
-            (Predicate::Contains(finder), Case::Matters) => finder.find(text).is_some(),
-            (Predicate::Contains(finder), Case::Ignored) => {
-                lowered.clear();
-                lowered.extend(text.iter().map(u8::to_ascii_lowercase));
-                finder.find(lowered).is_some()
-            }
-            (Predicate::Glob(pattern), _) => matches(pattern, text, case),
-            (Predicate::Regex(expression), _) => expression.regex.is_match(text),
-        }
-    }
-
-    /// About how often it looks at a byte, at worst.
-    fn passes(&self) -> usize {
-        match self {
-            Predicate::Exact(_) | Predicate::Contains(_) => 1,
-            Predicate::Glob(pattern) => 1 + pattern.len(),
-            Predicate::Regex(expression) => expression.positions.saturating_add(1),
-        }
-    }
-}
-
-#[derive(Debug)]
-struct Filter {
-    predicates: Vec<Predicate>,
-    /// About how often a byte of an element is looked at.
-    passes: usize,
-    lowered: Vec<u8>,
-}
-
-impl Filter {
-    fn new(patterns: &[Pattern<'_>], options: &Options) -> Result<Filter, Failure> {
-        let regexes = patterns.iter().filter(|(kind, _)| *kind == Kind::Re).count();
-        let predicates =
-            patterns.iter().map(|pattern| Predicate::new(*pattern, options.ignores_case, regexes));
-        let predicates = predicates.collect::<Result<Vec<_>, _>>()?;
-        let passes = predicates.iter().map(Predicate::passes).fold(0, usize::saturating_add);
-        Ok(Filter { predicates, passes, lowered: Vec::new() })
-    }
-
-    fn accepts(&mut self, text: &[u8], options: &Options) -> bool {
-        let case = if options.ignores_case { Case::Ignored } else { Case::Matters };
-        let holds = |predicate: &Predicate| predicate.holds(text, case, &mut self.lowered);
-        if options.needs_all { self.predicates.iter().all(holds) } else { self.predicates.iter().any(holds) }
-    }
-}
-
+/// Finds all indexes first, since the reply begins with their number.
 #[derive(Debug)]
 struct Search {
-    span: Span,
+    /// `None` when all are found.
+    span: Option<Span>,
     filter: Filter,
     options: Options,
-    /// The items of the reply, whose length comes first but is known last.
-    found: Vec<u8>,
+    /// A list for each step, so that none is moved when it is long.
+    found: VecDeque<std::vec::IntoIter<u64>>,
+    /// The indexes in these lists.
     count: usize,
 }
 
 impl Scan for Search {
-    fn step(&mut self, array: &Array, budget: &mut Budget, reply: &mut Reply<'_>) -> bool {
-        let Search { span, filter, options, found, count } = self;
-        let mut items = Reply::new(found, reply.version());
-        let is_at_end = array.walk(span, |index, element| {
-            if filter.accepts(element.text(&mut itoa::Buffer::new()), options) {
-                if options.has_values {
-                    reply_pair(&mut items, index, element)
-                } else {
-                    reply_index(&mut items, index)
-                }
-                *count += 1;
-            }
-            Some(*count) != options.limit
-                && budget.spend(element.weight_bytes().saturating_mul(filter.passes))
-        });
-        let is_complete = is_at_end || Some(*count) == options.limit;
-        if is_complete {
-            reply.array(*count);
-            reply.raw(found);
+    fn step(&mut self, array: &Array, step: &mut Step, reply: &mut Reply<'_>) -> bool {
+        if !self.filter.is_compiled() {
+            return self.filter.compile_some().inspect_err(|why| reply.error(refusal(why).text())).is_err();
         }
-        is_complete
+        if let Some(span) = self.span.take() {
+            self.span = self.find_some(array, span, &mut step.budget);
+            if self.span.is_some() {
+                return false;
+            }
+            reply.array(self.count);
+        }
+        self.write_some(array, step, reply);
+        self.count == 0
+    }
+
+    fn held_bytes(&self) -> usize {
+        self.filter.memory_bytes() + self.count * size_of::<u64>()
+    }
+
+    fn free_step(&mut self) -> bool {
+        self.found.truncate(self.found.len().saturating_sub(FREED_PER_STEP));
+        self.found.is_empty()
+    }
+}
+
+impl Search {
+    /// Returns what is left to search. It begins with the element whose test has stopped.
+    fn find_some(&mut self, array: &Array, mut span: Span, budget: &mut Budget) -> Option<Span> {
+        let (mut found, mut stopped) = (Vec::new(), None);
+        array.walk(&mut span.clone(), |index, element| {
+            match self.filter.test(element.text(&mut itoa::Buffer::new()), budget) {
+                Some(is_accepted) => found.extend(is_accepted.then_some(index)),
+                None => stopped = Some(index),
+            }
+            stopped.is_none() && Some(self.count + found.len()) != self.options.limit
+        });
+        found.shrink_to_fit();
+        self.count += found.len();
+        self.found.extend((!found.is_empty()).then(|| found.into_iter()));
+        span.skip(span.distance(stopped?));
+        Some(span)
+    }
+
+    fn write_some(&mut self, array: &Array, step: &mut Step, reply: &mut Reply<'_>) {
+        while step.budget.is_left()
+            && let Some(index) = self.take_found()
+        {
+            if self.options.has_values {
+                step.write_pair(reply, index, array.get(index));
+            } else {
+                reply_index(reply, index);
+            }
+            step.budget.spend(LOOKUP_BYTES);
+        }
+    }
+
+    fn take_found(&mut self) -> Option<u64> {
+        if self.found.front()?.as_slice().is_empty() {
+            self.found.pop_front();
+        }
+        self.found.front_mut()?.next().inspect(|_| self.count -= 1)
     }
 }

@@ -5,7 +5,7 @@ use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
 
 use super::common::{READING, reply_index};
-use super::scan::{self, Budget, Scan};
+use super::scan::{self, Scan, Step};
 use crate::store::{Array, ELEMENTS_MAX, Span};
 
 /// Looking at a page costs about as much as copying this many bytes.
@@ -62,14 +62,14 @@ struct Census {
 }
 
 impl Scan for Census {
-    fn step(&mut self, array: &Array, budget: &mut Budget, reply: &mut Reply<'_>) -> bool {
+    fn step(&mut self, array: &Array, step: &mut Step, reply: &mut Reply<'_>) -> bool {
         let Some(rest) = &mut self.rest else { return true };
         let is_complete = array.walk_pages(rest, &mut |page, _| {
             if page.is_dense() {
                 self.dense_pages += 1;
                 self.dense_elements += page.len();
             }
-            (!budget.spend(PAGE_WEIGHT_BYTES)).then(|| page.index(page.len() - 1))
+            (!step.budget.spend(PAGE_WEIGHT_BYTES)).then(|| page.index(page.len() - 1))
         });
         if is_complete {
             self.write(array, reply);

@@ -6,8 +6,8 @@ use seawall_base::tuned;
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
 
-use super::common::{READING, parse_limit, parse_span, reply_element, reply_pair};
-use super::scan::{self, Budget, Scan};
+use super::common::{READING, parse_limit, parse_span};
+use super::scan::{self, Scan, Step};
 use crate::store::{Array, Span};
 
 /// ARGETRANGE answers for each hole too, so even an empty array could give a reply without end.
@@ -102,22 +102,23 @@ fn has_option(
 struct WithHoles([Span; 2]);
 
 impl Scan for WithHoles {
-    fn step(&mut self, array: &Array, budget: &mut Budget, reply: &mut Reply<'_>) -> bool {
+    fn step(&mut self, array: &Array, step: &mut Step, reply: &mut Reply<'_>) -> bool {
         self.0.iter_mut().all(|span| {
-            span.skip(write_with_holes(array, &span.head(tuned!(STEP_INDEXES, 16..=64)), budget, reply));
+            if step.budget.is_left() {
+                span.skip(write_with_holes(array, &span.head(tuned!(STEP_INDEXES, 16..=64)), step, reply));
+            }
             span.range.is_empty()
         })
     }
 }
 
 /// Returns the number of indexes that it has covered.
-fn write_with_holes(array: &Array, span: &Span, budget: &mut Budget, reply: &mut Reply<'_>) -> u64 {
+fn write_with_holes(array: &Array, span: &Span, step: &mut Step, reply: &mut Reply<'_>) -> u64 {
     let mut done = 0;
     let is_complete = array.walk(&mut span.clone(), |index, element| {
         (done..span.distance(index)).for_each(|_| reply.null());
-        reply_element(reply, Some(element));
         done = span.distance(index) + 1;
-        budget.spend(element.weight_bytes())
+        step.write(reply, index, Some(element))
     });
     let end = if is_complete { span.len() } else { done };
     (done..end).for_each(|_| reply.null());
@@ -132,11 +133,10 @@ struct Pairs {
 }
 
 impl Scan for Pairs {
-    fn step(&mut self, array: &Array, budget: &mut Budget, reply: &mut Reply<'_>) -> bool {
+    fn step(&mut self, array: &Array, step: &mut Step, reply: &mut Reply<'_>) -> bool {
         array.walk(&mut self.span, |index, element| {
-            reply_pair(reply, index, element);
             self.left -= 1;
-            self.left > 0 && budget.spend(element.weight_bytes())
+            step.write_pair(reply, index, Some(element)) && self.left > 0
         });
         self.left == 0
     }

@@ -6,30 +6,62 @@ use seawall_base::protocol::reply::Reply;
 use seawall_base::tuned;
 use seawall_engine::{Call, Failure, LongRead};
 
-use crate::store::Array;
+use super::common::reply_index;
+use crate::budget::{Budget, step_bytes};
+use crate::store::{Array, Element};
 
-/// A step does about as much work as copying this many bytes into a reply.
-const STEP_BYTES: usize = 256 * 1024;
+const FREED_PER_STEP: usize = 256;
+/// What it costs to find an element by its index.
+pub const LOOKUP_BYTES: usize = 64;
 
 /// A read in steps.
 pub trait Scan: Debug + 'static {
-    /// Works until the budget is spent. True if the reply is complete.
-    fn step(&mut self, array: &Array, budget: &mut Budget, reply: &mut Reply<'_>) -> bool;
-}
+    /// Works until the budget is spent. True if it has nothing more to write.
+    fn step(&mut self, array: &Array, step: &mut Step, reply: &mut Reply<'_>) -> bool;
 
-/// The work that is left in a step, in bytes.
-pub struct Budget(usize);
-
-impl Budget {
-    fn of_step() -> Budget {
-        Budget(tuned!(STEP_BYTES, 1..=200))
+    /// Bytes of intermediate results.
+    fn held_bytes(&self) -> usize {
+        0
     }
 
-    /// True if something is left.
+    /// Frees a slice of the intermediate results. True if the rest can be dropped at once.
+    fn free_step(&mut self) -> bool {
+        true
+    }
+}
+
+/// One step of a scan.
+pub struct Step {
+    pub budget: Budget,
+    /// The index of a long text whose head ends this step, and how much of the text later steps have written.
+    long_text: Option<(u64, usize)>,
+}
+
+impl Step {
+    fn new() -> Step {
+        Step { budget: Budget(step_bytes()), long_text: None }
+    }
+
+    /// Writes the element at an index. After false the scan must write nothing more in this step.
     #[inline]
-    pub fn spend(&mut self, bytes: usize) -> bool {
-        self.0 = self.0.saturating_sub(bytes);
-        self.0 > 0
+    pub fn write(&mut self, reply: &mut Reply<'_>, index: u64, element: Option<Element<'_>>) -> bool {
+        match element {
+            Some(Element::Text(text)) if text.len() > step_bytes() => {
+                reply.raw(format!("${}\r\n", text.len()).as_bytes());
+                self.long_text = Some((index, 0));
+            }
+            Some(element) => reply.bulk(element.text(&mut itoa::Buffer::new())),
+            None => reply.null(),
+        }
+        self.budget.spend(element.map_or(0, Element::weight_bytes))
+    }
+
+    /// [`Step::write`] with the index before the element.
+    #[inline]
+    pub fn write_pair(&mut self, reply: &mut Reply<'_>, index: u64, element: Option<Element<'_>>) -> bool {
+        reply.array(2);
+        reply_index(reply, index);
+        self.write(reply, index, element)
     }
 }
 
@@ -39,14 +71,21 @@ pub fn answer<S: Scan>(
     call: &mut Call<'_>,
     begin: impl FnOnce(&Array, &mut Reply<'_>) -> Result<S, Failure>,
 ) -> Result<(), Failure> {
-    let (key, empty) = (call.key(1), Array::default());
+    let (key, empty, mut step) = (call.key(1), Array::default(), Step::new());
     let (array, reply) = call.read_as::<Array>(&key)?;
     let (array, start) = (array.unwrap_or(&empty), reply.position());
     let mut scan = begin(array, reply)?;
-    if !scan.step(array, &mut Budget::of_step(), reply) {
-        let rest = Rest { array: array.clone(), scan: Box::new(scan), begun: reply.out()[start..].to_vec() };
+    let has_ended = scan.step(array, &mut step, reply);
+    if !has_ended || step.long_text.is_some() {
+        let (array, begun) = (array.clone(), Some(reply.out()[start..].to_vec()));
         reply.rewind(start);
-        call.read_in_slices(rest);
+        call.read_in_slices(Rest {
+            array,
+            scan: Box::new(scan),
+            has_ended,
+            long_text: step.long_text,
+            begun,
+        });
     }
     Ok(())
 }
@@ -55,13 +94,44 @@ pub fn answer<S: Scan>(
 struct Rest {
     array: Array,
     scan: Box<dyn Scan>,
-    /// What the first step has written.
-    begun: Vec<u8>,
+    has_ended: bool,
+    long_text: Option<(u64, usize)>,
+    /// What the first step has written. Passing it on is a step, so that other clients run before the second.
+    begun: Option<Vec<u8>>,
+}
+
+impl Rest {
+    /// Writes the next part of a long text. Returns how much is written, or `None` at its end.
+    fn write_part(&self, index: u64, written: usize, reply: &mut Reply<'_>) -> Option<usize> {
+        let Element::Text(text) = self.array.get(index)? else { return None };
+        let end = text.len().min(written + step_bytes());
+        reply.raw(&text[written..end]);
+        if end == text.len() {
+            reply.raw(b"\r\n");
+        }
+        (end < text.len()).then_some(end)
+    }
 }
 
 impl LongRead for Rest {
     fn step(&mut self, reply: &mut Reply<'_>) -> bool {
-        reply.raw(&std::mem::take(&mut self.begun));
-        self.scan.step(&self.array, &mut Budget::of_step(), reply)
+        if let Some(begun) = self.begun.take() {
+            reply.raw(&begun);
+        } else if let Some((index, written)) = self.long_text {
+            self.long_text = self.write_part(index, written, reply).map(|written| (index, written));
+        } else {
+            let mut step = Step::new();
+            self.has_ended = self.scan.step(&self.array, &mut step, reply);
+            self.long_text = step.long_text;
+        }
+        self.has_ended && self.long_text.is_none()
+    }
+
+    fn held_bytes(&self) -> usize {
+        self.scan.held_bytes()
+    }
+
+    fn dismantle(&mut self) -> bool {
+        self.scan.free_step() && self.array.free(tuned!(FREED_PER_STEP, 1..=4))
     }
 }

@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use super::page::partition_point;
 use super::tree::Node;
-use super::{Array, Element, Page, Span};
+use super::{Array, Element, Page};
 
 impl Array {
     /// Writes at the cursor, which wraps at `size`.
@@ -18,7 +18,7 @@ impl Array {
     }
 
     /// Prepares for a ring of this size. If the ring shrinks, or grows after it has wrapped, only the newest elements
-    /// remain, from index 0 on and back to the first hole. The old array is returned then.
+    /// remain, from index 0 on and back to the first hole. What is left of the old array is returned then.
     pub(crate) fn resize_ring(&mut self, size: u64) -> Option<Array> {
         let end = self.end();
         if size == end || (size > end && !(1..end).contains(&self.cursor)) {
@@ -26,7 +26,7 @@ impl Array {
         }
         let kept = self.newest_runs(size.min(end));
         let cursor = kept.iter().map(|run| run.end - run.start).sum();
-        let resized = Array { root: Node::of_pages(self.renumbered(kept)), cursor };
+        let resized = Array { root: Node::of_pages(self.take_renumbered(kept)), cursor };
         Some(std::mem::replace(self, resized))
     }
 
@@ -53,14 +53,11 @@ impl Array {
         end - len as u64..end
     }
 
-    fn renumbered(&self, runs: [Range<u64>; 2]) -> Vec<Page> {
-        let mut pages = Vec::new();
-        for run in runs {
-            self.walk_pages(&mut Span::ascending(run), &mut |page, positions| {
-                append(&mut pages, page.part(positions));
-                None
-            });
-        }
+    /// Pages are moved and not copied, so a resize needs hardly any memory.
+    fn take_renumbered(&mut self, runs: [Range<u64>; 2]) -> Vec<Page> {
+        let (mut taken, mut pages) = (Vec::new(), Vec::new());
+        runs.iter().rev().filter(|run| !run.is_empty()).for_each(|run| self.root.take_pages(run, &mut taken));
+        taken.into_iter().rev().for_each(|page| append(&mut pages, page));
         pages
     }
 }

@@ -168,6 +168,23 @@ impl Node {
         Node::of_children(detached)
     }
 
+    /// Appends the pages of a range that has elements to `taken`, the last first. Whole pages are moved out of the tree.
+    pub fn take_pages(&mut self, range: &Range<u64>, taken: &mut Vec<Page>) {
+        match self {
+            Node::Page(page) => match page.positions(range) {
+                positions if positions.is_empty() => {}
+                positions if positions.len() == page.len() => taken.push(std::mem::take(page)),
+                positions => taken.push(page.part(positions)),
+            },
+            Node::Branch(branch) => {
+                branch
+                    .places(range)
+                    .rev()
+                    .for_each(|at| branch.edit(at, |node| node.take_pages(range, taken)));
+            }
+        }
+    }
+
     /// Frees pages from the end, and counts them off.
     pub fn free(&mut self, pages: &mut usize) {
         let Node::Branch(branch) = self else { return };
