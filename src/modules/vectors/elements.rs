@@ -24,7 +24,12 @@ struct Element {
 
 impl Element {
     fn new(name: &[u8], attribute: &[u8]) -> Element {
-        Element { text: Some([name, attribute].concat().into()), name_len: name.len() }
+        // A `Vec` would have to be copied once more.
+        let mut text: Rc<[u8]> = std::iter::repeat_n(0, name.len() + attribute.len()).collect();
+        let (front, back) = Rc::make_mut(&mut text).split_at_mut(name.len());
+        front.copy_from_slice(name);
+        back.copy_from_slice(attribute);
+        Element { text: Some(text), name_len: name.len() }
     }
 
     #[inline]

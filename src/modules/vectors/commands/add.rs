@@ -11,7 +11,7 @@ use super::arguments::{
 use super::common::{READ, answer_write};
 use crate::hnsw::{NODES_MAX, Node, Space};
 use crate::projection::Projection;
-use crate::set::{Contents, M_DEFAULT, M_RANGE, VectorSet};
+use crate::set::{Allowance, Contents, M_DEFAULT, M_RANGE, VectorSet};
 use crate::vectors::{Encoding, Quantization};
 
 pub const VADD: Command = Command {
@@ -61,7 +61,7 @@ fn vadd(call: &mut Call<'_>) -> Result<(), Failure> {
 fn create(call: &mut Call<'_>, key: &Key<'_>, addition: &Addition<'_>) -> Result<(), Failure> {
     let mut set = Contents::new(addition.encoding(), addition.m, new_projection(call, addition)?);
     let encoded = addition.encode(&set, call.is_applying())?;
-    addition.apply(&mut set, None, &encoded);
+    addition.apply(&mut set, None, &encoded, &Allowance::unlimited());
     call.create(key, VectorSet::new(set));
     call.changed_quietly(key);
     call.reply.boolean(true);
@@ -86,12 +86,16 @@ fn store(
     old: Option<Node>,
     encoded: &[u8],
 ) -> Result<(), Failure> {
+    let slices = call.budget_slices();
     let edited = call.edit(key, |set: &mut VectorSet, _| {
-        let work_bytes = addition.apply(set.contents_mut(), old, encoded);
-        set.ends_turn(work_bytes)
+        let work_bytes = set.change_within(slices, addition.ef, |set, allowance| {
+            addition.apply(set, old, encoded, allowance)
+        })?;
+        Some(set.ends_turn(work_bytes))
     })?;
+    let ends_turn = edited.and_then(|edited| edited.result).ok_or(Failure::OVER_TIME)?;
     call.changed_quietly(key);
-    answer_write(call, old.is_none(), edited.is_some_and(|edited| edited.result));
+    answer_write(call, old.is_none(), ends_turn);
     Ok(())
 }
 
@@ -178,13 +182,13 @@ impl<'a> Addition<'a> {
     }
 
     /// Returns the work in bytes.
-    fn apply(&self, set: &mut Contents, old: Option<Node>, encoded: &[u8]) -> usize {
+    fn apply(&self, set: &mut Contents, old: Option<Node>, encoded: &[u8], allowance: &Allowance) -> usize {
         let Some(node) = old else {
-            return set.insert(self.name, encoded, self.attribute.unwrap_or_default(), self.ef);
+            return set.insert(self.name, encoded, self.attribute.unwrap_or_default(), self.ef, allowance);
         };
         if let Some(attribute) = self.attribute {
             set.elements.set_attribute(node, attribute);
         }
-        set.replace(node, encoded, self.ef)
+        set.replace(node, encoded, self.ef, allowance)
     }
 }

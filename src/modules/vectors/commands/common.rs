@@ -29,7 +29,9 @@ pub const READ: Command = Command {
 /// finds the set shared.
 const SLICE_WORK_BYTES: usize = 4 * 1024 * 1024;
 /// What an item of a reply costs beside its bytes.
-pub const ITEM_WORK_BYTES: usize = 1024;
+const ITEM_WORK_BYTES: usize = 1024;
+/// What a byte of a reply costs. It is written to new memory.
+const REPLY_BYTE_WORK_BYTES: usize = 16;
 const FREED_PER_SLICE: usize = 2048;
 
 pub fn slice_work_bytes() -> usize {
@@ -46,10 +48,34 @@ pub fn attribute_or_null(reply: &mut Reply<'_>, attribute: &[u8]) {
     if attribute.is_empty() { reply.null() } else { reply.bulk(attribute) }
 }
 
+/// Calls `write_next` for about one slice. It writes an item, and returns the work of finding that. True when it has
+/// returned `None`.
+pub fn write_items(
+    reply: &mut Reply<'_>,
+    mut write_next: impl FnMut(&mut Reply<'_>) -> Option<usize>,
+) -> bool {
+    let (start, budget_bytes, mut work_bytes) = (reply.position(), slice_work_bytes(), 0);
+    while work_bytes + REPLY_BYTE_WORK_BYTES * reply.position().saturating_sub(start) < budget_bytes {
+        let Some(finding_bytes) = write_next(reply) else { return true };
+        work_bytes += ITEM_WORK_BYTES + finding_bytes;
+    }
+    false
+}
+
 /// A reply that may take many slices.
 pub trait Answer: Debug + 'static {
     /// Does about [`slice_work_bytes`] of work. True if the reply is complete.
     fn step(&mut self, set: &Contents, reply: &mut Reply<'_>) -> bool;
+
+    /// Bytes of intermediate results.
+    fn held_bytes(&self, _set: &Contents) -> usize {
+        0
+    }
+
+    /// Frees about this many allocations. True if the rest can be dropped at once.
+    fn free_step(&mut self, _allocations: usize) -> bool {
+        true
+    }
 }
 
 /// Answers from a clone of the set. If the turn ends, other clients run before this one's next command.
@@ -69,12 +95,23 @@ impl LongRead for Answering {
         if let Some((set, answer)) = &mut self.open {
             self.is_complete = self.is_complete || answer.step(set.contents(), reply);
             // If the key has changed meanwhile, the clone has pages of its own.
-            if !(self.is_complete && set.dismantle(tuned!(FREED_PER_SLICE, 1..=4))) {
+            if !(self.is_complete && self.dismantle()) {
                 return false;
             }
         }
         self.open = None;
         !std::mem::take(&mut self.ends_turn)
+    }
+
+    fn held_bytes(&self) -> usize {
+        self.open.as_ref().map_or(0, |(set, answer)| answer.held_bytes(set.contents()))
+    }
+
+    fn dismantle(&mut self) -> bool {
+        let allocations = tuned!(FREED_PER_SLICE, 1..=4);
+        self.open
+            .as_mut()
+            .is_none_or(|(set, answer)| answer.free_step(allocations) && set.dismantle(allocations))
     }
 }
 

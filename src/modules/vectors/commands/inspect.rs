@@ -4,7 +4,7 @@ use seawall_base::protocol::reply::Reply;
 use seawall_engine::command::{Command, Flag};
 use seawall_engine::{Call, Failure};
 
-use super::common::{READ, attribute_or_null, read};
+use super::common::{Answer, READ, answer_in_slices, attribute_or_null, read, write_items};
 use crate::hnsw::{Node, Space};
 use crate::projection::Projection;
 use crate::set::{Contents, VectorSet};
@@ -140,6 +140,22 @@ fn about_element(
     Ok(())
 }
 
+/// [`about_element`] for a reply that may be long.
+fn about_element_in_slices<A: Answer>(
+    call: &mut Call<'_>,
+    begin: impl FnOnce(&Contents, Node) -> A,
+) -> Result<(), Failure> {
+    let name = call.arg(2);
+    match read(call)?.0.and_then(|set| Some((set.contents().elements.find(name)?, set.clone()))) {
+        Some((node, set)) => {
+            let answer = begin(set.contents(), node);
+            answer_in_slices(call, set, answer, false);
+        }
+        None => call.reply.null(),
+    }
+    Ok(())
+}
+
 fn vgetattr(call: &mut Call<'_>) -> Result<(), Failure> {
     about_element(call, &|set, node, reply| attribute_or_null(reply, set.elements.attribute(node)))
 }
@@ -148,13 +164,36 @@ fn vemb(call: &mut Call<'_>) -> Result<(), Failure> {
     if !(3..call.len()).all(|at| call.arg_is(at, "raw")) {
         return Err(Failure::fixed("ERR invalid option"));
     }
-    if call.len() > 3 { about_element(call, &write_raw) } else { about_element(call, &write_vector) }
+    if call.len() > 3 {
+        return about_element(call, &write_raw);
+    }
+    about_element_in_slices(call, |set, node| Components {
+        vector: set.encoding().decode(set.vectors.vector(node)),
+        written: 0,
+    })
 }
 
-fn write_vector(set: &Contents, node: Node, reply: &mut Reply<'_>) {
-    let vector = set.encoding().decode(set.vectors.vector(node));
-    reply.array(vector.len());
-    vector.into_iter().for_each(|component| reply.double(component.into()));
+#[derive(Debug)]
+struct Components {
+    vector: Vec<f32>,
+    written: usize,
+}
+
+impl Answer for Components {
+    fn step(&mut self, _: &Contents, reply: &mut Reply<'_>) -> bool {
+        if self.written == 0 {
+            reply.array(self.vector.len());
+        }
+        write_items(reply, |reply| {
+            reply.double(f64::from(*self.vector.get(self.written)?));
+            self.written += 1;
+            Some(0)
+        })
+    }
+
+    fn held_bytes(&self, _: &Contents) -> usize {
+        size_of_val(&*self.vector)
+    }
 }
 
 fn write_raw(set: &Contents, node: Node, reply: &mut Reply<'_>) {
@@ -174,24 +213,56 @@ fn vlinks(call: &mut Call<'_>) -> Result<(), Failure> {
     if call.len() > 3 && !with_scores {
         return Err(Failure::arity(VLINKS.name));
     }
-    about_element(call, &|set, node, reply| {
-        let top = set.graph.level_of(node);
-        reply.array(top + 1);
-        (0..=top).rev().for_each(|level| write_links(set, node, level, with_scores, reply));
+    about_element_in_slices(call, |set, node| Links {
+        node,
+        with_scores,
+        level: set.graph.level_of(node) + 1,
+        left: 0..0,
     })
 }
 
-fn write_links(set: &Contents, node: Node, level: usize, with_scores: bool, reply: &mut Reply<'_>) {
-    let links = set.graph.links(node, level);
-    if with_scores {
-        reply.map(links.len())
-    } else {
-        reply.array(links.len())
-    }
-    for &link in links {
-        reply.bulk(set.elements.name(link));
-        if with_scores {
-            reply.double((1.0 - set.vectors.between(node, link) / 2.0).into());
+#[derive(Debug)]
+struct Links {
+    node: Node,
+    with_scores: bool,
+    /// The level that is being written. At first it is above the node's highest.
+    level: usize,
+    /// The places of its links that are not written yet.
+    left: std::ops::Range<usize>,
+}
+
+impl Answer for Links {
+    fn step(&mut self, set: &Contents, reply: &mut Reply<'_>) -> bool {
+        if self.level > set.graph.level_of(self.node) {
+            reply.array(self.level);
         }
+        write_items(reply, |reply| match self.left.next() {
+            Some(at) => Some(self.write_link(set, at, reply)),
+            None => self.begin_level(set, reply).map(|()| 0),
+        })
+    }
+}
+
+impl Links {
+    /// `None` if no level is left.
+    fn begin_level(&mut self, set: &Contents, reply: &mut Reply<'_>) -> Option<()> {
+        self.level = self.level.checked_sub(1)?;
+        self.left = 0..set.graph.links(self.node, self.level).len();
+        if self.with_scores {
+            reply.map(self.left.len())
+        } else {
+            reply.array(self.left.len())
+        }
+        Some(())
+    }
+
+    /// Returns the work of the score.
+    fn write_link(&self, set: &Contents, at: usize, reply: &mut Reply<'_>) -> usize {
+        let link = set.graph.links(self.node, self.level)[at];
+        reply.bulk(set.elements.name(link));
+        if self.with_scores {
+            reply.double((1.0 - set.vectors.between(self.node, link) / 2.0).into());
+        }
+        usize::from(self.with_scores) * set.distance_bytes()
     }
 }

@@ -7,7 +7,7 @@ use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
 use siphasher::sip::SipHasher13;
 
-use super::common::{Answer, ITEM_WORK_BYTES, READ, answer_in_slices, read, slice_work_bytes};
+use super::common::{Answer, READ, answer_in_slices, read, write_items};
 use crate::elements::{Elements, Place};
 use crate::hnsw::Node;
 use crate::set::Contents;
@@ -94,14 +94,25 @@ impl Answer for Names {
         if !std::mem::replace(&mut self.has_begun, true) {
             reply.array(self.left);
         }
-        let mut budget_bytes = slice_work_bytes();
-        while self.left > 0 && budget_bytes > 0 {
-            let name = self.choice.next(&set.elements).map_or(&[][..], |node| set.elements.name(node));
-            reply.bulk(name);
-            (self.left, budget_bytes) =
-                (self.left - 1, budget_bytes.saturating_sub(ITEM_WORK_BYTES + name.len()));
+        write_items(reply, |reply| {
+            self.left = self.left.checked_sub(1)?;
+            reply.bulk(self.choice.next(&set.elements).map_or(&[][..], |node| set.elements.name(node)));
+            Some(0)
+        })
+    }
+
+    fn held_bytes(&self, _: &Contents) -> usize {
+        // The nodes of the tree are at least half full.
+        if let Choice::Distinct { moved, .. } = &self.choice {
+            2 * moved.len() * size_of::<(Node, Node)>()
+        } else {
+            0
         }
-        self.left == 0
+    }
+
+    fn free_step(&mut self, allocations: usize) -> bool {
+        let Choice::Distinct { moved, .. } = &mut self.choice else { return true };
+        moved.len() <= allocations || (0..allocations).any(|_| moved.pop_last().is_none())
     }
 }
 

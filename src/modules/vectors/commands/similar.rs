@@ -1,14 +1,12 @@
 //! VSIM.
 
-use seawall_base::protocol::reply::{Mark, Reply, Version};
+use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::text::float::parse_f64;
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
 
 use super::arguments::{Arguments, EF_RANGE, POSITIVE, check_finite, dimension_mismatch, number, project};
-use super::common::{
-    Answer, ITEM_WORK_BYTES, READ, answer_in_slices, attribute_or_null, read, slice_work_bytes,
-};
+use super::common::{Answer, READ, answer_in_slices, attribute_or_null, read, slice_work_bytes, write_items};
 use crate::filter::{self, Filter, Invalid};
 use crate::hnsw::{Near, Space};
 use crate::set::{Contents, Query, Querying};
@@ -41,7 +39,7 @@ fn vsim(call: &mut Call<'_>) -> Result<(), Failure> {
     let mut querying = Querying::new(set.contents(), query);
     let ends_turn = set.ends_turn(querying.step(set.contents(), slice_work_bytes()));
     let set = set.clone();
-    answer_in_slices(call, set, Hits { querying, shown, list: None, written: 0 }, ends_turn);
+    answer_in_slices(call, set, Hits { querying, shown, has_begun: false }, ends_turn);
     Ok(())
 }
 
@@ -65,16 +63,17 @@ fn query_vector(set: &Contents, rest: &mut Arguments<'_>) -> Result<Vec<u8>, Fai
 struct Shown {
     scores: bool,
     attributes: bool,
-    /// Only hits whose score is at least 1 minus this.
-    epsilon: Option<f32>,
 }
 
 #[derive(Default)]
 struct Options {
     shown: Shown,
+    epsilon: Option<f32>,
     count: Option<usize>,
     ef: Option<usize>,
     filter: Option<Filter>,
+    /// The last filter counts, but each is compiled. So they share the limit.
+    filters_bytes: usize,
     effort: Option<usize>,
     is_exact: bool,
 }
@@ -106,10 +105,16 @@ impl Options {
         } else if let Some(epsilon) = rest.option("epsilon") {
             let epsilon =
                 parse_f64(epsilon).filter(|it| *it > 0.0).ok_or(Failure::fixed("ERR invalid EPSILON"))?;
-            self.shown.epsilon = Some(epsilon as f32);
+            self.epsilon = Some(epsilon as f32);
         } else {
             let text = rest.option("filter").ok_or(Failure::fixed("ERR syntax error in VSIM command"))?;
-            self.filter = Some(Filter::new(text).map_err(|why| refuse_filter(text, why))?);
+            self.filters_bytes += text.len();
+            let compiled = if self.filters_bytes > filter::BYTES_MAX {
+                Err(Invalid::TooLong)
+            } else {
+                Filter::new(text)
+            };
+            self.filter = Some(compiled.map_err(|why| refuse_filter(text, why))?);
         }
         Ok(())
     }
@@ -118,8 +123,9 @@ impl Options {
         let count = self.count.unwrap_or(COUNT_DEFAULT);
         let ef = self.ef.unwrap_or(EF_DEFAULT).max(count);
         let effort = self.effort.unwrap_or(count.saturating_mul(EFFORT_PER_HIT).max(ef));
-        let (is_effort_given, is_exact) = (self.effort.is_some(), self.is_exact);
-        (Query { vector, count, ef, filter: self.filter, effort, is_effort_given, is_exact }, self.shown)
+        let is_effort_given = self.effort.is_some();
+        let Options { filter, is_exact, epsilon, .. } = self;
+        (Query { vector, count, ef, filter, effort, is_effort_given, is_exact, epsilon }, self.shown)
     }
 }
 
@@ -141,8 +147,7 @@ fn refuse_filter(text: &[u8], why: Invalid) -> Failure {
 struct Hits {
     querying: Querying,
     shown: Shown,
-    list: Option<Mark>,
-    written: usize,
+    has_begun: bool,
 }
 
 impl Answer for Hits {
@@ -151,33 +156,17 @@ impl Answer for Hits {
             self.querying.step(set, slice_work_bytes());
             return false;
         }
-        let is_map = self.shown.is_map(reply);
-        let list = self
-            .list
-            .take()
-            .unwrap_or_else(|| if is_map { reply.deferred_map() } else { reply.deferred_array() });
-        if !self.write_some(set, reply) {
-            self.list = Some(list);
-            return false;
+        if !std::mem::replace(&mut self.has_begun, true) {
+            self.shown.begin(self.querying.hits_left(), reply);
         }
-        reply.close(list, if is_map { self.written } else { self.written * (1 + self.shown.values()) });
-        true
+        write_items(reply, |reply| {
+            self.shown.write(set, self.querying.next_hit()?, reply);
+            Some(0)
+        })
     }
-}
 
-impl Hits {
-    /// True if no hit is left.
-    fn write_some(&mut self, set: &Contents, reply: &mut Reply<'_>) -> bool {
-        let (start, mut work_bytes) = (reply.position(), 0);
-        while work_bytes + (reply.position() - start) < slice_work_bytes() {
-            let Some(hit) = self.querying.next_hit().filter(|hit| self.shown.includes(*hit)) else {
-                return true;
-            };
-            self.shown.write(set, hit, reply);
-            self.written += 1;
-            work_bytes += ITEM_WORK_BYTES * (1 + self.shown.values());
-        }
-        false
+    fn held_bytes(&self, set: &Contents) -> usize {
+        self.querying.memory_bytes(set)
     }
 }
 
@@ -191,8 +180,8 @@ impl Shown {
         reply.version() == Version::Resp3 && self.values() > 0
     }
 
-    fn includes(self, hit: Near) -> bool {
-        self.epsilon.is_none_or(|epsilon| hit.distance() / 2.0 <= epsilon)
+    fn begin(self, hits: usize, reply: &mut Reply<'_>) {
+        if self.is_map(reply) { reply.map(hits) } else { reply.array(hits * (1 + self.values())) }
     }
 
     fn write(self, set: &Contents, hit: Near, reply: &mut Reply<'_>) {

@@ -2,6 +2,10 @@
 //! skipped.
 
 use std::borrow::Cow;
+use std::ops::ControlFlow;
+
+/// The end of a longer string is searched for a vector at a time.
+const SHORT_STRING_BYTES: usize = 32;
 
 /// A value within an attribute.
 #[derive(Clone, Copy, Debug)]
@@ -32,10 +36,7 @@ pub fn field<'a>(attribute: &'a [u8], name: &[u8]) -> Option<Json<'a>> {
     let mut rest = Rest(attribute);
     rest.expect(b'{')?;
     loop {
-        rest.expect(b'"')?;
-        let (key, _) = rest.string()?;
-        rest.expect(b':')?;
-        if key == name {
+        if rest.key()? == name {
             return rest.value();
         }
         rest.skip_value()?;
@@ -45,14 +46,130 @@ pub fn field<'a>(attribute: &'a [u8], name: &[u8]) -> Option<Json<'a>> {
 
 /// The items of [`Json::Array`].
 pub fn items(array: &[u8]) -> impl Iterator<Item = Json<'_>> {
-    let mut rest = Rest(array);
-    std::iter::from_fn(move || {
-        let item = rest.value()?;
-        if rest.expect(b',').is_none() {
-            rest.0 = &[];
+    let mut reader = ArrayReader::NEW;
+    std::iter::from_fn(move || reader.next_item(array, usize::MAX))
+}
+
+/// A place in a [`Json::Array`].
+#[derive(Clone, Copy, Debug)]
+pub struct ArrayReader {
+    pub at: usize,
+    depth: usize,
+    last: Last,
+}
+
+/// The last token of an array.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Last {
+    Opening,
+    Comma,
+    Item,
+    Malformed,
+}
+
+impl ArrayReader {
+    pub const NEW: ArrayReader = ArrayReader { at: 0, depth: 1, last: Last::Opening };
+
+    pub fn has_ended(&self) -> bool {
+        self.depth == 0
+    }
+
+    /// The next item, unless it begins after the offset `end`.
+    #[inline]
+    pub fn next_item<'a>(&mut self, array: &'a [u8], end: usize) -> Option<Json<'a>> {
+        while !self.has_ended() && self.at < end {
+            let (mut rest, is_outermost) = (Rest(&array[self.at..]), self.depth == 1);
+            let item = self.token(&mut rest).filter(|_| is_outermost);
+            self.at = array.len() - rest.0.len();
+            if item.is_some() {
+                return item;
+            }
         }
-        Some(item)
-    })
+        None
+    }
+
+    /// Reads a token, and returns the item that it begins.
+    #[inline(always)]
+    fn token<'a>(&mut self, rest: &mut Rest<'a>) -> Option<Json<'a>> {
+        let item;
+        (self.depth, self.last, item) = if self.last != Last::Comma && rest.expect(b']').is_some() {
+            (self.depth - 1, Last::Item, None)
+        } else if self.last == Last::Item {
+            rest.expect(b',').map_or((0, Last::Malformed, None), |()| (self.depth, Last::Comma, None))
+        } else if rest.expect(b'[').is_some() {
+            (self.depth + 1, Last::Opening, Some(Json::Array(rest.0)))
+        } else {
+            rest.scalar().map_or((0, Last::Malformed, None), |it| (self.depth, Last::Item, Some(it)))
+        };
+        item
+    }
+
+    /// Skips the items before the offset `end`. `None` if the array is malformed or has an object.
+    fn check(&mut self, array: &[u8], end: usize) -> Option<()> {
+        while self.next_item(array, end).is_some() {}
+        (self.last != Last::Malformed).then_some(())
+    }
+}
+
+/// [`field`] in steps, which end between two tokens.
+#[derive(Debug, Default)]
+pub struct FieldSearch {
+    at: usize,
+    within: Within,
+}
+
+#[derive(Debug, Default)]
+enum Within {
+    #[default]
+    Members,
+    /// The value of another field, with its brackets and their depth.
+    Skipped([u8; 2], usize),
+    /// The wanted value.
+    Array(ArrayReader),
+}
+
+impl FieldSearch {
+    pub fn read_bytes(&self) -> usize {
+        self.at + if let Within::Array(reader) = self.within { reader.at } else { 0 }
+    }
+
+    /// Reads one member, or about `most` bytes of a nested value. `None` as for [`field`].
+    pub fn advance<'a>(
+        &mut self,
+        attribute: &'a [u8],
+        name: &[u8],
+        most: usize,
+    ) -> Option<ControlFlow<Json<'a>>> {
+        let mut rest = Rest(&attribute[self.at..]);
+        let found = match &mut self.within {
+            Within::Members => self.member(&mut rest, name)?,
+            Within::Skipped(_, 0) => {
+                self.within = Within::Members;
+                None
+            }
+            Within::Skipped(brackets, depth) => rest.skip_nested(*brackets, depth, most).map(|()| None)?,
+            Within::Array(reader) => {
+                reader.check(rest.0, reader.at + most)?;
+                reader.has_ended().then(|| Json::Array(&rest.0[..reader.at]))
+            }
+        };
+        self.at = attribute.len() - rest.0.len();
+        Some(found.map_or(ControlFlow::Continue(()), ControlFlow::Break))
+    }
+
+    /// Reads a member, or enters its value if that is nested. Returns the value if it is the wanted scalar.
+    fn member<'a>(&mut self, rest: &mut Rest<'a>, name: &[u8]) -> Option<Option<Json<'a>>> {
+        rest.expect(if self.at == 0 { b'{' } else { b',' })?;
+        self.within = match (rest.key()? == name, rest.peek()?) {
+            (true, b'[') => Within::Array(ArrayReader::NEW),
+            (true, _) => return rest.scalar().map(Some),
+            (false, b'{') => Within::Skipped(*b"{}", 1),
+            (false, b'[') => Within::Skipped(*b"[]", 1),
+            (false, _) => return rest.skip_value().map(|()| None),
+        };
+        rest.take(1);
+        Some(None)
+    }
 }
 
 /// The bytes that have not been read. A scan reads every attribute, so the usual path is inlined and this stays in registers.
@@ -88,7 +205,8 @@ impl<'a> Rest<'a> {
             match self.0.get(at)? {
                 b'"' => return Some((&self.take(at + 1)[..at], is_escaped)),
                 b'\\' => (at, is_escaped) = (at + 2, true),
-                _ => at += 1,
+                _ if at < SHORT_STRING_BYTES => at += 1,
+                _ => at += memchr::memchr2(b'"', b'\\', &self.0[at..])?,
             }
         }
     }
@@ -109,14 +227,21 @@ impl<'a> Rest<'a> {
         matches!(self.0.first(), None | Some(b',' | b']' | b'}' | b' ' | b'\t'..=b'\r')).then_some(value)
     }
 
+    /// Reads the name of a member and its colon.
     #[inline(always)]
-    fn value(&mut self) -> Option<Json<'a>> {
+    fn key(&mut self) -> Option<&'a [u8]> {
+        self.expect(b'"')?;
+        let (key, _) = self.string()?;
+        self.expect(b':').map(|()| key)
+    }
+
+    #[inline(always)]
+    fn value(mut self) -> Option<Json<'a>> {
         if self.expect(b'[').is_none() {
             return self.scalar();
         }
-        let array = self.0;
-        self.0 = Rest(array).after_array()?;
-        Some(Json::Array(array))
+        let mut reader = ArrayReader::NEW;
+        reader.check(self.0, usize::MAX).map(|()| Json::Array(self.0))
     }
 
     #[inline(always)]
@@ -135,49 +260,35 @@ impl<'a> Rest<'a> {
         }
     }
 
-    /// Reads an array of scalars and arrays, after its opening bracket. Returns what follows it.
-    fn after_array(mut self) -> Option<&'a [u8]> {
-        let (mut depth, mut is_first) = (1_usize, true);
-        loop {
-            while self.expect(b'[').is_some() {
-                (depth, is_first) = (depth + 1, true);
-            }
-            if !is_first || self.peek()? != b']' {
-                self.scalar()?;
-            }
-            while self.expect(b']').is_some() {
-                depth -= 1;
-                if depth == 0 {
-                    return Some(self.0);
-                }
-            }
-            self.expect(b',')?;
-            is_first = false;
-        }
-    }
-
     #[inline(always)]
     fn skip_value(&mut self) -> Option<()> {
         match self.peek()? {
-            b'{' => self.0 = Rest(self.0).after_nested(b'{', b'}')?,
-            b'[' => self.0 = Rest(self.0).after_nested(b'[', b']')?,
+            b'{' => self.0 = Rest(self.0).after_nested(*b"{}")?,
+            b'[' => self.0 = Rest(self.0).after_nested(*b"[]")?,
             b'"' | b't' | b'f' | b'n' => _ = self.scalar()?,
             _ => _ = self.number_text()?,
         }
         Some(())
     }
 
-    fn after_nested(mut self, open: u8, close: u8) -> Option<&'a [u8]> {
-        let mut depth = 0_usize;
-        loop {
+    fn after_nested(mut self, brackets: [u8; 2]) -> Option<&'a [u8]> {
+        self.take(1);
+        self.skip_nested(brackets, &mut 1, usize::MAX).map(|()| self.0)
+    }
+
+    /// Skips until the depth is 0, or for about `most` bytes.
+    #[inline]
+    fn skip_nested(&mut self, [open, close]: [u8; 2], depth: &mut usize, most: usize) -> Option<()> {
+        let kept = self.0.len().saturating_sub(most);
+        while *depth > 0 && self.0.len() >= kept {
             match *self.0.split_off_first()? {
                 b'"' => drop(self.string()?),
-                byte if byte == open => depth += 1,
-                byte if byte == close && depth == 1 => return Some(self.0),
-                byte if byte == close => depth -= 1,
+                byte if byte == open => *depth += 1,
+                byte if byte == close => *depth -= 1,
                 _ => {}
             }
         }
+        Some(())
     }
 }
 

@@ -4,11 +4,13 @@
 //! named fields are looked for.
 
 mod json;
+mod stepwise;
 #[cfg(test)]
 mod tests;
 mod tokens;
 mod value;
 
+pub(crate) use stepwise::StepwiseTest;
 use tokens::{Token, Tokens};
 use value::{Constant, Operator, Value};
 
@@ -38,6 +40,18 @@ enum Step {
     Compare(usize, Operator, Constant),
 }
 
+impl Step {
+    fn is_slow(&self) -> bool {
+        let (Step::Apply(operator) | Step::Compare(_, operator, _)) = self else { return false };
+        matches!(operator, Operator::Power | Operator::Remainder)
+    }
+
+    fn memory_bytes(&self) -> usize {
+        let (Step::Constant(constant) | Step::Compare(.., constant)) = self else { return size_of::<Step>() };
+        size_of::<Step>() + constant.value().bytes()
+    }
+}
+
 /// A compiled expression.
 #[derive(Debug, Default)]
 pub struct Filter {
@@ -46,6 +60,10 @@ pub struct Filter {
     /// Each use of a field may read all of its value.
     field_uses: usize,
     text_bytes: usize,
+    /// Its powers and remainders, which can take as long as reading many bytes.
+    pub(crate) slow_operators: usize,
+    /// About what it has allocated.
+    pub(crate) memory_bytes: usize,
 }
 
 impl Filter {
@@ -148,7 +166,9 @@ impl<'a> Compiler<'a> {
         let field_uses =
             self.steps.iter().filter(|step| matches!(step, Step::Field(_) | Step::Compare(..))).count();
         let fields = self.fields.iter().map(|it| it.to_vec()).collect();
-        Ok(Filter { steps: self.steps, fields, field_uses, text_bytes })
+        let slow_operators = self.steps.iter().filter(|step| step.is_slow()).count();
+        let memory_bytes = text_bytes + self.steps.iter().map(Step::memory_bytes).sum::<usize>();
+        Ok(Filter { steps: self.steps, fields, field_uses, text_bytes, slow_operators, memory_bytes })
     }
 }
 

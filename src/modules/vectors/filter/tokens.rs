@@ -119,7 +119,7 @@ impl<'a> Tokens<'a> {
         self.rest.split_off_first();
         loop {
             match *self.rest.split_off_first()? {
-                byte if byte == quote => return Some(Constant::Text(text)),
+                byte if byte == quote => return Some(Constant::Text(text.into())),
                 b'\\' if matches!(self.rest, [b'"' | b'\'' | b'\\', ..]) => {
                     text.extend(self.rest.split_off_first())
                 }
@@ -130,11 +130,13 @@ impl<'a> Tokens<'a> {
 
     /// Reads a list after its opening bracket. A comma may follow its last item.
     fn list(&mut self) -> Option<Constant> {
-        let mut items = Vec::new();
+        // A long list takes twice the time if it has to grow.
+        let commas = self.rest.iter().take_while(|it| **it != b']').filter(|it| **it == b',').count();
+        let mut items = Vec::with_capacity(commas + 1);
         loop {
             self.skip_spaces();
             if self.skip("]") {
-                return Some(Constant::List(items));
+                return Some(Constant::List(items.into()));
             }
             items.push(self.scalar()?);
             self.skip_spaces();

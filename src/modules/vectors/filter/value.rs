@@ -1,6 +1,7 @@
 //! The values of an expression, and what operators do with them.
 
 use std::borrow::Cow;
+use std::cell::LazyCell;
 
 use seawall_base::text::float::parse_f64_saturating;
 
@@ -11,9 +12,9 @@ use super::json::{self, Json};
 pub enum Constant {
     Null,
     Number(f64),
-    Text(Vec<u8>),
+    Text(Box<[u8]>),
     /// Its items are no lists.
-    List(Vec<Constant>),
+    List(Box<[Constant]>),
 }
 
 impl Constant {
@@ -44,13 +45,22 @@ impl<'a> Value<'a> {
         }
     }
 
+    /// About how many bytes an operator reads of it, without the items of an array.
+    pub fn bytes(self) -> usize {
+        match self {
+            Value::Json(Json::Text(part) | Json::Escaped(part)) => part.len(),
+            Value::Json(_) => 0,
+            Value::List(items) => items.iter().map(|item| size_of::<Constant>() + item.value().bytes()).sum(),
+        }
+    }
+
     fn text(self) -> Option<Cow<'a, [u8]>> {
         if let Value::Json(json) = self { json.text() } else { None }
     }
 
     /// What is no number counts as 0.
     #[inline(always)]
-    fn number(self) -> f64 {
+    pub fn number(self) -> f64 {
         if let Value::Json(Json::Number(number)) = self {
             return number;
         }
@@ -76,10 +86,21 @@ impl<'a> Value<'a> {
         }
     }
 
+    /// A text is decoded and read as a number only once, or the time would be its length times the number of items.
+    pub fn is_among<'i>(self, mut items: impl Iterator<Item = Value<'i>>) -> bool {
+        let Some(text) = self.text() else { return items.any(|item| self.equals(item)) };
+        let decoded = Value::Json(Json::Text(&text));
+        let number = LazyCell::new(|| decoded.number());
+        items.any(|item| match item {
+            Value::Json(Json::Number(_) | Json::Array(_)) => *number == item.number(),
+            _ => decoded.equals(item),
+        })
+    }
+
     fn is_in(self, whole: Value<'_>) -> bool {
         match whole {
-            Value::List(items) => items.iter().any(|item| self.equals(item.value())),
-            Value::Json(Json::Array(array)) => json::items(array).any(|item| self.equals(Value::Json(item))),
+            Value::List(items) => self.is_among(items.iter().map(Constant::value)),
+            Value::Json(Json::Array(array)) => self.is_among(json::items(array).map(Value::Json)),
             _ => self
                 .text()
                 .zip(whole.text())

@@ -192,6 +192,11 @@ impl Graph {
         }
     }
 
+    /// About the most work of an insertion or a removal, if looking at a link costs 1. Usually it is far less.
+    pub fn change_work_max(&self, ef: usize, distance_work: u64) -> u64 {
+        self.levels.iter().map(|it| it.change_work_max(ef, distance_work)).fold(0, u64::saturating_add)
+    }
+
     /// Bytes that it has allocated.
     pub fn memory_bytes(&self) -> usize {
         let links: usize = self.levels.iter().map(|it| it.pages.memory_bytes()).sum();

@@ -32,7 +32,7 @@ impl Graph {
     /// Links a new node to candidates that lie in different directions. If these are few, it adds the nearest others
     /// that have room.
     fn connect(&mut self, space: &dyn Space, node: Node, level: usize, candidates: &[Near]) {
-        for chosen in spread(space, candidates, self.m()) {
+        for chosen in spread(space, candidates, self.m()).into_iter().take_while(|_| space.may_go_on(0)) {
             if self.room(node, level) > 0 && !self.are_linked(node, chosen.node(), level) {
                 self.attach(space, node, chosen, level);
             }
@@ -83,7 +83,8 @@ impl Graph {
         let is_redundant = |&(at, far): &(usize, &Near)| {
             let beyond = self.links(far.node(), level);
             let mut common = links[..at].iter().filter(|near| beyond.contains(&near.node()));
-            common.any(|near| space.between(near.node(), far.node()) <= far.distance())
+            space.may_go_on(at * beyond.len())
+                && common.any(|near| space.between(near.node(), far.node()) <= far.distance())
         };
         let mut longer = links.iter().enumerate().rev().take_while(|(_, far)| far.distance() > least);
         longer.find(is_redundant).map(|(_, far)| far.node())
@@ -120,7 +121,7 @@ fn spread(space: &dyn Space, candidates: &[Near], most: usize) -> Vec<Near> {
         if chosen.iter().all(|(_, other)| space.distance(vector, other) > covered) {
             chosen.push((candidate, vector));
         }
-        if chosen.len() == most {
+        if chosen.len() == most || !space.may_go_on(0) {
             break;
         }
     }

@@ -45,6 +45,8 @@ pub(super) struct Level {
     len: usize,
     /// How many links a node should have at most. A loaded or repaired one may have more.
     pub capacity: usize,
+    /// The most links that a row has had.
+    links_max: usize,
 }
 
 fn place(row: u32) -> (usize, usize) {
@@ -53,11 +55,20 @@ fn place(row: u32) -> (usize, usize) {
 
 impl Level {
     pub fn new(capacity: usize) -> Level {
-        Level { pages: Pages::default(), len: 0, capacity }
+        Level { pages: Pages::default(), len: 0, capacity, links_max: 0 }
     }
 
     pub fn len(&self) -> usize {
         self.len
+    }
+
+    /// About the most work that an insertion or a removal does here, if looking at a link costs 1.
+    pub fn change_work_max(&self, ef: usize, distance_work: u64) -> u64 {
+        let links = self.links_max.max(self.capacity.min(self.len)) as u64;
+        let choosing = (ef.min(self.len) as u64 + links) * links;
+        // For each full neighbour, the pairs of its links are searched for a triangle.
+        let triangles = if self.links_max + 2 >= self.capacity { links.pow(3) / 4 } else { 0 };
+        (choosing + triangles).saturating_mul(distance_work + links)
     }
 
     /// All words of a row. Finding them reads none.
@@ -91,6 +102,7 @@ impl Level {
 
     pub fn add_links(&mut self, row: u32, nodes: &[Node]) {
         let old = self.links(row).len();
+        self.links_max = self.links_max.max(old + nodes.len());
         self.make_room(row, old + nodes.len());
         let words = self.words_mut(row);
         words[HEAD + old..][..nodes.len()].copy_from_slice(nodes);

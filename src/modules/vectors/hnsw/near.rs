@@ -76,6 +76,11 @@ impl Nearest {
         }
     }
 
+    /// Bytes that it has allocated.
+    pub fn memory_bytes(&self) -> usize {
+        self.kept.capacity() * size_of::<Near>()
+    }
+
     /// Removes all nodes, and returns them in no order.
     pub fn take(&mut self) -> Vec<Near> {
         self.bound = Near::FARTHEST;

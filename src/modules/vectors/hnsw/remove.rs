@@ -51,6 +51,7 @@ impl Graph {
     ) {
         for &(a, b) in pairs {
             if !groups.are_joined(a, b)
+                && space.may_go_on(0)
                 && self.make_room(space, nodes[a], level)
                 && self.make_room(space, nodes[b], level)
             {
@@ -82,6 +83,9 @@ impl Graph {
         let mut pairs = Vec::new();
         for (a, &node) in nodes.iter().enumerate() {
             let (vector, links) = (space.vector(node), self.links(node, level));
+            if !space.may_go_on(COMPARED_MAX * links.len()) {
+                break;
+            }
             for (after, other) in nodes[a + 1..].iter().take(COMPARED_MAX).enumerate() {
                 if links.contains(other) {
                     groups.join(a, a + 1 + after);

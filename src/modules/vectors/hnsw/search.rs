@@ -1,5 +1,6 @@
 //! Searches that can stop after any node, and go on later with the same graph.
 
+use super::graph::Graph;
 use super::near::{Near, Nearest, Node};
 use super::walk::{Target, Walk};
 
@@ -17,7 +18,7 @@ impl Search {
         to_level_zero(target, ef).map(Search)
     }
 
-    /// Expands one node. False if the search has ended.
+    /// Expands one node at most. False if the search has ended.
     #[inline]
     pub fn advance(&mut self, target: Target<'_>) -> bool {
         self.0.advance(target)
@@ -26,6 +27,16 @@ impl Search {
     /// How many distances it has computed.
     pub fn distances(&self) -> usize {
         self.0.distances
+    }
+
+    /// How many links it has looked at.
+    pub fn links(&self) -> usize {
+        self.0.links
+    }
+
+    /// Bytes that it has allocated.
+    pub fn memory_bytes(&self, graph: &Graph) -> usize {
+        self.0.memory_bytes(graph)
     }
 
     /// Takes the nodes that it has found, in no order.
@@ -57,12 +68,29 @@ impl FilteredSearch {
         })
     }
 
-    /// Tests one node. False if the search has ended.
+    /// Tests one node at most. A test that returns `None` gets the same node again. False if the search has ended.
     #[inline]
-    pub fn advance(&mut self, target: Target<'_>, passes: &mut dyn FnMut(Node) -> bool) -> bool {
+    pub fn advance(&mut self, target: Target<'_>, passes: &mut dyn FnMut(Node) -> Option<bool>) -> bool {
+        if self.walk.is_descending() {
+            self.walk.advance(target)
+        } else if self.walk.is_expanding() {
+            self.walk.measure_batch(target, self.matches.bound());
+            true
+        } else {
+            self.test_next(target, passes)
+        }
+    }
+
+    #[inline]
+    fn test_next(&mut self, target: Target<'_>, passes: &mut dyn FnMut(Node) -> Option<bool>) -> bool {
         let bound = self.matches.bound().max(self.walk.nearest.bound());
         let Some(next) = self.walk.next_within(bound) else { return false };
-        if next < self.matches.bound() && passes(next.node()) {
+        let Some(is_match) = (if next < self.matches.bound() { passes(next.node()) } else { Some(false) })
+        else {
+            self.walk.put_back(next);
+            return true;
+        };
+        if is_match {
             self.matches.offer(next);
         }
         if self.expansions_left > 0 {
@@ -75,6 +103,16 @@ impl FilteredSearch {
     /// How many distances it has computed.
     pub fn distances(&self) -> usize {
         self.walk.distances
+    }
+
+    /// How many links it has looked at.
+    pub fn links(&self) -> usize {
+        self.walk.links
+    }
+
+    /// Bytes that it has allocated.
+    pub fn memory_bytes(&self, graph: &Graph) -> usize {
+        self.walk.memory_bytes(graph) + self.matches.memory_bytes()
     }
 
     /// Takes the matches that it has found, in no order. There may be more than were asked for.

@@ -42,6 +42,17 @@ impl Visited {
         &self.nodes[start..]
     }
 
+    /// The nodes that were marked last.
+    #[inline]
+    pub fn newest(&self, count: usize) -> &[Node] {
+        &self.nodes[self.nodes.len() - count..]
+    }
+
+    /// The bits of a graph of this size, and the list. The room that earlier walks have left is not counted.
+    pub fn memory_bytes(&self, nodes_len: usize) -> usize {
+        nodes_len / 8 + size_of_val(&*self.nodes)
+    }
+
     pub fn clear(&mut self) {
         self.nodes.drain(..).for_each(|node| self.bits[node as usize / 64] = 0);
     }

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use seawall_data::types::module::pages::{PageContent, RC_BYTES};
 use seawall_data::types::size_class;
 
+use super::metered::{Allowance, Metered};
 use crate::elements::Elements;
 use crate::hnsw::{Graph, Node, Space};
 use crate::projection::Projection;
@@ -47,29 +48,47 @@ impl Contents {
         self.encoding().components_bytes() + DISTANCE_OVERHEAD_BYTES
     }
 
+    fn adding_ef(&self, ef: usize) -> usize {
+        ef.min(ADDING_EF_MAX).max(self.graph.m())
+    }
+
+    /// About the most work of a removal followed by an insertion.
+    pub fn change_bytes_max(&self, ef: usize) -> u64 {
+        self.graph.change_work_max(self.adding_ef(ef), self.distance_bytes() as u64).saturating_mul(2)
+    }
+
     /// Adds an element whose name is new. Returns the work in bytes.
-    pub fn insert(&mut self, name: &[u8], encoded: &[u8], attribute: &[u8], ef: usize) -> usize {
+    pub fn insert(
+        &mut self,
+        name: &[u8],
+        encoded: &[u8],
+        attribute: &[u8],
+        ef: usize,
+        allowance: &Allowance,
+    ) -> usize {
         let is_new = self.elements.push(name, attribute);
         debug_assert!(is_new);
         self.vectors.push(encoded);
         self.last_id = self.last_id.saturating_add(1);
-        let (level, ef) = (self.graph.level_for(name), ef.min(ADDING_EF_MAX).max(self.graph.m()));
-        self.graph.insert(&self.vectors, level, ef) * self.distance_bytes()
+        let (level, ef) = (self.graph.level_for(name), self.adding_ef(ef));
+        let space = Metered { vectors: &self.vectors, distance_bytes: self.distance_bytes(), allowance };
+        self.graph.insert(&space, level, ef) * self.distance_bytes()
     }
 
     /// Gives an element another vector. Returns the work in bytes.
-    pub fn replace(&mut self, node: Node, encoded: &[u8], ef: usize) -> usize {
+    pub fn replace(&mut self, node: Node, encoded: &[u8], ef: usize, allowance: &Allowance) -> usize {
         if self.vectors.vector(node) == encoded {
             return 0;
         }
         let (name, attribute) = (self.elements.name(node).to_vec(), self.elements.attribute(node).to_vec());
-        self.remove(node) + self.insert(&name, encoded, &attribute, ef)
+        self.remove(node, allowance) + self.insert(&name, encoded, &attribute, ef, allowance)
     }
 
     /// Returns the work in bytes.
-    pub fn remove(&mut self, node: Node) -> usize {
+    pub fn remove(&mut self, node: Node, allowance: &Allowance) -> usize {
         let pairs = self.graph.links(node, 0).len().pow(2) / 2;
-        self.graph.remove(&self.vectors, node);
+        let space = Metered { vectors: &self.vectors, distance_bytes: self.distance_bytes(), allowance };
+        self.graph.remove(&space, node);
         self.vectors.swap_remove(node);
         self.elements.swap_remove(node);
         pairs * self.distance_bytes()

@@ -2,6 +2,7 @@
 
 mod contents;
 mod load;
+mod metered;
 mod query;
 mod save;
 #[cfg(test)]
@@ -9,5 +10,6 @@ mod tests;
 mod value;
 
 pub use contents::{Contents, M_DEFAULT, M_RANGE};
+pub use metered::Allowance;
 pub use query::{Query, Querying};
 pub use value::{LOADER, VectorSet};

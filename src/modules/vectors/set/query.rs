@@ -4,8 +4,10 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use seawall_base::tuned;
+
 use super::contents::Contents;
-use crate::filter::Filter;
+use crate::filter::{Filter, StepwiseTest};
 use crate::hnsw::{FilteredSearch, Near, Nearest, Node, Search, Space, Target};
 
 /// A walk measures more than this many vectors for each that it keeps. Comparing all of a smaller set is faster.
@@ -20,6 +22,14 @@ const DISTANCES_PER_EXPANSION: usize = 12;
 /// What a test of an attribute costs beside reading it, and what a byte that is parsed costs, in compared bytes.
 const TEST_BYTES: usize = 256;
 const PARSED_BYTE_BYTES: usize = 4;
+/// A test that may cost more is done in steps.
+const LARGE_TEST_BYTES: usize = 1 << 20;
+/// What a byte costs there. Only those count that are really read.
+const STEPWISE_BYTE_BYTES: usize = 32;
+/// What else a slice is charged for: a power or remainder, a link that is looked at, and a hit that is put in order.
+const SLOW_OPERATOR_BYTES: usize = 512;
+const LINK_BYTES: usize = 8;
+const RANK_BYTES: usize = 128;
 
 #[derive(Debug)]
 pub struct Query {
@@ -34,6 +44,8 @@ pub struct Query {
     /// The client has chosen the effort, so no scan that takes longer may replace or follow the walk.
     pub is_effort_given: bool,
     pub is_exact: bool,
+    /// Only hits whose score is at least 1 minus this.
+    pub epsilon: Option<f32>,
 }
 
 #[derive(Debug)]
@@ -41,7 +53,8 @@ enum Stage {
     Walk(Search),
     FilteredWalk(FilteredSearch),
     Scan(Scan),
-    Found(BinaryHeap<Reverse<Near>>),
+    /// The hits that are not ranked yet.
+    Found(Vec<Near>),
 }
 
 /// Compares all elements that pass the filter, in their saved order.
@@ -50,7 +63,6 @@ struct Scan {
     next: usize,
     nearest: Nearest,
     matches: usize,
-    work_bytes: usize,
     /// Its beginning shows what a test costs and how many elements pass, and so whether a walk is faster.
     is_on_trial: bool,
 }
@@ -60,38 +72,65 @@ struct Scan {
 pub struct Querying {
     query: Query,
     stage: Stage,
+    test: StepwiseTest,
+    ranked: BinaryHeap<Reverse<Near>>,
 }
 
 impl Querying {
     pub fn new(set: &Contents, query: Query) -> Querying {
         let stage = query.first_stage(set);
-        Querying { query, stage }
+        Querying { query, stage, test: StepwiseTest::default(), ranked: BinaryHeap::new() }
     }
 
     /// Searches for about `budget_bytes` of work, and returns the work that it has done.
     pub fn step(&mut self, set: &Contents, budget_bytes: usize) -> usize {
-        let mut slice = Slice { set, query: &self.query, budget_bytes, work_bytes: 0 };
+        let mut slice = Slice {
+            set,
+            query: &self.query,
+            distance_bytes: set.distance_bytes(),
+            budget_bytes,
+            work_bytes: 0,
+        };
         let next = match &mut self.stage {
             Stage::Walk(search) => slice.walk(search),
-            Stage::FilteredWalk(search) => slice.filtered_walk(search),
-            Stage::Scan(scan) => slice.scan(scan),
+            Stage::FilteredWalk(search) => slice.filtered_walk(search, &mut self.test),
+            Stage::Scan(scan) => slice.scan(scan, &mut self.test),
             Stage::Found(_) => None,
         };
         if let Some(next) = next {
             self.stage = next;
         }
+        if let Stage::Found(hits) = &mut self.stage {
+            slice.rank(hits, &mut self.ranked);
+        }
         slice.work_bytes
     }
 
     pub fn has_ended(&self) -> bool {
-        matches!(self.stage, Stage::Found(_))
+        matches!(&self.stage, Stage::Found(hits) if hits.is_empty())
+    }
+
+    /// How many hits a query that has ended has yet to give.
+    pub fn hits_left(&self) -> usize {
+        self.ranked.len().min(self.query.count)
+    }
+
+    pub fn memory_bytes(&self, set: &Contents) -> usize {
+        let stage_bytes = match &self.stage {
+            Stage::Walk(search) => search.memory_bytes(&set.graph),
+            Stage::FilteredWalk(search) => search.memory_bytes(&set.graph),
+            Stage::Scan(scan) => scan.nearest.memory_bytes(),
+            Stage::Found(hits) => hits.capacity() * size_of::<Near>(),
+        };
+        let query_bytes =
+            self.query.vector.len() + self.query.filter.as_ref().map_or(0, |it| it.memory_bytes);
+        stage_bytes + query_bytes + self.test.memory_bytes() + self.ranked.capacity() * size_of::<Near>()
     }
 
     /// Takes the next hit of a query that has ended, the nearest first.
     pub fn next_hit(&mut self) -> Option<Near> {
-        let Stage::Found(hits) = &mut self.stage else { return None };
         self.query.count = self.query.count.checked_sub(1)?;
-        hits.pop().map(|hit| hit.0)
+        self.ranked.pop().map(|hit| hit.0)
     }
 }
 
@@ -119,20 +158,17 @@ impl Query {
     }
 
     fn scan(&self, is_on_trial: bool) -> Stage {
-        Stage::Scan(Scan {
-            next: 0,
-            nearest: Nearest::new(self.count),
-            matches: 0,
-            work_bytes: 0,
-            is_on_trial,
-        })
+        Stage::Scan(Scan { next: 0, nearest: Nearest::new(self.count), matches: 0, is_on_trial })
     }
 
     /// Judges by a scan that has tested [`TRIAL_LEN`] elements.
     fn is_walk_faster(&self, set: &Contents, scan: &Scan) -> bool {
         let expansions =
             self.count.saturating_mul(2 * TRIAL_LEN).checked_div(scan.matches).unwrap_or(usize::MAX);
-        let rest_bytes = (scan.work_bytes / TRIAL_LEN).saturating_mul(set.len() - TRIAL_LEN);
+        let tests = (0..TRIAL_LEN as Node)
+            .filter_map(|node| Some(test_bytes(self.filter.as_ref()?, set.elements.attribute(node))));
+        let trial_bytes = tests.sum::<usize>() + scan.matches * set.distance_bytes();
+        let rest_bytes = (trial_bytes / TRIAL_LEN).saturating_mul(set.len() - TRIAL_LEN);
         walk_bytes(set, expansions.max(self.ef).min(self.effort)) < rest_bytes
     }
 }
@@ -142,14 +178,16 @@ fn walk_bytes(set: &Contents, expansions: usize) -> usize {
     expansions.saturating_mul(DISTANCES_PER_EXPANSION * set.distance_bytes())
 }
 
-fn found(hits: Vec<Near>) -> Stage {
-    Stage::Found(hits.into_iter().map(Reverse).collect())
+/// The expected work of a test.
+fn test_bytes(filter: &Filter, attribute: &[u8]) -> usize {
+    TEST_BYTES + PARSED_BYTE_BYTES * filter.work_bytes(attribute)
 }
 
 /// One step of a query. Its methods return the next stage when theirs has ended.
 struct Slice<'a> {
     set: &'a Contents,
     query: &'a Query,
+    distance_bytes: usize,
     budget_bytes: usize,
     work_bytes: usize,
 }
@@ -159,40 +197,52 @@ impl<'a> Slice<'a> {
         self.work_bytes < self.budget_bytes
     }
 
-    /// A test of nodes, which adds its work to its second argument.
-    fn test(&self) -> impl FnMut(Node, &mut usize) -> bool + use<'a> {
-        let (elements, mut filter) =
-            (&self.set.elements, self.query.filter.as_ref().map(|it| (it, it.matcher())));
+    /// A test of nodes, which adds its work to its second argument. After `None` it must get the same node again.
+    fn test<'t>(
+        &self,
+        stepwise: &'t mut StepwiseTest,
+    ) -> impl FnMut(Node, &mut usize) -> Option<bool> + use<'a, 't> {
+        let (elements, large_bytes) = (&self.set.elements, tuned!(LARGE_TEST_BYTES, 256..=1024));
+        let mut filter = self.query.filter.as_ref().map(|it| (it, it.matcher()));
         move |node, work_bytes| {
-            let Some((filter, matcher)) = &mut filter else { return true };
-            let attribute = elements.attribute(node);
-            *work_bytes += TEST_BYTES + PARSED_BYTE_BYTES * filter.work_bytes(attribute);
-            matcher.passes(attribute)
+            let Some((filter, matcher)) = &mut filter else { return Some(true) };
+            let (attribute, mut read_bytes) = (elements.attribute(node), 0);
+            let whole_bytes = test_bytes(filter, attribute) + SLOW_OPERATOR_BYTES * filter.slow_operators;
+            if whole_bytes <= large_bytes {
+                *work_bytes += whole_bytes;
+                return Some(matcher.passes(attribute));
+            }
+            let result = stepwise.advance(filter, attribute, &mut read_bytes);
+            *work_bytes += STEPWISE_BYTE_BYTES * read_bytes;
+            result
         }
     }
 
+    /// Charges a step of a walk by its counts of distances and links, before and after.
+    fn charge(&mut self, before: (usize, usize), after: (usize, usize)) {
+        self.work_bytes += (1 + after.0 - before.0) * self.distance_bytes + (after.1 - before.1) * LINK_BYTES;
+    }
+
     fn walk(&mut self, search: &mut Search) -> Option<Stage> {
-        let (target, before, distance_bytes) =
-            (self.query.target(self.set), search.distances(), self.set.distance_bytes());
-        let mut expanded = 0;
+        let target = self.query.target(self.set);
         while self.has_budget() {
+            let before = (search.distances(), search.links());
             if !search.advance(target) {
-                return Some(found(search.take()));
+                return Some(Stage::Found(search.take()));
             }
-            expanded += 1;
-            self.work_bytes = (expanded + search.distances() - before) * distance_bytes;
+            self.charge(before, (search.distances(), search.links()));
         }
         None
     }
 
-    fn filtered_walk(&mut self, search: &mut FilteredSearch) -> Option<Stage> {
-        let (target, mut test) = (self.query.target(self.set), self.test());
+    fn filtered_walk(&mut self, search: &mut FilteredSearch, stepwise: &mut StepwiseTest) -> Option<Stage> {
+        let (target, mut test) = (self.query.target(self.set), self.test(stepwise));
         while self.has_budget() {
-            let before = search.distances();
+            let before = (search.distances(), search.links());
             if !search.advance(target, &mut |node| test(node, &mut self.work_bytes)) {
                 return Some(self.after_filtered_walk(search.take()));
             }
-            self.work_bytes += (1 + search.distances() - before) * self.set.distance_bytes();
+            self.charge(before, (search.distances(), search.links()));
         }
         None
     }
@@ -200,38 +250,58 @@ impl<'a> Slice<'a> {
     fn after_filtered_walk(&self, hits: Vec<Near>) -> Stage {
         let Query { count, effort, is_effort_given, .. } = *self.query;
         let scanned_max = effort.saturating_mul(if is_effort_given { 1 } else { SCANNED_PER_EFFORT });
-        if hits.len() < count && self.set.len() <= scanned_max { self.query.scan(false) } else { found(hits) }
+        if hits.len() < count && self.set.len() <= scanned_max {
+            self.query.scan(false)
+        } else {
+            Stage::Found(hits)
+        }
     }
 
-    fn scan(&mut self, scan: &mut Scan) -> Option<Stage> {
-        let (mut test, mut buffers) = (self.test(), Default::default());
+    fn scan(&mut self, scan: &mut Scan, stepwise: &mut StepwiseTest) -> Option<Stage> {
+        let (mut test, mut buffers) = (self.test(stepwise), Default::default());
         while self.has_budget() && scan.next < self.set.len() {
-            let work_bytes = self.scan_batch(scan, &mut test, &mut buffers);
-            (self.work_bytes, scan.work_bytes) = (self.work_bytes + work_bytes, scan.work_bytes + work_bytes);
-            if scan.is_on_trial && scan.next == TRIAL_LEN && self.query.is_walk_faster(self.set, scan) {
+            self.scan_batch(scan, &mut test, &mut buffers);
+            if scan.next == TRIAL_LEN
+                && std::mem::take(&mut scan.is_on_trial)
+                && self.query.is_walk_faster(self.set, scan)
+            {
                 return Some(self.query.filtered_walk(self.set));
             }
         }
-        (scan.next == self.set.len()).then(|| found(scan.nearest.take()))
+        (scan.next == self.set.len()).then(|| Stage::Found(scan.nearest.take()))
     }
 
-    /// Returns the work in bytes.
+    /// Goes on to the next multiple of [`SCAN_BATCH`], or until the budget is spent.
     fn scan_batch(
-        &self,
+        &mut self,
         scan: &mut Scan,
-        test: &mut impl FnMut(Node, &mut usize) -> bool,
+        test: &mut impl FnMut(Node, &mut usize) -> Option<bool>,
         (nodes, measured): &mut (Vec<Node>, Vec<Near>),
-    ) -> usize {
-        let (set, mut work_bytes) = (self.set, 0);
-        let batch = scan.next as Node..(scan.next + SCAN_BATCH).min(set.len()) as Node;
+    ) {
+        let end = (scan.next + 1).next_multiple_of(SCAN_BATCH).min(self.set.len());
         if self.query.filter.is_some() {
-            batch.clone().for_each(|node| set.elements.prefetch_attribute(node));
+            (scan.next..end).for_each(|node| self.set.elements.prefetch_attribute(node as Node));
         }
         nodes.clear();
-        nodes.extend(batch.clone().filter(|node| test(*node, &mut work_bytes)));
-        set.vectors.measure(&self.query.vector, nodes, measured);
+        while scan.next < end && self.has_budget() {
+            let Some(passes) = test(scan.next as Node, &mut self.work_bytes) else { continue };
+            if passes {
+                nodes.push(scan.next as Node);
+                self.work_bytes += self.distance_bytes;
+            }
+            scan.next += 1;
+        }
+        self.set.vectors.measure(&self.query.vector, nodes, measured);
         measured.drain(..).for_each(|near| scan.nearest.offer(near));
-        (scan.next, scan.matches) = (batch.end as usize, scan.matches + nodes.len());
-        work_bytes + nodes.len() * set.distance_bytes()
+        scan.matches += nodes.len();
+    }
+
+    /// Moves some hits to the heap from which the reply takes them.
+    fn rank(&mut self, hits: &mut Vec<Near>, ranked: &mut BinaryHeap<Reverse<Near>>) {
+        let count = hits.len().min(self.budget_bytes.div_ceil(RANK_BYTES));
+        let is_near = |hit: &Near| self.query.epsilon.is_none_or(|epsilon| hit.distance() / 2.0 <= epsilon);
+        ranked.reserve_exact(hits.len());
+        ranked.extend(hits.drain(hits.len() - count..).filter(is_near).map(Reverse));
+        self.work_bytes += count * RANK_BYTES;
     }
 }

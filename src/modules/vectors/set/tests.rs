@@ -7,7 +7,7 @@ use siphasher::sip::SipHasher13;
 
 use super::load::Loading;
 use super::save::Progress;
-use super::{Contents, Query, Querying};
+use super::{Allowance, Contents, Query, Querying, VectorSet};
 use crate::filter::Filter;
 use crate::hnsw::{Node, Space};
 use crate::projection::Projection;
@@ -34,6 +34,10 @@ impl Random {
 /// The vector and the attribute of each name.
 type Model = BTreeMap<Vec<u8>, (Vec<u8>, Vec<u8>)>;
 
+fn any_work() -> Allowance {
+    Allowance::unlimited()
+}
+
 fn empty(quantization: Quantization, m: usize) -> Contents {
     Contents::new(Encoding { quantization, dimensions: DIMENSIONS }, m, Some(Projection::new(12, DIMENSIONS)))
 }
@@ -42,7 +46,13 @@ fn filled(quantization: Quantization, m: usize, len: usize, random: &mut Random)
     let mut set = empty(quantization, m);
     for number in 0..len {
         let attribute = format!(r#"{{"n":{}}}"#, number % 50);
-        set.insert(number.to_string().as_bytes(), &random.vector(&set), attribute.as_bytes(), 30);
+        set.insert(
+            number.to_string().as_bytes(),
+            &random.vector(&set),
+            attribute.as_bytes(),
+            30,
+            &any_work(),
+        );
     }
     set
 }
@@ -58,12 +68,12 @@ fn change(set: &mut Contents, model: &mut Model, random: &mut Random) {
     let attribute = b"x".repeat(random.below(3));
     match (set.elements.find(&name), random.below(3)) {
         (None, _) => {
-            set.insert(&name, &vector, &attribute, 12);
+            set.insert(&name, &vector, &attribute, 12, &any_work());
             model.insert(name, (vector, attribute));
         }
-        (Some(node), 0) => drop((set.remove(node), model.remove(&name))),
+        (Some(node), 0) => drop((set.remove(node, &any_work()), model.remove(&name))),
         (Some(node), 1) => {
-            set.replace(node, &vector, 12);
+            set.replace(node, &vector, 12, &any_work());
             model.get_mut(&name).unwrap().0 = vector;
         }
         (Some(node), _) => {
@@ -132,6 +142,7 @@ fn query(vector: &[u8], filter: Option<&str>, is_exact: bool) -> Query {
         effort: 200,
         is_effort_given: false,
         is_exact,
+        epsilon: None,
     }
 }
 
@@ -186,9 +197,9 @@ fn damaged_bytes_are_refused_or_give_a_set_that_works() {
             refused += 1;
             continue;
         };
-        set.insert(b"new", &random.vector(&set), b"", 8);
+        set.insert(b"new", &random.vector(&set), b"", 8, &any_work());
         assert_eq!(model_of(&loaded(&saved(&set), 100).unwrap()), model_of(&set));
-        (0..set.len()).for_each(|_| _ = set.remove(0));
+        (0..set.len()).for_each(|_| _ = set.remove(0, &any_work()));
     }
     assert!((bytes.len() / 4..bytes.len()).contains(&refused));
 }
@@ -200,9 +211,10 @@ fn recall_stays_high_when_nine_elements_in_ten_are_replaced_or_removed() {
     assert!(recall(&set, None, &mut random) >= 0.95);
     assert!(recall(&set, Some(".n < 15"), &mut random) >= 0.95);
     assert_eq!(recall(&set, Some(".n == 7"), &mut random), 1.0, "few matches lead to a scan");
-    (0..1800).for_each(|_| _ = set.replace(random.below(2000) as Node, &random.vector(&set), 30));
+    (0..1800)
+        .for_each(|_| _ = set.replace(random.below(2000) as Node, &random.vector(&set), 30, &any_work()));
     assert!(recall(&set, None, &mut random) >= 0.95);
-    (0..1800).for_each(|_| _ = set.remove(random.below(set.len()) as Node));
+    (0..1800).for_each(|_| _ = set.remove(random.below(set.len()) as Node, &any_work()));
     assert!(recall(&set, None, &mut random) >= 0.95);
     check_graph(&set);
 }
@@ -223,9 +235,9 @@ fn a_walk_that_finds_too_few_matches_is_followed_by_a_scan_unless_the_effort_is_
 fn equal_vectors_stay_connected() {
     let (mut set, mut random) = (empty(Quantization::Bytes, 4), Random(5, 0));
     let vector = random.vector(&set);
-    (0..300).for_each(|number| _ = set.insert(number.to_string().as_bytes(), &vector, b"", 20));
+    (0..300).for_each(|number| _ = set.insert(number.to_string().as_bytes(), &vector, b"", 20, &any_work()));
     check_graph(&set);
-    (0..200).for_each(|_| _ = set.remove(random.below(set.len()) as Node));
+    (0..200).for_each(|_| _ = set.remove(random.below(set.len()) as Node, &any_work()));
     check_graph(&set);
 }
 
@@ -237,7 +249,7 @@ fn names_stay_in_order_over_many_pages() {
         let mut place = set.elements.seek(|_| false);
         let names = std::iter::from_fn(|| set.elements.next(&mut place)).map(|node| set.elements.name(node));
         assert!(names.eq(model_of(&set).keys()));
-        (0..500).for_each(|_| _ = set.remove(random.below(set.len()) as Node));
+        (0..500).for_each(|_| _ = set.remove(random.below(set.len()) as Node, &any_work()));
     }
 }
 
@@ -247,13 +259,57 @@ fn counted_memory_equals_a_recount_and_returns() {
     let mut set = filled(Quantization::Floats, 4, 600, &mut random);
     // `unshared_page_bytes` looks at each page, and at texts if they are long.
     (0..600).for_each(|node| set.elements.set_attribute(node, &[b'x'; 1024]));
-    (0..200).for_each(|_| _ = set.remove(random.below(set.len()) as Node));
+    (0..200).for_each(|_| _ = set.remove(random.below(set.len()) as Node, &any_work()));
     assert_eq!(set.page_bytes(), set.unshared_page_bytes());
     let mut clone = set.clone();
     assert!(clone.unshared_page_bytes() < set.page_bytes() / 50);
     while !clone.free_parts(&mut 5) {}
-    (0..400).for_each(|_| _ = set.remove(0));
+    (0..400).for_each(|_| _ = set.remove(0, &any_work()));
     let empty_bytes = empty(Quantization::Floats, 4).page_bytes();
     assert_eq!(set.page_bytes(), empty_bytes);
     assert!(clone.page_bytes() < empty_bytes + 1024);
+}
+
+#[test]
+fn a_change_beyond_its_time_leaves_the_set_as_it_was_and_one_within_it_is_complete() {
+    let mut random = Random(9, 0);
+    let contents = filled(Quantization::Bytes, 256, 300, &mut random);
+    let (vector, mut expected) = (random.vector(&contents), contents.clone());
+    let replace = |set: &mut Contents, allowance: &Allowance| set.replace(7, &vector, 200, allowance);
+    replace(&mut expected, &any_work());
+    let mut set = VectorSet::new(contents.clone());
+    let refused = (0..100).take_while(|slices| {
+        assert!(saved(set.contents()) == saved(&contents));
+        set.change_within(*slices, 200, replace).is_none()
+    });
+    assert!(refused.count() > 1);
+    assert!(saved(set.contents()) == saved(&expected));
+}
+
+#[test]
+fn a_change_can_be_given_up_at_any_point() {
+    let mut random = Random(10, 0);
+    let set = filled(Quantization::Bytes, 4, 100, &mut random);
+    for work_bytes in (0..40_000).step_by(100) {
+        let (mut changed, node) = (set.clone(), random.below(100) as Node);
+        changed.replace(node, &random.vector(&set), 30, &Allowance::of(work_bytes));
+        assert_eq!(changed.len(), 100);
+    }
+}
+
+#[test]
+fn long_attributes_are_tested_in_steps_with_the_same_hits() {
+    let mut random = Random(11, 0);
+    let short = filled(Quantization::Bytes, 4, 500, &mut random);
+    let (mut long, vector) = (short.clone(), random.vector(&short));
+    for node in 0..500 {
+        long.elements.set_attribute(node, &[short.elements.attribute(node), &[b' '; 20_000]].concat());
+    }
+    let filter = [".n < 20"; 20].join(" and ");
+    for is_exact in [false, true] {
+        let query = || Query { effort: 30, is_effort_given: true, ..query(&vector, Some(&filter), is_exact) };
+        assert_eq!(search(&long, query(), 1), search(&short, query(), usize::MAX));
+        let mut querying = Querying::new(&long, query());
+        assert!((0..1000).all(|_| querying.step(&long, 1) < 20_000));
+    }
 }

@@ -10,6 +10,7 @@ use seawall_data::types::module::{DigestSum, Fields, Module, ModuleValue, ValueT
 
 use super::contents::Contents;
 use super::load::Loading;
+use super::metered::Allowance;
 use super::save::Progress;
 use crate::hnsw::{Node, Space};
 use crate::vectors::Parts;
@@ -23,6 +24,7 @@ pub const LOADER: TypeLoader = TypeLoader {
 
 /// After this much work on a set, about two milliseconds, a pipeline lets other clients run.
 const TURN_WORK_BYTES: usize = 16 * 1024 * 1024;
+const QUARTER_MILLISECOND_WORK_BYTES: u64 = 2 * 1024 * 1024;
 
 /// A vector set. A clone costs nothing until one of the two changes, which then copies the tables of pages.
 #[derive(Clone, Debug)]
@@ -43,6 +45,24 @@ impl VectorSet {
 
     pub(crate) fn contents_mut(&mut self) -> &mut Contents {
         Rc::make_mut(&mut self.contents)
+    }
+
+    /// Changes the graph within `slices` of a quarter of a millisecond, or not at all. A change that may take longer is
+    /// tried on a clone.
+    pub(crate) fn change_within<R>(
+        &mut self,
+        slices: u64,
+        ef: usize,
+        change: impl FnOnce(&mut Contents, &Allowance) -> R,
+    ) -> Option<R> {
+        let work_bytes = slices.saturating_mul(QUARTER_MILLISECOND_WORK_BYTES);
+        if self.contents.change_bytes_max(ef) <= work_bytes {
+            return Some(change(self.contents_mut(), &Allowance::unlimited()));
+        }
+        let (mut changed, allowance) = (self.contents().clone(), Allowance::of(work_bytes));
+        let result = change(&mut changed, &allowance);
+        (!allowance.is_spent()).then(|| self.contents = Rc::new(changed))?;
+        Some(result)
     }
 
     /// Counts the work of a command. True if other clients should run after it.
