@@ -10,10 +10,12 @@ mod gates;
 mod group_core;
 mod hot_keys;
 mod info_fields;
+mod pages;
 mod permissions;
 mod pipelines;
 mod purity;
 mod reference;
+mod sliced_reads;
 mod spans;
 mod stream_effects;
 #[path = "../support/engine.rs"]
