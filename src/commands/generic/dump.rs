@@ -24,19 +24,9 @@ pub(super) const DUMP: Command = Command {
     complexity: "O(N) with the size of the value in bytes",
     syntax: "key",
     tips: &["nondeterministic_output"],
-    handler: dump,
+    handler: |call| call.reply_payload(&call.key(1)),
     ..Command::DEFAULT
 };
-
-fn dump(call: &mut Call<'_>) -> Result<(), Failure> {
-    let (key, config) = (call.key(1), &call.engine.config);
-    let (version, compress) = (config.rdb_compatibility.version(), config.rdbcompression);
-    match call.read(&key) {
-        (Some(entry), reply) => reply.bulk(&dump::payload(entry.value(), version, compress)),
-        (None, reply) => reply.null(),
-    }
-    Ok(())
-}
 
 pub(super) const RESTORE: Command = Command {
     name: "restore",
@@ -78,7 +68,7 @@ struct Options {
 }
 
 fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
-    let decoded = call.take_restored();
+    let restoring = call.take_restoring();
     let options = Options::parse(call)?;
     let key = call.key(1);
     if !options.replace && call.lookup(&key, LookupFlags::NONE).0.is_some() {
@@ -86,7 +76,7 @@ fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::fixed("BUSYKEY Target key name already exists."));
     }
     let expiry_ms = expiry_ms(call, options.absolute)?;
-    let loaded = decoded.map_or_else(|| decode(call), Ok)?;
+    let loaded = call.restored_value(restoring)?;
     let removed = call.remove(&key);
     let old_type = removed.as_ref().map(|old| type_name(old.entry().value()));
     call.engine.discard(removed);
@@ -102,13 +92,6 @@ fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     call.reply.ok();
     Ok(())
-}
-
-fn decode<'a>(call: &Call<'a>) -> Result<Loaded<'a>, Failure> {
-    let open = if call.engine.debug.skips_checksums { footer::open_unverified } else { footer::open };
-    let body =
-        open(call.arg(PAYLOAD)).ok_or(Failure::fixed("ERR DUMP payload version or checksum are wrong"))?;
-    dump::value(body, &call.engine.load_limits()).ok_or(Failure::fixed("ERR Bad data format"))
 }
 
 impl Options {

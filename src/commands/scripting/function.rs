@@ -286,7 +286,7 @@ fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
             ));
         }
     };
-    let texts = payload::read(call.arg(2))?;
+    let texts = payload::read(call.arg(2), call.budget_bytes())?;
     restore_all(call, &texts, policy)?;
     call.engine.changes += 1;
     if !footer::is_for_all(call.arg(2)) {

@@ -1,6 +1,6 @@
 //! The payload of FUNCTION DUMP: libraries encoded as in an RDB file, then the [footer].
 
-use seawall_data::dump::{Reader, VERSION_MIN, Writer, footer};
+use seawall_data::dump::{Expansion, Reader, VERSION_MIN, Writer, footer};
 use seawall_engine::Failure;
 
 /// The byte that precedes each library.
@@ -20,15 +20,16 @@ pub(super) fn write<'a>(libraries: impl Iterator<Item = &'a [u8]>, compress: boo
     writer.out
 }
 
-/// Decodes the libraries of a payload.
-pub(super) fn read(payload: &[u8]) -> Result<Vec<Vec<u8>>, Failure> {
-    let mut reader = Reader::new(footer::open(payload).ok_or(WRONG)?);
+/// Decodes the libraries of a payload. Compressed ones may grow by `budget_bytes` in all.
+pub(super) fn read(payload: &[u8], budget_bytes: usize) -> Result<Vec<Vec<u8>>, Failure> {
+    let mut reader = Reader::new(footer::open(payload).ok_or(WRONG)?).within(Expansion::of(budget_bytes));
     let mut libraries = Vec::new();
     while let Some(kind) = reader.byte() {
         if kind != LIBRARY {
             return Err(Failure::fixed("ERR given type is not a function"));
         }
-        libraries.push(reader.text().ok_or(NOT_READ)?.into_owned());
+        let text = reader.text().ok_or_else(|| reader.excess().map_or(NOT_READ, |_| Failure::OVER_BUDGET))?;
+        libraries.push(text.into_owned());
     }
     Ok(libraries)
 }
@@ -41,7 +42,7 @@ mod tests {
     fn what_is_written_is_read_again() {
         let texts: [&[u8]; 3] = [b"#!lua name=a\n", &[7; 100], &[8; 20_000]];
         for compress in [false, true] {
-            let read = read(&write(texts.iter().copied(), compress)).unwrap();
+            let read = read(&write(texts.iter().copied(), compress), usize::MAX).unwrap();
             assert_eq!(read, texts.map(<[u8]>::to_vec));
         }
     }

@@ -13,6 +13,8 @@
 //! - Bytes from elsewhere give a complete value or none. They never cause a panic, and take memory only in
 //!   proportion to their length.
 
+mod decompressing;
+mod expansion;
 pub mod footer;
 mod form;
 mod limits;
@@ -23,6 +25,7 @@ mod save;
 mod slices;
 mod writer;
 
+pub use expansion::{Excess, Expansion};
 pub use form::{
     Form, VERSION_7_4, VERSION_8_6, VERSION_8_8, VERSION_8_10, VERSION_MIN, VERSION_VALKEY_9,
     VERSION_VALKEY_9_2, Version,
@@ -44,6 +47,20 @@ pub fn payload(value: Value<'_>, version: Version, compress: bool) -> Vec<u8> {
     let mut writer = Writer::new(vec![form.code()], compress);
     save(&mut writer, form, value);
     sealed(writer, form)
+}
+
+/// [`payload`], unless that is longer than `bytes_max` or the system refuses the memory for it.
+#[doc(hidden)]
+pub fn payload_within(
+    value: Value<'_>,
+    version: Version,
+    compress: bool,
+    bytes_max: usize,
+) -> Option<Vec<u8>> {
+    let form = Form::of(value, version);
+    let mut writer = Writer::new(vec![form.code()], compress).with_limit(bytes_max);
+    save(&mut writer, form, value);
+    (writer.make_room(footer::FOOTER_BYTES) && writer.is_within_limit()).then(|| sealed(writer, form))
 }
 
 /// A value for servers whose version is not known. The first payload can be read by every server, and leaves
@@ -70,9 +87,23 @@ pub fn sealed(mut writer: Writer, form: Form) -> Vec<u8> {
 
 /// Reads a value without a footer. `None` if the bytes are malformed, or if anything follows the value.
 pub fn value<'a>(body: &'a [u8], limits: &Limits) -> Option<Loaded<'a>> {
-    let mut reader = Reader::new(body);
-    let form = Form::of_code(reader.byte()?)?;
-    let loaded = load(form, &mut reader, limits)?;
+    read_to_end(&mut Reader::new(body), limits)
+}
+
+/// [`value`] with a limit on the growth of compressed texts.
+#[doc(hidden)]
+pub fn value_within<'a>(
+    body: &'a [u8],
+    limits: &Limits,
+    allowed: Expansion,
+) -> Result<Option<Loaded<'a>>, Excess> {
+    let mut reader = Reader::new(body).within(allowed);
+    let loaded = read_to_end(&mut reader, limits);
+    reader.excess().map_or(Ok(loaded), Err)
+}
+
+fn read_to_end<'a>(reader: &mut Reader<'a>, limits: &Limits) -> Option<Loaded<'a>> {
+    let loaded = load(Form::of_code(reader.byte()?)?, reader, limits)?;
     reader.is_at_end().then_some(loaded)
 }
 

@@ -3,8 +3,9 @@
 use std::borrow::Cow;
 use std::fmt::Debug;
 
-use super::reader::Reader;
-use super::writer::Writer;
+use super::decompressing::{Decompressing, portion_bytes};
+use super::reader::{LongStrings, Reader};
+use super::writer::{COMPRESSED, Writer};
 use crate::types::HashKey;
 use crate::types::module::{Framing, Module, Piece, ValueType, tag};
 
@@ -112,6 +113,7 @@ pub(super) fn write_piece(out: &mut Writer, has_tags: bool, piece: Piece<'_>) {
 #[derive(Debug)]
 pub(super) struct Building {
     builder: Box<dyn ValueBuilder>,
+    string: Option<Box<Decompressing>>,
     value: Option<Module>,
     has_tags: bool,
 }
@@ -121,21 +123,42 @@ impl Building {
         let id = ModuleId(from.length()?);
         let mut builder = (loaders.of_id(id)?.begin)(id.version())?;
         builder.set_hash_key(key);
-        Some(Building { builder, value: None, has_tags: true })
+        Some(Building { builder, string: None, value: None, has_tags: true })
     }
 
     pub fn of_form(code: u8, loaders: &TypeLoaders) -> Option<Building> {
-        Some(Building { builder: (loaders.of_form(code)?.begin)(0)?, value: None, has_tags: false })
+        Some(Building {
+            builder: (loaders.of_form(code)?.begin)(0)?,
+            string: None,
+            value: None,
+            has_tags: false,
+        })
     }
 
     pub fn go_on(&mut self, from: &mut Reader<'_>) -> Option<Module> {
-        if self.value.is_none() {
-            self.value = Some(self.builder.go_on(from)?);
+        while self.value.is_none() {
+            if let Some(string) = &mut self.string {
+                (self.value, self.string) = (string.go_on(from, |from| self.builder.go_on(from))?, None);
+            } else {
+                self.build(from)?;
+            }
         }
         if self.has_tags {
             from.whole(|from| from.tag(tag::END))?;
         }
         self.value.take()
+    }
+
+    /// Reads up to the end of the value, or to a long compressed string.
+    fn build(&mut self, from: &mut Reader<'_>) -> Option<()> {
+        from.long_strings = LongStrings::Stop;
+        self.value = self.builder.go_on(from);
+        if let LongStrings::Stopped { rest_bytes, is_sparse } =
+            std::mem::replace(&mut from.long_strings, LongStrings::Read)
+        {
+            self.string = Some(Box::new(Decompressing::begin(from, rest_bytes, is_sparse)?));
+        }
+        (self.value.is_some() || self.string.is_some()).then_some(())
     }
 }
 
@@ -172,9 +195,29 @@ impl<'a> Reader<'a> {
         self.text()
     }
 
-    /// Begins to read a string that may be long.
+    /// Begins to read a string that may be long. If this fails, the builder must return at once. It must read the
+    /// last byte of the string and the next field in different units.
     pub fn begin_string(&mut self) -> Option<LongString<'a>> {
+        self.begin_long_string(false)
+    }
+
+    /// [`Reader::begin_string`] for a builder that allocates no memory for long runs of zeros.
+    #[doc(hidden)]
+    pub fn begin_sparse_string(&mut self) -> Option<LongString<'a>> {
+        self.begin_long_string(true)
+    }
+
+    fn is_at_long_compressed(mut self) -> bool {
+        self.byte() == Some(COMPRESSED)
+            && self.compressed_lengths().is_some_and(|(_, len)| len > portion_bytes())
+    }
+
+    fn begin_long_string(&mut self, is_sparse: bool) -> Option<LongString<'a>> {
         self.tag(tag::STRING)?;
+        if matches!(self.long_strings, LongStrings::Stop) && self.is_at_long_compressed() {
+            self.long_strings = LongStrings::Stopped { rest_bytes: self.rest().len(), is_sparse };
+            return None;
+        }
         match self.rest().first() {
             Some(0xC0..) => self.text().map(LongString::Whole),
             _ => self.count().map(LongString::Follows),
@@ -194,8 +237,8 @@ impl<'a> Reader<'a> {
 /// The beginning of a string that may be long.
 #[derive(Debug)]
 pub enum LongString<'a> {
-    /// It was compressed or an integer, and has been read.
+    /// It was short and compressed, or an integer, and has been read.
     Whole(Cow<'a, [u8]>),
-    /// This many bytes follow, for [`Reader::some_bytes`]. The input is known to have them.
+    /// This many bytes follow, for [`Reader::some_bytes`]. The input is long enough to give them.
     Follows(usize),
 }

@@ -8,6 +8,7 @@
 
 use std::borrow::Cow;
 
+use super::expansion::{Excess, Expansion};
 use super::writer::{COMPRESSED, INTEGER_1, INTEGER_2, INTEGER_4};
 use crate::types::lzf;
 
@@ -20,6 +21,24 @@ pub struct Reader<'a> {
     later: u64,
     fault: Fault,
     corrected: Option<&'static str>,
+    /// By how much compressed texts may still grow.
+    pub(super) allowed: Expansion,
+    excess: Option<Excess>,
+    is_limited: bool,
+    /// A measure of the work that is not in proportion to the input.
+    pub(super) decompressed_bytes: usize,
+    pub(super) long_strings: LongStrings,
+}
+
+/// What [`Reader::begin_string`] does with a long compressed string.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum LongStrings {
+    /// It decompresses it at once.
+    Read,
+    /// It fails, and leaves the string to the caller of the builder.
+    Stop,
+    /// It has failed so. `rest_bytes` were left at the string's code.
+    Stopped { rest_bytes: usize, is_sparse: bool },
 }
 
 /// Why something could not be read.
@@ -50,7 +69,52 @@ impl<'a> Reader<'a> {
 
     /// Creates a reader for the first part of the input. `later` is the number of bytes that will follow.
     pub fn of_part(bytes: &'a [u8], later: u64) -> Reader<'a> {
-        Reader { rest: bytes, later, fault: Fault::Wrong, corrected: None }
+        Reader {
+            rest: bytes,
+            later,
+            fault: Fault::Wrong,
+            corrected: None,
+            allowed: Expansion::UNLIMITED,
+            excess: None,
+            is_limited: false,
+            decompressed_bytes: 0,
+            long_strings: LongStrings::Read,
+        }
+    }
+
+    /// Limits the growth of compressed texts.
+    #[doc(hidden)]
+    pub fn within(self, allowed: Expansion) -> Reader<'a> {
+        Reader { allowed, is_limited: allowed != Expansion::UNLIMITED, ..self }
+    }
+
+    /// Whether the bytes come from a client, so that the limits of commands apply to the value.
+    #[doc(hidden)]
+    pub fn is_limited(&self) -> bool {
+        self.is_limited
+    }
+
+    /// The limit at which reading has failed, if it was one.
+    #[doc(hidden)]
+    pub fn excess(&self) -> Option<Excess> {
+        self.excess
+    }
+
+    /// Returns what would be left of the limit after an expansion.
+    fn allowed_after(&mut self, expansion: Expansion) -> Option<Expansion> {
+        self.allowed.less(expansion).map_err(|excess| self.excess = Some(excess)).ok()
+    }
+
+    pub(super) fn expand(&mut self, expansion: Expansion) -> Option<()> {
+        if self.is_limited {
+            self.allowed = self.allowed_after(expansion)?;
+        }
+        Some(())
+    }
+
+    /// Fails if the limit does not allow an intermediate result of this size.
+    pub(super) fn check_allocation(&mut self, allocated_bytes: usize) -> Option<()> {
+        self.allowed_after(Expansion { stored_bytes: 0, allocated_bytes }).map(drop)
     }
 
     /// Why the last method returned `None`.
@@ -77,10 +141,10 @@ impl<'a> Reader<'a> {
     /// Reads something that has several parts. If it fails, the reader returns to where it was.
     #[inline]
     pub fn whole<T>(&mut self, read: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
-        let start = self.rest;
+        let start = (self.rest, self.allowed);
         let found = read(self);
         if found.is_none() {
-            self.rest = start;
+            (self.rest, self.allowed) = start;
         }
         found
     }
@@ -150,12 +214,18 @@ impl<'a> Reader<'a> {
     /// remaining bytes is refused.
     pub fn count(&mut self) -> Option<usize> {
         let count = self.length()?;
+        self.has_in_all(count)?;
+        usize::try_from(count).ok()
+    }
+
+    /// Fails if fewer bytes are left, with those that will come.
+    fn has_in_all(&mut self, count: u64) -> Option<()> {
         let bytes = (self.rest.len() as u64).saturating_add(self.later);
         if count > bytes {
             self.fault = Fault::Beyond(count - bytes);
             return None;
         }
-        usize::try_from(count).ok()
+        Some(())
     }
 
     /// Reads a text.
@@ -169,11 +239,21 @@ impl<'a> Reader<'a> {
                 Some(Cow::Owned(itoa::Buffer::new().format(number).into()))
             }
             Head::Compressed => {
-                let compressed = usize::try_from(self.length()?).ok()?;
-                let length = usize::try_from(self.length()?).ok()?;
-                lzf::decompress(self.raw(compressed)?, length).map(Cow::Owned)
+                let (compressed, length) = self.compressed_lengths()?;
+                let packed = self.raw(compressed)?;
+                self.expand(Expansion::of(length.saturating_sub(compressed)))?;
+                self.decompressed_bytes += length;
+                lzf::decompress(packed, length).map(Cow::Owned)
             }
         }
+    }
+
+    /// Reads what follows the code of a compressed text: the number of its bytes, and the length of the text.
+    pub(super) fn compressed_lengths(&mut self) -> Option<(usize, usize)> {
+        let compressed = usize::try_from(self.length()?).ok()?;
+        let length = usize::try_from(self.length()?).ok()?;
+        self.has_in_all(compressed as u64)?;
+        (length <= compressed.saturating_mul(lzf::GROWTH_MAX)).then_some((compressed, length))
     }
 
     fn head(&mut self) -> Option<Head> {

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use seawall_base::tuned;
 
+use super::expansion::{Excess, Expansion};
 use super::footer::{self, Checksum};
 use super::form::{Form, Version};
 use super::limits::Limits;
@@ -15,6 +16,8 @@ use crate::types::{EntryRef, Frozen};
 
 const SLICE_ELEMENTS: usize = 2048;
 const DECODED_BYTES: usize = 128 << 10;
+/// A slice reads its input in portions, since each may grow 88 times.
+const PORTION_BYTES: usize = 2 << 10;
 /// To copy or to sum bytes is much faster than to decode them.
 const COPIED_BYTES: usize = 4 << 20;
 
@@ -30,7 +33,10 @@ pub struct Dumping {
 impl Dumping {
     /// Begins a dump. `None` if the value is small, or if a snapshot is reading it.
     pub fn begin(entry: EntryRef<'_>, version: Version, compress: bool) -> Option<Dumping> {
-        let value = Frozen::of_entry(entry)?;
+        let mut value = Frozen::of_entry(entry)?;
+        if compress {
+            value.compress();
+        }
         let parts = Parts::new(value.head(), version);
         let mut writer = Writer::new(vec![parts.form().code()], compress);
         parts.head(&mut writer, value.head());
@@ -42,12 +48,33 @@ impl Dumping {
         let is_shown =
             self.value.show(tuned!(SLICE_ELEMENTS, 1..=4), |part| self.parts.part(&mut self.writer, part));
         self.checksum.add(&self.writer.out);
-        self.pieces.push(std::mem::take(&mut self.writer.out));
+        if !self.writer.out.is_empty() {
+            self.writer.out.shrink_to_fit();
+            self.pieces.push(std::mem::take(&mut self.writer.out));
+        }
         (is_shown && self.value.free(SLICE_ELEMENTS)).then(|| {
             let version = self.parts.form().version().to_le_bytes();
             self.pieces.push([&version[..], &self.checksum.value_with(&version).to_le_bytes()].concat());
             std::mem::take(&mut self.pieces)
         })
+    }
+
+    /// The length of the payload so far, with its footer.
+    #[doc(hidden)]
+    pub fn payload_bytes(&self) -> usize {
+        self.checksum.bytes() as usize + footer::FOOTER_BYTES
+    }
+
+    /// Takes the pieces so far. The last step then returns only the later ones.
+    #[doc(hidden)]
+    pub fn take_pieces(&mut self) -> Vec<Vec<u8>> {
+        std::mem::take(&mut self.pieces)
+    }
+
+    /// Frees a slice of a module's value whose dump is given up. True if the rest can be dropped at once.
+    #[doc(hidden)]
+    pub fn free_step(&mut self) -> bool {
+        self.value.free(SLICE_ELEMENTS)
     }
 }
 
@@ -55,9 +82,11 @@ impl Dumping {
 #[derive(Debug, Default)]
 pub struct Restoring {
     checksum: Checksum,
-    /// How many bytes have been decoded, and how many more than one slice the next element needs.
+    /// How many bytes have been decoded, and how many more than one portion the next element needs.
     position: usize,
     extra: usize,
+    expansion: Expansion,
+    excess: Option<Excess>,
     stage: Stage,
 }
 
@@ -74,11 +103,23 @@ enum Stage {
 impl Restoring {
     /// Does one slice of the work. True if there is no more.
     pub fn step(&mut self, payload: &[u8], limits: &Limits) -> bool {
+        self.step_within(payload, limits, Expansion::UNLIMITED)
+    }
+
+    /// By how much the compressed texts have grown so far, or which limit has ended the work.
+    #[doc(hidden)]
+    pub fn expansion(&self) -> Result<Expansion, Excess> {
+        self.excess.map_or(Ok(self.expansion), Err)
+    }
+
+    /// [`Restoring::step`], in which compressed texts may grow by `allowed` more bytes.
+    #[doc(hidden)]
+    pub fn step_within(&mut self, payload: &[u8], limits: &Limits, allowed: Expansion) -> bool {
         let body = footer::open_unverified(payload).unwrap_or_default();
         let next = match std::mem::take(&mut self.stage) {
             Stage::Summing => self.sum(payload, body, limits),
             Stage::Copying(text) => Some(copy(text, &body[self.position..])),
-            Stage::Building(building) => self.build(building, &body[self.position..], limits),
+            Stage::Building(building) => self.build(building, body, limits, allowed),
             ended => Some(ended),
         };
         self.stage = next.unwrap_or(Stage::Ended(None));
@@ -104,7 +145,8 @@ impl Restoring {
     }
 
     fn begin(&mut self, body: &[u8], limits: &Limits) -> Option<Stage> {
-        let mut reader = Reader::new(body);
+        // A value that begins with a compressed text can only be read as a whole.
+        let mut reader = Reader::new(body).within(Expansion::default());
         let stage = match Form::of_code(reader.byte()?)? {
             Form::Text if reader.length()? != reader.rest().len() as u64 => return None,
             Form::Text => Stage::Copying(Vec::with_capacity(reader.rest().len())),
@@ -117,18 +159,37 @@ impl Restoring {
         Some(stage)
     }
 
-    fn build(&mut self, mut building: Building, rest: &[u8], limits: &Limits) -> Option<Stage> {
-        let (slice, later) = rest.split_at(rest.len().min(tuned!(DECODED_BYTES, 16..=256) + self.extra));
-        let mut reader = Reader::of_part(slice, later.len() as u64);
-        if let Some(object) = building.go_on(&mut reader, limits) {
-            return Some(Stage::Ended(
-                (reader.rest().is_empty() && later.is_empty()).then_some(Loaded::Object(object)),
-            ));
+    fn build(
+        &mut self,
+        mut building: Building,
+        body: &[u8],
+        limits: &Limits,
+        mut allowed: Expansion,
+    ) -> Option<Stage> {
+        let mut done_bytes = 0;
+        while done_bytes < tuned!(DECODED_BYTES, 16..=256) {
+            let end = body.len().min(self.position + tuned!(PORTION_BYTES, 16..=256) + self.extra);
+            let mut reader =
+                Reader::of_part(&body[self.position..end], (body.len() - end) as u64).within(allowed);
+            let object = building.go_on(&mut reader, limits);
+            done_bytes += end - self.position + reader.decompressed_bytes;
+            self.position = end - reader.rest().len();
+            allowed = self.count_expansion(allowed, &reader);
+            if let Some(object) = object {
+                return Some(Stage::Ended((self.position == body.len()).then_some(Loaded::Object(object))));
+            }
+            let Fault::Missing(missing) = reader.fault() else { return None };
+            self.extra = 2 * reader.rest().len() + missing as usize;
         }
-        let Fault::Missing(missing) = reader.fault() else { return None };
-        self.position += slice.len() - reader.rest().len();
-        self.extra = 2 * reader.rest().len() + missing as usize;
         Some(Stage::Building(building))
+    }
+
+    /// Returns what is left of `allowed`, with which the reader has begun.
+    fn count_expansion(&mut self, allowed: Expansion, reader: &Reader<'_>) -> Expansion {
+        self.expansion.stored_bytes += allowed.stored_bytes - reader.allowed.stored_bytes;
+        self.expansion.allocated_bytes += allowed.allocated_bytes - reader.allowed.allocated_bytes;
+        self.excess = reader.excess();
+        reader.allowed
     }
 }
 

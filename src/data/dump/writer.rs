@@ -3,7 +3,7 @@
 use seawall_base::text::number::parse_i64;
 
 use crate::types::Item;
-use crate::types::lzf::Compressor;
+use crate::types::lzf::{self, Compressor};
 
 /// The first bits of a length that does not fit into the other six bits of the byte.
 const LENGTH_14_BITS: u8 = 0x40;
@@ -13,7 +13,7 @@ const LENGTH_64_BITS: u8 = 0x81;
 pub(super) const INTEGER_1: u8 = 0xC0;
 pub(super) const INTEGER_2: u8 = 0xC1;
 pub(super) const INTEGER_4: u8 = 0xC2;
-pub(super) const COMPRESSED: u8 = 0xC3;
+pub(super) const COMPRESSED: u8 = lzf::RDB_CODE;
 /// The longest text of an integer of four bytes.
 const INTEGER_TEXT_BYTES_MAX: usize = 11;
 /// Shorter texts are not compressed.
@@ -23,6 +23,8 @@ const COMPRESSED_BYTES_MIN: usize = 21;
 const COMPRESSED_BYTES_MAX: usize = 1024 * 1024;
 /// A text is written uncompressed if compression saves fewer bytes than this.
 const SAVED_BYTES_MIN: usize = 4;
+/// An attempt to compress a text writes at most twice its length and this much.
+const ATTEMPT_BYTES: usize = 64;
 
 /// The encoding of a length: an array, and how many of its bytes are used.
 #[inline]
@@ -59,19 +61,50 @@ pub struct Writer {
     /// The bytes written so far.
     pub out: Vec<u8>,
     /// Whether long texts are compressed (`rdbcompression`).
-    compress: bool,
+    pub(super) compress: bool,
     compressor: Option<Compressor>,
+    /// `out` grows little beyond this.
+    bytes_max: Option<usize>,
+    /// Whether bytes have been left out for that limit.
+    is_cut: bool,
 }
 
 impl Writer {
     /// Creates a writer that appends to `out`. Long texts are compressed if `compress` is true.
     pub fn new(out: Vec<u8>, compress: bool) -> Writer {
-        Writer { out, compress, compressor: None }
+        Writer { out, compress, compressor: None, bytes_max: None, is_cut: false }
+    }
+
+    /// Sets a limit. [`Writer::is_within_limit`] must be asked before the bytes are used.
+    pub(super) fn with_limit(self, bytes_max: usize) -> Writer {
+        Writer { bytes_max: Some(bytes_max), ..self }
+    }
+
+    pub(super) fn is_within_limit(&self) -> bool {
+        !self.is_cut && self.bytes_max.is_none_or(|bytes_max| self.out.len() <= bytes_max)
+    }
+
+    /// False if this many more bytes must not be written.
+    #[inline]
+    pub(super) fn make_room(&mut self, bytes: usize) -> bool {
+        bytes <= self.out.capacity() - self.out.len() || self.grow(bytes)
+    }
+
+    #[cold]
+    fn grow(&mut self, bytes: usize) -> bool {
+        let Some(bytes_max) = self.bytes_max else { return true };
+        let left = bytes_max.saturating_add(3 * COMPRESSED_BYTES_MAX).saturating_sub(self.out.len());
+        let more = (bytes.max(self.out.len()) + ATTEMPT_BYTES).min(left);
+        self.is_cut = self.is_cut || bytes > left || self.out.try_reserve_exact(more).is_err();
+        self.compress &= !self.is_cut;
+        !self.is_cut
     }
 
     /// Appends bytes as they are.
     pub fn raw(&mut self, bytes: &[u8]) {
-        self.out.extend_from_slice(bytes);
+        if self.make_room(bytes.len()) {
+            self.out.extend_from_slice(bytes);
+        }
     }
 
     /// Appends a length. Other numbers that are usually small have the same encoding.
@@ -110,7 +143,7 @@ impl Writer {
     pub fn packed(&mut self, bytes: &[u8]) {
         let may_compress =
             self.compress && (COMPRESSED_BYTES_MIN..=COMPRESSED_BYTES_MAX).contains(&bytes.len());
-        if !may_compress || !self.compressed(bytes) {
+        if !may_compress || !self.make_room(2 * bytes.len() + ATTEMPT_BYTES) || !self.compressed(bytes) {
             self.length(bytes.len() as u64);
             self.raw(bytes);
         }
@@ -149,7 +182,7 @@ impl Writer {
             -0x8000_0000..0x8000_0000 => (INTEGER_4, 4),
             _ => return false,
         };
-        self.out.push(code);
+        self.raw(&[code]);
         self.raw(&number.to_le_bytes()[..bytes]);
         true
     }

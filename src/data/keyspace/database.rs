@@ -492,6 +492,14 @@ impl Database {
         }
     }
 
+    /// Sets whether the iteration that has begun shows the long strings of modules' values compressed.
+    #[doc(hidden)]
+    pub fn set_snapshot_compression(&mut self, compress: bool) {
+        if let Some(snapshot) = self.ledger.as_mut().and_then(|ledger| ledger.snapshot.as_mut()) {
+            snapshot.compresses = compress;
+        }
+    }
+
     /// The label given to [`snapshot_begin`](Self::snapshot_begin), while the iteration still has something
     /// to show.
     pub fn snapshot_label(&self) -> Option<usize> {

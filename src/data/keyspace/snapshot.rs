@@ -136,6 +136,8 @@ pub(super) struct Snapshot {
     /// Large values, in the order in which they were frozen.
     frozen: VecDeque<FrozenEntry>,
     whole_bytes_max: usize,
+    /// Whether the long strings of modules' values are shown compressed.
+    pub(super) compresses: bool,
     /// The tables of the database, if it was cleared during the walk.
     detached: Option<Vec<Table>>,
     /// What is left of the detached tables after everything has been shown.
@@ -154,6 +156,7 @@ impl Snapshot {
             copies_bytes: 0,
             frozen: VecDeque::new(),
             whole_bytes_max,
+            compresses: false,
             detached: None,
             freeing: Cleared::default(),
         }
@@ -274,6 +277,9 @@ impl Snapshot {
     fn show_frozen(&mut self, elements: usize, sink: &mut impl FnMut(Shown<'_>)) {
         let live = self.is_live();
         let Some(first) = self.frozen.front_mut() else { return };
+        if self.compresses && live && !first.begun {
+            first.value.compress();
+        }
         let over = first.step(elements, &mut |shown| {
             if live {
                 sink(shown);

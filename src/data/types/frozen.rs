@@ -118,6 +118,7 @@ trait Watching {
     fn end_walk(&self);
     fn held_bytes(&self) -> usize;
     fn free(&mut self, elements: usize) -> bool;
+    fn compress(&mut self) {}
 }
 
 impl<T: Walkable> Watching for Watcher<T> {
@@ -178,6 +179,11 @@ impl Frozen {
     /// The type and size of the value.
     pub fn head(&self) -> Head {
         self.head
+    }
+
+    /// Lets the long strings of a module's value come compressed. It must be called before anything is shown.
+    pub(crate) fn compress(&mut self) {
+        self.value.compress();
     }
 
     /// Shows parts with about `elements` more elements. Returns true when all have been shown.
@@ -261,6 +267,10 @@ impl Watching for Saving {
 
     fn free(&mut self, elements: usize) -> bool {
         self.free(elements)
+    }
+
+    fn compress(&mut self) {
+        self.compress();
     }
 }
 

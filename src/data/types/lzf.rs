@@ -10,17 +10,20 @@
 
 use std::hint::select_unpredictable;
 
+/// In RDB files this byte precedes the two lengths of a compressed text.
+pub(crate) const RDB_CODE: u8 = 0xC3;
+
 const LITERALS_MAX: usize = 32;
 /// A repetition of three bytes would save nothing between plain bytes.
 const REPEAT_MIN: usize = 4;
 const REPEAT_MAX: usize = 264;
-const DISTANCE_MAX: usize = 1 << 13;
+pub(crate) const DISTANCE_MAX: usize = 1 << 13;
 const HASH_BITS: u32 = 13;
 /// After so many plain bytes in a row, the search for a repetition only looks at every few positions.
 const SEARCHED_BYTES: usize = 128;
 const SPARSE_STEP: usize = 5;
 /// A limit for how many bytes of text each compressed byte can produce.
-const GROWTH_MAX: usize = REPEAT_MAX / 3 + 1;
+pub(crate) const GROWTH_MAX: usize = REPEAT_MAX / 3 + 1;
 
 /// Compresses a text. `None` if the result would take more than `bytes_max` bytes.
 pub fn compress(text: &[u8], bytes_max: usize) -> Option<Vec<u8>> {
@@ -194,6 +197,27 @@ pub fn decompress_into(packed: &[u8], length: usize, text: &mut Vec<u8>) -> bool
         (rest, filled) = (after, end);
     }
     rest.is_empty() && filled == length
+}
+
+/// Appends the text of the complete steps at the start of `packed`, until it has `wanted` bytes. `text` must end with
+/// the last [`DISTANCE_MAX`] bytes before it. Returns the number of bytes used, or `None` if a step is malformed.
+pub(crate) fn decompress_more(packed: &[u8], wanted: usize, text: &mut Vec<u8>) -> Option<usize> {
+    let (mut rest, mut filled, end) = (packed, text.len(), text.len() + wanted);
+    text.resize(end + REPEAT_MAX, 0);
+    while filled < end && rest.first().is_some_and(|head| step_bytes(*head) <= rest.len()) {
+        (rest, filled) = step(rest, text, filled)?;
+    }
+    text.truncate(filled);
+    Some(packed.len() - rest.len())
+}
+
+/// The length of the step that begins with this byte.
+fn step_bytes(head: u8) -> usize {
+    match head >> 5 {
+        0 => usize::from(head) + 2,
+        7 => 3,
+        _ => 2,
+    }
 }
 
 /// Decodes one step into `text`. Returns the remaining input, and up to where the text is filled then. `None`

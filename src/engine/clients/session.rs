@@ -11,7 +11,6 @@ use seawall_base::address::Address;
 use seawall_base::protocol::reply::Version;
 use seawall_base::time::{Monotonic, Now};
 use seawall_config::ClientClass;
-use seawall_data::dump::Restoring;
 
 use super::pending::{Transaction, Watch};
 use super::pubsub::Subscriptions;
@@ -92,7 +91,7 @@ pub struct Session {
     /// The number of the command that follows its last ASKING.
     pub asking_for: u64,
     /// The payload of its waiting RESTORE, as far as it has been decoded.
-    pub(crate) restoring: Option<Box<Restoring>>,
+    pub(crate) restoring: Option<Box<crate::roles::migration::Receiving>>,
     /// The number of the command that follows its last CLUSTER LOCAL.
     pub(crate) local_for: Option<u64>,
     /// Its query that other shards are answering.

@@ -34,7 +34,7 @@ const SHORT_TEXT: u64 = 3;
 
 /// About this much is saved in one step.
 const STEP_BYTES: usize = 16 * 1024;
-/// A longer text is saved in parts of this size, and is not compressed.
+/// A longer text is saved in parts of this size.
 const PART_BYTES: usize = 256 * 1024;
 /// Redis hashes each hole for DEBUG DIGEST, which can take years. We do so for this many at most.
 const DIGESTED_HOLES_MAX: u64 = 1 << 20;
@@ -133,14 +133,18 @@ fn save_head(array: &Array, out: &mut Fields<'_>) -> Span {
 fn save_element(index: u64, element: Element<'_>, out: &mut Fields<'_>) -> bool {
     let mut write = |kind, content: Piece<'_>| {
         [Piece::Length(index), Piece::Length(kind), content].into_iter().for_each(|piece| out.piece(piece));
-        !matches!(content, Piece::Length(_))
+        true
     };
     match element {
         Element::Integer(number) if number << 2 >> 2 == number => {
             write(INTEGER, Piece::Raw(&number.to_le_bytes()))
         }
         Element::Integer(_) => write(TEXT, Piece::Text(element.text(&mut itoa::Buffer::new()))),
-        Element::Text(text) if text.len() > PART_BYTES => write(TEXT, Piece::Length(text.len() as u64)),
+        Element::Text(text) if text.len() > PART_BYTES => {
+            [index, TEXT].into_iter().for_each(|number| out.piece(Piece::Length(number)));
+            out.begin_text(text.len());
+            false
+        }
         Element::Text(text) => match stored_double(text) {
             Some(number) => write(DOUBLE, Piece::Raw(&number.to_le_bytes())),
             None => write(if text.len() <= 7 { SHORT_TEXT } else { TEXT }, Piece::Text(text)),

@@ -112,7 +112,7 @@ struct Transfer<'a, R: Runtime> {
     client: SessionHandle,
     connection: Connection<R>,
     unsent: Vec<u8>,
-    /// The first error of the target. The other keys are moved all the same.
+    /// The first error about one key. The other keys are moved all the same.
     refusal: Option<Failure>,
     /// Whether the target has replied to any key.
     has_reply: bool,
@@ -128,6 +128,12 @@ struct Sent<'a> {
 struct Payload {
     pieces: Vec<Vec<u8>>,
     expiry_ms: Option<i64>,
+}
+
+enum Dumped {
+    Payload(Payload),
+    Missing,
+    OverBudget,
 }
 
 impl<'a, R: Runtime> Transfer<'a, R> {
@@ -187,9 +193,13 @@ impl<'a, R: Runtime> Transfer<'a, R> {
         let mut sent = Vec::new();
         for key in keys {
             let requests = match self.dump(key).await? {
-                Some(payload) => self.send_restore(key, payload, is_again).await.map(|()| 1)?,
-                None if is_again => self.send_deletion(key),
-                None => continue,
+                Dumped::Payload(payload) => self.send_restore(key, payload, is_again).await.map(|()| 1)?,
+                Dumped::Missing if is_again => self.send_deletion(key),
+                Dumped::Missing => continue,
+                Dumped::OverBudget => {
+                    self.refusal.get_or_insert(Failure::OVER_BUDGET);
+                    continue;
+                }
             };
             sent.push(Sent { key, requests });
         }
@@ -225,26 +235,22 @@ impl<'a, R: Runtime> Transfer<'a, R> {
         self.shared.engine.borrow().check_migration()
     }
 
-    /// `None` if the key does not exist.
-    async fn dump(&self, key: &[u8]) -> Result<Option<Payload>, Failure> {
-        let deadline = R::now() + self.migration.timeout;
+    async fn dump(&self, key: &[u8]) -> Result<Dumped, Failure> {
+        let (engine, deadline) = (&self.shared.engine, R::now() + self.migration.timeout);
+        let (key, bytes_max) = ((self.migration.db, key), engine.borrow().payload_bytes_max());
         loop {
             self.wait_for_turn().await?;
-            let cargo = self.shared.engine.borrow_mut().cargo(
-                self.migration.db,
-                key,
-                R::now() < deadline,
-                now::<R>(),
-            );
+            let cargo = engine.borrow_mut().cargo_within(key, R::now() < deadline, bytes_max, now::<R>());
             match cargo {
-                Cargo::Missing => return Ok(None),
-                Cargo::Busy => R::sleep(POLL).await,
-                Cargo::Whole(payload, expiry_ms) => {
-                    return Ok(Some(Payload { pieces: vec![payload], expiry_ms }));
+                None => return Ok(Dumped::OverBudget),
+                Some(Cargo::Missing) => return Ok(Dumped::Missing),
+                Some(Cargo::Busy) => R::sleep(POLL).await,
+                Some(Cargo::Whole(payload, expiry_ms)) => {
+                    return Ok(Dumped::Payload(Payload { pieces: vec![payload], expiry_ms }));
                 }
-                Cargo::Large(dumping, expiry_ms) => {
+                Some(Cargo::Large(dumping, expiry_ms)) => {
                     sometimes!("migrate: value is dumped in slices");
-                    return Ok(Some(Payload { pieces: finish::<R>(*dumping).await, expiry_ms }));
+                    return Ok(finish::<R>(*dumping, expiry_ms, bytes_max).await);
                 }
             }
         }
@@ -271,10 +277,12 @@ impl<'a, R: Runtime> Transfer<'a, R> {
     async fn send_argument(&mut self, pieces: Vec<Vec<u8>>) -> Result<(), Failure> {
         begin_argument(&mut self.unsent, pieces.iter().map(Vec::len).sum());
         for piece in pieces {
-            self.unsent.extend_from_slice(&piece);
-            if self.unsent.len() >= tuned!(PORTION_BYTES, 1..=512) {
-                self.flush().await?;
-                R::yield_now().await;
+            for portion in piece.chunks(PORTION_BYTES) {
+                self.unsent.extend_from_slice(portion);
+                if self.unsent.len() >= tuned!(PORTION_BYTES, 1..=512) {
+                    self.flush().await?;
+                    R::yield_now().await;
+                }
             }
         }
         self.unsent.extend_from_slice(b"\r\n");
@@ -303,11 +311,12 @@ impl<'a, R: Runtime> Transfer<'a, R> {
     }
 }
 
-async fn finish<R: Runtime>(mut dumping: Dumping) -> Vec<Vec<u8>> {
+async fn finish<R: Runtime>(mut dumping: Dumping, expiry_ms: Option<i64>, bytes_max: usize) -> Dumped {
     loop {
-        if let Some(pieces) = dumping.step() {
-            return pieces;
+        match dumping.step() {
+            _ if dumping.payload_bytes() > bytes_max => return Dumped::OverBudget,
+            Some(pieces) => return Dumped::Payload(Payload { pieces, expiry_ms }),
+            None => R::yield_between_slices().await,
         }
-        R::yield_between_slices().await;
     }
 }

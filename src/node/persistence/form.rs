@@ -44,6 +44,7 @@ impl Form {
                 let seconds = head.at.wall.seconds();
                 let mut base =
                     LogBase::new(config.writes_aof_timestamps().then_some(seconds), config.aof_checksum);
+                base.set_compression(config.rdbcompression);
                 head.libraries.iter().for_each(|library| base.library(library));
                 Form::Log(Box::new(base))
             }

@@ -20,6 +20,8 @@ use crate::shared::Shared;
 
 /// Size of one read.
 pub(super) const CHUNK_BYTES: usize = 256 * 1024;
+/// Compressed bytes can grow 88 times, so the clock is read after this many.
+const PORTION_BYTES: usize = 16 * 1024;
 /// Maximum number of parts that are processed together.
 const BATCH: usize = 16;
 /// Minimum size of an entry: one byte each for encoding, key and value.
@@ -91,7 +93,8 @@ pub(super) async fn read<R: Runtime>(
     loop {
         let length = file.read_at(&mut buffer, offset)?;
         offset += length as u64;
-        let ended = intake.take::<R>(&mut shared.engine.borrow_mut(), &buffer[..length])?;
+        let take = |portion: &[u8]| intake.take::<R>(&mut shared.engine.borrow_mut(), portion);
+        let ended = in_portions::<R>(&buffer[..length], take).await?;
         shared.engine.borrow_mut().note_loaded(before + offset);
         pace.keep(shared).await;
         if ended {
@@ -110,6 +113,24 @@ pub(super) async fn read<R: Runtime>(
             slice = R::now();
         }
     }
+}
+
+/// Passes a piece of RDB data to `take` until that returns true. Other tasks run meanwhile if it takes long.
+pub(crate) async fn in_portions<R: Runtime>(
+    piece: &[u8],
+    mut take: impl FnMut(&[u8]) -> io::Result<bool>,
+) -> io::Result<bool> {
+    let mut slice = R::now();
+    for portion in piece.chunks(tuned!(PORTION_BYTES, 512..=4096)) {
+        if R::now() - slice > SLICE {
+            R::yield_now().await;
+            slice = R::now();
+        }
+        if take(portion)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Loads RDB data that arrives in pieces into the keyspace.

@@ -62,7 +62,7 @@ pub(super) use behind::Behind;
 pub(super) use files::{directory_of, read_manifest};
 pub(super) use history::expire_history;
 pub(super) use last_save::record_last_save;
-pub(super) use load::{Intake, load_rdb};
+pub(super) use load::{Intake, in_portions, load_rdb};
 pub(super) use load_aof::load_aof;
 pub(super) use pace::Pace;
 pub(super) use reload::reload;

@@ -1,6 +1,8 @@
 //! Reading values that are written as a single text: listpacks, and the forms that older servers used
 //! instead. The result is always a listpack.
 
+use std::borrow::Cow;
+
 use seawall_base::text::number::parse_i64;
 
 use super::{counts, old};
@@ -10,9 +12,29 @@ use crate::types::{Item, Listpack, ListpackRef};
 /// A longer listpack becomes a table, whatever the limits say.
 pub(super) const BYTES_MAX: usize = 1 << 30;
 
+/// What an element may take while its pack is checked and becomes a table.
+const ELEMENT_BYTES: usize = 128;
+
+/// Reads a pack whose elements are collected before their number is known. Each has at least two bytes.
+fn old_pack<'a>(from: &mut Reader<'a>) -> Option<Cow<'a, [u8]>> {
+    let bytes = from.text()?;
+    from.check_allocation(bytes.len() * size_of::<Item<'_>>()).map(|()| bytes)
+}
+
 /// Reads a listpack. Texts that are integers are converted to integers, so that equal texts are equal
 /// elements.
 pub(super) fn listpack(from: &mut Reader<'_>) -> Option<Listpack> {
+    canonical_listpack(from).and_then(|pack| within_limit(pack, from))
+}
+
+fn within_limit(pack: Listpack, from: &mut Reader<'_>) -> Option<Listpack> {
+    if from.is_limited() {
+        from.check_allocation(pack.view().len() * ELEMENT_BYTES)?;
+    }
+    Some(pack)
+}
+
+fn canonical_listpack(from: &mut Reader<'_>) -> Option<Listpack> {
     let bytes = from.text()?;
     let may_be_integer = |text: &[u8]| text.last().is_some_and(u8::is_ascii_digit);
     let is_disguised =
@@ -42,14 +64,14 @@ fn of<'i>(items: impl Iterator<Item = Item<'i>>) -> Listpack {
 
 /// Reads a ziplist.
 pub(super) fn ziplist(from: &mut Reader<'_>) -> Option<Listpack> {
-    let bytes = from.text()?;
-    old::ziplist(&bytes).map(|items| of(items.into_iter().map(canonical)))
+    let bytes = old_pack(from)?;
+    within_limit(of(old::ziplist(&bytes)?.into_iter().map(canonical)), from)
 }
 
 /// Reads the names and values of a zipmap.
 pub(super) fn zipmap(from: &mut Reader<'_>) -> Option<Listpack> {
-    let bytes = from.text()?;
-    old::zipmap(&bytes).map(|texts| of(texts.into_iter().map(Item::of)))
+    let bytes = old_pack(from)?;
+    within_limit(of(old::zipmap(&bytes)?.into_iter().map(Item::of)), from)
 }
 
 /// An element of a listpack for comparisons: an integer or a text. The first number is different for most

@@ -9,6 +9,7 @@ use super::form::Form;
 use super::module;
 use super::writer::Writer;
 use crate::types::list::{self, ListRef};
+use crate::types::module::ModuleRef;
 use crate::types::sorted_set::Element;
 use crate::types::{Field, HashRef, Item, ObjectRef, SetRef, SortedSetRef, Value, View};
 
@@ -29,7 +30,8 @@ pub fn value(out: &mut Writer, form: Form, value: Value<'_>) {
             ObjectRef::Stream(stream) => stream::write(out, form, stream),
             ObjectRef::Module(value) => {
                 module::write_head(out, value.value_type(), value.encoding_version());
-                value.save(&mut |piece| module::write_piece(out, form == Form::Module, piece));
+                let save = if out.compress { ModuleRef::save_compressed } else { ModuleRef::save };
+                save(value, &mut |piece| module::write_piece(out, form == Form::Module, piece));
             }
         },
     }

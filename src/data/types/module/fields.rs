@@ -41,9 +41,22 @@ impl Piece<'_> {
     }
 }
 
-/// Where a value writes its fields. Each method but [`Fields::piece`] and [`Fields::bytes`] writes a tag first.
+/// What a value writes, for a receiver that compresses long strings.
+#[derive(Clone, Copy)]
+pub(super) enum Event<'a> {
+    Piece(Piece<'a>),
+    /// A string of this length follows in raw pieces.
+    String(usize),
+}
+
+enum Receiver<'a> {
+    Pieces(&'a mut dyn FnMut(Piece<'_>)),
+    Events(&'a mut dyn FnMut(Event<'_>)),
+}
+
+/// Where a value writes its fields. Each has a tag, unless its method says otherwise.
 pub struct Fields<'a> {
-    each: &'a mut dyn FnMut(Piece<'_>),
+    receiver: Receiver<'a>,
     /// A measure of the work so far.
     pub(super) written_bytes: usize,
 }
@@ -54,14 +67,21 @@ const PIECE_BYTES: usize = 8;
 impl<'a> Fields<'a> {
     /// Passes the pieces of all fields to `each`.
     pub fn new(each: &'a mut dyn FnMut(Piece<'_>)) -> Fields<'a> {
-        Fields { each, written_bytes: 0 }
+        Fields { receiver: Receiver::Pieces(each), written_bytes: 0 }
+    }
+
+    pub(super) fn of_events(each: &'a mut dyn FnMut(Event<'_>)) -> Fields<'a> {
+        Fields { receiver: Receiver::Events(each), written_bytes: 0 }
     }
 
     /// Writes a piece without a tag.
     pub fn piece(&mut self, piece: Piece<'_>) {
         let bytes = if let Piece::Text(bytes) | Piece::Raw(bytes) = piece { bytes.len() } else { 0 };
         self.written_bytes += PIECE_BYTES + bytes;
-        (self.each)(piece);
+        match &mut self.receiver {
+            Receiver::Pieces(each) => each(piece),
+            Receiver::Events(each) => each(Event::Piece(piece)),
+        }
     }
 
     /// Writes an integer. Signed ones are written as their bits.
@@ -84,12 +104,30 @@ impl<'a> Fields<'a> {
         self.tagged(tag::STRING, Piece::Text(text));
     }
 
-    /// Begins a string, of which exactly `len` bytes must follow by [`Fields::bytes`]. It is not compressed.
-    pub fn begin_string(&mut self, len: usize) {
-        self.tagged(tag::STRING, Piece::Length(len as u64));
+    /// Writes a string that is not worth an attempt to compress it.
+    #[doc(hidden)]
+    pub fn uncompressed_string(&mut self, bytes: &[u8]) {
+        self.tagged(tag::STRING, Piece::Length(bytes.len() as u64));
+        self.bytes(bytes);
     }
 
-    /// Writes some bytes of the string that has begun.
+    /// Begins a string, of which exactly `len` bytes must follow by [`Fields::bytes`]. It may be compressed. For that
+    /// the value may be saved twice, and must write the same pieces both times.
+    pub fn begin_string(&mut self, len: usize) {
+        self.piece(Piece::Length(tag::STRING));
+        self.begin_text(len);
+    }
+
+    /// [`Fields::begin_string`] without a tag.
+    #[doc(hidden)]
+    pub fn begin_text(&mut self, len: usize) {
+        match &mut self.receiver {
+            Receiver::Pieces(each) => each(Piece::Length(len as u64)),
+            Receiver::Events(each) => each(Event::String(len)),
+        }
+    }
+
+    /// Writes some bytes of the string that has begun, without a tag.
     pub fn bytes(&mut self, bytes: &[u8]) {
         self.piece(Piece::Raw(bytes));
     }

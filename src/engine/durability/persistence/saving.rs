@@ -41,6 +41,7 @@ impl Engine {
             // The last save was stepped to its end, so no database still has one.
             let begun = database.is_empty() || database.snapshot_begin(number);
             debug_assert!(begun, "one save at a time");
+            database.set_snapshot_compression(self.config.rdbcompression);
         }
         head.libraries = self.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
         let keys = self.keyspace.len() as u64;

@@ -3,12 +3,16 @@
 //! The keys are locked while the node sends them: they can be read, and clients that would write them wait. A
 //! key can change all the same, if it expires or if a script writes it without naming it. Then it is sent again.
 
+mod dumping;
 mod receiving;
 mod sending;
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 use std::time::Duration;
 
+pub(crate) use receiving::Receiving;
 pub use sending::Cargo;
 
 /// What MIGRATE asks for.
@@ -39,6 +43,8 @@ pub struct Migrations {
     locked: BTreeMap<usize, BTreeMap<Vec<u8>, Locked>>,
     /// The number of connections that the node keeps for later migrations.
     pub cached_sockets: usize,
+    /// By how much the payloads of all waiting RESTOREs have grown.
+    expanded_bytes: Rc<Cell<usize>>,
 }
 
 impl Migrations {

@@ -1,34 +1,133 @@
 //! The target's side of MIGRATE. A RESTORE with a large payload waits at the gates, and a slice of the payload is
 //! decoded each time that it tries to pass. So the command itself is short, and atomic as ever.
+//!
+//! A payload is refused before its compressed texts grow beyond the room below `maxmemory` or the budget of a request.
+
+use std::cell::Cell;
+use std::rc::Rc;
 
 use seawall_base::protocol::request::Request;
 use seawall_base::tuned;
-use seawall_data::dump::Loaded;
+use seawall_data::dump::{self, Excess, Expansion, Form, Limits, Loaded, Restoring, footer};
 
 use crate::clients::session::SessionHandle;
-use crate::{Call, Engine};
+use crate::{Call, Engine, Failure};
 
 /// Larger payloads are decoded in slices.
 const WHOLE_BYTES_MAX: usize = 256 << 10;
+/// The limit for the value of a module, which has to be parsed after it has grown.
+const WHOLE_MODULE_BYTES_MAX: usize = 4 << 10;
+/// Any payload may grow by this much, as any write may exceed `maxmemory` a little.
+const FREE_EXPANSION_BYTES: usize = 1 << 20;
+/// Without `maxmemory` a payload may grow this many times whatever the budget is, so that large values can be moved.
+const USUAL_GROWTH: usize = 16;
 /// The index of the payload among the arguments of RESTORE.
 const PAYLOAD: usize = 3;
+
+/// The payload of a RESTORE that waits.
+#[derive(Debug)]
+pub(crate) struct Receiving {
+    restoring: Restoring,
+    /// By how much the payloads of all clients have grown, and the share of this one.
+    all_bytes: Rc<Cell<usize>>,
+    own_bytes: usize,
+}
+
+impl Receiving {
+    fn step(&mut self, payload: &[u8], limits: &Limits, most: Expansion) -> bool {
+        let Ok(taken) = self.restoring.expansion() else { return true };
+        let others_bytes = self.all_bytes.get() - self.own_bytes;
+        let stored_bytes = most.stored_bytes.saturating_sub(others_bytes).max(FREE_EXPANSION_BYTES);
+        let allowed = Expansion { stored_bytes, ..most }.less(taken).unwrap_or_default();
+        let is_done = self.restoring.step_within(payload, limits, allowed);
+        self.own_bytes = self.restoring.expansion().map_or(0, |it| it.stored_bytes);
+        self.all_bytes.set(others_bytes + self.own_bytes);
+        is_done
+    }
+}
+
+impl Drop for Receiving {
+    fn drop(&mut self) {
+        self.all_bytes.set(self.all_bytes.get() - self.own_bytes);
+    }
+}
+
+fn is_decoded_at_once(payload: &[u8]) -> bool {
+    match payload.first().copied().and_then(Form::of_code) {
+        Some(Form::Module | Form::Array) => payload.len() <= tuned!(WHOLE_MODULE_BYTES_MAX, 0..=256),
+        _ => payload.len() <= tuned!(WHOLE_BYTES_MAX, 0..=256),
+    }
+}
 
 impl Engine {
     /// Decodes a slice of the payload of RESTORE. True if the command may run.
     #[cold]
     pub(crate) fn prepare_restore(&mut self, client: SessionHandle, request: Request<'_>) -> bool {
         let payload = request.arg(PAYLOAD);
-        if payload.len() <= tuned!(WHOLE_BYTES_MAX, 0..=256) {
+        if is_decoded_at_once(payload) {
             return true;
         }
-        let limits = self.load_limits();
-        self.sessions[client].restoring.get_or_insert_default().step(payload, &limits)
+        let (limits, most, all_bytes) =
+            (self.load_limits(), self.expansion_max(payload), self.migrations.expanded_bytes.clone());
+        let begin = || Box::new(Receiving { restoring: Restoring::default(), all_bytes, own_bytes: 0 });
+        self.sessions[client].restoring.get_or_insert_with(begin).step(payload, &limits, most)
+    }
+
+    /// By how much a payload may grow in an empty server.
+    fn expansion_max(&self, payload: &[u8]) -> Expansion {
+        let budget_bytes = self.whole_budget_bytes().max(FREE_EXPANSION_BYTES);
+        match self.config.maxmemory_bytes as usize {
+            _ if self.is_applying() => Expansion::UNLIMITED,
+            0 => Expansion {
+                allocated_bytes: budget_bytes.max(USUAL_GROWTH * payload.len()),
+                ..Expansion::UNLIMITED
+            },
+            stored_bytes => Expansion { stored_bytes, allocated_bytes: budget_bytes },
+        }
     }
 }
 
-impl Call<'_> {
+fn refused(excess: Excess) -> Failure {
+    match excess {
+        Excess::Stored => Failure::fixed("OOM the value in the payload does not fit below 'maxmemory'"),
+        Excess::Allocated => Failure::OVER_BUDGET,
+    }
+}
+
+impl<'a> Call<'a> {
     /// The value of this RESTORE, if it has been decoded already. The handler must call this first of all.
     pub fn take_restored(&mut self) -> Option<Loaded<'static>> {
-        self.session().restoring.take()?.into_value()
+        self.take_restoring()?.into_value()
+    }
+
+    /// What has been done for this RESTORE while it waited. The handler must call this first of all.
+    #[doc(hidden)]
+    pub fn take_restoring(&mut self) -> Option<Restoring> {
+        self.session().restoring.take().map(|mut receiving| std::mem::take(&mut receiving.restoring))
+    }
+
+    /// The value in the payload of this RESTORE.
+    #[doc(hidden)]
+    pub fn restored_value(&mut self, restoring: Option<Restoring>) -> Result<Loaded<'a>, Failure> {
+        let allowed = self.allowed_expansion();
+        let Some(restoring) = restoring else { return self.decode_at_once(allowed) };
+        restoring.expansion().and_then(|taken| allowed.less(taken)).map_err(refused)?;
+        restoring.into_value().map_or_else(|| self.decode_at_once(allowed), Ok)
+    }
+
+    /// The value that RESTORE replaces counts as room.
+    fn allowed_expansion(&mut self) -> Expansion {
+        let key = self.key(1);
+        let replaced_bytes = self.db().get(&key).map_or(0, |entry| entry.memory_bytes());
+        let stored_bytes = self.room_bytes().saturating_add(replaced_bytes).max(FREE_EXPANSION_BYTES);
+        Expansion { stored_bytes, ..self.engine.expansion_max(self.arg(PAYLOAD)) }
+    }
+
+    fn decode_at_once(&self, allowed: Expansion) -> Result<Loaded<'a>, Failure> {
+        let open = if self.engine.debug.skips_checksums { footer::open_unverified } else { footer::open };
+        let body = open(self.arg(PAYLOAD))
+            .ok_or(Failure::fixed("ERR DUMP payload version or checksum are wrong"))?;
+        let value = dump::value_within(body, &self.engine.load_limits(), allowed).map_err(refused)?;
+        value.ok_or(Failure::fixed("ERR Bad data format"))
     }
 }

@@ -74,21 +74,41 @@ impl Engine {
 
     /// The present state of a locked key. Without `may_wait`, a value that a snapshot reads is dumped in one step.
     pub fn cargo(&mut self, db: usize, key: &[u8], may_wait: bool, now: Now) -> Cargo {
+        // Without a limit only the system can refuse the memory, and it may have it later.
+        self.cargo_within((db, key), may_wait, usize::MAX, now).unwrap_or(Cargo::Busy)
+    }
+
+    /// The longest payload that MIGRATE makes.
+    #[doc(hidden)]
+    pub fn payload_bytes_max(&self) -> usize {
+        self.whole_budget_bytes()
+    }
+
+    /// [`Engine::cargo`], or `None` if a payload that is made in one step is longer than `bytes_max`.
+    #[doc(hidden)]
+    pub fn cargo_within(
+        &mut self,
+        (db, key): (usize, &[u8]),
+        may_wait: bool,
+        bytes_max: usize,
+        now: Now,
+    ) -> Option<Cargo> {
         let key = self.keyspace.hasher().key(key);
         self.effects.begin();
         let is_expired = self.expire_before_write(db, &key, now);
         self.effects.end();
         self.migrations.mark(db, key.bytes, Locked::Unchanged);
         let database = &self.keyspace.databases[db];
-        let Some(entry) = database.get(&key).filter(|_| !is_expired) else { return Cargo::Missing };
+        let Some(entry) = database.get(&key).filter(|_| !is_expired) else { return Some(Cargo::Missing) };
         let (version, compress) = (self.config.rdb_compatibility.version(), self.config.rdbcompression);
         let may_be_frozen = database.snapshot_label().is_some() && matches!(entry.value(), Value::Object(_));
         match (entry.memory_bytes() > tuned!(WHOLE_BYTES_MAX, 0..=256))
             .then(|| Dumping::begin(entry, version, compress))
         {
-            Some(Some(dumping)) => Cargo::Large(Box::new(dumping), entry.expiry()),
-            Some(None) if may_be_frozen && may_wait => Cargo::Busy,
-            _ => Cargo::Whole(dump::payload(entry.value(), version, compress), entry.expiry()),
+            Some(Some(dumping)) => Some(Cargo::Large(Box::new(dumping), entry.expiry())),
+            Some(None) if may_be_frozen && may_wait => Some(Cargo::Busy),
+            _ => dump::payload_within(entry.value(), version, compress, bytes_max)
+                .map(|payload| Cargo::Whole(payload, entry.expiry())),
         }
     }
 

@@ -70,8 +70,7 @@ fn element(set: &Contents, node: Node, out: &mut Fields<'_>) {
     }
     // Components hardly compress, so that is not tried.
     let vector = Parts::of(set.vectors.vector(node));
-    out.begin_string(vector.components.len());
-    out.bytes(vector.components);
+    out.uncompressed_string(vector.components);
     links(set, node, out);
     out.unsigned(vector.scales());
 }

@@ -37,6 +37,7 @@ pub struct LogBase {
     open: Option<Open>,
     /// Checksum of the bytes taken, if the base gets checksums (`aof-checksum`).
     sums: Option<Sums>,
+    is_uncompressed: bool,
 }
 
 impl LogBase {
@@ -49,6 +50,12 @@ impl LogBase {
             Annotator::default().annotate(seconds, &mut base.commands.out);
         }
         base
+    }
+
+    /// Sets whether the values of modules are compressed (`rdbcompression`). At first they are.
+    #[doc(hidden)]
+    pub fn set_compression(&mut self, compress: bool) {
+        self.is_uncompressed = !compress;
     }
 
     /// Adds a library of functions, given its source code.
@@ -75,9 +82,12 @@ impl LogBase {
                 ObjectRef::SortedSet(value) => sorted_set(commands, key, value),
                 ObjectRef::Hash(value) => hash(commands, key, value),
                 ObjectRef::Stream(value) => stream::write(commands, key, value),
-                ObjectRef::Module(_) => {
-                    commands.whole(&[b"RESTORE", key, b"0", &payload(value, VERSION_MIN, true)])
-                }
+                ObjectRef::Module(_) => commands.whole(&[
+                    b"RESTORE",
+                    key,
+                    b"0",
+                    &payload(value, VERSION_MIN, !self.is_uncompressed),
+                ]),
             },
         }
         expire(commands, key, expiry_ms);
@@ -85,7 +95,7 @@ impl LogBase {
 
     /// Adds a key whose value follows in [parts](Self::part). `head` says how many there are.
     pub fn begin(&mut self, key: &[u8], head: Head, expiry_ms: Option<i64>) {
-        self.open = Some(Open::begin(&mut self.commands, key, head, expiry_ms));
+        self.open = Some(Open::begin(&mut self.commands, key, head, expiry_ms, !self.is_uncompressed));
     }
 
     /// Adds a part of the value that [`begin`](Self::begin) started.

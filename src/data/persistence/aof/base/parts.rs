@@ -31,16 +31,22 @@ enum Way {
 }
 
 impl Way {
-    fn payload(head: Head) -> Way {
+    fn payload(head: Head, compress: bool) -> Way {
         let parts = Parts::new(head, VERSION_MIN);
-        let mut writer = Writer::new(vec![parts.form().code()], false);
+        let mut writer = Writer::new(vec![parts.form().code()], compress);
         parts.head(&mut writer, head);
         Way::Payload(parts, writer)
     }
 }
 
 impl Open {
-    pub fn begin(commands: &mut Commands, key: &[u8], head: Head, expiry_ms: Option<i64>) -> Open {
+    pub fn begin(
+        commands: &mut Commands,
+        key: &[u8],
+        head: Head,
+        expiry_ms: Option<i64>,
+        compress: bool,
+    ) -> Open {
         let (left, way) = match head {
             Head::Text { len } => {
                 commands.begin(b"SET", 2).word(key).begin_word(len);
@@ -51,8 +57,8 @@ impl Open {
             Head::Set { len } => (len, Way::Row(Row::new(b"SADD", 1, len))),
             Head::SortedSet { len } => (len, Way::Row(Row::new(b"ZADD", 2, len))),
             Head::List { nodes } => (nodes, Way::Alone),
-            Head::Stream { counts, .. } => (counts.total(), Way::payload(head)),
-            Head::Module { .. } => (usize::MAX, Way::payload(head)),
+            Head::Stream { counts, .. } => (counts.total(), Way::payload(head, false)),
+            Head::Module { .. } => (usize::MAX, Way::payload(head, compress)),
         };
         Open { key: key.to_vec(), expiry_ms, left, way }
     }
