@@ -1,21 +1,28 @@
 //! The chunks of SCANDUMP and LOADCHUNK. The cursor of a chunk is 1 plus the offset of its end in the bytes of all
 //! layers. The cursor 1 belongs to the header.
 
+use std::ops::Range;
+
 use crate::pages::{Pages, locate};
 
 const CHUNK_BYTES_MAX: usize = 16 << 20;
 
 pub const HEADER_CURSOR: i64 = 1;
 
-/// The chunk after the one with this cursor, and its own cursor.
-pub fn chunk_after<'a>(
-    mut layers: impl Iterator<Item = &'a Pages> + Clone,
-    cursor: i64,
-) -> Option<(i64, Vec<u8>)> {
+/// A part of a layer.
+#[derive(Debug)]
+pub struct Chunk {
+    pub cursor: i64,
+    pub layer: Pages,
+    pub range: Range<usize>,
+}
+
+/// The chunk after the one with this cursor.
+pub fn chunk_after<'a>(mut layers: impl Iterator<Item = &'a Pages> + Clone, cursor: i64) -> Option<Chunk> {
     let (number, offset) = locate(layers.clone(), u64::try_from(cursor).ok()?.checked_sub(1)?)?;
     let layer = layers.nth(number)?;
-    let chunk = layer.to_vec(offset..layer.len().min(offset + CHUNK_BYTES_MAX));
-    Some((cursor + chunk.len() as i64, chunk))
+    let range = offset..layer.len().min(offset + CHUNK_BYTES_MAX);
+    Some(Chunk { cursor: cursor + range.len() as i64, layer: layer.clone(), range })
 }
 
 /// Why a chunk has no place in a filter.

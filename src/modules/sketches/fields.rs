@@ -5,8 +5,8 @@ use seawall_data::types::module::Fields;
 
 use crate::pages::{Filling, Pages};
 
-/// Strings up to this length are saved in one step, and can be compressed.
-const WHOLE_BYTES_MAX: usize = 64 << 10;
+/// Strings up to this length are saved in one step.
+pub const WHOLE_BYTES_MAX: usize = 64 << 10;
 
 /// How far a sketch has been saved.
 #[derive(Default, Debug)]
@@ -80,7 +80,7 @@ impl<const PREFIX: usize> ArrivingString<PREFIX> {
     }
 
     fn begin(from: &mut Reader<'_>) -> Option<([u8; PREFIX], Filling)> {
-        match from.begin_string()? {
+        match from.begin_sparse_string()? {
             LongString::Follows(len) => {
                 let filling = Filling::new(len.checked_sub(PREFIX)?);
                 Some((from.array()?, filling))

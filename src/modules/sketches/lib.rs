@@ -16,6 +16,7 @@ pub mod t_digest;
 #[cfg(test)]
 mod tests;
 pub mod top_k;
+mod work;
 
 pub use chunks::Misfit;
 pub use commands::{COMMANDS, MODULE};

@@ -10,12 +10,13 @@ use seawall_data::dump::{self, Begun, Fault, Form, Limits, Reader, TypeLoaders, 
 use seawall_data::types::module::{Module, ModuleRef, ModuleValue};
 use seawall_data::types::{HashKey, Object, ObjectRef, Value};
 
-use crate::bloom::{BloomFilter, Format, Growth, Plan, ValkeyFormat};
+use crate::bloom::{BloomFilter, Format, Growth, Layer, Plan, ValkeyFormat};
 use crate::count_min::CountMinSketch;
 use crate::cuckoo::{Addition, CuckooFilter, Settings};
 use crate::pages::Pages;
-use crate::t_digest::TDigest;
+use crate::t_digest::{Reading, TDigest};
 use crate::top_k::{Dimensions, TopK};
+use crate::work::Work;
 use crate::{MODULE, Room};
 
 const KINDS: usize = 6;
@@ -43,7 +44,7 @@ fn sketch(kind: usize, size: u64) -> Module {
         3 => Module::new(CountMinSketch::new(size, 2, &mut room()).unwrap()),
         4 => {
             let dimensions = Dimensions { k: 4, width: size as u32, depth: 2, decay: 0.9 };
-            Module::new(TopK::new(dimensions, &mut room()).unwrap())
+            Module::new(TopK::new(dimensions, 1, &mut room()).unwrap())
         }
         _ => Module::new(TDigest::new(size)),
     }
@@ -139,7 +140,7 @@ proptest! {
                 *count += 1;
             }
         }
-        filter.compact(true);
+        filter.compact(true, &mut Work::unlimited());
         prop_assert!(counts.iter().all(|(item, count)| filter.count(&[*item]) >= *count));
         prop_assert_eq!(filter.items, counts.values().sum::<usize>() as u64);
     }
@@ -153,6 +154,64 @@ proptest! {
         prop_assert!(quantiles.iter().all(|it| it.is_finite() && (0.0..=1.0).contains(&estimates.share_below(*it))));
         prop_assert_eq!(digest.range(), Some((quantiles[0], quantiles[20])));
     }
+}
+
+/// A filter with a layer for each part: its length, and how many of each 100 bytes are noise. The others are zeros.
+fn filter_of(parts: &[(usize, usize)]) -> Module {
+    let (mut filter, mut noise) = (bloom(1, 0.01, false), 1_u64);
+    let shape = filter.layers.pop().unwrap().shape;
+    for (len, percent) in parts {
+        let bytes = (0..*len).map(|at| {
+            noise = noise.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            if at % 100 < *percent { (noise >> 56) as u8 } else { 0 }
+        });
+        filter.layers.push(Layer { shape, bytes: Pages::of(&bytes.collect::<Vec<_>>()) });
+    }
+    Module::new(filter)
+}
+
+#[test]
+fn long_strings_come_back_whether_they_compress_or_not() {
+    let filter = filter_of(&[(70_000, 100), (2_400_000, 50), (900_000, 0), (70_000, 100), (2_400_000, 50)]);
+    let bytes = saved(&filter, true);
+    assert!(bytes.len() < 3_200_000, "{} bytes", bytes.len());
+    assert_eq!(loaded(&bytes, 5003).as_ref().map(fingerprint), Some(fingerprint(&filter)));
+    let noise = filter_of(&[(70_000, 100)]);
+    assert_eq!(saved(&noise, true), saved(&noise, false));
+}
+
+#[test]
+fn damaged_long_string_is_judged_alike_wherever_it_is_cut() {
+    let bytes = saved(&filter_of(&[(66_000, 0)]), true);
+    assert!(loaded(&bytes, 1).is_some());
+    for at in (0..70).chain(bytes.len() - 12..bytes.len()) {
+        assert!(loaded(&bytes[..at], 64).is_none(), "{at} bytes were loaded");
+        for byte in [0, 0x1f, 0xc3, 0xff] {
+            let damaged = [&bytes[..at], &[byte], &bytes[at + 1..]].concat();
+            let [cut, whole] = [29, 1 << 20].map(|it| loaded(&damaged, it).map(|it| saved(&it, false)));
+            assert_eq!(cut, whole, "{byte} at {at}");
+        }
+    }
+}
+
+#[test]
+fn lookup_of_long_item_takes_slices_and_finds_its_count() {
+    let (mut sketch, item) = (CountMinSketch::new(1000, 2, &mut room()).unwrap(), b"abc".repeat(400_001));
+    sketch.increase(&item, 7);
+    let mut state = Default::default();
+    let found =
+        (0..).find_map(|step| Some((step > 2, sketch.search(&item, &mut state, &mut Work::of_steps(1))?)));
+    assert_eq!(found, Some((true, 7)));
+}
+
+#[test]
+fn digest_that_is_merged_in_slices_gives_the_same_estimates() {
+    let mut digest = TDigest::new(3000);
+    digest.add(&(0..15_000).map(|n| f64::from(n * 7919 % 5003)).collect::<Vec<_>>()).unwrap();
+    let (at_once, mut reading) = (digest.clone(), Reading::of(&digest));
+    assert!((0..).take_while(|_| reading.estimates(&mut Work::of_steps(1)).is_none()).count() > 4);
+    assert_eq!(digest.centroids_ns(), 0, "the key's digest has the result");
+    assert_eq!(format!("{:?}", digest.estimates()), format!("{:?}", at_once.estimates()));
 }
 
 #[test]

@@ -62,6 +62,11 @@ const QUIET_LATENCY: Range<Duration> = Duration::from_micros(1000)..Duration::fr
 const PARTS: usize = 20;
 /// The transcripts below `tests/transcripts/` that need a real machine.
 const LEFT_OUT: &[&str] = &[
+    // Their values are too large for tiny slices, and compressed sizes depend on the real size of a block.
+    "bloom/budget.txt",
+    "bloom/compression.txt",
+    "bloom/payload-limits.txt",
+    "cuckoo/repeated.txt",
     // Simulated scripts take another time.
     "maxmemory/long-script.txt",
     "scripting/busy.txt",

@@ -231,6 +231,12 @@ impl<'a> ModuleRef<'a> {
         }
     }
 
+    /// See [`ModuleValue::unshared_bytes`].
+    #[doc(hidden)]
+    pub fn unshared_bytes(self) -> usize {
+        self.with(|value| value.unshared_bytes())
+    }
+
     /// See [`ModuleValue::fingerprint`].
     pub fn fingerprint(self) -> u64 {
         let mut hasher = siphasher::sip::SipHasher13::new();

@@ -47,6 +47,8 @@ struct LongDump {
     /// All pieces of the first dump that are not in the reply, or none if they were too long.
     kept: VecDeque<Vec<u8>>,
     kept_bytes: usize,
+    /// What the two clones cannot share, such as their tables of pages.
+    clones_bytes: usize,
     bytes_max: usize,
 }
 
@@ -59,14 +61,15 @@ impl std::fmt::Debug for LongDump {
 impl LongDump {
     /// `None` unless the value is a large one of a module. Other values can be frozen only once at a time.
     fn begin(entry: EntryRef<'_>, version: Version, compress: bool, bytes_max: usize) -> Option<LongDump> {
-        let is_module = matches!(entry.value(), Value::Object(ObjectRef::Module(_)));
-        (is_module && entry.memory_bytes() > tuned!(WHOLE_BYTES_MAX, 0..=512)).then_some(())?;
+        let Value::Object(ObjectRef::Module(value)) = entry.value() else { return None };
+        (entry.memory_bytes() > tuned!(WHOLE_BYTES_MAX, 0..=512)).then_some(())?;
         let begin = || Dumping::begin(entry, version, compress);
         Some(LongDump {
             first: Some(begin()?),
             second: begin()?,
             kept: VecDeque::new(),
             kept_bytes: 0,
+            clones_bytes: 2 * value.unshared_bytes(),
             bytes_max,
         })
     }
@@ -125,7 +128,7 @@ impl LongRead for LongDump {
     }
 
     fn held_bytes(&self) -> usize {
-        self.kept_bytes
+        self.kept_bytes + self.clones_bytes
     }
 
     fn dismantle(&mut self) -> bool {

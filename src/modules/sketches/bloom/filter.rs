@@ -1,8 +1,19 @@
 //! A chain of layers, of which the last takes new items.
 
-use super::layer::{Hashes, Layer, Shape, ValkeyFormat};
+use seawall_data::dump::Reader;
+
+use super::layer::{HASHES_MAX, Hashes, Layer, Shape, ValkeyFormat};
 use crate::pages::Pages;
 use crate::room::{NoRoom, Room};
+use crate::work::{PROBE_NS, Work};
+
+/// The limit for clients. Some work on each layer is done at once, such as cloning it.
+pub const LAYERS_MAX: usize = 65_535;
+
+/// Reads a number of layers. Files may have more than clients can make.
+pub(super) fn read_layer_count(from: &mut Reader<'_>) -> Option<usize> {
+    from.unsigned_count().filter(|count| *count <= LAYERS_MAX || !from.is_limited())
+}
 
 /// A Bloom filter. It has at least one layer.
 #[derive(Clone, Debug)]
@@ -55,6 +66,8 @@ pub enum Refusal {
     Full,
     /// The error rate of the next layer would be 0.
     TooPrecise,
+    /// The filter has as many layers as are allowed.
+    TooManyLayers,
     /// The next layer does not fit.
     NoRoom(NoRoom),
 }
@@ -130,29 +143,66 @@ impl BloomFilter {
         }
     }
 
-    fn has(&self, item: Hashes) -> bool {
-        self.layers.iter().rev().any(|layer| layer.contains(item))
+    fn has(&self, item: Hashes, work: &mut Work) -> bool {
+        self.layers.iter().rev().any(|layer| layer.contains(item, work))
     }
 
     /// False if the item was certainly never added.
     pub fn contains(&self, item: &[u8]) -> bool {
-        self.has(self.hashes(item))
+        self.has(self.hashes(item), &mut Work::unlimited())
+    }
+
+    /// [`BloomFilter::contains`] in slices. The state has the number of layers that are left.
+    pub(crate) fn search(
+        &self,
+        item: &[u8],
+        state: &mut Option<(Hashes, usize)>,
+        work: &mut Work,
+    ) -> Option<u64> {
+        let (item, left) = state.get_or_insert_with(|| (self.hashes(item), self.layers.len()));
+        for layer in self.layers[..*left].iter().rev() {
+            work.take(0)?;
+            if layer.contains(*item, work) {
+                return Some(1);
+            }
+            *left -= 1;
+        }
+        Some(0)
     }
 
     /// Adds an item. False if the filter seems to have it already.
     pub fn add(&mut self, item: &[u8], room: &mut Room) -> Result<bool, Refusal> {
+        self.add_counted(item, LAYERS_MAX, room, &mut Work::unlimited())
+    }
+
+    pub(crate) fn add_counted(
+        &mut self,
+        item: &[u8],
+        layers_max: usize,
+        room: &mut Room,
+        work: &mut Work,
+    ) -> Result<bool, Refusal> {
         let item = self.hashes(item);
-        if self.has(item) {
+        if self.has(item, work) {
             return Ok(false);
         }
-        self.make_space(room)?;
-        self.layers.last_mut().expect("a filter has a layer").insert(item);
+        self.make_space(layers_max, room)?;
+        self.layers.last_mut().expect("a filter has a layer").insert(item, work);
         Ok(true)
     }
 
-    fn make_space(&mut self, room: &mut Room) -> Result<(), Refusal> {
+    /// The most that adding this many items can cost.
+    pub(crate) fn adding_ns_max(&self, items: u64) -> u64 {
+        let last = &self.layers.last().expect("a filter has a layer").shape;
+        let new_layers = last.items.saturating_add(items) / last.capacity;
+        let hashes: u64 = self.layers.iter().map(|layer| u64::from(layer.shape.hashes)).sum();
+        (hashes + new_layers * u64::from(HASHES_MAX)).saturating_mul(items * 2 * PROBE_NS)
+    }
+
+    fn make_space(&mut self, layers_max: usize, room: &mut Room) -> Result<(), Refusal> {
         let last = &self.layers.last().expect("a filter has a layer").shape;
         if last.items >= last.capacity {
+            (self.layers.len() < layers_max).then_some(()).ok_or(Refusal::TooManyLayers)?;
             let layer = empty_layer(self.format.next_shape(last, self.layers.len(), self.growth)?, room)?;
             self.layers.reserve_exact(1);
             self.layers.push(layer);

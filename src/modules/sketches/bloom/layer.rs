@@ -7,13 +7,14 @@ use siphasher::sip::SipHasher13;
 
 use crate::hash::{murmur32, murmur64};
 use crate::pages::Pages;
+use crate::work::{PROBE_NS, Work};
 
 /// Redis's constants have only 15 digits, and its sizes depend on that.
 #[allow(clippy::approx_constant)]
 const REDIS_LN_2: f64 = 0.693147180559945;
 const REDIS_LN_2_SQUARED: f64 = 0.480453013918201;
 /// More than the smallest error rate needs.
-const HASHES_MAX: u32 = 2048;
+pub const HASHES_MAX: u32 = 2048;
 /// The largest prime below 2^64.
 const VALKEY_PRIME: u64 = u64::MAX - 58;
 
@@ -155,11 +156,14 @@ pub struct Layer {
 }
 
 impl Layer {
-    pub fn contains(&self, item: Hashes) -> bool {
-        item.bits(&self.shape).all(|(at, mask)| self.bytes.run(at)[0] & mask != 0)
+    pub fn contains(&self, item: Hashes, work: &mut Work) -> bool {
+        item.bits(&self.shape)
+            .inspect(|_| work.spend(PROBE_NS))
+            .all(|(at, mask)| self.bytes.run(at)[0] & mask != 0)
     }
 
-    pub fn insert(&mut self, item: Hashes) {
+    pub fn insert(&mut self, item: Hashes, work: &mut Work) {
+        work.spend(u64::from(self.shape.hashes) * PROBE_NS);
         for (at, mask) in item.bits(&self.shape) {
             self.bytes.run_mut(at)[0] |= mask;
         }

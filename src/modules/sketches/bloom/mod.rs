@@ -9,6 +9,6 @@ mod valkey;
 mod value;
 
 pub use filter::{BloomFilter, Refusal};
-pub(crate) use filter::{Format, Growth, Plan};
+pub(crate) use filter::{Format, Growth, LAYERS_MAX, Plan};
 pub(crate) use layer::{Layer, ValkeyFormat};
 pub(crate) use value::{REDIS_LOADER, VALKEY_LOADER};

@@ -3,7 +3,7 @@
 use seawall_data::dump::Reader;
 use seawall_data::types::module::Fields;
 
-use super::filter::{BloomFilter, Format, Growth};
+use super::filter::{BloomFilter, Format, Growth, read_layer_count};
 use super::layer::{Layer, Shape};
 use crate::chunks::{Misfit, place_of};
 use crate::fields::{ArrivingString, BadHeader, Packed, Position, narrow, once};
@@ -40,7 +40,7 @@ impl Head {
     }
 
     fn read(from: &mut Reader<'_>, version: u16) -> Option<Head> {
-        let (items, layers) = (from.unsigned()?, from.unsigned_count()?);
+        let (items, layers) = (from.unsigned()?, read_layer_count(from)?);
         let options = if version >= 2 { narrow(from)? } else { 0 };
         Some(Head { items, layers, options, expansion: if version >= 4 { narrow(from)? } else { 2 } })
     }

@@ -5,7 +5,7 @@
 use seawall_data::dump::Reader;
 use seawall_data::types::module::Fields;
 
-use super::filter::{BloomFilter, Format, Growth};
+use super::filter::{BloomFilter, Format, Growth, read_layer_count};
 use super::layer::{Layer, Shape, ValkeyFormat};
 use crate::fields::{ArrivingString, Packed, Position, narrow, once};
 use crate::pages::Pages;
@@ -29,7 +29,7 @@ struct Head {
 
 impl Head {
     fn read(from: &mut Reader<'_>) -> Option<Head> {
-        let (layers, expansion) = (from.unsigned_count()?, narrow(from)?);
+        let (layers, expansion) = (read_layer_count(from)?, narrow(from)?);
         let (error_rate, tightening) = (from.double()?, from.double()?);
         Some(Head { layers, expansion, error_rate, tightening, is_seed_random: from.unsigned()? == 1 })
     }

@@ -1,13 +1,20 @@
 //! The commands that read Bloom filters.
 
 use seawall_base::protocol::reply::{Reply, Version};
+use seawall_data::types::module::ModuleValue;
 use seawall_engine::command::{Category, Command, Flag};
-use seawall_engine::{Call, Failure};
+use seawall_engine::{Call, Failure, LongRead};
 
 use super::bloom_writes::{BLOOM, NO_CHUNKS};
-use super::common::{NOT_FOUND, READS, check_arity, integer, look_up, read, reply_chunk};
+use super::common::{NOT_FOUND, READS, check_arity, free_step, integer, read};
+use super::lookups::{Query, look_up};
+use super::scan_dump::{reply_bytes, reply_chunk};
 use crate::bloom::{BloomFilter, Format, Layer};
 use crate::chunks::{HEADER_CURSOR, chunk_after};
+use crate::work::Work;
+
+/// The cost of one line of BF.DEBUG.
+const DESCRIPTION_NS: u64 = 2000;
 
 const BASE: Command = Command { flags: &[Flag::ReadOnly, Flag::Fast], categories: &[BLOOM], ..READS };
 
@@ -17,7 +24,7 @@ pub const EXISTS: Command = Command {
     summary: "Tells whether an item may have been added to a Bloom filter.",
     complexity: "O(K) for K hash functions in all layers",
     syntax: "key item",
-    handler: exists,
+    handler: |call| look_up(call, Query::boolean(BloomFilter::search), false),
     ..BASE
 };
 
@@ -27,10 +34,7 @@ pub const MEXISTS: Command = Command {
     summary: "Tells for each item whether it may have been added to a Bloom filter.",
     complexity: "O(N*K) for N items and K hash functions in all layers",
     syntax: "key item [item ...]",
-    handler: |call| {
-        call.reply.array(call.len() - 2);
-        exists(call)
-    },
+    handler: |call| look_up(call, Query::boolean(BloomFilter::search), true),
     ..BASE
 };
 
@@ -77,13 +81,6 @@ pub const SCANDUMP: Command = Command {
     handler: scan_dump,
     ..BASE
 };
-
-fn exists(call: &mut Call<'_>) -> Result<(), Failure> {
-    look_up::<BloomFilter>(call, |filter, item, reply| {
-        reply.boolean(filter.is_some_and(|it| it.contains(item)))
-    });
-    Ok(())
-}
 
 fn card(call: &mut Call<'_>) -> Result<(), Failure> {
     let (filter, reply) = call.read_as::<BloomFilter>(&call.key(1))?;
@@ -140,13 +137,40 @@ fn reply_field(reply: &mut Reply<'_>, name: Option<&str>, value: Option<u64>) {
 }
 
 fn debug(call: &mut Call<'_>) -> Result<(), Failure> {
-    let (filter, reply) = read::<BloomFilter>(call, NOT_FOUND)?;
-    reply.array(1 + filter.layers.len());
-    reply.bulk(format!("size:{}", filter.items()).as_bytes());
-    for (number, layer) in filter.layers.iter().enumerate() {
-        reply.bulk(describe(layer, number, &filter.format).as_bytes());
-    }
+    let filter = read::<BloomFilter>(call, NOT_FOUND)?.0.clone();
+    call.read_in_slices(Describing { tables_bytes: filter.unshared_bytes(), filter, next_layer: 0 });
     Ok(())
+}
+
+#[derive(Debug)]
+struct Describing {
+    filter: BloomFilter,
+    /// What the clone has not shared from the start.
+    tables_bytes: usize,
+    next_layer: usize,
+}
+
+impl LongRead for Describing {
+    fn step(&mut self, reply: &mut Reply<'_>) -> bool {
+        let (filter, mut work) = (&self.filter, Work::of_steps(1));
+        if self.next_layer == 0 {
+            reply.array(1 + filter.layers.len());
+            reply.bulk(format!("size:{}", filter.items()).as_bytes());
+        }
+        while let Some(layer) = work.take(DESCRIPTION_NS).and(filter.layers.get(self.next_layer)) {
+            reply.bulk(describe(layer, self.next_layer, &filter.format).as_bytes());
+            self.next_layer += 1;
+        }
+        self.next_layer == filter.layers.len()
+    }
+
+    fn held_bytes(&self) -> usize {
+        self.tables_bytes
+    }
+
+    fn dismantle(&mut self) -> bool {
+        free_step(&mut self.filter)
+    }
 }
 
 fn describe(Layer { shape, bytes }: &Layer, number: usize, format: &Format) -> String {
@@ -175,11 +199,13 @@ fn six_digits(number: f64) -> String {
 fn scan_dump(call: &mut Call<'_>) -> Result<(), Failure> {
     let cursor = integer(call.arg(2), "Second argument must be numeric");
     let (filter, reply) = read::<BloomFilter>(call, NOT_FOUND)?;
-    let (next, chunk) = match cursor? {
+    match cursor? {
         _ if filter.is_valkeys() => return Err(NO_CHUNKS),
-        0 => (HEADER_CURSOR, filter.header()),
-        cursor => chunk_after(filter.pages(), cursor).unwrap_or_default(),
-    };
-    reply_chunk(reply, next, &chunk);
+        0 => reply_bytes(reply, HEADER_CURSOR, &filter.header()),
+        cursor => match chunk_after(filter.pages(), cursor) {
+            Some(chunk) => reply_chunk(call, chunk),
+            None => reply_bytes(reply, 0, b""),
+        },
+    }
     Ok(())
 }

@@ -7,16 +7,21 @@ use seawall_engine::command::{Category, Command, Flag};
 use seawall_engine::{Call, Failure};
 
 use super::bloom_options::{Options, creating_words, reserved_plan};
-use super::common::{EXISTS, NOT_FOUND, WRITES, create, integer, no_room, propagate_until, room};
-use crate::bloom::{BloomFilter, Plan, Refusal};
+use super::budget::{change_in_time, work};
+use super::common::{
+    EXISTS, NOT_FOUND, WRITES, check_limit, create, integer, no_room, propagate_until, room,
+};
+use crate::bloom::{BloomFilter, LAYERS_MAX, Plan, Refusal};
 use crate::chunks::{HEADER_CURSOR, Misfit};
 use crate::fields::BadHeader;
 use crate::room::Room;
+use crate::work::Work;
 
 pub const BLOOM: Category = Category::Named("bloom");
 pub const NO_CHUNKS: Failure =
     Failure::fixed("ERR a Bloom filter in Valkey's format has no chunks; use DUMP and RESTORE");
 const BAD_DATA: Failure = Failure::fixed("ERR received bad data");
+const LAYERS: &str = "the number of layers of a Bloom filter";
 
 const BASE: Command = Command { categories: &[BLOOM], ..WRITES };
 
@@ -85,6 +90,7 @@ fn refused(refusal: Refusal) -> Failure {
     match refusal {
         Refusal::Full => Failure::fixed("ERR non scaling filter is full"),
         Refusal::TooPrecise => Failure::fixed("ERR the error rate of the filter's next layer would be 0"),
+        Refusal::TooManyLayers => Failure::new(format!("ERR {LAYERS} cannot be greater than {LAYERS_MAX}")),
         Refusal::NoRoom(reason) => no_room(reason),
     }
 }
@@ -108,10 +114,44 @@ struct Added {
     refusal: Option<Refusal>,
 }
 
-fn add_each(filter: &mut BloomFilter, items: Arguments<'_>, mut room: Room, reply: &mut Reply<'_>) -> Added {
+/// What limits one command.
+#[derive(Clone, Copy)]
+struct Limits {
+    layers: usize,
+    room: Room,
+    work: Work,
+}
+
+impl Limits {
+    fn of(call: &Call<'_>) -> Limits {
+        let layers = if call.is_applying() { usize::MAX } else { LAYERS_MAX };
+        Limits { layers, room: room(call), work: work(call) }
+    }
+}
+
+fn add_each(
+    filter: &mut BloomFilter,
+    items: Arguments<'_>,
+    limits: Limits,
+    reply: &mut Reply<'_>,
+) -> Result<Added, Failure> {
+    let worst_ns = filter.adding_ns_max(items.len() as u64);
+    change_in_time(filter, limits.work, worst_ns, |filter, work| {
+        add_until_refused(filter, items, limits, work, reply)
+    })
+}
+
+fn add_until_refused(
+    filter: &mut BloomFilter,
+    items: Arguments<'_>,
+    mut limits: Limits,
+    work: &mut Work,
+    reply: &mut Reply<'_>,
+) -> Added {
     let mut added = Added::default();
     for item in items {
-        match filter.add(item, &mut room) {
+        match filter.add_counted(item, limits.layers, &mut limits.room, work) {
+            _ if work.is_spent() => break,
             Ok(is_new) => {
                 reply.boolean(is_new);
                 (added.answered, added.is_changed) = (added.answered + 1, added.is_changed || is_new);
@@ -137,9 +177,9 @@ fn add(call: &mut Call<'_>, options: &Options, first: usize, is_array: bool) -> 
 }
 
 fn add_to_existing(call: &mut Call<'_>, first: usize) -> Result<Option<Added>, Failure> {
-    let (key, items, room) = (call.key(1), call.request.iter_from(first), room(call));
-    let edited = call.edit(&key, |filter, around| add_each(filter, items, room, around.reply))?;
-    let Some(added) = edited.map(|edited| edited.result) else { return Ok(None) };
+    let (key, items, limits) = (call.key(1), call.request.iter_from(first), Limits::of(call));
+    let edited = call.edit(&key, |filter, around| add_each(filter, items, limits, around.reply))?;
+    let Some(added) = edited.map(|edited| edited.result).transpose()? else { return Ok(None) };
     if added.is_changed {
         call.changed_quietly(&key);
         if added.refusal.is_some() {
@@ -153,10 +193,10 @@ fn add_to_new(call: &mut Call<'_>, options: &Options, first: usize) -> Result<Ad
     if options.must_exist {
         return Err(NOT_FOUND);
     }
-    let (key, plan, mut room) = (call.key(1), options.plan(call), room(call));
-    options.scale_to.map_or(Ok(()), |capacity| check_growth(&plan, capacity, room))?;
-    let mut filter = BloomFilter::new(&plan, &mut room).map_err(refused)?;
-    let added = add_each(&mut filter, call.request.iter_from(first), room, &mut call.reply);
+    let (key, plan, mut limits) = (call.key(1), options.plan(call), Limits::of(call));
+    options.scale_to.map_or(Ok(()), |capacity| check_growth(&plan, capacity, limits.room))?;
+    let mut filter = BloomFilter::new(&plan, &mut limits.room).map_err(refused)?;
+    let added = add_each(&mut filter, call.request.iter_from(first), limits, &mut call.reply)?;
     call.create(&key, filter);
     call.changed_quietly(&key);
     if call.has_followers() {
@@ -168,7 +208,7 @@ fn add_to_new(call: &mut Call<'_>, options: &Options, first: usize) -> Result<Ad
 
 fn check_growth(plan: &Plan, capacity: u64, room: Room) -> Result<(), Failure> {
     plan.check_growth_to(capacity, room).map_err(|refusal| match refusal {
-        Refusal::Full => refused(refusal),
+        Refusal::Full | Refusal::TooManyLayers => refused(refusal),
         Refusal::TooPrecise => {
             Failure::fixed("ERR provided VALIDATESCALETO causes false positive to degrade to 0")
         }
@@ -201,10 +241,15 @@ fn load_chunk(call: &mut Call<'_>) -> Result<(), Failure> {
 
 fn load_header(call: &mut Call<'_>, header: &[u8]) -> Result<(), Failure> {
     match BloomFilter::of_header(header, &mut room(call)) {
-        Ok(filter) => create(call, filter),
-        Err(BadHeader::Malformed) => return Err(BAD_DATA),
-        Err(BadHeader::NoRoom(reason)) => return Err(no_room(reason)),
+        Ok(filter) => create_loaded(call, filter),
+        Err(BadHeader::Malformed) => Err(BAD_DATA),
+        Err(BadHeader::NoRoom(reason)) => Err(no_room(reason)),
     }
+}
+
+fn create_loaded(call: &mut Call<'_>, filter: BloomFilter) -> Result<(), Failure> {
+    check_limit(call, LAYERS, filter.layers.len() as u64, LAYERS_MAX as u64)?;
+    create(call, filter);
     Ok(())
 }
 
@@ -226,6 +271,5 @@ fn load(call: &mut Call<'_>) -> Result<(), Failure> {
     let filter =
         BloomFilter::of_valkey_dump(call.arg(2)).ok_or(Failure::fixed("ERR bloom object decoding failed"))?;
     room(call).reserve(filter.memory_bytes() as u64).map_err(no_room)?;
-    create(call, filter);
-    Ok(())
+    create_loaded(call, filter)
 }

@@ -116,13 +116,14 @@ pub fn read<'c, 'a, T: ModuleValue>(
     Ok((value.ok_or(missing)?, reply))
 }
 
-/// Answers for each item with `answer`. The filter is `None` if the key is missing or has another type.
-pub fn look_up<T: ModuleValue>(call: &mut Call<'_>, answer: fn(Option<&T>, &[u8], &mut Reply<'_>)) {
-    let items = call.request.iter_from(2);
-    match call.read_as::<T>(&call.key(1)) {
-        Ok((filter, reply)) => items.for_each(|item| answer(filter, item, reply)),
-        Err(_) => items.for_each(|item| answer(None, item, &mut call.reply)),
-    }
+/// The pages that a long read frees in one step.
+pub const FREED_PAGES: usize = 1024;
+
+/// Frees a slice of a long read's clone. True if the rest can be dropped at once.
+pub fn free_step(sketch: &mut impl ModuleValue) -> bool {
+    // A call frees one layer at most.
+    const LAYERS: usize = 16;
+    (0..LAYERS).any(|_| sketch.dismantle(FREED_PAGES / LAYERS))
 }
 
 /// Stores a new value under the command's key, and answers OK.
@@ -152,11 +153,4 @@ pub fn reply_counts(reply: &mut Reply<'_>, fields: &[(&str, u64)]) {
         reply.simple(name);
         reply.integer(*count as i64);
     }
-}
-
-/// Answers SCANDUMP.
-pub fn reply_chunk(reply: &mut Reply<'_>, cursor: i64, chunk: &[u8]) {
-    reply.array(2);
-    reply.integer(cursor);
-    reply.bulk(chunk);
 }

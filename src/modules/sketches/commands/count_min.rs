@@ -3,13 +3,16 @@
 use std::collections::BTreeMap;
 
 use seawall_base::protocol::reply::Reply;
+use seawall_data::types::module::ModuleValue;
 use seawall_engine::command::{Category, Command, Flag};
 use seawall_engine::{Call, Failure};
 
+use super::budget::{check_bytes, check_time, rows_ns, work};
 use super::common::{
     READS, SOURCE_KEYS, WRITES, WRITTEN_KEY, check_arity, check_depth, create, find_word, fraction, integer,
     integer_in, is_key_taken, no_room, read, reply_counts, room, within,
 };
+use super::lookups::{Query, answer_each};
 use crate::count_min::CountMinSketch;
 
 const CMS: Category = Category::Named("cms");
@@ -64,7 +67,7 @@ pub const QUERY: Command = Command {
     summary: "Estimates the counts of items in a count-min sketch. No estimate is too low.",
     complexity: "O(N*D) for N items and the depth D",
     syntax: "key item [item ...]",
-    handler: query,
+    handler: |call| answer_each(call, Query::number(CountMinSketch::search), MISSING),
     ..READ
 };
 
@@ -105,8 +108,12 @@ fn increase(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(1);
     let pairs = (2..call.len()).step_by(2).map(|at| Ok((call.arg(at), increment(call.arg(at + 1))?)));
     let pairs: Result<Vec<_>, Failure> = pairs.collect();
-    let edited =
-        call.edit(&key, |sketch, around| pairs.map(|pairs| increase_each(sketch, &pairs, around.reply)))?;
+    let work = work(call);
+    let edited = call.edit(&key, |sketch: &mut CountMinSketch, around| {
+        let pairs = pairs?;
+        check_time(work, rows_ns(&pairs, sketch.depth as u64))
+            .map(|()| increase_each(sketch, &pairs, around.reply))
+    })?;
     if edited.ok_or(MISSING)?.result? {
         call.changed_quietly(&key);
     }
@@ -133,6 +140,8 @@ fn merge(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(1);
     let old = call.peek_as::<CountMinSketch>(&key)?.ok_or(MISSING)?.clone();
     let sources = sources(call, &old)?;
+    check_time(work(call), old.sum_ns(sources.len()))?;
+    check_bytes(call, old.memory_bytes())?;
     let sum = old.sum_of(&sources).ok_or(Failure::fixed("CMS: MERGE overflow"))?;
     call.edit(&key, |sketch, _| *sketch = sum)?;
     // The clone is the last owner of the old counters.
@@ -173,14 +182,6 @@ fn source_count(call: &Call<'_>) -> Result<usize, Failure> {
         }
         _ => Ok(count),
     }
-}
-
-fn query(call: &mut Call<'_>) -> Result<(), Failure> {
-    let items = call.request.iter_from(2);
-    let (sketch, reply) = read::<CountMinSketch>(call, MISSING)?;
-    reply.array(items.len());
-    items.for_each(|item| reply.integer(sketch.estimate(item).into()));
-    Ok(())
 }
 
 fn info(call: &mut Call<'_>) -> Result<(), Failure> {

@@ -3,8 +3,10 @@
 use seawall_engine::command::{Category, Command, Flag};
 use seawall_engine::{Call, Failure};
 
-use super::common::{NOT_FOUND, READS, integer_in, look_up, read, reply_chunk, reply_counts};
+use super::common::{NOT_FOUND, READS, integer_in, read, reply_counts};
 use super::cuckoo_writes::CUCKOO;
+use super::lookups::{Query, look_up};
+use super::scan_dump::{reply_bytes, reply_chunk};
 use crate::chunks::{HEADER_CURSOR, chunk_after};
 use crate::cuckoo::{CuckooFilter, Settings};
 
@@ -16,7 +18,7 @@ pub const EXISTS: Command = Command {
     summary: "Tells whether a cuckoo filter may have an item.",
     complexity: "O(L) for L layers",
     syntax: "key item",
-    handler: exists,
+    handler: |call| look_up(call, Query::boolean(CuckooFilter::search_any), false),
     ..BASE
 };
 
@@ -26,17 +28,14 @@ pub const MEXISTS: Command = Command {
     summary: "Tells for each item whether a cuckoo filter may have it.",
     complexity: "O(N*L) for N items and L layers",
     syntax: "key item [item ...]",
-    handler: |call| {
-        call.reply.array(call.len() - 2);
-        exists(call)
-    },
+    handler: |call| look_up(call, Query::boolean(CuckooFilter::search_any), true),
     ..BASE
 };
 
 pub const COUNT: Command = Command {
     name: "cf.count",
     summary: "Estimates how often a cuckoo filter has an item. The estimate is never too low.",
-    handler: count,
+    handler: |call| look_up(call, Query::number(CuckooFilter::search_all), false),
     ..EXISTS
 };
 
@@ -70,20 +69,6 @@ pub const SCANDUMP: Command = Command {
     ..BASE
 };
 
-fn exists(call: &mut Call<'_>) -> Result<(), Failure> {
-    look_up::<CuckooFilter>(call, |filter, item, reply| {
-        reply.boolean(filter.is_some_and(|it| it.contains(item)))
-    });
-    Ok(())
-}
-
-fn count(call: &mut Call<'_>) -> Result<(), Failure> {
-    look_up::<CuckooFilter>(call, |filter, item, reply| {
-        reply.integer(filter.map_or(0, |it| it.count(item)) as i64)
-    });
-    Ok(())
-}
-
 fn info(call: &mut Call<'_>) -> Result<(), Failure> {
     let (filter, reply) = read::<CuckooFilter>(call, NOT_FOUND)?;
     let fields = [
@@ -116,14 +101,10 @@ fn debug(call: &mut Call<'_>) -> Result<(), Failure> {
 fn scan_dump(call: &mut Call<'_>) -> Result<(), Failure> {
     let cursor = integer_in(call.arg(2), 0..=u64::MAX, "Invalid position")? as i64;
     let (filter, reply) = read::<CuckooFilter>(call, NOT_FOUND)?;
-    let next = match cursor {
-        _ if filter.items == 0 => None,
-        0 => Some((HEADER_CURSOR, filter.header())),
-        _ => chunk_after(filter.pages(), cursor),
-    };
-    match next {
-        Some((cursor, chunk)) => reply_chunk(reply, cursor, &chunk),
-        None => {
+    match chunk_after(filter.pages(), cursor) {
+        Some(chunk) if filter.items > 0 => reply_chunk(call, chunk),
+        None if filter.items > 0 && cursor == 0 => reply_bytes(reply, HEADER_CURSOR, &filter.header()),
+        _ => {
             reply.array(2);
             reply.integer(0);
             reply.null();

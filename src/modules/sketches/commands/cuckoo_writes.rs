@@ -8,14 +8,15 @@ use seawall_base::text::parse_i64;
 use seawall_engine::command::{Category, Command, Flag};
 use seawall_engine::{Call, Failure};
 
+use super::budget::{change_in_time, work};
 use super::common::{
     EXISTS, NOT_FOUND, WRITES, check_arity, create, find_word, integer, no_room, propagate_until, room,
     within, wrong_arity,
 };
 use crate::chunks::HEADER_CURSOR;
-use crate::cuckoo::{Addition, CuckooFilter, Refusal, Settings};
+use crate::cuckoo::{Addition, CuckooFilter, GrowthLimits, Refusal, Settings};
 use crate::fields::BadHeader;
-use crate::room::Room;
+use crate::work::Work;
 
 pub const CUCKOO: Category = Category::Named("cuckoo");
 const CAPACITY_MAX: u64 = 1 << 30;
@@ -104,6 +105,9 @@ pub const LOADCHUNK: Command = Command {
 fn refused(refusal: Refusal) -> Failure {
     match refusal {
         Refusal::TooManyLayers => Failure::fixed("Maximum expansions reached"),
+        Refusal::Repeated => Failure::fixed(
+            "ERR an item was added so often that the almost empty filter would grow beyond 'request-max-memory'; use CF.ADDNX",
+        ),
         Refusal::NoRoom(reason) => no_room(reason),
     }
 }
@@ -205,18 +209,25 @@ fn capacity(call: &Call<'_>, text: &[u8]) -> Result<u64, Failure> {
     within(integer(text, "Bad capacity")?, least..=CAPACITY_MAX, error)
 }
 
-/// What limits the growth of a filter in one command.
+/// What limits one command.
 #[derive(Clone, Copy)]
 struct Limits {
+    /// A filter with this many layers takes no further command.
     layers: usize,
-    room: Room,
+    growth: GrowthLimits,
+    work: Work,
 }
 
 impl Limits {
     fn of(call: &Call<'_>) -> Limits {
         let layers =
             if call.is_applying() { usize::MAX } else { call.config().modules.cf_max_expansions as usize };
-        Limits { layers, room: room(call) }
+        let growth = GrowthLimits {
+            layers: layers.max(LAYERS_WITHIN_COMMAND_MAX),
+            room: room(call),
+            sparse_bytes: call.budget_bytes() as u64,
+        };
+        Limits { layers, growth, work: work(call) }
     }
 }
 
@@ -238,11 +249,15 @@ fn add_each(
     if filter.pages().len() >= limits.layers {
         return Err(refused(Refusal::TooManyLayers));
     }
-    let added = add_until_refused(filter, items, (adding, limits), reply);
+    let worst_ns = filter.adding_ns_max(items.len() as u64, limits.growth.layers);
+    let added = change_in_time(filter, limits.work, worst_ns, |filter, work| {
+        add_until_refused(filter, items, (adding, limits.growth), work, reply)
+    })?;
     if filter.pages().len() >= limits.layers {
         tracing::warn!(
             "A cuckoo filter has reached cf-max-expansions ({} layers), and takes no more items. Make such filters with \
-             CF.RESERVE and a greater capacity, or with EXPANSION 2.",
+             CF.RESERVE and a greater capacity, or with EXPANSION 2 if items are not repeated: each layer holds an item \
+             only twice its bucket size times. CF.ADDNX adds an item once.",
             limits.layers
         );
     }
@@ -252,15 +267,15 @@ fn add_each(
 fn add_until_refused(
     filter: &mut CuckooFilter,
     items: Arguments<'_>,
-    (adding, mut limits): (Adding, Limits),
+    (adding, mut limits): (Adding, GrowthLimits),
+    work: &mut Work,
     reply: &mut Reply<'_>,
 ) -> Result<Added, Failure> {
-    let (mut added, layers_max) = (Added::default(), limits.layers.max(LAYERS_WITHIN_COMMAND_MAX));
+    let mut added = Added::default();
     for item in items {
-        let is_present = adding.is_only_new && filter.contains(item);
-        let addition =
-            if is_present { Ok(Addition::Present) } else { filter.add(item, layers_max, &mut limits.room) };
+        let addition = filter.add_counted(item, adding.is_only_new, &mut limits, work);
         match addition {
+            _ if work.is_spent() => break,
             Ok(Addition::Full) if !adding.is_array => return Err(Failure::fixed("Filter is full")),
             Ok(addition) => adding.answer(addition, reply),
             Err(refusal) => return Ok(Added { refusal: Some(refusal), ..added }),
@@ -306,7 +321,7 @@ fn add_to_new(call: &mut Call<'_>, adding: Adding) -> Result<Added, Failure> {
         return Err(NOT_FOUND);
     }
     let (key, settings, mut limits) = (call.key(1), adding.settings(call), Limits::of(call));
-    let mut filter = CuckooFilter::new(settings, &mut limits.room).map_err(no_room)?;
+    let mut filter = CuckooFilter::new(settings, &mut limits.growth.room).map_err(no_room)?;
     let added =
         add_each(&mut filter, call.request.iter_from(adding.first), (adding, limits), &mut call.reply)?;
     call.create(&key, filter);
@@ -321,25 +336,32 @@ fn add_to_new(call: &mut Call<'_>, adding: Adding) -> Result<Added, Failure> {
 fn edit(
     call: &mut Call<'_>,
     missing: &'static str,
-    change: impl FnOnce(&mut CuckooFilter) -> bool,
+    worst_ns: fn(&CuckooFilter) -> u64,
+    change: impl FnOnce(&mut CuckooFilter, &mut Work) -> bool,
 ) -> Result<bool, Failure> {
-    let key = call.key(1);
-    let edited = call.edit(&key, |filter, _| change(filter)).ok().flatten().ok_or(Failure::fixed(missing))?;
-    if edited.result {
+    let (key, work) = (call.key(1), work(call));
+    let edited = call
+        .edit(&key, |filter: &mut CuckooFilter, _| change_in_time(filter, work, worst_ns(filter), change));
+    let is_changed = edited.ok().flatten().ok_or(Failure::fixed(missing))?.result?;
+    if is_changed {
         call.changed_quietly(&key);
     }
-    Ok(edited.result)
+    Ok(is_changed)
 }
 
 fn delete(call: &mut Call<'_>) -> Result<(), Failure> {
     let item = call.arg(2);
-    let is_deleted = edit(call, "Not found", |filter| filter.delete(item))?;
+    let is_deleted = edit(call, "Not found", CuckooFilter::deleting_ns_max, |filter, work| {
+        filter.delete_counted(item, work)
+    })?;
     call.reply.boolean(is_deleted);
     Ok(())
 }
 
 fn compact(call: &mut Call<'_>) -> Result<(), Failure> {
-    edit(call, "Cuckoo filter was not found", |filter| filter.compact(true))?;
+    edit(call, "Cuckoo filter was not found", CuckooFilter::compacting_ns_max, |filter, work| {
+        filter.compact(true, work)
+    })?;
     call.reply.ok();
     Ok(())
 }

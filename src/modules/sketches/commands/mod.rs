@@ -3,10 +3,13 @@
 mod bloom_options;
 mod bloom_reads;
 mod bloom_writes;
+mod budget;
 mod common;
 mod count_min;
 mod cuckoo_reads;
 mod cuckoo_writes;
+mod lookups;
+mod scan_dump;
 mod t_digest_reads;
 mod t_digest_writes;
 mod top_k;

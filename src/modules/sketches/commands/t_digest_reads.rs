@@ -1,21 +1,25 @@
 //! The commands that read t-digests.
 
+use seawall_base::protocol::reply::Reply;
 use seawall_data::types::module::ModuleValue;
 use seawall_engine::command::{Category, Command};
-use seawall_engine::{Call, Failure};
+use seawall_engine::{Call, Failure, LongRead};
 
 use super::common::{READS, double, integer, read, reply_counts, within};
 use super::t_digest_writes::{MISSING, TDIGEST};
-use crate::t_digest::{Estimates, TDigest};
+use crate::t_digest::{Estimates, Reading, TDigest, TrimmedSum};
+use crate::work::Work;
 
 /// The rank of any value in an empty digest.
 const NO_RANK: i64 = -2;
+/// The cost of one estimate with its reply.
+const ESTIMATE_NS: u64 = 400;
 
 const BASE: Command =
     Command { arity: 2, categories: &[TDIGEST, Category::Fast], since: "2.4.0", syntax: "key", ..READS };
 const FOR_EACH: Command = Command {
     arity: -3,
-    complexity: "O(N*C) for N arguments and the compression C",
+    complexity: "O(N*log(C)) for N arguments and the compression C",
     syntax: "key value [value ...]",
     ..BASE
 };
@@ -126,35 +130,91 @@ fn doubles(
     parse: fn(&[u8]) -> Result<f64, Failure>,
     estimate: fn(Estimates<'_>, f64) -> f64,
 ) -> Result<(), Failure> {
-    let arguments = call.request.iter_from(2);
-    let (digest, reply) = read::<TDigest>(call, MISSING)?;
-    let estimates = digest.estimates();
-    reply.array(arguments.len());
-    for number in arguments.map(parse) {
-        let number = number?;
-        reply.double(estimates.map_or(f64::NAN, |it| estimate(it, number)));
-    }
-    Ok(())
+    estimate_each(call, parse, Answer::Double(estimate))
 }
 
 fn ranks(call: &mut Call<'_>, estimate: fn(Estimates<'_>, f64) -> i64) -> Result<(), Failure> {
-    let arguments = call.request.iter_from(2);
-    let (digest, reply) = read::<TDigest>(call, MISSING)?;
-    let estimates = digest.estimates();
-    reply.array(arguments.len());
-    for text in arguments {
-        let value = double(text, "ERR T-Digest: error parsing value")?;
-        reply.integer(estimates.map_or(NO_RANK, |it| estimate(it, value)));
-    }
+    estimate_each(call, |text| double(text, "ERR T-Digest: error parsing value"), Answer::Rank(estimate))
+}
+
+fn estimate_each(
+    call: &mut Call<'_>,
+    parse: fn(&[u8]) -> Result<f64, Failure>,
+    answer: Answer,
+) -> Result<(), Failure> {
+    let digest = Reading::of(read(call, MISSING)?.0);
+    let numbers = call.request.iter_from(2).map(parse).collect::<Result<_, _>>()?;
+    call.read_in_slices(Estimating { digest, numbers, answered: 0, answer });
     Ok(())
 }
 
+#[derive(Clone, Copy, Debug)]
+enum Answer {
+    Double(fn(Estimates<'_>, f64) -> f64),
+    Rank(fn(Estimates<'_>, f64) -> i64),
+}
+
+impl Answer {
+    fn write(self, estimates: Option<Estimates<'_>>, number: f64, reply: &mut Reply<'_>) {
+        match self {
+            Answer::Double(estimate) => reply.double(estimates.map_or(f64::NAN, |it| estimate(it, number))),
+            Answer::Rank(estimate) => reply.integer(estimates.map_or(NO_RANK, |it| estimate(it, number))),
+        }
+    }
+}
+
+#[derive(Debug)]
+struct Estimating {
+    digest: Reading,
+    /// At least one.
+    numbers: Vec<f64>,
+    answered: usize,
+    answer: Answer,
+}
+
+impl LongRead for Estimating {
+    fn step(&mut self, reply: &mut Reply<'_>) -> bool {
+        let mut work = Work::of_steps(1);
+        let Some(estimates) = self.digest.estimates(&mut work) else { return false };
+        while let Some(number) = work.take(ESTIMATE_NS).and(self.numbers.get(self.answered)) {
+            if self.answered == 0 {
+                reply.array(self.numbers.len());
+            }
+            self.answer.write(estimates, *number, reply);
+            self.answered += 1;
+        }
+        self.answered == self.numbers.len()
+    }
+
+    fn held_bytes(&self) -> usize {
+        self.digest.held_bytes() + self.numbers.capacity() * size_of::<f64>()
+    }
+}
+
 fn trimmed_mean(call: &mut Call<'_>) -> Result<(), Failure> {
-    let cuts = cuts(call);
-    let (digest, reply) = read::<TDigest>(call, MISSING)?;
-    let (low, high) = cuts?;
-    reply.double(digest.estimates().map_or(f64::NAN, |it| it.trimmed_mean(low, high)));
+    let digest = Reading::of(read(call, MISSING)?.0);
+    call.read_in_slices(Trimming { digest, cuts: cuts(call)?, so_far: TrimmedSum::default() });
     Ok(())
+}
+
+#[derive(Debug)]
+struct Trimming {
+    digest: Reading,
+    cuts: (f64, f64),
+    so_far: TrimmedSum,
+}
+
+impl LongRead for Trimming {
+    fn step(&mut self, reply: &mut Reply<'_>) -> bool {
+        let mut work = Work::of_steps(1);
+        let Some(estimates) = self.digest.estimates(&mut work) else { return false };
+        let mean = estimates.map_or(Some(f64::NAN), |it| it.trim(self.cuts, &mut self.so_far, &mut work));
+        mean.map(|mean| reply.double(mean)).is_some()
+    }
+
+    fn held_bytes(&self) -> usize {
+        self.digest.held_bytes()
+    }
 }
 
 fn cuts(call: &Call<'_>) -> Result<(f64, f64), Failure> {

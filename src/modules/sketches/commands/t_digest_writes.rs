@@ -3,11 +3,13 @@
 use seawall_engine::command::{Category, Command, Flag};
 use seawall_engine::{Call, Failure};
 
+use super::budget::{check_bytes, check_time, work};
 use super::common::{
     SOURCE_KEYS, WRITES, WRITTEN_KEY, check_arity, check_limit, create, double, find_word, integer, within,
     wrong_arity,
 };
 use crate::t_digest::{Overflow, TDigest};
+use crate::work::Work;
 
 pub const TDIGEST: Category = Category::Named("tdigest");
 pub const MISSING: Failure = Failure::fixed("ERR T-Digest: key does not exist");
@@ -110,7 +112,12 @@ fn reset(call: &mut Call<'_>) -> Result<(), Failure> {
 
 fn add(call: &mut Call<'_>) -> Result<(), Failure> {
     let values: Result<Vec<f64>, Failure> = call.request.iter_from(2).map(value).collect();
-    edit(call, |digest| digest.add(&values?).map(|()| true).map_err(overflow))
+    let work = work(call);
+    edit(call, |digest| {
+        let values = values?;
+        check_time(work, digest.adding_ns(values.len()))?;
+        digest.add(&values).map(|()| true).map_err(overflow)
+    })
 }
 
 fn value(text: &[u8]) -> Result<f64, Failure> {
@@ -147,8 +154,10 @@ fn merge(call: &mut Call<'_>) -> Result<(), Failure> {
     let largest = sources.iter().map(|source| source.compression).fold(1, u64::max);
     let mut merged =
         TDigest::new(merging.compression.or(old.as_ref().map(|it| it.compression)).unwrap_or(largest));
-    // Each clone is dropped after its turn, with the merged copy that it may have made.
-    old.into_iter().chain(sources).try_for_each(|digest| merged.add_digest(&digest)).map_err(overflow)?;
+    let mut work = work(call);
+    old.into_iter()
+        .chain(sources)
+        .try_for_each(|source| add_source(call, &mut merged, &source, &mut work))?;
     // As in Redis, the destination loses its TTL.
     call.put(&key, merged);
     call.changed_quietly(&key);
@@ -156,6 +165,24 @@ fn merge(call: &mut Call<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
+fn add_source(
+    call: &Call<'_>,
+    merged: &mut TDigest,
+    source: &TDigest,
+    work: &mut Work,
+) -> Result<(), Failure> {
+    let sorting_ns = source.centroids_ns();
+    check_time(*work, sorting_ns)?;
+    let (merging_ns, bytes) = merged.merging_ns_and_bytes(source);
+    check_time(*work, sorting_ns + merging_ns)?;
+    // Sorting and growing need as much again.
+    check_bytes(call, 2 * bytes)?;
+    work.spend(sorting_ns + merging_ns);
+    merged.add_digest(source).map_err(overflow)
+}
+
 fn sources(call: &mut Call<'_>, count: usize) -> Result<Vec<TDigest>, Failure> {
-    (3..3 + count).map(|at| call.read_as::<TDigest>(&call.key(at))?.0.cloned().ok_or(MISSING)).collect()
+    (3..3 + count)
+        .map(|at| call.read_as::<TDigest>(&call.key(at))?.0.map(TDigest::sharing_centroids).ok_or(MISSING))
+        .collect()
 }

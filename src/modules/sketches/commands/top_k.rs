@@ -3,20 +3,22 @@
 use seawall_base::protocol::reply::Reply;
 use seawall_base::text::{parse_f64, parse_i64};
 use seawall_engine::command::{Category, Command};
-use seawall_engine::{Call, Failure};
+use seawall_engine::{Call, Failure, LongRead};
 
+use super::budget::{change_in_time, check_time, work};
 use super::common::{
-    READS, WRITES, check_arity, check_depth, check_limit, create, integer_in, is_key_taken, no_room,
-    propagate_until, read, room,
+    FREED_PAGES, READS, WRITES, check_arity, check_depth, check_limit, create, integer_in, is_key_taken,
+    no_room, propagate_until, read, room,
 };
-use crate::top_k::{Dimensions, TopK};
+use super::lookups::{Query, answer_each};
+use crate::top_k::{Dimensions, Heap, Ranking, TopK};
+use crate::work::Work;
 
 const TOPK: Category = Category::Named("topk");
 const MISSING: Failure = Failure::fixed("TopK: key does not exist");
 const INCREMENT_MAX: u32 = 100_000;
 /// Redis's text has these blanks.
 const BAD_INCREMENT: &str = "TopK: increment must be an integer greater or equal to 0                            and smaller or equal to 100,000";
-/// An item is searched among all k entries.
 const K_MAX: u64 = 1_000_000;
 
 const WRITE: Command = Command { categories: &[TOPK], since: "2.0.0", ..WRITES };
@@ -37,7 +39,7 @@ pub const ADD: Command = Command {
     name: "topk.add",
     arity: -3,
     summary: "Counts items in a top-k sketch. Returns the items that leave the top for them.",
-    complexity: "O(N*(K+D)) for N items and the depth D",
+    complexity: "O(N*(log(K)+D)) for N items and the depth D",
     syntax: "key item [item ...]",
     handler: |call| add(call, &call.request.iter_from(2).map(|item| (item, 1)).collect::<Vec<_>>(), 0),
     ..WRITE
@@ -56,17 +58,17 @@ pub const QUERY: Command = Command {
     name: "topk.query",
     arity: -3,
     summary: "Tells for each item whether it is among the top of a sketch.",
-    complexity: "O(N*K) for N items",
+    complexity: "O(N) for N items",
     syntax: "key item [item ...]",
-    handler: |call| answer_each(call, |sketch, item, reply| reply.boolean(sketch.contains(item))),
+    handler: |call| answer_each(call, Query::boolean(TopK::search_top), MISSING),
     ..READ
 };
 
 pub const COUNT: Command = Command {
     name: "topk.count",
     summary: "Estimates the counts of items in a top-k sketch. An estimate may be too low.",
-    complexity: "O(N*(K+D)) for N items and the depth D",
-    handler: |call| answer_each(call, |sketch, item, reply| reply.integer(sketch.count(item).into())),
+    complexity: "O(N*D) for N items and the depth D",
+    handler: |call| answer_each(call, Query::number(TopK::search_count), MISSING),
     ..QUERY
 };
 
@@ -99,7 +101,8 @@ fn reserve(call: &mut Call<'_>) -> Result<(), Failure> {
     let dimensions = dimensions(call)?;
     check_limit(call, "k", dimensions.k.into(), K_MAX)?;
     check_depth(call, dimensions.depth.into())?;
-    create(call, TopK::new(dimensions, &mut room(call)).map_err(no_room)?);
+    let secret = call.key(1).hash;
+    create(call, TopK::new(dimensions, secret, &mut room(call)).map_err(no_room)?);
     Ok(())
 }
 
@@ -131,9 +134,11 @@ fn increase(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 fn add(call: &mut Call<'_>, pairs: &[(&[u8], u32)], refused: usize) -> Result<(), Failure> {
-    let key = call.key(1);
+    let (key, work) = (call.key(1), work(call));
     call.reply.array(pairs.len() + refused);
-    call.edit(&key, |sketch, around| add_each(sketch, pairs, around.reply))?.ok_or(MISSING)?;
+    call.edit(&key, |sketch, around| add_in_time(sketch, pairs, work, around.reply))?
+        .ok_or(MISSING)?
+        .result?;
     (0..refused).for_each(|_| call.reply.error(BAD_INCREMENT));
     if !pairs.is_empty() {
         call.changed_quietly(&key);
@@ -141,35 +146,68 @@ fn add(call: &mut Call<'_>, pairs: &[(&[u8], u32)], refused: usize) -> Result<()
     Ok(())
 }
 
-fn add_each(sketch: &mut TopK, pairs: &[(&[u8], u32)], reply: &mut Reply<'_>) {
+fn add_in_time(
+    sketch: &mut TopK,
+    pairs: &[(&[u8], u32)],
+    mut work: Work,
+    reply: &mut Reply<'_>,
+) -> Result<(), Failure> {
+    let costs = pairs.iter().map(|(item, increment)| sketch.adding_ns(item, *increment));
+    let [least_ns, most_ns] =
+        costs.fold([0; 2], |sums, costs| [0, 1].map(|at| costs[at].saturating_add(sums[at])));
+    check_time(work, least_ns)?;
+    work.spend(least_ns);
+    change_in_time(sketch, work, most_ns - least_ns, |sketch, work| add_each(sketch, pairs, work, reply))
+}
+
+fn add_each(sketch: &mut TopK, pairs: &[(&[u8], u32)], work: &mut Work, reply: &mut Reply<'_>) {
     for (item, increment) in pairs {
-        match sketch.add(item, *increment) {
+        match sketch.add_counted(item, *increment, work) {
+            _ if work.is_spent() => break,
             Some(expelled) => reply.bulk(&expelled),
             None => reply.null(),
         }
     }
 }
 
-fn answer_each(call: &mut Call<'_>, answer: fn(&TopK, &[u8], &mut Reply<'_>)) -> Result<(), Failure> {
-    let items = call.request.iter_from(2);
-    let (sketch, reply) = read(call, MISSING)?;
-    reply.array(items.len());
-    items.for_each(|item| answer(sketch, item, reply));
+fn list(call: &mut Call<'_>) -> Result<(), Failure> {
+    let has_counts = wants_counts(call)?;
+    let heap = read::<TopK>(call, MISSING)?.0.heap.clone();
+    call.read_in_slices(Listing { heap, ranking: Ranking::default(), has_counts, has_length: false });
     Ok(())
 }
 
-fn list(call: &mut Call<'_>) -> Result<(), Failure> {
-    let has_counts = wants_counts(call)?;
-    let (sketch, reply) = read::<TopK>(call, MISSING)?;
-    let list = sketch.list();
-    reply.array(list.len() * if has_counts { 2 } else { 1 });
-    for (item, count) in list {
-        reply.bulk(item);
-        if has_counts {
-            reply.integer(count.into());
+#[derive(Debug)]
+struct Listing {
+    heap: Heap,
+    ranking: Ranking,
+    has_counts: bool,
+    has_length: bool,
+}
+
+impl LongRead for Listing {
+    fn step(&mut self, reply: &mut Reply<'_>) -> bool {
+        let mut work = Work::of_steps(1);
+        let Some(items) = self.ranking.collect(&self.heap, &mut work) else { return false };
+        if !std::mem::replace(&mut self.has_length, true) {
+            reply.array(items * if self.has_counts { 2 } else { 1 });
         }
+        while let Some((item, count)) = self.ranking.next(&self.heap, &mut work) {
+            reply.bulk(item);
+            if self.has_counts {
+                reply.integer(count.into());
+            }
+        }
+        self.ranking.is_empty()
     }
-    Ok(())
+
+    fn held_bytes(&self) -> usize {
+        self.ranking.memory_bytes()
+    }
+
+    fn dismantle(&mut self) -> bool {
+        self.heap.dismantle(FREED_PAGES)
+    }
 }
 
 /// Redis takes any beginning of the word.

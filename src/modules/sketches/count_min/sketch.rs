@@ -1,12 +1,16 @@
 //! Rows of counters. An item has one in each row, and its estimate is the least of them.
 
-use crate::hash::cells;
+use crate::hash::{CellWalk, cells};
 use crate::pages::Pages;
 use crate::room::{NoRoom, Room};
+use crate::work::Work;
 
 const COUNTER_BYTES: usize = 4;
 /// Sums are made for this many counters at a time.
 const MERGED_COUNTERS: usize = 4096;
+
+/// The cost of reading or writing one counter in a merge.
+const MERGED_COUNTER_NS: u64 = 2;
 
 /// A count-min sketch.
 #[derive(Clone, Debug)]
@@ -41,6 +45,24 @@ impl CountMinSketch {
         let counters =
             cells(item, self.width, self.depth).map(|cell| self.counters.u32(cell * COUNTER_BYTES));
         counters.fold(u32::MAX, u32::min)
+    }
+
+    /// [`CountMinSketch::estimate`] in slices.
+    pub(crate) fn search(
+        &self,
+        item: &[u8],
+        (walk, least): &mut (CellWalk, Option<u32>),
+        work: &mut Work,
+    ) -> Option<u64> {
+        let lower =
+            |cell| *least = Some(least.unwrap_or(u32::MAX).min(self.counters.u32(cell * COUNTER_BYTES)));
+        walk.go_on(item, (self.width, self.depth), work, lower)?;
+        least.map(u64::from)
+    }
+
+    /// The cost of [`CountMinSketch::sum_of`].
+    pub(crate) fn sum_ns(&self, sources: usize) -> u64 {
+        ((self.width * self.depth) as u64).saturating_mul((sources as u64 + 2) * MERGED_COUNTER_NS)
     }
 
     /// Returns the new estimate.

@@ -1,11 +1,14 @@
 //! The layers of a cuckoo filter: adding, deleting and compacting.
 
-use super::layer::{Item, Layer};
+use super::layer::{Item, Layer, VISIT_NS};
 use crate::pages::Pages;
 use crate::room::{NoRoom, Room};
+use crate::work::Work;
 
 /// Redis counts layers in 16 bits.
 pub const LAYERS_MAX: usize = u16::MAX as usize;
+/// Different items do not fill both of their buckets while a filter has this many places for each of them.
+const SPARSE_PLACES_PER_ITEM: u64 = 1024;
 
 /// What is fixed when a filter is made.
 #[derive(Clone, Copy, Debug)]
@@ -67,8 +70,27 @@ pub enum Addition {
 pub enum Refusal {
     /// It has as many as are allowed.
     TooManyLayers,
+    /// The filter is almost empty and would become too large. It has the same item many times.
+    Repeated,
     /// The layer does not fit.
     NoRoom(NoRoom),
+}
+
+/// How far a filter may grow.
+#[derive(Clone, Copy, Debug)]
+pub struct GrowthLimits {
+    pub layers: usize,
+    pub room: Room,
+    /// The size of all layers, if the filter is almost empty.
+    pub sparse_bytes: u64,
+}
+
+/// How far the lookup of an item has come.
+#[derive(Default, Debug)]
+pub struct Search {
+    item: Option<Item>,
+    next_layer: usize,
+    count: usize,
 }
 
 impl CuckooFilter {
@@ -98,46 +120,128 @@ impl CuckooFilter {
         self.layers.iter().map(|layer| layer.count(item)).sum()
     }
 
+    /// [`CuckooFilter::contains`] in slices.
+    pub(crate) fn search_any(&self, item: &[u8], search: &mut Search, work: &mut Work) -> Option<u64> {
+        let item = *search.item.get_or_insert_with(|| Item::of(item));
+        for layer in &self.layers[search.next_layer..] {
+            work.take(VISIT_NS)?;
+            if layer.contains(item) {
+                return Some(1);
+            }
+            search.next_layer += 1;
+        }
+        Some(0)
+    }
+
+    /// [`CuckooFilter::count`] in slices.
+    pub(crate) fn search_all(&self, item: &[u8], search: &mut Search, work: &mut Work) -> Option<u64> {
+        let item = *search.item.get_or_insert_with(|| Item::of(item));
+        for layer in &self.layers[search.next_layer..] {
+            work.take(VISIT_NS + layer.bucket_size as u64)?;
+            (search.next_layer, search.count) = (search.next_layer + 1, search.count + layer.count(item));
+        }
+        Some(search.count as u64)
+    }
+
     /// Adds an item, also if the filter has it already. The filter may grow to `layers_max` layers for that.
     pub fn add(&mut self, item: &[u8], layers_max: usize, room: &mut Room) -> Result<Addition, Refusal> {
+        let mut limits = GrowthLimits { layers: layers_max, room: *room, sparse_bytes: u64::MAX };
+        let addition = self.add_counted(item, false, &mut limits, &mut Work::unlimited());
+        *room = limits.room;
+        addition
+    }
+
+    pub(crate) fn add_counted(
+        &mut self,
+        item: &[u8],
+        is_only_new: bool,
+        limits: &mut GrowthLimits,
+        work: &mut Work,
+    ) -> Result<Addition, Refusal> {
         let item = Item::of(item);
-        while !self.insert(item) {
+        if is_only_new
+            && self.layers.iter().inspect(|_| work.spend(VISIT_NS)).any(|layer| layer.contains(item))
+        {
+            return Ok(Addition::Present);
+        }
+        while !self.insert(item, work) {
             match self.settings.expansion {
                 0 => return Ok(Addition::Full),
-                _ if self.layers.len() >= layers_max.min(LAYERS_MAX) => return Err(Refusal::TooManyLayers),
-                _ => self.grow(room).map_err(Refusal::NoRoom)?,
+                _ if self.layers.len() >= limits.layers.min(LAYERS_MAX) => {
+                    return Err(Refusal::TooManyLayers);
+                }
+                _ if self.grows_sparse_beyond(limits.sparse_bytes) => return Err(Refusal::Repeated),
+                _ => self.grow(&mut limits.room).map_err(Refusal::NoRoom)?,
             }
         }
         self.items = self.items.saturating_add(1);
         Ok(Addition::Added)
     }
 
-    fn insert(&mut self, item: Item) -> bool {
+    fn places(&self) -> u64 {
+        self.pages().map(|places| places.len() as u64).sum()
+    }
+
+    fn grows_sparse_beyond(&self, bytes_max: u64) -> bool {
+        let places = self.places();
+        self.items < places / SPARSE_PLACES_PER_ITEM
+            && places.saturating_add(self.settings.bytes_of(self.layers.len())) > bytes_max
+    }
+
+    /// The most that adding this many items can cost. A new layer takes at least a bucket of them.
+    pub(crate) fn adding_ns_max(&self, items: u64, layers_max: usize) -> u64 {
+        let new_layers =
+            if self.settings.expansion == 0 { 0 } else { items.div_ceil(self.settings.bucket_size.into()) };
+        let layers = (self.layers.len() as u64 + new_layers).min(layers_max as u64);
+        (2 * layers + u64::from(self.settings.iterations)).saturating_mul(items * VISIT_NS)
+    }
+
+    fn insert(&mut self, item: Item, work: &mut Work) -> bool {
         let rounds = self.settings.iterations.into();
-        self.layers.iter_mut().rev().any(|layer| layer.insert(item))
-            || self.layers.last_mut().is_some_and(|newest| newest.insert_by_evicting(item, rounds))
+        self.layers.iter_mut().rev().inspect(|_| work.spend(VISIT_NS)).any(|layer| layer.insert(item))
+            || self.layers.last_mut().is_some_and(|newest| newest.insert_by_evicting(item, rounds, work))
     }
 
     /// Deletes an item once. False if the filter does not have it.
     pub fn delete(&mut self, item: &[u8]) -> bool {
-        let item = Item::of(item);
+        self.delete_counted(item, &mut Work::unlimited())
+    }
+
+    /// The filter must not be used if this spends all the work.
+    pub(crate) fn delete_counted(&mut self, item: &[u8], work: &mut Work) -> bool {
+        let (item, compacts) = (Item::of(item), self.next_deletion_compacts());
         if !self.layers.iter_mut().rev().any(|layer| layer.remove(item)) {
             return false;
         }
         (self.items, self.deletions) = (self.items.saturating_sub(1), self.deletions.saturating_add(1));
-        if self.layers.len() > 1 && self.deletions as f64 > self.items as f64 * 0.1 {
-            self.compact(false);
+        if compacts {
+            self.compact(false, work);
         }
         true
     }
 
+    fn next_deletion_compacts(&self) -> bool {
+        self.layers.len() > 1
+            && self.deletions.saturating_add(1) as f64 > self.items.saturating_sub(1) as f64 * 0.1
+    }
+
+    pub(crate) fn deleting_ns_max(&self) -> u64 {
+        if self.next_deletion_compacts() { self.compacting_ns_max() } else { 0 }
+    }
+
+    pub(crate) fn compacting_ns_max(&self) -> u64 {
+        self.places().saturating_mul((self.layers.len() as u64 - 1) * VISIT_NS)
+    }
+
     /// Moves fingerprints to older layers, and drops the newest layers if they become empty. Unless it is thorough, it
     /// ends with the first layer that stays. True if anything has changed.
-    pub fn compact(&mut self, is_thorough: bool) -> bool {
+    ///
+    /// The filter must not be used if this spends all the work.
+    pub(crate) fn compact(&mut self, is_thorough: bool, work: &mut Work) -> bool {
         let mut is_changed = std::mem::take(&mut self.deletions) > 0;
         for number in (1..self.layers.len()).rev() {
             let (older, newer) = self.layers.split_at_mut(number);
-            let moved = newer[0].move_into(older);
+            let moved = newer[0].move_into(older, work);
             let is_dropped = moved.all && newer.len() == 1 && self.layers.pop().is_some();
             is_changed |= moved.any || is_dropped;
             if !is_dropped && !is_thorough {

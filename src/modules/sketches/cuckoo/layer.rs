@@ -4,8 +4,15 @@ use std::ops::Range;
 
 use crate::hash::murmur64;
 use crate::pages::Pages;
+use crate::work::{PROBE_NS, Work};
 
 const FREE: u8 = 0;
+/// The cost of looking at both buckets of an item, or of one round of evicting.
+pub const VISIT_NS: u64 = 2 * PROBE_NS;
+/// Searching this many places costs less than one round of evicting.
+const PLACES_PER_ROUND: usize = 256;
+/// Fewer places are searched faster one by one.
+const VECTOR_PLACES_MIN: usize = 16;
 
 /// A fingerprint, and a number whose lowest bits are one of its two buckets in any layer.
 #[derive(Clone, Copy, Debug)]
@@ -41,9 +48,20 @@ impl Layer {
     }
 
     fn find_in_bucket(&self, item: Item, wanted: u8) -> Option<usize> {
-        let bucket = self.bucket_of(item);
-        let offset = self.places.runs(bucket.clone()).flatten().position(|place| *place == wanted)?;
-        Some(bucket.start + offset)
+        self.find_in(self.bucket_of(item), wanted)
+    }
+
+    #[inline]
+    fn find_in(&self, range: Range<usize>, wanted: u8) -> Option<usize> {
+        let mut end = range.start;
+        self.places.runs(range).find_map(|run| {
+            let offset = match run.len() {
+                ..VECTOR_PLACES_MIN => run.iter().position(|place| *place == wanted),
+                _ => memchr::memchr(wanted, run),
+            };
+            end += run.len();
+            Some(end - run.len() + offset?)
+        })
     }
 
     /// Replaces the first place with `old` in the item's two buckets.
@@ -76,9 +94,11 @@ impl Layer {
     }
 
     /// Makes a place by moving other fingerprints to their other buckets. False if that fails; nothing has changed then.
-    pub fn insert_by_evicting(&mut self, mut item: Item, rounds: usize) -> bool {
-        for round in 0..rounds {
-            item = self.swap(item, round).in_other_bucket();
+    pub fn insert_by_evicting(&mut self, mut item: Item, rounds_max: usize, work: &mut Work) -> bool {
+        let mut rounds = 0;
+        while rounds < rounds_max && !self.is_found_full(rounds) {
+            work.spend(VISIT_NS);
+            (item, rounds) = (self.swap(item, rounds).in_other_bucket(), rounds + 1);
             if let Some(at) = self.find_in_bucket(item, FREE) {
                 self.places.run_mut(at)[0] = item.fingerprint;
                 return true;
@@ -88,18 +108,24 @@ impl Layer {
         false
     }
 
+    /// Whether no further round can succeed. It looks once, when the rounds so far have cost more than looking does.
+    fn is_found_full(&self, rounds: usize) -> bool {
+        rounds == 1 + self.places.len() / PLACES_PER_ROUND
+            && self.find_in(0..self.places.len(), FREE).is_none()
+    }
+
     /// Puts an item into the place that a round evicts from, and returns what was there.
     fn swap(&mut self, item: Item, round: usize) -> Item {
         let at = self.bucket_of(item).start + round % self.bucket_size;
         Item { fingerprint: std::mem::replace(&mut self.places.run_mut(at)[0], item.fingerprint), ..item }
     }
 
-    /// Moves each fingerprint to the first of the `older` layers that has a free place for it.
-    pub fn move_into(&mut self, older: &mut [Layer]) -> Moved {
+    /// Moves each fingerprint to the first of the `older` layers that has a free place for it, while the work lasts.
+    pub fn move_into(&mut self, older: &mut [Layer], work: &mut Work) -> Moved {
         let (mut moved, mut next) = (Moved { any: false, all: true }, 0);
-        while let Some(at) = self.places.next_nonzero(next) {
+        while let Some(at) = self.places.next_nonzero(next).filter(|_| !work.is_spent()) {
             let item = Item { fingerprint: self.places.run(at)[0], bucket: (at / self.bucket_size) as u64 };
-            if older.iter_mut().any(|layer| layer.insert(item)) {
+            if older.iter_mut().inspect(|_| work.spend(VISIT_NS)).any(|layer| layer.insert(item)) {
                 (self.places.run_mut(at)[0], moved.any) = (FREE, true);
             } else {
                 moved.all = false;

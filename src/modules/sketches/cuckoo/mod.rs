@@ -5,5 +5,5 @@ mod filter;
 mod layer;
 
 pub(crate) use encoding::LOADER;
-pub(crate) use filter::Settings;
 pub use filter::{Addition, CuckooFilter, Refusal};
+pub(crate) use filter::{GrowthLimits, Settings};

@@ -5,8 +5,9 @@ use std::rc::Rc;
 
 use seawall_data::types::size_class;
 
-use super::estimates::Estimates;
+use super::estimates::{Centroids, Estimates};
 use super::points::{Point, merge};
+use super::sorting::POINT_NS;
 use crate::pages::RC_BYTES;
 
 /// Up to here doubles count exactly, and RDB files have weights as doubles.
@@ -28,8 +29,8 @@ pub struct TDigest {
     pub(crate) merges: u64,
     /// The number and the weight of the centroids. A loaded digest has only centroids, so no result may depend on these.
     pub(super) merged: (usize, f64),
-    /// All points, merged, from the first read after a write.
-    pub(super) for_reads: OnceCell<Rc<[Point]>>,
+    /// All points, merged, from the first read after a write. The clone of a long read shares the inner cell.
+    pub(super) for_reads: OnceCell<Rc<OnceCell<Centroids>>>,
 }
 
 impl TDigest {
@@ -76,8 +77,25 @@ impl TDigest {
         if self.points.len() > self.merged.0 && self.weight > 1.0 {
             self.merge();
         }
-        other.centroids().iter().for_each(|centroid| self.push(*centroid));
+        other.centroids().all().iter().for_each(|centroid| self.push(*centroid));
         Ok(())
+    }
+
+    /// The cost of [`TDigest::add`].
+    pub(crate) fn adding_ns(&self, values: usize) -> u64 {
+        let points = (self.points.len() + values) as u64;
+        if points < self.capacity() { 0 } else { points * 2 * POINT_NS }
+    }
+
+    /// The cost of merging the points for reads.
+    pub(crate) fn centroids_ns(&self) -> u64 {
+        if self.shared_centroids().get().is_some() { 0 } else { self.points.len() as u64 * 2 * POINT_NS }
+    }
+
+    /// The cost of [`TDigest::add_digest`] beside [`TDigest::centroids_ns`], and the bytes of the points after it.
+    pub(crate) fn merging_ns_and_bytes(&self, other: &TDigest) -> (u64, usize) {
+        let points = self.points.len() + other.centroids().all().len();
+        (points as u64 * POINT_NS / 2, points * size_of::<Point>())
     }
 
     fn check_weight(&self, added: f64) -> Result<(), Overflow> {
@@ -104,18 +122,29 @@ impl TDigest {
         (self.merged, self.merges) = ((self.points.len(), self.weight), self.merges.wrapping_add(1));
     }
 
-    fn centroids(&self) -> &[Point] {
-        self.for_reads.get_or_init(|| {
-            let mut points = self.points.to_vec();
+    pub(super) fn shared_centroids(&self) -> &OnceCell<Centroids> {
+        self.for_reads.get_or_init(Rc::default)
+    }
+
+    /// A clone that merges its points for reads only once with this digest and its other such clones.
+    pub(crate) fn sharing_centroids(&self) -> TDigest {
+        self.shared_centroids();
+        self.clone()
+    }
+
+    fn centroids(&self) -> &Centroids {
+        self.shared_centroids().get_or_init(|| {
+            let (mut points, mut centroids) = (self.points.to_vec(), Centroids::default());
             merge(&mut points, self.weight, self.compression);
-            points.into()
+            centroids.extend(points);
+            centroids
         })
     }
 
     /// What the digest says about its values. `None` if it has none.
     pub fn estimates(&self) -> Option<Estimates<'_>> {
         let (min, max) = self.range()?;
-        Some(Estimates { centroids: self.centroids(), weight: self.weight, min, max })
+        Some(self.centroids().estimates(min, max))
     }
 
     /// The least and the greatest value.

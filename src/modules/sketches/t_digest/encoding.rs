@@ -8,12 +8,16 @@ use seawall_data::dump::{Reader, TypeLoader, ValueBuilder};
 use seawall_data::types::module::{Fields, Module, ModuleValue, ValueType};
 
 use super::digest::{TDigest, WEIGHT_MAX};
-use super::points::{Point, sort};
+use super::points::Point;
+use super::sorting::Sorting;
 use crate::fields::once;
+use crate::work::Work;
 
 static TYPE: ValueType = ValueType::of_module("TDIS-TYPE");
 const VERSION: u16 = 0;
 const NUMBERS_IN_STEP: usize = 1024;
+/// Saving this many bytes is as much work as one slice of sorting.
+const SORTING_BYTES: usize = 64 << 10;
 
 pub const LOADER: TypeLoader = TypeLoader {
     value_type: &TYPE,
@@ -104,7 +108,7 @@ impl ValueBuilder for Builder {
 /// The sorted points, and how many of their means and weights have been saved.
 #[derive(Default, Debug)]
 pub struct Saved {
-    points: Vec<Point>,
+    points: Sorting,
     numbers: usize,
 }
 
@@ -142,16 +146,27 @@ impl ModuleValue for TDigest {
     }
 
     fn save(&self, saved: &mut Saved, out: &mut Fields<'_>) -> bool {
+        if saved.points.prepare(&self.points, &mut Work::of_steps(1)).is_none() {
+            out.count_work(SORTING_BYTES);
+            return false;
+        }
         if saved.numbers == 0 {
             self.save_head(out);
-            saved.points = self.points.to_vec();
-            sort(&mut saved.points);
         }
-        let (points, start) = (&saved.points, saved.numbers);
-        saved.numbers = (start + NUMBERS_IN_STEP).min(2 * points.len());
-        for at in start..saved.numbers {
-            out.double(points.get(at).map_or_else(|| points[at - points.len()].weight, |point| point.mean));
+        saved.save_numbers(self.points.len(), out)
+    }
+}
+
+impl Saved {
+    /// Writes the next means or weights of `len` points. True if they were the last.
+    fn save_numbers(&mut self, len: usize, out: &mut Fields<'_>) -> bool {
+        if self.numbers == len {
+            self.points.rewind();
         }
-        saved.numbers == 2 * points.len()
+        for point in self.points.by_ref().take(NUMBERS_IN_STEP) {
+            out.double(if self.numbers < len { point.mean } else { point.weight });
+            self.numbers += 1;
+        }
+        self.numbers == 2 * len
     }
 }

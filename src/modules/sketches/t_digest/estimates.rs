@@ -4,14 +4,61 @@
 //! exact value, and covers its whole unit. The order of the operations is Redis's, since the last digits depend on it.
 
 use super::points::{Point, between};
+use crate::work::Work;
+
+/// The weight before each block of this many centroids is kept, so an estimate adds up only one block or two.
+const BLOCK_CENTROIDS: usize = 64;
+const CENTROID_NS: u64 = 5;
+
+/// The merged points of a digest. Weights are whole numbers below 2^53, so their sums are exact in any order.
+#[derive(Default, Debug)]
+pub struct Centroids {
+    all: Vec<Point>,
+    before_blocks: Vec<f64>,
+    weight: f64,
+}
+
+impl Centroids {
+    pub fn extend(&mut self, centroids: impl IntoIterator<Item = Point>) {
+        let start = self.all.len();
+        self.all.extend(centroids);
+        for (at, centroid) in (start..).zip(&self.all[start..]) {
+            self.before_blocks.extend(at.is_multiple_of(BLOCK_CENTROIDS).then_some(self.weight));
+            self.weight += centroid.weight;
+        }
+    }
+
+    pub fn fitted(mut self) -> Centroids {
+        self.all.shrink_to_fit();
+        self
+    }
+
+    pub fn all(&self) -> &[Point] {
+        &self.all
+    }
+
+    pub fn estimates(&self, min: f64, max: f64) -> Estimates<'_> {
+        Estimates { centroids: &self.all, before_blocks: &self.before_blocks, weight: self.weight, min, max }
+    }
+}
+
+/// How far a trimmed mean has come.
+#[derive(Default, Debug)]
+pub struct TrimmedSum {
+    centroids: usize,
+    before: f64,
+    sum: f64,
+    count: f64,
+}
 
 /// The merged points of a digest that is not empty.
 #[derive(Clone, Copy, Debug)]
 pub struct Estimates<'a> {
-    pub(super) centroids: &'a [Point],
-    pub(super) weight: f64,
-    pub(super) min: f64,
-    pub(super) max: f64,
+    centroids: &'a [Point],
+    before_blocks: &'a [f64],
+    weight: f64,
+    min: f64,
+    max: f64,
 }
 
 /// The stretch of ranks between two neighbouring centroids in which values are interpolated.
@@ -53,8 +100,19 @@ impl Gap {
 }
 
 impl Estimates<'_> {
-    fn gaps(&self) -> impl Iterator<Item = Gap> {
-        self.centroids.windows(2).scan(0.0, |before, pair| {
+    /// The weight of the centroids before a position.
+    fn weight_before(&self, at: usize) -> f64 {
+        let block = at.saturating_sub(1) / BLOCK_CENTROIDS;
+        self.centroids[block * BLOCK_CENTROIDS..at]
+            .iter()
+            .fold(self.before_blocks[block], |sum, it| sum + it.weight)
+    }
+
+    /// The gaps without most of those that end before a rank.
+    fn gaps_from(&self, rank: f64) -> impl Iterator<Item = Gap> {
+        let block = self.before_blocks.partition_point(|before| *before <= rank).saturating_sub(1);
+        let first = (block * BLOCK_CENTROIDS).saturating_sub(1);
+        self.centroids[first..].windows(2).scan(self.weight_before(first), |before, pair| {
             let gap = Gap::new(*before, pair[0], pair[1]);
             *before += pair[0].weight;
             Some(gap)
@@ -68,7 +126,7 @@ impl Estimates<'_> {
             return if rank < 1.0 { self.min } else { self.max };
         }
         let reaches = |gap: &Gap| rank < gap.end + if gap.right.weight == 1.0 { 0.5 } else { 0.0 };
-        self.gaps().find(reaches).map_or(self.max, |gap| gap.value_at(rank))
+        self.gaps_from(rank).find(reaches).map_or(self.max, |gap| gap.value_at(rank))
     }
 
     /// The share of the values below this one, plus half of those that equal it.
@@ -81,9 +139,12 @@ impl Estimates<'_> {
         let rank = match (below, rest) {
             ([_, ..], [] | [_]) if rest.len() == equal.len() => return 1.0 - 0.5 / self.weight,
             ([before @ .., left], [right, ..]) if equal.is_empty() => {
-                Gap::new(weight_of(before), *left, *right).rank_of(value)
+                Gap::new(self.weight_before(before.len()), *left, *right).rank_of(value)
             }
-            _ => weight_of(below) + weight_of(equal) / 2.0,
+            _ => {
+                let before = self.weight_before(below.len());
+                before + (self.weight_before(below.len() + equal.len()) - before) / 2.0
+            }
         };
         rank / self.weight
     }
@@ -117,16 +178,23 @@ impl Estimates<'_> {
 
     /// The mean of the values between two quantiles.
     pub fn trimmed_mean(&self, low: f64, high: f64) -> f64 {
-        let (start, end) = (libm::floor(self.weight * low), libm::ceil(self.weight * high));
-        let (mut before, mut sum, mut count) = (0.0, 0.0, 0.0);
-        for centroid in self.centroids {
-            let counted = (centroid.weight - (start - before).max(0.0)).min(end - before).max(0.0);
-            (before, sum, count) = (before + centroid.weight, sum + centroid.mean * counted, count + counted);
-        }
-        sum / count
+        self.trim((low, high), &mut TrimmedSum::default(), &mut Work::unlimited()).unwrap_or(f64::NAN)
     }
-}
 
-fn weight_of(points: &[Point]) -> f64 {
-    points.iter().fold(0.0, |sum, point| sum + point.weight)
+    /// [`Estimates::trimmed_mean`] in slices.
+    pub(crate) fn trim(
+        &self,
+        (low, high): (f64, f64),
+        so_far: &mut TrimmedSum,
+        work: &mut Work,
+    ) -> Option<f64> {
+        let (start, end) = (libm::floor(self.weight * low), libm::ceil(self.weight * high));
+        for Point { mean, weight } in &self.centroids[so_far.centroids..] {
+            work.take(CENTROID_NS)?;
+            let counted = (weight - (start - so_far.before).max(0.0)).min(end - so_far.before).max(0.0);
+            (so_far.centroids, so_far.before) = (so_far.centroids + 1, so_far.before + weight);
+            (so_far.sum, so_far.count) = (so_far.sum + mean * counted, so_far.count + counted);
+        }
+        Some(so_far.sum / so_far.count)
+    }
 }

@@ -7,7 +7,11 @@ mod digest;
 mod encoding;
 mod estimates;
 mod points;
+mod reading;
+mod sorting;
 
 pub use digest::{Overflow, TDigest};
 pub(crate) use encoding::LOADER;
 pub use estimates::Estimates;
+pub(crate) use estimates::TrimmedSum;
+pub(crate) use reading::Reading;

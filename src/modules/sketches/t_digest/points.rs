@@ -37,17 +37,34 @@ pub fn sort(points: &mut [Point]) {
 /// and the last never take another point.
 pub fn merge(points: &mut Vec<Point>, total: f64, compression: u64) {
     sort(points);
-    let scale = compression as f64 / (2.0 * PI * total * libm::log(total));
-    let mut before = 0.0;
-    points.dedup_by(|next, centroid| {
-        let joined = centroid.weight + next.weight;
+    let mut joiner = Joiner::new(total, compression);
+    points.dedup_by(|next, centroid| joiner.join(centroid, *next));
+}
+
+/// Joins points that come in sorted order.
+#[derive(Debug)]
+pub struct Joiner {
+    total: f64,
+    scale: f64,
+    /// The weight of the centroids that are complete.
+    before: f64,
+}
+
+impl Joiner {
+    pub fn new(total: f64, compression: u64) -> Joiner {
+        Joiner { total, scale: compression as f64 / (2.0 * PI * total * libm::log(total)), before: 0.0 }
+    }
+
+    /// Adds a point to the last centroid. False if it has to begin the next.
+    pub fn join(&mut self, centroid: &mut Point, next: Point) -> bool {
+        let (Joiner { total, scale, before }, joined) = (&*self, centroid.weight + next.weight);
         let fits =
             [before / total, (before + joined) / total].iter().all(|q| joined * scale <= q * (1.0 - q));
         if fits {
-            centroid.absorb(*next)
+            centroid.absorb(next)
         } else {
-            before += centroid.weight
+            self.before += centroid.weight
         }
         fits
-    });
+    }
 }

@@ -4,12 +4,13 @@
 //! holds the state of our generator.
 
 use seawall_data::dump::{Reader, TypeLoader, ValueBuilder};
+use seawall_data::types::HashKey;
 use seawall_data::types::module::{Fields, Module, ModuleValue, ValueType};
 
 use super::decay::Generator;
 use super::heap::{Entry, Heap};
 use super::sketch::{Dimensions, TopK, fingerprint_of};
-use crate::fields::{ArrivingString, Position, narrow, once};
+use crate::fields::{ArrivingString, Position, WHOLE_BYTES_MAX, narrow, once};
 use crate::pages::Pages;
 
 static TYPE: ValueType = ValueType::of_module("TopK-TYPE");
@@ -32,7 +33,9 @@ struct Builder {
     table: ArrivingString,
     /// The two strings, once they are complete.
     strings: Option<(Pages, Pages)>,
-    entries: Vec<Entry>,
+    heap: Option<Heap>,
+    loaded_entries: usize,
+    secret: u64,
 }
 
 fn read_dimensions(from: &mut Reader<'_>) -> Option<Dimensions> {
@@ -61,22 +64,23 @@ impl Builder {
 }
 
 impl ValueBuilder for Builder {
+    fn set_hash_key(&mut self, key: HashKey) {
+        self.secret = key.hash(b"");
+    }
+
     fn go_on(&mut self, from: &mut Reader<'_>) -> Option<Module> {
         let dimensions = once(&mut self.dimensions, from, read_dimensions)?;
         if self.strings.is_none() {
             self.strings = Some(self.read_strings(from, &dimensions)?);
         }
-        while self.entries.len() < dimensions.k as usize {
-            self.entries.push(read_entry(from, &self.strings.as_ref()?.1, self.entries.len() * ENTRY_BYTES)?);
+        let heap = self.heap.get_or_insert_with(|| Heap::new(dimensions.k as usize, self.secret));
+        for at in self.loaded_entries..heap.len() {
+            heap.load(at, read_entry(from, &self.strings.as_ref()?.1, at * ENTRY_BYTES)?);
+            self.loaded_entries += 1;
         }
         let (buckets, table) = self.strings.take()?;
         let generator = Generator(u64::from_le_bytes(*table.run(POINTER_OFFSET).first_chunk()?));
-        Some(Module::new(TopK {
-            dimensions,
-            buckets,
-            heap: Heap::new(std::mem::take(&mut self.entries)),
-            generator,
-        }))
+        Some(Module::new(TopK { dimensions, buckets, heap: self.heap.take()?, generator }))
     }
 }
 
@@ -91,9 +95,9 @@ impl TopK {
     }
 
     fn save_entry(&self, number: usize, out: &mut Fields<'_>) {
-        let Entry { fingerprint, count, item } = &self.heap.entries()[number];
+        let Entry { fingerprint, count, item } = self.heap.entry(number);
         if number == 0 {
-            out.begin_string(self.heap.entries().len() * ENTRY_BYTES);
+            out.begin_string(self.heap.len() * ENTRY_BYTES);
         }
         let pointer = if number == 0 { self.generator.0 } else { 0 };
         let len = item.as_ref().map_or(0, |item| item.len() as u64);
@@ -104,8 +108,19 @@ impl TopK {
         );
     }
 
-    fn save_item(&self, number: usize, out: &mut Fields<'_>) {
-        out.string(&[self.heap.entries()[number].item.as_deref().unwrap_or_default(), &[0]].concat());
+    /// Writes an item, or the next portion of a long one. True if it is complete.
+    fn save_item(&self, number: usize, offset: &mut usize, out: &mut Fields<'_>) -> bool {
+        let item = self.heap.entry(number).item.as_deref().unwrap_or_default();
+        if item.len() <= WHOLE_BYTES_MAX {
+            out.string(&[item, &[0]].concat());
+            return true;
+        }
+        if *offset == 0 {
+            out.begin_string(item.len() + 1);
+        }
+        let start = std::mem::replace(offset, item.len().min(*offset + WHOLE_BYTES_MAX));
+        out.bytes(&item[start..*offset]);
+        (*offset == item.len()).then(|| out.bytes(&[0])).is_some()
     }
 }
 
@@ -134,15 +149,15 @@ impl ModuleValue for TopK {
 
     /// The parts are the buckets, each entry of the heap, and each item.
     fn save(&self, position: &mut Position, out: &mut Fields<'_>) -> bool {
-        let k = self.heap.entries().len();
+        let k = self.heap.len();
         let Some(number) = position.part.checked_sub(1) else {
             self.save_buckets(position, out);
             return false;
         };
         if number < k {
-            self.save_entry(number, out)
-        } else {
-            self.save_item(number - k, out)
+            self.save_entry(number, out);
+        } else if !self.save_item(number - k, &mut position.offset, out) {
+            return false;
         }
         position.next_part();
         position.part > 2 * k

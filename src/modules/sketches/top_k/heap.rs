@@ -2,9 +2,16 @@
 
 use std::rc::Rc;
 
+use seawall_base::tuned;
 use seawall_data::types::size_class;
 
+use super::index::Index;
 use crate::pages::RC_BYTES;
+
+/// They take just under 16 KB.
+const PAGE_ENTRIES: usize = 680;
+/// A larger heap has an index.
+const SCANNED_ENTRIES_MAX: usize = 256;
 
 /// A candidate. At first the heap has only entries without an item.
 #[derive(Clone, Default, Debug)]
@@ -15,85 +22,193 @@ pub struct Entry {
 }
 
 impl Entry {
+    fn is_of(&self, item: &[u8], fingerprint: u32) -> bool {
+        self.fingerprint == fingerprint && self.item.as_deref() == Some(item)
+    }
+
     fn item_bytes(&self) -> usize {
         self.item.as_ref().map_or(0, |item| size_class(RC_BYTES + item.len()))
     }
 }
 
-/// At least one entry. Clones share all of them, until one changes any.
+/// At least one entry, in pages that clones share.
 #[derive(Clone, Debug)]
 pub struct Heap {
-    entries: Rc<Vec<Entry>>,
+    pages: Vec<Rc<[Entry]>>,
+    len: usize,
     item_bytes: usize,
+    /// It has the entries that have an item.
+    index: Option<Box<Index>>,
+    /// The entries that were loaded with the item of another. A lookup may have to compare all of them.
+    repeats: u64,
 }
 
+/// An entry that is on its way to another position, with its hash if it belongs into the index.
+struct Moving(Entry, Option<u32>);
+
 impl Heap {
-    pub fn new(mut entries: Vec<Entry>) -> Heap {
-        entries.shrink_to_fit();
-        Heap { item_bytes: entries.iter().map(Entry::item_bytes).sum(), entries: Rc::new(entries) }
+    pub fn new(len: usize, secret: u64) -> Heap {
+        let page = |len| std::iter::repeat_n(Entry::default(), len).collect::<Rc<[Entry]>>();
+        let mut pages = vec![page(len.min(PAGE_ENTRIES)); len.div_ceil(PAGE_ENTRIES)];
+        if let Some(partial) = pages.get_mut(len / PAGE_ENTRIES) {
+            *partial = page(len % PAGE_ENTRIES);
+        }
+        let index = (len > tuned!(SCANNED_ENTRIES_MAX, 0..=4)).then(|| Box::new(Index::new(len, secret)));
+        Heap { pages, len, item_bytes: 0, index, repeats: 0 }
     }
 
-    pub fn entries(&self) -> &[Entry] {
-        &self.entries
+    pub fn len(&self) -> usize {
+        self.len
+    }
+
+    pub fn repeats(&self) -> u64 {
+        self.repeats
+    }
+
+    pub fn entry(&self, at: usize) -> &Entry {
+        &self.pages[at / PAGE_ENTRIES][at % PAGE_ENTRIES]
+    }
+
+    fn entry_mut(&mut self, at: usize) -> &mut Entry {
+        &mut Rc::make_mut(&mut self.pages[at / PAGE_ENTRIES])[at % PAGE_ENTRIES]
     }
 
     pub fn least_count(&self) -> u32 {
-        self.entries[0].count
+        self.entry(0).count
     }
 
+    /// The last entry with an item.
     pub fn find(&self, item: &[u8], fingerprint: u32) -> Option<usize> {
-        self.entries
-            .iter()
-            .rposition(|entry| entry.fingerprint == fingerprint && entry.item.as_deref() == Some(item))
+        match &self.index {
+            Some(index) => self.positions(index, item, fingerprint).max(),
+            None => self.pages[0].iter().rposition(|entry| entry.is_of(item, fingerprint)),
+        }
+    }
+
+    pub fn contains(&self, item: &[u8], fingerprint: u32) -> bool {
+        match &self.index {
+            Some(index) => self.positions(index, item, fingerprint).next().is_some(),
+            None => self.find(item, fingerprint).is_some(),
+        }
+    }
+
+    fn positions(&self, index: &Index, item: &[u8], fingerprint: u32) -> impl Iterator<Item = usize> {
+        index.find(index.hash(item, fingerprint)).filter(move |at| self.entry(*at).is_of(item, fingerprint))
+    }
+
+    /// Puts a loaded entry into a position that has no item.
+    pub fn load(&mut self, at: usize, entry: Entry) {
+        self.repeats +=
+            u64::from(entry.item.as_ref().is_some_and(|item| self.contains(item, entry.fingerprint)));
+        let new = self.admit(entry);
+        self.put(at, new);
     }
 
     /// Sets an item's count. A new item replaces the root, whose item is returned.
     pub fn set(&mut self, item: &[u8], fingerprint: u32, count: u32) -> Option<Rc<[u8]>> {
-        let found = self.find(item, fingerprint);
-        let entries = Rc::make_mut(&mut self.entries);
-        let replaced = found.is_none().then(|| {
-            let new = Entry { fingerprint, count, item: Some(item.into()) };
-            self.item_bytes = self.item_bytes + new.item_bytes() - entries[0].item_bytes();
-            std::mem::replace(&mut entries[0], new)
-        });
-        entries[found.unwrap_or(0)].count = count;
-        sink(entries, found.unwrap_or(0));
-        replaced?.item
+        if let Some(at) = self.find(item, fingerprint) {
+            let Moving(entry, hash) = self.take(at);
+            self.sink(at, Moving(Entry { count, ..entry }, hash));
+            return None;
+        }
+        let (Moving(root, _), new) =
+            (self.take(0), self.admit(Entry { fingerprint, count, item: Some(item.into()) }));
+        self.item_bytes -= root.item_bytes();
+        self.sink(0, new);
+        root.item
+    }
+
+    fn admit(&mut self, entry: Entry) -> Moving {
+        self.item_bytes += entry.item_bytes();
+        let hash = self
+            .index
+            .as_ref()
+            .zip(entry.item.as_ref())
+            .map(|(index, item)| index.hash(item, entry.fingerprint));
+        Moving(entry, hash)
+    }
+
+    fn take(&mut self, at: usize) -> Moving {
+        let entry = std::mem::take(self.entry_mut(at));
+        let hash = self.index.as_mut().filter(|_| entry.item.is_some()).map(|index| index.remove(at));
+        Moving(entry, hash)
+    }
+
+    fn put(&mut self, at: usize, Moving(entry, hash): Moving) {
+        *self.entry_mut(at) = entry;
+        if let Some((index, hash)) = self.index.as_mut().zip(hash) {
+            index.insert(at, hash);
+        }
+    }
+
+    /// Puts an entry at or below a position whose entry was taken. It passes a child with an equal count only in its
+    /// first step. It never rises.
+    fn sink(&mut self, start: usize, sinking: Moving) {
+        let (mut at, own) = (start, sinking.0.count);
+        while let Some((other, child)) = self.smaller_child(at)
+            && (other < own || other == own && at == start)
+        {
+            let rising = self.take(child);
+            self.put(at, rising);
+            at = child;
+        }
+        self.put(at, sinking);
+    }
+
+    /// Its count and its position. It is the left one if they are equal.
+    fn smaller_child(&self, parent: usize) -> Option<(u32, usize)> {
+        (2 * parent + 1..self.len.min(2 * parent + 3)).map(|child| (self.entry(child).count, child)).min()
     }
 
     pub fn memory_bytes(&self) -> usize {
-        let table = size_class(self.entries.capacity() * size_of::<Entry>());
-        size_class(RC_BYTES + size_of::<Vec<Entry>>()) + table + self.item_bytes
+        let index =
+            self.index.as_ref().map_or(0, |it| size_class(size_of::<Index>()) + it.rows.memory_bytes());
+        let page_bytes = |len| size_class(RC_BYTES + len * size_of::<Entry>());
+        let pages = self
+            .pages
+            .split_last()
+            .map_or(0, |(last, full)| full.len() * page_bytes(PAGE_ENTRIES) + page_bytes(last.len()));
+        size_class(size_of_val(&*self.pages)) + pages + self.item_bytes + index
     }
 
-    /// Items count as unshared with the table, since looking at each would take long.
+    /// An estimate from the share of unshared pages, since looking at each item would take long.
     pub fn unshared_bytes(&self) -> usize {
-        if Rc::strong_count(&self.entries) == 1 { self.memory_bytes() } else { 0 }
+        let unshared = self.pages.iter().filter(|page| Rc::strong_count(page) == 1).count();
+        self.memory_bytes() / self.pages.len().max(1) * unshared
     }
 
-    /// Frees up to `most` items. True if the rest can be dropped at once.
+    /// Frees about `most` items or pages of the index. True if the rest can be dropped at once.
     pub fn dismantle(&mut self, most: usize) -> bool {
-        let Some(entries) = Rc::get_mut(&mut self.entries) else { return true };
-        let freed = entries.drain(entries.len().saturating_sub(most.max(1))..);
-        self.item_bytes -= freed.map(|entry| entry.item_bytes()).sum::<usize>();
-        entries.is_empty()
-    }
-}
-
-/// An entry passes a child with an equal count only in its first step. It never rises.
-fn sink(entries: &mut [Entry], start: usize) {
-    let mut at = start;
-    while let Some(child) = smaller_child(entries, at) {
-        let (own, other) = (entries[at].count, entries[child].count);
-        if other > own || other == own && at != start {
-            return;
+        for page in self.pages.drain(self.pages.len().saturating_sub(1 + most / PAGE_ENTRIES)..) {
+            self.item_bytes -= page.iter().map(Entry::item_bytes).sum::<usize>();
         }
-        entries.swap(at, child);
-        at = child;
+        self.pages.is_empty() && self.index.as_mut().is_none_or(|index| index.rows.dismantle(most))
     }
 }
 
-/// The left one if they are equal.
-fn smaller_child(entries: &[Entry], parent: usize) -> Option<usize> {
-    (2 * parent + 1..entries.len().min(2 * parent + 3)).min_by_key(|child| entries[*child].count)
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn heap_with_index_changes_as_one_without(
+            loaded in vec(proptest::option::of(0..12_u8), 1..20),
+            changes in vec((0..30_u8, 0..6_u32), 0..80),
+        ) {
+            let plain = Heap::new(loaded.len(), 0);
+            let mut heaps = [Heap { index: Some(Box::new(Index::new(plain.len, 7))), ..plain.clone() }, plain];
+            for (at, item) in loaded.into_iter().enumerate() {
+                let entry = Entry { fingerprint: 1, count: 0, item: item.map(|it| [it].into()) };
+                heaps.iter_mut().for_each(|heap| heap.load(at, entry.clone()));
+            }
+            for (item, count) in changes {
+                let [indexed, plain] = heaps.each_mut().map(|heap| (heap.set(&[item], 1, count), heap.find(&[item], 1)));
+                prop_assert_eq!(indexed, plain);
+            }
+        }
+    }
 }

@@ -3,8 +3,12 @@
 mod decay;
 mod encoding;
 mod heap;
+mod index;
+mod ranking;
 mod sketch;
 
 pub(crate) use encoding::LOADER;
+pub(crate) use heap::Heap;
+pub(crate) use ranking::Ranking;
 pub(crate) use sketch::Dimensions;
 pub use sketch::TopK;

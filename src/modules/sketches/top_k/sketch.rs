@@ -1,17 +1,23 @@
 //! Rows of buckets, each of which counts for the item whose fingerprint it has.
 
-use std::cmp::Reverse;
 use std::rc::Rc;
 
 use super::decay::{Generator, Outcome, contest};
 use super::heap::{Entry, Heap};
-use crate::hash::{cells, murmur32};
+use super::index::ROW_BYTES;
+use super::ranking::Ranking;
+use crate::hash::{CellWalk, cell_ns, cells, murmur32};
 use crate::pages::Pages;
 use crate::room::{NoRoom, Room};
+use crate::work::Work;
 
 /// A bucket is a fingerprint and then a count.
 const BUCKET_BYTES: usize = 8;
 const COUNT_OFFSET: usize = 4;
+/// The costs of looking for an item in the heap, of moving it by one level, and of one draw in a contest for a bucket.
+const LOOKUP_NS: u64 = 200;
+const LEVEL_NS: u64 = 100;
+const DRAW_NS: u64 = 100;
 
 /// What is fixed when a sketch is made.
 #[derive(Clone, Copy, Debug)]
@@ -42,7 +48,7 @@ impl Dimensions {
 pub struct TopK {
     pub(crate) dimensions: Dimensions,
     pub(super) buckets: Pages,
-    pub(super) heap: Heap,
+    pub(crate) heap: Heap,
     pub(super) generator: Generator,
 }
 
@@ -51,28 +57,43 @@ pub(super) fn fingerprint_of(item: &[u8]) -> u32 {
 }
 
 impl TopK {
-    pub(crate) fn new(dimensions: Dimensions, room: &mut Room) -> Result<TopK, NoRoom> {
-        room.reserve(u64::from(dimensions.k) * size_of::<Entry>() as u64)?;
+    pub(crate) fn new(dimensions: Dimensions, secret: u64, room: &mut Room) -> Result<TopK, NoRoom> {
+        room.reserve(u64::from(dimensions.k) * (size_of::<Entry>() + ROW_BYTES) as u64)?;
         let buckets = Pages::zeros(room.reserve(dimensions.bucket_bytes())?);
-        let heap = Heap::new(vec![Entry::default(); dimensions.k as usize]);
+        let heap = Heap::new(dimensions.k as usize, secret);
         Ok(TopK { dimensions, buckets, heap, generator: Generator::default() })
     }
 
     /// Counts an item. Returns the item that has left the top for it.
     pub fn add(&mut self, item: &[u8], increment: u32) -> Option<Rc<[u8]>> {
+        self.add_counted(item, increment, &mut Work::unlimited())
+    }
+
+    /// The least and the most that counting an item can cost.
+    pub(crate) fn adding_ns(&self, item: &[u8], increment: u32) -> [u64; 2] {
+        let depth = u64::from(self.dimensions.depth);
+        let heap_ns = LOOKUP_NS + u64::from(self.dimensions.k.ilog2()) * LEVEL_NS;
+        let least = cell_ns(item.len()).saturating_mul(depth + self.heap.repeats()).saturating_add(heap_ns);
+        [least, least.saturating_add((depth * DRAW_NS).saturating_mul(u64::from(increment) + 1))]
+    }
+
+    /// Spends what it costs beyond the least. The sketch must not be used if that is all the work.
+    pub(crate) fn add_counted(&mut self, item: &[u8], increment: u32, work: &mut Work) -> Option<Rc<[u8]>> {
         let fingerprint = fingerprint_of(item);
-        let counts =
-            self.dimensions.buckets_of(item).map(|at| self.add_in_bucket(at, fingerprint, increment));
+        let counts = self
+            .dimensions
+            .buckets_of(item)
+            .map_while(|at| work.take(0).map(|()| self.add_in_bucket(at, fingerprint, increment, work)));
         let estimate = counts.fold(0, u32::max);
         (estimate >= self.heap.least_count()).then(|| self.heap.set(item, fingerprint, estimate))?
     }
 
     /// Returns what the bucket then counts for this fingerprint.
-    fn add_in_bucket(&mut self, at: usize, fingerprint: u32, increment: u32) -> u32 {
+    fn add_in_bucket(&mut self, at: usize, fingerprint: u32, increment: u32, work: &mut Work) -> u32 {
         let (owner, count) = self.bucket(at);
         let outcome = match count == 0 || owner == fingerprint {
             true => Outcome::Taken(count.saturating_add(increment)),
-            false => contest(count, increment, self.dimensions.decay, &mut self.generator),
+            false => self.contest(count, increment, work),
         };
         let (owner, count) = match outcome {
             Outcome::Kept(count) => (owner, count),
@@ -82,30 +103,59 @@ impl TopK {
         if owner == fingerprint { count } else { 0 }
     }
 
+    fn contest(&mut self, count: u32, increment: u32, work: &mut Work) -> Outcome {
+        let outcome = contest(count, increment, self.dimensions.decay, &mut self.generator);
+        if self.dimensions.decay < 1.0 {
+            let lost = if let Outcome::Kept(left) = outcome { count - left } else { count };
+            work.spend((u64::from(lost) + 1) * DRAW_NS);
+        }
+        outcome
+    }
+
     fn bucket(&self, at: usize) -> (u32, u32) {
         (self.buckets.u32(at), self.buckets.u32(at + COUNT_OFFSET))
     }
 
     /// Whether an item is among the top.
     pub fn contains(&self, item: &[u8]) -> bool {
-        self.heap.find(item, fingerprint_of(item)).is_some()
+        self.heap.contains(item, fingerprint_of(item))
+    }
+
+    /// [`TopK::contains`] for a long read.
+    pub(crate) fn search_top(&self, item: &[u8], (): &mut (), work: &mut Work) -> Option<u64> {
+        work.take(LOOKUP_NS).map(|()| self.contains(item).into())
     }
 
     /// An estimate of how often an item has occurred. It may be too low.
     pub fn count(&self, item: &[u8]) -> u32 {
-        let fingerprint = fingerprint_of(item);
-        let least = if self.contains(item) { self.heap.least_count() } else { 0 };
-        let buckets = self.dimensions.buckets_of(item).map(|at| self.bucket(at));
-        let own = buckets.filter(|(owner, count)| *owner == fingerprint && *count >= least);
-        own.map(|(_, count)| count).fold(0, u32::max)
+        self.search_count(item, &mut Search::default(), &mut Work::unlimited()).unwrap_or_default() as u32
+    }
+
+    /// [`TopK::count`] in slices.
+    pub(crate) fn search_count(&self, item: &[u8], search: &mut Search, work: &mut Work) -> Option<u64> {
+        let fingerprint = *search.fingerprint.get_or_insert_with(|| fingerprint_of(item));
+        let Dimensions { width, depth, .. } = self.dimensions;
+        search.walk.go_on(item, (width as usize, depth as usize), work, |cell| {
+            let (owner, count) = self.bucket(cell * BUCKET_BYTES);
+            search.highest = search.highest.max(if owner == fingerprint { count } else { 0 });
+        })?;
+        work.spend(LOOKUP_NS);
+        let has_decayed = search.highest < self.heap.least_count() && self.heap.contains(item, fingerprint);
+        Some(if has_decayed { 0 } else { search.highest.into() })
     }
 
     /// The top items with their counts, the highest first.
     pub fn list(&self) -> Vec<(&[u8], u32)> {
-        let entries = self.heap.entries().iter().filter(|entry| entry.count > 0);
-        let mut list: Vec<_> =
-            entries.filter_map(|entry| Some((entry.item.as_deref()?, entry.count))).collect();
-        list.sort_by_key(|(_, count)| Reverse(*count));
-        list
+        let (mut ranking, mut work) = (Ranking::default(), Work::unlimited());
+        ranking.collect(&self.heap, &mut work);
+        std::iter::from_fn(|| ranking.next(&self.heap, &mut work)).collect()
     }
+}
+
+/// How far the estimate of an item's count has come.
+#[derive(Default, Debug)]
+pub struct Search {
+    fingerprint: Option<u32>,
+    walk: CellWalk,
+    highest: u32,
 }
