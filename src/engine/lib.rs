@@ -177,6 +177,8 @@ pub struct Engine {
     pub directory: Option<Directory>,
     /// The keys that MIGRATE is sending.
     pub migrations: Migrations,
+    /// What the replies of shards take, for all queries that still wait for some.
+    gathered_bytes: std::rc::Rc<std::cell::Cell<usize>>,
     /// Whether the expiry cycle runs (DEBUG SET-ACTIVE-EXPIRE).
     pub active_expire: bool,
     /// The other switches of DEBUG.
@@ -292,6 +294,7 @@ impl Engine {
             group: None,
             directory: None,
             migrations: Migrations::default(),
+            gathered_bytes: Default::default(),
             active_expire: true,
             debug: DebugSwitches::default(),
             process_memory: ProcessMemory::default(),

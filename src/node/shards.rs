@@ -1,9 +1,8 @@
 //! Sends a query to the other shards of the cluster, over the connections that MIGRATE keeps.
 
-use std::io;
 use std::time::Duration;
 
-use seawall_base::protocol::client::{DecodeLimits, Decoder, Value, encode};
+use seawall_base::protocol::client::{Decoder, Value, encode};
 use seawall_engine::session::SessionHandle;
 use seawall_engine::shards::{Shard, ShardAnswer, ShardQuery};
 use seawall_engine::{Failure, Migration};
@@ -16,6 +15,13 @@ use super::shared::Shared;
 /// How long a shard may be silent, as in Redis.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
+/// What the other shards have sent so far.
+#[derive(Default)]
+struct Gathered {
+    answers: Vec<ShardAnswer>,
+    decoder: Decoder,
+}
+
 /// Runs a client's query, and adds its reply. Other clients are served between the steps.
 pub(super) async fn run<R: Runtime>(
     shared: &Shared<R>,
@@ -23,11 +29,28 @@ pub(super) async fn run<R: Runtime>(
     client: SessionHandle,
     output: &mut Vec<u8>,
 ) {
-    let answers = ask_all(shared, query, client).await;
+    let answers = gather(shared, query, client).await;
     shared.engine.borrow_mut().answer_shard_query(client, answers, output);
     while !shared.engine.borrow_mut().step_long_read(client, output) {
         R::yield_now().await;
     }
+}
+
+/// After a failure, large replies are freed on another thread.
+async fn gather<R: Runtime>(
+    shared: &Shared<R>,
+    query: &ShardQuery,
+    client: SessionHandle,
+) -> Result<Vec<ShardAnswer>, Failure> {
+    let mut gathered = Gathered::default();
+    let Err(failure) = ask_all(shared, query, client, &mut gathered).await else {
+        return Ok(gathered.answers);
+    };
+    let own = shared.engine.borrow_mut().take_own_part_if_large(client);
+    if own.is_some() {
+        _ = R::blocking(move || drop((own, gathered))).await;
+    }
+    Err(failure)
 }
 
 /// All requests leave before the first reply is read, so the shards work at the same time.
@@ -35,7 +58,8 @@ async fn ask_all<R: Runtime>(
     shared: &Shared<R>,
     query: &ShardQuery,
     client: SessionHandle,
-) -> Result<Vec<ShardAnswer>, Failure> {
+    Gathered { answers, decoder }: &mut Gathered,
+) -> Result<(), Failure> {
     let (requests, mut asked) = (requests(query), Vec::new());
     for shard in &query.shards {
         let mut connection = open(shared, shard).await.map_err(|why| failure(shard, &why))?;
@@ -45,13 +69,14 @@ async fn ask_all<R: Runtime>(
     while !shared.engine.borrow_mut().step_own_part(client) {
         R::yield_now().await;
     }
-    let mut answers = Vec::new();
+    shared.engine.borrow().check_own_part(client)?;
+    let count = |part: &[u8]| shared.engine.borrow_mut().count_shard_reply(client, part);
     for (shard, mut connection) in asked {
-        let replies = replies(&mut connection).await.map_err(|why| failure(shard, &why))?;
+        let replies = replies(shard, &mut connection, decoder, &count).await?;
         shared.targets.borrow_mut().keep(&target(shared, shard), connection);
         answers.push(ShardAnswer::of_replies(shard, replies).map_err(|refusal| refused(shard, refusal))?);
     }
-    Ok(answers)
+    Ok(())
 }
 
 /// The mode that the last request sets ends with the first request of the next query.
@@ -80,23 +105,37 @@ fn target<R: Runtime>(shared: &Shared<R>, shard: &Shard) -> Migration {
     Migration { target: shard.address.clone(), credentials, timeout: TIMEOUT, ..Migration::default() }
 }
 
-async fn replies<R: Runtime>(connection: &mut Connection<R>) -> io::Result<[Value; 3]> {
-    let mut decoder = Decoder::new(DecodeLimits::default());
+/// Counts bytes that have arrived, or refuses them.
+type Count<'a> = &'a dyn Fn(&[u8]) -> Result<(), Failure>;
+
+async fn replies<R: Runtime>(
+    shard: &Shard,
+    connection: &mut Connection<R>,
+    decoder: &mut Decoder,
+    count: Count<'_>,
+) -> Result<[Value; 3], Failure> {
+    *decoder = Decoder::default();
     let mut replies = [const { Value::Null }; 3];
     for reply in &mut replies {
-        *reply = next(connection, &mut decoder).await?;
+        *reply = next(shard, connection, decoder, count).await?;
     }
     Ok(replies)
 }
 
-async fn next<R: Runtime>(connection: &mut Connection<R>, decoder: &mut Decoder) -> io::Result<Value> {
+async fn next<R: Runtime>(
+    shard: &Shard,
+    connection: &mut Connection<R>,
+    decoder: &mut Decoder,
+    count: Count<'_>,
+) -> Result<Value, Failure> {
     loop {
+        count(connection.bytes())?;
         decoder.feed(connection.bytes());
         connection.pass(connection.bytes().len());
-        if let Some(value) = decoder.next().map_err(|error| io::Error::other(error.to_string()))? {
+        if let Some(value) = decoder.next().map_err(|why| failure(shard, &why))? {
             return Ok(value);
         }
-        connection.fill().await?;
+        connection.fill().await.map_err(|why| failure(shard, &why))?;
         R::yield_now().await;
     }
 }

@@ -7,6 +7,7 @@ use seawall_config::acl;
 use seawall_data::keyspace::{SLOT_COUNT, hash_slot};
 use seawall_ha::cluster::{Access, Cluster, Presence, SlotSet};
 
+use super::memory::GatheredBytes;
 use super::{Asking, MALFORMED, Merge, OwnReply, Shard, ShardAnswer, ShardQuery, joined, rows_of};
 use crate::clients::session::SessionHandle;
 use crate::request::long_read::Reading;
@@ -52,7 +53,8 @@ impl Call<'_> {
         }
         let slots = self.engine.served_slots(self.now)?;
         let has_keys = !slots.is_empty() || self.imports_slots();
-        let asking = Asking { slots, own: OwnReply::default(), merge: Box::new(merge) };
+        let gathered = GatheredBytes::new(self.engine);
+        let asking = Asking { slots, own: OwnReply::default(), gathered, merge: Box::new(merge) };
         self.session().asking = Some(Box::new(asking));
         let bytes = if has_keys { self.ask_myself(&words) } else { b"*0\r\n".to_vec() };
         if let Some(asking) = &mut self.session().asking {
@@ -113,8 +115,8 @@ impl Engine {
     /// Takes a step of this node's own part of a client's query. True if that is complete.
     pub fn step_own_part(&mut self, client: SessionHandle) -> bool {
         let Some(mut asking) = self.sessions[client].asking.take() else { return true };
-        let is_complete =
-            self.step_reading(client, Version::Resp2, &mut asking.own.bytes) && asking.own.decode();
+        let is_complete = self.step_reading(client, Version::Resp2, &mut asking.own.bytes)
+            && asking.own.decode(&mut asking.gathered);
         self.sessions[client].asking = Some(asking);
         is_complete
     }

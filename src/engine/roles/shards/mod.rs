@@ -12,6 +12,7 @@
 //!   meanwhile may be missed. The rows are not of one moment.
 
 mod asking;
+mod memory;
 
 use std::fmt::Debug;
 
@@ -22,6 +23,7 @@ use seawall_ha::cluster::SlotSet;
 
 use crate::LongRead;
 use crate::command::failure::Failure;
+use memory::GatheredBytes;
 
 const UNCOVERED: Failure = Failure::fixed("TRYAGAIN Hash slots have changed their owner during the query");
 const MALFORMED: Failure = Failure::fixed("ERR A shard has sent a reply that is not understood");
@@ -69,6 +71,7 @@ pub struct ShardAnswer {
 pub(crate) struct Asking {
     slots: SlotSet,
     own: OwnReply,
+    gathered: GatheredBytes,
     merge: Box<dyn Merge>,
 }
 
@@ -83,13 +86,20 @@ struct OwnReply {
 
 impl OwnReply {
     /// Decodes a part. True if nothing is left.
-    fn decode(&mut self) -> bool {
+    fn decode(&mut self, gathered: &mut GatheredBytes) -> bool {
         let mut parts = self.bytes[self.decoded_bytes..].chunks(tuned!(DECODED_BYTES, 1..=64));
         let Some(part) = parts.next() else { return true };
+        if let Err(failure) = gathered.count(part) {
+            self.value = Some(Value::Error(failure.text().into()));
+            return true;
+        }
         self.decoded_bytes += part.len();
         self.decoder.feed(part);
         let Ok(value) = self.decoder.next() else { return true };
         self.value = value;
+        if self.value.is_some() {
+            (self.bytes, self.decoded_bytes) = (Vec::new(), 0);
+        }
         self.value.is_some()
     }
 }
