@@ -7,6 +7,7 @@ use seawall_data::types::module::Fields;
 
 use super::aggregator::Aggregator::{self, *};
 use super::area::Area;
+use super::moments::Moments;
 use crate::sample::{Sample, canonical};
 
 /// An aggregator, and what it has seen of a bucket.
@@ -31,11 +32,7 @@ enum State {
         count: f64,
         has_overflowed: bool,
     },
-    Moments {
-        sum: f64,
-        squares: f64,
-        count: u64,
-    },
+    Moments(Moments),
     Area(Area),
 }
 
@@ -56,7 +53,7 @@ impl Accumulator {
             Min | Max | Aggregator::Range => State::Extremes { max: f64::MIN, min: f64::MAX },
             Sum | Count | CountNan | CountAll | First | Last => State::Single(0.0),
             Avg => State::Mean { sum: 0.0, count: 0.0, has_overflowed: false },
-            StdP | StdS | VarP | VarS => State::Moments { sum: 0.0, squares: 0.0, count: 0 },
+            StdP | StdS | VarP | VarS => State::Moments(Moments::EMPTY),
             Twa => State::Area(Area::new(bucket, is_reverse, neighbour)),
         };
         Accumulator { aggregator, has_samples: false, is_reverse, state }
@@ -90,10 +87,45 @@ impl Accumulator {
                 _ => *single += 1.0,
             },
             State::Mean { sum, count, has_overflowed } => add_to_mean(sum, count, has_overflowed, value),
-            State::Moments { sum, squares, count } => {
-                (*sum, *squares, *count) = (*sum + value, *squares + value * value, count.saturating_add(1));
-            }
+            State::Moments(moments) => moments.add(value),
             State::Area(area) => area.add(sample),
+        }
+    }
+
+    /// The state after a sample has come late, or has replaced the value `old`. `None` if that cannot be told without
+    /// the other samples.
+    pub fn amended(&self, old: Option<f64>, sample: Sample) -> Option<Accumulator> {
+        let mut amended = Some(self.clone()).filter(|it| !it.aggregator.needs_times())?;
+        if let Some(old) = old.filter(|old| self.aggregator.accepts(*old)) {
+            amended.withdraw(old, sample.value)?;
+        }
+        amended.add(sample);
+        Some(amended)
+    }
+
+    /// Takes a value out that `new` is about to replace.
+    fn withdraw(&mut self, old: f64, new: f64) -> Option<()> {
+        match &mut self.state {
+            State::Extremes { max, min } => {
+                let knows_max = self.aggregator == Min || old < *max || new >= old;
+                let knows_min = self.aggregator == Max || old > *min || new <= old;
+                return (knows_max && knows_min).then_some(());
+            }
+            State::Single(count) if self.aggregator.is_count() => {
+                *count -= 1.0;
+                self.has_samples = *count > 0.0;
+            }
+            State::Single(sum) if sum.is_finite() => *sum -= old,
+            State::Mean { sum, count, has_overflowed: false } => (*sum, *count) = (*sum - old, *count - 1.0),
+            _ => return None,
+        }
+        Some(())
+    }
+
+    /// Restores what files lack, given the numbers of the bucket.
+    pub fn recover<I: Iterator<Item = f64>>(&mut self, numbers: impl Fn() -> I) {
+        if let State::Moments(moments) = &mut self.state {
+            moments.recover(numbers);
         }
     }
 
@@ -114,7 +146,7 @@ impl Accumulator {
             State::Extremes { max, min } => max - min,
             State::Single(value) | State::Mean { sum: value, has_overflowed: true, .. } => value,
             State::Mean { sum, count, .. } => sum / count,
-            State::Moments { sum, squares, count } => spread(self.aggregator, sum, squares, count as f64),
+            State::Moments(moments) => moments.spread(self.aggregator),
             State::Area(area) => area.mean(),
         })
     }
@@ -125,13 +157,13 @@ impl Accumulator {
             State::Extremes { max, min } => doubles(&[max, min]),
             State::Single(value) => doubles(&[value]),
             State::Mean { sum, count, .. } => doubles(&[sum, count]),
-            State::Moments { sum, squares, .. } => doubles(&[sum, squares]),
+            State::Moments(Moments { sum, squares, .. }) => doubles(&[sum, squares]),
             State::Area(area) => area.save(out),
         }
         match self.state {
             State::Single(_) if self.aggregator == First => out.unsigned(u64::from(!self.has_samples)),
             State::Mean { has_overflowed, .. } => out.unsigned(u64::from(has_overflowed)),
-            State::Moments { count, .. } => out.unsigned(count),
+            State::Moments(Moments { count, .. }) => out.unsigned(count),
             _ => {}
         }
     }
@@ -146,9 +178,12 @@ impl Accumulator {
                 count: from.double()?,
                 has_overflowed: from.unsigned()? != 0,
             },
-            State::Moments { .. } => {
-                State::Moments { sum: from.double()?, squares: from.double()?, count: from.unsigned()? }
-            }
+            State::Moments(_) => State::Moments(Moments {
+                sum: from.double()?,
+                squares: from.double()?,
+                count: from.unsigned()?,
+                deviations: None,
+            }),
             State::Area(_) => State::Area(Area::load(from)?),
         };
         let is_empty = aggregator == First && from.unsigned()? != 0;
@@ -165,18 +200,4 @@ fn add_to_mean(sum: &mut f64, count: &mut f64, has_overflowed: &mut bool, value:
     } else {
         *sum += value;
     }
-}
-
-/// The variance or the standard deviation. The order of the operations gives the very bits of RedisTimeSeries.
-fn spread(aggregator: Aggregator, sum: f64, squares: f64, count: f64) -> f64 {
-    let mean = sum / count;
-    let of_population = (squares - 2.0 * sum * sum / count + mean * mean * count) / count;
-    let variance = match aggregator {
-        StdS | VarS if count == 1.0 => 0.0,
-        StdS | VarS => of_population * count / (count - 1.0),
-        _ => of_population,
-    };
-    // Rounding can take the variance of equal values below 0.
-    let variance = if variance < 0.0 { 0.0 } else { variance };
-    if matches!(aggregator, StdP | StdS) { libm::sqrt(variance) } else { variance }
 }

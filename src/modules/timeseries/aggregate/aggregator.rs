@@ -59,6 +59,11 @@ impl Aggregator {
         self.is_count() || self == Sum
     }
 
+    /// Whether a rule's saved state is not enough to go on, so that it needs all samples of its bucket.
+    pub fn needs_whole_bucket(self) -> bool {
+        matches!(self, StdP | StdS | VarP | VarS | Twa)
+    }
+
     /// Whether the result depends on the times of the samples.
     pub fn needs_times(self) -> bool {
         matches!(self, First | Last | Twa)

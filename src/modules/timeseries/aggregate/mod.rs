@@ -4,6 +4,7 @@ mod accumulator;
 mod aggregator;
 mod area;
 mod grid;
+mod moments;
 
 pub use accumulator::Accumulator;
 pub use aggregator::Aggregator;

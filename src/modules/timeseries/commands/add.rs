@@ -5,11 +5,13 @@
 
 use seawall_base::text::float::parse_f64;
 use seawall_base::text::number::parse_i64;
+use seawall_config::modules::ModuleSettings;
 use seawall_data::keyspace::Key;
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{INSERT, RW};
 use seawall_engine::{Call, Class, Failure};
 
+use super::allowance::Allowance;
 use super::base::{self, BASE};
 use super::create::create_for_sample;
 use super::words::{Required, Words, error, require};
@@ -62,9 +64,16 @@ pub const DECRBY: Command = Command {
     ..INCRBY
 };
 
+/// What TS.MADD takes for a sample at most: its longest error, or its timestamp and its outcome.
+const SAMPLE_BYTES: usize = 176;
+
 const NO_SERIES: Failure = Failure::fixed("ERR TSDB: the key is not a TSDB key");
 const NOT_LAST: Failure =
     Failure::fixed("TSDB: timestamp must be equal to or higher than the maximum existing timestamp");
+const TRUNCATED: Failure = Failure::fixed(
+    "ERR TSDB: a compaction rule cannot count this late sample, since the retention has removed a part of its bucket: \
+     use a retention that is longer than the bucket",
+);
 
 /// A sample that was not refused.
 #[derive(Clone, Copy)]
@@ -97,31 +106,60 @@ fn refused(refusal: Refusal) -> Failure {
     })
 }
 
+fn policy_of(series: &Series, given: Option<Policy>, parameters: &ModuleSettings) -> Policy {
+    given.or(series.settings.policy).unwrap_or_else(|| options::default_policy(parameters))
+}
+
 /// Adds a sample and runs the rules. `None` if the key is missing.
 fn store(
     call: &mut Call<'_>,
     key: &Key<'_>,
     sample: Sample,
-    policy: Option<Policy>,
+    given: Option<Policy>,
+    allowance: &mut Allowance,
 ) -> Result<Option<Outcome>, Failure> {
+    allowance.check_room(call)?;
     let edited = call.edit(key, |series: &mut Series, around| {
-        let own = policy.or(series.settings.policy);
-        let policy = own.unwrap_or_else(|| options::default_policy(&around.config.modules));
-        (series.add(sample, policy), own.is_none().then_some(policy))
+        allowance.reserve(series.add_units(sample.time))?;
+        let policy = policy_of(series, given, &around.config.modules);
+        let unable = series.rules_unable_to_count(sample, policy);
+        let added = if unable.is_empty() { Ok(series.add(sample, policy)) } else { Err(unable) };
+        Ok::<_, Failure>((added, policy, given.or(series.settings.policy).is_none()))
     });
-    let Some((added, default_policy)) = edited.map_err(|_| NO_SERIES)?.map(|it| it.result) else {
-        return Ok(None);
-    };
-    let mut outcome = Outcome { time: sample.time, is_stored: false, is_ignored: false, default_policy };
-    match added.map_err(refused)? {
+    let Some(edited) = edited.map_err(|_| NO_SERIES)? else { return Ok(None) };
+    let (added, policy, is_default) = edited.result?;
+    let added = added.or_else(|unable| {
+        check_uncounted(call, key, &unable)?;
+        base::edit(call, key, |series| series.add(sample, policy))
+    })?;
+    let outcome = conclude(call, key, sample.time, added.map_err(refused)?, allowance);
+    Ok(Some(Outcome { default_policy: is_default.then_some(policy), ..outcome }))
+}
+
+/// Refuses a sample that these destinations would lack, unless their rules have ended or the primary has accepted it.
+fn check_uncounted(call: &mut Call<'_>, key: &Key<'_>, destinations: &[Box<[u8]>]) -> Result<(), Failure> {
+    let matters =
+        !call.is_applying() && destinations.iter().any(|name| links::is_linked(call, key.bytes, name));
+    if matters { Err(TRUNCATED) } else { Ok(()) }
+}
+
+fn conclude(
+    call: &mut Call<'_>,
+    key: &Key<'_>,
+    time: u64,
+    added: Added,
+    allowance: &mut Allowance,
+) -> Outcome {
+    let mut outcome = Outcome { time, is_stored: false, is_ignored: false, default_policy: None };
+    match added {
         Added::Stored(effects) => {
             outcome.is_stored = true;
-            links::apply(call, key, effects);
+            links::apply(call, key, effects, allowance);
         }
         Added::Same => {}
         Added::Ignored(last) => (outcome.time, outcome.is_ignored) = (last, true),
     }
-    Ok(Some(outcome))
+    outcome
 }
 
 fn time(call: &Call<'_>, word: &[u8]) -> Result<u64, Failure> {
@@ -147,11 +185,12 @@ fn add(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, sample, words) = (call.key(1), sample(call, 1)?, Words::of(call, "ts.add", 4));
     let policy = options::policy(&words, "ON_DUPLICATE")?;
     links::check_together(call, &key)?;
-    let outcome = match store(call, &key, sample, policy)? {
+    let allowance = &mut Allowance::of(call);
+    let outcome = match store(call, &key, sample, policy, allowance)? {
         Some(outcome) => outcome,
         None => {
             create_for_sample(call, &key, &words)?;
-            store(call, &key, sample, policy)?.ok_or(NO_SERIES)?
+            store(call, &key, sample, policy, allowance)?.ok_or(NO_SERIES)?
         }
     };
     if outcome.is_stored {
@@ -169,11 +208,15 @@ fn madd(call: &mut Call<'_>) -> Result<(), Failure> {
     if call.is_in_cluster() {
         (1..call.len()).step_by(3).try_for_each(|at| links::check_together(call, &call.key(at)))?;
     }
+    // Nothing can be refused as a whole once a sample is stored, so there must be room for the longest reply.
+    base::check_budget(call, call.len() / 3 * SAMPLE_BYTES)?;
     call.reply.array(call.len() / 3);
+    let allowance = &mut Allowance::of(call);
     let mut outcomes = Vec::with_capacity(call.len() / 3);
     for at in (1..call.len()).step_by(3) {
         let key = call.key(at);
-        match sample(call, at).and_then(|sample| store(call, &key, sample, None)?.ok_or(NO_SERIES)) {
+        match sample(call, at).and_then(|sample| store(call, &key, sample, None, allowance)?.ok_or(NO_SERIES))
+        {
             Ok(outcome) => {
                 call.reply.integer(outcome.time as i64);
                 outcomes.push((at, key, outcome));
@@ -212,7 +255,8 @@ fn step(call: &mut Call<'_>, name: &'static str, sign: f64) -> Result<(), Failur
     if last.is_none() {
         create_for_sample(call, &key, &words)?;
     }
-    let outcome = store(call, &key, sample, Some(Policy::Last))?.ok_or(NO_SERIES)?;
+    let allowance = &mut Allowance::of(call);
+    let outcome = store(call, &key, sample, Some(Policy::Last), allowance)?.ok_or(NO_SERIES)?;
     if outcome.is_stored {
         let mut digits = itoa::Buffer::new();
         call.propagate(&[

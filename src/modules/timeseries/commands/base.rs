@@ -29,6 +29,11 @@ pub const WRONG_TYPE: Failure =
     Failure::fixed("ERR WRONGTYPE Operation against a key holding the wrong kind of value");
 const DENIED: Failure = Failure::fixed("NOPERM No permissions to access a key");
 
+/// Refuses a request that certainly needs this many bytes, if its budget has fewer.
+pub fn check_budget(call: &Call<'_>, bytes: usize) -> Result<(), Failure> {
+    if bytes > call.budget_bytes() { Err(Failure::OVER_BUDGET) } else { Ok(()) }
+}
+
 pub fn readable<'a>(call: &Call<'a>, index: usize) -> Result<Key<'a>, Failure> {
     if call.may_read_key(call.arg(index)) { Ok(call.key(index)) } else { Err(DENIED) }
 }
@@ -58,8 +63,7 @@ pub fn edit<R>(
 }
 
 /// The series that an argument names, as it is now.
-pub fn view(call: &mut Call<'_>, index: usize, shows_open: bool) -> Result<View, Failure> {
+pub fn view(call: &mut Call<'_>, index: usize) -> Result<View, Failure> {
     let key = readable(call, index)?;
-    let view = View::of(read(call, &key)?);
-    Ok(if shows_open { view.with_open(links::open_bucket(call, key.bytes)) } else { view })
+    read(call, &key).map(View::of)
 }

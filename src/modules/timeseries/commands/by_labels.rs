@@ -1,19 +1,16 @@
 //! TS.MGET, TS.QUERYINDEX and TS.QUERYLABELS. In a cluster they ask all shards.
 
-use std::collections::BTreeSet;
-
-use seawall_base::protocol::reply::Reply;
 use seawall_engine::command::{Command, Flag};
-use seawall_engine::{Call, Failure, LongRead};
+use seawall_engine::{Call, Failure};
 
+use super::answers::{Keys, LabelTexts, Newest};
 use super::base::{BASE, QUERYING};
 use super::filter::Filter;
-use super::gathering::{self, Answer, Gathering, Received};
-use super::listing::{Shown, begin_row, begin_rows};
-use super::matching::{self, Forbidden, Found};
-use super::values;
+use super::gathering::{self, Gathering};
+use super::listing::Shown;
+use super::matches::{Answer, Forbidden};
+use super::matching::Search;
 use super::words::{Words, error, is, require};
-use crate::sample::Sample;
 
 pub const MGET: Command = Command {
     name: "ts.mget",
@@ -62,109 +59,53 @@ const OF_EACH_SERIES: &[u8] = b"SERIES";
 fn mget(call: &mut Call<'_>) -> Result<(), Failure> {
     let words = Words::of(call, "ts.mget", 1);
     let filter = words.after("FILTER").ok_or_else(|| words.arity())?;
-    let (shown, filter) = (Shown::parse(&words)?, Filter::parse(filter)?);
+    let (answer, filter) = (Box::new(Newest::new(Shown::parse(&words)?, true)), Filter::parse(call, filter)?);
     if !call.is_shard_query() {
-        return gathering::ask(call, "TS.MGET", &words.all, Gathering(Forbidden::Refused, Box::new(shown)));
+        return gathering::ask(call, "TS.MGET", &words.all, Gathering(Forbidden::Refused, answer));
     }
-    let mut found = matching::local(call, &filter, Forbidden::Refused)?;
+    let mut search = Search::begin(call, filter, Forbidden::Refused)?;
     if words.has("LATEST") {
-        matching::add_open_buckets(call, &mut found);
+        search.add_open_buckets(call);
     }
-    write_newest(&mut call.reply, &shown, &found, |view| view.open.or(view.samples.last()));
-    Ok(())
-}
-
-fn write_newest<D>(
-    reply: &mut Reply<'_>,
-    shown: &Shown,
-    found: &[Found<D>],
-    newest: fn(&D) -> Option<Sample>,
-) {
-    begin_rows(reply, found.len());
-    for series in found {
-        begin_row(reply, &series.key, 2);
-        shown.write(reply, &series.labels);
-        values::write_sample(reply, newest(&series.data));
-    }
-}
-
-impl Answer for Shown {
-    fn write(&self, found: Vec<Found<Received>>, reply: &mut Reply<'_>) -> Option<Box<dyn LongRead>> {
-        write_newest(reply, self, &found, |rows| {
-            let (time, values) = rows.first()?;
-            Some(Sample { time: *time, value: *values.first()? })
-        });
-        None
-    }
-}
-
-/// What a query lists of the matching series.
-#[derive(Debug)]
-enum Listed {
-    Keys,
-    Names,
-    ValuesOf(Vec<u8>),
-}
-
-impl Listed {
-    fn write_set<D>(&self, found: &[Found<D>], reply: &mut Reply<'_>) {
-        let mut texts = BTreeSet::<&[u8]>::new();
-        match self {
-            Listed::Keys => texts = found.iter().map(|series| &*series.key).collect(),
-            Listed::Names => texts.extend(found.iter().flat_map(|it| it.labels.iter()).map(|label| label.0)),
-            Listed::ValuesOf(name) => texts.extend(found.iter().flat_map(|it| it.labels.values_of(name))),
-        }
-        reply.set(texts.len());
-        texts.into_iter().for_each(|text| reply.bulk(text));
-    }
-}
-
-impl Answer for Listed {
-    fn write(&self, found: Vec<Found<Received>>, reply: &mut Reply<'_>) -> Option<Box<dyn LongRead>> {
-        self.write_set(&found, reply);
-        None
-    }
+    search.answer(call, answer)
 }
 
 fn queryindex(call: &mut Call<'_>) -> Result<(), Failure> {
     let words = Words::of(call, "ts.queryindex", 1).all;
-    list(call, Listed::Keys, &Filter::parse(&words)?, "TS.QUERYINDEX", &words)
+    list(call, Box::new(Keys::default()), Filter::parse(call, &words)?, "TS.QUERYINDEX", &words)
 }
 
 /// `name` and `words` are the request for shards.
 fn list(
     call: &mut Call<'_>,
-    listed: Listed,
-    filter: &Filter<'_>,
+    answer: Box<dyn Answer>,
+    filter: Filter,
     name: &str,
     words: &[&[u8]],
 ) -> Result<(), Failure> {
     if !call.is_shard_query() {
-        return gathering::ask(call, name, words, Gathering(Forbidden::LeftOut, Box::new(listed)));
+        return gathering::ask(call, name, words, Gathering(Forbidden::LeftOut, answer));
     }
-    listed.write_set(&matching::local(call, filter, Forbidden::LeftOut)?, &mut call.reply);
-    Ok(())
+    Search::begin(call, filter, Forbidden::LeftOut)?.answer(call, answer)
 }
 
 fn querylabels(call: &mut Call<'_>) -> Result<(), Failure> {
     let words = Words::of(call, "ts.querylabels", 1);
-    let (listed, rest) = match &words.all[..] {
-        [form, rest @ ..] if is(form, "LABELS") => (Listed::Names, rest),
-        [form, name, rest @ ..] if is(form, "VALUES") => (Listed::ValuesOf(name.to_vec()), rest),
+    let (answer, rest): (Box<dyn Answer>, _) = match &words.all[..] {
+        [form, rest @ ..] if is(form, "LABELS") => (Box::new(LabelTexts::new(None)), rest),
+        [form, name, rest @ ..] if is(form, "VALUES") => (Box::new(LabelTexts::new(Some(name))), rest),
         [form] if is(form, "VALUES") => return Err(words.arity()),
         [OF_EACH_SERIES, rest @ ..] if call.is_in_cluster() && call.is_shard_query() => {
-            let found = matching::local(call, &optional_filter(rest)?, Forbidden::LeftOut)?;
-            write_newest(&mut call.reply, &Shown::All, &found, |_| None);
-            return Ok(());
+            (Box::new(Newest::new(Shown::All, false)), rest)
         }
         _ => return Err(error("unknown subtype, must be one of LABELS|VALUES")),
     };
-    list(call, listed, &optional_filter(rest)?, "TS.QUERYLABELS", &[&[OF_EACH_SERIES], rest].concat())
+    list(call, answer, optional_filter(call, rest)?, "TS.QUERYLABELS", &[&[OF_EACH_SERIES], rest].concat())
 }
 
-fn optional_filter<'a>(words: &[&'a [u8]]) -> Result<Filter<'a>, Failure> {
+fn optional_filter(call: &Call<'_>, words: &[&[u8]]) -> Result<Filter, Failure> {
     let Some((keyword, conditions)) = words.split_first() else { return Ok(Filter::default()) };
     require(is(keyword, "FILTER"), "unknown argument, expected FILTER")?;
     require(!conditions.is_empty(), "FILTER given with no filter expressions")?;
-    Filter::parse(conditions)
+    Filter::parse(call, conditions)
 }

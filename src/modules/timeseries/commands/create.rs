@@ -43,6 +43,9 @@ pub const ALTER: Command = Command {
     ..BASE
 };
 
+/// A write may exceed `maxmemory` by this much, as any small one does.
+const UNCHECKED_BYTES: usize = 64 << 10;
+
 fn create(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, options) = (call.key(1), Options::parse(&Words::of(call, "ts.create", 2))?);
     require(is_vacant(call, &key), "key already exists")?;
@@ -101,8 +104,14 @@ fn propagate_creation(call: &mut Call<'_>, series: &Series) {
 pub fn create_for_sample(call: &mut Call<'_>, key: &Key<'_>, words: &Words<'_>) -> Result<(), Failure> {
     let series = Options::parse(words)?.into_series(key.bytes, &call.config().modules);
     let labels = series.labels.clone();
+    let rules = compaction_rules(&call.config().modules.ts_compaction_policy).unwrap_or_default();
+    // Each destination has the labels, and the key stands four times in it and its rule.
+    let copied_bytes = rules.len().saturating_mul(labels.memory_bytes() + 4 * key.bytes.len());
+    if copied_bytes > UNCHECKED_BYTES && copied_bytes > call.room_bytes() {
+        return Err(Failure::OOM);
+    }
     insert(call, key, series);
-    for rule in compaction_rules(&call.config().modules.ts_compaction_policy).unwrap_or_default() {
+    for rule in rules {
         add_destination(call, key, &labels, &rule);
     }
     Ok(())

@@ -1,51 +1,85 @@
 //! Filters on labels: `l=v`, `l=(v,w)`, `l=`, and each of them with `!=`.
 
-use seawall_engine::Failure;
+use std::ops::Range;
+use std::task::{Poll, ready};
 
+use seawall_engine::{Call, Failure};
+
+use super::base;
 use super::words::{Required, require};
+use crate::read::Budget;
 use crate::store::{Labels, term};
 
 /// Each candidate is tested against each of them.
 const CONDITIONS_MAX: usize = 1000;
+/// Each term repeats the name. A condition whose terms are this many times longer than itself is not looked up.
+const TERM_GROWTH_MAX: usize = 64;
 
 /// Conditions that must all hold. Without any, all series match.
 #[derive(Debug, Default)]
-pub struct Filter<'a>(Vec<Condition<'a>>);
+pub struct Filter {
+    conditions: Vec<Condition>,
+    bytes: usize,
+}
 
 #[derive(Debug)]
-struct Condition<'a> {
-    name: &'a [u8],
-    /// Sorted. `None` stands for any value.
-    values: Option<Vec<&'a [u8]>>,
+pub struct Condition {
+    name: Box<[u8]>,
+    /// `None` stands for any value.
+    values: Option<Values>,
     /// Whether the series must have such a label, or must not.
     is_wanted: bool,
 }
 
-impl<'a> Filter<'a> {
-    pub fn parse(words: &[&'a [u8]]) -> Result<Filter<'a>, Failure> {
+#[derive(Debug)]
+struct Values {
+    text: Box<[u8]>,
+    /// Where the values stand in the text, in their order and each once.
+    sorted: Vec<Range<usize>>,
+}
+
+impl Filter {
+    pub fn parse(call: &Call<'_>, words: &[&[u8]]) -> Result<Filter, Failure> {
         require(words.len() <= CONDITIONS_MAX, "a query can have at most 1000 filters")?;
-        let conditions = words.iter().map(|word| Condition::parse(word)).collect::<Option<_>>();
-        let filter = Filter(conditions.or_error("failed parsing labels")?);
-        require(filter.0.iter().any(|it| it.terms().is_some()), "please provide at least one matcher")?;
-        Ok(filter)
+        let bytes =
+            words.iter().map(|word| word.len() + split(word).count() * size_of::<Range<usize>>()).sum();
+        base::check_budget(call, bytes)?;
+        let conditions = words.iter().map(|word| Condition::parse(word)).collect::<Option<Vec<_>>>();
+        let conditions = conditions.or_error("failed parsing labels")?;
+        require(conditions.iter().any(|it| it.wanted().is_some()), "please provide at least one matcher")?;
+        Ok(Filter { conditions, bytes })
     }
 
-    pub fn matches(&self, labels: &Labels) -> bool {
-        self.0.iter().all(|condition| condition.holds(labels))
+    pub fn held_bytes(&self) -> usize {
+        self.bytes
     }
 
-    /// Sets of terms of the index. A matching series has a term of each set.
-    pub fn term_sets(&self) -> Vec<Vec<Vec<u8>>> {
-        if self.0.is_empty() {
-            vec![vec![Vec::new()]]
-        } else {
-            self.0.iter().filter_map(Condition::terms).collect()
+    /// `met` counts the conditions that are known to hold.
+    pub fn matches(&self, labels: &Labels, met: &mut usize, budget: &mut Budget) -> Poll<bool> {
+        while let Some(condition) = self.conditions.get(*met) {
+            ready!(budget.check());
+            budget.charge_labels(labels);
+            if !condition.holds(labels) {
+                return Poll::Ready(false);
+            }
+            *met += 1;
         }
+        Poll::Ready(true)
+    }
+
+    /// The conditions by which the index can find the matching series.
+    pub fn indexed(&self) -> impl Iterator<Item = &Condition> {
+        self.conditions.iter().filter(|it| {
+            let name = it.name.len();
+            it.wanted().is_some_and(|values| {
+                name.saturating_mul(values.sorted.len()) / TERM_GROWTH_MAX <= name + values.text.len()
+            })
+        })
     }
 }
 
-impl<'a> Condition<'a> {
-    fn parse(word: &'a [u8]) -> Option<Condition<'a>> {
+impl Condition {
+    fn parse(word: &[u8]) -> Option<Condition> {
         let at = word.iter().position(|byte| *byte == b'=')?;
         let (name, is_equal) =
             word[..at].strip_suffix(b"!").map_or((&word[..at], true), |name| (name, false));
@@ -53,27 +87,52 @@ impl<'a> Condition<'a> {
             ([], []) => return None,
             // RedisTimeSeries reads `=l` like `l=`.
             ([], name) | (name, []) => (name, None),
-            (name, [b'(', list @ ..]) => (name, Some(values(list.strip_suffix(b")")?)?)),
-            (name, value) => (name, Some(vec![value])),
+            (name, [b'(', list @ ..]) => (name, Some(Values::of_list(list.strip_suffix(b")")?)?)),
+            (name, value) => (name, Some(Values::of_one(value))),
         };
-        Some(Condition { name, is_wanted: is_equal == values.is_some(), values })
+        Some(Condition { name: name.into(), is_wanted: is_equal == values.is_some(), values })
     }
 
     fn holds(&self, labels: &Labels) -> bool {
-        let is_listed =
-            |value| self.values.as_ref().is_none_or(|values| values.binary_search(&value).is_ok());
-        labels.values_of(self.name).any(is_listed) == self.is_wanted
+        let is_listed = |value| self.values.as_ref().is_none_or(|values| values.contains(value));
+        labels.values_of(&self.name).any(is_listed) == self.is_wanted
     }
 
-    fn terms(&self) -> Option<Vec<Vec<u8>>> {
-        let values = self.values.as_ref().filter(|_| self.is_wanted)?;
-        Some(values.iter().map(|value| term(self.name, value)).collect())
+    fn wanted(&self) -> Option<&Values> {
+        self.values.as_ref().filter(|_| self.is_wanted)
+    }
+
+    /// A series that meets an [indexed](Filter::indexed) condition has one of these terms.
+    pub fn terms(&self) -> impl Iterator<Item = Vec<u8>> {
+        self.wanted().into_iter().flat_map(Values::iter).map(|value| term(&self.name, value))
     }
 }
 
-fn values(list: &[u8]) -> Option<Vec<&[u8]>> {
-    let mut values: Vec<&[u8]> = list.split(|byte| *byte == b',').filter(|_| !list.is_empty()).collect();
-    values.sort_unstable();
-    values.dedup();
-    values.iter().all(|value| !value.is_empty()).then_some(values)
+impl Values {
+    fn of_one(value: &[u8]) -> Values {
+        Values { text: value.into(), sorted: std::iter::once(0..value.len()).collect() }
+    }
+
+    fn of_list(list: &[u8]) -> Option<Values> {
+        let (mut sorted, mut start) = (Vec::with_capacity(split(list).count()), 0);
+        for value in split(list).filter(|_| !list.is_empty()) {
+            sorted.push(Some(start..start + value.len()).filter(|place| !place.is_empty())?);
+            start += value.len() + 1;
+        }
+        sorted.sort_unstable_by_key(|place| &list[place.clone()]);
+        sorted.dedup_by_key(|place| &list[place.clone()]);
+        Some(Values { text: list.into(), sorted })
+    }
+
+    fn iter(&self) -> impl Iterator<Item = &[u8]> {
+        self.sorted.iter().map(|place| &self.text[place.clone()])
+    }
+
+    fn contains(&self, value: &[u8]) -> bool {
+        self.sorted.binary_search_by(|place| self.text[place.clone()].cmp(value)).is_ok()
+    }
+}
+
+fn split(list: &[u8]) -> impl Iterator<Item = &[u8]> {
+    list.split(|byte| *byte == b',')
 }

@@ -1,30 +1,22 @@
 //! Queries to all shards of a cluster: the rows that they send are decoded in slices, and then become one reply.
 
-use std::fmt::Debug;
 use std::task::{Poll, ready};
 use std::vec::IntoIter;
 
 use seawall_base::protocol::client::Value;
-use seawall_base::protocol::reply::Reply;
 use seawall_engine::shards::Merge;
 use seawall_engine::{Call, Failure, LongRead};
 
-use super::matching::{Forbidden, Found};
-use crate::read::Budget;
+use super::matches::{Answer, Finder, Forbidden, Found, LabelQuery, Matches};
+use super::slices::Sliced;
+use crate::read::{Budget, Input, Received, Rows, SERIES_UNITS, vec_bytes};
 use crate::store::Labels;
 
 const MALFORMED: Failure = Failure::fixed("ERR TSDB: a shard has sent a reply that is not understood");
-/// The work of decoding a timestamp and its values.
-const ROW_UNITS: usize = 12;
-
-/// Timestamps with their values.
-pub type Received = Vec<(u64, Vec<f64>)>;
-
-/// Makes a reply from what all shards have found.
-pub trait Answer: Debug + 'static {
-    /// Writes the reply, or returns what writes it in slices.
-    fn write(&self, found: Vec<Found<Received>>, reply: &mut Reply<'_>) -> Option<Box<dyn LongRead>>;
-}
+/// The work of decoding or freeing a value.
+const VALUE_UNITS: usize = 8;
+/// About what a short value takes with its allocation.
+const VALUE_BYTES: usize = 48;
 
 /// Sends a request to all shards, under the command's own name. They must answer with keys, or with rows of a key, its
 /// labels, and one or more samples.
@@ -43,69 +35,121 @@ impl Merge for Gathering {
         rows: Vec<Value>,
         may_read: &dyn Fn(&[u8]) -> bool,
     ) -> Result<Box<dyn LongRead>, Failure> {
-        let mut found = rows.into_iter().map(split).collect::<Option<_>>().ok_or(MALFORMED)?;
-        self.0.apply(&mut found, may_read)?;
-        let (left, samples) = (found.into_iter(), IntoIter::default());
-        Ok(Box::new(Decoding { answer: self.1, left, samples, found: Vec::new(), writing: None }))
+        Ok(Box::new(Sliced(LabelQuery::new(Decoding::new(rows, self.0, may_read), self.1))))
     }
 }
 
-/// Nothing is written until all samples are decoded, so a malformed one gives an error and no part of an answer.
+/// The rows that are not decoded yet.
 #[derive(Debug)]
-struct Decoding {
-    answer: Box<dyn Answer>,
-    left: IntoIter<Found<Vec<Value>>>,
-    /// What is left of the last series in `found`.
-    samples: IntoIter<Value>,
-    found: Vec<Found<Received>>,
-    writing: Option<Box<dyn LongRead>>,
+pub struct Decoding {
+    rows: Vec<Value>,
+    /// For each row, whether the client may read its key.
+    readable: Vec<bool>,
+    row_bytes: usize,
+    forbidden: Forbidden,
+    current: Option<Row>,
+}
+
+/// The row that is being decoded.
+#[derive(Debug)]
+struct Row {
+    key: Box<[u8]>,
+    labels: Labels,
+    left: IntoIter<Value>,
+    decoded: Received,
 }
 
 impl Decoding {
-    /// `None` if a sample is malformed.
-    fn decode(&mut self, budget: &mut Budget) -> Poll<Option<()>> {
-        loop {
+    pub fn new(rows: Vec<Value>, forbidden: Forbidden, may_read: &dyn Fn(&[u8]) -> bool) -> Decoding {
+        let readable =
+            rows.iter().map(|row| parts(row).first().and_then(Value::as_bytes).is_some_and(may_read));
+        Decoding {
+            readable: readable.collect(),
+            row_bytes: rows.iter().map(row_bytes).sum(),
+            rows,
+            forbidden,
+            current: None,
+        }
+    }
+
+    /// False if none is left.
+    fn begin_row(&mut self, budget: &mut Budget) -> Result<bool, Failure> {
+        let Some(row) = self.rows.pop() else { return Ok(false) };
+        self.row_bytes -= row_bytes(&row);
+        budget.charge(
+            SERIES_UNITS + parts(&row).get(1).map_or(0, |labels| parts(labels).len() * 3 * VALUE_UNITS),
+        );
+        let row = self.current.insert(Row::of(row).ok_or(MALFORMED)?);
+        budget.charge_bytes(row.key.len() + row.labels.memory_bytes());
+        Ok(true)
+    }
+}
+
+impl Finder for Decoding {
+    fn advance(&mut self, matches: &mut Matches, budget: &mut Budget) -> Result<bool, Failure> {
+        let Some(row) = &mut self.current else { return self.begin_row(budget) };
+        if let Some(sample) = row.take_sample(budget) {
+            decode_sample(&sample, &mut row.decoded).ok_or(MALFORMED)?;
+        } else if let Some(Row { key, labels, decoded, .. }) = self.current.take()
+            && self.forbidden.admits(self.readable[self.rows.len()])?
+        {
+            matches.insert(Found { key, labels, input: Input::Received(Box::new(decoded)) }, budget);
+        }
+        Ok(true)
+    }
+
+    fn held_bytes(&self) -> usize {
+        let current =
+            self.current.as_ref().map_or(0, |row| list_bytes(row.left.as_slice()) + row.decoded.held_bytes());
+        vec_bytes(&self.rows) + self.row_bytes + current
+    }
+
+    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
+        while self.current.as_mut().and_then(|row| row.take_sample(budget)).is_some()
+            || self.begin_row(budget) != Ok(false)
+        {
             ready!(budget.check());
-            budget.charge(ROW_UNITS);
-            if let Some((sample, series)) = self.samples.next().zip(self.found.last_mut()) {
-                let Some(row) = decode_sample(&sample) else { return Poll::Ready(None) };
-                series.data.push(row);
-                continue;
-            }
-            let Some(Found { key, labels, data }) = self.left.next() else { return Poll::Ready(Some(())) };
-            self.found.push(Found { key, labels, data: Vec::with_capacity(data.len()) });
-            self.samples = data.into_iter();
         }
+        Poll::Ready(())
     }
 }
 
-impl LongRead for Decoding {
-    fn step(&mut self, reply: &mut Reply<'_>) -> bool {
-        if let Some(writing) = &mut self.writing {
-            return writing.step(reply);
-        }
-        match self.decode(&mut Budget::of_slice()) {
-            Poll::Pending => return false,
-            Poll::Ready(None) => reply.error(MALFORMED.text()),
-            Poll::Ready(Some(())) => self.writing = self.answer.write(std::mem::take(&mut self.found), reply),
-        }
-        self.writing.is_none()
+impl Row {
+    /// TS.MGET has one sample in place of a list.
+    fn of(row: Value) -> Option<Row> {
+        let [key, labels, samples] = match row {
+            Value::Array(parts) => parts.try_into().ok()?,
+            key => [key, Value::Array(Vec::new()), Value::Array(Vec::new())],
+        };
+        let Value::Array(samples) = samples else { return None };
+        let is_one = matches!(samples.first(), Some(Value::Integer(_)));
+        Some(Row {
+            key: key.as_bytes()?.into(),
+            labels: Labels::new(labels.as_values()?.iter().filter_map(decode_label)),
+            left: if is_one { vec![Value::Array(samples)] } else { samples }.into_iter(),
+            decoded: Received::default(),
+        })
+    }
+
+    fn take_sample(&mut self, budget: &mut Budget) -> Option<Value> {
+        self.left.next().inspect(|sample| budget.charge(1 + parts(sample).len() * VALUE_UNITS))
     }
 }
 
-/// The key, the labels and the samples of a row. TS.MGET has one sample in place of a list.
-fn split(row: Value) -> Option<Found<Vec<Value>>> {
-    let [key, labels, samples] = match row {
-        Value::Array(parts) => parts.try_into().ok()?,
-        key => [key, Value::Array(Vec::new()), Value::Array(Vec::new())],
-    };
-    let Value::Array(samples) = samples else { return None };
-    let is_one = matches!(samples.first(), Some(Value::Integer(_)));
-    Some(Found {
-        key: key.as_bytes()?.to_vec(),
-        labels: Labels::new(labels.as_values()?.iter().filter_map(decode_label)),
-        data: if is_one { vec![Value::Array(samples)] } else { samples },
-    })
+/// The elements of an array, or any other value alone.
+fn parts(value: &Value) -> &[Value] {
+    value.as_values().unwrap_or(std::slice::from_ref(value))
+}
+
+fn row_bytes(row: &Value) -> usize {
+    parts(row).iter().map(|part| list_bytes(parts(part))).sum()
+}
+
+/// An estimate from the first element.
+fn list_bytes(list: &[Value]) -> usize {
+    let bytes = |value: &Value| VALUE_BYTES + value.as_bytes().map_or(0, <[u8]>::len);
+    list.first()
+        .map_or(0, |first| list.len() * (size_of::<Value>() + parts(first).iter().map(bytes).sum::<usize>()))
 }
 
 /// `None` for a selected label that the series lacks.
@@ -114,8 +158,8 @@ fn decode_label(pair: &Value) -> Option<(&[u8], &[u8])> {
     name.as_bytes().zip(value.as_bytes())
 }
 
-fn decode_sample(sample: &Value) -> Option<(u64, Vec<f64>)> {
+fn decode_sample(sample: &Value, rows: &mut Received) -> Option<()> {
     let (time, values) = sample.as_values()?.split_first()?;
     let number = |value: &Value| std::str::from_utf8(value.as_bytes()?).ok()?.parse().ok();
-    Some((time.as_integer()?.try_into().ok()?, values.iter().map(number).collect::<Option<_>>()?))
+    rows.push(time.as_integer()?.try_into().ok()?, values.iter().map(number))
 }

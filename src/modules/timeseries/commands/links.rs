@@ -4,15 +4,22 @@
 //! here, and ends that MIGRATE or RESTORE bring together again are linked again. Only TS.CREATERULE, TS.DELETERULE and
 //! RENAME forget broken links: reads change nothing.
 
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
 use seawall_data::keyspace::Key;
 use seawall_engine::module::Arrival;
 use seawall_engine::{Call, Class, Failure};
 
+use super::allowance::Allowance;
 use crate::sample::Sample;
 use crate::store::{Change, Effect, Rule, Series};
 
 const APART: Failure =
     Failure::fixed("TRYAGAIN The series of a compaction rule are being moved to another node");
+/// Up to these sizes, searching a source again costs less than remembering its rules.
+const SEARCHED_RULES_MAX: usize = 32;
+const SEARCHED_NAME_BYTES_MAX: usize = 1024;
 
 fn find<'c>(call: &'c mut Call<'_>, name: &[u8]) -> Option<&'c Series> {
     let key = call.key_named(name);
@@ -36,10 +43,35 @@ pub fn open_bucket(call: &mut Call<'_>, name: &[u8]) -> Option<Sample> {
     source(call, name)?.1.latest()
 }
 
+/// [`open_bucket`] for many series. It holds the results for all destinations of a source that is costly to search.
+#[derive(Default)]
+pub struct OpenBuckets(BTreeMap<Box<[u8]>, Option<Sample>>);
+
+impl OpenBuckets {
+    pub fn of(&mut self, call: &mut Call<'_>, name: &[u8]) -> Option<Sample> {
+        if let Some(known) = self.0.get(name) {
+            return *known;
+        }
+        let source = find(call, name)?.source()?.to_vec();
+        if find(call, &source).is_some_and(|it| it.rules().len() <= SEARCHED_RULES_MAX)
+            && source.len() <= SEARCHED_NAME_BYTES_MAX
+        {
+            return find(call, &source)?.rule_for(name)?.latest();
+        }
+        self.0.extend(rules(call, &source).iter().map(|rule| (rule.destination.clone(), rule.latest())));
+        *self.0.entry(name.into()).or_default()
+    }
+}
+
+/// Whether a destination names its source back.
+pub fn is_linked(call: &mut Call<'_>, source: &[u8], destination: &[u8]) -> bool {
+    find(call, destination).is_some_and(|it| it.source() == Some(source))
+}
+
 /// The rules of a series whose destinations name it back.
 pub fn rules(call: &mut Call<'_>, name: &[u8]) -> Vec<Rule> {
     let mut rules = find(call, name).map(|series| series.rules().to_vec()).unwrap_or_default();
-    rules.retain(|rule| find(call, &rule.destination).is_some_and(|it| it.source() == Some(name)));
+    rules.retain(|rule| is_linked(call, name, &rule.destination));
     rules
 }
 
@@ -68,10 +100,15 @@ pub fn expire_ends(call: &mut Call<'_>, name: &[u8]) {
 }
 
 /// Changes destinations as the rules of a source want.
-pub fn apply(call: &mut Call<'_>, source: &Key<'_>, effects: Vec<Effect>) {
+pub fn apply(call: &mut Call<'_>, source: &Key<'_>, effects: Vec<Effect>, allowance: &mut Allowance) {
     for (name, change) in effects {
         let (key, has_event) = (call.key_named(&name), matches!(change, Change::Close(_)));
-        match try_edit(call, &key, |series| series.source() == Some(source.bytes) && series.apply(change)) {
+        allowance.count_change(name.len() + source.bytes.len());
+        let edit = |series: &mut Series| {
+            allowance.count(series.samples.write_units(change.time()));
+            series.source() == Some(source.bytes) && series.apply(change)
+        };
+        match try_edit(call, &key, edit) {
             true if has_event => call.changed(Class::Module, "ts.add:dest", &key),
             true => call.changed_quietly(&key),
             false => {}
@@ -90,7 +127,7 @@ pub fn link(call: &mut Call<'_>, source: &Key<'_>, rule: Rule) {
 /// Replaces the links of a series.
 pub fn set_links(call: &mut Call<'_>, key: &Key<'_>, source: Option<&[u8]>, rules: Vec<Rule>) {
     _ = call.edit(key, |series: &mut Series, _| {
-        series.set_source(source);
+        series.set_source(source.map(Rc::from));
         series.edit_rules(|old| *old = rules);
     });
 }
@@ -112,6 +149,7 @@ fn follow_rename(call: &mut Call<'_>, old: &[u8], key: &Key<'_>) {
     let (Some(series), new) = (find(call, key.bytes), key.bytes) else { return };
     let (source, mut rules) = (series.source().map(<[u8]>::to_vec), series.rules().to_vec());
     let source = source.filter(|name| update_end(call, name, |end| rename_destination(end, old, new)));
+    let new = &Rc::from(new);
     rules.retain(|rule| update_end(call, &rule.destination, |end| rename_source(end, old, new)));
     set_links(call, key, source.as_deref(), rules);
 }
@@ -125,10 +163,10 @@ fn update_end(call: &mut Call<'_>, name: &[u8], edit: impl FnOnce(&mut Series) -
     is_linked
 }
 
-fn rename_source(destination: &mut Series, old: &[u8], new: &[u8]) -> bool {
+fn rename_source(destination: &mut Series, old: &[u8], new: &Rc<[u8]>) -> bool {
     let is_linked = destination.source() == Some(old);
     if is_linked {
-        destination.set_source(Some(new));
+        destination.set_source(Some(new.clone()));
     }
     is_linked
 }

@@ -1,11 +1,13 @@
 //! The parts of replies with several series. RESP2 has arrays where RESP3 has maps.
 
 use std::ops::Range;
+use std::task::{Poll, ready};
 
 use seawall_base::protocol::reply::{Reply, Version};
 use seawall_engine::Failure;
 
 use super::words::{Words, is, require};
+use crate::read::Budget;
 use crate::store::Labels;
 
 const SELECTED_MAX: usize = 50;
@@ -51,29 +53,80 @@ impl Shown {
         Ok(Shown::Selected(names.iter().map(|name| name.to_vec()).collect()))
     }
 
-    pub fn write(&self, reply: &mut Reply<'_>, labels: &Labels) {
-        let Shown::Selected(names) = self else {
-            begin_rows(reply, labels.iter().count());
-            return labels.iter().for_each(|(name, value)| write_label(reply, name, Some(value)));
-        };
-        begin_rows(reply, names.len());
-        for name in names {
-            let exact = labels.iter().find(|label| label.0 == name);
-            let label = exact.or_else(|| labels.iter().find(|label| label.0.eq_ignore_ascii_case(name)));
-            write_label(reply, label.map_or(name, |label| label.0), label.map(|label| label.1));
-        }
+    pub fn held_bytes(&self) -> usize {
+        if let Shown::Selected(names) = self { names.iter().map(Vec::len).sum() } else { 0 }
     }
 }
 
-fn write_label(reply: &mut Reply<'_>, name: &[u8], value: Option<&[u8]>) {
+/// A name, and its value if the series has one.
+type Label<'a> = (&'a [u8], Option<&'a [u8]>);
+
+/// The labels of a series, while they are written.
+#[derive(Debug)]
+pub struct LabelList {
+    labels: Labels,
+    /// The offset of the next label, or the index of the next selected name.
+    at: usize,
+}
+
+impl LabelList {
+    pub fn begin(labels: Labels, shown: &Shown, reply: &mut Reply<'_>) -> LabelList {
+        begin_rows(
+            reply,
+            if let Shown::Selected(names) = shown { names.len() } else { labels.iter().count() },
+        );
+        LabelList { labels, at: 0 }
+    }
+
+    pub fn write(&mut self, shown: &Shown, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+        while let Some((name, value)) = ready!(self.next(shown, budget)) {
+            write_label(reply, name, value);
+        }
+        Poll::Ready(())
+    }
+
+    /// The next label to write.
+    pub fn next<'a>(&'a mut self, shown: &'a Shown, budget: &mut Budget) -> Poll<Option<Label<'a>>> {
+        ready!(budget.check());
+        let label = match shown {
+            Shown::All => self.labels.read(&mut self.at).map(|(name, value)| (name, Some(value))),
+            Shown::Selected(names) => names.get(self.at).map(|name| self.select(name, budget)),
+        };
+        Poll::Ready(
+            label.inspect(|(name, value)| budget.charge_bytes(name.len() + value.map_or(0, <[u8]>::len))),
+        )
+    }
+
+    fn select<'a>(&'a mut self, name: &'a [u8], budget: &mut Budget) -> Label<'a> {
+        self.at += 1;
+        budget.charge_labels(&self.labels);
+        let exact = self.labels.iter().find(|label| label.0 == name);
+        let label = exact.or_else(|| self.labels.iter().find(|label| label.0.eq_ignore_ascii_case(name)));
+        label.map_or((name, None), |(name, value)| (name, Some(value)))
+    }
+}
+
+/// The value must follow.
+pub fn begin_label(reply: &mut Reply<'_>, name: &[u8]) {
     if reply.version() == Version::Resp2 {
         reply.array(2);
     }
     reply.bulk(name);
+}
+
+pub fn write_label(reply: &mut Reply<'_>, name: &[u8], value: Option<&[u8]>) {
+    begin_label(reply, name);
     match value {
         Some(value) => reply.bulk(value),
         None => reply.null(),
     }
+}
+
+/// Begins a map with one list. This many values must follow.
+pub fn begin_list(reply: &mut Reply<'_>, name: &str, values: usize) {
+    reply.map(1);
+    reply.bulk(name.as_bytes());
+    reply.array(values);
 }
 
 /// Begins rows with names.

@@ -1,6 +1,8 @@
 //! The commands TS.*.
 
 mod add;
+mod allowance;
+mod answers;
 mod base;
 mod by_labels;
 mod create;
@@ -8,8 +10,10 @@ mod delete;
 mod filter;
 mod gathering;
 mod get;
+mod groups;
 mod links;
 mod listing;
+mod matches;
 mod matching;
 mod mrange;
 mod options;
@@ -17,8 +21,11 @@ mod range;
 mod range_options;
 mod ranges;
 mod rules;
+mod slices;
 mod table;
 mod tail;
+#[cfg(test)]
+mod tests;
 mod values;
 mod words;
 

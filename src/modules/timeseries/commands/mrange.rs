@@ -1,18 +1,20 @@
 //! TS.MRANGE and TS.MREVRANGE. In a cluster each shard filters and aggregates, and the asking node groups.
 
-use seawall_base::protocol::reply::Reply;
 use seawall_engine::command::Command;
-use seawall_engine::{Call, Failure, LongRead};
+use seawall_engine::{Call, Failure};
 
 use super::base::QUERYING;
 use super::filter::Filter;
-use super::gathering::{self, Answer, Gathering, Received};
+use super::gathering::{self, Gathering};
+use super::groups::{Grouping, Groups};
 use super::listing::{Shown, selection};
-use super::matching::{self, Forbidden, Found};
-use super::range_options::{self, check_filled};
-use super::ranges::{Grouping, Input, Plan, Ranges};
+use super::matches::{Answer, Forbidden};
+use super::matching::Search;
+use super::range_options::{self, ReplySize};
+use super::ranges::Ranges;
 use super::words::{Required, Words, is, require};
 use crate::aggregate::Aggregator;
+use crate::read::Query;
 
 pub const MRANGE: Command = Command {
     name: "ts.mrange",
@@ -34,23 +36,41 @@ pub const MREVRANGE: Command = Command {
     ..MRANGE
 };
 
-fn mrange(call: &mut Call<'_>, name: &'static str, is_reverse: bool) -> Result<(), Failure> {
-    let words = Words::of(call, name, 1);
-    let (plan, filter) = parse(&words, is_reverse)?;
-    if !call.is_shard_query() {
-        let words = if plan.grouping.is_some() { without_grouping(words) } else { words.all };
-        return gathering::ask(call, name, &words, Gathering(Forbidden::Refused, Box::new(plan)));
-    }
-    let mut found = matching::local(call, &filter, Forbidden::Refused)?;
-    if plan.query.shows_open {
-        matching::add_open_buckets(call, &mut found);
-    }
-    check_filled(found.iter().map(|series| plan.query.filled_rows(&series.data)))?;
-    call.read_in_slices(Ranges::new(plan, found, Input::Local));
-    Ok(())
+/// What TS.MRANGE asks for, beside its filter.
+struct Plan {
+    query: Query,
+    shown: Shown,
+    grouping: Option<Grouping>,
+    excludes_empty: bool,
 }
 
-fn parse<'a>(words: &Words<'a>, is_reverse: bool) -> Result<(Plan, Filter<'a>), Failure> {
+impl Plan {
+    fn into_answer(self) -> Box<dyn Answer> {
+        match self.grouping {
+            Some(grouping) => Box::new(Groups::new(self.query, self.shown, grouping)),
+            None => Box::new(Ranges::new(self.query, self.shown, self.excludes_empty)),
+        }
+    }
+}
+
+fn mrange(call: &mut Call<'_>, name: &'static str, is_reverse: bool) -> Result<(), Failure> {
+    let words = Words::of(call, name, 1);
+    let (plan, filter) = parse(call, &words, is_reverse)?;
+    if !call.is_shard_query() {
+        let words = if plan.grouping.is_some() { without_grouping(words) } else { words.all };
+        return gathering::ask(call, name, &words, Gathering(Forbidden::Refused, plan.into_answer()));
+    }
+    let mut search = Search::begin(call, filter, Forbidden::Refused)?;
+    if plan.query.shows_open {
+        search.add_open_buckets(call);
+    }
+    // The rows of a group's series do not add up in the reply.
+    let budget_bytes = if plan.grouping.is_some() { usize::MAX } else { call.budget_bytes() };
+    search.limit(plan.query.clone(), ReplySize::within(budget_bytes));
+    search.answer(call, plan.into_answer())
+}
+
+fn parse(call: &Call<'_>, words: &Words<'_>, is_reverse: bool) -> Result<(Plan, Filter), Failure> {
     let (filter_at, group_at) = (words.position("FILTER"), words.position("GROUPBY"));
     let options = words.part(0..filter_at.unwrap_or(words.all.len()).max(2));
     let query = range_options::parse(&options, is_reverse)?;
@@ -58,7 +78,7 @@ fn parse<'a>(words: &Words<'a>, is_reverse: bool) -> Result<(Plan, Filter<'a>), 
     let conditions = words.all.get(filter_at + 1..group_at.unwrap_or(words.all.len()));
     let conditions = conditions.or_error("GROUPBY should always come after filter")?;
     require(!conditions.is_empty(), "missing labels for filter argument")?;
-    let (filter, excludes_empty) = (Filter::parse(conditions)?, options.has("EXCLUDEEMPTY"));
+    let (filter, excludes_empty) = (Filter::parse(call, conditions)?, options.has("EXCLUDEEMPTY"));
     require(group_at.is_none() || !excludes_empty, "EXCLUDEEMPTY is not allowed with GROUPBY")?;
     let grouping = group_at.map(|at| grouping(words, at, query.width())).transpose()?;
     Ok((Plan { query, shown, grouping, excludes_empty }, filter))
@@ -81,10 +101,4 @@ fn without_grouping(mut words: Words<'_>) -> Vec<&[u8]> {
     words.all.drain(selection(&words).unwrap_or_default());
     words.all.insert(2, b"WITHLABELS");
     words.all
-}
-
-impl Answer for Plan {
-    fn write(&self, found: Vec<Found<Received>>, _: &mut Reply<'_>) -> Option<Box<dyn LongRead>> {
-        Some(Box::new(Ranges::new(self.clone(), found, Input::Received)))
-    }
 }

@@ -1,18 +1,27 @@
 //! TS.RANGE and TS.REVRANGE, and TS.NRANGE and TS.NREVRANGE for several keys.
 
 use std::rc::Rc;
+use std::task::{Poll, ready};
 
+use seawall_base::protocol::reply::Reply;
 use seawall_base::text::number::parse_i64;
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO};
 use seawall_engine::{Call, Failure};
 
 use super::base::{self, READING};
-use super::range_options::{self, check_filled};
+use super::links::{self, OpenBuckets};
+use super::range_options::{self, ReplySize};
+use super::slices::{Sliced, Writer};
 use super::table::Table;
 use super::words::{Required, Words, non_negative, require};
 use crate::aggregate::Aggregator;
-use crate::read::{self, Combination, Merging, Query};
+use crate::read::{
+    Budget, Input, Merging, Query, RowCounts, View, dismantle_each, dismantle_samples, vec_bytes,
+};
+
+/// What TS.NRANGE holds for a key at least, while it reads.
+const COLUMN_BYTES: usize = 256;
 
 pub const RANGE: Command = Command {
     name: "ts.range",
@@ -55,10 +64,12 @@ pub const NREVRANGE: Command = Command {
 
 fn range(call: &mut Call<'_>, name: &'static str, is_reverse: bool) -> Result<(), Failure> {
     let words = Words::of(call, name, 2);
-    let (view, query) =
-        (base::view(call, 1, words.has("LATEST"))?, range_options::parse(&words, is_reverse)?);
-    check_filled(std::iter::once(query.filled_rows(&view)))?;
-    call.read_in_slices(Table::of_series(&view, &query));
+    let (mut view, query) = (base::view(call, 1)?, range_options::parse(&words, is_reverse)?);
+    if query.shows_open {
+        view.show_open(links::open_bucket(call, call.arg(1)));
+    }
+    ReplySize::within(call.budget_bytes()).add(query.row_counts(&view), query.width())?;
+    call.read_in_slices(Sliced(Table::of_series(Input::Local(view), &query)));
     Ok(())
 }
 
@@ -68,27 +79,80 @@ fn nrange(call: &mut Call<'_>, name: &'static str, is_reverse: bool) -> Result<(
     if keys > call.len() as u64 - 4 {
         return Err(Failure::arity(name));
     }
-    let queries = queries(Words::of(call, name, 2 + keys as usize), keys as usize, is_reverse)?;
-    let views = (2..).zip(&queries).map(|(index, query)| base::view(call, index, query.shows_open));
-    let views = views.collect::<Result<Vec<_>, _>>()?;
-    check_filled(
-        views.iter().zip(&queries).map(|(view, query)| query.filled_rows(view).saturating_mul(keys)),
-    )?;
-    let inputs = views.iter().zip(&queries).map(|(view, query)| read::rows(view, query)).collect();
-    let rows =
-        Merging::new(inputs, Combination::Columns(queries.iter().map(Query::width).collect()), is_reverse);
-    call.read_in_slices(Table::new(Box::new(rows), queries[0].rows_max, true));
+    let (keys, mut words) = (keys as usize, Words::of(call, name, 2 + keys as usize));
+    base::check_budget(call, keys * COLUMN_BYTES)?;
+    let (lists, query) = (take_aggregators(&mut words, keys)?, range_options::parse(&words, is_reverse)?);
+    let views = views(call, keys, query.shows_open)?;
+    let width = lists.iter().map(|list| list.len()).sum::<usize>().max(keys);
+    ReplySize::within(call.budget_bytes()).add(merged_counts(&views, &query), width.max(query.width()))?;
+    call.read_in_slices(Sliced(Columns::new(views, lists, query)));
     Ok(())
 }
 
-/// The query for each key. They differ in their aggregators.
-fn queries(mut words: Words<'_>, keys: usize, is_reverse: bool) -> Result<Vec<Query>, Failure> {
-    let lists = take_aggregators(&mut words, keys)?;
-    let mut queries = vec![range_options::parse(&words, is_reverse)?; keys];
-    for (aggregation, list) in queries.iter_mut().flat_map(|query| &mut query.aggregation).zip(lists) {
-        aggregation.aggregators = list;
+fn views(call: &mut Call<'_>, keys: usize, shows_open: bool) -> Result<Vec<View>, Failure> {
+    let (mut views, mut buckets) = (Vec::with_capacity(keys), OpenBuckets::default());
+    for index in 2..2 + keys {
+        let mut view = base::view(call, index)?;
+        if shows_open {
+            view.show_open(buckets.of(call, call.arg(index)));
+        }
+        views.push(view);
     }
-    Ok(queries)
+    Ok(views)
+}
+
+/// Each row that EMPTY makes of one series has a value for all of them.
+fn merged_counts(views: &[View], query: &Query) -> RowCounts {
+    views.iter().map(|view| query.row_counts(view)).fold(RowCounts::default(), |all, one| RowCounts {
+        least: all.least.max(one.least),
+        filled: all.filled.saturating_add(one.filled.saturating_mul(views.len() as u64)),
+    })
+}
+
+/// The reply of TS.NRANGE.
+#[derive(Debug)]
+struct Columns {
+    /// The series that the table does not have yet, the first last.
+    views: Vec<View>,
+    /// Their aggregators, if they are not those of the query.
+    lists: Vec<Rc<[Aggregator]>>,
+    query: Query,
+    table: Table<Merging>,
+}
+
+impl Columns {
+    fn new(mut views: Vec<View>, mut lists: Vec<Rc<[Aggregator]>>, query: Query) -> Columns {
+        views.reverse();
+        lists.reverse();
+        let table = Table::new(Box::new(Merging::new(None, query.is_reverse)), query.rows_max, true);
+        Columns { views, lists, query, table }
+    }
+}
+
+impl Writer for Columns {
+    fn write(&mut self, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+        while let Some(view) = self.views.pop() {
+            if let Some((aggregation, list)) = self.query.aggregation.as_mut().zip(self.lists.pop()) {
+                aggregation.aggregators = list;
+            }
+            self.table.rows.push(Input::Local(view).rows(&self.query), self.query.width(), budget);
+            ready!(budget.check());
+        }
+        self.table.write(budget, reply)
+    }
+
+    fn held_bytes(&self) -> usize {
+        vec_bytes(&self.views) + vec_bytes(&self.lists) + self.table.held_bytes()
+    }
+
+    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
+        ready!(dismantle_each(&mut self.views, budget, |view, budget| dismantle_samples(
+            &mut view.samples,
+            budget
+        )));
+        ready!(dismantle_each(&mut self.lists, budget, |_, _| Poll::Ready(())));
+        self.table.dismantle(budget)
+    }
 }
 
 /// Reads a list of aggregators for each key, and leaves only the first among the words.

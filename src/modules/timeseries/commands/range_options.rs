@@ -6,9 +6,10 @@ use seawall_base::text::float::parse_f64;
 use seawall_base::text::number::parse_i64;
 use seawall_engine::Failure;
 
+use super::table::least_bytes;
 use super::words::{Required, Words, error, is, non_negative, require, times, unparsed};
 use crate::aggregate::{Aggregator, Grid};
-use crate::read::{Aggregation, BucketTime, Query, SampleFilter};
+use crate::read::{Aggregation, BucketTime, Query, RowCounts, SampleFilter};
 
 const AGGREGATORS_MAX: usize = 16;
 /// Two samples can be any number of buckets apart.
@@ -28,10 +29,27 @@ pub fn parse(words: &Words<'_>, is_reverse: bool) -> Result<Query, Failure> {
     Ok(Query { times, is_reverse, shows_open: words.has("LATEST"), filter, aggregation, rows_max })
 }
 
-/// Refuses a query for which EMPTY would make too many rows. It gets their number for each series.
-pub fn check_filled(rows: impl Iterator<Item = u64>) -> Result<(), Failure> {
-    let text = "EMPTY would give more than 10000000 rows: use COUNT, a shorter range or longer buckets";
-    require(rows.fold(0, u64::saturating_add) <= FILLED_ROWS_MAX, text)
+/// What is known of a reply before a row is read.
+#[derive(Debug)]
+pub struct ReplySize {
+    filled_rows: u64,
+    free_bytes: usize,
+}
+
+impl ReplySize {
+    pub fn within(budget_bytes: usize) -> ReplySize {
+        ReplySize { filled_rows: 0, free_bytes: budget_bytes }
+    }
+
+    /// Adds a table. Fails if EMPTY would make too many rows, or the reply certainly exceeds the budget.
+    pub fn add(&mut self, rows: RowCounts, width: usize) -> Result<(), Failure> {
+        let text = "EMPTY would give more than 10000000 rows: use COUNT, a shorter range or longer buckets";
+        self.filled_rows = self.filled_rows.saturating_add(rows.filled);
+        require(self.filled_rows <= FILLED_ROWS_MAX, text)?;
+        self.free_bytes =
+            self.free_bytes.checked_sub(least_bytes(rows.least, width)).ok_or(Failure::OVER_BUDGET)?;
+        Ok(())
+    }
 }
 
 /// `count` is also an aggregator.

@@ -12,9 +12,11 @@ use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure, LongRead, Nothing, Wait};
 
 use super::base::{self, READING};
+use super::range_options::ReplySize;
+use super::slices::Sliced;
 use super::table::Table;
 use super::words::{is, non_negative};
-use crate::read::{Query, View};
+use crate::read::{Input, Query, View};
 use crate::sample::{Sample, TIME_END};
 use crate::store::Series;
 
@@ -37,6 +39,11 @@ const MIN_ABOVE_MAX: Failure = Failure::fixed("TSDB: BLOCK min_count must be <= 
 const NESTED: Failure = Failure::fixed(
     "TSDB: blocking TS.READ (with BLOCK) is not allowed inside MULTI, EVAL, or a deny-blocking context",
 );
+const TOO_MANY: Failure = Failure::fixed(
+    "ERR TSDB: a TS.READ that has waited can return at most 100000 samples: use MAX_COUNT, or read without BLOCK",
+);
+/// A client that has been blocked cannot go on in slices.
+const WAITED_SAMPLES_MAX: usize = 100_000;
 /// Longer timeouts count as none, so that no deadline overflows.
 const TIMEOUT_MS_MAX: u64 = 1 << 42;
 
@@ -66,13 +73,13 @@ impl Options {
         (count_min <= count_max).then_some(Options { timeout, count_min, count_max }).ok_or(MIN_ABOVE_MAX)
     }
 
-    fn table(&self, view: &View, from: u64) -> Table {
-        Table::of_series(view, &Query { rows_max: self.count_max, ..Query::of_times(from..TIME_END) })
+    fn query(&self, from: u64) -> Query {
+        Query { rows_max: self.count_max, ..Query::of_times(from..TIME_END) }
     }
 
     fn is_satisfied(&self, view: Option<&View>, from: u64) -> bool {
-        let available = |view: &View| view.samples.count_within(view.clip(&(from..TIME_END)));
-        self.count_min == 0 || view.map_or(0, available) >= self.count_min
+        self.count_min == 0
+            || view.is_some_and(|view| view.samples.has_since(from.max(view.oldest), self.count_min))
     }
 }
 
@@ -96,9 +103,12 @@ fn read(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     match view {
         None => call.reply.array(0),
-        // A client that has been blocked cannot go on in slices.
-        Some(view) if call.is_retried() => write_whole(options.table(&view, from), &mut call.reply),
-        Some(view) => call.read_in_slices(options.table(&view, from)),
+        Some(view) if call.is_retried() => write_whole(view, &options.query(from), &mut call.reply)?,
+        Some(view) => {
+            let query = options.query(from);
+            ReplySize::within(call.budget_bytes()).add(query.row_counts(&view), 1)?;
+            call.read_in_slices(Sliced(Table::of_series(Input::Local(view), &query)));
+        }
     }
     Ok(())
 }
@@ -117,11 +127,18 @@ fn block(call: &mut Call<'_>, options: &Options, from: u64) -> Result<(), Failur
 
 fn write_available(request: Request<'_>, value: Option<ModuleRef<'_>>, reply: &mut Reply<'_>) {
     match (value.and_then(ModuleRef::whole), Options::parse(request), first_time(request.arg(2), None)) {
-        (Some(series), Ok(options), Ok(from)) => write_whole(options.table(&View::of(series), from), reply),
+        (Some(series), Ok(options), Ok(from)) => write_whole(View::of(series), &options.query(from), reply)
+            .unwrap_or_else(|failure| reply.error(failure.text())),
         _ => reply.array(0),
     }
 }
 
-fn write_whole(mut table: Table, reply: &mut Reply<'_>) {
+fn write_whole(view: View, query: &Query, reply: &mut Reply<'_>) -> Result<(), Failure> {
+    let from = query.times.start.max(view.oldest);
+    if query.rows_max > WAITED_SAMPLES_MAX && view.samples.has_since(from, WAITED_SAMPLES_MAX + 1) {
+        return Err(TOO_MANY);
+    }
+    let mut table = Sliced(Table::of_series(Input::Local(view), query));
     while !table.step(reply) {}
+    Ok(())
 }

@@ -8,7 +8,7 @@ use std::task::{Poll, ready};
 
 use super::cursor::Cursor;
 use super::query::{Aggregation, BucketTime, Query, View};
-use super::rows::{Budget, Rows};
+use super::rows::{Budget, Rows, vec_bytes};
 use crate::aggregate::{Accumulator, Aggregator, interpolate};
 use crate::sample::{Sample, TIME_END, TIME_MAX};
 
@@ -55,7 +55,7 @@ impl Buckets {
             neighbour: None,
             current: None,
             following: None,
-            accumulators: Vec::new(),
+            accumulators: Vec::with_capacity(aggregation.aggregators.len()),
         }
     }
 
@@ -111,6 +111,7 @@ impl Buckets {
                 (None, upcoming) => upcoming.map(|sample| self.aggregation.grid.bucket(sample.time)),
             };
             self.reset();
+            budget.charge(self.accumulators.len());
         }
         Poll::Ready(self.current.clone())
     }
@@ -191,5 +192,16 @@ impl Rows for Buckets {
             }
         }
         Poll::Ready(None)
+    }
+
+    fn held_bytes(&self) -> usize {
+        let searches = self.search_behind.iter().chain(self.search_ahead.as_ref().map(|it| &it.0));
+        let buffers: usize = searches.chain([&self.samples]).map(Cursor::buffer_bytes).sum();
+        size_of::<Buckets>() + vec_bytes(&self.accumulators) + buffers
+    }
+
+    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
+        (self.search_behind, self.search_ahead) = (None, None);
+        self.samples.dismantle(budget)
     }
 }

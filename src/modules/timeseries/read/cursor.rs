@@ -1,7 +1,7 @@
 //! The samples of a range that pass the filters, forwards or backwards.
 //!
 //! A chunk can only be decoded forwards. To go backwards, a first pass notes the position of each block of samples.
-//! So a cursor is small whatever the chunk holds, and a query can have thousands of them.
+//! A chunk can have millions of samples, so that pass and the way to the first sample are done in slices too.
 
 use std::ops::Range;
 use std::rc::Rc;
@@ -10,11 +10,13 @@ use std::task::{Poll, ready};
 use seawall_base::tuned;
 
 use super::query::{Query, SampleFilter, View};
-use super::rows::{Budget, Rows};
+use super::rows::{Budget, Rows, dismantle_samples, vec_bytes};
 use crate::sample::Sample;
 use crate::store::{Chunk, Position, Samples};
 
 const BLOCK_SAMPLES: u32 = 128;
+/// The work of finding a chunk, or a timestamp of FILTER_BY_TS.
+const SEARCH_UNITS: usize = 10;
 
 /// A reader of samples.
 #[derive(Debug)]
@@ -27,6 +29,8 @@ pub struct Cursor {
     times: Range<u64>,
     chunk: Option<Rc<Chunk>>,
     at: Position,
+    /// Backwards: the first pass through the chunk is not complete.
+    is_finding_blocks: bool,
     /// Backwards: where the blocks of the chunk begin that are left.
     blocks: Vec<Position>,
     /// Backwards: what is left of the current block.
@@ -43,9 +47,14 @@ impl Cursor {
             times: times.start.max(view.oldest)..times.end,
             chunk: None,
             at: Position::START,
+            is_finding_blocks: false,
             blocks: Vec::new(),
             block: Vec::new(),
         }
+    }
+
+    pub fn buffer_bytes(&self) -> usize {
+        vec_bytes(&self.blocks) + vec_bytes(&self.block)
     }
 
     #[inline]
@@ -55,8 +64,9 @@ impl Cursor {
             budget.charge(1);
             if self.filter.times.is_some() {
                 self.skip_to_listed();
+                budget.charge(SEARCH_UNITS);
             }
-            let sample = if self.is_reverse { self.backward(budget) } else { self.forward(budget) };
+            let sample = ready!(if self.is_reverse { self.backward(budget) } else { self.forward(budget) });
             if sample.is_none_or(|sample| self.passes(sample)) {
                 return Poll::Ready(sample);
             }
@@ -84,6 +94,7 @@ impl Cursor {
         if self.chunk.take_if(|it| it.last().time < times.start || it.first().time >= times.end).is_some() {
             self.blocks.clear();
             self.block.clear();
+            self.is_finding_blocks = false;
         }
     }
 
@@ -104,68 +115,90 @@ impl Cursor {
     }
 
     #[inline]
-    fn forward(&mut self, budget: &mut Budget) -> Option<Sample> {
+    fn forward(&mut self, budget: &mut Budget) -> Poll<Option<Sample>> {
         while !self.times.is_empty() {
             match self.chunk.as_ref().and_then(|chunk| chunk.read(&mut self.at)) {
-                Some(sample) if sample.time < self.times.start => budget.charge(1),
+                Some(sample) if sample.time < self.times.start => {
+                    budget.charge(1);
+                    ready!(budget.check());
+                }
                 Some(sample) => {
                     self.times.start = sample.time + 1;
-                    return (sample.time < self.times.end).then_some(sample);
+                    return Poll::Ready((sample.time < self.times.end).then_some(sample));
                 }
+                None if self.enter_chunk(budget) => {}
                 None => {
-                    self.chunk = self.samples.chunks_since(self.times.start).next().cloned();
-                    self.at = Position::START;
-                    if self.chunk.is_none() {
-                        let open = self.take_open();
-                        self.times.start = self.times.end;
-                        return open;
-                    }
+                    let open = self.take_open();
+                    self.times.start = self.times.end;
+                    return Poll::Ready(open);
                 }
             }
         }
-        None
+        Poll::Ready(None)
+    }
+
+    /// False if no chunk reaches into the range.
+    fn enter_chunk(&mut self, budget: &mut Budget) -> bool {
+        let chunk = match self.is_reverse {
+            true => self.samples.chunk_before(self.times.end).filter(|it| it.last().time >= self.times.start),
+            false => self.samples.chunks_since(self.times.start).next(),
+        };
+        (self.chunk, self.at) = (chunk.cloned(), Position::START);
+        budget.charge(SEARCH_UNITS);
+        self.chunk.is_some()
     }
 
     fn take_open(&mut self) -> Option<Sample> {
         self.open.take().filter(|open| self.times.contains(&open.time))
     }
 
-    fn backward(&mut self, budget: &mut Budget) -> Option<Sample> {
+    fn backward(&mut self, budget: &mut Budget) -> Poll<Option<Sample>> {
         while !self.times.is_empty() {
             match self.take_open().or_else(|| self.block.pop()) {
                 Some(sample) if sample.time >= self.times.end => {}
                 Some(sample) => {
                     self.times.end = sample.time;
-                    return (sample.time >= self.times.start).then_some(sample);
+                    return Poll::Ready((sample.time >= self.times.start).then_some(sample));
                 }
-                None => self.read_block(budget)?,
+                None if self.is_finding_blocks => ready!(self.find_blocks(budget)),
+                None if !self.blocks.is_empty() => ready!(self.read_block(budget)),
+                None if self.enter_chunk(budget) => self.is_finding_blocks = true,
+                None => break,
             }
         }
-        None
+        Poll::Ready(None)
     }
 
-    fn read_block(&mut self, budget: &mut Budget) -> Option<()> {
-        let block_samples = tuned!(BLOCK_SAMPLES, 1..=4);
-        if self.blocks.is_empty() {
-            self.chunk = self.samples.chunk_before(self.times.end).cloned();
-            self.find_blocks(block_samples, budget);
+    fn read_block(&mut self, budget: &mut Budget) -> Poll<()> {
+        if let Some((chunk, at)) = self.chunk.as_ref().zip(self.blocks.pop()) {
+            self.block.extend(chunk.after(at).take(block_samples()));
         }
-        self.block.extend(self.chunk.as_ref()?.after(self.blocks.pop()?).take(block_samples as usize));
         budget.charge(self.block.len());
-        Some(())
+        budget.check()
     }
 
-    fn find_blocks(&mut self, block_samples: u32, budget: &mut Budget) {
-        let Some(chunk) = &self.chunk else { return };
-        let (mut before, mut at) = (Position::START, Position::START);
-        while chunk.read(&mut at).is_some_and(|sample| sample.time < self.times.end) {
-            if before.samples as usize == self.blocks.len() * block_samples as usize {
+    fn find_blocks(&mut self, budget: &mut Budget) -> Poll<()> {
+        let (mut before, block_samples) = (self.at, block_samples());
+        while self
+            .chunk
+            .as_ref()
+            .and_then(|it| it.read(&mut self.at))
+            .is_some_and(|it| it.time < self.times.end)
+        {
+            if before.samples as usize == self.blocks.len() * block_samples {
                 self.blocks.push(before);
             }
-            before = at;
+            before = self.at;
+            budget.charge(1);
+            ready!(budget.check());
         }
-        budget.charge(at.samples as usize);
+        self.is_finding_blocks = false;
+        Poll::Ready(())
     }
+}
+
+fn block_samples() -> usize {
+    tuned!(BLOCK_SAMPLES, 1..=4) as usize
 }
 
 impl Rows for Cursor {
@@ -173,5 +206,13 @@ impl Rows for Cursor {
         let sample = ready!(self.next_sample(budget));
         values.extend(sample.map(|sample| sample.value));
         Poll::Ready(sample.map(|sample| sample.time))
+    }
+
+    fn held_bytes(&self) -> usize {
+        size_of::<Cursor>() + self.buffer_bytes()
+    }
+
+    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
+        dismantle_samples(&mut self.samples, budget)
     }
 }

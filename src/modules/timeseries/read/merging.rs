@@ -4,71 +4,144 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::task::{Poll, ready};
 
-use super::rows::{Budget, Rows};
+use super::rows::{Budget, Rows, SERIES_UNITS, dismantle_each, vec_bytes};
 use crate::aggregate::{Accumulator, Aggregator};
 use crate::sample::Sample;
 
-/// The work of passing a row through the heap.
-const HEAP_UNITS: usize = 4;
+/// The work of passing a row through one level of the heap.
+const LEVEL_UNITS: usize = 2;
 
-/// What becomes of the rows with one timestamp.
 #[derive(Debug)]
-pub enum Combination {
-    /// One value.
-    Reduced(Aggregator),
-    /// The values of all inputs, which have these widths. They are NaN where an input has no row.
-    Columns(Vec<usize>),
+struct Member {
+    rows: Box<dyn Rows>,
+    width: usize,
+    /// The values of its next row.
+    values: Vec<f64>,
 }
 
-/// One row for each timestamp that any input has.
+/// What becomes of the rows with one timestamp, as far as they have been taken.
+#[derive(Debug)]
+enum Combination {
+    /// One value.
+    Reduced(Accumulator),
+    /// The values of this many members. They are NaN where a member has no row.
+    Columns(usize, Vec<f64>),
+}
+
+/// One row for each timestamp that any member has.
 #[derive(Debug)]
 pub struct Merging {
-    /// Each with the values of its next row.
-    inputs: Vec<(Box<dyn Rows>, Vec<f64>)>,
+    members: Vec<Member>,
+    /// What the members hold.
+    member_bytes: usize,
     combination: Combination,
-    /// All ones backwards. Timestamps xor this rise.
+    /// All ones backwards. Timestamps xor this rise, and are called ranks.
     direction: u64,
-    /// The rank of each input's next row, and the input.
+    /// The rank of each member's next row, and the member.
     heap: BinaryHeap<Reverse<(u64, usize)>>,
-    /// The inputs whose rows have been used, in rising order.
+    /// The members whose next rows have not been read.
     used: Vec<usize>,
+    /// The rank of the row that is being combined.
+    rank: Option<u64>,
 }
 
 impl Merging {
-    pub fn new(inputs: Vec<Box<dyn Rows>>, combination: Combination, is_reverse: bool) -> Merging {
-        let (direction, used) = (if is_reverse { u64::MAX } else { 0 }, (0..inputs.len()).collect());
-        let inputs = inputs.into_iter().map(|rows| (rows, Vec::new())).collect();
-        Merging { inputs, combination, direction, heap: BinaryHeap::new(), used }
+    /// Without a reducer, the values of the members stand side by side.
+    pub fn new(reducer: Option<Aggregator>, is_reverse: bool) -> Merging {
+        let reduced = reducer.map(Accumulator::new).map(Combination::Reduced);
+        Merging {
+            members: Vec::new(),
+            member_bytes: 0,
+            combination: reduced.unwrap_or(Combination::Columns(0, Vec::new())),
+            direction: if is_reverse { u64::MAX } else { 0 },
+            heap: BinaryHeap::new(),
+            used: Vec::new(),
+            rank: None,
+        }
+    }
+
+    /// Adds a member whose rows have this many values. All are added before a row is read.
+    pub fn push(&mut self, rows: Box<dyn Rows>, width: usize, budget: &mut Budget) {
+        let values = Vec::with_capacity(width);
+        self.member_bytes += rows.held_bytes() + vec_bytes(&values);
+        self.used.push(self.members.len());
+        self.members.push(Member { rows, width, values });
+        budget.charge(SERIES_UNITS);
     }
 
     fn refill(&mut self, budget: &mut Budget) -> Poll<()> {
         while let Some(&index) = self.used.last() {
             ready!(budget.check());
-            let (rows, values) = &mut self.inputs[index];
+            let Member { rows, values, .. } = &mut self.members[index];
             values.clear();
-            self.heap.extend(
-                ready!(rows.next(budget, values)).map(|time| Reverse((time ^ self.direction, index))),
-            );
+            self.member_bytes -= rows.held_bytes();
+            let next = rows.next(budget, values);
+            self.member_bytes += rows.held_bytes();
+            self.heap.extend(ready!(next).map(|time| Reverse((time ^ self.direction, index))));
             self.used.pop();
-            budget.charge(HEAP_UNITS);
+            budget.charge(self.heap_units());
         }
         Poll::Ready(())
     }
 
-    fn reduced(&self, reducer: Aggregator) -> f64 {
-        let mut accumulator = Accumulator::new(reducer);
-        for value in self.used.iter().flat_map(|index| &self.inputs[*index].1) {
-            accumulator.add(Sample { time: 0, value: *value });
-        }
-        accumulator.value().unwrap_or(if reducer.is_count() { 0.0 } else { f64::NAN })
+    fn heap_units(&self) -> usize {
+        (self.members.len() + 1).ilog2() as usize * LEVEL_UNITS
     }
 
-    fn columns(&self, widths: &[usize], values: &mut Vec<f64>) {
-        let mut used = self.used.iter().peekable();
-        for (index, width) in widths.iter().enumerate() {
-            match used.next_if_eq(&&index) {
-                Some(_) => values.extend(&self.inputs[index].1),
-                None => values.extend(std::iter::repeat_n(f64::NAN, *width)),
+    /// Takes the rows of a rank, in the order of their members.
+    fn combine(&mut self, rank: u64, budget: &mut Budget) -> Poll<()> {
+        while let Some(&Reverse((_, index))) = self.heap.peek().filter(|next| next.0.0 == rank) {
+            ready!(self.combination.skip(&self.members[..index], budget));
+            ready!(budget.check());
+            self.combination.add(&self.members[index].values);
+            self.used.push(index);
+            self.heap.pop();
+            budget.charge(self.heap_units() + self.members[index].width);
+        }
+        self.combination.skip(&self.members, budget)
+    }
+}
+
+impl Combination {
+    fn add(&mut self, values: &[f64]) {
+        match self {
+            Combination::Reduced(reduced) => {
+                values.iter().for_each(|&value| reduced.add(Sample { time: 0, value }))
+            }
+            Combination::Columns(count, row) => {
+                row.extend(values);
+                *count += 1;
+            }
+        }
+    }
+
+    /// Those of the first members that have not been added have no row.
+    fn skip(&mut self, members: &[Member], budget: &mut Budget) -> Poll<()> {
+        let Combination::Columns(count, row) = self else { return Poll::Ready(()) };
+        while let Some(member) = members.get(*count) {
+            ready!(budget.check());
+            row.extend(std::iter::repeat_n(f64::NAN, member.width));
+            *count += 1;
+            budget.charge(member.width);
+        }
+        Poll::Ready(())
+    }
+
+    /// Gives up the row, and begins the next.
+    fn finish(&mut self, values: &mut Vec<f64>) {
+        match self {
+            Combination::Reduced(reduced) => {
+                let reducer = reduced.aggregator();
+                values.push(reduced.value().unwrap_or(if reducer.is_count() { 0.0 } else { f64::NAN }));
+                *reduced = Accumulator::new(reducer);
+            }
+            Combination::Columns(count, row) => {
+                if values.is_empty() {
+                    std::mem::swap(values, row)
+                } else {
+                    values.append(row)
+                }
+                *count = 0;
             }
         }
     }
@@ -76,16 +149,24 @@ impl Merging {
 
 impl Rows for Merging {
     fn next(&mut self, budget: &mut Budget, values: &mut Vec<f64>) -> Poll<Option<u64>> {
-        ready!(self.refill(budget));
-        let Some(&Reverse((rank, _))) = self.heap.peek() else { return Poll::Ready(None) };
-        while let Some(&Reverse((_, index))) = self.heap.peek().filter(|next| next.0.0 == rank) {
-            self.used.push(index);
-            self.heap.pop();
+        if self.rank.is_none() {
+            ready!(self.refill(budget));
+            self.rank = self.heap.peek().map(|next| next.0.0);
         }
-        match &self.combination {
-            Combination::Reduced(reducer) => values.push(self.reduced(*reducer)),
-            Combination::Columns(widths) => self.columns(widths, values),
-        }
+        let Some(rank) = self.rank else { return Poll::Ready(None) };
+        ready!(self.combine(rank, budget));
+        self.combination.finish(values);
+        self.rank = None;
         Poll::Ready(Some(rank ^ self.direction))
+    }
+
+    fn held_bytes(&self) -> usize {
+        let row = if let Combination::Columns(_, row) = &self.combination { vec_bytes(row) } else { 0 };
+        let heap = self.heap.capacity() * size_of::<(u64, usize)>();
+        self.member_bytes + vec_bytes(&self.members) + vec_bytes(&self.used) + heap + row
+    }
+
+    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
+        dismantle_each(&mut self.members, budget, |member, budget| member.rows.dismantle(budget))
     }
 }

@@ -3,18 +3,14 @@
 
 mod buckets;
 mod cursor;
+mod hidden;
+mod input;
 mod merging;
 mod query;
 mod rows;
 
-pub use merging::{Combination, Merging};
-pub use query::{Aggregation, BucketTime, Query, SampleFilter, View};
-pub use rows::{Budget, Rows};
-
-/// The rows that a query finds in a series.
-pub fn rows(view: &View, query: &Query) -> Box<dyn Rows> {
-    match &query.aggregation {
-        Some(aggregation) => Box::new(buckets::Buckets::new(view, query, aggregation)),
-        None => Box::new(cursor::Cursor::new(view, query, query.times.clone(), query.is_reverse)),
-    }
-}
+pub use hidden::HiddenCount;
+pub use input::{Input, Received};
+pub use merging::Merging;
+pub use query::{Aggregation, BucketTime, Query, RowCounts, SampleFilter, View};
+pub use rows::{Budget, Rows, SERIES_UNITS, SLICE_UNITS, dismantle_each, dismantle_samples, vec_bytes};

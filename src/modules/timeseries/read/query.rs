@@ -22,9 +22,9 @@ impl View {
         View { samples: series.samples.clone(), oldest: series.oldest(), open: None }
     }
 
-    pub fn with_open(self, open: Option<Sample>) -> View {
+    pub fn show_open(&mut self, open: Option<Sample>) {
         let is_later = |open: &Sample| self.samples.last().is_none_or(|last| last.time < open.time);
-        View { open: open.filter(is_later), ..self }
+        self.open = open.filter(is_later);
     }
 
     /// The part of a range in which there can be samples.
@@ -74,6 +74,15 @@ pub enum BucketTime {
     End,
 }
 
+/// What is known of the rows of a series without reading them.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct RowCounts {
+    /// There are at least this many.
+    pub least: usize,
+    /// The buckets that EMPTY spans. 0 without that option.
+    pub filled: u64,
+}
+
 impl Query {
     /// All samples of a range.
     pub fn of_times(times: Range<u64>) -> Query {
@@ -86,20 +95,29 @@ impl Query {
         self.aggregation.as_ref().map_or(1, |aggregation| aggregation.aggregators.len())
     }
 
-    /// At most how many rows EMPTY makes of a series. 0 without that option.
-    pub fn filled_rows(&self, view: &View) -> u64 {
+    pub fn row_counts(&self, view: &View) -> RowCounts {
+        RowCounts {
+            least: self.least_rows(view).unwrap_or(0).min(self.rows_max),
+            filled: self.filled_rows(view),
+        }
+    }
+
+    fn filled_rows(&self, view: &View) -> u64 {
         let Some(aggregation) = self.aggregation.as_ref().filter(|it| it.fills_gaps) else { return 0 };
         let times = view.clip(&self.times);
         times.end.saturating_sub(times.start).div_ceil(aggregation.grid.duration_ms).min(self.rows_max as u64)
     }
 
-    /// The number of rows, if it is known without reading them.
-    pub fn known_rows(&self, view: &View) -> Option<usize> {
-        let is_plain =
-            self.aggregation.is_none() && self.filter.times.is_none() && self.filter.values.is_none();
-        let open = view.open.is_some_and(|open| self.times.contains(&open.time));
-        is_plain.then(|| {
-            (view.samples.count_within(view.clip(&self.times)) + usize::from(open)).min(self.rows_max)
-        })
+    fn least_rows(&self, view: &View) -> Option<usize> {
+        let is_filtered = self.filter.times.is_some() || self.filter.values.is_some();
+        let (first, last) = view.samples.first().zip(view.samples.last()).filter(|_| !is_filtered)?;
+        let has_nan = view.samples.has_nan() || view.open.is_some_and(|open| open.value.is_nan());
+        match self.aggregation {
+            _ if first.time < view.oldest => None,
+            Some(_) => (!has_nan).then(|| self.filled_rows(view) as usize),
+            None => {
+                (self.times.start <= first.time && last.time < self.times.end).then(|| view.samples.len())
+            }
+        }
     }
 }

@@ -103,8 +103,28 @@ impl Chunk {
         std::iter::from_fn(move || self.read(&mut at))
     }
 
+    /// The position before the last sample, if that is a number with this time and the others need not be read for it.
+    fn shortcut_to(&self, time: u64) -> Option<Position> {
+        if time != self.last().time || self.last().value.is_nan() {
+            return None;
+        }
+        if self.is_compressed {
+            return self.end.previous(&self.words);
+        }
+        let samples = self.end.samples.checked_sub(2)?;
+        let mut at = Position { bits: samples * PLAIN_SAMPLE_BYTES * 8, samples, ..Position::START };
+        self.read(&mut at).map(|_| at)
+    }
+
+    /// The work of changing the sample at a time, in decoded samples.
+    pub fn rewrite_units(&self, time: u64) -> usize {
+        if self.shortcut_to(time).is_some() { self.words.len() / 8 } else { self.len() * 3 }
+    }
+
     pub fn within(&self, times: Range<u64>) -> impl Iterator<Item = Sample> {
-        let early = self.after(Position::START).take_while(move |sample| sample.time < times.end);
+        let early = self
+            .after(self.shortcut_to(times.start).unwrap_or(Position::START))
+            .take_while(move |sample| sample.time < times.end);
         early.filter(move |sample| sample.time >= times.start)
     }
 
@@ -123,7 +143,8 @@ impl Chunk {
         if self.is_empty() {
             self.first = sample;
         }
-        self.end = Position { last: sample, samples: end.samples + 1, ..end };
+        let undo = Some([(end.bits - self.end.bits) as u8, self.end.leading, self.end.trailing]);
+        self.end = Position { last: sample, samples: end.samples + 1, undo, ..end };
         self.has_nan |= sample.value.is_nan();
         true
     }
@@ -162,6 +183,9 @@ impl Chunk {
     /// A chunk with the samples before a time, and the position of the others in this one. Nothing is encoded again.
     pub fn before(&self, time: u64) -> (Chunk, Position) {
         let (mut head, mut at) = (self.emptied(), Position::START);
+        if let Some(end) = self.shortcut_to(time) {
+            (head.first, head.end, head.has_nan, at) = (self.first, end, self.has_nan, end);
+        }
         while let Some(sample) = self.read(&mut at).filter(|sample| sample.time < time) {
             (head.first, head.end) = (self.first, at);
             head.has_nan |= sample.value.is_nan();

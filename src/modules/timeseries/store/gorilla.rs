@@ -29,6 +29,8 @@ pub struct Position {
     pub leading: u8,
     /// The zeros below the window.
     pub trailing: u8,
+    /// The number of bits of the last sample, and `leading` and `trailing` before it. Only a writer knows them.
+    pub undo: Option<[u8; 3]>,
 }
 
 impl Position {
@@ -39,6 +41,7 @@ impl Position {
         samples: 0,
         leading: 32,
         trailing: 32,
+        undo: None,
     };
 
     /// The codes of a later sample. Moves on in all but `bits` and `samples`.
@@ -67,6 +70,19 @@ impl Position {
 
     fn width(&self) -> u32 {
         64 - u32::from(self.leading + self.trailing)
+    }
+
+    /// The position before the last sample, if it is known and not the start.
+    pub fn previous(&self, words: &[u64]) -> Option<Position> {
+        let [width, leading, trailing] = self.undo.filter(|_| self.samples > 1)?;
+        let (bits, samples) = (self.bits - u32::from(width), self.samples - 1);
+        let blank = Position { bits, samples, leading, trailing, ..Position::START };
+        // Decoding from zeros gives the change of the distance, and the xor of the values.
+        let mut change = blank;
+        change.decode(words)?;
+        let value = f64::from_bits(self.last.value.to_bits() ^ change.last.value.to_bits());
+        let last = Sample { time: self.last.time - self.distance, value };
+        Some(Position { last, distance: self.distance.wrapping_sub(change.distance), ..blank })
     }
 
     /// Reads the next sample into `last`. `None` if the bits are malformed.

@@ -36,6 +36,14 @@ impl Labels {
         std::iter::from_fn(move || Some((take_text(&mut rest)?, take_text(&mut rest)?)))
     }
 
+    /// The label at an offset, which moves on. The first is at 0.
+    pub fn read(&self, offset: &mut usize) -> Option<(&[u8], &[u8])> {
+        let mut rest = self.0.get(*offset..)?;
+        let label = (take_text(&mut rest)?, take_text(&mut rest)?);
+        *offset = self.0.len() - rest.len();
+        Some(label)
+    }
+
     pub fn values_of(&self, name: &[u8]) -> impl Iterator<Item = &[u8]> {
         self.iter().filter(move |label| label.0 == name).map(|label| label.1)
     }

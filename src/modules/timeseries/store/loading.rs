@@ -51,6 +51,7 @@ impl Builder {
     fn finish(&mut self) -> Option<Module> {
         let (mut series, samples) = self.head.take()?;
         series.labels = Labels::new(self.labels.iter().map(|(name, value)| (&**name, &**value)));
+        self.rules.iter_mut().for_each(|rule| rule.recover(series.as_source()));
         series.edit_rules(|rules| *rules = std::mem::take(&mut self.rules));
         (series.samples.len() as u64 == samples).then(|| Module::new(series))
     }
@@ -86,7 +87,7 @@ fn head(version: u16, from: &mut Reader<'_>) -> Option<(Series, u64)> {
     let (ignore_ms, ignore_difference) = if version >= VERSION_IGNORE { ignore(from)? } else { (0, 0.0) };
     let settings = Settings { retention_ms, chunk_bytes, policy, ignore_ms, ignore_difference };
     let mut series = Series::new(&name, settings, Labels::new(std::iter::empty()), is_compressed);
-    series.set_source(source.as_deref());
+    series.set_source(source.as_deref().map(Into::into));
     Some((series, samples))
 }
 

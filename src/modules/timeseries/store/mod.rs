@@ -10,6 +10,7 @@ mod rule;
 mod samples;
 mod saving;
 mod series;
+mod source;
 
 pub use chunk::Chunk;
 pub use gorilla::Position;

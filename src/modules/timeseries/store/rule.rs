@@ -1,14 +1,17 @@
 //! Compaction rules. A rule stands in its source, and keeps the state of the *open* bucket: that of the newest sample.
 //! It touches no other key, and only says how the destination has to change.
+//!
+//! What a rule does depends only on what is saved, so a replica goes on alike after a snapshot.
 
 use std::ops::Range;
 
 use seawall_data::dump::Reader;
 use seawall_data::types::module::Fields;
+use seawall_data::types::size_class;
 
-use super::samples::Samples;
+use super::source::{HIDDEN_CHUNKS_MAX, Source};
 use crate::aggregate::{Accumulator, Aggregator, Grid};
-use crate::sample::{Sample, TIME_END, TIME_MAX};
+use crate::sample::{Sample, TIME_MAX};
 
 /// The first version of the encoding that knows NaN.
 pub const VERSION_NAN: u16 = 9;
@@ -22,14 +25,35 @@ pub enum Change {
     Close(Sample),
     /// An earlier bucket has another value now.
     Revise(Sample),
+    /// A bucket beside the changed one has another value. It is not added, since it may be older than the rule.
+    Correct(Sample),
     Remove(Range<u64>),
 }
 
-/// A source's samples, and the oldest time that its retention shows.
+impl Change {
+    /// The first time that it affects.
+    pub fn time(&self) -> u64 {
+        match self {
+            Change::Close(sample) | Change::Revise(sample) | Change::Correct(sample) => sample.time,
+            Change::Remove(times) => times.start,
+        }
+    }
+}
+
+/// A sample that is not later than the last, with the value that the duplicate policy has chosen.
 #[derive(Clone, Copy)]
-pub struct Source<'a> {
-    pub samples: &'a Samples,
-    pub oldest: u64,
+pub struct Upsert {
+    pub sample: Sample,
+    /// The value that it replaces.
+    pub old: Option<f64>,
+}
+
+/// What reading the source up to its newest sample gives. With it, that sample is replaced in constant time.
+#[derive(Clone, Debug)]
+struct Checkpoint {
+    open: Accumulator,
+    /// The start and the state of the bucket whose line of `twa` leads to the newest sample.
+    previous: Option<(u64, Accumulator)>,
 }
 
 /// A rule that aggregates a series into another.
@@ -40,15 +64,56 @@ pub struct Rule {
     /// The start of the open bucket.
     open: Option<u64>,
     accumulator: Accumulator,
+    /// A cache, from the first time that the newest sample is replaced until the bucket ends.
+    checkpoint: Option<Box<Checkpoint>>,
 }
 
 impl Rule {
     pub fn new(destination: &[u8], aggregator: Aggregator, grid: Grid) -> Rule {
-        Rule { destination: destination.into(), grid, open: None, accumulator: Accumulator::new(aggregator) }
+        let accumulator = Accumulator::new(aggregator);
+        Rule { destination: destination.into(), grid, open: None, accumulator, checkpoint: None }
     }
 
     pub fn aggregator(&self) -> Aggregator {
         self.accumulator.aggregator()
+    }
+
+    fn is_twa(&self) -> bool {
+        self.aggregator() == Aggregator::Twa
+    }
+
+    /// What it has allocated.
+    pub fn memory_bytes(&self) -> usize {
+        size_class(self.destination.len())
+            + self.checkpoint.as_ref().map_or(0, |_| size_class(size_of::<Checkpoint>()))
+    }
+
+    /// The time from which it needs samples, given that of the last hidden one.
+    pub fn needs_since(&self, source: Source<'_>, hidden: u64) -> u64 {
+        let start = self.grid.bucket(hidden).start;
+        match self.is_twa().then(|| source.samples.chunk_before(start)).flatten() {
+            Some(chunk) if chunk.has_nan() => self.grid.bucket(chunk.first().time).start,
+            Some(chunk) => chunk.first().time,
+            None => start,
+        }
+    }
+
+    /// The work of computing the bucket of a time again, in decoded samples.
+    pub fn revision_units(&self, source: Source<'_>, time: u64) -> usize {
+        let bucket = self.grid.bucket(time);
+        match self.is_twa() {
+            true => 4 * source.samples.read_units(source.around(self.grid, &bucket)),
+            false => 2 * source.samples.read_units(bucket),
+        }
+    }
+
+    /// The work of [`Rule::on_upsert`], in decoded samples.
+    pub fn upsert_units(&self, source: Source<'_>, time: u64) -> usize {
+        match source.samples.newest().last() {
+            last if last.time == time && self.checkpoint.is_some() => 0,
+            _ if self.lacks_samples(source, Sample { time, value: 0.0 }) => HIDDEN_CHUNKS_MAX,
+            _ => self.revision_units(source, time),
+        }
     }
 
     /// The open bucket, as LATEST shows it.
@@ -64,25 +129,97 @@ impl Rule {
             let neighbour = self.accumulator.close(Some(sample)).filter(|_| self.open.is_some());
             closed = self.open.zip(self.accumulator.value()).map(|(time, value)| Sample { time, value });
             self.accumulator = Accumulator::of_bucket(self.aggregator(), &bucket, false, neighbour);
-            self.open = Some(bucket.start);
+            (self.open, self.checkpoint) = (Some(bucket.start), None);
+        } else if let Some(checkpoint) = &mut self.checkpoint {
+            **checkpoint = Checkpoint { open: self.accumulator.clone(), previous: None };
         }
         self.accumulator.add(sample);
         closed.map(Change::Close)
     }
 
     /// The source has got a late sample, or another value for a time.
-    pub fn on_upsert(&mut self, source: Source<'_>, time: u64) -> Option<Change> {
-        let bucket = self.grid.bucket(time);
-        if source.samples.last().is_some_and(|last| last.time >= bucket.end) {
-            return Some(self.revised(source, bucket));
+    pub fn on_upsert(&mut self, source: Source<'_>, upsert: Upsert) -> Vec<Change> {
+        let (time, bucket) = (upsert.sample.time, self.grid.bucket(upsert.sample.time));
+        if self.lacks_samples(source, upsert.sample) {
+            if let Some(amended) = self.amended(source, upsert) {
+                self.accumulator = amended;
+            }
+            self.checkpoint = None;
+            return Vec::new();
         }
-        self.reopen(source);
-        None
+        if time == source.samples.newest().last().time {
+            return Vec::from_iter(self.replace_newest(source, upsert.sample));
+        }
+        let mut changes = self.correct_neighbours(source, &(time..time + 1));
+        match source.is_open(&bucket) {
+            true => self.reopen(source),
+            false => changes.push(self.revised(source, bucket)),
+        }
+        changes
+    }
+
+    /// Whether the bucket of a late sample cannot be computed again.
+    pub fn lacks_samples(&self, source: Source<'_>, sample: Sample) -> bool {
+        let has_enough = self.aggregator().needs_whole_bucket()
+            || self.aggregator() == Aggregator::Last && !sample.value.is_nan();
+        !has_enough && source.has_truncated(&self.grid.bucket(sample.time))
+    }
+
+    /// The state after a late sample whose bucket [lacks samples](Rule::lacks_samples). `None` if it cannot be counted.
+    pub fn amended(&self, source: Source<'_>, Upsert { sample, old }: Upsert) -> Option<Accumulator> {
+        let counts = old.into_iter().chain([sample.value]).any(|value| self.aggregator().accepts(value));
+        if !counts || self.aggregator() == Aggregator::First && !source.samples.first()?.value.is_nan() {
+            return Some(self.accumulator.clone());
+        }
+        self.accumulator
+            .amended(old, sample)
+            .filter(|_| self.open == Some(self.grid.bucket(sample.time).start))
+    }
+
+    fn replace_newest(&mut self, source: Source<'_>, sample: Sample) -> Option<Change> {
+        let checkpoint =
+            self.checkpoint.take().unwrap_or_else(|| Box::new(self.checkpoint_before(source, sample.time)));
+        (self.open, self.accumulator) = (Some(self.grid.bucket(sample.time).start), checkpoint.open.clone());
+        self.accumulator.add(sample);
+        let (time, mut previous) = self.checkpoint.insert(checkpoint).previous.clone()?;
+        previous.close(Some(sample));
+        Some(Change::Correct(Sample { time, value: previous.value()? }))
+    }
+
+    fn checkpoint_before(&self, source: Source<'_>, time: u64) -> Checkpoint {
+        let previous = self.is_twa().then(|| source.bucket_leading_to(self.grid, time)).flatten();
+        Checkpoint {
+            open: self.computed(source, &self.grid.bucket(time), time),
+            previous: previous.map(|bucket| (bucket.start, self.computed(source, &bucket, bucket.end))),
+        }
+    }
+
+    /// The source has dropped hidden samples that the checkpoint may have counted.
+    pub fn on_truncate(&mut self) {
+        self.checkpoint = None;
+    }
+
+    /// The line of `twa` crosses the edges of buckets, so a change of these times can reach one more on each side.
+    fn correct_neighbours(&mut self, source: Source<'_>, times: &Range<u64>) -> Vec<Change> {
+        let mut changes = Vec::new();
+        if !self.is_twa() {
+            return changes;
+        }
+        self.checkpoint = None;
+        let before = source.bucket_leading_to(self.grid, times.start);
+        for bucket in before.into_iter().chain(source.bucket_coming_from(self.grid, times.end - 1)) {
+            if !source.is_open(&bucket) {
+                changes.extend(self.closed(source, &bucket).map(Change::Correct));
+            } else if self.open.is_some() {
+                self.reopen(source);
+            }
+        }
+        changes
     }
 
     /// The source has lost samples. `newest` is the time of its last sample before that.
     pub fn on_remove(&mut self, source: Source<'_>, times: &Range<u64>, newest: u64) -> Vec<Change> {
-        let (open, mut changes) = (self.grid.bucket(newest), Vec::new());
+        let (open, mut changes) = (self.grid.bucket(newest), self.correct_neighbours(source, times));
         if times.start < open.start {
             let (first, last) =
                 (self.grid.bucket(times.start), self.grid.bucket(times.end.min(open.start) - 1));
@@ -103,25 +240,28 @@ impl Rule {
     fn reopen(&mut self, source: Source<'_>) {
         let bucket = source.samples.last().map(|last| self.grid.bucket(last.time));
         self.open = bucket.as_ref().map(|bucket| bucket.start);
-        self.accumulator = self.computed(source, &bucket.unwrap_or_default());
+        let bucket = bucket.unwrap_or_default();
+        (self.accumulator, self.checkpoint) = (self.computed(source, &bucket, bucket.end), None);
     }
 
     fn revised(&self, source: Source<'_>, bucket: Range<u64>) -> Change {
-        let (mut accumulator, time) = (self.computed(source, &bucket), bucket.start);
-        if self.aggregator() == Aggregator::Twa {
-            accumulator.close(source.samples.within(bucket.end..TIME_END).next());
-        }
-        accumulator
-            .value()
-            .map_or(Change::Remove(time..time + 1), |value| Change::Revise(Sample { time, value }))
+        self.closed(source, &bucket).map_or(Change::Remove(bucket.start..bucket.start + 1), Change::Revise)
     }
 
-    fn computed(&self, Source { samples, oldest }: Source<'_>, bucket: &Range<u64>) -> Accumulator {
-        let before =
-            (self.aggregator() == Aggregator::Twa).then(|| samples.last_before(bucket.start)).flatten();
-        let neighbour = before.filter(|sample| sample.time >= oldest && !sample.value.is_nan());
+    /// The destination's sample for a bucket that has ended.
+    fn closed(&self, source: Source<'_>, bucket: &Range<u64>) -> Option<Sample> {
+        let mut accumulator = self.computed(source, bucket, bucket.end);
+        if self.is_twa() {
+            accumulator.close(source.first_since(bucket.end));
+        }
+        Some(Sample { time: bucket.start, value: accumulator.value()? })
+    }
+
+    /// The state after the samples of a bucket before the time `end`, hidden ones included.
+    fn computed(&self, source: Source<'_>, bucket: &Range<u64>, end: u64) -> Accumulator {
+        let neighbour = self.is_twa().then(|| source.neighbour(self.grid, bucket)).flatten();
         let mut accumulator = Accumulator::of_bucket(self.aggregator(), bucket, false, neighbour);
-        samples.within(bucket.start.max(oldest)..bucket.end).for_each(|sample| accumulator.add(sample));
+        source.samples.within(bucket.start..end).for_each(|sample| accumulator.add(sample));
         accumulator
     }
 
@@ -152,6 +292,12 @@ impl Rule {
         let accumulator = Accumulator::load(aggregator, has_samples, from)?;
         let is_valid =
             grid.duration_ms > 0 && grid.duration_ms.max(grid.align_ms).max(open.unwrap_or(0)) <= TIME_MAX;
-        is_valid.then_some(Rule { destination, grid, open, accumulator })
+        is_valid.then_some(Rule { destination, grid, open, accumulator, checkpoint: None })
+    }
+
+    /// Completes a loaded rule, when the samples have been loaded too.
+    pub fn recover(&mut self, source: Source<'_>) {
+        let bucket = self.open.map(|start| self.grid.bucket(start)).unwrap_or_default();
+        self.accumulator.recover(|| source.numbers(bucket.clone()).map(|sample| sample.value));
     }
 }

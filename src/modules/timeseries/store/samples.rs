@@ -9,6 +9,9 @@ use super::chunk::Chunk;
 use super::pages::Pages;
 use crate::sample::{Sample, TIME_END};
 
+/// The work of finding a series and appending to it, in decoded samples.
+const WRITE_UNITS: usize = 30;
+
 /// Samples with rising timestamps.
 #[derive(Clone, Debug)]
 pub struct Samples {
@@ -52,6 +55,10 @@ impl Samples {
         &self.newest
     }
 
+    pub fn first(&self) -> Option<Sample> {
+        self.first_chunk().map(|chunk| chunk.first())
+    }
+
     pub fn last(&self) -> Option<Sample> {
         (!self.newest.is_empty()).then(|| self.newest.last())
     }
@@ -86,23 +93,50 @@ impl Samples {
         self.chunk_before(time)?.within(0..time).last()
     }
 
-    /// It decodes only the chunks at both ends.
-    pub fn count_within(&self, times: Range<u64>) -> usize {
-        let count = |chunk: &Rc<Chunk>| match chunk.lies_within(&times) {
-            true => chunk.len(),
-            false => chunk.within(times.clone()).count(),
-        };
-        self.chunks_of(times.clone()).map(count).sum()
+    pub fn value_at(&self, time: u64) -> Option<f64> {
+        self.within(time..time + 1).next().map(|sample| sample.value)
     }
 
-    /// Adds a sample that is later than all others. If that needs a new chunk, those that end before `oldest` go.
-    pub fn append(&mut self, sample: Sample, chunk_bytes: u32, oldest: u64) {
-        if Rc::make_mut(&mut self.newest).append(sample) {
-            return;
+    /// Whether at least `count` samples have this time or a later one. It decodes one chunk at most.
+    pub fn has_since(&self, time: u64, count: usize) -> bool {
+        let mut chunks = self.chunks_since(time);
+        let Some(first) = chunks.next().filter(|_| count <= self.len()) else { return count == 0 };
+        match chunks.try_fold(count, |missing, chunk| missing.checked_sub(chunk.len())) {
+            None | Some(0 | 1) => true,
+            Some(missing) => {
+                missing <= first.len() && first.within(time..TIME_END).nth(missing - 1).is_some()
+            }
         }
-        while let Some(time) = self.first_chunk().map(|it| it.last().time).filter(|it| *it < oldest) {
-            self.remove_chunk(time);
-        }
+    }
+
+    /// The work of reading a range, in decoded samples.
+    pub fn read_units(&self, times: Range<u64>) -> usize {
+        self.chunks_of(times).map(|chunk| chunk.len() + 1).sum()
+    }
+
+    /// The work of storing or removing a sample, in decoded samples.
+    pub fn write_units(&self, time: u64) -> usize {
+        WRITE_UNITS + if self.is_late(time) { self.chunk_for(time).rewrite_units(time) } else { 0 }
+    }
+
+    /// Whether a sample with this time cannot be appended.
+    pub fn is_late(&self, time: u64) -> bool {
+        self.last().is_some_and(|last| time <= last.time)
+    }
+
+    /// Adds a sample that is later than all others. False if it needs a new chunk.
+    pub fn append(&mut self, sample: Sample) -> bool {
+        Rc::make_mut(&mut self.newest).append(sample)
+    }
+
+    /// Removes the first chunk, if it ends before this time.
+    pub fn trim_chunk(&mut self, before: u64) -> bool {
+        let time = self.first_chunk().map(|it| it.last().time).filter(|it| *it < before);
+        time.inspect(|time| self.remove_chunk(*time)).is_some()
+    }
+
+    /// Begins a chunk with a sample that is later than all others.
+    pub fn append_chunk(&mut self, sample: Sample, chunk_bytes: u32) {
         let mut chunk = Chunk::new(chunk_bytes, self.newest.is_compressed());
         chunk.extend(std::iter::once(sample));
         self.insert_chunk(chunk);

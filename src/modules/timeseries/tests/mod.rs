@@ -1,6 +1,7 @@
 //! Properties of series, against a sorted map of their samples.
 
 mod queries;
+mod rules;
 mod saving;
 mod writes;
 

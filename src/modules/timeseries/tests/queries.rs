@@ -4,10 +4,10 @@ use std::task::Poll;
 
 use super::*;
 use crate::aggregate::{Aggregator, Grid};
-use crate::read::{self, Aggregation, BucketTime, Budget, Query, View};
+use crate::read::{Aggregation, BucketTime, Budget, HiddenCount, Input, Query, View};
 
-fn rows(series: &Series, query: &Query, units: usize) -> Vec<(u64, Option<u64>)> {
-    let (mut rows, mut budget) = (read::rows(&View::of(series), query), Budget::of(units));
+pub fn rows(series: &Series, query: &Query, units: usize) -> Vec<(u64, Option<u64>)> {
+    let (mut rows, mut budget) = (Input::Local(View::of(series)).rows(query), Budget::of(units));
     let (mut times, mut values) = (Vec::new(), Vec::new());
     loop {
         match rows.next(&mut budget, &mut values) {
@@ -19,7 +19,7 @@ fn rows(series: &Series, query: &Query, units: usize) -> Vec<(u64, Option<u64>)>
     comparable(times.into_iter().zip(values))
 }
 
-fn aggregated(query: Query, aggregators: &[Aggregator], duration_ms: u64, fills_gaps: bool) -> Query {
+pub fn aggregated(query: Query, aggregators: &[Aggregator], duration_ms: u64, fills_gaps: bool) -> Query {
     let (aggregators, grid) = (aggregators.into(), Grid { duration_ms, align_ms: 0 });
     Query {
         aggregation: Some(Aggregation { aggregators, grid, bucket_time: BucketTime::Start, fills_gaps }),
@@ -45,7 +45,7 @@ proptest! {
             rows.sort_by_key(|row| if query.is_reverse { !row.0 } else { row.0 });
             comparable(rows)
         };
-        assert_eq!(query.known_rows(&View::of(&series)), Some(model.len()));
+        assert!(query.row_counts(&View::of(&series)).least <= model.len());
         assert_eq!(rows(&series, &query, units), ordered(model.clone().into_iter().collect()));
         let values = |all: Vec<f64>| [all[0], all[all.len() - 1], all.iter().fold(0.0, |sum, it| sum + it)];
         let wanted = buckets(model, duration_ms).into_iter().flat_map(|(time, all)| values(all).map(|it| (time, it)));
@@ -61,5 +61,28 @@ proptest! {
         let (series, _) = written(&writes, true);
         let query = aggregated(query, &[Aggregator::Twa, Aggregator::Last], duration_ms, true);
         assert_eq!(rows(&series, &query, units), rows(&series, &query, usize::MAX));
+        assert!(2 * query.row_counts(&View::of(&series)).least <= rows(&series, &query, usize::MAX).len());
+    }
+
+    #[test]
+    fn samples_are_counted_on_both_sides_of_a_time(writes in writes((1..20_u64).boxed(), small_value()), time in 0..900_u64) {
+        let ((series, model), mut hidden) = (written(&writes, true), HiddenCount::default());
+        let (later, first) = (model.range(time..).count(), model.range(time..).next().map_or(0, |it| *it.0));
+        assert!(series.samples.has_since(time, later) && !series.samples.has_since(time, later + 1));
+        let counted = std::iter::repeat_with(|| hidden.count(&series.samples, time, &mut Budget::of(1))).find(Poll::is_ready);
+        assert_eq!(counted, Some(Poll::Ready((model.len() - later, first))));
+    }
+}
+
+#[test]
+fn the_way_through_a_large_chunk_takes_many_slices() {
+    let small = series(true);
+    let mut series =
+        Series::new(b"key", Settings { chunk_bytes: 1 << 20, ..small.settings }, small.labels, true);
+    (0..10_000).for_each(|_| _ = Write::Append(1, 1.0).apply(&mut series));
+    for is_reverse in [false, true] {
+        let mut rows =
+            Input::Local(View::of(&series)).rows(&Query { is_reverse, ..Query::of_times(9990..TIME_END) });
+        assert!((0..99).all(|_| rows.next(&mut Budget::of(100), &mut Vec::new()).is_pending()));
     }
 }

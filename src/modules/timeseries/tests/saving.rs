@@ -9,14 +9,14 @@ use super::*;
 use crate::aggregate::{Aggregator, Grid};
 use crate::store::{LOADER, Rule};
 
-fn saved(series: &Series) -> Vec<u8> {
+pub fn saved(series: &Series) -> Vec<u8> {
     let (module, mut writer) = (Module::new(series.clone()), Writer::new(Vec::new(), false));
     dump::save(&mut writer, Form::Module, Value::Object(ObjectRef::Module(ModuleRef::Whole(&module))));
     writer.out
 }
 
 /// The bytes arrive in parts of this size, after the ten or fewer that name the type.
-fn loaded(bytes: &[u8], part_bytes: usize) -> Option<Series> {
+pub fn loaded(bytes: &[u8], part_bytes: usize) -> Option<Series> {
     let mut types = TypeLoaders::default();
     types.add(&LOADER);
     let (limits, mut head) =

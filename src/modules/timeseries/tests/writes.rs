@@ -67,6 +67,6 @@ fn the_retention_bounds_memory() {
     let mut series = series(true);
     series.alter(Settings { retention_ms: 100, ..series.settings });
     (0..10_000).for_each(|number| _ = Write::Append(1, f64::from(number)).apply(&mut series));
-    assert_eq!(series.samples.count_within(series.oldest()..TIME_END), 101);
+    assert_eq!(series.samples.within(series.oldest()..TIME_END).count(), 101);
     assert!(series.len() < 200);
 }
