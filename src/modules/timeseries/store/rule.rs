@@ -46,6 +46,8 @@ pub struct Upsert {
     pub sample: Sample,
     /// The value that it replaces.
     pub old: Option<f64>,
+    /// [`Source::complete_since`] before the sample is stored, which can split a chunk.
+    pub complete_since: u64,
 }
 
 /// What reading the source up to its newest sample gives. With it, that sample is replaced in constant time.
@@ -111,7 +113,9 @@ impl Rule {
     pub fn upsert_units(&self, source: Source<'_>, time: u64) -> usize {
         match source.samples.newest().last() {
             last if last.time == time && self.checkpoint.is_some() => 0,
-            _ if self.lacks_samples(source, Sample { time, value: 0.0 }) => HIDDEN_CHUNKS_MAX,
+            _ if self.lacks_samples(source.complete_since(), Sample { time, value: 0.0 }) => {
+                HIDDEN_CHUNKS_MAX
+            }
             _ => self.revision_units(source, time),
         }
     }
@@ -140,7 +144,7 @@ impl Rule {
     /// The source has got a late sample, or another value for a time.
     pub fn on_upsert(&mut self, source: Source<'_>, upsert: Upsert) -> Vec<Change> {
         let (time, bucket) = (upsert.sample.time, self.grid.bucket(upsert.sample.time));
-        if self.lacks_samples(source, upsert.sample) {
+        if self.lacks_samples(upsert.complete_since, upsert.sample) {
             if let Some(amended) = self.amended(source, upsert) {
                 self.accumulator = amended;
             }
@@ -159,14 +163,14 @@ impl Rule {
     }
 
     /// Whether the bucket of a late sample cannot be computed again.
-    pub fn lacks_samples(&self, source: Source<'_>, sample: Sample) -> bool {
+    pub fn lacks_samples(&self, complete_since: u64, sample: Sample) -> bool {
         let has_enough = self.aggregator().needs_whole_bucket()
             || self.aggregator() == Aggregator::Last && !sample.value.is_nan();
-        !has_enough && source.has_truncated(&self.grid.bucket(sample.time))
+        !has_enough && self.grid.bucket(sample.time).start < complete_since
     }
 
     /// The state after a late sample whose bucket [lacks samples](Rule::lacks_samples). `None` if it cannot be counted.
-    pub fn amended(&self, source: Source<'_>, Upsert { sample, old }: Upsert) -> Option<Accumulator> {
+    pub fn amended(&self, source: Source<'_>, Upsert { sample, old, .. }: Upsert) -> Option<Accumulator> {
         let counts = old.into_iter().chain([sample.value]).any(|value| self.aggregator().accepts(value));
         if !counts || self.aggregator() == Aggregator::First && !source.samples.first()?.value.is_nan() {
             return Some(self.accumulator.clone());

@@ -173,9 +173,11 @@ impl Series {
 
     /// The destinations of the rules that could not count a sample if it were added.
     pub(crate) fn rules_unable_to_count(&self, sample: Sample, policy: Policy) -> Vec<Box<[u8]>> {
-        let source = self.as_source();
-        let rules = if self.samples.is_late(sample.time) { self.rules() } else { &[] };
-        let mut lacking = rules.iter().filter(|rule| rule.lacks_samples(source, sample)).peekable();
+        if self.rules().is_empty() || !self.samples.is_late(sample.time) {
+            return Vec::new();
+        }
+        let (source, since) = (self.as_source(), self.as_source().complete_since());
+        let mut lacking = self.rules().iter().filter(|rule| rule.lacks_samples(since, sample)).peekable();
         let Some(upsert) = lacking.peek().and_then(|_| self.planned_upsert(sample, policy)) else {
             return Vec::new();
         };
@@ -192,7 +194,11 @@ impl Series {
         let value = old.map_or(Some(sample.value), |old| policy.resolve(old, sample.value))?;
         let changes =
             sample.time >= self.oldest() && !is_ignored && old.map(f64::to_bits) != Some(value.to_bits());
-        changes.then_some(Upsert { sample: Sample { value, ..sample }, old })
+        changes.then_some(Upsert {
+            sample: Sample { value, ..sample },
+            old,
+            complete_since: self.as_source().complete_since(),
+        })
     }
 
     pub(crate) fn add(&mut self, sample: Sample, policy: Policy) -> Result<Added, Refusal> {
@@ -219,7 +225,7 @@ impl Series {
     }
 
     fn upsert(&mut self, sample: Sample, policy: Policy) -> Result<Added, Refusal> {
-        let mut upsert = Upsert { sample, old: None };
+        let mut upsert = Upsert { sample, old: None, complete_since: self.as_source().complete_since() };
         let resolve = |old| {
             let value = policy.resolve(old, sample.value).ok_or(Refusal::Duplicate);
             value.inspect(|value| (upsert.old, upsert.sample.value) = (Some(old), *value))

@@ -20,17 +20,17 @@ pub struct Source<'a> {
 }
 
 impl Source<'_> {
-    /// Whether at least this many chunks, which is 1 or more, are hidden as a whole.
+    /// Whether at least this many chunks, which is 1 or more, begin with a hidden sample. A late sample never makes
+    /// them fewer.
     pub fn hides_chunks(self, chunks: usize) -> bool {
         self.samples.chunk_count() > chunks
-            && self.samples.chunks_since(0).nth(chunks - 1).is_some_and(|it| it.last().time < self.oldest)
+            && self.samples.chunks_since(0).nth(chunks - 1).is_some_and(|it| it.first().time < self.oldest)
     }
 
-    /// Whether a bucket may have lost samples to [`HIDDEN_CHUNKS_MAX`].
-    pub fn has_truncated(self, bucket: &Range<u64>) -> bool {
-        bucket.start < self.oldest
-            && self.samples.first().is_some_and(|first| bucket.start < first.time)
-            && self.hides_chunks(HIDDEN_CHUNKS_MAX)
+    /// Buckets that begin before this time may have lost samples to [`HIDDEN_CHUNKS_MAX`].
+    pub fn complete_since(self) -> u64 {
+        let is_at_limit = self.oldest > 0 && self.hides_chunks(HIDDEN_CHUNKS_MAX);
+        is_at_limit.then(|| self.samples.first()).flatten().map_or(0, |first| first.time)
     }
 
     pub fn is_open(self, bucket: &Range<u64>) -> bool {

@@ -109,10 +109,10 @@ fn steps(value: BoxedStrategy<f64>) -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, 0..150)
 }
 
-/// A source that has dropped the beginning of its open bucket.
-fn truncated(aggregator: Aggregator) -> Compaction {
+/// With more than about 800 samples, the source drops the beginning of its open bucket.
+fn truncated(aggregator: Aggregator, samples: u32) -> Compaction {
     let mut compaction = Compaction::new(aggregator, Grid { duration_ms: 1200, align_ms: 0 }, 30, false);
-    (0..900).for_each(|number| _ = compaction.take(&Step::Add(1, f64::from(number % 7), Policy::Block)));
+    (0..samples).for_each(|number| _ = compaction.take(&Step::Add(1, f64::from(number % 7), Policy::Block)));
     compaction
 }
 
@@ -135,8 +135,9 @@ proptest! {
     #[test]
     fn a_truncated_bucket_counts_a_late_sample_or_refuses_it(
         steps in steps(small_value()), aggregator in prop::sample::select(aggregators().collect::<Vec<_>>()),
+        samples in 700..900_u32,
     ) {
-        let mut compaction = truncated(aggregator);
+        let mut compaction = truncated(aggregator, samples);
         steps.iter().for_each(|step| _ = compaction.take(step));
         compaction.check();
     }
@@ -154,9 +155,16 @@ proptest! {
 #[test]
 fn hidden_samples_are_bounded_and_a_counter_is_still_accepted() {
     for aggregator in aggregators().filter(|it| !it.needs_whole_bucket()) {
-        let mut compaction = truncated(aggregator);
+        let mut compaction = truncated(aggregator, 900);
         assert!(compaction.source.len() < 820);
         assert!((0..9).all(|_| compaction.take(&Step::Add(0, 1.0, Policy::Sum))), "{aggregator:?}");
         compaction.check();
     }
+}
+
+#[test]
+fn a_late_sample_that_joins_the_last_hidden_chunk_is_counted() {
+    let mut compaction = truncated(Aggregator::Sum, 900);
+    assert!([18, 10, 3, 1, -15].into_iter().all(|ms| compaction.take(&Step::Add(ms, 1.0, Policy::Last))));
+    compaction.check();
 }
