@@ -3,10 +3,10 @@
 use std::rc::Rc;
 
 use seawall_base::tuned;
+use seawall_data::types::module::pages::{Pages, RC_BYTES};
 use seawall_data::types::size_class;
 
 use super::index::Index;
-use crate::pages::RC_BYTES;
 
 /// They take just under 16 KB.
 const PAGE_ENTRIES: usize = 680;
@@ -34,7 +34,7 @@ impl Entry {
 /// At least one entry, in pages that clones share.
 #[derive(Clone, Debug)]
 pub struct Heap {
-    pages: Vec<Rc<[Entry]>>,
+    pages: Pages<Rc<[Entry]>>,
     len: usize,
     item_bytes: usize,
     /// It has the entries that have an item.
@@ -49,10 +49,9 @@ struct Moving(Entry, Option<u32>);
 impl Heap {
     pub fn new(len: usize, secret: u64) -> Heap {
         let page = |len| std::iter::repeat_n(Entry::default(), len).collect::<Rc<[Entry]>>();
-        let mut pages = vec![page(len.min(PAGE_ENTRIES)); len.div_ceil(PAGE_ENTRIES)];
-        if let Some(partial) = pages.get_mut(len / PAGE_ENTRIES) {
-            *partial = page(len % PAGE_ENTRIES);
-        }
+        let (first, starts) = (page(len.min(PAGE_ENTRIES)), (0..len).step_by(PAGE_ENTRIES));
+        let pages =
+            starts.map(|at| if len - at < first.len() { page(len - at) } else { first.clone() }).collect();
         let index = (len > tuned!(SCANNED_ENTRIES_MAX, 0..=4)).then(|| Box::new(Index::new(len, secret)));
         Heap { pages, len, item_bytes: 0, index, repeats: 0 }
     }
@@ -70,7 +69,7 @@ impl Heap {
     }
 
     fn entry_mut(&mut self, at: usize) -> &mut Entry {
-        &mut Rc::make_mut(&mut self.pages[at / PAGE_ENTRIES])[at % PAGE_ENTRIES]
+        &mut self.pages.items_mut(at / PAGE_ENTRIES)[at % PAGE_ENTRIES]
     }
 
     pub fn least_count(&self) -> u32 {
@@ -163,12 +162,7 @@ impl Heap {
     pub fn memory_bytes(&self) -> usize {
         let index =
             self.index.as_ref().map_or(0, |it| size_class(size_of::<Index>()) + it.rows.memory_bytes());
-        let page_bytes = |len| size_class(RC_BYTES + len * size_of::<Entry>());
-        let pages = self
-            .pages
-            .split_last()
-            .map_or(0, |(last, full)| full.len() * page_bytes(PAGE_ENTRIES) + page_bytes(last.len()));
-        size_class(size_of_val(&*self.pages)) + pages + self.item_bytes + index
+        self.pages.memory_bytes() + self.item_bytes + index
     }
 
     /// An estimate from the share of unshared pages, since looking at each item would take long.
@@ -179,7 +173,7 @@ impl Heap {
 
     /// Frees about `most` items or pages of the index. True if the rest can be dropped at once.
     pub fn dismantle(&mut self, most: usize) -> bool {
-        for page in self.pages.drain(self.pages.len().saturating_sub(1 + most / PAGE_ENTRIES)..) {
+        for page in std::iter::from_fn(|| self.pages.pop()).take(1 + most / PAGE_ENTRIES) {
             self.item_bytes -= page.iter().map(Entry::item_bytes).sum::<usize>();
         }
         self.pages.is_empty() && self.index.as_mut().is_none_or(|index| index.rows.dismantle(most))
@@ -192,6 +186,16 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn heap_of_several_pages_finds_its_items_and_frees_them() {
+        let mut heap = Heap::new(2 * PAGE_ENTRIES + 3, 0);
+        let items = 1..=heap.len() as u32;
+        assert!(items.clone().all(|it| heap.set(&it.to_le_bytes(), it, it).is_none()));
+        assert!(items.clone().all(|it| heap.contains(&it.to_le_bytes(), it)));
+        while !heap.dismantle(1) {}
+        assert_eq!(heap.item_bytes, 0);
+    }
 
     proptest! {
         #[test]
