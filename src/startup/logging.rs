@@ -31,6 +31,7 @@ pub fn start(file: Option<PathBuf>, config: &Config) {
     }
     apply(config);
     log::start(file, verbosity(config.loglevel));
+    log::report_crashes();
 }
 
 /// Sets level and format.

@@ -83,3 +83,22 @@ fn user_data_can_be_kept_out_of_the_log() {
     let log = std::fs::read_to_string(test_dir.0.join("log")).unwrap();
     assert!(log.contains("'unknown *redacted*'") && !log.contains("private"), "{log}");
 }
+
+#[test]
+fn a_crash_leaves_a_last_line_in_the_format_of_the_others() {
+    use std::os::unix::process::ExitStatusExt;
+    let formats = [("legacy", "legacy"), ("logfmt", "iso8601"), ("json", "milliseconds")];
+    for (signal, (format, time)) in ["ABRT", "SEGV", "BUS", "ILL", "FPE"].iter().zip(formats.iter().cycle()) {
+        let test_dir = TestDir::new("log-crash");
+        let options = ["--logfile", "log", "--log-format", format, "--log-timestamp-format", time];
+        let mut server = Server::start(OURS, &test_dir.0, &options);
+        server.client().ask(&["EVAL", "redis.log(redis.LOG_WARNING, 'Seawall runs')", "0"]);
+        server.signal(signal);
+        let number = server.ended().signal().expect("the signal ends the server");
+        let log = std::fs::read_to_string(test_dir.0.join("log")).unwrap();
+        let (usual, last) = (log.lines().find(|line| line.contains("Seawall runs")), log.lines().last());
+        assert!(last.unwrap().contains(&format!("crashed by signal: {number} (SIG{signal})")), "{log}");
+        let head = |line: &str| line.split("Seawall").next().unwrap().replace(char::is_numeric, "0");
+        assert_eq!(last.map(head), usual.map(head));
+    }
+}

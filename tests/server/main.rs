@@ -29,6 +29,7 @@ mod replicas;
 #[path = "../support/sample.rs"]
 mod sample;
 mod saving;
+mod scripts;
 mod shutdown;
 #[path = "../support/engine.rs"]
 #[allow(dead_code, reason = "the tests of the engine use the rest")]

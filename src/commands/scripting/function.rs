@@ -54,7 +54,7 @@ fn load(call: &mut Call<'_>) -> Result<(), Failure> {
     if last < 2 {
         return Err(Failure::fixed("ERR Function code is missing"));
     }
-    let name = call.engine.load_library(call.arg(last), existing)?;
+    let name = call.engine.load_requested_library(call.arg(last), existing)?;
     call.engine.changes += 1;
     call.reply.bulk(&name);
     Ok(())
@@ -311,7 +311,7 @@ fn restore_all(call: &mut Call<'_>, texts: &[Vec<u8>], policy: Policy) -> Result
     }
     let existing = if policy == Policy::Replace { Existing::Goes } else { Existing::Stays };
     for text in texts {
-        if let Err(failure) = call.engine.load_library(text, existing) {
+        if let Err(failure) = call.engine.load_requested_library(text, existing) {
             call.engine.flush_libraries();
             for (_, library) in before.iter() {
                 // This cannot fail: the library was loaded a moment ago.

@@ -50,6 +50,7 @@ impl Engine {
         let flow = self.execute(request, running, out, now);
         self.nesting -= 1;
         let nanos = (self.stopwatch)().0.saturating_sub(begin.0);
+        self.scripts.called_nanos += nanos;
         self.count_nanos(client, &request, &prepared, nanos, &now);
         match flow {
             Flow::Job(job) => Some(job),

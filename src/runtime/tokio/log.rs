@@ -20,6 +20,7 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::{Layer, filter};
 
+use super::crash;
 use super::log_line::Head;
 pub use super::log_line::{Format, Timestamps};
 
@@ -53,6 +54,16 @@ pub fn start(file: Option<PathBuf>, verbosity: Verbosity) {
     let _ = tracing::subscriber::set_global_default(
         tracing_subscriber::registry().with(lines.with_filter(enabled)),
     );
+}
+
+/// Lets a crash by a signal leave a last line in the log, which must have been started.
+#[doc(hidden)]
+pub fn report_crashes() {
+    crash::note_zone(&chrono::Local::now());
+    crash::install(LOG_FILE.get().and_then(Option::as_deref), || {
+        let (format, timestamps) = FORMATS.try_lock().map(|formats| *formats).unwrap_or_default();
+        is_logged(Level::ERROR).then(|| crash::Style { format, timestamps, role: role_names() })
+    });
 }
 
 /// Changes how much is logged (CONFIG SET loglevel).
@@ -134,8 +145,9 @@ where
 {
     fn format_event(&self, _: &FmtContext<'_, S, N>, mut line: Writer<'_>, event: &Event<'_>) -> fmt::Result {
         let (format, timestamps) = *FORMATS.lock().unwrap_or_else(PoisonError::into_inner);
-        let (timestamp, level) =
-            (timestamps.write(chrono::Local::now()), level_names(*event.metadata().level()));
+        let now = chrono::Local::now();
+        crash::note_zone(&now);
+        let (timestamp, level) = (timestamps.write(now), level_names(*event.metadata().level()));
         format.write(
             &mut line,
             Head { pid: std::process::id(), role: role_names(), timestamp, level },

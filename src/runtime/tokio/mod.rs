@@ -7,6 +7,7 @@
 )]
 
 pub mod allocator;
+mod crash;
 mod disk;
 pub mod host;
 pub mod input;

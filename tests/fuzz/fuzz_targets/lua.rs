@@ -1,5 +1,5 @@
-//! Passes arbitrary bytes to Lua, as replies of commands and as texts that scripts decode. There must be no
-//! panic and no crash, and the machine must continue to work.
+//! Passes arbitrary bytes to Lua: as replies of commands, as texts that scripts decode or run, and as the choice of
+//! a function and its extreme arguments. There must be no panic and no crash, and the machine must continue to work.
 #![no_main]
 
 use std::cell::RefCell;
@@ -23,6 +23,8 @@ const SCRIPTS: &[&str] = &[
     "return {map = {[ARGV[1]] = {double = tonumber(ARGV[1]) or 0}, x = {big_number = ARGV[1]}}}",
     "return {verbatim_string = {format = ARGV[1], string = ARGV[1]}}",
     "error({err = ARGV[1]})",
+    "return assert(loadstring(ARGV[1]))()",
+    include_str!("../../../src/engine/scripting/lua/tests/extremes.lua"),
 ];
 
 struct Fixture {
@@ -33,6 +35,7 @@ struct Fixture {
 impl Fixture {
     fn new() -> Fixture {
         let mut machine = Machine::new(Limits::default()).expect("there is memory for a stack");
+        machine.set_budget(2 << 20);
         let codes = SCRIPTS.iter().map(|script| match machine.compile(script.as_bytes()) {
             Outcome::Compiled(code) => code,
             other => panic!("{script}: {other:?}"),
@@ -46,8 +49,9 @@ impl Fixture {
             run.words.push(input);
             (run.code, run.keys, run.version) = (code, 0, version);
         });
-        for _ in 0..1000 {
+        for steps in 0..1000 {
             step = match step {
+                Step::Call | Step::Ask if steps > 100 => self.machine.kill(),
                 Step::Call => {
                     self.machine.with_call(|_, reply, _| reply.extend_from_slice(input));
                     self.machine.go_on()

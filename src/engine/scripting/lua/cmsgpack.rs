@@ -1,29 +1,25 @@
 //! The Lua library `cmsgpack`: the part of MessagePack that Redis supports
 //! (<https://github.com/msgpack/msgpack/blob/master/spec.md>).
 
-use mlua::{Lua, MultiValue, Table, Value};
+use std::ffi::c_int;
 
-use super::random::{bytes, number};
-use super::stack::{self, BadKey, Filled, Seen, SeenTable, Slot, TopTable};
-use super::{callback, raise};
+use mlua::{Lua, Table};
+
+use super::buffer::Buffer;
+use super::frame::{self, Frame, Native};
+use super::stack::{BadKey, Filled, Seen, SeenTable, Slot, TopTable};
 
 /// Maximum nesting of packed tables. Deeper ones become nil.
 const PACK_DEPTH_MAX: usize = 16;
 /// Maximum nesting of unpacked arrays and maps.
 const UNPACK_DEPTH_MAX: usize = 2000;
-/// Most packed values fit into this without growing.
-const FIRST_BYTES: usize = 512;
 
-const KEY_IS_NIL: &str = "table index is nil";
-const KEY_IS_NAN: &str = "table index is NaN";
+const FUNCTIONS: &[(&str, Native)] =
+    &[("pack", pack), ("unpack", unpack), ("unpack_one", unpack_one), ("unpack_limit", unpack_limit)];
 
 /// Makes the library's table.
 pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
-    let table = lua.create_table()?;
-    table.raw_set("pack", callback::new(lua, |lua, words: MultiValue| pack(lua, &words))?)?;
-    table.raw_set("unpack", callback::new(lua, |lua, words: MultiValue| unpack(lua, &words))?)?;
-    table.raw_set("unpack_one", callback::new(lua, |lua, words: MultiValue| unpack_one(lua, &words))?)?;
-    table.raw_set("unpack_limit", callback::new(lua, |lua, words: MultiValue| unpack_limit(lua, &words))?)?;
+    let table = frame::library(lua, FUNCTIONS)?;
     table.raw_set("_NAME", "cmsgpack")?;
     table.raw_set("_VERSION", "lua-cmsgpack 0.4.0")?;
     table.raw_set("_COPYRIGHT", "Copyright (C) 2012, Redis Ltd.")?;
@@ -31,18 +27,15 @@ pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
     Ok(table)
 }
 
-fn pack(lua: &Lua, words: &MultiValue) -> mlua::Result<Value> {
-    if words.is_empty() {
-        return Err(raise::argument(lua, 0, "pack", "MessagePack pack needs input."));
+fn pack(frame: Frame<'_>) -> c_int {
+    let count = frame.count();
+    if count == 0 {
+        frame.bad_argument(0, "MessagePack pack needs input.");
     }
-    let mut out = Vec::with_capacity(FIRST_BYTES);
-    for word in words.iter() {
-        stack::show(lua, word, |value| pack_value(&mut out, &value, 0))?;
-    }
-    Ok(Value::String(lua.create_string(&out)?))
+    frame.push_written(|out| (1..=count).for_each(|at| pack_value(out, &frame.argument(at), 0)))
 }
 
-fn pack_value(out: &mut Vec<u8>, value: &Seen<'_>, depth: usize) {
+fn pack_value(out: &mut Buffer<'_>, value: &Seen<'_>, depth: usize) {
     match value {
         Seen::Boolean(truth) => out.push(0xc2 | u8::from(*truth)),
         Seen::Number(number) => pack_number(out, *number),
@@ -64,7 +57,7 @@ fn pack_value(out: &mut Vec<u8>, value: &Seen<'_>, depth: usize) {
 
 /// Writes a length in two or four bytes. `mark` is the type byte of the shorter form, `mark + 1` that of the
 /// longer.
-fn head(out: &mut Vec<u8>, length: usize, mark: u8) {
+fn head(out: &mut Buffer<'_>, length: usize, mark: u8) {
     match u16::try_from(length) {
         Ok(length) => {
             out.push(mark);
@@ -77,7 +70,7 @@ fn head(out: &mut Vec<u8>, length: usize, mark: u8) {
     }
 }
 
-fn pack_integer(out: &mut Vec<u8>, number: i64) {
+fn pack_integer(out: &mut Buffer<'_>, number: i64) {
     match number {
         0..128 => out.push(number as u8),
         128..=0xff => out.extend([0xcc, number as u8]),
@@ -110,7 +103,7 @@ fn pack_integer(out: &mut Vec<u8>, number: i64) {
     }
 }
 
-fn pack_number(out: &mut Vec<u8>, number: f64) {
+fn pack_number(out: &mut Buffer<'_>, number: f64) {
     let whole = number as i64;
     if whole as f64 == number && whole != i64::MAX {
         return pack_integer(out, whole);
@@ -125,7 +118,8 @@ fn pack_number(out: &mut Vec<u8>, number: f64) {
     }
 }
 
-fn pack_array(out: &mut Vec<u8>, table: &SeenTable<'_>, count: usize, depth: usize) {
+fn pack_array(out: &mut Buffer<'_>, table: &SeenTable<'_>, count: usize, depth: usize) {
+    out.frame.spend(1 + count);
     match count {
         0..16 => out.push(0x90 | count as u8),
         _ => head(out, count, 0xdc),
@@ -133,9 +127,10 @@ fn pack_array(out: &mut Vec<u8>, table: &SeenTable<'_>, count: usize, depth: usi
     (1..=count).for_each(|at| table.element(at, |value| pack_value(out, &value, depth)));
 }
 
-fn pack_map(out: &mut Vec<u8>, table: &SeenTable<'_>, depth: usize) {
+fn pack_map(out: &mut Buffer<'_>, table: &SeenTable<'_>, depth: usize) {
     let mut count = 0;
     table.each_pair(|_, _| count += 1);
+    out.frame.spend(1 + count);
     match count {
         0..16 => out.push(0x80 | count as u8),
         _ => head(out, count, 0xde),
@@ -143,57 +138,39 @@ fn pack_map(out: &mut Vec<u8>, table: &SeenTable<'_>, depth: usize) {
     table.each_pair(|key, value| [key, value].iter().for_each(|it| pack_value(out, it, depth)));
 }
 
-fn unpack(lua: &Lua, words: &MultiValue) -> mlua::Result<MultiValue> {
-    let data = bytes(lua, words, 0, "unpack")?;
-    Ok(decode(lua, &data, 0, usize::MAX)?.0.into_iter().collect())
+fn unpack(frame: Frame<'_>) -> c_int {
+    Reader { frame, rest: frame.text(1) }.push_values(usize::MAX)
 }
 
-fn unpack_one(lua: &Lua, words: &MultiValue) -> mlua::Result<MultiValue> {
-    let data = bytes(lua, words, 0, "unpack_one")?;
-    let offset = if words.len() > 1 { number(lua, words, 1, "unpack_one")? } else { 0.0 };
-    unpack_some(lua, &data, offset, 1.0)
+fn unpack_one(frame: Frame<'_>) -> c_int {
+    unpack_some(frame, frame.text(1), 2, 1)
 }
 
-fn unpack_limit(lua: &Lua, words: &MultiValue) -> mlua::Result<MultiValue> {
-    let data = bytes(lua, words, 0, "unpack_limit")?;
-    let limit = number(lua, words, 1, "unpack_limit")?;
-    if limit == 0.0 {
+fn unpack_limit(frame: Frame<'_>) -> c_int {
+    match (frame.text(1), frame.number(2)) {
         // Without a limit, the position of the next value is not returned.
-        return unpack(lua, words);
+        (_, 0.0) => unpack(frame),
+        (data, limit) => unpack_some(frame, data, 3, limit as i64),
     }
-    let offset = if words.len() > 2 { number(lua, words, 2, "unpack_limit")? } else { 0.0 };
-    unpack_some(lua, &data, offset, limit)
 }
 
-fn unpack_some(lua: &Lua, data: &[u8], offset: f64, limit: f64) -> mlua::Result<MultiValue> {
-    let (offset, limit) = (offset as i64, limit as i64);
-    let (Ok(start), Ok(count)) = (usize::try_from(offset), usize::try_from(limit)) else {
-        let text = format!("Invalid request to unpack with offset of {offset} and limit of {}.", data.len());
-        return Err(raise::here(lua, text));
+/// Returns the position of the next value, and up to `limit` values. The argument `offset_at` says where they begin.
+fn unpack_some(frame: Frame<'_>, data: &[u8], offset_at: c_int, limit: i64) -> c_int {
+    let (offset, length) =
+        (if frame.count() >= offset_at { frame.number(offset_at) as i64 } else { 0 }, data.len());
+    let (Ok(start), Ok(limit)) = (usize::try_from(offset), usize::try_from(limit)) else {
+        frame.fail(format_args!("Invalid request to unpack with offset of {offset} and limit of {length}."))
     };
-    if start > data.len() {
-        let text = format!("Start offset {start} greater than input length {}.", data.len());
-        return Err(raise::here(lua, text));
-    }
-    let (values, end) = decode(lua, data, start, count)?;
-    let next = if end == data.len() { -1.0 } else { end as f64 };
-    Ok(std::iter::once(Value::Number(next)).chain(values).collect())
-}
-
-/// Decodes up to `limit` values from `start`. Also returns the position after them.
-fn decode(lua: &Lua, data: &[u8], start: usize, limit: usize) -> mlua::Result<(Vec<Value>, usize)> {
-    let mut reader = Reader { rest: &data[start..], failure: None };
-    let mut values = Vec::new();
-    while !reader.rest.is_empty() && values.len() < limit {
-        values.push(stack::make(lua, |slot| reader.value(slot, 0))?);
-        match reader.failure {
-            // These are errors of Lua itself, which names no place within a C function.
-            Some(text @ (KEY_IS_NIL | KEY_IS_NAN)) => return Err(raise::text(text)),
-            Some(text) => return Err(raise::here(lua, text)),
-            None => {}
-        }
-    }
-    Ok((values, data.len() - reader.rest.len()))
+    let Some(rest) = data.get(start..) else {
+        frame.fail(format_args!("Start offset {start} greater than input length {length}."))
+    };
+    let mut reader = Reader { frame, rest };
+    let count = reader.push_values(limit);
+    frame.push_number_below(
+        count,
+        if reader.rest.is_empty() { -1.0 } else { (length - reader.rest.len()) as f64 },
+    );
+    count + 1
 }
 
 /// A value that has been read, or the head of an array or a map with its length.
@@ -208,8 +185,7 @@ enum Item<'b> {
 
 struct Reader<'b> {
     rest: &'b [u8],
-    /// The first error. From then on nothing is read.
-    failure: Option<&'static str>,
+    frame: Frame<'b>,
 }
 
 impl<'b> Reader<'b> {
@@ -250,46 +226,42 @@ impl<'b> Reader<'b> {
         })
     }
 
-    fn value<'s>(&mut self, slot: Slot<'s>, depth: usize) -> Filled<'s> {
-        match self.failure.map_or_else(|| self.item(), Err) {
-            Ok(Item::Nil) => slot.nil(),
-            Ok(Item::Boolean(truth)) => slot.boolean(truth),
-            Ok(Item::Number(number)) => slot.number(number),
-            Ok(Item::Text(text)) => slot.text(text),
-            Ok(Item::Array(_) | Item::Map(_)) if depth >= UNPACK_DEPTH_MAX => {
-                self.fail(slot, "stack overflow (in function mp_decode_to_lua_array)")
-            }
-            Ok(Item::Array(length)) => slot.table((0, 0), |table| self.array(table, length, depth + 1)),
-            Ok(Item::Map(length)) => slot.table((0, 0), |table| self.map(table, length, depth + 1)),
-            Err(text) => self.fail(slot, text),
-        }
+    /// Pushes up to `limit` values, and returns their number.
+    fn push_values(&mut self, limit: usize) -> c_int {
+        let frame = self.frame;
+        (0..limit)
+            .map_while(|_| (!self.rest.is_empty()).then(|| frame.push(|slot| self.value(slot, 0))))
+            .sum()
     }
 
-    fn fail<'s>(&mut self, slot: Slot<'s>, text: &'static str) -> Filled<'s> {
-        self.failure = Some(text);
-        slot.nil()
+    fn value<'s>(&mut self, slot: Slot<'s>, depth: usize) -> Filled<'s> {
+        self.frame.spend(1);
+        match self.item().unwrap_or_else(|text| self.frame.fail(text)) {
+            Item::Nil => slot.nil(),
+            Item::Boolean(truth) => slot.boolean(truth),
+            Item::Number(number) => slot.number(number),
+            Item::Text(text) => slot.text(text),
+            _ if depth >= UNPACK_DEPTH_MAX => {
+                self.frame.fail("stack overflow (in function mp_decode_to_lua_array)")
+            }
+            Item::Array(length) => slot.table((0, 0), |table| self.array(table, length, depth + 1)),
+            Item::Map(length) => slot.table((0, 0), |table| self.map(table, length, depth + 1)),
+        }
     }
 
     fn array(&mut self, table: &mut TopTable<'_>, length: usize, depth: usize) {
         for at in 1..=length {
             table.element(at, |slot| self.value(slot, depth));
-            if self.failure.is_some() {
-                return;
-            }
         }
     }
 
     fn map(&mut self, table: &mut TopTable<'_>, length: usize, depth: usize) {
         for _ in 0..length {
-            let set =
-                table.pair_from(self, |it, slot| it.value(slot, depth), |it, slot| it.value(slot, depth));
-            self.failure = self.failure.or(match set {
-                Ok(()) => None,
-                Err(BadKey::Nil) => Some(KEY_IS_NIL),
-                Err(BadKey::NotANumber) => Some(KEY_IS_NAN),
-            });
-            if self.failure.is_some() {
-                return;
+            // These are errors of Lua itself, which names no place within a C function.
+            match table.pair_from(self, |it, slot| it.value(slot, depth), |it, slot| it.value(slot, depth)) {
+                Ok(()) => {}
+                Err(BadKey::Nil) => self.frame.raise(|slot| slot.text(b"table index is nil")),
+                Err(BadKey::NotANumber) => self.frame.raise(|slot| slot.text(b"table index is NaN")),
             }
         }
     }

@@ -1,26 +1,25 @@
-//! Conversion from replies to Lua values and back, by Redis's rules
+//! Conversion from replies to Lua values, by Redis's rules
 //! (<https://redis.io/docs/latest/develop/interact/programmability/lua-api/>).
 
 use std::cell::Cell;
 
-use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::text::{parse_f64, parse_i64};
 
-use super::exchange::Errors;
-use super::raise::COUNTED;
-use super::stack::{Filled, Seen, SeenTable, Slot};
+use super::frame::{Frame, error_table};
+use super::stack::{Filled, Slot};
 
-/// Maximum nesting. A deeper value in a result is replaced with an error.
+/// Maximum nesting.
 const DEPTH_MAX: usize = 200;
-/// Up to this length, looking at all keys of an array is faster than looking up each special field.
-const SHORT_ARRAY_MAX: usize = 8;
+/// The work for this many elements is counted at once.
+const COUNTED_ELEMENTS: usize = 256;
 
 /// Converts a complete reply to a Lua value.
-pub(super) fn read_reply<'s>(slot: Slot<'s>, reply: &[u8]) -> Filled<'s> {
-    Reader { rest: Cell::new(reply) }.value(slot, 0)
+pub(super) fn read_reply<'s>(frame: Frame<'_>, slot: Slot<'s>, reply: &[u8]) -> Filled<'s> {
+    Reader { frame, rest: Cell::new(reply) }.value(slot, 0)
 }
 
 struct Reader<'b> {
+    frame: Frame<'b>,
     rest: Cell<&'b [u8]>,
 }
 
@@ -50,10 +49,7 @@ impl<'b> Reader<'b> {
         let count = length(line).unwrap_or(0);
         match mark {
             b'+' => field(slot, "ok", |slot| slot.text(line)),
-            b'-' => slot.table((0, 2), |table| {
-                table.field("err", |slot| slot.text(line));
-                table.field(COUNTED, |slot| slot.boolean(true));
-            }),
+            b'-' => error_table(slot, line, true),
             b'*' | b'>' if length(line).is_none() => slot.boolean(false),
             b'*' | b'>' => self.array(slot, count, depth),
             b'%' => field(slot, "map", |slot| self.map(slot, count, depth)),
@@ -86,7 +82,11 @@ impl<'b> Reader<'b> {
 
     /// The numbers from 1 to `count`, as long as the reply goes on.
     fn places(&self, count: usize) -> impl Iterator<Item = usize> {
-        (1..count + 1).take_while(|_| !self.rest.get().is_empty())
+        (1..count + 1).take_while(|_| !self.rest.get().is_empty()).inspect(|at| {
+            if at % COUNTED_ELEMENTS == 0 {
+                self.frame.spend(COUNTED_ELEMENTS);
+            }
+        })
     }
 
     fn array<'s>(&self, slot: Slot<'s>, count: usize, depth: usize) -> Filled<'s> {
@@ -129,131 +129,4 @@ fn length(line: &[u8]) -> Option<usize> {
 /// A table with one field.
 fn field<'s>(slot: Slot<'s>, name: &str, value: impl FnOnce(Slot<'_>) -> Filled<'_>) -> Filled<'s> {
     slot.table((0, 1), |table| table.field(name, value))
-}
-
-/// Writes a script's result as a reply, and returns the errors in it. `versions` are the protocol versions of
-/// the client and of the script.
-pub(super) fn write_result(
-    out: &mut Vec<u8>,
-    value: Seen<'_>,
-    (client, script): (Version, Version),
-) -> Errors {
-    let mut writer = Writer { reply: Reply::new(out, client), script, errors: Errors::default() };
-    writer.value(value, 0);
-    writer.errors
-}
-
-/// The fields that make a table something other than an array. The first one with a fitting value counts.
-const SPECIAL_FIELDS: [&str; 7] = ["err", "ok", "double", "map", "set", "big_number", "verbatim_string"];
-
-struct Writer<'a> {
-    reply: Reply<'a>,
-    script: Version,
-    errors: Errors,
-}
-
-impl Writer<'_> {
-    fn value(&mut self, value: Seen<'_>, depth: usize) {
-        match value {
-            Seen::Text(text) => self.reply.bulk(text),
-            Seen::Number(number) => self.reply.integer(truncated(number)),
-            Seen::Boolean(truth) if self.script == Version::Resp3 => self.reply.boolean(truth),
-            Seen::Boolean(true) => self.reply.integer(1),
-            Seen::Table(_) if depth >= DEPTH_MAX => self.error(b"ERR reached lua stack limit", false),
-            Seen::Table(table) => self.table(&table, depth + 1),
-            _ => self.reply.null(),
-        }
-    }
-
-    fn error(&mut self, text: &[u8], is_counted: bool) {
-        self.reply.error(text);
-        self.errors.any = true;
-        if !is_counted {
-            self.errors.uncounted.push(text.to_vec());
-        }
-    }
-
-    /// Writes a table, whose elements have this depth.
-    #[inline(never)]
-    fn table(&mut self, table: &SeenTable<'_>, depth: usize) {
-        let special = |name: &&str| table.field(name, |value| self.special(table, (*name, value), depth));
-        if is_short_array(table) || !SPECIAL_FIELDS.iter().any(special) {
-            self.array(table, depth);
-        }
-    }
-
-    /// Writes a table by one of its special fields. Returns false if the value does not fit the field.
-    fn special(&mut self, table: &SeenTable<'_>, field: (&str, Seen<'_>), depth: usize) -> bool {
-        match field {
-            ("err", Seen::Text(text)) => {
-                self.error(text, table.field(COUNTED, |mark| matches!(mark, Seen::Boolean(true))));
-            }
-            ("ok", Seen::Text(text)) => self.reply.simple_bytes(text),
-            ("double", Seen::Number(number)) => self.reply.double(number),
-            ("map", Seen::Table(map)) => self.map(&map, depth),
-            ("set", Seen::Table(set)) => self.set(&set, depth),
-            ("big_number", Seen::Text(digits)) => {
-                self.reply.big_number(&String::from_utf8_lossy(digits).replace(['\r', '\n'], " "));
-            }
-            ("verbatim_string", Seen::Table(parts)) => {
-                return parts
-                    .field("format", |format| parts.field("string", |text| self.verbatim(format, text)));
-            }
-            _ => return false,
-        }
-        true
-    }
-
-    /// Returns false if the format or the text is no string.
-    fn verbatim(&mut self, format: Seen<'_>, text: Seen<'_>) -> bool {
-        let (Seen::Text(format), Seen::Text(text)) = (format, text) else { return false };
-        let format = str::from_utf8(format).ok().filter(|format| format.len() == 3 && format.is_ascii());
-        self.reply.verbatim(format.unwrap_or("txt"), text);
-        true
-    }
-
-    /// Writes the elements before the first nil.
-    fn array(&mut self, table: &SeenTable<'_>, depth: usize) {
-        let mark = self.reply.deferred_array();
-        let mut write = |value: Seen<'_>| (!matches!(value, Seen::Nil)).then(|| self.value(value, depth));
-        let length = (1..).map_while(|at| table.element(at, &mut write)).count();
-        self.reply.close(mark, length);
-    }
-
-    fn map(&mut self, map: &SeenTable<'_>, depth: usize) {
-        let (mark, mut length) = (self.reply.deferred_map(), 0);
-        map.each_pair(|key, value| {
-            self.value(key, depth);
-            self.value(value, depth);
-            length += 1;
-        });
-        self.reply.close(mark, length);
-    }
-
-    fn set(&mut self, set: &SeenTable<'_>, depth: usize) {
-        let (mark, mut length) = (self.reply.deferred_set(), 0);
-        set.each_pair(|member, _| {
-            self.value(member, depth);
-            length += 1;
-        });
-        self.reply.close(mark, length);
-    }
-}
-
-/// Whether a table has a few elements and no fields.
-fn is_short_array(table: &SeenTable<'_>) -> bool {
-    let mut is_array = (1..=SHORT_ARRAY_MAX).contains(&table.border());
-    if is_array {
-        table.each_pair(|key, _| is_array &= matches!(key, Seen::Number(_)));
-    }
-    is_array
-}
-
-/// Converts as C does on x86: a number out of range becomes the smallest integer.
-fn truncated(number: f64) -> i64 {
-    if (-9.223_372_036_854_776e18..9.223_372_036_854_776e18).contains(&number) {
-        number as i64
-    } else {
-        i64::MIN
-    }
 }

@@ -1,13 +1,33 @@
 //! What passes between the machine's two stacks: orders and replies to Lua, calls and results back.
 //!
-//! Each side stores here what the other needs, then switches stacks. No borrow may be held across a switch.
+//! Each side stores here what the other needs, then switches stacks. Across a switch, neither may borrow what the other
+//! uses meanwhile.
 
 use std::cell::{Cell, RefCell};
 
+use corosensei::Yielder;
 use seawall_base::protocol::reply::Version;
 use seawall_base::protocol::request::OwnedRequest;
 
 use super::CodeId;
+use super::heap::Heap;
+use super::pace::Pace;
+
+/// Up to this size a buffer of the exchange is kept for the next use, and does not count against the budget.
+pub(super) const KEPT_BYTES_MAX: usize = 1 << 20;
+
+/// The means to switch from the Lua side to the driver.
+pub(super) type Way = Yielder<Order, Pause>;
+
+/// What Lua is doing for the driver.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Task {
+    /// Only the machine's own code runs, which is not interrupted.
+    None,
+    Compile,
+    Load,
+    Run,
+}
 
 /// What the Lua side must do next.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,7 +76,7 @@ pub struct Run {
     pub keys: usize,
     /// The client's protocol version, in which the result is written.
     pub version: Version,
-    /// The time that the script sees, in microseconds since 1970.
+    /// The time at which `os.clock` starts, in microseconds since 1970.
     pub time_us: i64,
 }
 
@@ -135,7 +155,12 @@ impl Limits {
 }
 
 /// The state that both stacks share.
+#[repr(C)]
 pub(super) struct Exchange {
+    /// It comes first, so that the address which Lua keeps for its allocator is also that of the exchange.
+    pub heap: Heap,
+    pub pace: Pace,
+    pub way: Cell<*const Way>,
     pub limits: Limits,
     pub source: RefCell<Vec<u8>>,
     pub run: RefCell<Run>,
@@ -143,9 +168,6 @@ pub(super) struct Exchange {
     pub request: RefCell<OwnedRequest>,
     /// The reply to this command.
     pub reply: RefCell<Vec<u8>>,
-    /// Whether the reply is an error from the machine itself, because the arguments were invalid. INFO's
-    /// errorstats has not counted it.
-    pub is_refused: Cell<bool>,
     /// The answer to [`Pause::Ask`]; `None`: there is no such command.
     pub answer: Cell<Option<bool>>,
     /// The protocol version that the script has chosen for the replies that it gets.
@@ -156,13 +178,15 @@ pub(super) struct Exchange {
     /// The result, as a reply to the client.
     pub result: RefCell<Vec<u8>>,
     pub outcome: RefCell<Option<Outcome>>,
-    pub memory_bytes: Cell<usize>,
-    /// Whether a library is being loaded.
-    pub loading: Cell<bool>,
-    /// Number of slices that the present order has taken.
-    pub slices: Cell<u32>,
-    pub killed: Cell<bool>,
-    pub time_us: Cell<i64>,
+    pub task: Cell<Task>,
+    /// The work of libraries that [`Pace`] has not been told of.
+    pub unreported_steps: Cell<usize>,
+    /// The error of a script that was killed or has timed out.
+    pub stopped: Cell<Option<&'static str>>,
+    /// The state of `math.random`, once it has been used.
+    pub random: Cell<Option<u64>>,
+    /// What the library being loaded has registered so far. The numbers are given afterwards.
+    pub registered: RefCell<Vec<LibraryFunction>>,
 }
 
 /// The value of `redis.REPL_ALL`.
@@ -171,22 +195,36 @@ pub(super) const REPLICATE_ALL: u8 = 3;
 impl Exchange {
     pub fn new(limits: Limits) -> Exchange {
         Exchange {
+            heap: Heap::default(),
+            pace: Pace::new(limits.slice_instructions),
+            way: Cell::default(),
             limits,
             source: RefCell::default(),
             run: RefCell::default(),
             request: RefCell::default(),
             reply: RefCell::default(),
-            is_refused: Cell::default(),
             answer: Cell::default(),
             version: Cell::default(),
             replication: Cell::new(REPLICATE_ALL),
             result: RefCell::default(),
             outcome: RefCell::default(),
-            memory_bytes: Cell::default(),
-            loading: Cell::default(),
-            slices: Cell::default(),
-            killed: Cell::default(),
-            time_us: Cell::default(),
+            task: Cell::new(Task::None),
+            unreported_steps: Cell::default(),
+            stopped: Cell::default(),
+            random: Cell::default(),
+            registered: RefCell::default(),
         }
+    }
+
+    /// Ends the present order with an error that no script can catch.
+    pub fn stop(&self, text: &'static str) {
+        self.stopped.set(Some(text));
+        self.heap.needs_reset.set(true);
+    }
+
+    /// The error with which the present order has to end.
+    #[inline]
+    pub fn stop_text(&self) -> Option<&'static str> {
+        self.stopped.get().or(self.heap.failure.get())
     }
 }

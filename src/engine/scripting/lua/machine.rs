@@ -1,7 +1,7 @@
 //! The machine as its driver sees it.
 //!
 //! ```text
-//! idle --order--> running --calls a command--> calling --reply--> running
+//! idle --order--> running --calls a command--> calling --reply | kill--> running
 //!                 running --end of a time slice--> sliced --go on | kill--> running
 //!                 running --> idle (an outcome)
 //! ```
@@ -10,9 +10,8 @@
 //! the used pages cost memory. If it is dropped while a script runs, the script is killed first, because
 //! Lua's stack frames cannot be unwound.
 //!
-//! Lua reports every 100,000 instructions. The count continues from script to script, so a script is
-//! suspended at the second report. In the simulator, where clocks stand still while code runs, a slice has
-//! 1000 instructions and takes 10 ms.
+//! A slice has 100,000 instructions, or fewer if they are slow. In the simulator, where clocks stand still while
+//! code runs, it has 1000 instructions and takes 10 ms.
 
 use std::rc::Rc;
 
@@ -20,8 +19,9 @@ use corosensei::stack::DefaultStack;
 use corosensei::{Coroutine, CoroutineResult};
 use seawall_base::protocol::reply::Version;
 use seawall_base::protocol::request::OwnedRequest;
+use seawall_base::time::Monotonic;
 
-use super::exchange::{Errors, Exchange, Order, Pause};
+use super::exchange::{Errors, Exchange, KEPT_BYTES_MAX, Order, Pause};
 use super::{CodeId, Limits, Outcome, Run, vm};
 
 /// Why the machine has stopped.
@@ -69,9 +69,18 @@ impl Machine {
             CoroutineResult::Yield(pause) => pause,
             CoroutineResult::Return(()) => Pause::Idle,
         };
-        if self.pause == Pause::Idle {
-            self.exchange.loading.set(false);
-        }
+    }
+
+    /// Sets the memory that each of the following orders may take. `usize::MAX` also lifts the limit on the time of
+    /// compiling and loading.
+    #[doc(hidden)]
+    #[inline]
+    pub fn set_budget(&mut self, bytes: usize) {
+        self.exchange.heap.budget_bytes.set(bytes);
+    }
+
+    pub(crate) fn set_stopwatch(&mut self, stopwatch: fn() -> Monotonic) {
+        self.exchange.pace.stopwatch.set(stopwatch);
     }
 
     /// Compiles a script.
@@ -85,11 +94,9 @@ impl Machine {
     }
 
     fn order_with(&mut self, source: &[u8], order: Order) -> Outcome {
-        let mut kept = self.exchange.source.borrow_mut();
-        kept.clear();
-        kept.extend_from_slice(source);
-        drop(kept);
+        self.exchange.source.replace(source.to_vec());
         self.resume(order);
+        self.exchange.source.take();
         match self.step_reached() {
             Step::Done(outcome) => outcome,
             // Compiling and loading call no commands and do not stop after a slice.
@@ -120,7 +127,7 @@ impl Machine {
         self.step_reached()
     }
 
-    /// Ends a script that has stopped after a slice, by raising an error in it.
+    /// Ends a script that has stopped after a slice or for a command, by raising an error in it.
     pub fn kill(&mut self) -> Step {
         self.resume(Order::Kill);
         self.step_reached()
@@ -156,6 +163,15 @@ impl Machine {
         take(&self.exchange.result.borrow())
     }
 
+    /// Frees the result if it is large.
+    #[inline]
+    pub(crate) fn release_result(&mut self) {
+        let mut result = self.exchange.result.borrow_mut();
+        if result.capacity() > KEPT_BYTES_MAX {
+            *result = Vec::new();
+        }
+    }
+
     /// Whether the effects of the script's commands go to the AOF, and whether they go to replicas.
     pub fn replicates(&self) -> (bool, bool) {
         let chosen = self.exchange.replication.get();
@@ -164,7 +180,7 @@ impl Machine {
 
     /// Memory that Lua uses, in bytes.
     pub fn memory_bytes(&self) -> usize {
-        self.exchange.memory_bytes.get()
+        self.exchange.heap.used_bytes()
     }
 }
 

@@ -8,39 +8,49 @@
 //! it is resumed or killed.
 //!
 //! Scripts see empty tables, whose metatables allow reads and refuse writes. `next`, `pairs`, `rawget`,
-//! `rawset`, `setmetatable` and `table.insert` support these tables. Errors of built-in functions reach Lua
-//! as opaque values; `pcall`, `xpcall` and `coroutine.resume` replace them by what Redis raises there. The
-//! libraries `cjson`, `cmsgpack`, `struct` and `bit` are written in Rust, and behave like those of Redis.
+//! `rawset`, `setmetatable` and `table.insert` support these tables. The libraries `cjson`, `cmsgpack`, `struct`
+//! and `bit` are written in Rust, and behave like those of Redis. So are the functions of Lua's own libraries that
+//! are unsafe or cannot be stopped in 5.1.5.
 //!
 //! What must hold:
 //!
-//! - A script is isolated. It has no files, processes, clocks or bytecode, and no state that outlives it:
+//! - A script is isolated. It has no files, processes or bytecode, and no state that outlives it:
 //!   what scripts share is read-only.
-//! - The same scripts with the same replies give the same results. Memory addresses are the exception. Lua
-//!   shows them in `tostring` of a table, and they decide the iteration order of a table that has tables as
-//!   keys.
+//! - No script ends the process. Its memory is bounded (`heap.rs`), and it can be suspended and stopped
+//!   (`progress.rs`).
+//! - The same scripts with the same replies give the same results. `os.clock` and memory addresses are the
+//!   exceptions. Lua shows addresses in `tostring` of a table, and they decide the iteration order of a table that has
+//!   tables as keys.
 
+mod base;
 mod bit;
-mod bridge;
+mod buffer;
 mod call;
-mod callback;
 mod cjson;
 mod cmsgpack;
 mod convert;
 mod exchange;
+mod frame;
 mod globals;
+mod heap;
 mod machine;
-mod raise;
+mod pace;
+mod progress;
 mod random;
 mod redis;
 mod register;
+mod result;
 mod stack;
+mod strings;
 mod structs;
-mod unpack;
+mod tables;
+#[cfg(test)]
+mod tests;
 mod vm;
 
 pub use exchange::{Errors, LibraryFunction, Limits, Outcome, Run, Thrown};
 pub use machine::{Machine, Step};
+pub(crate) use pace::UNSUSPENDED_MAX;
 
 /// The machine's number for a compiled script or registered function.
 pub type CodeId = usize;

@@ -3,18 +3,21 @@
 -- Lua 5.1 has no read-only tables. So scripts get an empty table in place of each shared one. Its metatable forwards reads and
 -- refuses writes. Lua functions that ignore metatables are replaced by versions that know these tables.
 local raw = ...
-local where = raw.where
+local where, is_stopped = raw.where, raw.is_stopped
 local error, type, tostring, select, next, rawget, rawset = error, type, tostring, select, next, rawget, rawset
 local getmetatable, setmetatable, setfenv, xpcall = getmetatable, setmetatable, setfenv, xpcall
-local native = { pairs = pairs, pcall = pcall, loadstring = loadstring, load = load, insert = table.insert }
-local sub, resume, wrap = string.sub, coroutine.resume, coroutine.wrap
-local script_globals, shared_string_metatable
+local native = { pairs = pairs, pcall = pcall, loadstring = loadstring, concat = table.concat, insert = table.insert }
+local resume = coroutine.resume
+local shared_string_metatable
 local READONLY = 'Attempt to modify a readonly table'
 
--- Turns an error object of the server into a Lua value. Other errors need no call of Rust, which fails at Lua's limits of depth.
-local function take(e)
-  if type(e) == 'userdata' then return raw.take(e) end
-  return e
+-- Lua makes these texts where it cannot handle a lack of memory. While they exist, that needs none.
+native.texts = { 'error in error handling', 'C stack overflow', 'cannot resume non-suspended coroutine' }
+
+-- Passes on the results of a function that catches errors. A script that was killed or is beyond its budget must not go on.
+local function unless_stopped(ok, ...)
+  if not ok and is_stopped() then error(false) end
+  return ok, ...
 end
 
 -- For each read-only table, the table with its content.
@@ -29,9 +32,9 @@ local function readonly(inner)
 end
 
 -- The globals that scripts and libraries share.
-local shared = { unpack = raw.unpack }
+local shared = {}
 for _, name in native.pairs{ '_VERSION', 'assert', 'collectgarbage', 'error', 'gcinfo', 'ipairs', 'rawequal', 'select',
-  'tonumber', 'tostring', 'type' } do
+  'tonumber', 'tostring', 'type', 'unpack' } do
   shared[name] = _G[name]
 end
 
@@ -69,10 +72,10 @@ function shared.setmetatable(t, m)
   return setmetatable(t, m)
 end
 
--- The results of `pcall`. An error object of the server becomes a Lua value, and a table with `err` becomes that text.
-local function caught(ok, e, ...)
-  if ok then return ok, e, ... end
-  e = take(e)
+-- The results of `pcall`. A table with `err` becomes that text.
+local function caught(ok, ...)
+  if ok then return ok, ... end
+  local _, e = unless_stopped(ok, ...)
   if type(e) == 'table' then
     local err = e.err
     if err ~= nil then return false, err end
@@ -84,39 +87,40 @@ function shared.pcall(...)
   return caught(native.pcall(...))
 end
 
+-- The handler of a stopped script would run within the hook, where nothing could stop it.
 function shared.xpcall(f, handler)
-  return xpcall(f, function(e) return handler(take(e)) end)
+  return unless_stopped(xpcall(f, function(e)
+    if is_stopped() then return e end
+    return handler(e)
+  end))
 end
 
--- Refuses bytecode, since it could corrupt the Lua machine.
-function shared.loadstring(text, name, ...)
-  if type(text) == 'string' and sub(text, 1, 1) == '\27' then
-    return nil, raw.chunk_name(name or text) .. ":1: unexpected symbol near 'char(27)'"
+-- Makes `loadstring` and `load` for a set of globals.
+local function loaders(globals)
+  local function from_text(text, name)
+    local f, e = native.loadstring(text, name)
+    if f then setfenv(f, globals) end
+    return f, e
   end
-  local f, e = native.loadstring(text, name, ...)
-  if f then setfenv(f, script_globals) end
-  return f, e
-end
-
-function shared.load(reader, name)
-  local parts, n = {}, 0
-  while true do
-    local part = reader()
-    if part == nil or part == '' then break end
-    if type(part) ~= 'string' then return nil, 'reader function must return a string' end
-    n = n + 1
-    parts[n] = part
+  -- The reader must not run within the parser, which does not protect all its values from the collector.
+  local function from_reader(reader, name)
+    local parts, n = {}, 0
+    while true do
+      local part = reader()
+      if part == nil or part == '' then break end
+      if type(part) ~= 'string' then return nil, 'reader function must return a string' end
+      n = n + 1
+      parts[n] = part
+    end
+    return from_text(native.concat(parts), name or '=(load)')
   end
-  return shared.loadstring(raw.concat(parts), name or '=(load)')
+  return from_text, from_reader
 end
 
 local coroutines = {}
 for name, f in native.pairs(coroutine) do coroutines[name] = f end
 function coroutines.resume(...)
-  return (function(ok, e, ...)
-    if ok then return ok, e, ... end
-    return ok, take(e)
-  end)(resume(...))
+  return unless_stopped(resume(...))
 end
 
 local tables = {}
@@ -128,10 +132,10 @@ end
 
 local maths = {}
 for name, f in native.pairs(math) do maths[name] = f end
-maths.random, maths.randomseed = raw.random, raw.randomseed
 
 local strings = {}
 for name, f in native.pairs(string) do strings[name] = f end
+strings.gfind = strings.gmatch
 do
   local m = getmetatable('')
   m.__index = strings
@@ -141,6 +145,7 @@ end
 
 shared.coroutine, shared.table, shared.math = readonly(coroutines), readonly(tables), readonly(maths)
 shared.os = readonly{ clock = raw.clock }
+raw.cjson = raw.new_cjson()
 for _, name in native.pairs{ 'cjson', 'cmsgpack', 'struct', 'bit' } do
   shared[name] = readonly(raw[name])
 end
@@ -164,7 +169,6 @@ function api.debug() end
 
 -- Turns an error into a table with its source and line.
 local function explain(e)
-  e = take(e)
   if type(e) ~= 'table' or behind[e] then e = { err = 'ERR ' .. tostring(e) } end
   local source, line = where()
   if source then
@@ -187,16 +191,25 @@ local function world()
   local seen = {}
   local outer = setmetatable({}, seen)
   behind[outer], inner._G = inner, outer
+  inner.loadstring, inner.load = loaders(outer)
   seen.__index, seen.__newindex, seen.__metatable = setmetatable(inner, absent), refuse, false
   return outer, inner, seen
 end
 
-local script_inner
-script_globals, script_inner = world()
+local script_globals, script_inner = world()
 local library_globals, library_inner, library_seen = world()
 
+-- The script that is being compiled, or the callbacks of the library that is being loaded.
+local made = {}
+
+local function register_function(...)
+  raw.register(...)
+  local named, callback = ...
+  made[#made + 1] = callback or rawget(named, 'callback')
+end
+
 -- The globals while a library is being loaded.
-local loading = { register_function = raw.register_function, log = api.log }
+local loading = { register_function = register_function, log = api.log }
 for name, value in native.pairs(api) do
   if type(value) ~= 'function' then loading[name] = value end
 end
@@ -212,17 +225,27 @@ local function report(e)
   return { err, rawget(e, 'source'), rawget(e, 'line'), rawget(e, 'ignore_error_stats_update') }
 end
 
--- A script that never assigns to globals gets the table with their content, since reading that one is faster.
-local function into_scripts(f)
-  return setfenv(f, raw.assigns(string.dump(f)) and script_globals or script_inner)
+-- Returns Lua's message if the source is invalid.
+local function compile_script()
+  local f, message = raw.compile()
+  if not f then return message end
+  -- A script that never assigns to globals gets the table with their content, since reading that one is faster.
+  made[1] = setfenv(f, raw.assigns(string.dump(f)) and script_globals or script_inner)
 end
 
--- Runs a library. Returns nothing, or the report of its error.
-local function load_library(f)
+-- Runs a library. Returns Lua's message if the source is invalid.
+local function load_library()
+  local f, message = raw.compile()
+  if not f then return message end
   library_seen.__index = loading
-  local ok, failure = xpcall(setfenv(f, library_globals), report)
-  library_seen.__index = library_inner
-  if not ok then return failure end
+  setfenv(f, library_globals)()
 end
 
-return script_inner, report, into_scripts, load_library
+-- Called after compiling or loading, however it has ended.
+local function take_made()
+  local functions = made
+  made, library_seen.__index = {}, library_inner
+  return functions
+end
+
+return script_inner, report, compile_script, load_library, take_made

@@ -1,19 +1,34 @@
-//! The functions of the Lua library `redis` that call no commands: log, hash, protocol version, replication.
+//! The Lua library `redis`.
 
-use std::rc::Rc;
+use std::ffi::c_int;
 
-use mlua::{Lua, LuaString, MultiValue, Table, Value};
+use mlua::{Lua, Table};
 use seawall_base::protocol::reply::Version;
 
-use super::exchange::{Exchange, REPLICATE_ALL};
-use super::{callback, raise};
+use super::call;
+use super::exchange::REPLICATE_ALL;
+use super::frame::{self, Frame, Native};
+use super::stack::Seen;
 
+/// A longer message is cut in the log.
+const LOGGED_BYTES_MAX: usize = 64 << 10;
 /// The Redis version that scripts see: the one whose features they can rely on.
 const VERSION: (&str, u32) = ("8.8.0", 0x0008_0800);
 const LOG_LEVELS: [&str; 4] = ["LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"];
 
-/// Adds constants and functions that do not need the driver.
-pub(super) fn fill(lua: &Lua, api: &Table, exchange: &Rc<Exchange>) -> mlua::Result<()> {
+const FUNCTIONS: &[(&str, Native)] = &[
+    ("call", call::call::<false>),
+    ("pcall", call::call::<true>),
+    ("acl_check_cmd", call::may_call),
+    ("sha1hex", sha1hex),
+    ("log", log),
+    ("setresp", setresp),
+    ("set_repl", set_repl),
+];
+
+/// Makes the library's table.
+pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
+    let api = frame::library(lua, FUNCTIONS)?;
     for (level, name) in LOG_LEVELS.into_iter().enumerate() {
         api.raw_set(name, level)?;
     }
@@ -28,97 +43,80 @@ pub(super) fn fill(lua: &Lua, api: &Table, exchange: &Rc<Exchange>) -> mlua::Res
     }
     api.raw_set("REDIS_VERSION", VERSION.0)?;
     api.raw_set("REDIS_VERSION_NUM", VERSION.1)?;
-    api.raw_set("sha1hex", callback::new(lua, |lua, words: MultiValue| sha1hex(lua, &words))?)?;
-    api.raw_set("log", callback::new(lua, |lua, words: MultiValue| log(lua, &words))?)?;
-    let inside = exchange.clone();
-    api.raw_set("setresp", callback::new(lua, move |_, words: MultiValue| setresp(&words, &inside))?)?;
-    let inside = exchange.clone();
-    api.raw_set("set_repl", callback::new(lua, move |_, words: MultiValue| set_repl(&words, &inside))?)
+    Ok(api)
 }
 
-fn sha1hex(lua: &Lua, words: &MultiValue) -> mlua::Result<String> {
-    if words.len() != 1 {
-        return Err(raise::table("ERR wrong number of arguments"));
+fn sha1hex(frame: Frame<'_>) -> c_int {
+    if frame.count() != 1 {
+        frame.refuse("ERR wrong number of arguments");
     }
-    let text = words.front().cloned().and_then(|word| lua.coerce_string(word).transpose()).transpose()?;
-    Ok(sha1_smol::Sha1::from(text.map_or_else(Vec::new, |text| text.as_bytes().to_vec())).hexdigest())
+    let text = frame.as_text(1).unwrap_or_default();
+    frame.spend(text.len());
+    let digits = |byte: u8| [byte >> 4, byte & 15].map(|digit| b"0123456789abcdef"[usize::from(digit)]);
+    frame.push_text(sha1_smol::Sha1::from(text).digest().bytes().map(digits).as_flattened())
 }
 
-fn log(lua: &Lua, words: &MultiValue) -> mlua::Result<()> {
-    if words.len() < 2 {
-        return Err(raise::table("ERR redis.log() requires two arguments or more."));
-    }
-    let level = match words.front() {
-        Some(Value::Integer(level)) => *level,
-        Some(Value::Number(level)) => *level as i64,
-        _ => return Err(raise::table("ERR First argument must be a number (log level).")),
+fn log(frame: Frame<'_>) -> c_int {
+    let count = frame.count();
+    let level = match frame.argument(1) {
+        _ if count < 2 => frame.refuse("ERR redis.log() requires two arguments or more."),
+        Seen::Number(level) if (0..4).contains(&(level as i64)) => level as u8,
+        Seen::Number(_) => frame.refuse("ERR Invalid log level."),
+        _ => frame.refuse("ERR First argument must be a number (log level)."),
     };
-    let parts = words.iter().skip(1).filter_map(|word| lua.coerce_string(word.clone()).ok().flatten());
-    let text = parts.map(|part| part.to_string_lossy()).collect::<Vec<_>>().join(" ");
+    frame.with_buffer(|text| {
+        let spaced = (2..=count).filter_map(|at| frame.as_text(at)).flat_map(|part| b" ".iter().chain(part));
+        spaced.skip(1).take(LOGGED_BYTES_MAX).for_each(|byte| text.push(*byte));
+        write_log(level, &String::from_utf8_lossy(text));
+    });
+    0
+}
+
+fn write_log(level: u8, text: &str) {
     match level {
         0 => tracing::trace!("{text}"),
         1 => tracing::debug!("{text}"),
         2 => tracing::info!("{text}"),
-        3 => tracing::warn!("{text}"),
-        _ => return Err(raise::table("ERR Invalid log level.")),
+        _ => tracing::warn!("{text}"),
     }
-    Ok(())
 }
 
-fn setresp(words: &MultiValue, exchange: &Exchange) -> mlua::Result<()> {
-    if words.len() != 1 {
-        return Err(raise::table("ERR redis.setresp() requires one argument."));
-    }
-    let version = match words.front().and_then(real) {
+fn setresp(frame: Frame<'_>) -> c_int {
+    frame.exchange.version.set(match only_number(frame, "setresp") {
         Some(2.0) => Version::Resp2,
         Some(3.0) => Version::Resp3,
-        _ => return Err(raise::table("ERR RESP version must be 2 or 3.")),
-    };
-    exchange.version.set(version);
-    Ok(())
+        _ => frame.refuse("ERR RESP version must be 2 or 3."),
+    });
+    0
 }
 
-fn set_repl(words: &MultiValue, exchange: &Exchange) -> mlua::Result<()> {
-    if words.len() != 1 {
-        return Err(raise::table("ERR redis.set_repl() requires one argument."));
-    }
-    let chosen = words.front().and_then(real).unwrap_or(-1.0);
+fn set_repl(frame: Frame<'_>) -> c_int {
+    let chosen = only_number(frame, "set_repl").unwrap_or(-1.0);
     if !(0.0..=f64::from(REPLICATE_ALL)).contains(&chosen) {
-        let text = "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.";
-        return Err(raise::table(text));
+        frame.refuse("ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
     }
-    exchange.replication.set(chosen as u8);
-    Ok(())
+    frame.exchange.replication.set(chosen as u8);
+    0
 }
 
 /// The text of `redis.error_reply`. If it has no error code, `ERR` is put before it.
-pub(super) fn error_text(lua: &Lua, text: &LuaString) -> mlua::Result<LuaString> {
-    let bytes = text.as_bytes();
-    let text = bytes.strip_prefix(b"-").unwrap_or(&bytes);
-    let text = text.trim_ascii_end();
+pub(super) fn error_text(frame: Frame<'_>) -> c_int {
+    let text = frame.text(1);
+    let text = text.strip_prefix(b"-").unwrap_or(text).trim_ascii_end();
     if text.contains(&b' ') {
-        return lua.create_string(text);
+        return frame.push_text(text);
     }
-    lua.create_string([b"ERR ", text].concat())
+    frame.push_written(|out| [b"ERR ", text].iter().for_each(|part| out.extend_from_slice(part)))
 }
 
-/// The name of a chunk as it appears in Lua's error messages.
-pub(super) fn chunk_name(lua: &Lua, name: &LuaString) -> mlua::Result<LuaString> {
-    let bytes = name.as_bytes();
-    if let Some(plain) = bytes.strip_prefix(b"=").or(bytes.strip_prefix(b"@")) {
-        return lua.create_string(plain);
-    }
-    let line = bytes.split(|byte| *byte == b'\n').next().unwrap_or_default();
-    let dots: &[u8] = if line.len() < bytes.len() { b"..." } else { b"" };
-    lua.create_string([b"[string \"", line, dots, b"\"]"].concat())
-}
-
-/// A number, or a string that contains one.
-fn real(value: &Value) -> Option<f64> {
-    match value {
-        Value::Integer(number) => Some(*number as f64),
-        Value::Number(number) => Some(*number),
-        Value::String(text) => seawall_base::text::parse_f64(&text.as_bytes()),
+/// The only argument, if it is a number or a string that contains one.
+fn only_number(frame: Frame<'_>, function: &str) -> Option<f64> {
+    match frame.argument(1) {
+        _ if frame.count() != 1 => {
+            frame.refuse(format_args!("ERR redis.{function}() requires one argument."))
+        }
+        Seen::Number(number) => Some(number),
+        Seen::Text(text) => seawall_base::text::parse_f64(text),
         _ => None,
     }
 }

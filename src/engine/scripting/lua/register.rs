@@ -1,81 +1,75 @@
 //! The registry of compiled scripts and functions, and `redis.register_function`.
 
-use std::cell::{Ref, RefCell};
+use std::ffi::c_int;
 
-use mlua::{Function, Lua, MultiValue, RegistryKey, Table, Value};
+use mlua::{Function, Lua, RegistryKey};
 
-use super::exchange::{Exchange, LibraryFunction};
-use super::{CodeId, raise};
+use super::CodeId;
+use super::exchange::{LibraryFunction, Task};
+use super::frame::Frame;
+use super::stack::{Seen, SeenTable};
 
 /// Compiled scripts and functions, by their [`CodeId`].
 #[derive(Default)]
 pub(super) struct Registry {
-    codes: RefCell<Vec<Option<RegistryKey>>>,
-    free: RefCell<Vec<CodeId>>,
-    /// Functions that the library being loaded has registered so far.
-    registered: RefCell<Vec<LibraryFunction>>,
+    codes: Vec<Option<RegistryKey>>,
+    free: Vec<CodeId>,
 }
 
 /// The arguments of `redis.register_function`.
+#[derive(Default)]
 struct Description {
-    name: Vec<u8>,
+    name: Option<Vec<u8>>,
     description: Option<Vec<u8>>,
     flags: Vec<Vec<u8>>,
-    callback: Function,
+    has_callback: bool,
 }
 
 impl Registry {
     /// Stores a function and returns its number.
-    pub fn keep(&self, lua: &Lua, function: Function) -> mlua::Result<CodeId> {
+    pub fn keep(&mut self, lua: &Lua, function: Function) -> mlua::Result<CodeId> {
         let function = lua.create_registry_value(function)?;
-        let mut codes = self.codes.borrow_mut();
-        let code = self.free.borrow_mut().pop().unwrap_or_else(|| {
-            codes.push(None);
-            codes.len() - 1
+        let code = self.free.pop().unwrap_or_else(|| {
+            self.codes.push(None);
+            self.codes.len() - 1
         });
-        codes[code] = Some(function);
+        self.codes[code] = Some(function);
         Ok(code)
     }
 
     /// Releases a function. Its number may be used again.
-    pub fn forget(&self, lua: &Lua, code: CodeId) -> mlua::Result<()> {
-        let Some(function) = self.codes.borrow_mut().get_mut(code).and_then(Option::take) else {
-            return Ok(());
-        };
-        self.free.borrow_mut().push(code);
+    pub fn forget(&mut self, lua: &Lua, code: CodeId) -> mlua::Result<()> {
+        let Some(function) = self.codes.get_mut(code).and_then(Option::take) else { return Ok(()) };
+        self.free.push(code);
         lua.remove_registry_value(function)
     }
 
-    /// Borrows a stored function. Nothing may be stored or released until the borrow ends.
-    pub fn get(&self, code: CodeId) -> Option<Ref<'_, RegistryKey>> {
-        Ref::filter_map(self.codes.borrow(), |codes| codes.get(code)?.as_ref()).ok()
+    #[inline]
+    pub fn get(&self, code: CodeId) -> Option<&RegistryKey> {
+        self.codes.get(code)?.as_ref()
     }
+}
 
-    /// Takes the functions that were registered since the last call.
-    pub fn take_registered(&self) -> Vec<LibraryFunction> {
-        std::mem::take(&mut self.registered.borrow_mut())
+/// `redis.register_function`, except that `prelude.lua` keeps the callback.
+pub(super) fn register(frame: Frame<'_>) -> c_int {
+    if frame.exchange.task.get() != Task::Load {
+        frame.refuse("ERR redis.register_function can only be called on FUNCTION LOAD command");
     }
+    let bytes = add(frame).unwrap_or_else(|text| frame.refuse(format_args!("ERR {text}")));
+    if frame.try_hold(bytes) { 0 } else { frame.stop() }
+}
 
-    /// `redis.register_function`.
-    pub fn register(&self, lua: &Lua, words: &MultiValue, exchange: &Exchange) -> mlua::Result<()> {
-        if !exchange.loading.get() {
-            let text = "ERR redis.register_function can only be called on FUNCTION LOAD command";
-            return Err(raise::table(text));
-        }
-        let described = describe(words).map_err(|text| raise::table(format!("ERR {text}")))?;
-        if !is_name(&described.name) {
-            let text = "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least \
-                        one character long";
-            return Err(raise::table(text));
-        }
-        if self.registered.borrow().iter().any(|known| known.name == described.name) {
-            return Err(raise::table("ERR Function already exists in the library"));
-        }
-        let Description { name, description, flags, callback } = described;
-        let code = self.keep(lua, callback)?;
-        self.registered.borrow_mut().push(LibraryFunction { name, description, flags, code });
-        Ok(())
+/// Returns the memory that the function takes outside Lua. It makes no Lua value, so nothing is raised.
+fn add(frame: Frame<'_>) -> Result<usize, &'static str> {
+    let function = describe(frame)?.checked()?;
+    let mut registered = frame.exchange.registered.borrow_mut();
+    if registered.iter().any(|known| known.name == function.name) {
+        return Err("Function already exists in the library");
     }
+    let bytes =
+        size_of_val(&function) + function.name.len() + function.description.as_ref().map_or(0, Vec::len);
+    registered.push(function);
+    Ok(bytes)
 }
 
 /// Whether this is a valid name for a library or function: letters, digits and underscores.
@@ -83,91 +77,90 @@ pub(super) fn is_name(name: &[u8]) -> bool {
     !name.is_empty() && name.iter().all(|byte| byte.is_ascii_alphanumeric() || *byte == b'_')
 }
 
-fn describe(words: &MultiValue) -> Result<Description, &'static str> {
-    match words.len() {
-        1 => match words.front() {
-            Some(Value::Table(named)) => describe_named(named),
-            _ => {
-                Err("calling redis.register_function with a single argument is only applicable to Lua table \
-                      (representing named arguments).")
-            }
-        },
-        2 => describe_two(words),
+fn describe(frame: Frame<'_>) -> Result<Description, &'static str> {
+    let mut described = Description::default();
+    match (frame.count(), frame.argument(1)) {
+        (1, Seen::Table(named)) => {
+            named.try_each_pair(|field, value| described.set(&field, &value)).map(|()| described)
+        }
+        (1, _) => {
+            Err("calling redis.register_function with a single argument is only applicable to Lua table \
+                       (representing named arguments).")
+        }
+        (2, name) => describe_two(&name, &frame.argument(2)),
         _ => Err("wrong number of arguments to redis.register_function"),
     }
 }
 
-fn describe_two(words: &MultiValue) -> Result<Description, &'static str> {
-    let Some(name) = words.front().and_then(text) else {
-        return Err("first argument to redis.register_function must be a string");
-    };
-    let Some(Value::Function(callback)) = words.get(1) else {
+fn describe_two(name: &Seen<'_>, callback: &Seen<'_>) -> Result<Description, &'static str> {
+    let name = text(name).ok_or("first argument to redis.register_function must be a string")?;
+    let Seen::Other("function") = callback else {
         return Err("second argument to redis.register_function must be a function");
     };
-    Ok(Description { name, description: None, flags: Vec::new(), callback: callback.clone() })
+    Ok(Description { name: Some(name), has_callback: true, ..Description::default() })
 }
 
-fn describe_named(named: &Table) -> Result<Description, &'static str> {
-    let (mut name, mut description, mut flags, mut callback) = (None, None, Vec::new(), None);
-    for pair in named.pairs::<Value, Value>() {
-        let Ok((field, value)) = pair else { break };
-        let Value::String(field) = field else {
+impl Description {
+    fn set(&mut self, field: &Seen<'_>, value: &Seen<'_>) -> Result<(), &'static str> {
+        let Seen::Text(field) = *field else {
             return Err("named argument key given to redis.register_function is not a string");
         };
-        match &*field.as_bytes() {
-            b"function_name" => match text(&value) {
-                Some(given) => name = Some(given),
-                None => {
-                    return Err("function_name argument given to redis.register_function must be a string");
-                }
-            },
-            b"description" => match text(&value) {
-                Some(given) => description = Some(given),
-                None => return Err("description argument given to redis.register_function must be a string"),
-            },
-            b"callback" => match value {
-                Value::Function(given) => callback = Some(given),
-                _ => return Err("callback argument given to redis.register_function must be a function"),
-            },
-            b"flags" => match value {
-                Value::Table(given) => flags = flag_names(&given)?,
-                _ => {
-                    return Err("flags argument to redis.register_function must be a table representing \
-                                function flags");
-                }
-            },
-            _ => return Err("unknown argument given to redis.register_function"),
+        match (field, value) {
+            (b"function_name", Seen::Text(_) | Seen::Number(_)) => self.name = text(value),
+            (b"description", Seen::Text(_) | Seen::Number(_)) => self.description = text(value),
+            (b"callback", Seen::Other("function")) => self.has_callback = true,
+            (b"flags", Seen::Table(flags)) => self.flags = flag_names(flags)?,
+            _ => return Err(wrong_field(field)),
         }
+        Ok(())
     }
-    let Some(name) = name else {
-        return Err("redis.register_function must get a function name argument");
-    };
-    let Some(callback) = callback else {
-        return Err("redis.register_function must get a callback argument");
-    };
-    Ok(Description { name, description, flags, callback })
+
+    fn checked(self) -> Result<LibraryFunction, &'static str> {
+        let name = self.name.ok_or("redis.register_function must get a function name argument")?;
+        if !self.has_callback {
+            return Err("redis.register_function must get a callback argument");
+        }
+        if !is_name(&name) {
+            return Err(
+                "Library names can only contain letters, numbers, or underscores(_) and must be at least \
+                        one character long",
+            );
+        }
+        Ok(LibraryFunction { name, description: self.description, flags: self.flags, code: 0 })
+    }
+}
+
+fn wrong_field(field: &[u8]) -> &'static str {
+    match field {
+        b"function_name" => "function_name argument given to redis.register_function must be a string",
+        b"description" => "description argument given to redis.register_function must be a string",
+        b"callback" => "callback argument given to redis.register_function must be a function",
+        b"flags" => "flags argument to redis.register_function must be a table representing function flags",
+        _ => "unknown argument given to redis.register_function",
+    }
 }
 
 /// The flags that functions and scripts may have, in the order in which FUNCTION LIST shows them.
 const FLAGS: &[&str] = &["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
 
-fn flag_names(flags: &Table) -> Result<Vec<Vec<u8>>, &'static str> {
+fn flag_names(flags: &SeenTable<'_>) -> Result<Vec<Vec<u8>>, &'static str> {
     let mut names = Vec::new();
-    for flag in flags.sequence_values::<Value>() {
-        let known = flag.ok().as_ref().and_then(text);
-        match known.filter(|name| FLAGS.iter().any(|flag| flag.as_bytes() == name)) {
-            Some(name) => names.push(name),
-            None => return Err("unknown flag given"),
+    let given = |flag: Seen<'_>| (!matches!(flag, Seen::Nil)).then(|| text(&flag));
+    for name in (1..).map_while(|at| flags.element(at, given)) {
+        let name = name
+            .filter(|name| FLAGS.iter().any(|flag| flag.as_bytes() == name))
+            .ok_or("unknown flag given")?;
+        if !names.contains(&name) {
+            names.push(name);
         }
     }
     Ok(names)
 }
 
-fn text(value: &Value) -> Option<Vec<u8>> {
+fn text(value: &Seen<'_>) -> Option<Vec<u8>> {
     match value {
-        Value::String(text) => Some(text.as_bytes().to_vec()),
-        Value::Integer(number) => Some(number.to_string().into_bytes()),
-        Value::Number(number) => Some(number.to_string().into_bytes()),
+        Seen::Text(text) => Some(text.to_vec()),
+        Seen::Number(number) => Some(number.to_string().into_bytes()),
         _ => None,
     }
 }

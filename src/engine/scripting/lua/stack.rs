@@ -6,20 +6,18 @@
 //! What must hold:
 //!
 //! - Every function leaves the stack as high as it was, except that a [`Slot`] is filled with one value.
-//! - Outside a script nothing here raises a Lua error: all access is raw, and mlua's allocator ends the process
-//!   if memory is lacking.
-//! - Within a script, making a string or a table may raise one: the collector may call the finalizer of one of
-//!   mlua's error objects when calls are nested to Lua's limit. So nothing that needs to be dropped may be held then.
+//! - Within a script, making a value or room for one may raise a Lua error. So nothing that needs to be dropped may be
+//!   held then.
+//! - Outside a script all access is raw, and only a failed allocation raises, which ends the process. So large values
+//!   are made in [`Stack::protected`].
 #![allow(unsafe_code)]
 
 use std::convert::Infallible;
-use std::ffi::c_int;
+use std::ffi::{CStr, c_int};
 use std::marker::PhantomData;
 
 use mlua::ffi::{self, lua_State};
-use mlua::{Lua, RegistryKey, Value};
-
-use super::raise;
+use mlua::{Lua, RegistryKey};
 
 /// A lifetime that is neither shortened nor lengthened. It ties a [`Filled`] to its [`Slot`].
 type Brand<'s> = PhantomData<*mut &'s ()>;
@@ -69,18 +67,6 @@ pub(super) struct SeenTable<'a> {
     at: c_int,
 }
 
-/// Shows a value that mlua holds.
-pub(super) fn show(lua: &Lua, value: &Value, look: impl FnOnce(Seen<'_>)) -> mlua::Result<()> {
-    // SAFETY: the closure runs as a C function, whose only argument is the value.
-    unsafe { lua.exec_raw(value, |state| Stack::of(state).pop(look)) }.map_err(raise::without_traceback)
-}
-
-/// Makes a value for mlua. If Lua raises meanwhile, the frames of `fill` are skipped and that error is returned.
-pub(super) fn make(lua: &Lua, fill: impl FnOnce(Slot<'_>) -> Filled<'_>) -> mlua::Result<Value> {
-    // SAFETY: the closure runs as a C function, which has room for a value.
-    unsafe { lua.exec_raw((), |state| Stack::of(state).fill(fill)) }.map_err(raise::without_traceback)
-}
-
 impl Seen<'_> {
     /// Lua's name for its type.
     pub fn type_name(&self) -> &'static str {
@@ -95,6 +81,12 @@ impl Seen<'_> {
         }
     }
 
+    /// The length of a string, and 0 for other values.
+    #[inline]
+    pub fn text_bytes(&self) -> usize {
+        if let Seen::Text(text) = self { text.len() } else { 0 }
+    }
+
     /// The value as the index of an element: a whole number from 1.
     #[inline]
     pub fn index(&self) -> Option<usize> {
@@ -105,16 +97,6 @@ impl Seen<'_> {
 }
 
 impl<'a> Stack<'a> {
-    /// The stack of the main thread.
-    ///
-    /// # Safety
-    /// It may only be used while no Lua code and no other user of the stack is under way.
-    pub unsafe fn main(lua: &'a Lua) -> mlua::Result<Stack<'a>> {
-        let mut main = std::ptr::null_mut();
-        // SAFETY: the closure does not touch the stack, and the state lives as long as `lua`.
-        unsafe { lua.exec_raw::<()>((), |state| main = state).map(|()| Stack::of(main)) }
-    }
-
     /// # Safety
     /// The state must be that of a C function which is running during `'a`, or the main thread's.
     #[inline]
@@ -124,13 +106,51 @@ impl<'a> Stack<'a> {
 
     /// Makes room for this many more values.
     #[inline]
-    fn reserve(&self, values: c_int) {
+    pub fn reserve(&self, values: c_int) {
         // SAFETY: the state is alive. Lua gives each C function, and the main thread, `LUA_MINSTACK` places.
         let has_room = unsafe {
             ffi::lua_gettop(self.state) + values <= ffi::LUA_MINSTACK
                 || ffi::lua_checkstack(self.state, values) != 0
         };
-        assert!(has_room, "the nesting of values is limited far below Lua's 8000 places");
+        if !has_room {
+            self.fail(c"stack overflow");
+        }
+    }
+
+    /// Raises a string that begins with the script's name and line.
+    #[cold]
+    pub fn fail(&self, text: &CStr) -> ! {
+        // SAFETY: no value is used any more. Without them there is room for the two parts.
+        unsafe {
+            ffi::lua_settop(self.state, 0);
+            ffi::luaL_where(self.state, 1);
+            ffi::lua_pushstring_(self.state, text.as_ptr());
+            ffi::lua_concat(self.state, 2);
+            ffi::lua_error(self.state)
+        }
+    }
+
+    /// Runs `work` as a C function, and catches what Lua raises meanwhile.
+    #[cold]
+    pub fn protected(&mut self, mut work: &mut dyn FnMut()) {
+        unsafe extern "C-unwind" fn enter(state: *mut lua_State) -> c_int {
+            // SAFETY: the only argument is the address of `work`.
+            unsafe { (*ffi::lua_touserdata(state, 1).cast::<&mut dyn FnMut()>())() };
+            0
+        }
+        // SAFETY: `work` outlives the call, which leaves a value only if it has failed.
+        unsafe {
+            if ffi::lua_cpcall(self.state, enter, (&raw mut work).cast()) != 0 {
+                ffi::lua_pop(self.state, 1);
+            }
+        }
+    }
+
+    /// Pushes a value that stays.
+    #[inline]
+    pub fn push(&self, fill: impl FnOnce(Slot<'_>) -> Filled<'_>) {
+        self.reserve(1);
+        self.fill(fill);
     }
 
     /// Pushes one value, for which there must be room.
@@ -140,9 +160,12 @@ impl<'a> Stack<'a> {
     }
 
     /// Replaces all values by one, the result of a C function.
+    ///
+    /// # Safety
+    /// No argument may be used afterwards.
     #[inline]
-    pub fn leave(self, fill: impl FnOnce(Slot<'_>) -> Filled<'_>) {
-        // SAFETY: `self` is consumed, so no value is borrowed. A C function has room for twenty values.
+    pub unsafe fn leave(self, fill: impl FnOnce(Slot<'_>) -> Filled<'_>) {
+        // SAFETY: no value is borrowed. A C function has room for twenty values.
         unsafe { ffi::lua_settop(self.state, 0) };
         self.fill(fill);
     }
@@ -157,7 +180,7 @@ impl<'a> Stack<'a> {
     /// # Safety
     /// There must be a value at the positive index `at`, which stays while the result is used.
     #[inline]
-    unsafe fn seen(&self, at: c_int) -> Seen<'_> {
+    pub unsafe fn seen(&self, at: c_int) -> Seen<'a> {
         let state = self.state;
         // SAFETY: the value is read as the type that it has. A string lives as long as it is on the stack.
         unsafe {
@@ -209,19 +232,21 @@ impl<'a> Stack<'a> {
     }
 
     /// Calls a function with `count` arguments, and shows its first result. If it fails, what `handler` has made
-    /// of the error is shown instead.
+    /// of the error is shown instead. `begin` runs when the arguments have been made.
     #[inline]
     pub fn call<R>(
         &mut self,
         (function, handler): (&RegistryKey, &RegistryKey),
         count: u8,
         mut argument: impl FnMut(u8, Slot<'_>) -> Filled<'_>,
+        begin: impl FnOnce(),
         look: impl FnOnce(Result<Seen<'_>, Seen<'_>>) -> R,
     ) -> R {
         self.reserve(c_int::from(count) + 2);
         self.fill(|slot| slot.kept(handler));
         self.fill(|slot| slot.kept(function));
         (0..count).for_each(|at| self.fill(|slot| argument(at, slot)));
+        begin();
         // SAFETY: the call catches all errors, and replaces the function and its arguments by one value. That is
         // popped, and then the handler.
         unsafe {
@@ -330,7 +355,7 @@ impl TopTable<'_> {
         unsafe {
             ffi::lua_pushvalue(state, -1);
             ffi::lua_rawget_(state, -3);
-            if matches!(stack.seen(ffi::lua_gettop(state)), Seen::Table(old) if old.is_array_of(count)) {
+            if is_array_of(state, count) {
                 fill(&mut TopTable(Stack::of(state)));
                 ffi::lua_settop(state, -3);
             } else {
@@ -378,28 +403,38 @@ impl TopTable<'_> {
     }
 }
 
+/// Whether the value on top is a table without a metatable, whose keys are the numbers from 1 to `count` in this order.
+///
+/// # Safety
+/// There must be a value on top, and room for two more.
+#[inline]
+unsafe fn is_array_of(state: *mut lua_State, count: usize) -> bool {
+    // SAFETY: the metatable is popped if there is one, and so is each value. The last step pops the key.
+    unsafe {
+        if ffi::lua_type(state, -1) != ffi::LUA_TTABLE {
+            return false;
+        }
+        if ffi::lua_getmetatable(state, -1) != 0 {
+            ffi::lua_pop(state, 1);
+            return false;
+        }
+        let (mut keys, mut are_in_order) = (0, true);
+        ffi::lua_pushnil(state);
+        while ffi::lua_next(state, -2) != 0 {
+            ffi::lua_pop(state, 1);
+            keys += 1;
+            are_in_order &=
+                ffi::lua_type(state, -1) == ffi::LUA_TNUMBER && ffi::lua_tonumber(state, -1) == keys as f64;
+        }
+        are_in_order && keys == count
+    }
+}
+
 impl SeenTable<'_> {
     /// What `#` gives for the table.
     pub fn border(&self) -> usize {
         // SAFETY: the table is at this index.
         unsafe { ffi::lua_objlen(self.stack.state, self.at) }
-    }
-
-    /// Whether the table has no metatable, and its keys are the numbers from 1 to `count` in this order.
-    fn is_array_of(&self, count: usize) -> bool {
-        self.stack.reserve(1);
-        // SAFETY: the table is at this index. There is room for its metatable, which is popped if it has one.
-        unsafe {
-            if ffi::lua_getmetatable(self.stack.state, self.at) != 0 {
-                return self.stack.pop(|_| false);
-            }
-        }
-        let (mut keys, mut are_in_order) = (0, true);
-        self.each_pair(|key, _| {
-            keys += 1;
-            are_in_order &= matches!(key, Seen::Number(at) if at == keys as f64);
-        });
-        are_in_order && keys == count
     }
 
     /// The number of keys and the largest one, if all are [indexes](Seen::index).

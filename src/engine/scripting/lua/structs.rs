@@ -1,29 +1,24 @@
 //! The Lua library `struct`: packs numbers and strings with the layout of C
 //! (<http://www.inf.puc-rio.br/~roberto/struct/>).
 
-use mlua::{IntoLua, Lua, MultiValue, Table, Value};
+use std::ffi::c_int;
 
-use super::random::{bytes, number};
-use super::{callback, raise};
+use super::buffer::Buffer;
+use super::frame::{Frame, Native};
 
 /// Maximum size of the formats `i` and `I`.
 const INTEGER_BYTES_MAX: usize = 32;
 /// Alignment that `!` sets if it has no number.
 const ALIGNMENT: usize = 8;
 
-/// Makes the library's table.
-pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
-    let table = lua.create_table()?;
-    table.raw_set("pack", callback::new(lua, |lua, words: MultiValue| pack(lua, &words))?)?;
-    table.raw_set("unpack", callback::new(lua, |lua, words: MultiValue| unpack(lua, &words))?)?;
-    table.raw_set("size", callback::new(lua, |lua, words: MultiValue| size(lua, &words))?)?;
-    Ok(table)
-}
+pub(super) const FUNCTIONS: &[(&str, Native)] = &[("pack", pack), ("unpack", unpack), ("size", size)];
 
 /// Iterates over the items of a format string.
 struct Format<'a> {
     text: &'a [u8],
-    function: &'static str,
+    frame: Frame<'a>,
+    /// As in the original library, only packing and unpacking refuse unknown formats.
+    is_strict: bool,
     little: bool,
     alignment: usize,
 }
@@ -38,73 +33,69 @@ struct Piece {
 }
 
 impl<'a> Format<'a> {
-    fn new(text: &'a [u8], function: &'static str) -> Self {
-        Format { text, function, little: true, alignment: 1 }
+    fn new(frame: Frame<'a>) -> Self {
+        Format { text: frame.text(1), frame, is_strict: true, little: true, alignment: 1 }
     }
 
     /// The next item, if it starts at `position` before padding.
-    fn next(&mut self, lua: &Lua, position: usize) -> mlua::Result<Option<Piece>> {
+    fn next(&mut self, position: usize) -> Option<Piece> {
         while let Some((letter, rest)) = self.text.split_first() {
             self.text = rest;
+            self.frame.spend(1);
             let bytes = match letter {
                 b'b' | b'B' | b'x' => 1,
                 b'h' | b'H' => 2,
                 b'f' => 4,
                 b'l' | b'L' | b'T' | b'd' => 8,
-                b'c' => self.number(lua)?.unwrap_or(1),
-                b'i' | b'I' => self.integer_bytes(lua)?,
+                b'c' => self.number().unwrap_or(1),
+                b'i' | b'I' => self.integer_bytes(),
                 b's' => 0,
                 _ => {
-                    self.control(lua, *letter)?;
+                    self.control(*letter);
                     continue;
                 }
             };
             let padding = if matches!(letter, b'c' | b's') { 0 } else { self.padding(position, bytes) };
-            return Ok(Some(Piece { letter: *letter, bytes, padding }));
+            return Some(Piece { letter: *letter, bytes, padding });
         }
-        Ok(None)
+        None
     }
 
-    fn control(&mut self, lua: &Lua, letter: u8) -> mlua::Result<()> {
+    fn control(&mut self, letter: u8) {
         match letter {
             b' ' => {}
             b'>' => self.little = false,
             b'<' => self.little = true,
             b'!' => {
-                let alignment = self.number(lua)?.unwrap_or(ALIGNMENT);
+                let alignment = self.number().unwrap_or(ALIGNMENT);
                 if !alignment.is_power_of_two() {
-                    return Err(raise::here(lua, format!("alignment {alignment} is not a power of 2")));
+                    self.frame.fail(format_args!("alignment {alignment} is not a power of 2"));
                 }
                 self.alignment = alignment;
             }
-            // As in the original library, only packing and unpacking refuse unknown formats.
-            _ if self.function == "size" => {}
-            _ => {
-                let what = format!("invalid format option '{}'", letter as char);
-                return Err(raise::argument(lua, 1, self.function, &what));
-            }
+            _ if !self.is_strict => {}
+            _ => self.frame.bad_argument(1, format_args!("invalid format option '{}'", letter as char)),
         }
-        Ok(())
     }
 
-    fn number(&mut self, lua: &Lua) -> mlua::Result<Option<usize>> {
+    fn number(&mut self) -> Option<usize> {
         let digits = self.text.iter().take_while(|byte| byte.is_ascii_digit()).count();
         let (number, rest) = self.text.split_at(digits);
         self.text = rest;
         if number.is_empty() {
-            return Ok(None);
+            return None;
         }
         let number = std::str::from_utf8(number).ok().and_then(|number| number.parse::<i32>().ok());
-        number.map(|number| Some(number as usize)).ok_or_else(|| raise::here(lua, "integral size overflow"))
+        Some(number.unwrap_or_else(|| self.frame.fail("integral size overflow")) as usize)
     }
 
-    fn integer_bytes(&mut self, lua: &Lua) -> mlua::Result<usize> {
-        let bytes = self.number(lua)?.unwrap_or(4);
+    fn integer_bytes(&mut self) -> usize {
+        let bytes = self.number().unwrap_or(4);
         if bytes > INTEGER_BYTES_MAX {
-            let text = format!("integral size {bytes} is larger than limit of {INTEGER_BYTES_MAX}");
-            return Err(raise::here(lua, text));
+            self.frame
+                .fail(format_args!("integral size {bytes} is larger than limit of {INTEGER_BYTES_MAX}"));
         }
-        Ok(bytes)
+        bytes
     }
 
     fn padding(&self, position: usize, bytes: usize) -> usize {
@@ -112,98 +103,107 @@ impl<'a> Format<'a> {
         if to == 0 { 0 } else { to.wrapping_sub(position & (to - 1)) & (to - 1) }
     }
 
-    /// Converts the bytes of a number from little-endian to the chosen byte order.
-    fn ordered(&self, mut little: Vec<u8>) -> Vec<u8> {
+    /// Converts between little-endian and the chosen byte order, for a number of this length. Zeros fill it up.
+    fn ordered(&self, bytes: &[u8], length: usize) -> [u8; INTEGER_BYTES_MAX] {
+        let mut all = [0; _];
+        all[..bytes.len()].copy_from_slice(bytes);
         if !self.little {
-            little.reverse();
+            all[..length].reverse();
         }
-        little
+        all
     }
 }
 
-fn pack(lua: &Lua, words: &MultiValue) -> mlua::Result<Value> {
-    let text = bytes(lua, words, 0, "pack")?;
-    let (mut format, mut out, mut at) = (Format::new(&text, "pack"), Vec::new(), 1);
+fn pack(frame: Frame<'_>) -> c_int {
+    let (mut format, mut at) = (Format::new(frame), 2);
     // A missing argument counts as nil.
-    let words = &words.iter().cloned().chain([Value::Nil]).collect::<MultiValue>();
-    while let Some(piece) = format.next(lua, out.len())? {
-        out.resize(out.len() + piece.padding, 0);
-        match piece.letter {
-            b'x' => {
-                out.push(0);
-                continue;
-            }
-            b's' | b'c' => {
-                let string = bytes(lua, words, at, "pack")?;
-                let length = if piece.bytes == 0 { string.len() } else { piece.bytes };
-                if string.len() < length {
-                    return Err(raise::argument(lua, at + 2, "pack", "string too short"));
-                }
-                out.extend_from_slice(&string[..length]);
-                if piece.letter == b's' {
-                    out.push(0);
+    frame.push(|slot| slot.nil());
+    frame.push_written(|out| {
+        while let Some(piece) = format.next(out.len()) {
+            (0..piece.padding).for_each(|_| out.push(0));
+            match piece.letter {
+                b'x' => out.push(0),
+                b's' | b'c' => pack_text(frame, at, piece, out),
+                letter => {
+                    let little = encoded(letter, frame.number(at)).to_le_bytes();
+                    out.extend_from_slice(&format.ordered(&little, piece.bytes)[..piece.bytes]);
                 }
             }
-            b'f' => {
-                let value = number(lua, words, at, "pack")? as f32;
-                out.extend(format.ordered(value.to_le_bytes().to_vec()));
-            }
-            b'd' => {
-                let value = number(lua, words, at, "pack")?;
-                out.extend(format.ordered(value.to_le_bytes().to_vec()));
-            }
-            _ => {
-                let value = number(lua, words, at, "pack")?;
-                let value = if value < 0.0 { value as i64 as u64 } else { value as u64 };
-                let mut little = value.to_le_bytes().to_vec();
-                little.resize(piece.bytes, 0);
-                out.extend(format.ordered(little));
-            }
+            at += c_int::from(piece.letter != b'x');
         }
-        at += 1;
-    }
-    Ok(Value::String(lua.create_string(&out)?))
+    })
 }
 
-fn unpack(lua: &Lua, words: &MultiValue) -> mlua::Result<MultiValue> {
-    let (text, data) = (bytes(lua, words, 0, "unpack")?, bytes(lua, words, 1, "unpack")?);
-    let start = if words.len() > 2 { number(lua, words, 2, "unpack")?.trunc() } else { 1.0 };
-    if start < 0.0 {
-        return Err(raise::argument(lua, 2, "unpack", "data string too short"));
+fn pack_text(frame: Frame<'_>, at: c_int, piece: Piece, out: &mut Buffer<'_>) {
+    let text = frame.text(at);
+    let length = if piece.bytes == 0 { text.len() } else { piece.bytes };
+    out.extend_from_slice(
+        text.get(..length).unwrap_or_else(|| frame.bad_argument(at + 1, "string too short")),
+    );
+    if piece.letter == b's' {
+        out.push(0);
     }
-    if start == 0.0 {
-        return Err(raise::argument(lua, 3, "unpack", "offset must be 1 or greater"));
+}
+
+fn encoded(letter: u8, value: f64) -> u64 {
+    match letter {
+        b'f' => (value as f32).to_bits().into(),
+        b'd' => value.to_bits(),
+        _ if value < 0.0 => value as i64 as u64,
+        _ => value as u64,
     }
-    let (mut format, mut position) = (Format::new(&text, "unpack"), start as usize - 1);
-    let mut values: Vec<Value> = Vec::new();
-    let short = || raise::argument(lua, 2, "unpack", "data string too short");
-    while let Some(piece) = format.next(lua, position)? {
+}
+
+fn unpack(frame: Frame<'_>) -> c_int {
+    let (mut format, data, arguments) = (Format::new(frame), frame.text(2), frame.count());
+    let (mut position, mut last_number) = (offset(frame), None);
+    while let Some(piece) = format.next(position) {
         position = position.saturating_add(piece.padding);
-        let rest = data.get(position..).ok_or_else(short)?;
-        let mut found = rest.get(..piece.bytes).ok_or_else(short)?;
-        let mut skipped = 0;
-        match piece.letter {
-            b'x' => {}
-            b's' => {
-                let end =
-                    memchr::memchr(0, rest).ok_or_else(|| raise::here(lua, "unfinished string in data"))?;
-                (found, skipped) = (&rest[..end], 1);
-                values.push(Value::String(lua.create_string(found)?));
-            }
-            b'c' => {
-                if piece.bytes == 0 {
-                    let size = values.pop().and_then(|value| value.as_number());
-                    let size = size.ok_or_else(|| raise::here(lua, "format 'c0' needs a previous size"))?;
-                    found = rest.get(..size.max(0.0) as usize).filter(|_| size >= 0.0).ok_or_else(short)?;
-                }
-                values.push(Value::String(lua.create_string(found)?));
-            }
-            letter => values.push(decoded(letter, &format.ordered(found.to_vec())).into_lua(lua)?),
-        }
-        position += found.len() + skipped;
+        let rest = data.get(position..).unwrap_or_else(|| too_short(frame));
+        position += unpack_piece(&format, piece, rest, &mut last_number);
     }
-    values.push(Value::Number((position + 1) as f64));
-    Ok(values.into_iter().collect())
+    last_number.into_iter().chain([position as f64 + 1.0]).for_each(|number| _ = frame.push_number(number));
+    frame.count() - arguments
+}
+
+/// Reads a value, and returns its length. A number is pushed only with the next value, since `c0` consumes it.
+fn unpack_piece(format: &Format<'_>, piece: Piece, rest: &[u8], last_number: &mut Option<f64>) -> usize {
+    let frame = format.frame;
+    let found = rest.get(..length(frame, piece, rest, last_number)).unwrap_or_else(|| too_short(frame));
+    if let Some(number) = last_number.take_if(|_| piece.letter != b'x') {
+        frame.push_number(number);
+    }
+    match piece.letter {
+        b'x' => {}
+        b's' | b'c' => _ = frame.push_text(found),
+        letter => *last_number = Some(decoded(letter, &format.ordered(found, found.len())[..found.len()])),
+    }
+    found.len() + usize::from(piece.letter == b's')
+}
+
+fn length(frame: Frame<'_>, piece: Piece, rest: &[u8], last_number: &mut Option<f64>) -> usize {
+    match (piece.letter, piece.bytes) {
+        (b's', _) => memchr::memchr(0, rest).unwrap_or_else(|| frame.fail("unfinished string in data")),
+        (b'c', 0) => match last_number.take() {
+            Some(size @ 0.0..) => size as usize,
+            Some(_) => too_short(frame),
+            None => frame.fail("format 'c0' needs a previous size"),
+        },
+        (_, bytes) => bytes,
+    }
+}
+
+/// Where unpacking begins, counted from 0.
+fn offset(frame: Frame<'_>) -> usize {
+    match if frame.count() > 2 { frame.number(3).trunc() } else { 1.0 } {
+        0.0 => frame.bad_argument(3, "offset must be 1 or greater"),
+        start @ 1.0.. => start as usize - 1,
+        _ => too_short(frame),
+    }
+}
+
+fn too_short(frame: Frame<'_>) -> ! {
+    frame.bad_argument(2, "data string too short")
 }
 
 /// Converts little-endian bytes to a number.
@@ -228,19 +228,14 @@ fn decoded(letter: u8, little: &[u8]) -> f64 {
     }
 }
 
-fn size(lua: &Lua, words: &MultiValue) -> mlua::Result<f64> {
-    let text = bytes(lua, words, 0, "size")?;
-    let (mut format, mut position) = (Format::new(&text, "size"), 0usize);
-    while let Some(piece) = format.next(lua, position)? {
-        let variable = match piece.letter {
-            b's' => Some("option 's' has no fixed size"),
-            b'c' if piece.bytes == 0 => Some("option 'c0' has no fixed size"),
-            _ => None,
+fn size(frame: Frame<'_>) -> c_int {
+    let (mut format, mut position) = (Format { is_strict: false, ..Format::new(frame) }, 0usize);
+    while let Some(piece) = format.next(position) {
+        position = match (piece.letter, piece.bytes) {
+            (b's', _) => frame.bad_argument(1, "option 's' has no fixed size"),
+            (b'c', 0) => frame.bad_argument(1, "option 'c0' has no fixed size"),
+            _ => position.saturating_add(piece.padding + piece.bytes),
         };
-        if let Some(what) = variable {
-            return Err(raise::argument(lua, 1, "size", what));
-        }
-        position = position.saturating_add(piece.padding + piece.bytes);
     }
-    Ok(position as f64)
+    frame.push_number(position as f64)
 }

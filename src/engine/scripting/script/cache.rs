@@ -16,12 +16,17 @@ impl Engine {
             return Ok(sha);
         }
         let shebang = Shebang::of_script(text)?;
-        let code = match scripts.machine()?.compile(text) {
+        let budget_bytes = self.script_budget_bytes();
+        let scripts = &mut self.scripts;
+        let outcome = scripts.machine(budget_bytes, self.stopwatch)?.compile(text);
+        scripts.measure();
+        let code = match outcome {
             Outcome::Compiled(code) => code,
             Outcome::NotCompiled(why) => {
                 let why = String::from_utf8_lossy(&why).into_owned();
                 return Err(Failure::new(format!("ERR Error compiling script (new function): {why}")));
             }
+            Outcome::Thrown(thrown) => return Err(Failure::new(thrown.text)),
             _ => return Err(Failure::fixed("ERR Error compiling script")),
         };
         if !loaded {
@@ -31,7 +36,6 @@ impl Engine {
         scripts.text_bytes += text.len();
         scripts.with_shebang += usize::from(shebang.is_some());
         let used = scripts.runs;
-        scripts.measure();
         scripts.cache.insert(sha, Script { text: text.into(), code, shebang, loaded, used });
         Ok(sha)
     }

@@ -20,6 +20,8 @@ pub use running::{Kind, LongRun, Runnable};
 
 use std::collections::BTreeMap;
 
+use seawall_base::time::Monotonic;
+
 use super::lua::{CodeId, Limits, Machine};
 use crate::Failure;
 use crate::clients::pending::Left;
@@ -99,6 +101,8 @@ pub struct Scripts {
     pub(crate) batch_has_written: bool,
     /// The command that runs was called by a script.
     pub(crate) is_calling: bool,
+    /// The time of the commands that the running script has called since it was last suspended.
+    pub(crate) called_nanos: u64,
     /// The number of scripts that were evicted.
     pub evicted: u64,
     text_bytes: usize,
@@ -165,9 +169,12 @@ impl Scripts {
         if self.is_simulated { 0 } else { self.machine_bytes }
     }
 
-    /// Updates the figure of the machine's memory.
+    /// Updates the figure of the machine's memory, without much garbage.
     fn measure(&mut self) {
-        self.machine_bytes = self.machine.as_ref().map_or(self.machine_bytes, Machine::memory_bytes);
+        if let Some(mut machine) = self.machine.take() {
+            self.note_ended(&mut machine);
+            self.machine = Some(machine);
+        }
     }
 
     /// Called when a script has ended on this machine. Much garbage is collected at once. It counts as used
@@ -208,13 +215,21 @@ impl Scripts {
         }
     }
 
-    fn machine(&mut self) -> Result<&mut Machine, Failure> {
+    /// The machine, ready to compile or load within a budget.
+    fn machine(
+        &mut self,
+        budget_bytes: usize,
+        stopwatch: fn() -> Monotonic,
+    ) -> Result<&mut Machine, Failure> {
         let none = Failure::fixed("ERR Lua engine is not available");
         if self.machine.is_none() {
             let limits = if self.is_simulated { Limits::simulated() } else { Limits::default() };
             self.machine = Some(Machine::new(limits).map_err(|_| none.clone())?);
         }
-        self.machine.as_mut().ok_or(none)
+        let machine = self.machine.as_mut().ok_or(none)?;
+        machine.set_budget(budget_bytes);
+        machine.set_stopwatch(stopwatch);
+        Ok(machine)
     }
 
     fn forget(&mut self, sha: Sha) {

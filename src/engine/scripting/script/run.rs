@@ -12,7 +12,7 @@ use crate::command::Flag;
 use crate::command::table::{CommandId, Row};
 use crate::durability::effects::Audience;
 use crate::request::gates;
-use crate::scripting::lua::{Machine, Outcome, Run, Step, Thrown};
+use crate::scripting::lua::{Machine, Outcome, Run, Step, Thrown, UNSUSPENDED_MAX};
 use crate::{Call, Engine, Failure, Flow, Nested, Prepared, Source};
 
 impl Call<'_> {
@@ -39,6 +39,7 @@ impl Call<'_> {
         let mut machine = self.engine.scripts.machine.take().ok_or(NOT_ALLOWED)?;
         let (request, version, time_us) = (self.request, running.version, self.now.wall.0);
         let is_function = matches!(runnable.kind, Kind::Function(_));
+        machine.set_budget(self.engine.script_budget_bytes());
         let step = machine.start(|run: &mut Run| {
             run.words.clear();
             request.iter_from(first).for_each(|word| run.words.push(word));
@@ -106,8 +107,15 @@ impl Call<'_> {
 }
 
 impl Engine {
+    /// What has happened at the primary or before a restart must happen here too, whatever it takes.
+    #[inline]
+    pub(super) fn script_budget_bytes(&self) -> usize {
+        if self.is_applying() { usize::MAX } else { self.whole_budget_bytes() }
+    }
+
     /// Serves the machine until the script has ended (its outcome) or its time slice is over (`None`).
     fn drive(&mut self, machine: &mut Machine, running: &mut Running, mut step: Step) -> Option<Outcome> {
+        self.scripts.called_nanos = 0;
         loop {
             step = match step {
                 Step::Call => {
@@ -121,6 +129,9 @@ impl Engine {
                     machine.with_call(|request, reply, version| {
                         self.call_from_script(running, request.request(), reply, version);
                     });
+                    if self.scripts.called_nanos > UNSUSPENDED_MAX.as_nanos() as u64 && !self.is_applying() {
+                        return None;
+                    }
                     machine.go_on()
                 }
                 Step::Ask => {
@@ -180,7 +191,10 @@ impl Engine {
         self.sessions[running.client].db = running.db;
         match outcome {
             Outcome::Returned(errors) => {
-                machine.with_result(|result| reply.raw(result));
+                let copy = |result: &[u8]| reply.out().try_reserve(result.len()).map(|()| reply.raw(result));
+                let copied = machine.with_result(copy);
+                machine.release_result();
+                copied.map_err(|_| Failure::OVER_BUDGET)?;
                 for text in errors.uncounted {
                     self.stats.count_error(Failure::new(text).code());
                 }

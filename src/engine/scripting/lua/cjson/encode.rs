@@ -1,50 +1,45 @@
 //! Conversion from Lua values to JSON.
 
-use mlua::{Lua, Value};
+use std::ffi::c_int;
 
 use super::{DEPTH_MAX, Invalid, Settings, number};
-use crate::scripting::lua::raise;
-use crate::scripting::lua::stack::{self, Seen, SeenTable};
+use crate::scripting::lua::buffer::Buffer;
+use crate::scripting::lua::frame::Frame;
+use crate::scripting::lua::stack::{Seen, SeenTable};
 
-/// Most texts fit into this without growing.
-const FIRST_BYTES: usize = 512;
-
-/// Converts a value to JSON.
-pub(super) fn encode(lua: &Lua, value: &Value, settings: &Settings) -> mlua::Result<Vec<u8>> {
-    let (mut encoder, mut outcome) = (Encoder { settings, out: Vec::with_capacity(FIRST_BYTES) }, Ok(()));
-    stack::show(lua, value, |value| outcome = encoder.value(value, 0))?;
-    outcome.map(|()| encoder.out).map_err(|text| raise::here(lua, text))
+/// Converts the first argument to JSON.
+pub(super) fn encode(frame: Frame<'_>, settings: &Settings) -> c_int {
+    frame.push_written(|out| Encoder { settings, out }.value(frame.argument(1), 0))
 }
 
-/// Its functions fail with the text of the error.
-struct Encoder<'a> {
+struct Encoder<'a, 'b> {
     settings: &'a Settings,
-    out: Vec<u8>,
+    out: &'a mut Buffer<'b>,
 }
 
-fn refused(kind: &str, why: &str) -> String {
-    format!("Cannot serialise {kind}: {why}")
-}
+impl Encoder<'_, '_> {
+    fn refuse(&self, kind: &str, why: &str) -> ! {
+        self.out.frame.fail(format_args!("Cannot serialise {kind}: {why}"))
+    }
 
-impl Encoder<'_> {
-    fn value(&mut self, value: Seen<'_>, depth: i64) -> Result<(), String> {
+    fn value(&mut self, value: Seen<'_>, depth: i64) {
+        self.out.frame.spend(1);
         match value {
             Seen::Text(text) => self.string(text),
-            Seen::Number(number) => self.number(number)?,
+            Seen::Number(number) => self.number(number),
             Seen::Boolean(true) => self.out.extend_from_slice(b"true"),
             Seen::Boolean(false) => self.out.extend_from_slice(b"false"),
             Seen::Nil | Seen::Null => self.out.extend_from_slice(b"null"),
-            Seen::Table(table) => self.table(&table, depth + 1)?,
-            Seen::Other(kind) => return Err(refused(kind, "type not supported")),
+            Seen::Table(table) => self.table(&table, depth + 1),
+            Seen::Other(kind) => self.refuse(kind, "type not supported"),
         }
-        Ok(())
     }
 
-    fn table(&mut self, table: &SeenTable<'_>, depth: i64) -> Result<(), String> {
+    fn table(&mut self, table: &SeenTable<'_>, depth: i64) {
         if depth > self.settings.encode_depth_max.get().min(DEPTH_MAX) {
-            return Err(format!("Cannot serialise, excessive nesting ({depth})"));
+            self.out.frame.fail(format_args!("Cannot serialise, excessive nesting ({depth})"));
         }
-        match self.array_length(table)? {
+        match self.array_length(table) {
             Some(length) if length > 0 => self.array(table, length, depth),
             _ => self.object(table, depth),
         }
@@ -75,67 +70,61 @@ impl Encoder<'_> {
         self.out.extend([b'\\', letter]);
     }
 
-    fn number(&mut self, value: f64) -> Result<(), String> {
+    fn number(&mut self, value: f64) {
         match self.settings.encode_invalid.get() {
             Invalid::Refused if !value.is_finite() => {
-                return Err(refused("number", "must not be NaN or Inf"));
+                self.refuse("number", "must not be NaN or Inf");
             }
             Invalid::Null if !value.is_finite() => self.out.extend_from_slice(b"null"),
-            _ => number::write(&mut self.out, value, self.settings.precision.get() as usize),
+            _ => number::write(self.out, value, self.settings.precision.get() as usize),
         }
-        Ok(())
     }
 
     /// The length of a table if it is an array: all keys are positive integers of 32 bits, and not too many are
     /// missing. So a table with timestamps as keys is an object.
-    fn array_length(&self, table: &SeenTable<'_>) -> Result<Option<usize>, String> {
-        let Some((items, max)) = table.indexes().filter(|(_, max)| *max <= i32::MAX as usize) else {
-            return Ok(None);
-        };
+    fn array_length(&self, table: &SeenTable<'_>) -> Option<usize> {
+        let (items, max) = table.indexes().filter(|(_, max)| *max <= i32::MAX as usize)?;
         let [ratio, safe] =
             [&self.settings.sparse_ratio, &self.settings.sparse_safe].map(|it| it.get() as usize);
         match ratio > 0 && max > items * ratio && max > safe {
-            false => Ok(Some(max)),
-            true if self.settings.sparse_convert.get() => Ok(None),
-            true => Err(refused("table", "excessively sparse array")),
+            false => Some(max),
+            true if self.settings.sparse_convert.get() => None,
+            true => self.refuse("table", "excessively sparse array"),
         }
     }
 
-    fn array(&mut self, table: &SeenTable<'_>, length: usize, depth: i64) -> Result<(), String> {
+    fn array(&mut self, table: &SeenTable<'_>, length: usize, depth: i64) {
         for at in 1..=length {
             self.out.push(if at == 1 { b'[' } else { b',' });
-            table.element(at, |value| self.value(value, depth))?;
+            table.element(at, |value| self.value(value, depth));
         }
         self.out.push(b']');
-        Ok(())
     }
 
-    fn object(&mut self, table: &SeenTable<'_>, depth: i64) -> Result<(), String> {
+    fn object(&mut self, table: &SeenTable<'_>, depth: i64) {
         self.out.push(b'{');
         let start = self.out.len();
-        table.try_each_pair(|key, value| {
+        table.each_pair(|key, value| {
             if self.out.len() > start {
                 self.out.push(b',');
             }
-            self.key(&key)?;
+            self.key(&key);
             self.value(value, depth)
-        })?;
+        });
         self.out.push(b'}');
-        Ok(())
     }
 
-    fn key(&mut self, key: &Seen<'_>) -> Result<(), String> {
+    fn key(&mut self, key: &Seen<'_>) {
         match key {
             Seen::Text(text) => self.string(text),
             Seen::Number(number) => {
                 self.out.push(b'"');
-                self.number(*number)?;
+                self.number(*number);
                 self.out.push(b'"');
             }
-            key => return Err(refused(key.type_name(), "table key must be a number or string")),
+            key => self.refuse(key.type_name(), "table key must be a number or string"),
         }
         self.out.push(b':');
-        Ok(())
     }
 }
 

@@ -3,6 +3,7 @@
 //!
 //! Settings belong to the library, as in Redis. If a script changes them, they stay changed for later
 //! scripts.
+#![allow(unsafe_code)]
 
 mod decode;
 mod encode;
@@ -10,11 +11,12 @@ mod number;
 mod tokens;
 
 use std::cell::Cell;
-use std::rc::Rc;
+use std::ffi::{CStr, c_int};
 
-use mlua::{Lua, MultiValue, Table, Value};
+use mlua::ffi;
 
-use super::{callback, raise};
+use super::frame::{self, Frame, Native};
+use super::stack::Seen;
 
 /// Upper limit for the depth that a script may set, because the machine's stack is limited.
 const DEPTH_MAX: i64 = 2000;
@@ -58,149 +60,118 @@ impl Default for Settings {
     }
 }
 
-/// Makes the library's table.
-pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
-    let settings = Rc::new(Settings::default());
-    let table = lua.create_table()?;
-    let add = |name: &str, function: fn(&Lua, &MultiValue, &Settings) -> mlua::Result<MultiValue>| {
-        let settings = settings.clone();
-        let function = callback::new(lua, move |lua, words: MultiValue| function(lua, &words, &settings))?;
-        table.raw_set(name, function)
-    };
-    add("encode", |lua, words, settings| {
-        let value = only(lua, words, "encode", None)?;
-        Ok(one(Value::String(lua.create_string(encode::encode(lua, value, settings)?)?)))
-    })?;
-    add("decode", |lua, words, settings| {
-        only(lua, words, "decode", None)?;
-        let text = super::random::bytes(lua, words, 0, "decode")?;
-        Ok(one(decode::decode(lua, &text, settings)?))
-    })?;
-    add("encode_sparse_array", encode_sparse_array)?;
-    add("encode_max_depth", |lua, words, s| {
-        integer(lua, words, &s.encode_depth_max, (1, i32::MAX), "encode_max_depth")
-    })?;
-    add("decode_max_depth", |lua, words, s| {
-        integer(lua, words, &s.decode_depth_max, (1, i32::MAX), "decode_max_depth")
-    })?;
-    add("encode_number_precision", |lua, words, s| {
-        integer(lua, words, &s.precision, (1, 14), "encode_number_precision")
-    })?;
-    add("encode_keep_buffer", |lua, words, s| truth(lua, words, &s.keep_buffer, "encode_keep_buffer"))?;
-    add("decode_invalid_numbers", |lua, words, s| {
-        truth(lua, words, &s.decode_invalid, "decode_invalid_numbers")
-    })?;
-    add("encode_invalid_numbers", encode_invalid_numbers)?;
-    table.raw_set("new", callback::new(lua, |lua, ()| library(lua))?)?;
-    table.raw_set("null", Value::NULL)?;
-    table.raw_set("_NAME", "cjson")?;
-    table.raw_set("_VERSION", "2.1.0")?;
-    Ok(table)
+/// Each has its settings as its upvalue.
+const FUNCTIONS: &[(&CStr, Native)] = &[
+    (c"encode", |frame| encode::encode(with_one_argument(frame), settings(frame))),
+    (c"decode", |frame| decode::decode(with_one_argument(frame), settings(frame))),
+    (c"encode_sparse_array", encode_sparse_array),
+    (c"encode_max_depth", |frame| integer(frame, &settings(frame).encode_depth_max, i32::MAX)),
+    (c"decode_max_depth", |frame| integer(frame, &settings(frame).decode_depth_max, i32::MAX)),
+    (c"encode_number_precision", |frame| integer(frame, &settings(frame).precision, 14)),
+    (c"encode_keep_buffer", |frame| truth(frame, &settings(frame).keep_buffer)),
+    (c"decode_invalid_numbers", |frame| truth(frame, &settings(frame).decode_invalid)),
+    (c"encode_invalid_numbers", encode_invalid_numbers),
+    (c"new", new),
+];
+
+/// Makes the library's table, with settings of its own.
+pub(super) fn new(frame: Frame<'_>) -> c_int {
+    let state = frame.state();
+    // SAFETY: a C function has room for the settings, the table and a function's two upvalues. Lua aligns the
+    // block for any number, and the settings need not be dropped.
+    unsafe {
+        ffi::lua_newuserdata(state, size_of::<Settings>()).cast::<Settings>().write(Settings::default());
+        push_constants(frame);
+        for (name, native) in FUNCTIONS {
+            ffi::lua_pushvalue(state, -2);
+            frame::enclose(state, *native, 1);
+            ffi::lua_setfield(state, -2, name.as_ptr());
+        }
+    }
+    1
 }
 
-fn one(value: Value) -> MultiValue {
-    MultiValue::from_iter([value])
+fn push_constants(frame: Frame<'_>) {
+    frame.push(|slot| {
+        slot.table((0, 0), |table| {
+            table.field("null", |slot| slot.null());
+            table.field("_NAME", |slot| slot.text(b"cjson"));
+            table.field("_VERSION", |slot| slot.text(b"2.1.0"));
+        })
+    });
 }
 
-/// The only argument of a function. Like cjson, it checks the number of arguments first.
-fn only<'a>(lua: &Lua, words: &'a MultiValue, function: &str, name: Option<&str>) -> mlua::Result<&'a Value> {
-    match words.front() {
-        Some(value) if words.len() == 1 => Ok(value),
-        _ => Err(raise::argument(lua, 1, name.unwrap_or(function), "expected 1 argument")),
+fn settings(frame: Frame<'_>) -> &Settings {
+    // SAFETY: only functions that `new` has made ask for them, and keep them alive.
+    unsafe { &*ffi::lua_touserdata(frame.state(), Frame::upvalue(1)).cast() }
+}
+
+fn with_one_argument(frame: Frame<'_>) -> Frame<'_> {
+    if frame.count() == 1 { frame } else { frame.bad_argument(1, "expected 1 argument") }
+}
+
+fn at_most(frame: Frame<'_>, count: c_int) {
+    if frame.count() > count {
+        frame.bad_argument(count + 1, "found too many arguments");
     }
 }
 
-fn at_most(lua: &Lua, words: &MultiValue, count: usize, function: &str) -> mlua::Result<()> {
-    if words.len() > count {
-        return Err(raise::argument(lua, count + 1, function, "found too many arguments"));
+/// Changes a setting, unless the argument is nil.
+fn set_integer(frame: Frame<'_>, at: c_int, setting: &Cell<i64>, (min, max): (i32, i32)) {
+    if matches!(frame.argument(at), Seen::Nil) {
+        return;
     }
-    Ok(())
-}
-
-fn bounded(
-    lua: &Lua,
-    words: &MultiValue,
-    at: usize,
-    (min, max): (i32, i32),
-    function: &str,
-) -> mlua::Result<Option<i64>> {
-    if words.get(at).is_none_or(Value::is_nil) {
-        return Ok(None);
-    }
-    let value = super::random::number(lua, words, at, function)? as i64;
+    let value = frame.number(at) as i64;
     if value < i64::from(min) || value > i64::from(max) {
-        let what = format!("expected integer between {min} and {max}");
-        return Err(raise::argument(lua, at + 1, function, &what));
+        frame.bad_argument(at, format_args!("expected integer between {min} and {max}"));
     }
-    Ok(Some(value))
+    setting.set(value);
 }
 
-fn integer(
-    lua: &Lua,
-    words: &MultiValue,
-    setting: &Cell<i64>,
-    bounds: (i32, i32),
-    function: &str,
-) -> mlua::Result<MultiValue> {
-    at_most(lua, words, 1, function)?;
-    if let Some(value) = bounded(lua, words, 0, bounds, function)? {
-        setting.set(value);
-    }
-    Ok(one(Value::Number(setting.get() as f64)))
+fn integer(frame: Frame<'_>, setting: &Cell<i64>, max: i32) -> c_int {
+    at_most(frame, 1);
+    set_integer(frame, 1, setting, (1, max));
+    frame.push_number(setting.get() as f64)
 }
 
-fn truth(lua: &Lua, words: &MultiValue, setting: &Cell<bool>, function: &str) -> mlua::Result<MultiValue> {
-    at_most(lua, words, 1, function)?;
-    match words.front() {
-        None | Some(Value::Nil) => {}
-        Some(Value::Boolean(value)) => setting.set(*value),
-        Some(Value::String(text)) if text.as_bytes() == b"on" => setting.set(true),
-        Some(Value::String(text)) if text.as_bytes() == b"off" => setting.set(false),
-        Some(value) => {
-            let what = match value {
-                Value::String(text) => format!("invalid option '{}'", text.to_string_lossy()),
-                Value::Integer(number) => format!("invalid option '{number}'"),
-                Value::Number(number) => format!("invalid option '{number}'"),
-                _ => format!("string expected, got {}", super::random::type_name(Some(value))),
-            };
-            return Err(raise::argument(lua, 1, function, &what));
-        }
+/// The first argument, unless it is nil.
+fn given_truth(frame: Frame<'_>) -> Option<bool> {
+    match frame.argument(1) {
+        Seen::Nil => None,
+        Seen::Boolean(value) => Some(value),
+        Seen::Text(b"on") => Some(true),
+        Seen::Text(b"off") => Some(false),
+        _ => frame.bad_argument(1, format_args!("invalid option '{}'", frame.text(1).escape_ascii())),
     }
-    Ok(one(Value::Boolean(setting.get())))
 }
 
-fn encode_sparse_array(lua: &Lua, words: &MultiValue, settings: &Settings) -> mlua::Result<MultiValue> {
-    let function = "encode_sparse_array";
-    at_most(lua, words, 3, function)?;
-    let first: MultiValue = words.iter().take(1).cloned().collect();
-    truth(lua, &first, &settings.sparse_convert, function)?;
-    if let Some(ratio) = bounded(lua, words, 1, (0, i32::MAX), function)? {
-        settings.sparse_ratio.set(ratio);
-    }
-    if let Some(safe) = bounded(lua, words, 2, (0, i32::MAX), function)? {
-        settings.sparse_safe.set(safe);
-    }
-    let number = |setting: &Cell<i64>| Value::Number(setting.get() as f64);
-    let convert = Value::Boolean(settings.sparse_convert.get());
-    Ok(MultiValue::from_iter([convert, number(&settings.sparse_ratio), number(&settings.sparse_safe)]))
+fn truth(frame: Frame<'_>, setting: &Cell<bool>) -> c_int {
+    at_most(frame, 1);
+    setting.set(given_truth(frame).unwrap_or(setting.get()));
+    frame.push(|slot| slot.boolean(setting.get()))
 }
 
-fn encode_invalid_numbers(lua: &Lua, words: &MultiValue, settings: &Settings) -> mlua::Result<MultiValue> {
-    let setting = &settings.encode_invalid;
-    if let Some(Value::String(text)) = words.front()
-        && text.as_bytes() == b"null"
-    {
+fn encode_sparse_array(frame: Frame<'_>) -> c_int {
+    let Settings { sparse_convert, sparse_ratio, sparse_safe, .. } = settings(frame);
+    at_most(frame, 3);
+    sparse_convert.set(given_truth(frame).unwrap_or(sparse_convert.get()));
+    set_integer(frame, 2, sparse_ratio, (0, i32::MAX));
+    set_integer(frame, 3, sparse_safe, (0, i32::MAX));
+    frame.push(|slot| slot.boolean(sparse_convert.get()))
+        + frame.push_number(sparse_ratio.get() as f64)
+        + frame.push_number(sparse_safe.get() as f64)
+}
+
+fn encode_invalid_numbers(frame: Frame<'_>) -> c_int {
+    let setting = &settings(frame).encode_invalid;
+    at_most(frame, 1);
+    if let Seen::Text(b"null") = frame.argument(1) {
         setting.set(Invalid::Null);
-    } else {
-        let written = Cell::new(setting.get() == Invalid::Written);
-        let given = words.front().is_some_and(|word| !word.is_nil());
-        truth(lua, words, &written, "encode_invalid_numbers")?;
-        if given {
-            setting.set(if written.get() { Invalid::Written } else { Invalid::Refused });
-        }
+    } else if let Some(is_written) = given_truth(frame) {
+        setting.set(if is_written { Invalid::Written } else { Invalid::Refused });
     }
-    Ok(one(match setting.get() {
-        Invalid::Null => Value::String(lua.create_string("null")?),
-        other => Value::Boolean(other == Invalid::Written),
-    }))
+    frame.push(|slot| match setting.get() {
+        Invalid::Null => slot.text(b"null"),
+        other => slot.boolean(other == Invalid::Written),
+    })
 }

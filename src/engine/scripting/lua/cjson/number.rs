@@ -1,28 +1,45 @@
 //! Numbers as `printf("%.14g")` writes them, and as `strtod` reads them.
 
-use seawall_base::text::write_i64;
+use std::fmt::Arguments;
+use std::io::Write;
+
+use crate::scripting::lua::buffer::Buffer;
+
+/// Enough for 14 digits in any form.
+const TEXT_BYTES_MAX: usize = 32;
 
 /// Writes a number with up to `digits` significant digits, without trailing zeros.
-pub(super) fn write(out: &mut Vec<u8>, value: f64, digits: usize) {
+pub(super) fn write(out: &mut Buffer<'_>, value: f64, digits: usize) {
     let whole = value as i64;
     if (whole as f64).to_bits() == value.to_bits() && whole.unsigned_abs() < 10_u64.pow(digits as u32) {
-        return write_i64(out, whole);
+        out.extend_from_slice(itoa::Buffer::new().format(whole).as_bytes());
+    } else if value.is_finite() {
+        write_rounded(out, value, digits);
+    } else {
+        let name = if value.is_nan() { b"-nan" } else { b"-inf" };
+        out.extend_from_slice(&name[usize::from(value.is_sign_positive())..]);
     }
-    if !value.is_finite() {
-        let sign = if value.is_sign_negative() { "-" } else { "" };
-        let name = if value.is_nan() { "nan" } else { "inf" };
-        return out.extend_from_slice(format!("{sign}{name}").as_bytes());
-    }
-    let scientific = format!("{:.*e}", digits - 1, value);
-    let (mantissa, exponent) = scientific.split_once('e').unwrap_or((&scientific, "0"));
+}
+
+fn write_rounded(out: &mut Buffer<'_>, value: f64, digits: usize) {
+    let (mut first, mut second) = ([0; _], [0; _]);
+    let scientific = formatted(&mut first, format_args!("{:.*e}", digits - 1, value));
+    let (mantissa, exponent) = scientific.split_once('e').unwrap_or((scientific, "0"));
     let exponent: i32 = exponent.parse().unwrap_or_default();
-    if exponent < -4 || exponent >= digits as i32 {
-        let sign = if exponent < 0 { '-' } else { '+' };
-        let text = format!("{}e{sign}{:02}", without_zeros(mantissa), exponent.abs());
-        return out.extend_from_slice(text.as_bytes());
-    }
-    let decimals = (digits as i32 - 1 - exponent).max(0) as usize;
-    out.extend_from_slice(without_zeros(&format!("{value:.decimals$}")).as_bytes());
+    let text = if exponent < -4 || exponent >= digits as i32 {
+        formatted(&mut second, format_args!("{}e{exponent:+03}", without_zeros(mantissa)))
+    } else {
+        let decimals = (digits as i32 - 1 - exponent) as usize;
+        without_zeros(formatted(&mut second, format_args!("{value:.decimals$}")))
+    };
+    out.extend_from_slice(text.as_bytes());
+}
+
+fn formatted<'b>(bytes: &'b mut [u8; TEXT_BYTES_MAX], text: Arguments<'_>) -> &'b str {
+    let mut rest = &mut bytes[..];
+    _ = rest.write_fmt(text);
+    let length = TEXT_BYTES_MAX - rest.len();
+    str::from_utf8(&bytes[..length]).unwrap_or_default()
 }
 
 fn without_zeros(text: &str) -> &str {

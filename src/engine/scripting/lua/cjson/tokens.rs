@@ -1,6 +1,7 @@
 //! Splits JSON into tokens.
 
 use super::number;
+use crate::scripting::lua::buffer::Buffer;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Token<'a> {
@@ -43,17 +44,17 @@ impl Token<'_> {
 /// A token and its position in the text.
 pub(super) type Placed<'a> = (usize, Token<'a>);
 
-pub(super) struct Tokens<'a> {
+pub(super) struct Tokens<'a, 'b> {
     text: &'a [u8],
     /// Whether numbers are read that JSON does not allow.
     allows_invalid: bool,
     pub at: usize,
-    pub unescaped: Vec<u8>,
+    pub unescaped: &'a mut Buffer<'b>,
 }
 
-impl<'a> Tokens<'a> {
-    pub fn new(text: &'a [u8], allows_invalid: bool) -> Tokens<'a> {
-        Tokens { text, allows_invalid, at: 0, unescaped: Vec::new() }
+impl<'a, 'b> Tokens<'a, 'b> {
+    pub fn new(text: &'a [u8], allows_invalid: bool, unescaped: &'a mut Buffer<'b>) -> Tokens<'a, 'b> {
+        Tokens { text, allows_invalid, at: 0, unescaped }
     }
 
     pub fn read(&mut self) -> Placed<'a> {

@@ -9,11 +9,28 @@ use crate::{Engine, Failure};
 impl Engine {
     /// Loads a library and returns its name.
     pub fn load_library(&mut self, text: &[u8], existing: Existing) -> Result<Vec<u8>, Failure> {
+        self.load_library_within(text, existing, usize::MAX)
+    }
+
+    /// Loads the library of a command, within the budget of requests. A stored one has to load whatever it takes.
+    #[doc(hidden)]
+    pub fn load_requested_library(&mut self, text: &[u8], existing: Existing) -> Result<Vec<u8>, Failure> {
+        self.load_library_within(text, existing, self.script_budget_bytes())
+    }
+
+    fn load_library_within(
+        &mut self,
+        text: &[u8],
+        existing: Existing,
+        budget_bytes: usize,
+    ) -> Result<Vec<u8>, Failure> {
         let name = library_name(text)?;
         if existing == Existing::Stays && self.scripts.libraries.get(&name).is_some() {
             return Err(text_failure("ERR Library '", &name, "' already exists"));
         }
-        let functions = match self.scripts.machine()?.load(text) {
+        let outcome = self.scripts.machine(budget_bytes, self.stopwatch)?.load(text);
+        self.scripts.measure();
+        let functions = match outcome {
             Outcome::Loaded(functions) => functions,
             Outcome::NotCompiled(why) => {
                 return Err(text_failure("ERR Error compiling function: ", &why, ""));

@@ -1,0 +1,57 @@
+//! Scripts that take much memory or time.
+
+use std::process::Command;
+
+use crate::process::{Client, OURS, Server, TestDir, ok};
+
+fn error_of(client: &mut Client, script: &str) -> String {
+    format!("{:.200}", client.ask(&["EVAL", script, "0"]).to_string())
+}
+
+#[test]
+fn a_script_beyond_the_budget_gets_an_error_and_its_memory_is_freed() {
+    let server = Server::ours(&["--maxmemory", "64mb"]);
+    let mut client = server.client();
+    let error = error_of(&mut client, "local s = ('x'):rep(1e6) for i = 1, 100 do ARGV[i] = s .. i end");
+    assert!(error.contains("'request-max-memory'"), "{error}");
+    assert!(client.info("used_memory_lua").parse::<usize>().unwrap() < 1 << 20);
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_failed_allocation_ends_only_the_script() {
+    let (test_dir, port) = (TestDir::new("scripts"), crate::ports::free_port());
+    let line = format!(
+        "ulimit -v 500000; exec \"$0\" --port {port} --bind 127.0.0.1 --maxmemory 8gb --io-threads 1"
+    );
+    let program = std::env::var("SEAWALL_TEST_PROGRAM").unwrap_or(OURS.into());
+    let mut server =
+        Server::of(Command::new("sh").args(["-c", &line, &program]).current_dir(&test_dir.0), port).unwrap();
+    while !server.log().contains("Ready to accept") {
+        assert!(!server.has_ended(), "{}", server.log());
+        std::thread::sleep(std::time::Duration::from_millis(5));
+    }
+    let values = "local s, t = ('x'):rep(1e6), {} for i = 1, 1000 do t[i] = s end";
+    let small_blocks = "for i = 1, 1e9 do t = {t, unpack(ARGV, 1, i % 300)} end";
+    for body in ["s:rep(1000)", "cmsgpack.pack(t)", "redis.call('echo', unpack(t))", "return t", small_blocks]
+    {
+        let error = error_of(&mut server.client(), &format!("{values} {body}"));
+        assert!(error.contains("than the server can allocate"), "{body}: {error}");
+    }
+}
+
+#[test]
+fn a_script_with_few_slow_steps_can_be_killed() {
+    let server = Server::ours(&["--busy-reply-threshold", "1"]);
+    let mut client = server.client();
+    client.run(&["SETRANGE k 1500 x"]);
+    for script in [
+        "for i = 1, 10000 do redis.call('lcs', 'k', 'k', 'len') end",
+        "local s = ('x'):rep(1e7) for i = 1, 10000 do s:upper() end",
+        "string.find(('a'):rep(99), ('a*'):rep(30) .. 'b')",
+    ] {
+        client.send(&["EVAL", script, "0"]);
+        server.wait_until("the script is killed", |other| other.ask(&["SCRIPT", "KILL"]) == ok());
+        assert!(client.receive().to_string().contains("Script killed"), "{script}");
+    }
+}
