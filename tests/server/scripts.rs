@@ -5,7 +5,7 @@ use std::process::Command;
 use crate::process::{Client, OURS, Server, TestDir, ok};
 
 fn error_of(client: &mut Client, script: &str) -> String {
-    format!("{:.200}", client.ask(&["EVAL", script, "0"]).to_string())
+    String::from_utf8_lossy(client.ask(&["EVAL", script, "0"]).as_error().expect(script)).into_owned()
 }
 
 #[test]
@@ -22,7 +22,7 @@ fn a_script_beyond_the_budget_gets_an_error_and_its_memory_is_freed() {
 fn a_failed_allocation_ends_only_the_script() {
     let (test_dir, port) = (TestDir::new("scripts"), crate::ports::free_port());
     let line = format!(
-        "ulimit -v 500000; exec \"$0\" --port {port} --bind 127.0.0.1 --maxmemory 8gb --io-threads 1"
+        "ulimit -v 400000; MALLOC_ARENA_MAX=1 exec \"$0\" --port {port} --bind 127.0.0.1 --maxmemory 8gb --io-threads 1"
     );
     let program = std::env::var("SEAWALL_TEST_PROGRAM").unwrap_or(OURS.into());
     let mut server =
@@ -52,6 +52,6 @@ fn a_script_with_few_slow_steps_can_be_killed() {
     ] {
         client.send(&["EVAL", script, "0"]);
         server.wait_until("the script is killed", |other| other.ask(&["SCRIPT", "KILL"]) == ok());
-        assert!(client.receive().to_string().contains("Script killed"), "{script}");
+        assert!(client.receive().as_error().unwrap().starts_with(b"ERR Script killed"), "{script}");
     }
 }

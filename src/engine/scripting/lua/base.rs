@@ -18,7 +18,7 @@ const PIECE_BYTES: usize = 1024;
 const LEVELS_MAX: c_int = 1000;
 
 pub(super) const GLOBALS: &[(&str, Native)] =
-    &[("loadstring", loadstring), ("collectgarbage", collectgarbage)];
+    &[("loadstring", loadstring), ("collectgarbage", collectgarbage), ("pcall", pcall), ("xpcall", xpcall)];
 
 /// The hook's count begins at 0 in each coroutine, so short ones would never be seen.
 pub(super) const COROUTINES: &[(&str, Native)] = &[("create", counted), ("wrap", counted)];
@@ -49,6 +49,41 @@ fn counted(frame: Frame<'_>) -> c_int {
     frame.spend_much();
     // SAFETY: the call ends here.
     unsafe { frame.call_replaced() }
+}
+
+fn pcall(frame: Frame<'_>) -> c_int {
+    // SAFETY: the function and its arguments come after a new first value, for which a C function has room.
+    unsafe {
+        ffi::luaL_checkany(frame.state(), 1);
+        ffi::lua_pushboolean(frame.state(), 1);
+        ffi::lua_insert(frame.state(), 1);
+        call_protected(frame, 1, 0)
+    }
+}
+
+fn xpcall(frame: Frame<'_>) -> c_int {
+    // SAFETY: a C function has room for these four values: function, handler, `true`, and the function again.
+    unsafe {
+        ffi::lua_settop(frame.state(), 2);
+        ffi::lua_pushboolean(frame.state(), 1);
+        ffi::lua_pushvalue(frame.state(), 1);
+        call_protected(frame, 3, 2)
+    }
+}
+
+/// Lua 5.1.5 pushes the status after the call, when the results may have taken all room.
+///
+/// # Safety
+/// One of the first values, `status`, must be `true`, and be followed by a function. `handler` is 0 or below it.
+unsafe fn call_protected(frame: Frame<'_>, status: c_int, handler: c_int) -> c_int {
+    // SAFETY: a failed call leaves only its error, so there is room again.
+    unsafe {
+        if ffi::lua_pcall(frame.state(), frame.count() - status - 1, ffi::LUA_MULTRET, handler) != 0 {
+            ffi::lua_pushboolean(frame.state(), 0);
+            ffi::lua_replace(frame.state(), status);
+        }
+    }
+    frame.count() - status + 1
 }
 
 fn loadstring(frame: Frame<'_>) -> c_int {

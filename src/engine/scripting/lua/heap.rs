@@ -7,6 +7,7 @@
 
 use std::alloc::{self, Layout};
 use std::cell::{Cell, RefCell};
+use std::collections::TryReserveError;
 use std::ffi::{c_int, c_void};
 use std::ptr;
 
@@ -16,8 +17,8 @@ use mlua::ffi::{self, lua_State};
 const BLOCK_BYTES_MAX: usize = i32::MAX as usize;
 /// Filling a block beyond this size takes as long as many instructions, so the hook is called after it.
 const UNTIMED_BYTES_MAX: usize = 256 << 10;
-/// Kept by a run that has taken as much, and released when the system has no more, so that the run can end in order.
-const RESERVE_BYTES: usize = 4 << 20;
+/// A run that has taken more keeps a [`reserve`].
+const UNRESERVED_BYTES_MAX: usize = 2 << 20;
 
 /// The collector's pause and speed in percent. The pause is twice Lua's default, since scripts leave little garbage,
 /// and most of the memory to scan belongs to the machine.
@@ -52,7 +53,7 @@ pub(super) struct Heap {
     /// Beyond this, `used_bytes` has to be verified.
     verified_bytes: Cell<usize>,
     is_eager: Cell<bool>,
-    reserve: RefCell<Vec<u8>>,
+    reserve: RefCell<Vec<Vec<u8>>>,
 }
 
 /// Gives a Lua state its earlier allocator back when dropped, since mlua frees its own data through that.
@@ -131,6 +132,19 @@ unsafe fn after_failure(heap: &Heap, block: *mut c_void, old: usize, new: usize)
 unsafe fn layout(bytes: usize) -> Layout {
     // SAFETY: the alignment is a power of two, and the size is far from overflowing.
     unsafe { Layout::from_size_align_unchecked(bytes, ffi::SYS_MIN_ALIGN) }
+}
+
+/// About a megabyte, to be freed when the system has no more, so that the run can end in order. It has blocks of all
+/// small sizes, because jemalloc does not make those from a large block that was just freed.
+fn reserve() -> Result<Vec<Vec<u8>>, TryReserveError> {
+    let mut blocks = Vec::new();
+    for bytes in std::iter::successors(Some(1), |bytes| (*bytes < 16 << 10).then_some(bytes + 1 + bytes / 64))
+    {
+        let mut block = Vec::new();
+        block.try_reserve_exact(bytes).and(blocks.try_reserve(1))?;
+        blocks.push(block);
+    }
+    Ok(blocks)
 }
 
 impl Heap {
@@ -237,9 +251,14 @@ impl Heap {
             self.shrink(collect);
             self.judge_live_bytes();
         }
-        if self.used_bytes.get() > self.base_bytes.get() + RESERVE_BYTES {
+        if self.used_bytes.get() > self.base_bytes.get() + UNRESERVED_BYTES_MAX
+            && self.reserve.borrow().is_empty()
+        {
             self.needs_reset.set(true);
-            _ = self.reserve.borrow_mut().try_reserve_exact(RESERVE_BYTES);
+            match reserve() {
+                Ok(blocks) => *self.reserve.borrow_mut() = blocks,
+                Err(_) => self.note_no_memory(),
+            }
         }
     }
 

@@ -144,8 +144,6 @@ impl Vm<'_> {
         let exchange = self.main.exchange;
         exchange.heap.may_refuse.set(false);
         if let Some(text) = exchange.stop_text() {
-            let place = if let Outcome::Thrown(thrown) = outcome { thrown.place.take() } else { None };
-            *outcome = Outcome::Thrown(Thrown { text: text.into(), place, counted: false });
             _ = (
                 exchange.stopped.take(),
                 exchange.request.take(),
@@ -154,6 +152,8 @@ impl Vm<'_> {
             );
             exchange.heap.reset();
             self.collect();
+            let place = if let Outcome::Thrown(thrown) = outcome { thrown.place.take() } else { None };
+            *outcome = Outcome::Thrown(Thrown { text: text.into(), place, counted: false });
         }
         exchange.heap.reset();
     }

@@ -78,6 +78,7 @@ local others = {
   function() return cjson.null end,
   function() return functions[names[choose(#names)]] end,
   function() return recurse end,
+  function() return function() return unpack({}, 1, 7990) end end,
   function() return function() while true do end end end,
   function() local value = any() return function() collectgarbage() return value end end,
   function() local value = any() return function() error(value) end end,

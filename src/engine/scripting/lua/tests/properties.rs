@@ -1,18 +1,18 @@
-//! Generated calls. `PROPTEST_RNG_SEED` chooses them, and `PROPTEST_CASES` says how many each function gets.
+//! Generated calls. `LUA_TEST_SEED` chooses them, and `LUA_TEST_CASES` says how many each function gets.
 
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
 
 use super::{BUDGET_BYTES, Driver, Outcome};
 
-fn setting(name: &str, default: u64) -> u64 {
-    std::env::var(name).map_or(default, |text| text.parse().expect(name))
+fn setting(given: Option<&str>, default: u64) -> u64 {
+    given.map_or(default, |text| text.parse().expect("a number"))
 }
 
 /// Random bytes for this many times the number of cases.
 fn cases(factor: usize) -> impl Iterator<Item = [u8; 64]> {
-    let mut random = ChaCha8Rng::seed_from_u64(setting("PROPTEST_RNG_SEED", 1));
-    (0..factor as u64 * setting("PROPTEST_CASES", 64)).map(move |_| {
+    let mut random = ChaCha8Rng::seed_from_u64(setting(option_env!("LUA_TEST_SEED"), 1));
+    (0..factor as u64 * setting(option_env!("LUA_TEST_CASES"), 64)).map(move |_| {
         let mut bytes = [0; _];
         random.fill_bytes(&mut bytes);
         bytes
