@@ -59,8 +59,12 @@ impl std::error::Error for ParseError {}
 pub enum SelectError {
     /// The path computes values, and parts of the document were asked for.
     Computed,
-    /// The budget is used up.
+    /// The budget's steps are used up.
     TooMuchWork,
+    /// The budget's bytes are used up.
+    TooMuchMemory,
+    /// What a write by this path did on the server of its dialect cannot be told from the document.
+    UnknownEffect,
     /// A regular expression is too long, or compiles to too much.
     PatternTooLarge,
 }
@@ -71,7 +75,9 @@ impl fmt::Display for SelectError {
             Self::Computed => {
                 "ERR computed/projection expressions are only supported by JSON.GET/JSON.MGET/JSON.RESP"
             }
-            Self::TooMuchWork => "ERR the path visits or selects too many values",
+            Self::TooMuchWork => "ERR the path visits too many values",
+            Self::TooMuchMemory => "ERR the path selects too many values",
+            Self::UnknownEffect => "ERR the effect of the path is not known",
             Self::PatternTooLarge => "ERR a regular expression of the path is too large",
         })
     }

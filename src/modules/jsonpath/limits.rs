@@ -8,31 +8,30 @@ pub const PATH_MAX_BYTES: usize = 128 * 1024;
 pub const NESTING_MAX: usize = 128;
 /// The longest regular expression of a client.
 pub const PATTERN_MAX_BYTES: usize = 16 * 1024;
-/// The steps of [`Budget::default`].
-pub const DEFAULT_STEPS: u64 = 50_000_000;
 
 const READ_BYTES_PER_STEP: usize = 64;
-const KEPT_BYTES_PER_STEP: usize = 8;
+/// To find a child, a document may pass over those before it in its page.
+const PASSED_CHILDREN_MAX: usize = 512;
+const PASSED_CHILDREN_PER_STEP: usize = 8;
 
-/// The work that paths may still do, which bounds their time and their memory.
+/// The work that paths may do, and the memory that they may take.
 ///
-/// A step is one visited node or evaluated term, 64 bytes that are read, or 8 bytes that are allocated.
-#[derive(Clone, Debug)]
+/// A step is one visited node or evaluated term, or 64 bytes that are read. It is meant to take about 25 ns.
+#[derive(Clone, Copy, Debug)]
 pub struct Budget {
     steps: u64,
     spent: u64,
-}
-
-impl Default for Budget {
-    fn default() -> Self {
-        Self::new(DEFAULT_STEPS)
-    }
+    bytes_max: usize,
+    /// What stays until the search ends.
+    kept_bytes: usize,
+    /// What is freed when a filter has tested its value.
+    pub(crate) operand_bytes: usize,
 }
 
 impl Budget {
-    /// A budget that allows this number of steps.
+    /// A budget that allows this number of steps, and any memory.
     pub fn new(steps: u64) -> Self {
-        Self { steps, spent: 0 }
+        Self { steps, spent: 0, bytes_max: usize::MAX, kept_bytes: 0, operand_bytes: 0 }
     }
 
     /// For a write that a primary has done, and that must not fail here.
@@ -40,32 +39,79 @@ impl Budget {
         Self::new(u64::MAX)
     }
 
+    /// With a limit on memory.
+    pub fn with_bytes(self, bytes_max: usize) -> Self {
+        Self { bytes_max, ..self }
+    }
+
     /// The steps so far.
     pub fn spent(&self) -> u64 {
         self.spent
     }
 
+    /// Allows the same number of steps again.
+    pub fn renew(&mut self) {
+        self.spent = 0;
+    }
+
+    /// The memory that is taken.
+    pub fn held_bytes(&self) -> usize {
+        self.kept_bytes.saturating_add(self.operand_bytes)
+    }
+
+    /// Notes that all memory was freed.
+    pub fn release(&mut self) {
+        (self.kept_bytes, self.operand_bytes) = (0, 0);
+    }
+
+    /// Counts work. Only [`Budget::step`] fails for it.
     #[inline]
-    pub(crate) fn spend(&mut self, steps: usize) -> Result<(), SelectError> {
+    pub fn spend(&mut self, steps: usize) {
         self.spent = self.spent.saturating_add(steps as u64);
+    }
+
+    /// Counts a step, at a place from which the work can go on later.
+    #[inline]
+    pub fn step(&mut self) -> Result<(), SelectError> {
+        self.spend(1);
         if self.spent > self.steps { Err(SelectError::TooMuchWork) } else { Ok(()) }
     }
 
-    /// One step, and more for a long text.
+    /// Counts the work of reading or copying bytes.
     #[inline]
-    pub(crate) fn read(&mut self, bytes: usize) -> Result<(), SelectError> {
-        self.spend(1 + bytes / READ_BYTES_PER_STEP)
+    pub fn read(&mut self, bytes: usize) {
+        self.spend(bytes / READ_BYTES_PER_STEP);
+    }
+
+    /// Counts the work of finding one among this number of children.
+    #[inline]
+    pub fn look_up(&mut self, children: usize) {
+        self.spend(1 + children.min(PASSED_CHILDREN_MAX) / PASSED_CHILDREN_PER_STEP);
+    }
+
+    /// Checks that these bytes fit beside those that are taken.
+    #[inline]
+    pub fn check_room(&self, bytes: usize) -> Result<(), SelectError> {
+        if self.held_bytes().saturating_add(bytes) > self.bytes_max {
+            Err(SelectError::TooMuchMemory)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Takes memory for as long as the budget is used.
+    #[inline]
+    pub fn allocate(&mut self, bytes: usize) -> Result<(), SelectError> {
+        self.check_room(bytes).map(|()| self.kept_bytes = self.kept_bytes.saturating_add(bytes))
     }
 
     #[inline]
-    pub(crate) fn allocate(&mut self, bytes: usize) -> Result<(), SelectError> {
-        self.spend(bytes.div_ceil(KEPT_BYTES_PER_STEP))
+    pub(crate) fn allocate_operand(&mut self, bytes: usize) -> Result<(), SelectError> {
+        self.check_room(bytes).map(|()| self.operand_bytes += bytes)
     }
 
-    /// Adds an item to a list, and pays for its memory.
-    pub(crate) fn push<T>(&mut self, list: &mut Vec<T>, item: T) -> Result<(), SelectError> {
-        self.allocate(size_of::<T>())?;
-        list.push(item);
-        Ok(())
+    /// Notes that the latest operands stay until the search ends.
+    pub(crate) fn keep_operands_above(&mut self, operand_bytes: usize) {
+        self.kept_bytes += std::mem::replace(&mut self.operand_bytes, operand_bytes) - operand_bytes;
     }
 }

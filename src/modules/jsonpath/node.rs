@@ -25,6 +25,9 @@ pub enum View<'d> {
 
 /// A reference to one value in a document that lives for `'d`.
 pub trait Node<'d>: Copy {
+    /// The children of a container with their names.
+    type Children: Iterator<Item = (&'d [u8], Self)>;
+
     /// The kind, and the value of a scalar.
     fn view(self) -> View<'d>;
 
@@ -39,7 +42,14 @@ pub trait Node<'d>: Copy {
 
     /// The members of an object with their names, or the elements of an array with empty names, in the document's
     /// order. Nothing for a scalar.
-    fn children(self) -> impl Iterator<Item = (&'d [u8], Self)>;
+    fn children(self) -> Self::Children;
+
+    /// The elements of an array from an index that it has. Must be fast in a large array.
+    fn elements_from(self, index: usize) -> Self::Children {
+        let mut elements = self.children();
+        elements.by_ref().take(index).for_each(drop);
+        elements
+    }
 }
 
 /// The way from a container to one of its children.
@@ -51,6 +61,16 @@ pub enum Step<'p> {
     Name(Cow<'p, [u8]>),
 }
 
+impl Step<'_> {
+    /// A copy that borrows nothing.
+    pub fn owned(&self) -> Step<'static> {
+        match self {
+            Step::Index(index) => Step::Index(*index),
+            Step::Name(name) => Step::Name(name.to_vec().into()),
+        }
+    }
+}
+
 /// A match and where it is.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Located<'p, N> {
@@ -58,27 +78,4 @@ pub struct Located<'p, N> {
     pub node: N,
     /// The steps from the root. Sorted, a container comes just before all that is inside it.
     pub steps: Vec<Step<'p>>,
-}
-
-/// One result of a path that may compute.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Value<N> {
-    /// A part of the document.
-    Node(N),
-    /// `null`.
-    Null,
-    /// `true` or `false`.
-    Bool(bool),
-    /// An integer that fits 64 bits with a sign.
-    Int(i64),
-    /// An integer above `i64::MAX`.
-    Uint(u64),
-    /// Any other number. It is finite.
-    Float(f64),
-    /// A string, in UTF-8.
-    Text(Vec<u8>),
-    /// An array.
-    Array(Vec<Value<N>>),
-    /// An object, whose names are distinct.
-    Object(Vec<(Vec<u8>, Value<N>)>),
 }

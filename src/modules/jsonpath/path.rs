@@ -1,14 +1,14 @@
 //! A parsed path: what kind it is, and what it selects.
 
-use std::borrow::Cow;
 use std::cell::RefCell;
-use std::ops::ControlFlow;
 
 use crate::error::{ParseError, SelectError};
 use crate::limits::Budget;
-use crate::node::{Located, Node, Step, Value};
+use crate::locate;
+use crate::node::{Located, Node, View};
 use crate::parse::{Tree, parse};
-use crate::search::{Constants, Edge, Patterns, Scope, Search, follow};
+use crate::pattern::Patterns;
+use crate::search::{Found, Results, Search};
 use crate::syntax::{Dialect, Expression, Query, Segment, Selector};
 
 /// A JSONPath or a legacy path. It borrows its names from its text.
@@ -68,12 +68,12 @@ impl<'t> Path<'t> {
         self.plain_segments().is_some()
     }
 
-    /// Yields values that need not be parts of the document. Only [`Self::evaluate`] takes such a path.
+    /// Yields values that need not be parts of the document. Only [`Self::results`] and [`Self::evaluate`] take such a path.
     pub fn is_computed(&self) -> bool {
         self.query().is_err()
     }
 
-    /// Is plain, and means the same to Redis and in both dialects wherever its indexes are in range. So a write that
+    /// Is plain, and means the same in all dialects wherever its indexes are in range. So a write that
     /// has changed something by it may be replicated as it came.
     pub fn is_portable(&self) -> bool {
         self.is_plain() && self.tree.is_spelled_portably
@@ -88,48 +88,85 @@ impl<'t> Path<'t> {
         }
     }
 
+    /// An estimate of its memory, with the patterns that it has compiled so far.
+    pub fn memory_bytes(&self) -> usize {
+        self.text.len() * size_of::<Segment<'_>>() + self.patterns.borrow().memory_bytes()
+    }
+
+    /// Begins a search for its matches, or for what it computes. What cannot be computed gives no result.
+    #[inline]
+    pub fn results<'d, N: Node<'d>>(&'d self, root: N) -> Results<'d, N> {
+        Results::new(Search::new(self.dialect, &self.patterns), &self.tree.expression, root)
+    }
+
     /// The first match, without looking for others.
-    pub fn first<'d, N: Node<'d>>(&self, root: N, budget: &mut Budget) -> Result<Option<N>, SelectError> {
-        self.search(budget).first(self.query()?, Scope::of(root))
+    pub fn first<'d, N: Node<'d>>(&'d self, root: N, budget: &mut Budget) -> Result<Option<N>, SelectError> {
+        self.query()?;
+        Ok(self.results(root).next(budget)?.and_then(|it| it.node()))
     }
 
     /// All matches.
-    pub fn select<'d, N: Node<'d>>(&self, root: N, budget: &mut Budget) -> Result<Vec<N>, SelectError> {
-        self.search(budget).all(self.query()?, Scope::of(root))
+    pub fn select<'d, N: Node<'d>>(&'d self, root: N, budget: &mut Budget) -> Result<Vec<N>, SelectError> {
+        self.query()?;
+        Ok(self.evaluate(root, budget)?.iter().filter_map(Found::node).collect())
     }
 
-    /// All matches with their locations, so that a write can check them all before it changes one.
-    pub fn locate<'d, N: Node<'d>>(
-        &self,
+    /// All results.
+    pub fn evaluate<'d, N: Node<'d>>(
+        &'d self,
         root: N,
         budget: &mut Budget,
-    ) -> Result<Vec<Located<'_, N>>, SelectError> {
-        if let Some(segments) = self.plain_segments() {
-            return Ok(self.locate_plain(segments, root).into_iter().collect());
+    ) -> Result<Vec<Found<'d, N>>, SelectError> {
+        let (mut results, mut all) = (self.results(root), Vec::new());
+        while let Some(found) = results.next(budget)? {
+            budget.allocate(size_of_val(&found)).and(budget.step())?;
+            all.push(found);
         }
-        let mut found = Vec::new();
-        self.search(budget).walk(self.query()?, Scope::of(root), &mut |node, edges, budget| {
-            let steps = steps_of(edges, budget)?;
-            budget.push(&mut found, Located { node, steps }).map(ControlFlow::Continue)
-        })?;
-        Ok(found)
+        Ok(all)
+    }
+
+    /// All matches with their locations, so that a write can check them all before it changes one. The budget also pays
+    /// for going to each location again.
+    pub fn locate<'p: 'd, 'd, N: Node<'d>>(
+        &'p self,
+        root: N,
+        budget: &mut Budget,
+    ) -> Result<Vec<Located<'p, N>>, SelectError> {
+        match self.plain_segments() {
+            Some(segments) => Ok(locate::plain(segments, root, self.dialect).into_iter().collect()),
+            None => self.locate_by(&self.query()?.segments, root, budget),
+        }
+    }
+
+    fn locate_by<'d, N: Node<'d>>(
+        &'d self,
+        segments: &'d [Segment<'d>],
+        root: N,
+        budget: &mut Budget,
+    ) -> Result<Vec<Located<'static, N>>, SelectError> {
+        let found =
+            Search::new(self.dialect, &self.patterns).within(budget, |it| locate::all(it, segments, root));
+        // One write may have many paths.
+        self.patterns.take();
+        found
     }
 
     /// What a plain path matches without its last step: the place for a new member.
     pub fn locate_parent<'d, N: Node<'d>>(&self, root: N) -> Option<Located<'_, N>> {
-        self.locate_plain(self.plain_segments()?.split_last()?.1, root)
+        locate::plain(self.plain_segments()?.split_last()?.1, root, self.dialect)
     }
 
-    /// The results of any path: its matches, or what it computes. What cannot be computed gives none.
-    pub fn evaluate<'d, N: Node<'d>>(
-        &self,
-        root: N,
-        budget: &mut Budget,
-    ) -> Result<Vec<Value<N>>, SelectError> {
-        match self.is_computed() {
-            true => self.search(budget).results(&self.tree.expression, Scope::of(root)),
-            false => Ok(self.select(root, budget)?.into_iter().map(Value::Node).collect()),
+    /// Whether a path that is not plain and has no `..` ends with a name that one of the objects there lacks.
+    pub fn misses_a_member<'d, N: Node<'d>>(&'d self, root: N) -> Result<bool, SelectError> {
+        let segments = &self.query()?.segments;
+        let [parents @ .., Segment { first: Selector::Name(name), .. }] = &segments[..] else {
+            return Ok(false);
+        };
+        if self.is_plain() || parents.is_empty() || segments.iter().any(|it| it.descends) {
+            return Ok(false);
         }
+        let parents = self.locate_by(parents, root, &mut Budget::unlimited())?;
+        Ok(parents.iter().any(|it| it.node.view() == View::Object && it.node.member(name).is_none()))
     }
 
     fn query(&self) -> Result<&Query<'t>, SelectError> {
@@ -142,37 +179,4 @@ impl<'t> Path<'t> {
     fn plain_segments(&self) -> Option<&[Segment<'t>]> {
         self.query().ok().filter(|query| query.is_plain).map(|query| &query.segments[..])
     }
-
-    fn search<'s>(&'s self, budget: &'s mut Budget) -> Search<'s> {
-        Search { dialect: self.dialect, budget, patterns: &self.patterns, constants: Constants::default() }
-    }
-
-    fn locate_plain<'p, 'd, N: Node<'d>>(
-        &self,
-        segments: &'p [Segment<'t>],
-        root: N,
-    ) -> Option<Located<'p, N>> {
-        let mut found = Located { node: root, steps: Vec::with_capacity(segments.len()) };
-        for segment in segments {
-            let (edge, child) = follow(found.node, &segment.first, self.dialect)?;
-            found.node = child;
-            found.steps.push(step_of(edge));
-        }
-        Some(found)
-    }
-}
-
-fn step_of<'p>(edge: Edge<'p, '_>) -> Step<'p> {
-    match edge {
-        Edge::Index(index) => Step::Index(index),
-        Edge::NameInPath(name) => Step::Name(Cow::Borrowed(name)),
-        Edge::NameInDocument(name) => Step::Name(Cow::Owned(name.to_vec())),
-    }
-}
-
-fn steps_of<'p>(edges: &[Edge<'p, '_>], budget: &mut Budget) -> Result<Vec<Step<'p>>, SelectError> {
-    let copied_bytes =
-        |edge: &Edge<'_, '_>| if let Edge::NameInDocument(name) = edge { name.len() } else { 0 };
-    budget.allocate(edges.iter().map(|edge| size_of::<Step<'_>>() + copied_bytes(edge)).sum())?;
-    Ok(edges.iter().copied().map(step_of).collect())
 }

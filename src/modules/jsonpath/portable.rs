@@ -2,12 +2,15 @@
 
 use crate::node::Step;
 
-/// Redis drops the leading spaces of a quoted name, and has no escapes for control characters.
+/// Redis drops the leading spaces of a quoted name, and has no escapes for control characters. Its older versions
+/// misread the other escapes too.
 pub(crate) fn is_portable_name(name: &[u8]) -> bool {
-    !name.starts_with(b" ") && name.iter().all(|byte| *byte >= b' ')
+    !name.starts_with(b" ")
+        && name.iter().all(|byte| *byte >= b' ' && *byte != b'\\')
+        && !(name.contains(&b'"') && name.contains(&b'\''))
 }
 
-/// The JSONPath of a location, such as `$["a"][0]`, that means the same to Redis and in both dialects.
+/// The JSONPath of a location, such as `$["a"][0]`, that means the same in all dialects.
 ///
 /// Some names cannot be written so. The path ends before the first of them, and the number is how many steps it covers.
 pub fn portable_path(steps: &[Step<'_>]) -> (Vec<u8>, usize) {
@@ -29,12 +32,8 @@ fn push_index(path: &mut Vec<u8>, index: usize) {
 }
 
 fn push_name(path: &mut Vec<u8>, name: &[u8]) {
-    path.extend_from_slice(b"[\"");
-    for byte in name {
-        if matches!(byte, b'"' | b'\\') {
-            path.push(b'\\');
-        }
-        path.push(*byte);
-    }
-    path.extend_from_slice(b"\"]");
+    let quote = if name.contains(&b'"') { b'\'' } else { b'"' };
+    path.extend([b'[', quote]);
+    path.extend_from_slice(name);
+    path.extend([quote, b']']);
 }

@@ -4,12 +4,12 @@ use std::borrow::Cow;
 
 use crate::node::View;
 
-/// Whose rules hold where RFC 9535 and Redis disagree.
+/// Whose rules hold where servers disagree. Only for clients do the lengths of paths and patterns have a limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dialect {
     /// The RFC's. For clients.
     Standard,
-    /// Those of Redis, for the writes of a primary or an AOF. The lengths of paths and patterns have no limit.
+    /// Those of Redis 8.8 and later.
     ///
     /// - A negative index beyond the start selects the first element.
     /// - Two missing values are not equal, and `<=` and `>=` are false for containers.
@@ -19,6 +19,29 @@ pub enum Dialect {
     /// - Within containers 1 and 1.0 differ, unless `==` compares two parts of the document.
     /// - Outside filters `~` is a letter of names, as before Redis 8.10.
     Redis,
+    /// Those of Redis 8.2.2 to 8.6. Beside the rules of [`Dialect::Redis`]:
+    ///
+    /// - A filter on a scalar tests the scalar itself.
+    /// - Within a filter, several matches count as none.
+    /// - Each literal is a true condition, and none matches a pattern.
+    Redis8_6,
+    /// Those of RedisJSON before September 2025: as [`Dialect::Redis8_6`], but a write misses the members of an object
+    /// that a filter selects.
+    Redis8_0,
+    /// For commands of Redis that earlier versions of Seawall have passed on: as [`Dialect::Redis`], but objects have no size.
+    Seawall,
+    /// Valkey's. A filter on a scalar or an object tests that value itself. `!=` holds only between scalars of one kind.
+    Valkey,
+}
+
+impl Dialect {
+    pub(crate) fn is_of_redis(self) -> bool {
+        !matches!(self, Self::Standard | Self::Valkey)
+    }
+
+    pub(crate) fn is_before_redis_8_8(self) -> bool {
+        matches!(self, Self::Redis8_6 | Self::Redis8_0)
+    }
 }
 
 /// `$` or `@`, and the segments after it.

@@ -6,6 +6,7 @@ use seawall_data::persistence::aof::{BaseForm, LogBase};
 use seawall_data::persistence::rdb::{Options, Saver, Used};
 use seawall_engine::imports::Imports;
 use seawall_engine::persistence::{Position, Purpose, SaveHead};
+use seawall_engine::replication::following::Writer;
 use seawall_engine::{Engine, REDIS_VERSION};
 use seawall_ha::replication::Needs;
 use seawall_runtime::Now;
@@ -37,6 +38,7 @@ impl Form {
                 };
                 let mut saver = Saver::new(Options { compress, checksum, readers, header });
                 write_header(&mut saver, head);
+                engine.stream_writer_field().iter().for_each(|it| saver.aux(Writer::AUX, it.as_bytes()));
                 head.libraries.iter().for_each(|library| saver.library(library));
                 Form::Dump(Box::new(saver))
             }

@@ -274,6 +274,7 @@ fn note(engine: &mut Engine, name: &[u8], value: &[u8]) {
         engine.following.keeps_empty_documents =
             engine.following.is_valkey || matches!(value, [b'0'..=b'7', b'.', ..]);
     }
+    engine.note_loaded_writer(name, value);
     match name {
         b"redis-ver" => info!("Loading RDB produced by version {}", text(value)),
         b"valkey-ver" => info!("Loading RDB produced by Valkey version {}", text(value)),
@@ -282,7 +283,7 @@ fn note(engine: &mut Engine, name: &[u8], value: &[u8]) {
         _ if name == Imports::AUX.as_bytes() && engine.imports.load_job(value).is_some() => {}
         b"repl-stream-db" | b"repl-id" | b"repl-offset" => engine.note_loaded_position(name, value),
         b"repl-origin" | b"repl-followed" => engine.note_loaded_origin(name, value),
-        b"aof-base" | b"aof-preamble" | b"repl-start" => {}
+        b"aof-base" | b"aof-preamble" | b"repl-start" | b"repl-writer" => {}
         // Redis 4 to 6 save scripts here, because the replication stream may run them by their SHA-1.
         b"lua" => {
             if let Err(failure) = engine.hold_script(value, true) {

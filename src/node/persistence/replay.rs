@@ -112,7 +112,8 @@ async fn load_all<R: Runtime>(
         let is_whole = index == 0 && *has_whole_base;
         let is_last = !is_whole && files[index + 1..].iter().all(|file| file.bytes == 0);
         sometimes!("load: AOF has several increments", index > 1);
-        let mut loading = Loading { shared, found, client, before, is_altered, torn_end: *torn_end };
+        let mut loading =
+            Loading { shared, found, client, before, is_altered, is_whole, torn_end: *torn_end };
         loading.load(is_last).await.map_err(|e| {
             let text = format!("Bad file format reading the append only file {}: {e}.", found.name);
             io::Error::new(e.kind(), text)
@@ -142,6 +143,8 @@ struct Loading<'a, R: Runtime> {
     before: u64,
     /// Whether the data loaded so far may differ from what was written: by an edit, or a skipped command.
     is_altered: bool,
+    /// It is a base to which nothing was appended.
+    is_whole: bool,
     torn_end: TornEnd,
 }
 
@@ -202,6 +205,9 @@ impl<R: Runtime> Loading<'_, R> {
                         return Ok(Some(torn));
                     }
                     Next::End => {
+                        if self.is_whole && reader.sums_from() > origin {
+                            self.shared.engine.borrow_mut().note_own_base();
+                        }
                         self.end(&mut reader);
                         return Ok(None);
                     }

@@ -96,7 +96,8 @@ impl Replay {
             }
             // Redis 4 to 6 save scripts here, because later commands may run them by their SHA-1.
             Part::Aux { name, value } if *name == *b"lua" => drop(self.engine.hold_script(&value, true)),
-            Part::Aux { .. } | Part::Sizes { .. } | Part::End => {}
+            Part::Aux { name, value } => self.engine.note_loaded_writer(&name, &value),
+            Part::Sizes { .. } | Part::End => {}
         }
         Ok(())
     }

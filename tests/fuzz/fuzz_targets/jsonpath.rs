@@ -23,6 +23,8 @@ impl PartialEq for Part<'_> {
 }
 
 impl<'d> Node<'d> for Part<'d> {
+    type Children = Box<dyn Iterator<Item = (&'d [u8], Self)> + 'd>;
+
     fn view(self) -> View<'d> {
         match self.0 {
             Json::Null => View::Null,
@@ -47,10 +49,10 @@ impl<'d> Node<'d> for Part<'d> {
         self.0.get(index).map(Part)
     }
 
-    fn children(self) -> impl Iterator<Item = (&'d [u8], Self)> {
+    fn children(self) -> Self::Children {
         let elements = self.0.as_array().into_iter().flatten().map(|it| (&b""[..], Part(it)));
         let members = self.0.as_object().into_iter().flatten().map(|(name, it)| (name.as_bytes(), Part(it)));
-        elements.chain(members)
+        Box::new(elements.chain(members))
     }
 }
 

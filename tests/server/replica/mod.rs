@@ -4,6 +4,7 @@ mod applying;
 mod connecting;
 mod empty;
 mod following;
+mod json;
 mod names;
 mod primary;
 mod real;

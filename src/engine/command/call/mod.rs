@@ -13,6 +13,7 @@ mod keys;
 mod lookup;
 mod module;
 mod report;
+mod writer;
 
 pub use edit::{Around, Edited};
 pub use lookup::LookupFlags;

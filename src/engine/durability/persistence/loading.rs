@@ -26,6 +26,7 @@ impl Engine {
         self.persistence.loading = Some(Loading { since: now, total_bytes, loaded_bytes: 0 });
         self.persistence.loaded = LoadFigures::default();
         self.big_keys.on_load();
+        self.following.writers.on_load();
     }
 
     /// Notes how many bytes have been read.

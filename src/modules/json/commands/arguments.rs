@@ -3,23 +3,26 @@
 use seawall_base::protocol::reply::Reply;
 use seawall_data::keyspace::Key;
 use seawall_engine::{Call, Failure};
-use seawall_jsonpath::{Budget, DEFAULT_STEPS, Dialect, Path};
+use seawall_jsonpath::{Dialect, Path};
 
 use super::errors::{NOT_INTEGER, WRONG_KEY_TYPE, failure};
+use super::origin::Origins;
 use crate::document::Document;
 use crate::stored::Node;
 
-/// A path may look at each part of a large document several times.
-const STEPS_PER_BYTE: u64 = 4;
+/// The steps of a [`seawall_jsonpath::Budget`] in the engine's unit of work.
+pub const QUARTER_MILLISECOND_STEPS: u64 = 10_000;
+
+pub fn dialect(call: &Call<'_>) -> Dialect {
+    Origins::of(call).first().dialect()
+}
 
 /// The path in an argument, or the legacy root if the request ends before it.
 pub fn path<'a>(call: &Call<'a>, at: usize) -> Result<Path<'a>, Failure> {
     if at >= call.len() {
         return Ok(Path::legacy_root());
     }
-    let dialect =
-        if call.is_applying() && !call.primary_is_valkey() { Dialect::Redis } else { Dialect::Standard };
-    Path::parse(call.arg(at), dialect).map_err(failure)
+    Path::parse(call.arg(at), dialect(call)).map_err(failure)
 }
 
 /// Whether an argument is a legacy path or missing, without parsing it.
@@ -34,16 +37,6 @@ pub fn integer(call: &Call<'_>, at: usize) -> Result<i64, Failure> {
 /// The word that an option needs after it.
 pub fn value_of<'a>(call: &Call<'a>, option_at: usize, command: &str) -> Result<&'a [u8], Failure> {
     if option_at + 1 < call.len() { Ok(call.arg(option_at + 1)) } else { Err(Failure::arity(command)) }
-}
-
-/// The steps that a path may take in a document beside [`DEFAULT_STEPS`].
-pub fn extra_steps(root: Node<'_>) -> u64 {
-    STEPS_PER_BYTE * root.memory_bytes() as u64
-}
-
-/// The work that a client's paths may do in a document.
-pub fn budget(root: Node<'_>) -> Budget {
-    Budget::new(DEFAULT_STEPS + extra_steps(root))
 }
 
 /// Looks up a document for a reading command.

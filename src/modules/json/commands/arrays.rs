@@ -1,17 +1,21 @@
 //! Changing arrays.
 
+use std::ops::Range;
+
 use seawall_base::protocol::reply::Version;
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
 use seawall_jsonpath::{Node as _, View};
 
-use super::answer::{Answer, Form};
 use super::arguments::{self, clamp_index, integer};
 use super::base::{ADD, WRITE};
 use super::errors::{FORMAT_IN_RESP2, NO_ARRAY, WRONG_REPLY_FORMAT};
-use super::rules::{Addition, Origin, Rules};
+use super::matches::Purpose;
+use super::origin::Origin;
+use super::reading::{Form, render};
+use super::rules::{Addition, Rules};
 use super::writing::{Outcome, Write, reply_count, reply_each};
-use crate::stored::{Secret, Value};
+use crate::stored::{Node, Secret, Value};
 
 pub const ARRAPPEND: Command = Command {
     name: "json.arrappend",
@@ -76,9 +80,10 @@ fn insert(call: &mut Call<'_>, name: &'static str, index: Option<i64>, first: us
     let ((values, addition), path) = (elements(call, first, &rules)?, arguments::path(call, 2)?);
     let mut write = Write { addition, ..Write::new(call, name, &rules, &path) };
     // Valkey takes any negative index in an empty array.
-    let is_lenient = rules.origin == Origin::Valkey && index.is_some_and(i64::is_negative);
+    let is_lenient = rules.origins.any(|it| it == Origin::Valkey) && index.is_some_and(i64::is_negative);
     write.is_portable &= !is_lenient;
-    let results = write.change_each(call, &path, is_array, &mut |array| {
+    let purpose = if index.is_some() { Purpose::Move } else { Purpose::Change(is_array) };
+    let results = write.change_each(call, &path, purpose, &mut |array| {
         let len = array.node().child_count();
         let start = index.filter(|_| !is_lenient || len > 0).map_or(Ok(len), |index| position(index, len))?;
         values.iter().zip(start..).for_each(|(value, at)| array.insert(at, value.node(), rules.secret));
@@ -110,24 +115,29 @@ fn arrpop(call: &mut Call<'_>) -> Result<(), Failure> {
     let mut digits = itoa::Buffer::new();
     let command = [b"JSON.ARRPOP", call.arg(1), path.text(), digits.format(index).as_bytes()];
     let write = Write { command: Some(&command), ..Write::new(call, ARRPOP.name, &rules, &path) };
-    let results =
-        write.change_each(call, &path, is_array, &mut |array| Ok(pop(array, index, rules.secret)))?;
-    let mut answer = Answer::begin(call);
+    // The reply is made first, since it may exceed the budget.
+    let version = call.reply.version();
+    let answer = |element: Node<'_>| render(element, form, version, |steps, bytes| rules.pay(steps, bytes));
+    let results = write
+        .change_each(call, &path, Purpose::Move, &mut |array| pop(array, index, rules.secret, answer))?;
     reply_each(&mut call.reply, &path, results, NO_ARRAY, |reply, popped| match popped {
-        Some(value) => answer.put(reply, value.node(), form),
+        Some(bytes) => reply.out().extend_from_slice(&bytes),
         None => reply.null(),
-    })?;
-    answer.finish_at_once(&mut call.reply);
-    Ok(())
+    })
 }
 
-fn pop(array: &mut Value, index: i64, secret: Secret) -> (Option<Value>, Outcome) {
+fn pop<R>(
+    array: &mut Value,
+    index: i64,
+    secret: Secret,
+    answer: impl Fn(Node<'_>) -> Result<R, Failure>,
+) -> Result<(Option<R>, Outcome), Failure> {
     let index = clamp_index(index, array.node().child_count());
-    let Some(element) = array.node().element(index).map(|it| it.to_value()) else {
-        return (None, Outcome::Nothing);
+    let Some(popped) = array.node().element(index).map(answer).transpose()? else {
+        return Ok((None, Outcome::Nothing));
     };
     array.remove_elements(std::slice::from_ref(&(index..index + 1)), secret);
-    (Some(element), Outcome::Changed)
+    Ok((Some(popped), Outcome::Changed))
 }
 
 /// To Valkey a negative start is 0, and a negative stop keeps nothing. So replicas get neither.
@@ -136,21 +146,26 @@ fn arrtrim(call: &mut Call<'_>) -> Result<(), Failure> {
     let (rules, path) = (Rules::of(call), arguments::path(call, 2)?);
     let mut write = Write::new(call, ARRTRIM.name, &rules, &path);
     write.is_portable &= start >= 0 && stop >= 0;
-    let start = match rules.origin {
-        Origin::Valkey if stop < 0 => i64::MAX,
-        Origin::Valkey => start.max(0),
-        Origin::Client | Origin::Redis => start,
-    };
-    let results =
-        write.change_each(call, &path, is_array, &mut |array| Ok(trim(array, start, stop, rules.secret)))?;
+    let results = write.change_each(call, &path, Purpose::Move, &mut |array| {
+        let kept = rules.origins.agreed(|origin| kept(array.node().child_count(), start, stop, origin))?;
+        Ok(trim(array, kept, rules.secret))
+    })?;
     reply_each(&mut call.reply, &path, results, NO_ARRAY, reply_count)
 }
 
 /// Both ends are included, and clamped. But a start beyond the end keeps nothing.
-fn trim(array: &mut Value, start: i64, stop: i64, secret: Secret) -> (usize, Outcome) {
-    let len = array.node().child_count();
+fn kept(len: usize, start: i64, stop: i64, origin: Origin) -> Range<usize> {
+    let start = match origin {
+        Origin::Valkey if stop < 0 => i64::MAX,
+        Origin::Valkey => start.max(0),
+        _ => start,
+    };
     let first = if start >= len as i64 { len } else { clamp_index(start, len) };
-    let kept = first..(clamp_index(stop, len) + 1).clamp(first, len);
+    Some(first..(clamp_index(stop, len) + 1).min(len)).filter(|it| !it.is_empty()).unwrap_or(0..0)
+}
+
+fn trim(array: &mut Value, kept: Range<usize>, secret: Secret) -> (usize, Outcome) {
+    let (len, first) = (array.node().child_count(), kept.start);
     if kept.len() == len {
         return (len, Outcome::Same);
     }

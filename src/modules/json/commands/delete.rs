@@ -10,9 +10,11 @@ use seawall_jsonpath::{Node as _, Path, Step, View};
 use super::arguments::{self, peek};
 use super::base::WRITE;
 use super::errors::NO_KEY;
+use super::matches::Purpose;
+use super::origin::Origin;
 use super::propagation::Change;
-use super::rules::{Origin, Rules};
-use super::writing::{Editor, Write, outermost, reply_count};
+use super::rules::Rules;
+use super::writing::{Editor, Write, reply_count};
 use crate::formats::printer::print;
 use crate::stored::{Node, Value};
 
@@ -36,7 +38,7 @@ pub const CLEAR: Command = Command {
 /// What is left of a document after a removal.
 enum Left {
     Something,
-    /// The root is this empty container.
+    /// The root is this empty container, which the origin keeps.
     Empty(Vec<u8>),
     Nothing,
 }
@@ -52,10 +54,8 @@ fn del(call: &mut Call<'_>) -> Result<(), Failure> {
     record.changes.take_if(|_| !matches!(left, Left::Something));
     match left {
         Left::Something => {}
-        Left::Empty(text) if call.primary_keeps_empty_documents() => {
-            call.propagate(&[b"JSON.SET", write.key.bytes, b"$", &text])
-        }
-        Left::Empty(_) | Left::Nothing => {
+        Left::Empty(text) => call.propagate(&[b"JSON.SET", write.key.bytes, b"$", &text]),
+        Left::Nothing => {
             call.remove(&write.key);
             call.propagate(&[b"DEL", write.key.bytes]);
         }
@@ -72,13 +72,16 @@ fn remove(editor: &mut Editor<'_>, path: &Path<'_>) -> Result<(usize, Left), Fai
         editor.record.note(&[], Change::Repeat);
         return Ok((1, Left::Nothing));
     }
-    let matches = outermost(editor.rules.locate(path, editor.root.node())?);
+    let matches = editor.rules.locate(path, editor.root.node(), Purpose::Delete)?;
+    let is_emptied = !matches.is_empty()
+        && matches.iter().filter(|it| it.steps.len() == 1).count() == editor.root.node().child_count();
+    let is_kept = !is_emptied || editor.rules.origins.agreed(Origin::keeps_empty_documents)?;
     let mut all: Vec<_> = matches.into_iter().map(|it| it.steps).collect();
     all.sort_by_key(|steps| Reverse(steps.len()));
     all.chunk_by(|one, other| parent(one) == parent(other))
         .for_each(|siblings| remove_siblings(editor, siblings));
-    let is_emptied = !all.is_empty() && editor.root.node().child_count() == 0;
-    Ok((all.len(), if is_emptied { Left::Empty(print(editor.root.node())) } else { Left::Something }))
+    let left = if is_emptied { Left::Empty(print(editor.root.node())) } else { Left::Something };
+    Ok((all.len(), if is_kept { left } else { Left::Nothing }))
 }
 
 fn parent<'s, 'p>(steps: &'s [Step<'p>]) -> &'s [Step<'p>] {
@@ -112,27 +115,35 @@ fn add_index(ranges: &mut Vec<Range<usize>>, index: usize) {
 }
 
 /// What a value becomes, unless it stays as it is. Valkey also clears booleans and strings, and keeps a float a float.
-fn cleared(node: Node<'_>, origin: Origin) -> Option<Value> {
+fn cleared(node: Node<'_>, origin: Origin) -> Option<View<'_>> {
     let is_valkey = origin == Origin::Valkey;
     match node.view() {
         View::Int(0) | View::Float(0.0) => None,
-        View::Float(_) if is_valkey => Some(Value::of(View::Float(0.0))),
-        View::Bool(true) if is_valkey => Some(Value::of(View::Bool(false))),
-        View::Text([_, ..]) if is_valkey => Some(Value::of(View::Text(b""))),
-        View::Int(_) | View::Uint(_) | View::Float(_) => Some(Value::of(View::Int(0))),
-        view => (node.child_count() > 0).then(|| Value::of(view)),
+        View::Float(_) if is_valkey => Some(View::Float(0.0)),
+        View::Bool(true) if is_valkey => Some(View::Bool(false)),
+        View::Text([_, ..]) if is_valkey => Some(View::Text(b"")),
+        View::Int(_) | View::Uint(_) | View::Float(_) => Some(View::Int(0)),
+        view => (node.child_count() > 0).then_some(view),
     }
 }
 
+/// Redis before 8.10 ignores further paths.
 fn clear(call: &mut Call<'_>) -> Result<(), Failure> {
+    (call.len() <= 3 || call.is_applying()).then_some(()).ok_or_else(|| Failure::arity(CLEAR.name))?;
     let (rules, path) = (Rules::of(call), arguments::path(call, 2)?);
     let command = [b"JSON.CLEAR", call.arg(1), path.text()];
     let write =
         Write { command: Some(&command), is_portable: false, ..Write::new(call, CLEAR.name, &rules, &path) };
     let count = write.run(call, |editor| {
-        let matches = outermost(rules.locate(&path, editor.root.node())?).into_iter();
-        let changes: Vec<_> =
-            matches.filter_map(|it| Some((cleared(it.node, rules.origin)?, it.steps))).collect();
+        let mut changes = Vec::new();
+        for it in rules.locate(&path, editor.root.node(), Purpose::Clear)? {
+            changes.extend(
+                rules
+                    .origins
+                    .agreed(|origin| cleared(it.node, origin))?
+                    .map(|new| (Value::of(new), it.steps)),
+            );
+        }
         for (new, steps) in &changes {
             let new = new.node();
             editor.root.update(steps, rules.secret, &mut |value| _ = editor.record.replace(value, new));

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use seawall_engine::Failure;
+use seawall_jsonpath::SelectError;
 
 pub const WRONG_KEY_TYPE: Failure = Failure::fixed("Existing key has wrong Redis type");
 pub const NO_KEY: Failure =
@@ -30,6 +31,20 @@ pub const TOO_LARGE: Failure = Failure::fixed("ERR the document would be too lar
 pub const ADDS_TOO_MUCH: Failure =
     Failure::fixed("ERR the copies for all matches would be too large (proto-max-bulk-len)");
 pub const REPLY_TOO_LONG: Failure = Failure::fixed("ERR the reply would be too long (proto-max-bulk-len)");
+
+pub const UNKNOWN_EFFECT: Failure = Failure::fixed(
+    "ERR its effect on the server that wrote it cannot be told from that server's version. \
+     A replica makes a full resync. For an AOF, run BGREWRITEAOF on that server and load the new files",
+);
+
+pub fn search_failure(error: SelectError) -> Failure {
+    match error {
+        SelectError::TooMuchWork => Failure::OVER_TIME,
+        SelectError::TooMuchMemory => Failure::OVER_BUDGET,
+        SelectError::UnknownEffect => UNKNOWN_EFFECT,
+        _ => failure(error),
+    }
+}
 
 /// An error whose text is the whole reply.
 pub fn failure(error: impl Display) -> Failure {

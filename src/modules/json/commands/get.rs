@@ -1,21 +1,19 @@
 //! JSON.GET, JSON.MGET and JSON.RESP.
 
-use std::rc::Rc;
+use std::collections::BTreeSet;
 
-use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::protocol::reply::Version;
 use seawall_engine::command::{Command, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO};
 use seawall_engine::{Call, Failure};
-use seawall_jsonpath::{Node as _, Path};
+use seawall_jsonpath::{Dialect, Path};
 
-use super::answer::{Answer, Form};
-use super::arguments::{self, read, value_of};
+use super::arguments::{self, dialect, value_of};
 use super::base::READ;
-use super::errors::{FORMAT_IN_RESP2, NO_PATH, NOT_UTF8, WRONG_REPLY_FORMAT};
+use super::errors::{FORMAT_IN_RESP2, NOT_UTF8, WRONG_REPLY_FORMAT, failure};
 use super::native::Mapping;
-use super::results::Collector;
+use super::reading::{Form, Instead, Question, Request, answer, answer_for_keys};
 use crate::formats::printer::Style;
-use crate::stored::Node;
 
 pub const GET: Command = Command {
     name: "json.get",
@@ -42,86 +40,23 @@ pub const RESP: Command = Command {
     ..READ
 };
 
-/// Writes the results of paths.
-struct Getter {
-    answer: Answer,
-    collector: Collector,
-}
-
-impl Getter {
-    fn new(call: &Call<'_>) -> Getter {
-        Getter { answer: Answer::begin(call), collector: Collector::new(call) }
-    }
-
-    /// One text for all paths. If this fails, it has written nothing.
-    fn text(&mut self, reply: &mut Reply<'_>, paths: &[Path<'_>], root: Node<'_>) -> Result<(), Failure> {
-        self.collector.allow_for(root);
-        match paths {
-            [path] if path.is_legacy() => {
-                self.answer.put(reply, self.collector.first(path, root)?, Form::Text)
-            }
-            [path] => self.answer.put(reply, self.collector.all(path, root)?.node(), Form::Text),
-            _ => self.answer.put(reply, self.collector.by_path(paths, root)?.node(), Form::Text),
-        }
-        Ok(())
-    }
-
-    /// An array with an element for each result.
-    fn each(
-        &mut self,
-        reply: &mut Reply<'_>,
-        path: &Path<'_>,
-        root: Node<'_>,
-        form: Form,
-    ) -> Result<(), Failure> {
-        let results = self.collector.all(path, root)?;
-        reply.array(results.node().child_count());
-        results.node().children().for_each(|(_, result)| self.answer.put(reply, result, form));
-        Ok(())
-    }
-
-    fn get(
-        &mut self,
-        reply: &mut Reply<'_>,
-        paths: &[Path<'_>],
-        root: Node<'_>,
-        form: Form,
-    ) -> Result<(), Failure> {
-        if form == Form::Text {
-            return self.text(reply, paths, root);
-        }
-        self.collector.allow_for(root);
-        reply.array(paths.len());
-        paths.iter().try_for_each(|path| self.each(reply, path, root, form))
-    }
-
-    fn resp(&mut self, reply: &mut Reply<'_>, path: &Path<'_>, root: Node<'_>) -> Result<(), Failure> {
-        let form = Form::Native(Mapping::Resp);
-        self.collector.allow_for(root);
-        if !path.is_legacy() {
-            return self.each(reply, path, root, form);
-        }
-        self.collector.first(path, root).map(|node| self.answer.put(reply, node, form))
-    }
-}
-
 /// The arguments of JSON.GET. Options and paths may come in any order.
 struct Options<'a> {
     form: Form,
     style: Option<Style>,
-    /// A wrong path is an error only if the key exists.
-    paths: Result<Vec<Path<'a>>, Failure>,
+    paths: Vec<&'a [u8]>,
 }
 
 impl<'a> Options<'a> {
     fn read(call: &Call<'a>) -> Result<Options<'a>, Failure> {
-        let (mut options, mut at) = (Options { form: Form::Text, style: None, paths: Ok(Vec::new()) }, 2);
+        let (mut options, mut at) = (Options { form: Form::Text, style: None, paths: Vec::new() }, 2);
         while at < call.len() {
             at += options.read_one(call, at)?;
         }
-        if options.paths.as_ref().is_ok_and(Vec::is_empty) {
-            options.add(Ok(Path::legacy_root()));
+        if options.paths.is_empty() {
+            options.paths.push(b".");
         }
+        options.style.iter_mut().for_each(|style| style.added_bytes_max = call.string_bytes_max());
         Ok(options)
     }
 
@@ -136,7 +71,10 @@ impl<'a> Options<'a> {
             Some("space") => self.style.get_or_insert_default().space = text()?.into(),
             Some("format") => self.read_form(call, at)?,
             Some(_) => return Ok(1),
-            None => return Ok(self.add(arguments::path(call, at))),
+            None => {
+                self.paths.push(call.arg(at));
+                return Ok(1);
+            }
         }
         Ok(2)
     }
@@ -144,58 +82,66 @@ impl<'a> Options<'a> {
     /// In RESP2, RedisJSON refuses FORMAT before the first path, and ignores it later.
     fn read_form(&mut self, call: &Call<'a>, at: usize) -> Result<(), Failure> {
         let is_resp3 = call.reply.version() == Version::Resp3;
-        if !is_resp3 && self.paths.as_ref().is_ok_and(Vec::is_empty) {
+        if !is_resp3 && self.paths.is_empty() {
             return Err(FORMAT_IN_RESP2);
         }
         let form = Form::named(value_of(call, at, GET.name)?, b"STRING").ok_or(WRONG_REPLY_FORMAT)?;
         self.form = if is_resp3 { form } else { Form::Text };
         Ok(())
     }
-
-    fn add(&mut self, path: Result<Path<'a>, Failure>) -> usize {
-        match (&mut self.paths, path) {
-            (Ok(paths), Ok(path)) => paths.push(path),
-            (Ok(_), Err(failure)) => self.paths = Err(failure),
-            (Err(_), _) => {}
-        }
-        1
-    }
 }
 
+/// Parses the path only if its letters do not tell.
+fn is_legacy(path: &[u8], dialect: Dialect) -> bool {
+    path.iter().all(|byte| byte.is_ascii_alphanumeric() || b"._[]".contains(byte))
+        || Path::parse(path, dialect).is_ok_and(|it| it.is_legacy())
+}
+
+/// A wrong path is an error only if the key exists.
 fn get(call: &mut Call<'_>) -> Result<(), Failure> {
-    let (key, options, mut getter) = (call.key(1), Options::read(call)?, Getter::new(call));
-    getter.answer.style = options.style.map(Rc::new);
-    let (root, reply) = read(call, &key)?;
-    let Some(root) = root else {
-        reply.null();
-        return Ok(());
+    let (Options { form, style, mut paths }, dialect) = (Options::read(call)?, dialect(call));
+    let question = match form {
+        Form::Text if paths.len() == 1 => Question::Text,
+        Form::Text => {
+            let mut seen = BTreeSet::new();
+            paths.retain(|path| seen.insert(*path));
+            Question::TextByPath
+        }
+        _ => Question::Value(form),
     };
-    let result = getter.get(reply, &options.paths?, root, options.form);
-    getter.answer.finish(call, result)
+    let first = Path::parse(paths[0], dialect);
+    let is_legacy = form == Form::Text
+        && first.as_ref().is_ok_and(Path::is_legacy)
+        && paths[1..].iter().all(|it| is_legacy(it, dialect));
+    let head = (call.reply.position(), (form != Form::Text).then_some(paths.len()));
+    let first = first.as_ref().map_err(|error| Instead::Error(failure(error)));
+    answer(
+        call,
+        (1, Instead::Null),
+        (&paths, first),
+        Request { style, ..Request::new(question, is_legacy) },
+        head,
+    )
 }
 
 /// A key has null if it holds no document, or a legacy path has no match in it. So have all if the path is wrong.
 fn mget(call: &mut Call<'_>) -> Result<(), Failure> {
-    let (last, mut getter) = (call.len() - 1, Getter::new(call));
-    let path = arguments::path(call, last).ok();
-    call.reply.array(last - 1);
-    let result = (1..last).try_for_each(|at| {
-        let written = match (read(call, &call.key(at)), &path) {
-            (Ok((Some(root), reply)), Some(path)) => getter.text(reply, std::slice::from_ref(path), root),
-            _ => Err(NO_PATH),
-        };
-        written.or_else(|failure| (failure == NO_PATH).then(|| call.reply.null()).ok_or(failure))
-    });
-    getter.answer.finish(call, result)
+    let keys = 1..call.len() - 1;
+    let Ok(path) = arguments::path(call, keys.end) else {
+        call.reply.array(keys.len());
+        keys.for_each(|at| call.read(&call.key(at)).1.null());
+        return Ok(());
+    };
+    let request =
+        Request { legacy_no_match: Instead::Null, ..Request::new(Question::Text, path.is_legacy()) };
+    answer_for_keys(call, keys, &path, request)
 }
 
 fn resp(call: &mut Call<'_>) -> Result<(), Failure> {
-    let (key, path, mut getter) = (call.key(1), arguments::path(call, 2), Getter::new(call));
-    let (root, reply) = read(call, &key)?;
-    let Some(root) = root else {
-        reply.null();
-        return Ok(());
-    };
-    let result = getter.resp(reply, &path?, root);
-    getter.answer.finish(call, result)
+    let path = arguments::path(call, 2);
+    let request =
+        Request::new(Question::Value(Form::Native(Mapping::Resp)), path.as_ref().is_ok_and(Path::is_legacy));
+    let path = path.as_ref().map_err(|failure| Instead::Error(failure.clone()));
+    let text = path.as_ref().map_or(&[][..], |it| it.text());
+    answer(call, (1, Instead::Null), (&[text], path), request, (call.reply.position(), None))
 }

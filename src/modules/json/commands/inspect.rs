@@ -4,16 +4,14 @@ use seawall_base::protocol::reply::{Reply, Version};
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::RO;
 use seawall_engine::{Call, Failure};
-use seawall_jsonpath::{Node as _, View};
+use seawall_jsonpath::{Node as _, SelectError, View};
 
-use super::answer::{Answer, Form};
-use super::arguments::{self, budget, clamp_index, integer, read};
+use super::arguments::{self, integer};
 use super::base::READ;
 use super::errors::{
-    EXPECTED_ARRAY, EXPECTED_OBJECT, EXPECTED_STRING, NO_ARRAY, NO_KEY, NO_OBJECT, NO_PATH, REPLY_TOO_LONG,
-    failure,
+    EXPECTED_ARRAY, EXPECTED_OBJECT, EXPECTED_STRING, NO_ARRAY, NO_KEY, NO_OBJECT, NO_PATH, failure,
 };
-use super::native::Mapping;
+use super::reading::{Instead, Question, Request, answer};
 use super::rules::Rules;
 use crate::stored::Node;
 
@@ -72,33 +70,14 @@ pub const DEBUG: Command = Command {
     ..READ
 };
 
-/// The reply if there is nothing to answer for.
-#[derive(Clone)]
-enum Instead {
-    Null,
-    Zero,
-    Empty,
-    Error(Failure),
-}
-
-impl Instead {
-    fn write(self, reply: &mut Reply<'_>) -> Result<(), Failure> {
-        match self {
-            Instead::Null => reply.null(),
-            Instead::Zero => reply.integer(0),
-            Instead::Empty => reply.array(0),
-            Instead::Error(failure) => return Err(failure),
-        }
-        Ok(())
-    }
-}
-
 /// What a command answers in the cases for which RedisJSON has no common rule.
 struct Cases {
     no_key: Instead,
     legacy_no_key: Instead,
     legacy_no_match: Instead,
     legacy_wrong_kind: Failure,
+    /// In RESP3 the reply stands in a further array.
+    is_wrapped: bool,
 }
 
 const USUAL: Cases = Cases {
@@ -106,40 +85,30 @@ const USUAL: Cases = Cases {
     legacy_no_key: Instead::Null,
     legacy_no_match: Instead::Error(NO_PATH),
     legacy_wrong_kind: NO_PATH,
+    is_wrapped: false,
 };
 
-/// Answers for one match. `Ok(false)` if it has the wrong kind.
-type Describe<'d> = &'d mut dyn FnMut(&mut Reply<'_>, Node<'_>) -> Result<bool, Failure>;
-
 /// Answers for the matches of the path that follows the key.
-fn describe(call: &mut Call<'_>, key_at: usize, cases: Cases, describe: Describe<'_>) -> Result<(), Failure> {
-    let (key, path) = (call.key(key_at), arguments::path(call, key_at + 1));
+fn describe(call: &mut Call<'_>, key_at: usize, cases: Cases, question: Question) -> Result<(), Failure> {
+    let (path, start) = (arguments::path(call, key_at + 1), call.reply.position());
     let is_legacy =
         path.as_ref().map_or_else(|_| arguments::is_legacy(call, key_at + 1), |path| path.is_legacy());
-    let (root, reply) = read(call, &key)?;
-    let Some(root) = root else {
-        return if is_legacy { cases.legacy_no_key } else { cases.no_key }.write(reply);
+    let Cases { no_key, legacy_no_key, legacy_no_match, legacy_wrong_kind, is_wrapped } = cases;
+    let path = match &path {
+        Ok(path) if path.is_computed() => Err(Instead::Error(failure(SelectError::Computed))),
+        Ok(path) => Ok(path),
+        Err(_) if is_legacy && matches!(legacy_no_match, Instead::Null) => Err(Instead::Null),
+        Err(failure) => Err(Instead::Error(failure.clone())),
     };
-    if !is_legacy {
-        let matches = path?.select(root, &mut budget(root)).map_err(failure)?;
-        reply.array(matches.len());
-        return matches
-            .into_iter()
-            .try_for_each(|node| describe(reply, node).map(|fits| or_null(reply, fits)));
+    if is_wrapped && call.reply.version() == Version::Resp3 {
+        call.reply.array(1);
     }
-    if path.is_err() && matches!(cases.legacy_no_match, Instead::Null) {
-        return cases.legacy_no_match.write(reply);
-    }
-    match path?.first(root, &mut budget(root)).map_err(failure)? {
-        Some(node) => describe(reply, node)?.then_some(()).ok_or(cases.legacy_wrong_kind),
-        None => cases.legacy_no_match.write(reply),
-    }
-}
-
-fn or_null(reply: &mut Reply<'_>, has_answered: bool) {
-    if !has_answered {
-        reply.null();
-    }
+    let request = Request { question, style: None, is_legacy, legacy_no_match, legacy_wrong_kind };
+    let (key, text) = (
+        (key_at, if is_legacy { legacy_no_key } else { no_key }),
+        path.as_ref().map_or(&[][..], |it| it.text()),
+    );
+    answer(call, key, (&[text], path), request, (start, None)).inspect_err(|_| call.reply.rewind(start))
 }
 
 /// Answers with a number for each match of the right kind.
@@ -149,22 +118,7 @@ fn measure(
     cases: Cases,
     of: fn(Node<'_>) -> Option<usize>,
 ) -> Result<(), Failure> {
-    describe(call, key_at, cases, &mut |reply, node| {
-        Ok(of(node).map(|it| reply.integer(it as i64)).is_some())
-    })
-}
-
-/// Like [`describe`], for an answer that looks at all of each match. Matches may repeat or lie inside each other, so their
-/// total size is limited.
-fn scan(call: &mut Call<'_>, key_at: usize, cases: Cases, each: Describe<'_>) -> Result<(), Failure> {
-    let (start, mut room_bytes, mut largest) = (call.reply.position(), call.string_bytes_max(), 0);
-    let result = describe(call, key_at, cases, &mut |reply, node| {
-        let bytes = node.memory_bytes() as u64;
-        room_bytes = room_bytes.saturating_add(bytes.saturating_sub(largest));
-        (room_bytes, largest) = (room_bytes.checked_sub(bytes).ok_or(REPLY_TOO_LONG)?, largest.max(bytes));
-        each(reply, node)
-    });
-    result.inspect_err(|_| call.reply.rewind(start))
+    describe(call, key_at, cases, Question::Number(of))
 }
 
 fn type_name(view: View<'_>) -> &'static str {
@@ -180,16 +134,8 @@ fn type_name(view: View<'_>) -> &'static str {
 }
 
 fn type_of(call: &mut Call<'_>) -> Result<(), Failure> {
-    let start = call.reply.position();
-    if call.reply.version() == Version::Resp3 {
-        call.reply.array(1);
-    }
-    let cases = Cases { no_key: Instead::Null, legacy_no_match: Instead::Null, ..USUAL };
-    let result = describe(call, 1, cases, &mut |reply, node| {
-        reply.bulk(type_name(node.view()).as_bytes());
-        Ok(true)
-    });
-    result.inspect_err(|_| call.reply.rewind(start))
+    let cases = Cases { no_key: Instead::Null, legacy_no_match: Instead::Null, is_wrapped: true, ..USUAL };
+    describe(call, 1, cases, Question::Word(type_name))
 }
 
 fn strlen(call: &mut Call<'_>) -> Result<(), Failure> {
@@ -209,14 +155,8 @@ fn objlen(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 fn objkeys(call: &mut Call<'_>) -> Result<(), Failure> {
-    let mut answer = Answer::begin(call);
     let cases = Cases { legacy_no_match: Instead::Null, legacy_wrong_kind: NO_OBJECT, ..USUAL };
-    let result = scan(call, 1, cases, &mut |reply, node| {
-        Ok((node.view() == View::Object)
-            .then(|| answer.put(reply, node, Form::Native(Mapping::Names)))
-            .is_some())
-    });
-    answer.finish(call, result)
+    describe(call, 1, cases, Question::Names)
 }
 
 fn arrindex(call: &mut Call<'_>) -> Result<(), Failure> {
@@ -227,46 +167,21 @@ fn arrindex(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     let wanted = Rules::of(call).parse_operand(call.arg(3))?.value;
     let (no_key, legacy_no_key) = (Instead::Error(NO_PATH), Instead::Error(NO_PATH));
-    scan(
-        call,
-        1,
-        Cases { no_key, legacy_no_key, legacy_wrong_kind: EXPECTED_ARRAY, ..USUAL },
-        &mut |reply, node| {
-            let index = (node.view() == View::Array).then(|| index_of(node, wanted.node(), start, end));
-            Ok(index.map(|index| reply.integer(index.map_or(-1, |index| index as i64))).is_some())
-        },
-    )
-}
-
-/// The end is excluded, and 0 stands for none.
-fn index_of(array: Node<'_>, wanted: Node<'_>, start: i64, end: i64) -> Option<usize> {
-    let len = array.child_count();
-    let (start, end) =
-        (clamp_index(start, len), if end == 0 { len } else { clamp_index(end, len + usize::from(end > 0)) });
-    array
-        .children()
-        .take(end)
-        .skip(start)
-        .position(|(_, element)| element.equals(wanted))
-        .map(|at| start + at)
+    let cases = Cases { no_key, legacy_no_key, legacy_wrong_kind: EXPECTED_ARRAY, ..USUAL };
+    describe(call, 1, cases, Question::Index { wanted, start, end })
 }
 
 fn debug(call: &mut Call<'_>) -> Result<(), Failure> {
     let cases = Cases { no_key: Instead::Empty, legacy_no_key: Instead::Zero, ..USUAL };
-    let walk = |call: &mut Call<'_>, of: fn(Node<'_>) -> usize| {
-        let cases = Cases { no_key: Instead::Null, ..USUAL };
-        scan(call, 2, cases, &mut |reply, node| {
-            reply.integer(of(node) as i64);
-            Ok(true)
-        })
-    };
+    let walk =
+        |call: &mut Call<'_>, question| describe(call, 2, Cases { no_key: Instead::Null, ..USUAL }, question);
     match ["memory", "fields", "depth", "help"].into_iter().find(|word| call.arg_is(1, word)) {
         None => Err(Failure::fixed("ERR unknown subcommand - try `JSON.DEBUG HELP`")),
         Some("help") => help(&mut call.reply),
         Some(_) if call.len() < 3 => Err(Failure::arity(DEBUG.name)),
         Some("memory") => measure(call, 2, cases, |node| Some(node.memory_bytes())),
-        Some("fields") => walk(call, |node| if node.head().is_some() { descendants(node) } else { 1 }),
-        Some(_) => walk(call, depth),
+        Some("fields") => walk(call, Question::Fields),
+        Some(_) => walk(call, Question::Depth),
     }
 }
 
@@ -275,13 +190,4 @@ fn help(reply: &mut Reply<'_>) -> Result<(), Failure> {
     reply.bulk(b"MEMORY <key> [path] - reports memory usage");
     reply.bulk(b"HELP                - this message");
     Ok(())
-}
-
-fn descendants(node: Node<'_>) -> usize {
-    node.children().map(|(_, child)| 1 + descendants(child)).sum()
-}
-
-/// The steps of the longest path.
-fn depth(node: Node<'_>) -> usize {
-    node.children().map(|(_, child)| 1 + depth(child)).max().unwrap_or(0)
 }

@@ -33,7 +33,8 @@ fn merge(call: &mut Call<'_>) -> Result<(), Failure> {
     check_options(call)?;
     let (rules, exists) = (Rules::of(call), peek(call, &call.key(1))?.is_some());
     let (patch, path) = (rules.parse(call.arg(3), None)?, arguments::path(call, 2)?);
-    let addition = Addition::of(&patch, call.arg(3));
+    let mut addition = Addition::of(&patch, call.arg(3));
+    addition.values = members(patch.value.node());
     let write = Write { is_portable: false, addition, ..Write::new(call, MERGE.name, &rules, &path) };
     if !exists {
         Targets::of_missing_key(&path, addition, &rules)?;
@@ -51,6 +52,11 @@ fn merge(call: &mut Call<'_>) -> Result<(), Failure> {
         call.reply.null()
     }
     Ok(())
+}
+
+/// The members that a patch merges one by one.
+fn members(patch: Node<'_>) -> usize {
+    if patch.view() == View::Object { patch.children().map(|(_, part)| 1 + members(part)).sum() } else { 0 }
 }
 
 /// A new member gets the patch with its nulls. A match that an earlier one has removed is skipped.

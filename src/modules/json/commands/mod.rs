@@ -3,7 +3,6 @@
 //! A JSONPath gives a result for each match, and null for a match of the wrong kind. With a legacy path a read answers for
 //! the first match, and a write changes all and answers for the last.
 
-mod answer;
 mod arguments;
 mod arrays;
 mod base;
@@ -11,14 +10,17 @@ mod delete;
 mod errors;
 mod get;
 mod inspect;
+mod matches;
 mod merge;
 mod native;
+mod origin;
 mod propagation;
-mod results;
+mod reading;
 mod rules;
 mod scalars;
 mod set;
 mod targets;
+mod typed_arrays;
 mod writing;
 
 use seawall_engine::command::Command;

@@ -86,7 +86,7 @@ impl Changes {
         }
         self.sends_scope |= covered < steps.len();
         let within = &steps[..covered.min(lasting)];
-        let scope = self.scope.get_or_insert_with(|| within.iter().map(owned).collect());
+        let scope = self.scope.get_or_insert_with(|| within.iter().map(Step::owned).collect());
         scope.truncate(scope.iter().zip(within).take_while(|(known, new)| known == new).count());
         path
     }
@@ -118,13 +118,6 @@ impl Changes {
                 Verb::Delete => call.propagate(&[b"JSON.DEL", key, path]),
             }
         }
-    }
-}
-
-fn owned(step: &Step<'_>) -> Step<'static> {
-    match step {
-        Step::Index(index) => Step::Index(*index),
-        Step::Name(name) => Step::Name(name.to_vec().into()),
     }
 }
 

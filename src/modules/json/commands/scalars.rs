@@ -3,16 +3,19 @@
 use seawall_base::protocol::reply::{Reply, Version};
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
-use seawall_jsonpath::{Node as _, Path, View};
+use seawall_jsonpath::{Last, Node as _, Path, Step, View};
 
-use super::arguments;
+use super::arguments::{self, peek};
 use super::base::{ADD, WRITE};
 use super::errors::{EXPECTED_STRING, NO_BOOLEAN, NO_NUMBER, NO_STRING};
+use super::matches::Purpose;
 use super::native::put_scalar;
-use super::rules::{Addition, Origin, Rules};
+use super::origin::Origin;
+use super::rules::{Addition, Rules};
+use super::typed_arrays::{leaves_a_type, may_differ};
 use super::writing::{Outcome, Write, reply_count, reply_each};
 use crate::formats::parser::as_double;
-use crate::formats::printer::Printer;
+use crate::formats::printer::{Printer, print};
 use crate::stored::{Shape, Sink, Value};
 
 pub const NUMINCRBY: Command = Command {
@@ -77,6 +80,17 @@ impl Operator {
         }
     }
 
+    /// For integers of which one is above `i64::MAX`. `None` if the result cannot be stored exactly.
+    fn on_large_integers(self, left: View<'_>, right: View<'_>) -> Option<View<'static>> {
+        let (left, right) = (as_integer(left)?, as_integer(right)?);
+        let result = match self {
+            Operator::Add => left + right,
+            Operator::Multiply => left.checked_mul(right)?,
+            Operator::Power => left.checked_pow(right.try_into().ok()?)?,
+        };
+        result.try_into().map(View::Int).or(result.try_into().map(View::Uint)).ok()
+    }
+
     fn on_doubles(self, left: f64, right: f64) -> f64 {
         match self {
             Operator::Add => left + right,
@@ -91,12 +105,13 @@ impl Operator {
             return self.as_doubles(left, right).map(integer_if_whole);
         }
         let (View::Int(one), View::Int(other)) = (left, right) else {
-            return self.as_doubles(left, right).map(View::Float);
+            let exact = self.on_large_integers(left, right).filter(|_| origin == Origin::Client);
+            return exact.map_or_else(|| self.as_doubles(left, right).map(View::Float), Ok);
         };
         match (self.on_integers(one, other), origin) {
-            ((result, false), _) | ((result, true), Origin::Redis) => Ok(View::Int(result)),
-            (_, Origin::Valkey) => self.as_doubles(left, right).map(View::Float),
-            (_, Origin::Client) => Err(Failure::fixed("ERR numeric overflow")),
+            ((_, true), Origin::Valkey) => self.as_doubles(left, right).map(View::Float),
+            ((_, true), Origin::Client) => Err(Failure::fixed("ERR numeric overflow")),
+            ((result, _), _) => Ok(View::Int(result)),
         }
     }
 
@@ -108,25 +123,75 @@ impl Operator {
     }
 }
 
+fn as_integer(view: View<'_>) -> Option<i128> {
+    match view {
+        View::Int(number) => Some(number.into()),
+        View::Uint(number) => Some(number.into()),
+        _ => None,
+    }
+}
+
 fn integer_if_whole(number: f64) -> View<'static> {
     let integer = number as i64;
     if integer as f64 == number && integer < i64::MAX { View::Int(integer) } else { View::Float(number) }
 }
 
+const NUMBERS: Purpose = Purpose::Change(|view| as_double(view).is_some());
+
 /// A wrong operand is an error only if there is a number to change.
 fn calculate(call: &mut Call<'_>, event: &'static str, operator: Operator) -> Result<(), Failure> {
     let (rules, path) = (Rules::of(call), arguments::path(call, 2)?);
     let (operand, mut write) = (rules.parse_operand(call.arg(3)), Write::new(call, event, &rules, &path));
-    let is_alike = operator == Operator::Add && rules.origin != Origin::Valkey;
-    write.is_portable &= is_alike;
-    let changed = if is_alike { Outcome::Changed } else { Outcome::Replaced };
-    let results = write.change_each(call, &path, |view| as_double(view).is_some(), &mut |value| {
-        let operand = operand.as_ref().map_err(Failure::clone)?.value.node().view();
-        let result = operator.apply(value.node().view(), operand, rules.origin)?;
+    let operand = operand.as_ref().map(|it| it.value.node().view());
+    let compute = |old: View<'_>| {
+        rules.origins.agreed(|it| operator.apply(old, operand.map_err(Failure::clone)?, it))?
+    };
+    check_typed_arrays(call, &rules, &path, compute)?;
+    write.is_portable &= operator == Operator::Add;
+    let mut sent = None;
+    let results = write.change_each(call, &path, NUMBERS, &mut |value| {
+        let result = compute(value.node().view())?;
         let old = std::mem::replace(value, Value::of(result));
-        Ok((result, if old.node().is_surely(value.node()) { Outcome::Same } else { changed }))
+        let is_alike = operator == Operator::Add
+            && operand.is_ok_and(|it| is_sum_alike(&path, old.node().view(), it, result));
+        let changed = if is_alike { Outcome::Changed } else { Outcome::Replaced };
+        let outcome = if old.node().is_surely(value.node()) { Outcome::Same } else { changed };
+        sent = (write.is_portable && outcome == Outcome::Replaced).then(|| print(value.node()));
+        Ok((result, outcome))
     })?;
+    sent.iter().for_each(|text| call.propagate(&[b"JSON.SET", write.key.bytes, path.text(), text]));
     reply_numbers(&mut call.reply, &path, &results)
+}
+
+fn may_match_elements(path: &Path<'_>) -> bool {
+    !matches!(path.last_step(), Some(Last::Name(_)))
+}
+
+/// Whether all servers get this sum. Otherwise replicas get the result.
+fn is_sum_alike(path: &Path<'_>, old: View<'_>, operand: View<'_>, sum: View<'_>) -> bool {
+    match (old, operand) {
+        (View::Uint(_), _) | (_, View::Uint(_)) => false,
+        (View::Int(one), View::Int(other)) if one.checked_add(other).is_none() => false,
+        _ => !may_match_elements(path) || !leaves_a_type(old, sum),
+    }
+}
+
+fn check_typed_arrays(
+    call: &mut Call<'_>,
+    rules: &Rules,
+    path: &Path<'_>,
+    compute: impl Fn(View<'_>) -> Result<View<'static>, Failure>,
+) -> Result<(), Failure> {
+    if !rules.is_foreign() || !may_match_elements(path) {
+        return Ok(());
+    }
+    let Some(root) = peek(call, &call.key(1))? else { return Ok(()) };
+    let is_in_doubt = rules.locate(path, root, NUMBERS)?.iter().any(|it| {
+        let ([parent @ .., Step::Index(_)], old) = (&it.steps[..], it.node.view()) else { return false };
+        let both = root.follow(parent).zip(compute(old).ok());
+        both.is_some_and(|(array, new)| rules.origins.any(|origin| may_differ(origin, array, old, new)))
+    });
+    if is_in_doubt { rules.doubt() } else { Ok(()) }
 }
 
 /// RESP3 gets an array of numbers for both kinds of path, and RESP2 gets JSON text.
@@ -159,11 +224,16 @@ fn reply_numbers(
 fn toggle(call: &mut Call<'_>) -> Result<(), Failure> {
     let (rules, path) = (Rules::of(call), arguments::path(call, 2)?);
     let write = Write::new(call, TOGGLE.name, &rules, &path);
-    let results = write.change_each(call, &path, |view| matches!(view, View::Bool(_)), &mut |value| {
-        let is_true = value.node().view() == View::Bool(false);
-        *value = Value::of(View::Bool(is_true));
-        Ok((is_true, Outcome::Changed))
-    })?;
+    let results = write.change_each(
+        call,
+        &path,
+        Purpose::Change(|view| matches!(view, View::Bool(_))),
+        &mut |value| {
+            let is_true = value.node().view() == View::Bool(false);
+            *value = Value::of(View::Bool(is_true));
+            Ok((is_true, Outcome::Changed))
+        },
+    )?;
     reply_each(&mut call.reply, &path, results, NO_BOOLEAN, |reply, is_true| match path.is_legacy() {
         true => reply.bulk(if is_true { b"true" } else { b"false" }),
         false => reply.integer(is_true.into()),
@@ -177,11 +247,16 @@ fn strappend(call: &mut Call<'_>) -> Result<(), Failure> {
     let operand = rules.parse_operand(text);
     let addition = operand.as_ref().map_or(Addition::default(), |parsed| Addition::of(parsed, text));
     let write = Write { addition, ..Write::new(call, STRAPPEND.name, &rules, &path) };
-    let results = write.change_each(call, &path, |view| matches!(view, View::Text(_)), &mut |value| {
-        let more = text_of(&operand.as_ref().map_err(Failure::clone)?.value)?;
-        value.append_text(more);
-        Ok((text_of(value)?.len(), if more.is_empty() { Outcome::Same } else { Outcome::Changed }))
-    })?;
+    let results = write.change_each(
+        call,
+        &path,
+        Purpose::Change(|view| matches!(view, View::Text(_))),
+        &mut |value| {
+            let more = text_of(&operand.as_ref().map_err(Failure::clone)?.value)?;
+            value.append_text(more);
+            Ok((text_of(value)?.len(), if more.is_empty() { Outcome::Same } else { Outcome::Changed }))
+        },
+    )?;
     reply_each(&mut call.reply, &path, results, NO_STRING, reply_count)
 }
 

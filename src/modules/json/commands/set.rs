@@ -9,8 +9,9 @@ use seawall_jsonpath::{Node as _, Path, Step, View};
 
 use super::arguments::{self, peek, value_of};
 use super::base::ADD;
+use super::origin::Origin;
 use super::propagation::Change;
-use super::rules::{Addition, Origin, Rules};
+use super::rules::{Addition, Rules};
 use super::targets::{Mode, Targets, check_format};
 use super::writing::{Editor, Record, Write};
 use crate::formats::parser::{Floats, Parsed};
@@ -125,7 +126,7 @@ fn add_member(editor: &mut Editor<'_>, steps: &[Step<'_>], new: Node<'_>) -> boo
         return false;
     };
     if object.member(name).is_some() {
-        return editor.rules.origin == Origin::Redis || replace(editor, steps, new);
+        return editor.rules.origins.first().is_like_redis() || replace(editor, steps, new);
     }
     let secret = editor.rules.secret;
     editor.record.note(steps, Change::Repeat);
@@ -145,6 +146,7 @@ struct Part<'p> {
 impl<'p> Part<'p> {
     fn check(call: &mut Call<'_>, at: usize, path: &'p Path<'p>, rules: &Rules) -> Result<Part<'p>, Failure> {
         let text = call.arg(at + 2);
+        rules.repeated_bytes.set(if call.has_followers() { call.arg(at).len() + text.len() } else { 0 });
         let root = peek(call, &call.key(at))?;
         let parsed = rules.parse(text, None)?;
         let addition = Addition::of(&parsed, text);
@@ -169,22 +171,26 @@ impl<'p> Part<'p> {
 }
 
 /// All paths are looked up before anything changes.
-fn mset(call: &mut Call<'_>) -> Result<(), Failure> {
+fn mset<'a>(call: &mut Call<'a>) -> Result<(), Failure> {
     (call.len() % 3 == 1).then_some(()).ok_or_else(|| Failure::arity(MSET.name))?;
     let (rules, keys_at) = (Rules::of(call), (1..call.len()).step_by(3));
-    let paths: Vec<_> = keys_at.clone().map(|at| arguments::path(call, at + 1)).collect::<Result<_, _>>()?;
+    let paid = |path: Path<'a>| rules.pay(0, path.memory_bytes()).map(|()| path);
+    let paths: Vec<_> =
+        keys_at.clone().map(|at| arguments::path(call, at + 1).and_then(paid)).collect::<Result<_, _>>()?;
     let parts = keys_at.clone().zip(&paths).map(|(at, path)| Part::check(call, at, path, &rules));
     let parts: Vec<_> = parts.collect::<Result<_, _>>()?;
     let repeats_a_key = keys_at.map(|at| call.arg(at)).collect::<BTreeSet<_>>().len() < parts.len();
     let lacks_targets = parts.iter().any(|part| part.targets.is_empty());
-    if rules.origin == Origin::Client
+    if rules.origins.is(Origin::Client)
         && (lacks_targets || repeats_a_key && !succeeds_on_clones(call, &parts, &rules)?)
     {
         call.reply.null();
         return Ok(());
     }
-    let is_as_it_came =
-        rules.origin == Origin::Redis || !repeats_a_key && paths.iter().all(Path::is_portable);
+    if repeats_a_key && parts.iter().any(|part| matches!(part.targets, Targets::NewMember(_))) {
+        rules.origins.agreed(Origin::is_like_redis)?;
+    }
+    let is_as_it_came = !repeats_a_key && !lacks_targets && paths.iter().all(|path| rules.is_portable(path));
     parts.into_iter().try_for_each(|part| part.apply(call, &rules, is_as_it_came))?;
     call.reply.ok();
     Ok(())

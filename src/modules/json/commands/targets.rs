@@ -1,12 +1,12 @@
 //! Where JSON.SET, JSON.MSET and JSON.MERGE put their value.
 
 use seawall_engine::{Call, Failure};
-use seawall_jsonpath::{Last, Located, Node as _, Path, Step, View};
+use seawall_jsonpath::{Dialect, Last, Located, Node as _, Path, Step, View};
 
 use super::arguments::value_of;
 use super::errors::NOT_AT_ROOT;
+use super::matches::Purpose;
 use super::rules::{Addition, Rules};
-use super::writing::outermost;
 use crate::stored::Node;
 
 const NOT_PLAIN: Failure = Failure::fixed("Err wrong static path");
@@ -41,14 +41,18 @@ impl<'p> Targets<'p> {
         addition: Addition,
         rules: &Rules,
     ) -> Result<Targets<'p>, Failure> {
-        let matches = rules.locate(path, root)?;
+        let matches =
+            rules.locate(path, root, if mode == Mode::Merge { Purpose::Merge } else { Purpose::Replace })?;
         match (mode, matches.is_empty()) {
             (Mode::OnlyAdd, false) => path.is_plain().then_some(Targets::NONE).ok_or(NOT_PLAIN),
             (Mode::OnlyReplace, true) => Ok(Targets::NONE),
+            // The origin has found members by a filter, and then missed them.
+            (_, true) if !path.is_plain() && rules.origins.first().dialect() == Dialect::Redis8_0 => {
+                Ok(Targets::NONE)
+            }
             (_, true) => Targets::new_member(path, root, addition, rules),
             (Mode::Merge, false) => Targets::values(matches, root.memory_bytes(), addition, rules),
             (_, false) => {
-                let matches = outermost(matches);
                 let replaced_bytes: usize = matches.iter().map(|it| it.node.memory_bytes()).sum();
                 Targets::values(matches, root.memory_bytes().saturating_sub(replaced_bytes), addition, rules)
             }

@@ -5,11 +5,12 @@ use std::cmp::Reverse;
 use seawall_base::protocol::reply::Reply;
 use seawall_data::keyspace::Key;
 use seawall_engine::{Call, Class, Failure};
-use seawall_jsonpath::{Located, Node as _, Path, Step, View};
+use seawall_jsonpath::{Node as _, Path, Step};
 
 use super::errors::{NO_KEY, WRONG_KEY_TYPE};
+use super::matches::Purpose;
 use super::propagation::{Change, Changes};
-use super::rules::{Addition, Origin, Rules};
+use super::rules::{Addition, Rules};
 use crate::document::Document;
 use crate::formats::parser::Parsed;
 use crate::stored::{Node, Value};
@@ -97,7 +98,7 @@ impl Record {
 impl<'w> Write<'w> {
     /// A write to the request's first key that adds nothing.
     pub fn new(call: &Call<'w>, event: &'static str, rules: &'w Rules, path: &Path<'_>) -> Write<'w> {
-        let is_portable = path.is_portable();
+        let is_portable = rules.is_portable(path);
         Write { key: call.key(1), event, rules, command: None, is_portable, addition: Addition::default() }
     }
 
@@ -125,7 +126,7 @@ impl<'w> Write<'w> {
         call: &mut Call<'_>,
         edit: impl FnOnce(&mut Editor<'_>) -> Result<R, Failure>,
     ) -> Result<Option<(R, Record)>, Failure> {
-        let needs_changes = !self.is_portable && self.rules.origin != Origin::Redis && call.has_followers();
+        let needs_changes = !self.is_portable && call.has_followers();
         let repeated_bytes = needs_changes.then(|| self.command(call).iter().map(|it| it.len()).sum());
         let edited = call.edit(&self.key, |document: &mut Document, _| {
             let record =
@@ -140,6 +141,7 @@ impl<'w> Write<'w> {
 
     fn changes(&self, document: &Document, repeated_bytes: usize) -> Changes {
         let has_narrow_array = self.addition.has_narrow_array || document.may_have_narrow_array();
+        self.rules.repeated_bytes.set(if has_narrow_array { repeated_bytes } else { 0 });
         Changes::new(document.root(), has_narrow_array, repeated_bytes)
     }
 
@@ -151,6 +153,9 @@ impl<'w> Write<'w> {
 
     pub fn report(&self, call: &mut Call<'_>, record: Record) {
         record.removed.into_iter().for_each(|value| call.discard(Document::from(value)));
+        if self.rules.is_in_doubt.get() {
+            call.log_doubt(self.event, self.key.bytes);
+        }
         if !record.has_changed {
             if record.has_written {
                 call.event(Class::Module, self.event, &self.key);
@@ -170,10 +175,10 @@ impl<'w> Write<'w> {
         &self,
         call: &mut Call<'_>,
         path: &Path<'_>,
-        is_wanted: fn(View<'_>) -> bool,
+        purpose: Purpose,
         operation: Operation<'_, R>,
     ) -> Result<Vec<Option<R>>, Failure> {
-        self.run(call, |editor| editor.change_each(path, is_wanted, operation))?.ok_or(NO_KEY)
+        self.run(call, |editor| editor.change_each(path, purpose, operation))?.ok_or(NO_KEY)
     }
 }
 
@@ -188,20 +193,11 @@ impl Editor<'_> {
 
     /// The number of all matches, and the wanted ones. The deepest come first, since an operation may move what is inside
     /// its match.
-    fn wanted<'p>(
-        &self,
-        path: &'p Path<'_>,
-        is_wanted: fn(View<'_>) -> bool,
-    ) -> Result<(usize, Numbered<'p>), Failure> {
-        let matches = self.rules.locate(path, self.root.node())?;
+    fn wanted<'p>(&self, path: &'p Path<'_>, purpose: Purpose) -> Result<(usize, Numbered<'p>), Failure> {
+        let matches = self.rules.locate(path, self.root.node(), purpose)?;
         let count = matches.len();
-        let wanted = matches.into_iter().enumerate().filter(|(_, it)| is_wanted(it.node.view()));
+        let wanted = matches.into_iter().enumerate().filter(|(_, it)| purpose.wants(it.node.view()));
         let mut wanted: Numbered<'p> = wanted.map(|(number, it)| (number, it.steps)).collect();
-        if self.rules.origin == Origin::Valkey {
-            // It changes a value once, however often the path selects it.
-            wanted.sort_by(|one, other| one.1.cmp(&other.1));
-            wanted.dedup_by(|one, other| one.1 == other.1);
-        }
         wanted.sort_by_key(|(_, steps)| Reverse(steps.len()));
         let mut depths = wanted.iter().map(|(_, steps)| steps.len());
         self.rules.admit(self.addition, &mut depths, self.root.node().memory_bytes())?;
@@ -211,10 +207,10 @@ impl Editor<'_> {
     fn change_each<R>(
         &mut self,
         path: &Path<'_>,
-        is_wanted: fn(View<'_>) -> bool,
+        purpose: Purpose,
         operation: Operation<'_, R>,
     ) -> Result<Vec<Option<R>>, Failure> {
-        let (count, wanted) = self.wanted(path, is_wanted)?;
+        let (count, wanted) = self.wanted(path, purpose)?;
         let mut before = (wanted.len() > 1).then(|| self.root.clone());
         let mut results: Vec<_> = (0..count).map(|_| None).collect();
         for (number, steps) in wanted {
@@ -235,13 +231,6 @@ impl Editor<'_> {
         });
         Ok(result.transpose()?.map(|(result, _)| result))
     }
-}
-
-/// The matches that lie in no other, each once, sorted by location.
-pub fn outermost<'p, 'd>(mut matches: Vec<Located<'p, Node<'d>>>) -> Vec<Located<'p, Node<'d>>> {
-    matches.sort_by(|one, other| one.steps.cmp(&other.steps));
-    matches.dedup_by(|later, earlier| later.steps.starts_with(&earlier.steps));
-    matches
 }
 
 /// Answers with an array of all results. For a legacy path it is the last result alone, and `none` if there is none.

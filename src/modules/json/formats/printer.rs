@@ -1,11 +1,14 @@
 //! Writes JSON text.
 
-use std::rc::Rc;
-
 use seawall_jsonpath::View;
 
 use super::tokens::{needs_escape, plain_len};
 use crate::stored::{Node, Shape, Sink, Width, emit};
+
+// The texts of a style can be long, so a printer writes one byte in place of each. JSON text has no control characters.
+const INDENT_MARK: u8 = 0;
+const NEWLINE_MARK: u8 = 1;
+const SPACE_MARK: u8 = 2;
 
 /// The texts of INDENT, NEWLINE and SPACE.
 #[derive(Debug, Default)]
@@ -13,13 +16,37 @@ pub struct Style {
     pub indent: Vec<u8>,
     pub newline: Vec<u8>,
     pub space: Vec<u8>,
+    /// What they may add to a text.
+    pub added_bytes_max: u64,
+}
+
+impl Style {
+    fn text_of(&self, mark: u8) -> Option<&[u8]> {
+        match mark {
+            INDENT_MARK => Some(&self.indent),
+            NEWLINE_MARK => Some(&self.newline),
+            SPACE_MARK => Some(&self.space),
+            _ => None,
+        }
+    }
+
+    /// The length of a text once its marks are replaced.
+    pub fn expanded_len(&self, marked: &[u8]) -> usize {
+        marked.iter().map(|byte| self.text_of(*byte).map_or(1, <[u8]>::len)).sum()
+    }
+
+    /// What the start of a text with marks stands for, and the length of that start.
+    pub fn first_piece<'t>(&'t self, marked: &'t [u8]) -> (&'t [u8], usize) {
+        marked.first().and_then(|it| self.text_of(*it)).map(|text| (text, 1)).unwrap_or_else(|| {
+            let len = memchr::memchr3(INDENT_MARK, NEWLINE_MARK, SPACE_MARK, marked).unwrap_or(marked.len());
+            (&marked[..len], len)
+        })
+    }
 }
 
 #[derive(Debug, Default)]
 pub struct Printer {
-    style: Option<Rc<Style>>,
-    /// How many more bytes the style may add. `None` once it would have added more, and the text is then of no use.
-    style_room_bytes: Option<usize>,
+    has_style: bool,
     depth: usize,
     /// A value has ended in the innermost container.
     needs_comma: bool,
@@ -35,28 +62,22 @@ pub fn print(node: Node<'_>) -> Vec<u8> {
 }
 
 impl Printer {
-    pub fn new(style: Option<Rc<Style>>, style_room_bytes: usize) -> Printer {
-        Printer { style, style_room_bytes: Some(style_room_bytes), ..Printer::default() }
+    /// With a style it writes marks, which [`Style::first_piece`] replaces.
+    pub fn new(style: Option<&Style>) -> Printer {
+        Printer { has_style: style.is_some(), ..Printer::default() }
     }
 
-    /// Whether the style has made the text too long.
-    pub fn has_overflowed(&self) -> bool {
-        self.style_room_bytes.is_none()
+    /// For the rest of an outermost object.
+    pub fn after_member(style: Option<&Style>) -> Printer {
+        Printer { depth: 1, needs_comma: true, ..Printer::new(style) }
     }
 
     #[inline]
     fn new_line(&mut self, out: &mut Vec<u8>) {
-        if let Some(style) = &self.style {
-            put_within(out, &mut self.style_room_bytes, &style.newline);
-            (0..self.depth).for_each(|_| put_within(out, &mut self.style_room_bytes, &style.indent));
+        if self.has_style {
+            out.push(NEWLINE_MARK);
+            out.resize(out.len() + self.depth, INDENT_MARK);
         }
-    }
-}
-
-fn put_within(out: &mut Vec<u8>, room_bytes: &mut Option<usize>, bytes: &[u8]) {
-    *room_bytes = room_bytes.and_then(|room| room.checked_sub(bytes.len()));
-    if room_bytes.is_some() {
-        out.extend_from_slice(bytes);
     }
 }
 
@@ -75,8 +96,8 @@ impl Sink for Printer {
         let Some(name) = name else { return };
         self.text(out, name, 0, name.len());
         out.push(b':');
-        if let Some(style) = &self.style {
-            put_within(out, &mut self.style_room_bytes, &style.space);
+        if self.has_style {
+            out.push(SPACE_MARK);
         }
     }
 

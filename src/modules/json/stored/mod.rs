@@ -20,6 +20,7 @@ mod width;
 
 pub use builder::Builder;
 pub use index::Secret;
+pub use node::Children;
 pub use packed::Shape;
 pub use value::{Node, Value};
 pub use walk::{Sink, Walk, emit};

@@ -10,7 +10,7 @@ use super::value::{Link, Node};
 
 /// The entries of a container.
 #[derive(Default)]
-struct Children<'d> {
+pub struct Children<'d> {
     entries: Entries<'d>,
     later: &'d [Rc<Page>],
 }
@@ -28,6 +28,8 @@ impl<'d> Iterator for Children<'d> {
 }
 
 impl<'d> seawall_jsonpath::Node<'d> for Node<'d> {
+    type Children = Children<'d>;
+
     #[inline]
     fn view(self) -> View<'d> {
         match self {
@@ -57,8 +59,19 @@ impl<'d> seawall_jsonpath::Node<'d> for Node<'d> {
         }
     }
 
+    fn elements_from(self, index: usize) -> Children<'d> {
+        let mut elements = self.children();
+        let (page, index) = match self {
+            Node::Linked(Link::Tree(tree)) if index > 0 => tree.page_of(index),
+            _ => (0, index),
+        };
+        elements.later = &elements.later[page..];
+        elements.by_ref().take(index).for_each(drop);
+        elements
+    }
+
     #[inline]
-    fn children(self) -> impl Iterator<Item = (&'d [u8], Self)> {
+    fn children(self) -> Children<'d> {
         match self {
             Node::Linked(Link::Tree(tree)) => Children { later: tree.pages(), ..Children::default() },
             _ => Children { entries: self.packed_entries().unwrap_or_default(), later: &[] },
@@ -94,19 +107,6 @@ impl<'d> Node<'d> {
     /// Whether both are small and alike in everything. Large values are not compared.
     pub fn is_surely(self, other: Node<'_>) -> bool {
         matches!((self, other), (Node::Packed(own), Node::Packed(other)) if own == other)
-    }
-
-    /// Whether the values are equal. The order of members does not matter, but 2 is not 2.0.
-    pub fn equals(self, other: Node<'_>) -> bool {
-        if self.view() != other.view() || self.child_count() != other.child_count() {
-            return false;
-        }
-        match self.view() {
-            View::Object => {
-                other.children().all(|(name, it)| self.member(name).is_some_and(|own| own.equals(it)))
-            }
-            _ => self.children().zip(other.children()).all(|((_, own), (_, other))| own.equals(other)),
-        }
     }
 
     /// Whether it is or contains a narrow array. This looks at all of it.

@@ -50,7 +50,7 @@ impl Tree {
     }
 
     /// The page of an array that has an index, or else the last page; and the index within it.
-    fn page_of(&self, index: usize) -> (usize, usize) {
+    pub fn page_of(&self, index: usize) -> (usize, usize) {
         let page = self.keys.partition_point(|first| *first <= index as u64) - 1;
         (page, index - self.keys[page] as usize)
     }

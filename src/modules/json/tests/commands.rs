@@ -5,7 +5,7 @@ use proptest::sample::{Index, select};
 use seawall_data::types::module::ModuleValue;
 use serde_json::{Value as Json, json};
 
-use super::server::Server;
+use super::server::{Server, WRITERS};
 use super::{NAMES, any_json};
 use crate::Document;
 use crate::formats::printer::print;
@@ -188,10 +188,10 @@ proptest! {
     #[test]
     fn a_replica_gets_every_change_and_a_failure_makes_none(
         first in any_json(),
-        expects_valkey: bool,
+        writer in select(WRITERS),
         commands in prop::collection::vec(command(), 1..25),
     ) {
-        let (mut primary, mut replica) = (Server::primary(), Server::replica(expects_valkey));
+        let (mut primary, mut replica) = (Server::primary(), Server::replica(writer));
         let document = json!({"a": [first, 3, true], "b": first}).to_string();
         let create = ["JSON.SET", "k", "$", &document, "NX"].map(String::from);
         for command in commands.iter().flat_map(|it| [&create[..], it]) {
@@ -232,37 +232,10 @@ fn replicas_get_only_what_redis_and_valkey_read_alike() {
     assert_eq!(sent("JSON.NUMINCRBY k $.b.* 1"), [r#"JSON.SET k $["b"] {" s":2,"t":2}"#]);
     assert_eq!(sent("JSON.NUMMULTBY k $.a[0] 1.5"), [r#"JSON.SET k $["a"][0] 3.0"#]);
     assert_eq!(sent("JSON.ARRTRIM k $.a -1 -1"), [r#"JSON.ARRTRIM k $["a"] 1 1"#]);
+    assert_eq!(sent("JSON.NUMINCRBY k $.a[0] 126"), ["JSON.SET k $.a[0] 128"]);
+    assert_eq!(sent(r#"JSON.SET k $["\""] 1"#), [r#"JSON.SET k $['"'] 1"#]);
     assert_eq!(sent("JSON.DEL k $.*"), ["DEL k"]);
     assert_eq!(sent("JSON.SET k $.a[0] 2"), [""; 0]);
-}
-
-/// The document after a stream. The AOF that the replica has written must give the same.
-fn applied(is_valkey: bool, commands: &[&str]) -> Option<String> {
-    let (mut replica, mut restarted) = (Server::replica(is_valkey), Server::replica(false));
-    commands.iter().for_each(|command| replica.apply(&command.split(' ').collect()));
-    replica.propagated().iter().for_each(|request| restarted.apply(request));
-    assert_eq!(restarted.fingerprints(), replica.fingerprints());
-    String::from_utf8(print(Document::root_of(replica.value("k")?)?)).ok()
-}
-
-#[test]
-fn a_stream_is_applied_as_its_primary_meant_it() {
-    // A document, a command, and the results for Redis and for Valkey.
-    for (document, command, results) in [
-        ("[9223372036854775807]", "NUMINCRBY k $[0] 1", ["[-9223372036854775808]", "[9.223372036854776e18]"]),
-        ("[2.5,0.1]", "NUMMULTBY k $[0,0,1] 2", ["[10.0,0.2]", "[5,0.2]"]),
-        (r#"[1.5,true,"a",[1]]"#, "CLEAR k $[*]", [r#"[0,true,"a",[]]"#, r#"[0.0,false,"",[]]"#]),
-        ("[1,2,3]", "ARRTRIM k $ -2 1", ["[2]", "[1,2]"]),
-        ("[1,2,3]", "ARRTRIM k $ 0 -1", ["[1,2,3]", "[]"]),
-        ("[1,2]", "DEL k $[-9]", ["[2]", "[1,2]"]),
-        ("[1]", "DEL k $[0]", ["", "[]"]),
-        ("{}", "MSET k $.a 1 k $.a 2", [r#"{"a":1}"#, r#"{"a":2}"#]),
-    ] {
-        let commands = [format!("JSON.SET k $ {document}"), format!("JSON.{command}")];
-        assert_eq!([false, true].map(|it| applied(it, &words(&commands)).unwrap_or_default()), results);
-    }
-    assert_eq!(applied(false, &["JSON.SET k $ [1]rest"]).as_deref(), Some("[1]"));
-    assert_eq!(applied(true, &["JSON.SET k $ []", "JSON.ARRINSERT k $ -1 1"]).as_deref(), Some("[1]"));
 }
 
 #[test]

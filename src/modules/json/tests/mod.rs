@@ -2,7 +2,9 @@
 
 mod commands;
 mod formats;
+mod origins;
 mod server;
+mod slices;
 
 use proptest::prelude::*;
 use proptest::sample::select;

@@ -29,6 +29,8 @@ const DEL: Command = Command {
     ..Command::DEFAULT
 };
 
+pub const WRITERS: &[&str] = &["7.4.1", "8.8.0", "valkey", "seawall", "unknown"];
+
 pub struct Server {
     pub engine: Engine,
     client: SessionHandle,
@@ -40,12 +42,16 @@ impl Server {
     }
 
     /// It has another hash key, and limits that would refuse everything.
-    pub fn replica(follows_valkey: bool) -> Server {
+    pub fn replica(writer: &str) -> Server {
         let mut server = Server::new(2);
         server.engine.config.modules.json_depth_max = 1;
         server.engine.config.modules.json_document_bytes_max = 1;
-        server.engine.following.is_valkey = follows_valkey;
-        server.engine.following.keeps_empty_documents = follows_valkey;
+        let field = match writer {
+            "valkey" => "valkey-ver",
+            "seawall" => "repl-origin",
+            _ => "redis-ver",
+        };
+        server.engine.note_loaded_writer(field.as_bytes(), writer.as_bytes());
         server.engine.begin_replay(NOW);
         server
     }
@@ -91,9 +97,11 @@ impl Server {
     }
 
     pub fn apply(&mut self, request: &OwnedRequest) {
-        self.engine
-            .replay(self.client, request.request(), &mut Vec::new(), NOW)
-            .expect("the primary has run it");
+        self.try_apply(request).expect("the primary has run it");
+    }
+
+    pub fn try_apply(&mut self, request: &OwnedRequest) -> Result<(), String> {
+        self.engine.replay(self.client, request.request(), &mut Vec::new(), NOW).map_err(|it| it.to_string())
     }
 
     pub fn value(&self, key: &str) -> Option<ModuleRef<'_>> {

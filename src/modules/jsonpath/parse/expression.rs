@@ -80,7 +80,7 @@ impl<'t> Parser<'t> {
 
     /// To Redis `$` is not always the document.
     fn is_cached(&self, side: &Expression<'_>) -> bool {
-        self.dialect == Dialect::Standard && !matches!(side, Expression::Literal(_)) && side.is_constant()
+        !self.dialect.is_of_redis() && !matches!(side, Expression::Literal(_)) && side.is_constant()
     }
 
     /// Moves on also if there is none.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::parser::{Parsed, Parser, is_word_byte};
 use crate::node::View;
 use crate::portable::is_portable_name;
-use crate::syntax::{Dialect, Literal};
+use crate::syntax::Literal;
 
 type Member<'t> = (Cow<'t, [u8]>, Literal<'t>);
 
@@ -17,7 +17,7 @@ impl<'t> Parser<'t> {
     pub fn string(&mut self) -> Parsed<Option<Cow<'t, [u8]>>> {
         let Some(quote @ (b'"' | b'\'')) = self.peek() else { return Ok(None) };
         self.at += 1;
-        if self.dialect == Dialect::Redis {
+        if self.dialect.is_of_redis() {
             self.skip_spaces();
         }
         let text = self.quoted(quote)?;
@@ -49,7 +49,7 @@ impl<'t> Parser<'t> {
     /// After a backslash.
     fn escape(&mut self, quote: u8) -> Parsed<char> {
         let start = self.at;
-        self.is_spelled_portably &= quote == b'"' && matches!(self.peek(), Some(b'"' | b'\\'));
+        self.is_spelled_portably = false;
         self.escaped_letter(quote).map_or_else(|| self.expected_at(start, ESCAPES), Ok)
     }
 

@@ -44,7 +44,7 @@ fn is_surely_json_path(text: &[u8], dialect: Dialect) -> bool {
     match text {
         [b'$'] | [b'$', b'.' | b'[', ..] | [b'(', ..] => true,
         // To Redis before 8.10 the others are legacy paths, and no later one writes by them.
-        _ if dialect == Dialect::Redis => false,
+        _ if dialect != Dialect::Standard => false,
         [b'$', b'~'] | [b'-' | b'+', b'$'] | [b'-' | b'+', b'$', b'.' | b'[', ..] => true,
         [b'$', next, rest @ ..] => is_blank(*next) && !rest.iter().copied().all(is_blank),
         _ => false,

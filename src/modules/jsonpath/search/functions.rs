@@ -1,19 +1,21 @@
 //! The five functions of the RFC, and those of Redis. Arguments of the wrong kind or number give no result.
 
-use super::numbers;
-use super::operand::{Item, Operand};
-use super::patterns::Usage;
+use std::rc::Rc;
+
+use super::numbers::{self, Totals};
+use super::operand::{Item, List, Operand};
 use super::slice::position;
 use super::state::{Outcome, Search};
 use crate::node::{Node, View};
-use crate::syntax::{Dialect, Function, Literal};
+use crate::pattern::Usage;
+use crate::syntax::{Dialect, Function};
 
-impl Search<'_> {
-    pub(super) fn apply<'p, 'd, N: Node<'d>>(
+impl<'d, N: Node<'d>> Search<'d, N> {
+    pub(super) fn apply(
         &mut self,
         function: Function,
-        arguments: &[Operand<'p, 'd, N>],
-    ) -> Outcome<Operand<'p, 'd, N>> {
+        arguments: &[Operand<'d, N>],
+    ) -> Outcome<Operand<'d, N>> {
         match (function, arguments) {
             (Function::Match, _) => self.test_pattern(arguments, Usage::Match),
             (Function::Search, _) => self.test_pattern(arguments, Usage::Search),
@@ -22,106 +24,134 @@ impl Search<'_> {
             (Function::Index, [sequence, index]) => Ok(index
                 .view()
                 .and_then(numbers::truncated)
-                .map_or(Operand::Nothing, |it| element(sequence, it))),
+                .map_or(Operand::Nothing, |it| self.element(sequence, it))),
             (_, [argument]) => self.apply_to_one(function, argument),
             _ => Ok(Operand::Nothing),
         }
     }
 
-    fn apply_to_one<'p, 'd, N: Node<'d>>(
-        &mut self,
-        function: Function,
-        argument: &Operand<'p, 'd, N>,
-    ) -> Outcome<Operand<'p, 'd, N>> {
+    fn apply_to_one(&mut self, function: Function, argument: &Operand<'d, N>) -> Outcome<Operand<'d, N>> {
         Ok(match (function, argument) {
-            (Function::Length, Operand::One(item)) => Operand::count(item.length(self.budget)?),
+            (Function::Length, Operand::One(item)) => Operand::count(self.length(item)?),
             (Function::Length, Operand::List(_)) | (Function::Count, _) => {
-                Operand::count(Some(argument.items().len()))
+                Operand::count(Some(argument.len()))
             }
             (Function::Value, Operand::One(node @ Item::Node(_))) => Operand::One(node.clone()),
-            (Function::Value, Operand::List(items)) if items.len() == 1 => element(argument, 0),
+            (Function::Value, Operand::List(items)) if items.len() == 1 => self.element(argument, 0),
             (Function::Abs, Operand::One(it)) => Operand::scalar(numbers::absolute(it.view())),
             (Function::Ceiling, Operand::One(it)) => Operand::scalar(numbers::rounded(it.view(), libm::ceil)),
             (Function::Floor, Operand::One(it)) => Operand::scalar(numbers::rounded(it.view(), libm::floor)),
             (Function::Sum | Function::Min | Function::Max | Function::Avg | Function::Stddev, _) => {
-                Operand::scalar(numbers::aggregate(function, &self.numbers(argument)?))
+                Operand::scalar(self.aggregate(function, argument)?)
             }
-            (Function::First, _) => element(argument, 0),
-            (Function::Last, _) => element(argument, -1),
-            (Function::Keys, Operand::Matches(items)) => self.keys(items)?,
-            (Function::Keys, Operand::One(it)) if it.view() == View::Object => self.keys(argument.items())?,
+            (Function::First, _) => self.element(argument, 0),
+            (Function::Last, _) => self.element(argument, -1),
+            (Function::Keys, Operand::Matches(_)) => self.keys(argument)?,
+            (Function::Keys, Operand::One(it)) if it.view() == View::Object => self.keys(argument)?,
             _ => Operand::Nothing,
         })
     }
 
-    fn test_pattern<'p, 'd, N: Node<'d>>(
-        &mut self,
-        arguments: &[Operand<'p, 'd, N>],
-        usage: Usage,
-    ) -> Outcome<Operand<'p, 'd, N>> {
+    fn test_pattern(&mut self, arguments: &[Operand<'d, N>], usage: Usage) -> Outcome<Operand<'d, N>> {
         let text = |place: usize| arguments.get(place).and_then(Operand::text);
         Ok(Operand::scalar(Some(View::Bool(self.is_match(text(0), text(1), usage)?))))
     }
 
-    fn concat<'p, 'd, N: Node<'d>>(&mut self, parts: &[Operand<'p, 'd, N>]) -> Outcome<Operand<'p, 'd, N>> {
-        let Some(texts) = parts.iter().map(Operand::text).collect::<Option<Vec<_>>>() else {
+    /// The characters of a string, or the children of a container.
+    pub(super) fn length(&mut self, item: &Item<'d, N>) -> Outcome<Option<usize>> {
+        let Some(text) = item.text() else {
+            return Ok(matches!(item.view(), View::Array | View::Object).then(|| item.child_count()));
+        };
+        self.keeping(usize::default, |search, count| {
+            search.any_piece(text, |_, piece| {
+                *count += piece.iter().filter(|byte| !(0x80..0xc0).contains(*byte)).count();
+                false
+            })?;
+            Ok(Some(*count))
+        })
+    }
+
+    fn concat(&mut self, parts: &[Operand<'d, N>]) -> Outcome<Operand<'d, N>> {
+        let Some(bytes) = parts.iter().map(|it| it.text().map(<[u8]>::len)).sum::<Option<usize>>() else {
             return Ok(Operand::Nothing);
         };
-        texts.iter().try_for_each(|text| self.budget.allocate(text.len()))?;
-        Ok(Operand::One(Item::Text(texts.concat().into())))
+        self.keeping(Vec::<u8>::new, |search, joined| {
+            if joined.capacity() < bytes {
+                search.budget.allocate_operand(bytes).map(|()| joined.reserve_exact(bytes))?;
+            }
+            search
+                .each(parts.len(), |search, at| search.copy(parts[at].text().unwrap_or_default(), joined))?;
+            Ok(Operand::One(Item::Text(Rc::new(std::mem::take(joined)))))
+        })
+    }
+
+    fn copy(&mut self, text: &[u8], out: &mut Vec<u8>) -> Outcome<()> {
+        let add = |_, piece: &[u8]| {
+            out.extend_from_slice(piece);
+            false
+        };
+        self.any_piece(text, add).map(drop)
+    }
+
+    fn list(
+        &mut self,
+        fill: impl FnOnce(&mut Self, &mut List<'d, N>) -> Outcome<()>,
+    ) -> Outcome<Operand<'d, N>> {
+        self.keeping(List::default, |search, list| {
+            fill(search, list).map(|()| Operand::List(Rc::new(std::mem::take(list))))
+        })
     }
 
     /// The elements of an array or several matches, and one more value. Several values are added as one array.
-    fn append<'p, 'd, N: Node<'d>>(
-        &mut self,
-        sequence: &Operand<'p, 'd, N>,
-        last: &Operand<'p, 'd, N>,
-    ) -> Outcome<Operand<'p, 'd, N>> {
-        let last = match last {
-            Operand::Nothing => return Ok(Operand::Nothing),
-            Operand::One(item) => item.clone(),
-            Operand::Matches(items) | Operand::List(items) => Item::Array(items[..].into()),
-        };
-        let before = sequence.sequence().unwrap_or_else(|| Box::new(sequence.items().iter().cloned()));
-        let mut list = Vec::new();
-        before.chain([last]).try_for_each(|item| self.budget.push(&mut list, item))?;
-        Ok(Operand::List(list))
+    fn append(&mut self, sequence: &Operand<'d, N>, last: &Operand<'d, N>) -> Outcome<Operand<'d, N>> {
+        let Some(last) = last.whole() else { return Ok(Operand::Nothing) };
+        self.list(|search, list| {
+            let mut add = |search: &mut Self, it: &Item<'d, N>| {
+                list.push(it.clone(), &mut search.budget).map(|()| false)
+            };
+            match sequence.sequence() {
+                Some(array) => search.any_child(&array, |search, _, it| add(search, it))?,
+                None => search.any_item(sequence, &mut add)?,
+            };
+            list.push(last, &mut search.budget)
+        })
     }
 
-    /// Empty unless all of the sequence are numbers.
-    fn numbers<'d, N: Node<'d>>(&mut self, sequence: &Operand<'_, 'd, N>) -> Outcome<Vec<f64>> {
-        let mut all = Vec::new();
-        for item in sequence.sequence().into_iter().flatten() {
-            let Some(number) = numbers::float(item.view()) else { return Ok(Vec::new()) };
-            self.budget.push(&mut all, number)?;
-        }
-        Ok(all)
+    /// Has no result unless all of the sequence are numbers.
+    fn aggregate(&mut self, function: Function, sequence: &Operand<'d, N>) -> Outcome<Option<View<'static>>> {
+        let Some(array) = sequence.sequence() else { return Ok(None) };
+        self.keeping(Totals::default, |search, totals| {
+            let has_other =
+                search.any(if function == Function::Stddev { 2 } else { 1 }, |search, pass| {
+                    let add = if pass == 0 { Totals::add } else { Totals::add_deviation };
+                    search.any_child(&array, |_, _, it| {
+                        Ok(numbers::float(it.view()).map(|it| add(totals, it)).is_none())
+                    })
+                })?;
+            Ok(totals.result(function).filter(|_| !has_other))
+        })
     }
 
     /// The names in all objects among the items.
-    fn keys<'p, 'd, N: Node<'d>>(&mut self, items: &[Item<'p, 'd, N>]) -> Outcome<Operand<'p, 'd, N>> {
-        let mut names = Vec::new();
-        for item in items {
-            match item {
-                Item::Node(node) if node.view() == View::Object => node
-                    .children()
-                    .try_for_each(|(name, _)| self.budget.push(&mut names, Item::Scalar(View::Text(name))))?,
-                Item::Literal(Literal::Object(members)) => members.iter().try_for_each(|(name, _)| {
-                    self.budget.allocate(name.len())?;
-                    self.budget.push(&mut names, Item::Text(name[..].into()))
-                })?,
-                _ => {}
-            }
-        }
-        Ok(Operand::List(names))
+    fn keys(&mut self, items: &Operand<'d, N>) -> Outcome<Operand<'d, N>> {
+        self.list(|search, names| {
+            let mut add = |search: &mut Self, name, _: &Item<'d, N>| {
+                names.push(Item::Scalar(View::Text(name)), &mut search.budget).map(|()| false)
+            };
+            search
+                .any_item(
+                    items,
+                    |search, it| Ok(it.view() == View::Object && search.any_child(it, &mut add)?),
+                )
+                .map(drop)
+        })
     }
-}
 
-/// Of an array, or of several values. A negative index counts from the end.
-fn element<'p, 'd, N: Node<'d>>(sequence: &Operand<'p, 'd, N>, index: i64) -> Operand<'p, 'd, N> {
-    let among = |length| position(index, || length, Dialect::Standard);
-    Operand::optional(match sequence {
-        Operand::One(array) => among(array.child_count()).and_then(|at| array.element(at)),
-        _ => among(sequence.items().len()).and_then(|at| sequence.items().get(at).cloned()),
-    })
+    /// Of an array, or of several values. A negative index counts from the end.
+    fn element(&mut self, sequence: &Operand<'d, N>, index: i64) -> Operand<'d, N> {
+        Operand::optional(sequence.sequence().and_then(|array| {
+            self.budget.look_up(array.child_count());
+            array.element(position(index, array.child_count(), Dialect::Standard)?)
+        }))
+    }
 }

@@ -1,17 +1,17 @@
-//! Applies a path to a document.
+//! Applies a path to a document. `state` says how a search stops at the end of its budget, and goes on later.
 
 mod compare;
-mod constants;
 mod evaluate;
+mod frame;
 mod functions;
 mod numbers;
 mod operand;
-mod patterns;
+mod results;
 mod slice;
 mod state;
 mod walk;
 
-pub(crate) use constants::Constants;
-pub(crate) use patterns::Patterns;
-pub(crate) use state::{Scope, Search};
-pub(crate) use walk::{Edge, follow};
+pub(crate) use frame::{Edge, Walk, follow};
+pub use operand::Found;
+pub use results::Results;
+pub(crate) use state::Search;

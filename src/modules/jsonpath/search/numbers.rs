@@ -1,6 +1,6 @@
 //! Arithmetic. `None` is what cannot be computed, so no result is infinite or NaN.
 
-use std::cmp::Ordering;
+use std::cmp::{Ordering, max_by, min_by};
 
 use crate::node::View;
 use crate::syntax::{Arithmetic, Function};
@@ -89,15 +89,40 @@ pub(super) fn rounded(view: View<'_>, round: fn(f64) -> f64) -> Number {
     exact(integer(view).or_else(|| Some(round(float(view)?) as i128))?)
 }
 
-/// `sum`, `min`, `max`, `avg`, or the standard deviation of a population.
-pub(super) fn aggregate(function: Function, numbers: &[f64]) -> Number {
-    let (each, count) = (numbers.iter().copied(), numbers.len() as f64);
-    let sum = each.clone().reduce(|sum, number| sum + number)?;
-    finite(match function {
-        Function::Sum => sum,
-        Function::Min => each.min_by(f64::total_cmp)?,
-        Function::Max => each.max_by(f64::total_cmp)?,
-        Function::Avg => sum / count,
-        _ => libm::sqrt(each.map(|number| number - sum / count).map(|gap| gap * gap).sum::<f64>() / count),
-    })
+/// What is known of the numbers of a list so far.
+#[derive(Default)]
+pub(super) struct Totals {
+    count: f64,
+    sum: f64,
+    least: f64,
+    greatest: f64,
+    squared_deviations: f64,
+}
+
+impl Totals {
+    pub fn add(&mut self, number: f64) {
+        let (least, greatest) =
+            (min_by(self.least, number, f64::total_cmp), max_by(self.greatest, number, f64::total_cmp));
+        [self.sum, self.least, self.greatest] =
+            if self.count == 0.0 { [number; 3] } else { [self.sum + number, least, greatest] };
+        self.count += 1.0;
+    }
+
+    /// For a second pass, when the mean is known.
+    pub fn add_deviation(&mut self, number: f64) {
+        let deviation = number - self.sum / self.count;
+        self.squared_deviations += deviation * deviation;
+    }
+
+    /// `sum`, `min`, `max`, `avg`, or the standard deviation of a population.
+    pub fn result(&self, function: Function) -> Number {
+        finite(match function {
+            _ if self.count == 0.0 => return None,
+            Function::Sum => self.sum,
+            Function::Min => self.least,
+            Function::Max => self.greatest,
+            Function::Avg => self.sum / self.count,
+            _ => libm::sqrt(self.squared_deviations / self.count),
+        })
+    }
 }

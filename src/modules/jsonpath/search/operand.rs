@@ -2,34 +2,134 @@
 
 use std::rc::Rc;
 
-use super::state::Outcome;
+use crate::error::SelectError;
 use crate::limits::Budget;
-use crate::node::{Node, Value, View};
+use crate::node::{Node, View};
 use crate::syntax::Literal;
 
-/// One JSON value, from the path (`'p`), from the document (`'d`), or computed. It is cheap to clone.
+const PAGE_ENTRIES: usize = if cfg!(test) { 2 } else { 4096 };
+
+/// One JSON value: from the path, from the document, or computed. It is cheap to clone.
 #[derive(Clone)]
-pub(super) enum Item<'p, 'd, N> {
+pub(super) enum Item<'d, N> {
     Node(N),
-    Literal(&'p Literal<'p>),
+    Literal(&'d Literal<'d>),
     Scalar(View<'d>),
-    Text(Rc<[u8]>),
-    Array(Rc<[Self]>),
+    Text(Rc<Vec<u8>>),
+    Array(Rc<List<'d, N>>),
+}
+
+/// One result of a path: a part of the document, or a computed value.
+#[derive(Clone)]
+pub struct Found<'d, N>(pub(super) Item<'d, N>);
+
+impl<'d, N: Node<'d>> Found<'d, N> {
+    /// A part of a document.
+    pub fn of(node: N) -> Self {
+        Self(Item::Node(node))
+    }
+
+    /// `None` if it is computed.
+    pub fn node(&self) -> Option<N> {
+        if let Item::Node(node) = self.0 { Some(node) } else { None }
+    }
+
+    /// The kind, and the value of a scalar.
+    pub fn view(&self) -> View<'_> {
+        self.0.view()
+    }
+
+    /// The number of elements or members.
+    pub fn child_count(&self) -> usize {
+        self.0.child_count()
+    }
+
+    /// A child of a computed container. Elements have empty names.
+    pub fn child(&self, position: usize) -> Option<(&'d [u8], Self)> {
+        self.0.child(position).map(|(name, child)| (name, Self(child)))
+    }
 }
 
 /// The result of an expression.
-pub(super) enum Operand<'p, 'd, N> {
+#[derive(Clone)]
+pub(super) enum Operand<'d, N> {
     Nothing,
-    One(Item<'p, 'd, N>),
+    One(Item<'d, N>),
     /// Two or more matches of a query.
-    Matches(Vec<Item<'p, 'd, N>>),
+    Matches(Rc<List<'d, N>>),
     /// What `keys()` and `append()` give, of any length.
-    List(Vec<Item<'p, 'd, N>>),
+    List(Rc<List<'d, N>>),
 }
 
-pub(super) type Items<'a, 'p, 'd, N> = Box<dyn Iterator<Item = Item<'p, 'd, N>> + 'a>;
+/// Items in pages, so that growing copies little. Freeing does not look at the entries.
+pub(super) struct List<'d, N> {
+    full: Vec<Vec<Entry<'d, N>>>,
+    last: Vec<Entry<'d, N>>,
+    /// Those that are not from the document. Each comes from a term of the path, so they are few.
+    others: Vec<Item<'d, N>>,
+}
 
-impl<'p, 'd, N: Node<'d>> Item<'p, 'd, N> {
+#[derive(Clone, Copy)]
+enum Entry<'d, N> {
+    Node(N),
+    Name(&'d [u8]),
+    Other(usize),
+}
+
+impl<N> Default for List<'_, N> {
+    fn default() -> Self {
+        Self { full: Vec::new(), last: Vec::new(), others: Vec::new() }
+    }
+}
+
+impl<'d, N: Node<'d>> List<'d, N> {
+    pub fn len(&self) -> usize {
+        self.full.len() * PAGE_ENTRIES + self.last.len()
+    }
+
+    pub fn get(&self, at: usize) -> Option<Item<'d, N>> {
+        let page = (at < self.len()).then(|| self.full.get(at / PAGE_ENTRIES).unwrap_or(&self.last))?;
+        Some(match page[at % PAGE_ENTRIES] {
+            Entry::Node(node) => Item::Node(node),
+            Entry::Name(name) => Item::Scalar(View::Text(name)),
+            Entry::Other(place) => self.others[place].clone(),
+        })
+    }
+
+    pub fn push(&mut self, item: Item<'d, N>, budget: &mut Budget) -> Result<(), SelectError> {
+        if self.last.len() == PAGE_ENTRIES {
+            self.full.push(std::mem::take(&mut self.last));
+        }
+        self.last.push(match item {
+            Item::Node(node) => Entry::Node(node),
+            Item::Scalar(View::Text(name)) => Entry::Name(name),
+            other => {
+                self.others.push(other);
+                Entry::Other(self.others.len() - 1)
+            }
+        });
+        budget.allocate_operand(size_of::<Entry<'d, N>>())
+    }
+}
+
+/// The children of an item. Elements have empty names.
+pub(super) enum Children<'d, N: Node<'d>> {
+    Stored(N::Children),
+    Computed(Item<'d, N>, usize),
+}
+
+impl<'d, N: Node<'d>> Iterator for Children<'d, N> {
+    type Item = (&'d [u8], Item<'d, N>);
+
+    fn next(&mut self) -> Option<Self::Item> {
+        match self {
+            Self::Stored(children) => children.next().map(|(name, child)| (name, Item::Node(child))),
+            Self::Computed(container, at) => container.child(std::mem::replace(at, *at + 1)),
+        }
+    }
+}
+
+impl<'d, N: Node<'d>> Item<'d, N> {
     pub fn view(&self) -> View<'_> {
         match self {
             Self::Node(node) => node.view(),
@@ -60,87 +160,51 @@ impl<'p, 'd, N: Node<'d>> Item<'p, 'd, N> {
         }
     }
 
-    /// The characters of a string, or the children of a container.
-    pub fn length(&self, budget: &mut Budget) -> Outcome<Option<usize>> {
-        let is_first_byte = |byte: &&u8| !(0x80..0xc0).contains(*byte);
-        match self.view() {
-            View::Text(text) => {
-                budget.read(text.len()).map(|()| Some(text.iter().filter(is_first_byte).count()))
-            }
-            View::Array | View::Object => Ok(Some(self.child_count())),
-            _ => Ok(None),
-        }
-    }
-
     pub fn element(&self, position: usize) -> Option<Self> {
         match self {
             Self::Node(node) => node.element(position).map(Self::Node),
-            Self::Array(items) => items.get(position).cloned(),
+            Self::Array(items) => items.get(position),
             Self::Literal(Literal::Array(items)) => items.get(position).map(Self::Literal),
             _ => None,
         }
     }
 
-    pub fn member(&self, name: &[u8], budget: &mut Budget) -> Outcome<Option<Self>> {
-        budget.read(name.len())?;
-        Ok(match self {
-            Self::Node(node) => node.member(name).map(Self::Node),
-            Self::Literal(Literal::Object(members)) => {
-                budget.spend(members.len())?;
-                members.iter().find(|member| *member.0 == *name).map(|member| Self::Literal(&member.1))
-            }
-            _ => None,
-        })
-    }
-
-    /// Elements have empty names.
-    pub fn children<'a>(&'a self) -> Box<dyn Iterator<Item = (&'a [u8], Self)> + 'a> {
+    fn child(&self, position: usize) -> Option<(&'d [u8], Self)> {
         match self {
-            Self::Node(node) => {
-                Box::new(node.children().map(|(name, child)| (name as &[u8], Self::Node(child))))
-            }
             Self::Literal(Literal::Object(members)) => {
-                Box::new(members.iter().map(|(name, child)| (&name[..], Self::Literal(child))))
+                members.get(position).map(|it| (&it.0[..], Self::Literal(&it.1)))
             }
-            _ => Box::new((0..).map_while(|position| Some((&b""[..], self.element(position)?)))),
+            _ => Some((b"", self.element(position)?)),
         }
     }
 
-    pub fn elements(&self) -> Option<Items<'_, 'p, 'd, N>> {
-        self.is_array().then(|| Box::new(self.children().map(|(_, element)| element)) as Items<'_, 'p, 'd, N>)
+    pub fn member(&self, name: &[u8], budget: &mut Budget) -> Option<Self> {
+        budget.read(name.len());
+        budget.look_up(self.child_count());
+        match self {
+            Self::Node(node) => node.member(name).map(Self::Node),
+            Self::Literal(Literal::Object(members)) => {
+                budget.spend(members.len());
+                members.iter().find(|member| *member.0 == *name).map(|member| Self::Literal(&member.1))
+            }
+            _ => None,
+        }
     }
 
-    /// Copies all that is not a part of the document.
-    pub fn to_value(&self, budget: &mut Budget) -> Outcome<Value<N>> {
-        budget.allocate(size_of::<Value<N>>())?;
-        Ok(match (self, self.view()) {
-            (Self::Node(node), _) => Value::Node(*node),
-            (_, View::Null) => Value::Null,
-            (_, View::Bool(truth)) => Value::Bool(truth),
-            (_, View::Int(number)) => Value::Int(number),
-            (_, View::Uint(number)) => Value::Uint(number),
-            (_, View::Float(number)) => Value::Float(number),
-            (_, View::Text(text)) => Value::Text(copy(text, budget)?),
-            (_, View::Array) => Value::Array(self.to_members(budget)?.into_iter().map(|it| it.1).collect()),
-            (_, View::Object) => Value::Object(self.to_members(budget)?),
-        })
-    }
-
-    fn to_members(&self, budget: &mut Budget) -> Outcome<Vec<(Vec<u8>, Value<N>)>> {
-        self.children().map(|(name, child)| Ok((copy(name, budget)?, child.to_value(budget)?))).collect()
+    pub fn children(&self) -> Children<'d, N> {
+        match self {
+            Self::Node(node) => Children::Stored(node.children()),
+            _ => Children::Computed(self.clone(), 0),
+        }
     }
 }
 
-fn copy(text: &[u8], budget: &mut Budget) -> Outcome<Vec<u8>> {
-    budget.allocate(text.len()).map(|()| text.to_vec())
-}
-
-impl<'p, 'd, N: Node<'d>> Operand<'p, 'd, N> {
+impl<'d, N: Node<'d>> Operand<'d, N> {
     pub fn scalar(view: Option<View<'d>>) -> Self {
         Self::optional(view.map(Item::Scalar))
     }
 
-    pub fn optional(item: Option<Item<'p, 'd, N>>) -> Self {
+    pub fn optional(item: Option<Item<'d, N>>) -> Self {
         item.map_or(Self::Nothing, Self::One)
     }
 
@@ -156,26 +220,38 @@ impl<'p, 'd, N: Node<'d>> Operand<'p, 'd, N> {
         if let Self::One(item) = self { item.text() } else { None }
     }
 
-    /// All values.
-    pub fn items(&self) -> &[Item<'p, 'd, N>] {
+    /// The number of values.
+    pub fn len(&self) -> usize {
         match self {
-            Self::Nothing => &[],
-            Self::One(item) => std::slice::from_ref(item),
-            Self::Matches(items) | Self::List(items) => items,
+            Self::Nothing => 0,
+            Self::One(_) => 1,
+            Self::Matches(items) | Self::List(items) => items.len(),
+        }
+    }
+
+    pub fn get(&self, at: usize) -> Option<Item<'d, N>> {
+        match self {
+            Self::One(item) if at == 0 => Some(item.clone()),
+            Self::Matches(items) | Self::List(items) => items.get(at),
+            _ => None,
         }
     }
 
     /// The values that a relation is tried with in turn, if it takes a list as one array or not at all.
-    pub fn candidates(&self) -> &[Item<'p, 'd, N>] {
-        if matches!(self, Self::List(_)) { &[] } else { self.items() }
+    pub fn candidates(&self) -> &Self {
+        if matches!(self, Self::List(_)) { &Self::Nothing } else { self }
     }
 
-    /// The elements of one array, or else several values as if they were an array.
-    pub fn sequence(&self) -> Option<Items<'_, 'p, 'd, N>> {
+    /// The one value, or several as an array.
+    pub fn whole(&self) -> Option<Item<'d, N>> {
         match self {
-            Self::Nothing => None,
-            Self::One(item) => item.elements(),
-            Self::Matches(items) | Self::List(items) => Some(Box::new(items.iter().cloned())),
+            Self::Matches(items) | Self::List(items) => Some(Item::Array(items.clone())),
+            _ => self.get(0),
         }
+    }
+
+    /// One array, or else several values as if they were an array.
+    pub fn sequence(&self) -> Option<Item<'d, N>> {
+        self.whole().filter(Item::is_array)
     }
 }

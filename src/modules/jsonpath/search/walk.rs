@@ -1,227 +1,95 @@
-//! Finds the matches of a query, depth first. The containers on the way are in a list and not on the call stack, since
-//! each of many nested filters may go down the whole document.
+//! Finds the matches of a query, depth first.
 
-use std::iter::Enumerate;
-use std::ops::ControlFlow;
+use std::rc::Rc;
 
-use super::slice::{Positions, position};
+use super::frame::{Frame, Walk, follow};
+use super::operand::{Item, List, Operand};
 use super::state::{Outcome, Scope, Search};
-use crate::limits::Budget;
-use crate::node::{Node, View};
-use crate::syntax::{Dialect, Expression, Query, Segment, Selector};
+use crate::node::Node;
+use crate::syntax::Query;
 
-/// The way from a container to a child.
-#[derive(Clone, Copy)]
-pub(crate) enum Edge<'p, 'd> {
-    Index(usize),
-    NameInPath(&'p [u8]),
-    NameInDocument(&'d [u8]),
-}
-
-/// Is given each match, and the way to it.
-type Visitor<'v, 'p, 'd, N> = dyn FnMut(N, &[Edge<'p, 'd>], &mut Budget) -> Outcome<ControlFlow<()>> + 'v;
-
-/// The child that a name or an index selects.
-pub(crate) fn follow<'p, 'd, N: Node<'d>>(
-    node: N,
-    selector: &'p Selector<'_>,
-    dialect: Dialect,
-) -> Option<(Edge<'p, 'd>, N)> {
-    match selector {
-        Selector::Name(name) => Some((Edge::NameInPath(name), node.member(name)?)),
-        Selector::Index(index) => element(node, position(*index, || node.child_count(), dialect)?),
-        _ => None,
-    }
-}
-
-fn element<'p, 'd, N: Node<'d>>(node: N, position: usize) -> Option<(Edge<'p, 'd>, N)> {
-    Some((Edge::Index(position), node.element(position)?))
-}
-
-/// A container to which a segment is being applied.
-struct Frame<'p, N, I> {
-    node: N,
-    is_array: bool,
-    /// The segment is the first of these.
-    segments: &'p [Segment<'p>],
-    /// How many of its selectors were begun. One more than it has stands for the descent.
-    begun: usize,
-    cursor: Cursor<'p, I>,
-}
-
-/// The children that one selector has yet to give.
-enum Cursor<'p, I> {
-    Done,
-    One(&'p Selector<'p>),
-    All(Enumerate<I>),
-    Filtered(Enumerate<I>, &'p Expression<'p>),
-    Dense(Enumerate<I>, Positions),
-    Sparse(Positions),
-    /// Each child gets the same segment again.
-    Descent(Enumerate<I>),
-}
-
-impl<'p, 'd, N: Node<'d>, I: Iterator<Item = (&'d [u8], N)>> Frame<'p, N, I> {
-    /// `None` for a scalar, in which nothing can be selected.
-    fn new(node: N, segments: &'p [Segment<'p>]) -> Option<Self> {
-        let is_array = match node.view() {
-            View::Array => true,
-            View::Object => false,
-            _ => return None,
-        };
-        Some(Self { node, is_array, segments, begun: 0, cursor: Cursor::Done })
-    }
-
-    /// False if there is no other selector.
-    fn begin_next_selector(&mut self, children: fn(N) -> I) -> bool {
-        let segment = &self.segments[0];
-        self.cursor = match segment.selector(self.begun) {
-            Some(selector) => self.cursor_of(selector, children),
-            None if segment.descends && self.begun == segment.others.len() + 1 => {
-                Cursor::Descent(children(self.node).enumerate())
-            }
-            None => return false,
-        };
-        self.begun += 1;
-        true
-    }
-
-    fn cursor_of(&self, selector: &'p Selector<'p>, children: fn(N) -> I) -> Cursor<'p, I> {
-        let children = || children(self.node).enumerate();
-        match selector {
-            Selector::Name(_) | Selector::Index(_) => Cursor::One(selector),
-            Selector::Wildcard => Cursor::All(children()),
-            Selector::Filter(condition) => Cursor::Filtered(children(), condition),
-            Selector::Slice(_) if !self.is_array => Cursor::Done,
-            Selector::Slice(slice) => match Positions::of(*slice, self.node.child_count()) {
-                positions if positions.are_dense() => Cursor::Dense(children(), positions),
-                positions => Cursor::Sparse(positions),
-            },
+impl<'d, N: Node<'d>> Search<'d, N> {
+    pub(super) fn exists(&mut self, query: &'d Query<'d>, scope: Scope<N>) -> Outcome<bool> {
+        if query.is_plain || self.dialect.is_before_redis_8_8() {
+            return Ok(self.matches(query, scope)?.len() > 0);
         }
+        self.walking(query, scope, |search, walk| Ok(search.next_match(walk)?.is_some()))
     }
 
-    /// The next child of the selector, before any filter.
-    fn next_child(&mut self, search: &mut Search<'_>) -> Outcome<Option<(Edge<'p, 'd>, N)>> {
-        let child = match &mut self.cursor {
-            Cursor::Done => None,
-            &mut Cursor::One(selector) => {
-                self.cursor = Cursor::Done;
-                return search.follow(self.node, selector);
-            }
-            Cursor::Sparse(positions) => return Ok(positions.next().and_then(|at| element(self.node, at))),
-            Cursor::Dense(children, positions) => {
-                positions.next().and_then(|at| children.find(|it| it.0 == at))
-            }
-            Cursor::All(children) | Cursor::Filtered(children, _) | Cursor::Descent(children) => {
-                children.next()
-            }
-        };
-        let edge = |index, name| if self.is_array { Edge::Index(index) } else { Edge::NameInDocument(name) };
-        Ok(child.map(|(index, (name, child))| (edge(index, name), child)))
+    #[inline]
+    pub(super) fn matches(&mut self, query: &'d Query<'d>, scope: Scope<N>) -> Outcome<Operand<'d, N>> {
+        if query.is_plain {
+            return Ok(Operand::optional(self.follow_all(query, start(query, scope)).map(Item::Node)));
+        }
+        Ok(match self.walking(query, scope, Self::collect)? {
+            list if list.len() < 2 => Operand::optional(list.get(0)),
+            _ if self.dialect.is_before_redis_8_8() => Operand::Nothing,
+            list => Operand::Matches(Rc::new(list)),
+        })
     }
 
-    /// The next child that is selected, or that the segment descends to.
-    fn next(
+    fn walking<T>(
         &mut self,
-        search: &mut Search<'_>,
+        query: &'d Query<'d>,
+        scope: Scope<N>,
+        work: fn(&mut Self, &mut Walk<'d, N>) -> Outcome<T>,
+    ) -> Outcome<T> {
+        let dialect = self.dialect;
+        self.keeping(|| Walk::new(&query.segments, start(query, scope), scope.root, dialect), work)
+    }
+
+    fn collect(&mut self, walk: &mut Walk<'d, N>) -> Outcome<List<'d, N>> {
+        self.keeping(List::default, |search, list: &mut List<'d, N>| {
+            while let Some(node) = search.next_match(walk)? {
+                list.push(Item::Node(node), &mut search.budget)?;
+                search.budget.step()?;
+            }
+            Ok(std::mem::take(list))
+        })
+    }
+
+    /// The match of a plain query. The depth of the document bounds the work.
+    pub(super) fn follow_all(&mut self, query: &Query<'_>, start: N) -> Option<N> {
+        query
+            .segments
+            .iter()
+            .try_fold(start, |node, it| Some(follow(node, &it.first, self.dialect, &mut self.budget)?.1))
+    }
+
+    /// The caller pays a step for each match.
+    pub(crate) fn next_match(&mut self, walk: &mut Walk<'d, N>) -> Outcome<Option<N>> {
+        while let Some(frame) = walk.frames.last_mut() {
+            let next =
+                || Some((frame.next_child(self.dialect, &mut self.budget)?, self.budget.operand_bytes));
+            match walk.tested.take().or_else(next) {
+                Some(it)
+                    if !self.accepts(frame, walk.root, it).inspect_err(|_| walk.tested = Some(it))? => {}
+                Some((child, _)) => match frame.segments_of_child() {
+                    [] => return Ok(Some(child)),
+                    segments => Frame::new(child, segments, self.dialect)
+                        .into_iter()
+                        .for_each(|it| walk.frames.push(it)),
+                },
+                None if frame.begin_next_selector() => {}
+                None => drop(walk.frames.pop()),
+            }
+            self.budget.step()?;
+        }
+        Ok(None)
+    }
+
+    #[inline]
+    fn accepts(
+        &mut self,
+        frame: &Frame<'d, N>,
         root: N,
-        children: fn(N) -> I,
-    ) -> Outcome<Option<(Edge<'p, 'd>, N)>> {
-        loop {
-            search.budget.spend(1)?;
-            match self.next_child(search)? {
-                Some((_, current)) if !self.accepts(search, Scope { root, current })? => {}
-                None if self.begin_next_selector(children) => {}
-                child => return Ok(child),
-            }
-        }
-    }
-
-    fn accepts(&self, search: &mut Search<'_>, scope: Scope<N>) -> Outcome<bool> {
-        if let Cursor::Filtered(_, condition) = self.cursor {
-            search.holds(condition, scope)
-        } else {
-            Ok(true)
-        }
-    }
-
-    /// The segments for the child that `next` gave.
-    fn segments_of_child(&self) -> &'p [Segment<'p>] {
-        if matches!(self.cursor, Cursor::Descent(_)) { self.segments } else { &self.segments[1..] }
+        (current, operand_bytes): (N, usize),
+    ) -> Outcome<bool> {
+        let Some(condition) = frame.condition else { return Ok(true) };
+        self.holds(condition, Scope { root, current }).inspect(|_| self.budget.operand_bytes = operand_bytes)
     }
 }
 
-impl Search<'_> {
-    pub(crate) fn first<'d, N: Node<'d>>(
-        &mut self,
-        query: &Query<'_>,
-        scope: Scope<N>,
-    ) -> Outcome<Option<N>> {
-        if query.is_plain {
-            return self
-                .follow_all(&query.segments, if query.is_relative { scope.current } else { scope.root });
-        }
-        let mut first = None;
-        self.walk(query, scope, &mut |node, _, _| {
-            first = Some(node);
-            Ok(ControlFlow::Break(()))
-        })?;
-        Ok(first)
-    }
-
-    pub(crate) fn all<'d, N: Node<'d>>(&mut self, query: &Query<'_>, scope: Scope<N>) -> Outcome<Vec<N>> {
-        if query.is_plain {
-            return Ok(self.first(query, scope)?.into_iter().collect());
-        }
-        let mut all = Vec::new();
-        self.walk(query, scope, &mut |node, _, budget| {
-            budget.push(&mut all, node).map(ControlFlow::Continue)
-        })?;
-        Ok(all)
-    }
-
-    fn follow_all<'d, N: Node<'d>>(&mut self, segments: &[Segment<'_>], mut node: N) -> Outcome<Option<N>> {
-        for segment in segments {
-            let Some((_, child)) = self.follow(node, &segment.first)? else { return Ok(None) };
-            node = child;
-        }
-        Ok(Some(node))
-    }
-
-    fn follow<'p, 'd, N: Node<'d>>(
-        &mut self,
-        node: N,
-        selector: &'p Selector<'_>,
-    ) -> Outcome<Option<(Edge<'p, 'd>, N)>> {
-        self.budget.read(if let Selector::Name(name) = selector { name.len() } else { 0 })?;
-        Ok(follow(node, selector, self.dialect))
-    }
-
-    /// Visits the matches of a query that has segments.
-    pub(crate) fn walk<'p, 'd, N: Node<'d>>(
-        &mut self,
-        query: &'p Query<'p>,
-        scope: Scope<N>,
-        visit: &mut Visitor<'_, 'p, 'd, N>,
-    ) -> Outcome<()> {
-        let start = if query.is_relative { scope.current } else { scope.root };
-        let root = if self.dialect == Dialect::Redis { start } else { scope.root };
-        let mut frames: Vec<_> = Frame::new(start, &query.segments).into_iter().collect();
-        let mut edges = Vec::new();
-        while let Some(frame) = frames.last_mut() {
-            let Some((edge, child)) = frame.next(self, root, N::children)? else {
-                frames.pop();
-                continue;
-            };
-            let segments = frame.segments_of_child();
-            edges.truncate(frames.len() - 1);
-            edges.push(edge);
-            if !segments.is_empty() {
-                frames.extend(Frame::new(child, segments));
-            } else if visit(child, &edges, self.budget)?.is_break() {
-                break;
-            }
-        }
-        Ok(())
-    }
+fn start<N>(query: &Query<'_>, scope: Scope<N>) -> N {
+    if query.is_relative { scope.current } else { scope.root }
 }

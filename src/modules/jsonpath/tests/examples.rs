@@ -119,7 +119,7 @@ fn redis_has_more_names_and_relations() {
         $.items[?@.tags noneof ['red']].id -> [2,3]
         $.items[?@~ anyof ['note']].id -> [2]
         $.items[?@.tags size 2].id -> [1]
-        $.items[?@ sizeof 5].id -> []
+        $.items[?@ sizeof 5].id -> [1,2]
         $.items[?@.keys() sizeof 5].id -> [1,2]
         $.items[?@.tags empty true].id -> [2]
         $.items[?(@.price + 2) * 2 == 20].id -> [1]
@@ -242,5 +242,8 @@ fn a_new_member_has_a_parent_and_a_name() {
 
 #[test]
 fn what_is_computed_has_no_location() {
-    assert_eq!(parsed("$.n.first()").locate(&document(), &mut Budget::default()), Err(SelectError::Computed));
+    assert_eq!(
+        parsed("$.n.first()").locate(&document(), &mut Budget::unlimited()),
+        Err(SelectError::Computed)
+    );
 }

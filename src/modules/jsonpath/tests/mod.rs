@@ -6,9 +6,11 @@ mod properties;
 
 use serde_json::Value as Json;
 
-use crate::{Budget, Dialect, Node, Path, Value, View};
+use crate::{Budget, Dialect, Found, Node, Path, SelectError, View};
 
 impl<'d> Node<'d> for &'d Json {
+    type Children = Box<dyn Iterator<Item = (&'d [u8], Self)> + 'd>;
+
     fn view(self) -> View<'d> {
         match self {
             Json::Null => View::Null,
@@ -33,36 +35,53 @@ impl<'d> Node<'d> for &'d Json {
         self.get(index)
     }
 
-    fn children(self) -> impl Iterator<Item = (&'d [u8], Self)> {
+    fn children(self) -> Self::Children {
         let elements = self.as_array().into_iter().flatten().map(|element| (&b""[..], element));
-        elements.chain(self.as_object().into_iter().flatten().map(|(name, member)| (name.as_bytes(), member)))
+        Box::new(
+            elements.chain(
+                self.as_object().into_iter().flatten().map(|(name, member)| (name.as_bytes(), member)),
+            ),
+        )
     }
 }
 
-fn to_json(value: Value<&Json>) -> Json {
-    let text = |bytes| String::from_utf8(bytes).expect("strings are UTF-8");
-    match value {
-        Value::Node(node) => node.clone(),
-        Value::Null => Json::Null,
-        Value::Bool(truth) => truth.into(),
-        Value::Int(number) => number.into(),
-        Value::Uint(number) => number.into(),
-        Value::Float(number) => serde_json::Number::from_f64(number).expect("numbers are finite").into(),
-        Value::Text(bytes) => text(bytes).into(),
-        Value::Array(elements) => elements.into_iter().map(to_json).collect(),
-        Value::Object(members) => members.into_iter().map(|(name, it)| (text(name), to_json(it))).collect(),
-    }
+fn to_json<'d>(found: &Found<'d, &'d Json>) -> Json {
+    let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).expect("strings are UTF-8");
+    let children = (0..).map_while(|at| found.child(at)).map(|(name, it)| (text(name), to_json(&it)));
+    found.node().cloned().unwrap_or_else(|| match found.view() {
+        View::Null => Json::Null,
+        View::Bool(truth) => truth.into(),
+        View::Int(number) => number.into(),
+        View::Uint(number) => number.into(),
+        View::Float(number) => serde_json::Number::from_f64(number).expect("numbers are finite").into(),
+        View::Text(bytes) => text(bytes).into(),
+        View::Array => children.map(|it| it.1).collect(),
+        View::Object => children.collect(),
+    })
 }
 
 fn parsed(path: &str) -> Path<'_> {
     Path::parse(path.as_bytes(), Dialect::Standard).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-/// The results as an array, or the error as a string.
-fn answer(path: &str, document: &Json, dialect: Dialect) -> Json {
-    match Path::parse(path.as_bytes(), dialect).map(|path| path.evaluate(document, &mut Budget::default())) {
-        Ok(Ok(results)) => results.into_iter().map(to_json).collect(),
-        Ok(Err(error)) => error.to_string().into(),
+/// The results as an array, or the error as a string. A search that stops wherever it can must give the same.
+fn answer(text: &str, document: &Json, dialect: Dialect) -> Json {
+    let [at_once, in_slices] = [u64::MAX, 0].map(|steps| match Path::parse(text.as_bytes(), dialect) {
+        Ok(path) => answer_in_slices(&path, document, Budget::new(steps)),
         Err(error) => error.to_string().into(),
+    });
+    assert_eq!(at_once, in_slices, "{text}");
+    at_once
+}
+
+fn answer_in_slices(path: &Path<'_>, document: &Json, mut budget: Budget) -> Json {
+    let (mut results, mut all) = (path.results(document), Vec::new());
+    loop {
+        match results.next(&mut budget) {
+            Ok(Some(found)) => all.push(to_json(&found)),
+            Ok(None) => return all.into(),
+            Err(SelectError::TooMuchWork) => budget.renew(),
+            Err(error) => return error.to_string().into(),
+        }
     }
 }

@@ -71,7 +71,7 @@ proptest! {
 
     #[test]
     fn all_ways_of_asking_agree(text in paths(), document in documents()) {
-        let (path, budget) = (parsed(&text), &mut Budget::default());
+        let (path, budget) = (parsed(&text), &mut Budget::unlimited());
         let (nodes, located) = (path.select(&document, budget)?, path.locate(&document, budget)?);
         prop_assert_eq!(path.first(&document, budget)?, nodes.first().copied());
         prop_assert_eq!(located.len(), nodes.len());
@@ -82,12 +82,12 @@ proptest! {
 
     #[test]
     fn a_location_as_a_path_leads_there_in_both_dialects(document in documents()) {
-        for found in parsed("$..*").locate(&document, &mut Budget::default())? {
+        for found in parsed("$..*").locate(&document, &mut Budget::unlimited())? {
             let (text, covered) = portable_path(&found.steps);
             for dialect in [Dialect::Standard, Dialect::Redis] {
                 let path = Path::parse(&text, dialect)?;
                 prop_assert!(path.is_portable());
-                prop_assert_eq!(&path.locate(&document, &mut Budget::default())?[0].steps, &found.steps[..covered]);
+                prop_assert_eq!(&path.locate(&document, &mut Budget::unlimited())?[0].steps, &found.steps[..covered]);
             }
         }
     }

@@ -23,6 +23,7 @@
 //! | `reload` | an RDB file replaces the data, for tests |
 //! | `stream` | applying the primary's stream |
 //! | `place` | the replication ID and offset after a restart |
+//! | `writer` | which server has written the stream or the AOF |
 //! | `expiries` | keys to which clients of a writable replica gave a TTL |
 
 mod expiries;
@@ -33,8 +34,11 @@ mod refused;
 mod reload;
 mod stream;
 mod sync;
+mod writer;
 
 pub use sync::{Glimpse, Instead};
+#[doc(hidden)]
+pub use writer::Writer;
 
 use std::collections::BTreeSet;
 
@@ -79,6 +83,7 @@ pub struct Following {
     /// The position in the replication stream that a loaded file contained.
     pub loaded: Option<Position>,
     said: Said,
+    pub(crate) writers: writer::Writers,
     /// Keys to which clients of this replica gave a TTL.
     own_expiries: BTreeSet<(usize, Vec<u8>)>,
     /// The next of them to be checked.

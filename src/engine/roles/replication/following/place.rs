@@ -90,6 +90,7 @@ impl Engine {
     /// Takes over the position that the files loaded at the start contained, if there was one.
     pub fn adopt_loaded_position(&mut self) {
         self.accept_edits();
+        self.following.writers.on_start();
         let Some(loaded @ Position { id, offset, db }) = self.following.loaded.take() else { return };
         let may_return = self.following.said.is_from_aof && !self.config.group.is_enabled();
         let new = self.new_replication_id();

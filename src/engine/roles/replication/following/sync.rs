@@ -113,6 +113,7 @@ impl Engine {
         }
         replication.backlog = Some(Backlog::new(replication.stream.offset()));
         replication.origin = self.following.said.origin;
+        self.following.writers.on_full_sync(replication.stream.id());
         if let Some(upstream) = &mut replication.upstream {
             upstream.is_followed = true;
             upstream.has_position = place.is_some();

@@ -1,0 +1,192 @@
+//! What a handler does of a read: the attempt at once, and else the clones.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::rc::Rc;
+
+use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::tuned;
+use seawall_engine::{Call, Failure};
+use seawall_jsonpath::{Budget, Dialect, Found, Path};
+
+use super::long::{Clones, Paths, Reading, parse};
+use super::output::{Output, Part, Progress, Stop};
+use super::request::{Form, Instead, Request};
+use super::task::{Parts, Task, write_all};
+use super::values::Element;
+use crate::commands::arguments::{QUARTER_MILLISECOND_STEPS, dialect, read};
+use crate::stored::Node;
+
+const SLICE_STEPS: u64 = QUARTER_MILLISECOND_STEPS;
+/// The engine checks a read's memory after each slice. The search's own limit is for what it allocates at once, and must
+/// not end a read that only has to wait for others.
+const SEARCH_BYTES_MIN: usize = 64 << 20;
+
+fn slice() -> Budget {
+    Budget::new(tuned!(SLICE_STEPS, 1..=200))
+}
+
+fn budget(call: &Call<'_>) -> Budget {
+    slice().with_bytes(call.budget_bytes().max(SEARCH_BYTES_MIN))
+}
+
+/// Answers for paths in the document of a key. `paths` has the texts of all, and the first one parsed; its failure counts
+/// only if the key exists. The reply begins at `start`, and goes on with an array of this `count`, if there is one.
+pub fn answer(
+    call: &mut Call<'_>,
+    (key_at, no_key): (usize, Instead),
+    (texts, first): (&[&[u8]], Result<&Path<'_>, Instead>),
+    request: Request,
+    (start, count): (usize, Option<usize>),
+) -> Result<(), Failure> {
+    let (key, dialect, mut budget) = (call.key(key_at), dialect(call), budget(call));
+    let (root, reply) = read(call, &key)?;
+    let (root, first) = match root.ok_or(no_key).and_then(|root| Ok((root, first?))) {
+        Ok(both) => both,
+        Err(instead) => return instead.write(reply),
+    };
+    count.into_iter().for_each(|count| reply.array(count));
+    let all = |out: &mut Output<'_>| try_paths(&request, first, &texts[1..], dialect, root, out);
+    if !attempt(reply, &mut budget, all).inspect_err(|_| reply.rewind(start))? {
+        let clones =
+            Clones { documents: vec![Some(Rc::new(root.to_value()))], copied_bytes: copied_bytes(root) };
+        go_on(call, start, Reading::new(request, Paths::new(texts, dialect), clones, budget));
+    }
+    Ok(())
+}
+
+/// Answers for one path with an array that has an element for each key.
+pub fn answer_for_keys(
+    call: &mut Call<'_>,
+    keys: Range<usize>,
+    path: &Path<'_>,
+    request: Request,
+) -> Result<(), Failure> {
+    let (start, mut budget) = (call.reply.position(), budget(call));
+    call.reply.array(keys.len());
+    for at in keys.clone() {
+        let Ok((Some(root), reply)) = read(call, &call.key(at)) else {
+            call.reply.null();
+            continue;
+        };
+        if !attempt(reply, &mut budget, |out| try_path(&request, path, root, true, out))
+            .inspect_err(|_| reply.rewind(start))?
+        {
+            let mut clones =
+                Clones { documents: vec![Some(Rc::new(root.to_value()))], copied_bytes: copied_bytes(root) };
+            add_clones(call, at + 1..keys.end, &mut clones).inspect_err(|_| call.reply.rewind(start))?;
+            go_on(
+                call,
+                start,
+                Reading::new(request, Paths::new(&[path.text()], dialect(call)), clones, budget),
+            );
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// False if the work is too much. Nothing is written then.
+#[inline]
+fn attempt(
+    reply: &mut Reply<'_>,
+    budget: &mut Budget,
+    work: impl FnOnce(&mut Output<'_>) -> Progress,
+) -> Result<bool, Failure> {
+    let start = reply.position();
+    let progress =
+        work(&mut Output { version: reply.version(), bytes: reply.out(), budget, is_attempt: true });
+    match progress.inspect_err(|_| reply.rewind(start)) {
+        Err(Stop::Failed(failure)) => Err(failure),
+        progress => Ok(progress.is_ok()),
+    }
+}
+
+fn try_paths(
+    request: &Request,
+    first: &Path<'_>,
+    others: &[&[u8]],
+    dialect: Dialect,
+    root: Node<'_>,
+    out: &mut Output<'_>,
+) -> Progress {
+    write_all(request, &mut Part::default(), out, |out| {
+        try_path(request, first, root, true, out)?;
+        others
+            .iter()
+            .try_for_each(|text| try_path(request, &parse(text, dialect, out.budget)?, root, false, out))
+    })
+}
+
+fn try_path(
+    request: &Request,
+    path: &Path<'_>,
+    root: Node<'_>,
+    is_first: bool,
+    out: &mut Output<'_>,
+) -> Progress {
+    out.budget.step()?;
+    // A large document is cheap to clone, and a search in it is often long.
+    if matches!(root, Node::Linked(_)) && !path.is_plain() {
+        return Err(Stop::Paused);
+    }
+    Task::begin(request, path, root, is_first, out).write(&mut Parts::default(), out)
+}
+
+fn copied_bytes(root: Node<'_>) -> usize {
+    if let Node::Packed(bytes) = root { bytes.len() } else { 0 }
+}
+
+/// A repeated key is copied once, unless that is cheaper than to remember it.
+fn add_clones(call: &mut Call<'_>, keys: Range<usize>, clones: &mut Clones) -> Result<(), Failure> {
+    const ALWAYS_COPIED_BYTES: usize = 64;
+    const CLONE_BYTES: usize = 48;
+    let (mut known, budget_bytes) = (BTreeMap::new(), call.budget_bytes());
+    for at in keys {
+        let key = call.key(at);
+        clones.documents.push(read(call, &key).ok().and_then(|it| it.0).map(|root| {
+            let mut clone = || {
+                clones.copied_bytes += CLONE_BYTES + copied_bytes(root);
+                Rc::new(root.to_value())
+            };
+            if copied_bytes(root) <= ALWAYS_COPIED_BYTES {
+                clone()
+            } else {
+                known.entry(key.bytes).or_insert_with(clone).clone()
+            }
+        }));
+        (clones.copied_bytes <= budget_bytes).then_some(()).ok_or(Failure::OVER_BUDGET)?;
+    }
+    Ok(())
+}
+
+fn go_on(call: &mut Call<'_>, start: usize, mut reading: Reading) {
+    reading.written = call.reply.out()[start..].to_vec();
+    call.reply.rewind(start);
+    call.read_in_slices(reading);
+}
+
+/// A value as an element of a write's reply. `pay` gets the steps and the further bytes of each slice.
+pub fn render(
+    node: Node<'_>,
+    form: Form,
+    version: Version,
+    pay: impl Fn(usize, usize) -> Result<(), Failure>,
+) -> Result<Vec<u8>, Failure> {
+    let (mut element, mut text, mut bytes) =
+        (Element::new(Found::of(node), form, None), Part::default(), Vec::new());
+    loop {
+        let (mut budget, before) = (slice(), bytes.len() + text.held_bytes);
+        let progress = element.write(
+            &mut text,
+            None,
+            &mut Output { bytes: &mut bytes, version, budget: &mut budget, is_attempt: false },
+        );
+        pay(budget.spent() as usize, bytes.len() + text.held_bytes - before)?;
+        match progress {
+            Ok(()) => return Ok(bytes),
+            Err(Stop::Failed(failure)) => return Err(failure),
+            Err(Stop::Paused) => {}
+        }
+    }
+}
