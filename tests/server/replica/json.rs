@@ -64,6 +64,14 @@ fn after_a_failover_a_command_of_unknown_effect_causes_a_full_resync() {
 }
 
 #[test]
+fn a_write_that_the_primarys_version_would_not_have_sent_causes_a_full_resync() {
+    let (directory, primary) = (TestDir::new("json-other-module"), Primary::new());
+    let (_server, mut link) = (replica(&directory.0, &primary, &[]), primary.synced(&[], 100));
+    link.write(&["JSON.SET q $ [[1,2],3]", "JSON.DEL q $[?(@[*]==1)]"]);
+    assert_eq!(primary.greet().1[1], "?");
+}
+
+#[test]
 fn an_aof_is_applied_by_the_version_of_its_base_and_can_be_continued() {
     for (base, stock) in [(snapshot(&[]), "40"), (snapshot_with(&[("redis-ver", "8.8.0")], &[]), "50")] {
         let directory = TestDir::new("json-aof");

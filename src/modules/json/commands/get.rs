@@ -12,7 +12,7 @@ use super::arguments::{self, dialect, value_of};
 use super::base::READ;
 use super::errors::{FORMAT_IN_RESP2, NOT_UTF8, WRONG_REPLY_FORMAT, failure};
 use super::native::Mapping;
-use super::reading::{Form, Instead, Question, Request, answer, answer_for_keys};
+use super::reading::{Form, Instead, Question, Request, Subject, answer, answer_for_keys};
 use crate::formats::printer::Style;
 
 pub const GET: Command = Command {
@@ -109,19 +109,13 @@ fn get(call: &mut Call<'_>) -> Result<(), Failure> {
         }
         _ => Question::Value(form),
     };
-    let first = Path::parse(paths[0], dialect);
+    let first = Path::parse(paths[0], dialect).map_err(failure);
     let is_legacy = form == Form::Text
         && first.as_ref().is_ok_and(Path::is_legacy)
         && paths[1..].iter().all(|it| is_legacy(it, dialect));
-    let head = (call.reply.position(), (form != Form::Text).then_some(paths.len()));
-    let first = first.as_ref().map_err(|error| Instead::Error(failure(error)));
-    answer(
-        call,
-        (1, Instead::Null),
-        (&paths, first),
-        Request { style, ..Request::new(question, is_legacy) },
-        head,
-    )
+    let subject =
+        Subject { others: &paths[1..], is_listed: form != Form::Text, ..Subject::new(call, &first) };
+    answer(call, subject, Request { style, ..Request::new(question, is_legacy) })
 }
 
 /// A key has null if it holds no document, or a legacy path has no match in it. So have all if the path is wrong.
@@ -141,7 +135,5 @@ fn resp(call: &mut Call<'_>) -> Result<(), Failure> {
     let path = arguments::path(call, 2);
     let request =
         Request::new(Question::Value(Form::Native(Mapping::Resp)), path.as_ref().is_ok_and(Path::is_legacy));
-    let path = path.as_ref().map_err(|failure| Instead::Error(failure.clone()));
-    let text = path.as_ref().map_or(&[][..], |it| it.text());
-    answer(call, (1, Instead::Null), (&[text], path), request, (call.reply.position(), None))
+    answer(call, Subject::new(call, &path), request)
 }

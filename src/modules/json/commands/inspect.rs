@@ -11,7 +11,7 @@ use super::base::READ;
 use super::errors::{
     EXPECTED_ARRAY, EXPECTED_OBJECT, EXPECTED_STRING, NO_ARRAY, NO_KEY, NO_OBJECT, NO_PATH, failure,
 };
-use super::reading::{Instead, Question, Request, answer};
+use super::reading::{Instead, Question, Request, Subject, answer};
 use super::rules::Rules;
 use crate::stored::Node;
 
@@ -94,7 +94,7 @@ fn describe(call: &mut Call<'_>, key_at: usize, cases: Cases, question: Question
     let is_legacy =
         path.as_ref().map_or_else(|_| arguments::is_legacy(call, key_at + 1), |path| path.is_legacy());
     let Cases { no_key, legacy_no_key, legacy_no_match, legacy_wrong_kind, is_wrapped } = cases;
-    let path = match &path {
+    let first = match &path {
         Ok(path) if path.is_computed() => Err(Instead::Error(failure(SelectError::Computed))),
         Ok(path) => Ok(path),
         Err(_) if is_legacy && matches!(legacy_no_match, Instead::Null) => Err(Instead::Null),
@@ -104,11 +104,9 @@ fn describe(call: &mut Call<'_>, key_at: usize, cases: Cases, question: Question
         call.reply.array(1);
     }
     let request = Request { question, style: None, is_legacy, legacy_no_match, legacy_wrong_kind };
-    let (key, text) = (
-        (key_at, if is_legacy { legacy_no_key } else { no_key }),
-        path.as_ref().map_or(&[][..], |it| it.text()),
-    );
-    answer(call, key, (&[text], path), request, (start, None)).inspect_err(|_| call.reply.rewind(start))
+    let no_key = if is_legacy { legacy_no_key } else { no_key };
+    let subject = Subject { key_at, no_key, first, others: &[], is_listed: false, start };
+    answer(call, subject, request).inspect_err(|_| call.reply.rewind(start))
 }
 
 /// Answers with a number for each match of the right kind.

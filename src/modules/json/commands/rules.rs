@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use seawall_engine::{Call, Failure};
-use seawall_jsonpath::{Budget, Path, SelectError};
+use seawall_jsonpath::{Budget, Dialect, Path, SelectError};
 
 use super::arguments::QUARTER_MILLISECOND_STEPS;
 use super::errors::{ADDS_TOO_MUCH, NOT_UTF8, TOO_DEEP, TOO_LARGE, UNKNOWN_EFFECT, failure, search_failure};
@@ -138,7 +138,7 @@ impl Rules {
         purpose: Purpose,
     ) -> Result<Matches<'p, 'd>, Failure> {
         if self.is_foreign() && self.depends_on_origin(path)? {
-            return matches::agreed(self.origins, path, root, purpose);
+            return self.locate_as_origin(path, root, purpose);
         }
         let all = self.spend(|budget| path.locate(root, budget))?;
         let all = match purpose {
@@ -147,6 +147,24 @@ impl Rules {
             Purpose::Change(_) | Purpose::Move | Purpose::Merge => all,
         };
         self.pay(0, all.len().saturating_mul(self.repeated_bytes.get())).map(|()| all)
+    }
+
+    /// Redis propagates a search only if it has found something. If it finds nothing here, the module there is not the
+    /// one of its version. Only JSON.MSET is also propagated when it has missed its members.
+    fn locate_as_origin<'d>(
+        &self,
+        path: &Path<'_>,
+        root: Node<'d>,
+        purpose: Purpose,
+    ) -> Result<Matches<'static, 'd>, Failure> {
+        let all = matches::agreed(self.origins, path, root, purpose)?;
+        let may_miss = |it: Origin| {
+            it == Origin::Valkey || it.dialect() == Dialect::Redis8_0 && matches!(purpose, Purpose::Replace)
+        };
+        if all.is_empty() && !path.is_plain() && !self.origins.any(may_miss) {
+            self.doubt()?;
+        }
+        Ok(all)
     }
 
     /// Whether the path may be propagated as it came. To Redis an index before the start means the first element.
@@ -170,8 +188,8 @@ impl Rules {
         Ok(!path.is_plain() || path.text().iter().any(|it| b"- ".contains(it)))
     }
 
-    /// For a command whose effect in Redis is not known, and that earlier versions of Seawall have written too. They may
-    /// have appended it to an AOF of Redis, which must still load. A replica refuses it, and makes a full resync.
+    /// For a command that may have had another effect in Redis. A replica refuses it, and makes a full resync. An AOF
+    /// must still load, since an earlier version of Seawall may have appended the command to a file of Redis.
     pub fn doubt(&self) -> Result<(), Failure> {
         self.is_in_doubt.set(true);
         if self.is_from_primary { Err(UNKNOWN_EFFECT) } else { Ok(()) }

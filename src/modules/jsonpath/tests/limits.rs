@@ -112,13 +112,14 @@ fn a_pattern_pays_for_its_real_work() {
     assert_eq!(error("^.{1,1200}$", 81), None);
     assert_eq!(error("([ab]{100}){100}c", 100_000), Some(SelectError::TooMuchWork));
     assert_eq!(error(&format!("(?i){}", "[a-z]".repeat(300)), 1), None);
-    assert_eq!(error(&format!("(?si){}", r"[\\s\\S]".repeat(300)), 1), Some(SelectError::PatternTooLarge));
+    assert_eq!(error(&format!("(?i){}", r"[\\s\\S]".repeat(30)), 1), None);
+    assert_eq!(error(&format!("(?si){}", r"[a\\S]".repeat(300)), 1), Some(SelectError::PatternTooLarge));
 }
 
 #[test]
 fn both_automata_agree_with_the_library() {
     let texts = ["", "a", "ab ü", "üab", "ü ab", "aaab\nb", "€€", "Üb9", "a long text that ends in ü b"];
-    let patterns = r"^$ \bab\b \Bb ^a{2,3}b ^(a|ü|€)+$ (?m)^b$ (?i)üB\d ^.{2}$ ^(a*)*b? a{3,} (?-u:^...$) \<b\> [^a-z]b ü?a\b";
+    let patterns = r"^$ \bab\b \Bb ^a{2,3}b ^(a|ü|€)+$ (?m)^b$ (?i)üB\d (?i)^[\w.]+[^\d]B ^.{2}$ ^(a*)*b? a{3,} (?-u:^...$) \<b\> [^a-z]b ü?a\b";
     // The second alternative is too large for the DFA, and matches no text.
     for (pattern, more) in patterns.split(' ').flat_map(|it| [(it, ""), (it, "|z{20000}")]) {
         let library = regex::bytes::Regex::new(pattern).unwrap();

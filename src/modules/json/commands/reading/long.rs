@@ -153,7 +153,6 @@ impl LongRead for Reading {
     fn step(&mut self, reply: &mut Reply<'_>) -> bool {
         let start = *self.start.get_or_insert(reply.position());
         reply.out().append(&mut self.written);
-        self.budget.renew();
         let out = &mut Output {
             version: reply.version(),
             bytes: reply.out(),
@@ -166,6 +165,8 @@ impl LongRead for Reading {
             reply.rewind(start);
             reply.error(failure.text());
         }
+        // The first step has only what the attempt has left of its slice.
+        self.budget.renew();
         !matches!(progress, Err(Stop::Paused))
     }
 

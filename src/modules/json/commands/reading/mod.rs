@@ -13,4 +13,4 @@ mod task;
 mod values;
 
 pub use request::{Form, Instead, Question, Request};
-pub use start::{answer, answer_for_keys, render};
+pub use start::{Subject, answer, answer_for_keys, render};

@@ -30,27 +30,54 @@ fn budget(call: &Call<'_>) -> Budget {
     slice().with_bytes(call.budget_bytes().max(SEARCH_BYTES_MIN))
 }
 
-/// Answers for paths in the document of a key. `paths` has the texts of all, and the first one parsed; its failure counts
-/// only if the key exists. The reply begins at `start`, and goes on with an array of this `count`, if there is one.
-pub fn answer(
-    call: &mut Call<'_>,
-    (key_at, no_key): (usize, Instead),
-    (texts, first): (&[&[u8]], Result<&Path<'_>, Instead>),
-    request: Request,
-    (start, count): (usize, Option<usize>),
-) -> Result<(), Failure> {
+/// The key and the paths of a read.
+pub struct Subject<'s> {
+    pub key_at: usize,
+    pub no_key: Instead,
+    /// A wrong path counts only if the key exists.
+    pub first: Result<&'s Path<'s>, Instead>,
+    pub others: &'s [&'s [u8]],
+    /// The reply is an array with an element for each path.
+    pub is_listed: bool,
+    /// Where the reply begins.
+    pub start: usize,
+}
+
+impl<'s> Subject<'s> {
+    /// One path in the request's first key.
+    pub fn new(call: &Call<'_>, path: &'s Result<Path<'s>, Failure>) -> Subject<'s> {
+        let first = path.as_ref().map_err(|failure| Instead::Error(failure.clone()));
+        Subject {
+            key_at: 1,
+            no_key: Instead::Null,
+            first,
+            others: &[],
+            is_listed: false,
+            start: call.reply.position(),
+        }
+    }
+}
+
+/// Answers for paths in the document of a key.
+pub fn answer(call: &mut Call<'_>, subject: Subject<'_>, request: Request) -> Result<(), Failure> {
+    let Subject { key_at, no_key, first, others, is_listed, start } = subject;
     let (key, dialect, mut budget) = (call.key(key_at), dialect(call), budget(call));
     let (root, reply) = read(call, &key)?;
     let (root, first) = match root.ok_or(no_key).and_then(|root| Ok((root, first?))) {
         Ok(both) => both,
         Err(instead) => return instead.write(reply),
     };
-    count.into_iter().for_each(|count| reply.array(count));
-    let all = |out: &mut Output<'_>| try_paths(&request, first, &texts[1..], dialect, root, out);
+    if is_listed {
+        reply.array(1 + others.len());
+    }
+    let all = |out: &mut Output<'_>| try_paths(&request, first, others, dialect, root, out);
     if !attempt(reply, &mut budget, all).inspect_err(|_| reply.rewind(start))? {
-        let clones =
-            Clones { documents: vec![Some(Rc::new(root.to_value()))], copied_bytes: copied_bytes(root) };
-        go_on(call, start, Reading::new(request, Paths::new(texts, dialect), clones, budget));
+        let clones = clone_of(root);
+        go_on(
+            call,
+            start,
+            Reading::new(request, Paths::new(&[&[first.text()], others].concat(), dialect), clones, budget),
+        );
     }
     Ok(())
 }
@@ -72,8 +99,7 @@ pub fn answer_for_keys(
         if !attempt(reply, &mut budget, |out| try_path(&request, path, root, true, out))
             .inspect_err(|_| reply.rewind(start))?
         {
-            let mut clones =
-                Clones { documents: vec![Some(Rc::new(root.to_value()))], copied_bytes: copied_bytes(root) };
+            let mut clones = clone_of(root);
             add_clones(call, at + 1..keys.end, &mut clones).inspect_err(|_| call.reply.rewind(start))?;
             go_on(
                 call,
@@ -131,6 +157,10 @@ fn try_path(
         return Err(Stop::Paused);
     }
     Task::begin(request, path, root, is_first, out).write(&mut Parts::default(), out)
+}
+
+fn clone_of(root: Node<'_>) -> Clones {
+    Clones { documents: vec![Some(Rc::new(root.to_value()))], copied_bytes: copied_bytes(root) }
 }
 
 fn copied_bytes(root: Node<'_>) -> usize {
