@@ -4,7 +4,7 @@ use super::server::{Server, WRITERS};
 use crate::Document;
 use crate::formats::printer::print;
 
-/// The document after a command. The AOF that was written meanwhile must give the same, whoever is taken for its writer.
+/// The document after a command. The AOF that was written meanwhile must give the same by the rules of each writer.
 fn applied(writer: &str, document: &str, command: &str) -> String {
     let mut replica = Server::replica(writer);
     replica.apply(&["JSON.SET", "k", "$", document].iter().collect());
