@@ -206,6 +206,7 @@ pub fn identity(config_file: &str) -> Identity {
         config_file: config_file.to_owned(),
         os: host::os_name(),
         system_memory_bytes: host::system_memory_bytes(),
+        memory_limit_bytes: host::memory_limit_bytes(),
         ..Identity::default()
     }
 }

@@ -1,6 +1,7 @@
 //! The count argument of SRANDMEMBER, HRANDFIELD and ZRANDMEMBER. A negative count allows the same element to
 //! be returned more than once.
 
+use seawall_base::protocol::reply::Reply;
 use seawall_engine::{Call, Failure};
 
 /// The largest number of elements that a negative count may ask for. The whole reply is written to memory
@@ -24,6 +25,10 @@ pub(super) fn count_by_chance(call: &Call<'_>, i: usize, parts: i64) -> Result<i
 
 /// Refuses a negative count whose reply would be too large. Callers check this only if there are elements to
 /// draw from: for a missing key any count is fine.
-pub(super) fn check_repeats(count: i64) -> Result<(), Failure> {
-    if count < 0 && count.unsigned_abs() > REPEATED_MAX { Err(OUT_OF_RANGE) } else { Ok(()) }
+pub(super) fn check_repeats(count: i64, reply: &mut Reply<'_>) -> Result<(), Failure> {
+    match count.min(0).unsigned_abs() {
+        repeats if repeats > REPEATED_MAX => Err(OUT_OF_RANGE),
+        repeats if reply.admits((repeats as usize).saturating_mul(b"$0\r\n\r\n".len())) => Ok(()),
+        _ => Err(Failure::OVER_BUDGET),
+    }
 }

@@ -207,6 +207,10 @@ pub struct Settings {
     pub tracking_table_max_keys: u64,
     /// Limit on the memory of all clients together; 0 is no limit.
     pub maxmemory_clients: MemoryShare,
+    /// Limit on replies and intermediate results; 0 derives it from `maxmemory` and the machine.
+    pub request_max_memory_bytes: u64,
+    /// Limit on the work of a long read, and on a wait for memory; 0 is no limit.
+    pub request_max_time_ms: u64,
     /// Maximum number of fields of a hash that is stored as a listpack.
     pub hash_max_listpack_entries: u64,
     /// Maximum length of a field or value in a hash that is stored as a listpack.

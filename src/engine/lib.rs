@@ -211,6 +211,7 @@ pub struct Engine {
     nesting: u32,
     /// The last request must not be counted yet: its client waits, or it was queued.
     uncounted: bool,
+    budget: request::budget::Budget,
     garbage: Garbage,
     given: request::given::Given,
     gaps: request::gaps::Gaps,
@@ -263,7 +264,7 @@ impl Engine {
         let hasher = Hasher::new(random.next_u64(), random.next_u64(), config.cluster.enabled);
         let databases = if config.cluster.enabled { 1 } else { config.databases as usize };
         let replication = Replication::new(id, configured_primary(&config, identity.started.mono));
-        Engine {
+        let mut engine = Engine {
             keyspace: Keyspace::new(databases, hasher),
             sessions: Sessions::default(),
             accounts: access::Accounts::new(&config, &table),
@@ -311,6 +312,7 @@ impl Engine {
             monitors: 0,
             nesting: 0,
             uncounted: false,
+            budget: request::budget::Budget::default(),
             garbage: Garbage::default(),
             given: request::given::Given::default(),
             gaps: request::gaps::Gaps::default(),
@@ -323,7 +325,9 @@ impl Engine {
             is_out_of_memory: false,
             access: keys::eviction_policy::access(&config),
             config,
-        }
+        };
+        engine.resize_budget();
+        engine
     }
 
     /// The command table.
@@ -392,6 +396,8 @@ impl Engine {
         self.stop_waiting(client);
         self.unwatch(client);
         self.replication.replicas.remove(&client);
+        self.budget.queues.leave(client);
+        self.drop_reading(client);
         self.woken.retain(|woken| *woken != client);
         self.sessions.close(client);
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use seawall_config::CertificateUser;
 use seawall_engine::group::Conversion;
 use seawall_engine::session::SessionHandle;
-use seawall_engine::{Engine, Flow};
+use seawall_engine::{Engine, Flow, Job};
 use seawall_runtime::{Address, Listener, Runtime, Stream};
 use seawall_tls::Certificate;
 use tracing::warn;
@@ -162,11 +162,10 @@ async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, clien
         match std::future::poll_fn(|cx| left.take().map_or_else(|| connection.poll(cx), Poll::Ready)).await {
             Event::Lent(thread) => left = connection.stay_lent(thread).await,
             Event::Job(job) => {
-                let mut reply = Vec::new();
-                jobs::run(&shared, job, client, &mut reply).await;
+                let reply = run_job(&shared, &mut connection, client, job).await;
                 connection.push(reply);
             }
-            Event::SilentJob(job) => jobs::run(&shared, job, client, &mut Vec::new()).await,
+            Event::SilentJob(job) => drop(run_job(&shared, &mut connection, client, job).await),
             Event::Paused(until) => {
                 if connection.wait(until).await == Wake::Gone {
                     break;
@@ -192,6 +191,23 @@ async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, clien
         }
     }
     shared.engine.borrow_mut().disconnect(client);
+    shared.call_postponed();
+}
+
+/// Returns the job's reply.
+async fn run_job<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    connection: &mut Connection<R>,
+    client: SessionHandle,
+    job: Job,
+) -> Vec<u8> {
+    let (mut reply, is_read) = (Vec::new(), job.is_long_read());
+    tokio::select! {
+        biased;
+        () = jobs::run(shared, job, client, &mut reply) => {}
+        never = connection.attend_read(), if is_read => match never {},
+    }
+    reply
 }
 
 /// Serves a client that has become a replica, or that is another member of the group.

@@ -145,6 +145,7 @@ fn housekeeping<R: Runtime>(shared: &Shared<R>, ticks: u64, at: Now) {
     let mut engine = shared.engine.borrow_mut();
     engine.process_cpu = R::process_cpu();
     engine.sample_rates(at.mono);
+    engine.tick_budget(at.mono);
     engine.observe(at);
     let cpu = engine.process_cpu;
     engine.hot_keys.stop_if_due(at.mono, cpu);

@@ -47,6 +47,7 @@ mod io_thread;
 mod jobs;
 mod lending;
 mod listeners;
+mod long_read;
 mod migrate;
 mod options;
 mod peer;

@@ -8,6 +8,7 @@ use seawall_engine::shards::{Shard, ShardAnswer, ShardQuery};
 use seawall_engine::{Failure, Migration};
 use seawall_runtime::Runtime;
 
+use super::long_read;
 use super::migrate::connect;
 use super::peer::Connection;
 use super::shared::Shared;
@@ -31,9 +32,7 @@ pub(super) async fn run<R: Runtime>(
 ) {
     let answers = gather(shared, query, client).await;
     shared.engine.borrow_mut().answer_shard_query(client, answers, output);
-    while !shared.engine.borrow_mut().step_long_read(client, output) {
-        R::yield_now().await;
-    }
+    long_read::finish(shared, client, output).await;
 }
 
 /// After a failure, large replies are freed on another thread.
@@ -66,9 +65,7 @@ async fn ask_all<R: Runtime>(
         connection.send(&requests).await.map_err(|why| failure(shard, &why))?;
         asked.push((shard, connection));
     }
-    while !shared.engine.borrow_mut().step_own_part(client) {
-        R::yield_now().await;
-    }
+    long_read::repeat(shared, client, |engine| engine.step_own_part(client)).await;
     shared.engine.borrow().check_own_part(client)?;
     let count = |part: &[u8]| shared.engine.borrow_mut().count_shard_reply(client, part);
     for (shard, mut connection) in asked {

@@ -205,6 +205,14 @@ impl<R: Runtime> Shared<R> {
         woken.iter().any(|client| engine.sessions[*client].closing == Some(Closing::Now))
     }
 
+    /// Wakes requests that wait for the budget. Call it when a client may hold less of it.
+    #[inline]
+    pub fn call_postponed(&self) {
+        if self.engine.borrow_mut().call_postponed() {
+            self.deliver();
+        }
+    }
+
     /// Wakes the tasks whose activities may run now. Call it, or [`Shared::deliver`], when a blocker may have ended.
     #[inline]
     pub fn wake_waiters(&self, engine: &Engine) {

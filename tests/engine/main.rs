@@ -1,6 +1,7 @@
 //! Tests within one process: the engine without a node, its tables, and the rules of the source code.
 
 mod big_keys;
+mod budget;
 mod command_table;
 mod digest;
 mod effects;

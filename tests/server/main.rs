@@ -8,6 +8,7 @@
 mod addresses;
 mod aof;
 mod backup;
+mod budget;
 mod cli;
 mod cluster;
 mod config;

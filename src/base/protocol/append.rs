@@ -7,7 +7,7 @@ use std::mem::MaybeUninit;
 /// Smaller numbers are not converted: their lines come from a table.
 const LISTED: usize = 256;
 /// The space for a line with any number: its mark, a sign, 19 or 20 digits and the line break.
-const LINE_BYTES_MAX: usize = 24;
+pub(super) const LINE_BYTES_MAX: usize = 24;
 
 /// For each number its line without the mark, and in the last byte the length of the line.
 static LINES: [u64; LISTED] = {

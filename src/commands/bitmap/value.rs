@@ -27,18 +27,18 @@ pub(super) fn edit<R>(
     bit: u64,
     change: impl FnOnce(&mut [u8]) -> R,
 ) -> Result<(R, bool), Failure> {
-    let clock = call.new_clock();
+    let (clock, growth_max) = (call.new_clock(), call.growth_bytes_max(bit / 8));
     match call.entry(key) {
         Entry::Occupied(occupied) if matches!(occupied.entry().value(), Value::Object(_)) => {
             Err(Failure::WRONG_TYPE)
         }
         Entry::Occupied(mut occupied) => occupied.with_bytes(|bytes| {
-            let grows = extend(bytes, bit)?;
+            let grows = extend(bytes, bit, growth_max)?;
             Ok((change(bytes), grows))
         }),
         Entry::Vacant(vacant) => {
             let mut bytes = Vec::new();
-            extend(&mut bytes, bit)?;
+            extend(&mut bytes, bit, growth_max)?;
             let result = change(&mut bytes);
             vacant.insert(NewValue::Heap(bytes), None, clock);
             Ok((result, true))
@@ -47,12 +47,15 @@ pub(super) fn edit<R>(
 }
 
 /// Extends a string with zero bytes until it contains `bit`. Returns whether it has grown.
-fn extend(bytes: &mut Vec<u8>, bit: u64) -> Result<bool, Failure> {
+fn extend(bytes: &mut Vec<u8>, bit: u64, growth_max: usize) -> Result<bool, Failure> {
     let length = usize::try_from(bit / 8 + 1).map_err(|_| Failure::NO_MEMORY)?;
     let Some(missing) = length.checked_sub(bytes.len()).filter(|missing| *missing > 0) else {
         return Ok(false);
     };
-    bytes.try_reserve(missing).map_err(|_| Failure::NO_MEMORY)?;
+    if missing > growth_max {
+        return Err(Failure::OOM);
+    }
+    crate::string::value::make_room(bytes, missing)?;
     bytes.resize(length, 0);
     Ok(true)
 }

@@ -68,7 +68,7 @@ fn many(call: &mut Call<'_>, count: i64, with_values: bool) -> Result<(), Failur
         reply.array(0);
         return Ok(());
     };
-    check_repeats(count)?;
+    check_repeats(count, reply)?;
     let shown = if count < 0 { count.unsigned_abs() } else { (live as u64).min(count.unsigned_abs()) };
     let pairs = with_values && reply.version() == Version::Resp3;
     let flat = if with_values && !pairs { 2 } else { 1 };

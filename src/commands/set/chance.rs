@@ -161,7 +161,7 @@ fn srandmember_many(call: &mut Call<'_>) -> Result<(), Failure> {
         reply.array(size);
         set.random_distinct(size, &mut random, |member| answer(reply, member));
     } else {
-        check_repeats(count)?;
+        check_repeats(count, reply)?;
         reply.array(size);
         for member in (0..size).map_while(|_| set.random(&mut random)) {
             answer(reply, member);

@@ -50,7 +50,7 @@ fn zrandmember(call: &mut Call<'_>) -> Result<(), Failure> {
     if count > 0 {
         distinct(reply, set, usize::try_from(count).unwrap_or(usize::MAX), with_scores, seed);
     } else {
-        check_repeats(count)?;
+        check_repeats(count, reply)?;
         repeated(reply, set, count.unsigned_abs() as usize, with_scores, seed);
     }
     Ok(())

@@ -45,6 +45,7 @@ fn lcs(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::fixed("ERR If you want both the length and indexes, please just use IDX."));
     }
     check_size(a.len(), b.len(), call.engine.config.proto_max_bulk_len_bytes)?;
+    call.check_budget((a.len() + 1) * (b.len() + 1) * size_of::<u32>())?;
     let table = Table::new(&a, &b);
     if options.length {
         call.reply.integer(i64::from(table.length()));

@@ -142,7 +142,9 @@ fn setrange(call: &mut Call<'_>) -> Result<(), Failure> {
     let offset =
         usize::try_from(call.integer(2)?).map_err(|_| Failure::fixed("ERR offset is out of range"))?;
     let (key, clock, patch) = (call.key(1), call.new_clock(), call.arg(3));
-    let limit = call.string_bytes_max();
+    let (limit, growth_max) = (call.string_bytes_max(), call.growth_bytes_max(offset as u64));
+    let check_gap =
+        |old: usize| if offset.saturating_sub(old) > growth_max { Err(Failure::OOM) } else { Ok(()) };
     let entry = call.entry(&key);
     let created = matches!(entry, Entry::Vacant(_));
     let length = match entry {
@@ -150,6 +152,7 @@ fn setrange(call: &mut Call<'_>) -> Result<(), Failure> {
             let old = length(occupied.entry().value())?;
             if !patch.is_empty() {
                 check_length(offset, patch.len(), limit)?;
+                check_gap(old)?;
                 occupied.with_bytes(|bytes| lay_over(bytes, offset, patch))?;
             }
             old
@@ -157,6 +160,7 @@ fn setrange(call: &mut Call<'_>) -> Result<(), Failure> {
         Entry::Vacant(_) if patch.is_empty() => 0,
         Entry::Vacant(vacant) => {
             check_length(offset, patch.len(), limit)?;
+            check_gap(0)?;
             let mut bytes = Vec::new();
             lay_over(&mut bytes, offset, patch)?;
             vacant.insert(NewValue::Heap(bytes), None, clock);

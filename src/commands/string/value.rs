@@ -78,7 +78,7 @@ const LONG_BYTES: usize = 1024 * 1024;
 
 /// Reserves memory for `more` bytes. This fails instead of aborting the process, because `proto-max-bulk-len`
 /// may allow more than there is. Then the string is unchanged.
-pub(super) fn make_room(bytes: &mut Vec<u8>, more: usize) -> Result<(), Failure> {
+pub(crate) fn make_room(bytes: &mut Vec<u8>, more: usize) -> Result<(), Failure> {
     let is_enough = bytes.capacity() - bytes.len() >= more;
     let reserved = match bytes.len() {
         _ if is_enough => return Ok(()),

@@ -76,6 +76,12 @@ impl Database {
         self.slots().map_or_else(|| self.tables[0].volatile_len(), |slots| slots.volatile.len)
     }
 
+    /// The bytes of the keys that have an expiry, and of their values.
+    #[doc(hidden)]
+    pub fn volatile_bytes(&self) -> usize {
+        self.slots().map_or_else(|| self.tables[0].volatile_bytes(), |slots| slots.volatile_bytes)
+    }
+
     /// Bytes allocated for keys, values and tables, by size class. Memory that only a snapshot holds is not
     /// included; see [`snapshot_memory_bytes`](Self::snapshot_memory_bytes).
     #[inline]

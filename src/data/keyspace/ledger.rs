@@ -20,6 +20,7 @@ pub(super) struct Figures {
     len: usize,
     volatile: usize,
     bytes: usize,
+    volatile_bytes: usize,
     overhead_bytes: usize,
 }
 
@@ -29,6 +30,7 @@ impl Figures {
         Self {
             len: table.len(),
             volatile: table.volatile_len(),
+            volatile_bytes: table.volatile_bytes(),
             bytes: table.memory_bytes(),
             overhead_bytes: table.overhead_bytes(),
         }
@@ -40,6 +42,7 @@ impl Figures {
         Self {
             len: 0,
             volatile: table.volatile_len(),
+            volatile_bytes: table.volatile_bytes(),
             bytes: table.memory_bytes() - table.overhead_bytes(),
             overhead_bytes: 0,
         }
@@ -78,6 +81,8 @@ impl Ledger {
             slots.volatile.count(slot, after.volatile.wrapping_sub(before.volatile) as isize);
         }
         slots.bytes = slots.bytes.wrapping_add(after.bytes.wrapping_sub(before.bytes));
+        slots.volatile_bytes =
+            slots.volatile_bytes.wrapping_add(after.volatile_bytes.wrapping_sub(before.volatile_bytes));
         slots.overhead_bytes =
             slots.overhead_bytes.wrapping_add(after.overhead_bytes.wrapping_sub(before.overhead_bytes));
     }

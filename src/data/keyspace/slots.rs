@@ -15,6 +15,8 @@ pub(super) struct Slots {
     /// The keys with an expiry.
     pub volatile: Counts,
     pub bytes: usize,
+    /// The part of `bytes` that keys with an expiry have.
+    pub volatile_bytes: usize,
     /// The part of `bytes` that is neither keys nor values.
     pub overhead_bytes: usize,
 }
@@ -23,7 +25,7 @@ impl Slots {
     pub(super) const MEMORY_BYTES: usize = 2 * SLOTS / NARROW * size_of::<u32>();
 
     pub(super) fn new() -> Self {
-        Self { keys: Counts::new(), volatile: Counts::new(), bytes: 0, overhead_bytes: 0 }
+        Self { keys: Counts::new(), volatile: Counts::new(), bytes: 0, volatile_bytes: 0, overhead_bytes: 0 }
     }
 }
 

@@ -153,6 +153,10 @@ impl World {
         let volatile = self.model.values().filter(|(_, expiry)| expiry.is_some()).count();
         assert_eq!((self.database.len(), self.database.volatile_len()), (self.model.len(), volatile));
         assert_eq!(self.database.memory_bytes(), self.recounted_bytes());
+        let entries = self.model.keys().filter_map(|name| self.database.get(&self.hasher.key(name)));
+        let volatile_bytes: usize =
+            entries.filter(|it| it.expiry().is_some()).map(|it| it.memory_bytes()).sum();
+        assert_eq!(self.database.volatile_bytes(), volatile_bytes);
         for (name, (value, expiry)) in &self.model {
             let entry = self.database.get(&self.hasher.key(name)).expect("present");
             let mut bytes = Vec::new();

@@ -17,7 +17,8 @@ use super::pubsub::Subscriptions;
 use super::tracking::ClientTracking;
 use super::wait::Blocked;
 use crate::observability::observation::spans::{RequestTrace, TracedRequest};
-use crate::request::long_read::Reading;
+use crate::request::budget::room::{Held, Room};
+use crate::request::long_read::reading::{Reading, Uncounted};
 use crate::roles::shards::Asking;
 
 pub use super::client::{ClientRole, Closing, ReplyMode, SessionHandle, Traffic, User};
@@ -98,6 +99,8 @@ pub struct Session {
     pub(crate) asking: Option<Box<Asking>>,
     /// Its read that goes on in slices.
     pub(crate) reading: Option<Box<Reading>>,
+    /// The request of that read or query.
+    pub(crate) uncounted: Option<Box<Uncounted>>,
     /// Whether its next request waits for the end of a pause or a script.
     pub waiting: bool,
     /// The number of that request among all that were made to wait. They continue in this order.
@@ -132,6 +135,8 @@ pub struct Session {
     pub(crate) traced: Option<Box<TracedRequest>>,
     /// Its part of [`Sessions::memory_bytes()`].
     accounted_bytes: usize,
+    /// Its part of the budget, when it was last counted.
+    held: Held,
 }
 
 impl Session {
@@ -196,13 +201,21 @@ impl Session {
             ClientRole::Replica => 0,
             _ => self.traffic.output_bytes.min(REPLY_BUFFER_BYTES),
         };
-        (buffered, self.traffic.output_bytes - buffered + self.outbox.capacity())
+        (buffered, self.traffic.output_bytes - buffered + self.outbox.capacity() + self.held.unfinished)
+    }
+
+    pub(crate) fn held(&self) -> Held {
+        self.held
+    }
+
+    /// What a replica has not been sent yet is in the backlog, which all replicas share.
+    #[inline]
+    fn own_output_bytes(&self) -> usize {
+        if self.role == ClientRole::Replica { 0 } else { self.traffic.output_bytes }
     }
 
     /// The memory of the connection's session and buffers in bytes, as far as the engine knows it.
     pub fn memory_bytes(&self) -> usize {
-        // What a replica has not been sent yet is in the backlog, which all replicas share.
-        let output_bytes = if self.role == ClientRole::Replica { 0 } else { self.traffic.output_bytes };
         size_of::<Session>()
             + self.outbox.capacity()
             + self.name.capacity()
@@ -211,7 +224,8 @@ impl Session {
             + self.blocked.as_ref().map_or(0, |blocked| blocked.memory_bytes())
             + self.traffic.query_bytes
             + self.traffic.query_free_bytes
-            + output_bytes
+            + self.own_output_bytes()
+            + self.held.unfinished
             + self.subscriptions.as_ref().map_or(0, |subscriptions| subscriptions.memory_bytes())
     }
 }
@@ -228,6 +242,8 @@ pub struct Sessions {
     last_id: u64,
     /// The memory of all sessions, each as of its last [`Sessions::set_traffic`].
     memory_bytes: usize,
+    /// What they hold of the budget.
+    pub(crate) room: Room,
     /// As of the last [`Sessions::sample`].
     sampled: ClientFigures,
 }
@@ -248,6 +264,10 @@ pub(crate) struct ClientFigures {
 impl Sessions {
     /// Notes the largest buffers, and how many clients are replicas or held back. Call it once a second.
     pub fn sample(&mut self) {
+        // An I/O thread takes messages without a word.
+        let holding: Vec<_> =
+            self.iter().filter(|(_, it)| it.held.unsent > 0).map(|(client, _)| client).collect();
+        holding.into_iter().for_each(|client| self.recount(client));
         self.sampled = self.figures();
     }
 
@@ -260,7 +280,7 @@ impl Sessions {
             replicas: all.replicas + usize::from(it.role == ClientRole::Replica),
             held_back: all.held_back + usize::from(it.waiting),
             input_bytes_max: all.input_bytes_max.max(it.traffic.query_bytes + it.traffic.query_free_bytes),
-            output_bytes_max: all.output_bytes_max.max(it.traffic.output_bytes),
+            output_bytes_max: all.output_bytes_max.max(it.traffic.output_bytes + it.held.unfinished),
         })
     }
 
@@ -296,6 +316,7 @@ impl Sessions {
             asking_for: 0,
             restoring: None,
             reading: None,
+            uncounted: None,
             local_for: None,
             asking: None,
             waiting: false,
@@ -315,6 +336,7 @@ impl Sessions {
             trace: None,
             traced: None,
             accounted_bytes: 0,
+            held: Held::default(),
         };
         let place = self.free.pop().unwrap_or_else(|| {
             self.places.push(None);
@@ -328,6 +350,7 @@ impl Sessions {
     pub fn close(&mut self, handle: SessionHandle) {
         if let Some(session) = self.places[handle.index()].take() {
             self.memory_bytes = self.memory_bytes.saturating_sub(session.accounted_bytes);
+            self.room.exchange(session.held, Held::default());
             self.free.push(handle.0);
         }
     }
@@ -337,9 +360,22 @@ impl Sessions {
     pub fn set_traffic(&mut self, handle: SessionHandle, traffic: Traffic) {
         let session = &mut self[handle];
         session.traffic = traffic;
+        if session.memory_bytes() != session.accounted_bytes || session.held.unsent != traffic.output_bytes {
+            self.recount(handle);
+        }
+    }
+
+    /// Counts a session's memory again.
+    #[inline(never)]
+    pub(crate) fn recount(&mut self, handle: SessionHandle) {
+        let session = &mut self[handle];
+        let unfinished = session.reading.as_ref().map_or(0, |reading| reading.memory_bytes());
+        let held = Held { unsent: session.own_output_bytes() + session.outbox.len(), unfinished };
+        let held_before = std::mem::replace(&mut session.held, held);
         let bytes = session.memory_bytes();
         let before = std::mem::replace(&mut session.accounted_bytes, bytes);
         self.memory_bytes = self.memory_bytes + bytes - before;
+        self.room.exchange(held_before, held);
     }
 
     /// Has the processor fetch a session.

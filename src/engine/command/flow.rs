@@ -123,6 +123,15 @@ pub enum Job {
 }
 
 impl Job {
+    /// Whether it is of no use when its client has gone.
+    #[doc(hidden)]
+    pub fn is_long_read(&self) -> bool {
+        match self {
+            Job::Several(jobs) => jobs.iter().all(|(job, _)| job.is_long_read()),
+            job => matches!(job, Job::LongRead | Job::AskShards(_)),
+        }
+    }
+
     /// Combines jobs. Each comes with the position in the output at which its reply belongs, and gets what
     /// follows there.
     pub fn several(jobs: Vec<(Job, usize)>, output: &mut Vec<u8>) -> Job {

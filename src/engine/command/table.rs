@@ -31,6 +31,8 @@ pub struct Row {
     /// The numbers of arguments that the arity allows.
     pub(crate) arguments: Range<usize>,
     pub(crate) plain: Plain,
+    /// Whether a request with a large reply has changed nothing, so that it can run again.
+    pub(crate) is_repeatable: bool,
 }
 
 /// The kind of a plain command. Such a command only reads or writes its keys, and all of a kind are alike for the gates
@@ -53,6 +55,12 @@ impl Plain {
         }
     }
 }
+
+const NOT_REPEATABLE: u32 = Flag::Write.bit()
+    | Flag::MayReplicate.bit()
+    | Flag::RunsScript.bit()
+    | Flag::RunsQueue.bit()
+    | Flag::PubSub.bit();
 
 impl Row {
     /// Whether the command has this flag.
@@ -141,6 +149,7 @@ impl CommandTable {
             flags: flags | if uses_data(command.name, command.group, flags) { USES_DATA } else { 0 },
             first_key,
             has_one_key,
+            is_repeatable: flags & NOT_REPEATABLE == 0,
             subcommands: Vec::new(),
             arguments,
             plain,

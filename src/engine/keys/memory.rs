@@ -63,9 +63,13 @@ impl Engine {
     }
 
     /// The part of the memory in use that does not count for `maxmemory`: data that replicas and the AOF have
-    /// not taken yet. Evicting keys would add to it.
+    /// not taken yet. Evicting keys would add to it. Nor do long reads count, which may still fail and must then have
+    /// changed nothing.
     pub fn memory_not_evictable(&self) -> usize {
-        self.replication_memory().replicas + self.aof_memory() + self.given.copied_bytes()
+        self.replication_memory().replicas
+            + self.aof_memory()
+            + self.given.copied_bytes()
+            + self.sessions.room.held().unfinished
     }
 
     /// The memory of the replication backlog.
@@ -161,6 +165,17 @@ impl Engine {
         self.is_memory_full() && has_no_victim()
     }
 
+    /// The bytes that the policy could free.
+    pub(crate) fn evictable_bytes(&self) -> usize {
+        match self.config.maxmemory_policy {
+            MaxmemoryPolicy::Noeviction => 0,
+            named if policy(named).is_volatile() => {
+                self.keyspace.databases.iter().map(|it| it.volatile_bytes()).sum()
+            }
+            _ => self.keyspace.memory_bytes(),
+        }
+    }
+
     /// Whether more than `maxmemory` is used, without counting `without` bytes.
     fn exceeds_limit(&self, without: usize) -> bool {
         let limit = self.config.maxmemory_bytes;
@@ -247,6 +262,7 @@ impl Engine {
     pub fn memory_policy_changed(&mut self) {
         self.access = access(&self.config);
         self.eviction.clear();
+        self.resize_budget();
         // The next command must not have to evict all that a lower limit requires.
         self.keyspace_bytes_seen = self.keyspace.memory_bytes();
     }

@@ -27,6 +27,8 @@ pub struct Identity {
     pub startup_memory_bytes: usize,
     /// The physical memory of the machine, in bytes.
     pub system_memory_bytes: u64,
+    /// What its container or `ulimit -v` allows the process, in bytes.
+    pub memory_limit_bytes: Option<u64>,
 }
 
 /// An address as CLIENT LIST shows it: `ip:port`, also for IPv6 and without brackets, as in Redis. A Unix

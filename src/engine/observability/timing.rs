@@ -102,6 +102,8 @@ impl Engine {
         if let Some(blocked) = &mut self.sessions[client].blocked {
             blocked.ran += elapsed;
             self.trace_blocking(client);
+        } else if let Some(request) = &mut self.sessions[client].uncounted {
+            request.ran += elapsed;
         }
     }
 

@@ -79,6 +79,7 @@ impl Engine {
             );
             return Flow::Abort;
         }
+        self.leave_queue(client);
         let session = &mut self.sessions[client];
         session.restoring = None;
         let version = session.version;
@@ -94,6 +95,12 @@ impl Engine {
         if let Some(id) = prepared.command {
             self.stats.commands[id as usize].rejected += 1;
         }
+        self.count_failure(failure);
+    }
+
+    pub(crate) fn count_failure(&mut self, failure: &Failure) {
+        self.stats.requests_over_budget +=
+            u64::from([Failure::OVER_BUDGET, Failure::OVER_TIME].contains(failure));
         self.stats.count_error(failure.code());
     }
 }

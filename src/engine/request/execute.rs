@@ -7,7 +7,7 @@ use seawall_base::time::Now;
 use super::running::{Running, Source};
 use crate::command::flow::Stop;
 use crate::command::secrets;
-use crate::command::table::CommandId;
+use crate::command::table::{CommandId, Row};
 use crate::command::{Command, Flag};
 use crate::{Call, Engine, Failure, Flow};
 
@@ -41,9 +41,10 @@ impl Engine {
         out: &mut Vec<u8>,
         now: Now,
     ) -> Stop {
-        let first_key = self.table.row(id).first_key;
+        let Row { first_key, is_repeatable, .. } = *self.table.row(id);
         let mut call = Call::new(self, (client, request), (version, source), out, now);
         call.turn_to(first_key, key);
+        call.limit_reply(is_repeatable, source);
         match call.handle(id, command) {
             (Ok(()), handled) if call.has_only_replied() => {
                 call.conclude_plainly(id, handled);
@@ -87,6 +88,7 @@ impl Call<'_> {
         self.flow.is_none()
             && !self.has_failed
             && !self.reply.has_gaps()
+            && self.reply.missing_bytes() == 0
             && !self.engine.tracking.is_on()
             && self.engine.monitors == 0
     }
@@ -113,9 +115,12 @@ impl Call<'_> {
         &mut self,
         id: CommandId,
         source: Source,
-        result: Result<(), Failure>,
+        mut result: Result<(), Failure>,
         handled: Handled,
     ) -> Stop {
+        if self.reply.missing_bytes() > 0 || result.as_ref().is_err_and(|it| *it == Failure::OVER_BUDGET) {
+            result = self.settle_excess(handled.start, handled.has_changed);
+        }
         let flow = self.flow.take();
         if matches!(flow.as_deref(), Some(Flow::Script)) {
             // The batch stays open until the script has ended.
@@ -132,19 +137,23 @@ impl Call<'_> {
             self.engine.gaps.left = self.reply.take_gaps();
             self.engine.reply_bytes += self.engine.gap_bytes();
         }
-        if matches!(flow.as_deref(), Some(Flow::Blocked)) {
+        let is_postponed = matches!(flow.as_deref(), Some(Flow::Paused(_)));
+        if is_postponed || matches!(flow.as_deref(), Some(Flow::Blocked)) {
             // The command counts when its client gets the reply.
             self.engine.uncounted = true;
             self.engine.stats.total_commands_processed -= 1;
             self.engine.stats.commands[id as usize].calls -= 1;
         }
-        self.tell_others(self.engine.table.row(id).command, source, flow.as_deref());
+        if !is_postponed {
+            self.tell_others(self.engine.table.row(id).command, source, flow.as_deref());
+        }
         flow
     }
 
     /// An error replaces all that the handler has written so far.
     fn replace_reply(&mut self, start: usize, failure: &Failure) {
-        self.engine.stats.count_error(failure.code());
+        self.engine.count_failure(failure);
+        self.reply.lift_limit();
         drop(self.reply.take_gaps());
         self.reply.rewind(start);
         self.reply.error(failure.text());

@@ -163,7 +163,7 @@ impl<'a> Call<'a> {
         if !cleared.has(row.plain) || !row.arguments.contains(&self.request.len()) {
             return None;
         }
-        let (command, first_key) = (row.command, row.first_key);
+        let (command, first_key, is_repeatable) = (row.command, row.first_key, row.is_repeatable);
         debug_assert!(
             self.is_rightly_cleared(id, prepared),
             "a plain command has changed what a gate looks at"
@@ -179,6 +179,7 @@ impl<'a> Call<'a> {
         }
         self.engine.uncounted = false;
         self.turn_to(first_key, prepared.key);
+        self.limit_own_reply(is_repeatable);
         Some((id, command))
     }
 

@@ -93,7 +93,7 @@ impl Engine {
 
     #[inline(never)]
     fn complete_reply(&mut self, client: SessionHandle, flow: Flow, out: &mut Vec<u8>, start: usize) -> Flow {
-        if matches!(flow, Flow::Script) {
+        if matches!(flow, Flow::Script | Flow::Paused(_)) {
             return flow;
         }
         let wanted = self.apply_reply_mode(client, out, start);

@@ -125,6 +125,7 @@ impl Engine {
         start: usize,
         now: Now,
     ) -> bool {
+        (self.budget.transaction_start, self.budget.slices_at_once) = (start, 0);
         for Queued { request, prepared, copy } in performance.queue.by_ref() {
             let how = Nested { version: self.sessions[client].version, source: Source::Client };
             let before = self.changes;

@@ -116,7 +116,7 @@ impl<R: Runtime> Connection<R> {
     }
 
     /// Reads once, and keeps what the client sends. Ready when the connection has ended.
-    fn poll_gone(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+    pub(super) fn poll_gone(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         match ready!(self.poll_keep(cx)) {
             Ok(length) if length > 0 => {
                 // There may be more to read, but other tasks run first.

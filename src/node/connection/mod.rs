@@ -17,12 +17,13 @@
 //! | `running` | parses requests and runs them |
 //! | `sending` | sends the replies |
 //! | `output`, `chunk` | replies that cannot be sent yet |
-//! | `blocked`, `script` | a client that waits for a key, or runs a long script |
+//! | `blocked`, `script`, `long_read` | a client that waits for a key, or runs a long script or read |
 //! | `lent` | a connection whose socket an I/O thread serves |
 
 mod blocked;
 mod chunk;
 mod lent;
+mod long_read;
 mod output;
 mod reading;
 mod running;
@@ -238,6 +239,7 @@ impl<R: Runtime> Connection<R> {
     /// Adds a reply after the unsent ones.
     pub fn push(&mut self, reply: Vec<u8>) {
         self.output.push(reply);
+        self.note_traffic(0, 0);
     }
 
     /// Ends the service to a client that has become a replica. Returns its socket, the unsent replies, and

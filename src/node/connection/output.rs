@@ -219,6 +219,8 @@ impl Output {
             // A large rest keeps its buffer instead of being copied.
             self.pending = Chunk::Own(std::mem::take(replies));
             self.sent = sent;
+        } else if sent == 0 && replies.len() > 4 * WRITTEN_BYTES_MAX {
+            self.push(std::mem::take(replies));
         } else {
             self.extend(&replies[sent..]);
         }

@@ -109,6 +109,7 @@ impl<R: Runtime> Connection<R> {
         }
         if sent > 0 {
             self.note_traffic(0, sent as usize);
+            self.shared.call_postponed();
         }
         if self.output.is_cut_short() {
             R::come_back(cx);

@@ -6,6 +6,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
+pub use super::memory_limit::memory_limit_bytes;
 use super::process;
 use ::tokio::signal::unix::{SignalKind, signal};
 use nix::errno::Errno;

@@ -14,6 +14,7 @@ pub mod input;
 mod io_thread;
 pub mod log;
 mod log_line;
+mod memory_limit;
 mod names;
 mod network;
 pub mod oom;

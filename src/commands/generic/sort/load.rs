@@ -6,6 +6,9 @@ use seawall_engine::{Call, Failure};
 
 use super::options::Options;
 
+/// What an element takes while it is sorted, beside its text. In a list it may have as little as two bytes.
+const ELEMENT_BYTES: usize = 64;
+
 /// The elements, as bytes.
 pub(super) struct Loaded {
     /// In their order within the value.
@@ -21,7 +24,11 @@ pub(super) fn load(call: &mut Call<'_>, options: &mut Options<'_>) -> Result<Loa
     // The result must be repeatable if it is stored. In transactions and scripts it must be as well, because
     // their writes may depend on it.
     let (key, repeatable) = (call.key(1), options.store.is_some() || !call.may_block());
+    let elements_max = call.budget_bytes() / ELEMENT_BYTES;
     let entry = call.read(&key).0;
+    if entry.is_some_and(|entry| loaded_len(entry.value(), options) > elements_max) {
+        return Err(Failure::OVER_BUDGET);
+    }
     match entry.map(|entry| entry.value()) {
         None => Ok(Loaded { texts: Vec::new(), cut: true, is_unordered: false }),
         Some(Value::Object(ObjectRef::List(list))) => Ok(elements(list, options)),
@@ -36,6 +43,16 @@ pub(super) fn load(call: &mut Call<'_>, options: &mut Options<'_>) -> Result<Loa
         Some(Value::Object(ObjectRef::SortedSet(set))) => Ok(ranked(set, options)),
         Some(_) => Err(Failure::WRONG_TYPE),
     }
+}
+
+fn loaded_len(value: Value<'_>, options: &Options<'_>) -> usize {
+    let len = match value {
+        Value::Object(ObjectRef::Set(set)) => return set.len(),
+        Value::Object(ObjectRef::List(list)) => list.len(),
+        Value::Object(ObjectRef::SortedSet(set)) => set.len(),
+        _ => 0,
+    };
+    if options.unsorted { options.window(len).len() } else { len }
 }
 
 fn elements(list: ListRef<'_>, options: &Options<'_>) -> Loaded {

@@ -76,6 +76,8 @@ fn sort(call: &mut Call<'_>, may_store: bool) -> Result<(), Failure> {
 
 fn answer(call: &mut Call<'_>, sorted: &[Vec<u8>], options: &Options<'_>) -> Result<(), Failure> {
     let each = options.get.len().max(1);
+    call.check_budget(sorted.len() * each * b"_\r\n".len())?;
+    let end = call.reply.position().saturating_add(call.budget_bytes());
     call.reply.array(sorted.len() * each);
     for element in sorted {
         if options.get.is_empty() {
@@ -85,6 +87,9 @@ fn answer(call: &mut Call<'_>, sorted: &[Vec<u8>], options: &Options<'_>) -> Res
             match lookup::by_pattern(call, pattern, element, options) {
                 Some(text) => call.reply.bulk(&text),
                 None => call.reply.null(),
+            }
+            if call.reply.missing_bytes() > 0 || call.reply.position() > end {
+                return Err(Failure::OVER_BUDGET);
             }
         }
     }
@@ -98,14 +103,20 @@ fn store(
     is_repeatable: bool,
 ) -> Result<(), Failure> {
     let Some(at) = options.store else { return Ok(()) };
-    let mut texts: Vec<Vec<u8>> = Vec::new();
+    let mut bytes = sorted.len() * options.get.len() * size_of::<Vec<u8>>();
+    call.check_budget(bytes)?;
+    let mut texts: Vec<Vec<u8>> = Vec::with_capacity(sorted.len() * options.get.len().max(1));
     for element in sorted {
         if options.get.is_empty() {
             texts.push(element.clone());
         }
         for pattern in &options.get {
             // A missing value is stored as an empty string, because a list cannot hold a null.
-            texts.push(lookup::by_pattern(call, pattern, element, options).unwrap_or_default());
+            let text = lookup::by_pattern(call, pattern, element, options).unwrap_or_default();
+            // The list is a second copy.
+            bytes += 2 * text.len();
+            call.check_budget(bytes)?;
+            texts.push(text);
         }
     }
     let config = &call.engine.config;

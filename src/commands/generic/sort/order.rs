@@ -23,7 +23,7 @@ pub(super) fn sorted(
     let window = options.window(loaded.texts.len());
     let mut texts = match (options.unsorted, options.alpha) {
         (true, _) => loaded.texts,
-        (false, true) => alphabetical(call, loaded.texts, options),
+        (false, true) => alphabetical(call, loaded.texts, options)?,
         (false, false) => numerical(call, loaded.texts, options)?,
     };
     texts.truncate(window.end);
@@ -37,16 +37,25 @@ fn directed(order: Ordering, options: &Options<'_>) -> Ordering {
 
 /// Sorts the elements as texts, or by the texts that BY finds in other keys. An element without such a text
 /// comes first.
-fn alphabetical(call: &mut Call<'_>, texts: Vec<Vec<u8>>, options: &Options<'_>) -> Vec<Vec<u8>> {
+fn alphabetical(
+    call: &mut Call<'_>,
+    texts: Vec<Vec<u8>>,
+    options: &Options<'_>,
+) -> Result<Vec<Vec<u8>>, Failure> {
     let Some(pattern) = options.by else {
         let mut texts = texts;
         texts.sort_by(|a, b| directed(a.cmp(b), options));
-        return texts;
+        return Ok(texts);
     };
-    let weigh = |text: Vec<u8>| (by_pattern(call, pattern, &text, options), text);
-    let mut weighed: Vec<_> = texts.into_iter().map(weigh).collect();
+    let mut bytes = 0;
+    let weigh = |text: Vec<u8>| {
+        let weight = by_pattern(call, pattern, &text, options);
+        bytes += weight.as_ref().map_or(0, Vec::len);
+        call.check_budget(bytes).map(|()| (weight, text))
+    };
+    let mut weighed = texts.into_iter().map(weigh).collect::<Result<Vec<_>, Failure>>()?;
     weighed.sort_by(|(a, _), (b, _)| directed(a.cmp(b), options));
-    weighed.into_iter().map(|(_, text)| text).collect()
+    Ok(weighed.into_iter().map(|(_, text)| text).collect())
 }
 
 /// Sorts the elements as numbers, or by the numbers that BY finds in other keys. Elements with equal numbers

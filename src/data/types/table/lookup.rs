@@ -139,9 +139,7 @@ impl<'a, V: Payload> Occupied<'a, V> {
         let Some(object) = (unsafe { raw.object_mut() }) else { return self.with_packed(edit) };
         let bytes = object.memory_bytes();
         let result = edit(object);
-        // The difference may be negative, so the arithmetic wraps.
-        self.table.entry_bytes =
-            self.table.entry_bytes.wrapping_add(object.memory_bytes().wrapping_sub(bytes));
+        self.table.count_bytes(object.memory_bytes().wrapping_sub(bytes), raw.expiry().is_some());
         Some(result)
     }
 
@@ -182,8 +180,7 @@ impl<'a, V: Payload> Occupied<'a, V> {
         let old = self.raw();
         let (bytes, volatile) = (old.memory_bytes(), old.expiry().is_some());
         let new = change(old);
-        // The difference may be negative, so the arithmetic wraps.
-        self.table.entry_bytes = self.table.entry_bytes.wrapping_add(new.memory_bytes().wrapping_sub(bytes));
+        self.table.count_bytes(new.memory_bytes().wrapping_sub(bytes), volatile);
         if new.pointer() != old.pointer() {
             // SAFETY: the bucket is alive, and the table is held exclusively.
             unsafe { (*self.place.bucket).readdress(self.place.index, new.pointer()) };
@@ -200,6 +197,8 @@ impl<'a, V: Payload> Occupied<'a, V> {
         let change = if volatile { 1 } else { -1 };
         self.table.directory.count_volatile(index, change);
         self.table.volatile = self.table.volatile.wrapping_add_signed(change);
+        let bytes = change * self.raw().memory_bytes() as isize;
+        self.table.volatile_bytes = self.table.volatile_bytes.wrapping_add_signed(bytes);
     }
 
     /// Removes the entry from the table and returns it.

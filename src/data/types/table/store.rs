@@ -40,6 +40,8 @@ pub struct Table<V: Payload> {
     pub(super) volatile: usize,
     /// Bytes of the entries and of what they own, by size class.
     pub(super) entry_bytes: usize,
+    /// The part of these bytes that entries with an expiry have.
+    pub(super) volatile_bytes: usize,
     hash_key: HashKey,
     /// A buffer in which small objects are edited. It is kept so that an edit allocates nothing.
     pub(super) scratch: Vec<u8>,
@@ -57,6 +59,7 @@ impl<V: Payload> Table<V> {
             len: 0,
             volatile: 0,
             entry_bytes: 0,
+            volatile_bytes: 0,
             hash_key,
             scratch: Vec::new(),
             holds: PhantomData,
@@ -90,6 +93,20 @@ impl<V: Payload> Table<V> {
     #[inline]
     pub fn memory_bytes(&self) -> usize {
         self.entry_bytes + self.directory.memory_bytes()
+    }
+
+    /// The bytes of the entries that have an expiry.
+    pub(crate) fn volatile_bytes(&self) -> usize {
+        self.volatile_bytes
+    }
+
+    /// Counts a change of an entry's size. It may be negative, so the arithmetic wraps.
+    #[inline(always)]
+    pub(super) fn count_bytes(&mut self, change: usize, is_volatile: bool) {
+        self.entry_bytes = self.entry_bytes.wrapping_add(change);
+        if is_volatile {
+            self.volatile_bytes = self.volatile_bytes.wrapping_add(change);
+        }
     }
 
     /// The part of [`memory_bytes`](Self::memory_bytes) that is neither keys nor values.
@@ -225,7 +242,7 @@ impl<V: Payload> Table<V> {
         }
         let cell = Cell::new(entry.pointer(), hash, entry.expiry().is_some());
         self.len += 1;
-        self.entry_bytes += entry.memory_bytes();
+        self.count_bytes(entry.memory_bytes(), cell.volatile);
         self.volatile += usize::from(cell.volatile);
         self.push(self.directory.index_of(hash), cell);
         if self.len * FILL_UNIT > self.directory.len() * FILL_MAX {
@@ -246,7 +263,7 @@ impl<V: Payload> Table<V> {
         // SAFETY: the cell held a live entry, which nothing else owns now.
         let entry = unsafe { RawEntry::from_pointer(cell.entry()) };
         self.len -= 1;
-        self.entry_bytes -= entry.memory_bytes();
+        self.count_bytes(entry.memory_bytes().wrapping_neg(), cell.volatile);
         if cell.volatile {
             self.volatile -= 1;
             self.directory.count_volatile(index, -1);
@@ -364,7 +381,7 @@ impl<V: Payload> Table<V> {
                 let entry = unsafe { RawEntry::<V>::from_pointer(cell.entry()) };
                 table.len -= 1;
                 table.volatile -= usize::from(cell.volatile);
-                table.entry_bytes -= entry.memory_bytes();
+                table.count_bytes(entry.memory_bytes().wrapping_neg(), cell.volatile);
                 // SAFETY: nothing else owns the entry, because its cell is no longer in the table.
                 each(unsafe { OwnedEntry::new(entry) });
             });

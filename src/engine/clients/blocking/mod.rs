@@ -285,6 +285,9 @@ impl Engine {
         self.stop_waiting(client);
         let prepared = self.prepare(db, request.request());
         self.count_time(client, request.request(), prepared, ran, now);
+        if self.sessions[client].outbox.len() > super::session::REPLY_BUFFER_BYTES {
+            self.sessions.recount(client);
+        }
         self.wake(client);
     }
 

@@ -153,5 +153,6 @@ impl Engine {
         if !self.close_if_over_hard_limit(client, unsent) && first {
             self.wake(client);
         }
+        self.count_outbox(client);
     }
 }

@@ -62,9 +62,8 @@ impl<'a> Call<'a> {
         if limit == 0 || self.is_applying() {
             return usize::MAX;
         }
-        let evicts = engine.config.maxmemory_policy != seawall_config::MaxmemoryPolicy::Noeviction;
-        let free = engine.memory_not_evictable() + if evicts { engine.keyspace.memory_bytes() } else { 0 };
-        (limit + free).saturating_sub(engine.used_memory())
+        let free = engine.memory_not_evictable() + engine.garbage_bytes() + engine.evictable_bytes();
+        limit.saturating_add(free).saturating_sub(engine.used_memory())
     }
 
     /// [`Call::read_as`] for a type whose small values are plain bytes. Fails if the value is no module's.

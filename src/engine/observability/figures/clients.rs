@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::Unit::{Bytes, Count, Milliseconds};
 use super::View;
-use super::row::{Row, gauge, own, state, text};
+use super::row::{Row, counter, gauge, own, state, text};
 use crate::{PausePurpose, PauseScope};
 
 pub(super) const ROWS: &[Row] = &[
@@ -29,6 +29,30 @@ pub(super) const ROWS: &[Row] = &[
     own(
         "Started work that waits, and for what: `rewrite=snapshot,backup=snapshot`. Expiry and scheduled saves are not listed.",
         text("waiting_activities", |view| waiting_activities(view).into()),
+    ),
+    own(
+        "The memory that replies and intermediate results may take.",
+        gauge("request_budget_bytes", Bytes, |view| view.engine.whole_budget_bytes().into()),
+    ),
+    own(
+        "Reads that go on in slices.",
+        gauge("long_reads", Count, |view| view.engine.budget.readers.len().into()),
+    ),
+    own(
+        "The memory of their replies and intermediate results.",
+        gauge("long_reads_bytes", Bytes, |view| view.engine.sessions.room.held().unfinished.into()),
+    ),
+    own(
+        "Clients whose requests wait for the budget.",
+        gauge("postponed_clients", Count, |view| view.engine.budget.queues.len().into()),
+    ),
+    own(
+        "Requests that had to wait for the budget.",
+        counter("postponed_requests", Count, |view| view.stats.postponed_requests.into()),
+    ),
+    own(
+        "Requests that have failed, because they exceeded it.",
+        counter("requests_over_budget", Count, |view| view.stats.requests_over_budget.into()),
     ),
 ];
 

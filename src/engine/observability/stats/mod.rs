@@ -85,6 +85,10 @@ pub struct Stats {
     pub memory_full_time: Duration,
     pub evicted_keys: u64,
     pub evicted_clients: u64,
+    /// Requests that had to wait for the budget.
+    pub postponed_requests: u64,
+    /// Requests that have failed, because they exceeded the budget.
+    pub requests_over_budget: u64,
     pub keyspace_hits: u64,
     pub keyspace_misses: u64,
     pub total_error_replies: u64,

@@ -6,6 +6,7 @@ use super::admission::Verdict::{self, Pass, Refuse, Wait};
 use super::admission::{Admission, Candidate, Place};
 use crate::clients::client::ClientRole;
 use crate::command::Flag;
+use crate::command::command_flags::Intent;
 use crate::command::failure::Failure;
 use crate::{Engine, PausePurpose, PauseScope};
 
@@ -100,9 +101,18 @@ pub(super) fn has_memory_limit(admission: &Admission<'_>) -> bool {
 pub(super) fn make_room(
     engine: &mut Engine,
     Candidate { intent, now, .. }: Candidate<'_>,
-    _: Place,
+    place: Place,
 ) -> Verdict {
+    if place == Place::Exec {
+        return if has_outgrown_budget(engine, intent) { Refuse(Failure::OOM) } else { Pass };
+    }
     engine.make_room(intent.has_any(Flag::DenyOom), now).map_or_else(Refuse, |()| Pass)
+}
+
+/// A transaction or script evicts nothing, and goes on beyond `maxmemory` until that endangers the process.
+#[inline(always)]
+pub(crate) fn has_outgrown_budget(engine: &Engine, intent: Intent) -> bool {
+    engine.config.maxmemory_bytes != 0 && intent.has_any(Flag::DenyOom) && engine.growth_bytes_max() == 0
 }
 
 /// Refuses writes in a state that forbids them. If the disk fails, PING fails too, so that monitoring notices.

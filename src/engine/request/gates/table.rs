@@ -14,6 +14,7 @@ use super::admission::{Candidate, Place, Verdict};
 use super::checks::*;
 use crate::clients::access::gate::{deny, is_denied};
 use crate::clients::session::SessionHandle;
+use crate::request::budget::waiting::{has_shortage, is_short, wait_for_budget};
 use crate::roles::cluster::gate::served_here;
 use crate::roles::group::gate::{has_disk_space, is_member, served_in_group};
 use crate::scripting::script::gates as script;
@@ -102,7 +103,7 @@ gates! {
     [if is_member => served_in_group]          [each if in_group]     false false     [7 has_disk_space];
     [unlocked]                                 [each if is_migrating] false false     [];
     [after_script]                             [once]                 false false     [];
-    [if has_memory_limit => make_room]         [each if is_limited]   false true      [5 script::has_memory];
+    [if has_memory_limit => make_room]         [each if is_limited]   true  true      [5 script::has_memory];
     [writable]                                 [once]                 false true      [4 script::writable];
     [fit_for_subscriber]                       [once]                 false false     [];
     [fresh]                                    [once]                 false false     [2 script::fresh];
@@ -111,6 +112,7 @@ gates! {
     [not_a_monitor]                            [once]                 false false     [];
     [unpaused]                                 [once]                 false false     [];
     [if outruns_replicas => wait_for_replicas] [once]                 false false     [];
+    [if is_short => wait_for_budget]           [each if has_shortage] false false     [];
     [if is_restore => decode_payload]          [once]                 false false     [];
 }
 

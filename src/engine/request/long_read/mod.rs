@@ -1,7 +1,10 @@
 //! Reads that take long. They work on clones of their values, so they show one moment, and other clients are served
 //! between their slices.
 
+mod beginning;
+pub(crate) mod reading;
 mod stepping;
+mod unfinished;
 
 use std::fmt::Debug;
 
@@ -22,18 +25,5 @@ pub trait LongRead: Debug {
     /// Frees a slice of what the read holds, when it is complete or was ended. True if the rest can be dropped at once.
     fn dismantle(&mut self) -> bool {
         true
-    }
-}
-
-/// A client's long read, and its reply so far.
-#[derive(Debug)]
-pub(crate) struct Reading {
-    read: Box<dyn LongRead>,
-    reply: Vec<u8>,
-}
-
-impl Reading {
-    pub(crate) fn of(read: Box<dyn LongRead>) -> Reading {
-        Reading { read, reply: Vec::new() }
     }
 }

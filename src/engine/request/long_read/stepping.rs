@@ -1,35 +1,66 @@
-//! The beginning and the steps of a long read.
+//! The steps of long reads, and which of them has to wait for memory.
+//!
+//! Small reads never wait. Large ones run side by side while they hold little together. Beyond that only the largest goes on,
+//! so that it ends and frees its memory.
 
-use seawall_base::protocol::reply::{Reply, Version};
-use seawall_base::sometimes;
+use seawall_base::protocol::reply::Version;
 
-use super::{LongRead, Reading};
-use crate::clients::session::SessionHandle;
-use crate::{Call, Engine, Flow, Job};
+use super::LongRead;
+use super::reading::{Limits, Reading, failure_in};
+use crate::clients::session::{Closing, SessionHandle};
+use crate::request::budget::room::SMALL_BYTES;
+use crate::{Engine, Failure};
 
-impl Call<'_> {
-    /// Answers by a read that may take many steps. The handler must not have written a reply. In a transaction or a
-    /// script all steps are taken at once.
-    pub fn read_in_slices(&mut self, mut read: impl LongRead + 'static) {
-        // A node runs its own part of a query to all shards as a nested command, but can wait for it.
-        if self.is_nested() && self.session().asking.is_none() {
-            while !read.step(&mut self.reply) {}
-            return;
-        }
-        let mut reply = Vec::new();
-        if read.step(&mut Reply::new(&mut reply, self.reply.version())) {
-            return self.reply.raw(&reply);
-        }
-        sometimes!("long read: goes on in slices");
-        self.session().reading = Some(Box::new(Reading { read: Box::new(read), reply }));
-        self.then(Flow::Job(Job::LongRead));
-    }
-}
+const CLIENT_GONE: Failure =
+    Failure::fixed("ERR The read was ended, because its client has closed the connection");
+/// Large reads run side by side within this part of the budget, and of `maxmemory-clients`.
+const SIDE_BY_SIDE_DIVISOR: usize = 8;
 
 impl Engine {
     /// Takes a step of a client's long read. After the last, it adds the reply to `output` and returns true.
     pub fn step_long_read(&mut self, client: SessionHandle, output: &mut Vec<u8>) -> bool {
-        self.step_reading(client, self.sessions[client].version, output)
+        let start = output.len();
+        let is_complete = self.step_reading(client, self.sessions[client].version, output);
+        if is_complete {
+            self.count_long_read(client, &output[start..]);
+        }
+        is_complete
+    }
+
+    /// Whether the last step has done nothing, because others hold the memory.
+    #[doc(hidden)]
+    pub fn is_read_waiting(&self, client: SessionHandle) -> bool {
+        self.sessions[client].reading.as_ref().is_some_and(|reading| reading.waits_since.is_some())
+    }
+
+    /// Ends the long read of a client that has gone. The following steps free it.
+    #[doc(hidden)]
+    pub fn abandon_read(&mut self, client: SessionHandle) {
+        self.sessions[client].reading.iter_mut().for_each(|reading| reading.fail(&CLIENT_GONE));
+    }
+
+    /// Gives a client a long read whose request cannot be postponed any more.
+    pub(crate) fn begin_reading(&mut self, client: SessionHandle, read: Box<dyn LongRead>) {
+        self.keep_reading(client, Box::new(Reading::of(read)));
+    }
+
+    pub(super) fn keep_reading(&mut self, client: SessionHandle, reading: Box<Reading>) {
+        self.drop_reading(client);
+        self.sessions[client].reading = Some(reading);
+        self.budget.readers.push(client);
+        self.sessions.recount(client);
+    }
+
+    pub(crate) fn drop_reading(&mut self, client: SessionHandle) {
+        if self.sessions[client].reading.take().is_some() {
+            self.budget.readers.retain(|reader| *reader != client);
+            self.sessions.recount(client);
+            self.call_postponed();
+        }
+    }
+
+    pub(super) fn limits_of_reads(&self) -> Limits {
+        Limits { bytes: self.whole_budget_bytes(), slices: self.slices_max() }
     }
 
     pub(crate) fn step_reading(
@@ -38,20 +69,95 @@ impl Engine {
         version: Version,
         output: &mut Vec<u8>,
     ) -> bool {
-        let session = &mut self.sessions[client];
-        let Some(mut reading) = session.reading.take().filter(|_| session.closing.is_none()) else {
-            return true;
-        };
-        if !reading.read.step(&mut Reply::new(&mut reading.reply, version)) {
-            let unsent = reading.reply.len();
-            session.reading = Some(reading);
-            return self.close_if_over_hard_limit(client, unsent);
+        if self.sessions[client].closing == Some(Closing::Now) {
+            self.abandon_read(client);
         }
-        if output.is_empty() {
-            *output = reading.reply;
-        } else {
-            output.extend_from_slice(&reading.reply);
+        match self.take_step(client, version) {
+            Some(reply) if output.is_empty() => *output = reply,
+            Some(reply) => output.extend_from_slice(&reply),
+            None => {
+                self.apply_client_limits(client);
+                return false;
+            }
         }
+        self.drop_reading(client);
         true
+    }
+
+    fn take_step(&mut self, client: SessionHandle, version: Version) -> Option<Vec<u8>> {
+        if self.keeps_waiting(client) {
+            return None;
+        }
+        let (limits, begin) = (self.limits_of_reads(), (self.stopwatch)());
+        self.sessions.note_transfer(client);
+        let session = &mut self.sessions[client];
+        let Some(reading) = &mut session.reading else { return Some(Vec::new()) };
+        let reply = reading.step(version, limits);
+        session.uncounted.iter_mut().for_each(|request| request.ran += (self.stopwatch)() - begin);
+        reply
+    }
+
+    fn keeps_waiting(&mut self, client: SessionHandle) -> bool {
+        let (now, waits) =
+            (self.sessions.ticked_at, self.waits_for_reads(client) || self.waits_for_output(client));
+        let Some(reading) = &mut self.sessions[client].reading else { return false };
+        reading.waits_since = (waits && !reading.has_ended).then(|| reading.waits_since.unwrap_or(now));
+        let Some(since) = reading.waits_since else { return false };
+        if self.has_waited_too_long(now - since) {
+            self.sessions[client].reading.iter_mut().for_each(|reading| reading.fail(&Failure::OVER_TIME));
+        }
+        self.sessions.note_transfer(client);
+        true
+    }
+
+    fn waits_for_reads(&self, client: SessionHandle) -> bool {
+        let is_large = |reader: SessionHandle| self.sessions[reader].held().unfinished > SMALL_BYTES;
+        let of_clients = Some(self.client_memory_limit() as usize).filter(|bytes| *bytes > 0);
+        let share = self.whole_budget_bytes().min(of_clients.unwrap_or(usize::MAX)) / SIDE_BY_SIDE_DIVISOR;
+        is_large(client)
+            && self.sessions.room.held().unfinished > share
+            && self.budget.readers.iter().max_by_key(|it| self.sessions[**it].held().unfinished)
+                != Some(&client)
+    }
+
+    /// Whether a client's long read has taken what unsent replies have left.
+    pub(crate) fn waits_for_output(&self, client: SessionHandle) -> bool {
+        let room = &self.sessions.room;
+        self.sessions[client].held().unfinished.min(room.whole()) > room.beside(room.held().unsent)
+    }
+
+    /// `client-output-buffer-limit` and `maxmemory-clients`.
+    fn apply_client_limits(&mut self, client: SessionHandle) {
+        self.sessions.recount(client);
+        let (session, held) = (&self.sessions[client], self.sessions[client].held());
+        let bytes = held.unsent + held.unfinished;
+        if session.closing.is_none()
+            && !self.close_if_over_hard_limit(client, bytes)
+            && self.is_over_soft_limit(client, bytes)
+        {
+            self.close_over_limit(client, bytes);
+        }
+        self.evict_clients();
+    }
+
+    fn is_over_soft_limit(&mut self, client: SessionHandle, bytes: usize) -> bool {
+        let (now, session) = (self.sessions.ticked_at, &mut self.sessions[client]);
+        let limit = self.config.client_output_buffer_limits.of(session.class());
+        let Some(reading) = &mut session.reading else { return false };
+        reading.over_since =
+            (1..bytes as u64).contains(&limit.soft_bytes).then(|| reading.over_since.unwrap_or(now));
+        reading.over_since.is_some_and(|since| (now - since).as_secs() > limit.soft_seconds)
+    }
+
+    /// Counts the request whose reply this is.
+    pub(crate) fn count_long_read(&mut self, client: SessionHandle, reply: &[u8]) {
+        let Some(it) = self.sessions[client].uncounted.take() else { return };
+        if let (Some(failure), Some(id)) = (failure_in(reply), it.prepared.command) {
+            self.stats.commands[id as usize].failed += 1;
+            self.count_failure(&failure);
+        }
+        // Both still describe the last request, which may be another client's.
+        (self.reply_bytes, self.uncounted) = (reply.len(), false);
+        self.count_time(client, it.request.request(), it.prepared, it.ran, it.began);
     }
 }

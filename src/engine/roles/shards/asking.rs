@@ -10,7 +10,6 @@ use seawall_ha::cluster::{Access, Cluster, Presence, SlotSet};
 use super::memory::GatheredBytes;
 use super::{Asking, MALFORMED, Merge, OwnReply, Shard, ShardAnswer, ShardQuery, joined, rows_of};
 use crate::clients::session::SessionHandle;
-use crate::request::long_read::Reading;
 use crate::{Call, Engine, Failure, Flow, Job, LongRead, Nested, Source};
 
 const NESTED: Failure = Failure::fixed(
@@ -60,6 +59,7 @@ impl Call<'_> {
         if let Some(asking) = &mut self.session().asking {
             asking.own.bytes = bytes;
         }
+        self.count_later();
         let shards = self.engine.other_shards();
         self.then(Flow::Job(Job::AskShards(Box::new(ShardQuery { words, shards }))));
         Ok(())
@@ -128,14 +128,15 @@ impl Engine {
         answers: Result<Vec<ShardAnswer>, Failure>,
         output: &mut Vec<u8>,
     ) {
-        self.sessions[client].reading = None;
+        self.drop_reading(client);
         let Some(asking) = self.sessions[client].asking.take() else { return };
         let may_read = |key: &[u8]| self.may_use_key(client, key, acl::Access { reads: true, writes: false });
         match answers.and_then(|answers| asking.finish(answers, &may_read)) {
-            Ok(read) => self.sessions[client].reading = Some(Box::new(Reading::of(read))),
+            Ok(read) => self.begin_reading(client, read),
             Err(failure) => {
+                let start = output.len();
                 Reply::new(output, self.sessions[client].version).error(failure.text());
-                self.stats.count_error(failure.code());
+                self.count_long_read(client, &output[start..]);
             }
         }
     }

@@ -9,7 +9,7 @@ use super::running::{NOT_ALLOWED, Running};
 use crate::clients::access::gate::{Moment, is_denied};
 use crate::command::Flag;
 use crate::command::table::Row;
-use crate::request::gates::checks::DEBUG_REFUSED;
+use crate::request::gates::checks::{DEBUG_REFUSED, has_outgrown_budget};
 use crate::request::gates::{Admission, Candidate, writes_refused};
 use crate::{Engine, Failure, Prepared};
 
@@ -97,9 +97,9 @@ pub(crate) fn writable(engine: &Engine, running: &Running, candidate: Candidate<
 
 /// Refuses commands that need memory if there is none. A script that has written may finish.
 #[inline]
-pub(crate) fn has_memory(_: &Engine, running: &Running, candidate: Candidate<'_>) -> Checked {
+pub(crate) fn has_memory(engine: &Engine, running: &Running, candidate: Candidate<'_>) -> Checked {
     let is_refused = candidate.intent.has_any(Flag::DenyOom) && running.is_memory_full && !running.wrote;
-    if is_refused { Err(Failure::OOM) } else { Ok(()) }
+    if is_refused || has_outgrown_budget(engine, candidate.intent) { Err(Failure::OOM) } else { Ok(()) }
 }
 
 /// In a cluster, refuses keys that are not served here.

@@ -6,11 +6,16 @@
 //! RESP2 has no maps, sets, doubles and some other types. They are written as the RESP2 types that Redis uses
 //! for them.
 
+mod limit;
+
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::append;
-use crate::text;
+use super::append::{self, LINE_BYTES_MAX};
+use crate::{text, tuned};
+
+/// A reply in slices moves at most this much to insert a length.
+const MOVED_BYTES_MAX: usize = 1 << 20;
 
 /// The RESP version of a session.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -61,14 +66,20 @@ pub struct Reply<'a> {
     version: Version,
     /// If false, the output must be complete.
     may_have_gaps: bool,
+    /// Whether a length that would move much of the output becomes a gap instead.
+    defers_lengths: bool,
     gaps: Gaps,
+    /// The output does not grow beyond this length.
+    limit: usize,
+    /// The bytes that were left out, because of the limit or because the system had no memory.
+    missing: usize,
 }
 
 impl<'a> Reply<'a> {
     /// Creates a writer that appends to `out`.
     #[inline]
     pub fn new(out: &'a mut Vec<u8>, version: Version) -> Reply<'a> {
-        Reply { out, version, may_have_gaps: false, gaps: None }
+        Reply { out, version, may_have_gaps: false, defers_lengths: false, gaps: None, limit: usize::MAX, missing: 0 }
     }
 
     /// If `allowed`, [`Reply::shared`] may leave gaps. The caller must then take them with
@@ -77,6 +88,12 @@ impl<'a> Reply<'a> {
     pub fn with_gaps(mut self, allowed: bool) -> Reply<'a> {
         self.may_have_gaps = allowed;
         self
+    }
+
+    /// Goes on with a reply that is written in slices, and has these gaps so far. They stand for lengths.
+    #[doc(hidden)]
+    pub fn in_slices(self, gaps: Gaps) -> Reply<'a> {
+        Reply { defers_lengths: true, gaps, ..self }
     }
 
     /// Whether a large string may be shared instead of copied.
@@ -131,7 +148,7 @@ impl<'a> Reply<'a> {
     /// Appends a complete, encoded reply.
     #[inline]
     pub fn raw(&mut self, reply: &[u8]) {
-        self.out.extend_from_slice(reply);
+        self.write(reply.len(), |out| out.extend_from_slice(reply));
     }
 
     /// Writes a simple string.
@@ -160,13 +177,13 @@ impl<'a> Reply<'a> {
     /// Writes an integer.
     #[inline]
     pub fn integer(&mut self, value: i64) {
-        append::line(self.out, b':', value);
+        self.write(LINE_BYTES_MAX, |out| append::line(out, b':', value));
     }
 
     /// Writes a bulk string.
     #[inline]
     pub fn bulk(&mut self, bytes: &[u8]) {
-        append::bulk(self.out, bytes);
+        self.write(LINE_BYTES_MAX + bytes.len() + 2, |out| append::bulk(out, bytes));
     }
 
     /// Writes a part of a large string as a bulk string. If gaps are allowed it is not copied.
@@ -298,7 +315,7 @@ impl<'a> Reply<'a> {
         }
         self.length(b'=', bytes.len() + 4);
         for part in [format.as_bytes(), b":", bytes, b"\r\n"] {
-            self.out.extend_from_slice(part);
+            self.raw(part);
         }
     }
 
@@ -329,6 +346,10 @@ impl<'a> Reply<'a> {
         let end = self.out.len();
         write(self);
         let written = self.out.len() - end;
+        if self.defers_lengths && end - at > tuned!(MOVED_BYTES_MAX, 0..=64) {
+            let (string, gaps) = (Arc::new(self.out.split_off(end)), self.gaps.get_or_insert_default());
+            return gaps.insert(gaps.partition_point(|gap| gap.at < at), Gap { at, string, part: 0..written });
+        }
         self.out[at..].rotate_right(written);
         for gap in self.gaps.iter_mut().flat_map(|gaps| gaps.iter_mut()).filter(|gap| gap.at > at) {
             gap.at += written;
@@ -347,7 +368,9 @@ impl<'a> Reply<'a> {
 
     /// Writes a line of text after the type byte `mark`. Line breaks in it are replaced by spaces.
     fn line(&mut self, mark: u8, text: &[u8]) {
-        self.out.reserve(text.len() + 3);
+        if !self.reserve(text.len() + 3) {
+ return;
+}
         self.out.push(mark);
         let start = self.out.len();
         self.out.extend_from_slice(text);
@@ -361,7 +384,7 @@ impl<'a> Reply<'a> {
 
     #[inline]
     fn length(&mut self, mark: u8, length: usize) {
-        append::line(self.out, mark, length as i64);
+        self.write(LINE_BYTES_MAX, |out| append::line(out, mark, length as i64));
     }
 }
 

@@ -1,0 +1,116 @@
+//! The size of the budget, and what handlers ask of it.
+
+use super::room::SMALL_BYTES;
+use crate::durability::effects::Reader;
+use crate::request::running::Source;
+use crate::{Call, Engine, Failure};
+
+/// The least budget, unless the parameter sets another.
+const DERIVED_BYTES_MIN: u64 = 64 << 20;
+/// The memory that is assumed where the system does not tell it.
+const ASSUMED_MEMORY_BYTES: u64 = 16 << 30;
+/// Sums of a few such sizes do not overflow.
+const BYTES_MAX: u64 = usize::MAX as u64 / 8;
+const SLICES_PER_MS: u64 = 4;
+/// Work that holds up all clients gets this part of `request-max-time`.
+const AT_ONCE_DIVISOR: u64 = 10;
+
+impl Engine {
+    /// The bytes that one request may take if no other takes any.
+    pub(crate) fn whole_budget_bytes(&self) -> usize {
+        self.sessions.room.whole()
+    }
+
+    /// Follows the parameters. Data beyond `maxmemory`, as a replica may have them, stay readable.
+    pub(crate) fn resize_budget(&mut self) {
+        let quarter = DERIVED_BYTES_MIN.max(self.usable_memory_bytes() / 4);
+        let whole = match (self.config.request_max_memory_bytes, self.config.maxmemory_bytes) {
+            (0, 0) => quarter,
+            (0, limit) => limit.max(self.keyspace.memory_bytes() as u64).clamp(DERIVED_BYTES_MIN, quarter),
+            (bytes, _) => bytes,
+        };
+        let [whole, spare] =
+            [whole, whole.max(quarter)].map(|it| it.clamp(SMALL_BYTES as u64, BYTES_MAX) as usize);
+        self.sessions.room.resize(whole, spare);
+    }
+
+    fn usable_memory_bytes(&self) -> u64 {
+        let machine = Some(self.identity.system_memory_bytes).filter(|bytes| *bytes > 0);
+        machine.into_iter().chain(self.identity.memory_limit_bytes).min().unwrap_or(ASSUMED_MEMORY_BYTES)
+    }
+
+    /// The slices that a long read may take.
+    pub(crate) fn slices_max(&self) -> u64 {
+        match self.config.request_max_time_ms {
+            0 => u64::MAX,
+            ms => ms * SLICES_PER_MS,
+        }
+    }
+
+    /// The bytes by which the running request may still let the data and its effects grow. As in Redis it may go beyond
+    /// `maxmemory`, but not endanger the process.
+    pub(crate) fn growth_bytes_max(&self) -> usize {
+        let limit = self.config.maxmemory_bytes as usize;
+        if limit == 0 || self.is_applying() || self.leaves_memory_to_primary() {
+            return usize::MAX;
+        }
+        let effects =
+            self.effects.pending_bytes(Reader::Log).max(self.effects.pending_bytes(Reader::Replicas));
+        let most = limit.max(self.keyspace_bytes_seen).saturating_add(self.sessions.room.spare());
+        most.saturating_sub(self.keyspace.memory_bytes().max(effects))
+    }
+}
+
+impl Call<'_> {
+    /// Sets the limit for the reply of a request that has come directly from its client.
+    #[inline(always)]
+    pub(crate) fn limit_own_reply(&mut self, is_repeatable: bool) {
+        self.reply.set_limit(self.reply.position() + self.engine.sessions.room.reply_max(is_repeatable));
+    }
+
+    /// Sets the limit for any reply. A command that cannot wait has the whole budget.
+    #[inline(always)]
+    pub(crate) fn limit_reply(&mut self, is_repeatable: bool, source: Source) {
+        if self.engine.is_applying() {
+            return;
+        }
+        let room = &self.engine.sessions.room;
+        if source == Source::Waiting && is_repeatable {
+            return self.reply.set_limit(self.reply.position() + room.whole().min(room.for_outboxes()));
+        }
+        if !self.is_nested() {
+            return self.limit_own_reply(is_repeatable);
+        }
+        let bytes = if is_repeatable { room.whole() } else { room.reply_max(false) };
+        self.reply.set_limit(self.engine.budget.transaction_start + bytes);
+    }
+
+    /// The bytes that this command may take for its reply and its intermediate results.
+    #[doc(hidden)]
+    pub fn budget_bytes(&self) -> usize {
+        if self.is_applying() {
+            usize::MAX
+        } else {
+            self.reply.room_bytes().min(self.engine.whole_budget_bytes())
+        }
+    }
+
+    /// Fails unless the budget has so many bytes for this command, which must not have changed anything yet.
+    #[doc(hidden)]
+    pub fn check_budget(&self, bytes: usize) -> Result<(), Failure> {
+        if bytes <= self.budget_bytes() { Ok(()) } else { Err(Failure::OVER_BUDGET) }
+    }
+
+    /// The work that this command may do at once, in slices of a quarter of a millisecond.
+    #[doc(hidden)]
+    pub fn budget_slices(&self) -> u64 {
+        if self.is_applying() { u64::MAX } else { self.engine.slices_max().div_ceil(AT_ONCE_DIVISOR) }
+    }
+
+    /// The bytes by which this command may let a value grow, if it is to get this size.
+    #[doc(hidden)]
+    #[inline]
+    pub fn growth_bytes_max(&self, bytes: u64) -> usize {
+        if bytes <= SMALL_BYTES as u64 { usize::MAX } else { self.engine.growth_bytes_max() }
+    }
+}

@@ -1,0 +1,92 @@
+//! The budget of requests, with many clients and with sockets that take nothing.
+
+use std::io::{Read, Write};
+use std::net::Shutdown;
+
+use seawall::protocol::client::Value;
+
+use crate::process::{Client, Server};
+
+/// Without a limit it runs for minutes, and its reply stays small.
+const ENDLESS: &str = "JSON.GET deep $..*..*..*..*..*..*.missing";
+
+fn figure(client: &mut Client, name: &str) -> u64 {
+    client.info(name).parse().unwrap()
+}
+
+fn with_deep_document(options: &[&str]) -> Server {
+    let server = Server::ours(options);
+    server.client().run(&[&format!("JSON.SET deep $ {}1{}", "[".repeat(120), "]".repeat(120))]);
+    server
+}
+
+fn send_from(server: &Server, clients: usize, line: &str) -> Vec<Client> {
+    let mut clients: Vec<_> = (0..clients).map(|_| server.client()).collect();
+    clients.iter_mut().for_each(|client| client.send(&line.split(' ').collect::<Vec<_>>()));
+    clients
+}
+
+fn each_at_once(clients: Vec<Client>, check: impl Fn(Value) + Copy + Send) {
+    std::thread::scope(|scope| {
+        clients.into_iter().for_each(|mut it| drop(scope.spawn(move || check(it.receive()))))
+    });
+}
+
+#[test]
+fn many_long_reads_wait_for_their_turn_and_take_little_memory() {
+    let server = Server::ours(&["--request-max-memory", "16mb", "--request-max-time", "0"]);
+    let document = format!("[{}0]", format!("\"{}\",", "x".repeat(100)).repeat(40_000));
+    server.client().run(&[&format!("JSON.SET d $ {document}")]);
+    let before = server.kilobytes("VmHWM:");
+    each_at_once(send_from(&server, 100, "JSON.GET d"), |reply| {
+        assert!(reply.as_bytes() == Some(document.as_bytes()))
+    });
+    let grown = server.kilobytes("VmHWM:") - before;
+    assert!(grown < 120_000, "replies of 400 MB have taken {grown} KB");
+}
+
+#[test]
+fn large_replies_wait_until_others_are_sent_and_count_once() {
+    let server = Server::ours(&["--request-max-memory", "32mb"]);
+    let mut other = server.client();
+    other.run(&[&format!("HSET h f {}", "x".repeat(1 << 20))]);
+    let clients = send_from(&server, 6, "HRANDFIELD h -24 WITHVALUES");
+    server.wait_until("all but one wait", |client| figure(client, "postponed_clients") == 5);
+    other.run(&["SET k v", "GET k", "EVAL return(1) 0"]);
+    each_at_once(clients, |reply| assert!(matches!(reply, Value::Array(items) if items.len() == 48)));
+    let stats = other.ask(&["INFO", "commandstats"]);
+    assert!(String::from_utf8_lossy(stats.as_bytes().unwrap()).contains("cmdstat_hrandfield:calls=6,"));
+}
+
+#[test]
+fn a_client_that_takes_nothing_is_closed_when_another_waits_for_its_memory() {
+    let server = Server::ours(&["--request-max-memory", "32mb"]);
+    let mut other = server.client();
+    other.run(&[&format!("HSET h f {}", "x".repeat(1 << 20))]);
+    let _stalled = send_from(&server, 1, "HRANDFIELD h -30 WITHVALUES");
+    server.wait_until("its reply is made", |client| figure(client, "mem_clients_normal") > 20 << 20);
+    other.run(&["HRANDFIELD h -30 WITHVALUES"]);
+    assert_eq!(figure(&mut other, "client_output_buffer_limit_disconnections"), 1);
+}
+
+#[test]
+fn long_reads_end_when_their_clients_have_gone() {
+    let server = with_deep_document(&["--request-max-time", "0"]);
+    let clients = send_from(&server, 20, ENDLESS);
+    server
+        .wait_until("four wait", |it| (figure(it, "long_reads"), figure(it, "postponed_clients")) == (16, 4));
+    drop(clients);
+    server.wait_until("all have ended", |it| {
+        (figure(it, "long_reads"), figure(it, "connected_clients")) == (0, 1)
+    });
+}
+
+#[test]
+fn requests_behind_an_ended_read_still_run() {
+    let server = with_deep_document(&["--request-max-time", "0"]);
+    let (mut stream, mut replies) = (server.connect(), String::new());
+    stream.write_all(format!("{ENDLESS}\r\nINCR n\r\n").as_bytes()).unwrap();
+    stream.shutdown(Shutdown::Write).unwrap();
+    stream.read_to_string(&mut replies).unwrap();
+    assert_eq!(replies, "-ERR The read was ended, because its client has closed the connection\r\n:1\r\n");
+}
