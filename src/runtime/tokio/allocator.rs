@@ -17,6 +17,8 @@ use tikv_jemallocator::Jemalloc;
 const HUGE_PAGE_BYTES: usize = 2 * 1024 * 1024;
 /// The smallest allocation that gets huge pages. The last page wastes at most a quarter of it.
 const HUGE_FROM_BYTES: usize = 4 * HUGE_PAGE_BYTES;
+/// Addresses for the stacks and the allocations of other threads.
+const OTHER_THREADS_BYTES: usize = 96 << 20;
 
 /// The global allocator of the server program.
 #[derive(Debug)]
@@ -28,7 +30,7 @@ unsafe impl GlobalAlloc for Allocator {
     #[inline]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         // SAFETY: the caller's layout is passed on unchanged.
-        let at = unsafe { Jemalloc.alloc(layout) };
+        let at = or_after_purge(move || unsafe { Jemalloc.alloc(layout) });
         if layout.size() >= HUGE_FROM_BYTES {
             advise(at, layout.size(), Pages::Huge);
         }
@@ -38,7 +40,7 @@ unsafe impl GlobalAlloc for Allocator {
     #[inline]
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
         // SAFETY: the caller's layout is passed on unchanged.
-        let at = unsafe { Jemalloc.alloc_zeroed(layout) };
+        let at = or_after_purge(move || unsafe { Jemalloc.alloc_zeroed(layout) });
         if layout.size() >= HUGE_FROM_BYTES {
             advise(at, layout.size(), Pages::Huge);
         }
@@ -65,8 +67,8 @@ unsafe impl GlobalAlloc for Allocator {
         if layout.size() >= HUGE_FROM_BYTES && bytes < HUGE_FROM_BYTES {
             advise(at, layout.size(), Pages::Small);
         }
-        // SAFETY: the caller's allocation and layout are passed on unchanged.
-        unsafe { Jemalloc.realloc(at, layout, bytes) }
+        // SAFETY: the caller's allocation and layout are passed on unchanged. A failure leaves them valid.
+        or_after_purge(move || unsafe { Jemalloc.realloc(at, layout, bytes) })
     }
 }
 
@@ -92,6 +94,46 @@ impl Allocator {
             }
             grown
         }
+    }
+}
+
+/// Ranges that were freed lately join their neighbours only when they are purged. So a failure gets a second attempt.
+#[inline(always)]
+fn or_after_purge(allocate: impl Fn() -> *mut u8) -> *mut u8 {
+    let at = allocate();
+    if at.is_null() { after_purge(allocate) } else { at }
+}
+
+#[cold]
+#[inline(never)]
+fn after_purge(allocate: impl Fn() -> *mut u8) -> *mut u8 {
+    purge_all();
+    allocate()
+}
+
+fn purge_all() {
+    let all_arenas = c"arena.4096.purge".as_ptr();
+    // SAFETY: this control reads and writes no value.
+    unsafe { tikv_jemalloc_sys::mallctl(all_arenas, ptr::null_mut(), ptr::null_mut(), ptr::null_mut(), 0) };
+}
+
+/// For `ulimit -v`: gives this thread one range of addresses, with most of those that are left. jemalloc never unmaps, and
+/// joins no ranges that it has mapped apart, so after some large replies none would be long enough.
+pub(super) fn reserve_addresses(left_bytes: usize) {
+    use tikv_jemalloc_ctl::{Access, AsName};
+    // SAFETY: it takes only numbers. Otherwise the C library reserves 64 MB for each thread.
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    unsafe {
+        nix::libc::mallopt(nix::libc::M_ARENA_MAX, 1)
+    };
+    let bytes = (left_bytes - left_bytes / 16).saturating_sub(OTHER_THREADS_BYTES);
+    let created: Result<u32, _> = b"arenas.create\0".name().read();
+    if bytes > HUGE_FROM_BYTES && created.and_then(|arena| b"thread.arena\0".name().write(arena)).is_ok() {
+        // There are four sizes for each doubling, and jemalloc maps the next one above that of an allocation.
+        let step = 1 << (bytes.ilog2() - 2);
+        // SAFETY: the memory is freed unused, and `free` accepts the result of a failure.
+        unsafe { tikv_jemalloc_sys::free(tikv_jemalloc_sys::malloc((bytes / step - 1) * step)) };
+        purge_all();
     }
 }
 

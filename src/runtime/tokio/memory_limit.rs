@@ -9,9 +9,12 @@ use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit};
 /// The lowest of the limits on its address space and on its cgroups, in bytes.
 #[doc(hidden)]
 pub fn memory_limit_bytes() -> Option<u64> {
-    let own = getrlimit(Resource::RLIMIT_AS).ok().map(|(soft, _)| soft).filter(|soft| *soft != RLIM_INFINITY);
     let groups = read_to_string("/proc/self/cgroup").unwrap_or_default();
-    groups.lines().filter_map(cgroup_limit).chain(own).min()
+    groups.lines().filter_map(cgroup_limit).chain(address_limit_bytes()).min()
+}
+
+pub(super) fn address_limit_bytes() -> Option<u64> {
+    getrlimit(Resource::RLIMIT_AS).ok().map(|(soft, _)| soft).filter(|soft| *soft != RLIM_INFINITY)
 }
 
 /// A cgroup is also bound by those above it. In a container the root is its own.

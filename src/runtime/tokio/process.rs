@@ -20,14 +20,17 @@ pub(super) fn memory() -> ProcessMemory {
         active: figure(stats::active::read().map_err(drop)),
         resident,
         // Without /proc, the allocator's figure is the closest one.
-        rss: rss().unwrap_or(resident),
+        rss: process_bytes(RESIDENT).unwrap_or(resident),
     }
 }
 
-/// Resident set size in bytes. The second number in /proc/self/statm is the number of resident pages.
-fn rss() -> Option<u64> {
+/// The fields of /proc/self/statm.
+const MAPPED: usize = 0;
+const RESIDENT: usize = 1;
+
+fn process_bytes(field: usize) -> Option<u64> {
     let text = std::fs::read_to_string("/proc/self/statm").ok()?;
-    let pages: u64 = text.split(' ').nth(1)?.parse().ok()?;
+    let pages: u64 = text.split(' ').nth(field)?.parse().ok()?;
     let page = nix::unistd::sysconf(nix::unistd::SysconfVar::PAGE_SIZE).ok()??;
     Some(pages * page as u64)
 }
@@ -64,6 +67,9 @@ pub(super) fn give_memory_back_soon() {
     // jemalloc would start further threads when they are needed, and try without a pause if it cannot.
     if let Err(e) = tikv_jemalloc_ctl::max_background_threads::write(1) {
         tracing::debug!("Can't limit the background threads of jemalloc: {e}");
+    }
+    if let Some((limit, mapped)) = super::memory_limit::address_limit_bytes().zip(process_bytes(MAPPED)) {
+        super::allocator::reserve_addresses(limit.saturating_sub(mapped) as usize);
     }
 }
 

@@ -14,6 +14,8 @@ use std::sync::Arc;
 use super::append::{self, LINE_BYTES_MAX};
 use crate::{text, tuned};
 
+/// Further strings of a reply are copied, and so count for its limit.
+const GAPS_MAX: usize = 16 << 10;
 /// A reply in slices moves at most this much to insert a length.
 const MOVED_BYTES_MAX: usize = 1 << 20;
 
@@ -79,7 +81,15 @@ impl<'a> Reply<'a> {
     /// Creates a writer that appends to `out`.
     #[inline]
     pub fn new(out: &'a mut Vec<u8>, version: Version) -> Reply<'a> {
-        Reply { out, version, may_have_gaps: false, defers_lengths: false, gaps: None, limit: usize::MAX, missing: 0 }
+        Reply {
+            out,
+            version,
+            may_have_gaps: false,
+            defers_lengths: false,
+            gaps: None,
+            limit: usize::MAX,
+            missing: 0,
+        }
     }
 
     /// If `allowed`, [`Reply::shared`] may leave gaps. The caller must then take them with
@@ -188,7 +198,7 @@ impl<'a> Reply<'a> {
 
     /// Writes a part of a large string as a bulk string. If gaps are allowed it is not copied.
     pub fn shared(&mut self, string: Arc<Vec<u8>>, part: Range<usize>) {
-        if !self.may_have_gaps {
+        if !self.may_have_gaps || self.gaps.as_ref().is_some_and(|gaps| gaps.len() >= GAPS_MAX) {
             return self.bulk(&string[part]);
         }
         self.length(b'$', part.len());
@@ -348,7 +358,8 @@ impl<'a> Reply<'a> {
         let written = self.out.len() - end;
         if self.defers_lengths && end - at > tuned!(MOVED_BYTES_MAX, 0..=64) {
             let (string, gaps) = (Arc::new(self.out.split_off(end)), self.gaps.get_or_insert_default());
-            return gaps.insert(gaps.partition_point(|gap| gap.at < at), Gap { at, string, part: 0..written });
+            return gaps
+                .insert(gaps.partition_point(|gap| gap.at < at), Gap { at, string, part: 0..written });
         }
         self.out[at..].rotate_right(written);
         for gap in self.gaps.iter_mut().flat_map(|gaps| gaps.iter_mut()).filter(|gap| gap.at > at) {
@@ -369,8 +380,8 @@ impl<'a> Reply<'a> {
     /// Writes a line of text after the type byte `mark`. Line breaks in it are replaced by spaces.
     fn line(&mut self, mark: u8, text: &[u8]) {
         if !self.reserve(text.len() + 3) {
- return;
-}
+            return;
+        }
         self.out.push(mark);
         let start = self.out.len();
         self.out.extend_from_slice(text);

@@ -80,61 +80,38 @@ pub trait Answer: Debug + 'static {
 
 /// Answers from a clone of the set. If the turn ends, other clients run before this one's next command.
 pub fn answer_in_slices(call: &mut Call<'_>, set: VectorSet, answer: impl Answer, ends_turn: bool) {
-    call.read_in_slices(Answering { open: Some((set, Box::new(answer))), is_complete: false, ends_turn });
+    call.read_in_slices(Answering { set, answer: Box::new(answer) });
+    if ends_turn {
+        call.end_turn();
+    }
 }
 
 #[derive(Debug)]
 struct Answering {
-    open: Option<(VectorSet, Box<dyn Answer>)>,
-    is_complete: bool,
-    ends_turn: bool,
+    set: VectorSet,
+    answer: Box<dyn Answer>,
 }
 
 impl LongRead for Answering {
     fn step(&mut self, reply: &mut Reply<'_>) -> bool {
-        if let Some((set, answer)) = &mut self.open {
-            self.is_complete = self.is_complete || answer.step(set.contents(), reply);
-            // If the key has changed meanwhile, the clone has pages of its own.
-            if !(self.is_complete && self.dismantle()) {
-                return false;
-            }
-        }
-        self.open = None;
-        !std::mem::take(&mut self.ends_turn)
+        self.answer.step(self.set.contents(), reply)
     }
 
     fn held_bytes(&self) -> usize {
-        self.open.as_ref().map_or(0, |(set, answer)| answer.held_bytes(set.contents()))
+        self.answer.held_bytes(self.set.contents())
     }
 
     fn dismantle(&mut self) -> bool {
         let allocations = tuned!(FREED_PER_SLICE, 1..=4);
-        self.open
-            .as_mut()
-            .is_none_or(|(set, answer)| answer.free_step(allocations) && set.dismantle(allocations))
+        // If the key has changed meanwhile, the clone has pages of its own.
+        self.answer.free_step(allocations) && self.set.dismantle(allocations)
     }
 }
 
 /// Answers a write. If the turn ends, other clients run before this one's next command.
 pub fn answer_write(call: &mut Call<'_>, result: bool, ends_turn: bool) {
-    if ends_turn && !call.is_applying() {
-        call.read_in_slices(AfterOthers { result, has_waited: false });
-    } else {
-        call.reply.boolean(result);
-    }
-}
-
-#[derive(Debug)]
-struct AfterOthers {
-    result: bool,
-    has_waited: bool,
-}
-
-impl LongRead for AfterOthers {
-    fn step(&mut self, reply: &mut Reply<'_>) -> bool {
-        if self.has_waited {
-            reply.boolean(self.result);
-        }
-        std::mem::replace(&mut self.has_waited, true)
+    call.reply.boolean(result);
+    if ends_turn {
+        call.end_turn();
     }
 }
