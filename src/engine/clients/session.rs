@@ -369,7 +369,8 @@ impl Sessions {
     #[inline(never)]
     pub(crate) fn recount(&mut self, handle: SessionHandle) {
         let session = &mut self[handle];
-        let unfinished = session.reading.as_ref().map_or(0, |reading| reading.memory_bytes());
+        let unfinished = session.reading.as_ref().map_or(0, |reading| reading.memory_bytes())
+            + session.asking.as_ref().map_or(0, |asking| asking.memory_bytes());
         let held = Held { unsent: session.own_output_bytes() + session.outbox.len(), unfinished };
         let held_before = std::mem::replace(&mut session.held, held);
         let bytes = session.memory_bytes();

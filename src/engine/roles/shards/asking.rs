@@ -130,6 +130,7 @@ impl Engine {
     ) {
         self.drop_reading(client);
         let Some(asking) = self.sessions[client].asking.take() else { return };
+        self.sessions.recount(client);
         let may_read = |key: &[u8]| self.may_use_key(client, key, acl::Access { reads: true, writes: false });
         match answers.and_then(|answers| asking.finish(answers, &may_read)) {
             Ok(read) => self.begin_reading(client, read),
@@ -143,6 +144,10 @@ impl Engine {
 }
 
 impl Asking {
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.gathered.own + self.own.bytes.len()
+    }
+
     fn finish(
         self,
         mut answers: Vec<ShardAnswer>,

@@ -14,7 +14,7 @@ const SMALL_BYTES: usize = 1 << 20;
 /// The bytes of one query. They count in the total until it is dropped.
 #[derive(Debug)]
 pub(super) struct GatheredBytes {
-    own: usize,
+    pub own: usize,
     total: Rc<Cell<usize>>,
     total_max: usize,
 }
@@ -46,7 +46,10 @@ impl Drop for GatheredBytes {
 impl Engine {
     /// Counts a part of a shard's reply to a client's query, before it is decoded.
     pub fn count_shard_reply(&mut self, client: SessionHandle, part: &[u8]) -> Result<(), Failure> {
-        self.sessions[client].asking.as_mut().map_or(Ok(()), |asking| asking.gathered.count(part))
+        self.sessions[client].asking.as_mut().map_or(Ok(()), |asking| asking.gathered.count(part))?;
+        self.sessions.recount(client);
+        self.evict_clients();
+        Ok(())
     }
 
     /// The error of this node's own part of a client's query.

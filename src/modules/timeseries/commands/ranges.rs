@@ -2,11 +2,11 @@
 
 use std::task::{Poll, ready};
 
-use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::protocol::reply::{Mark, Reply, Version};
 
 use super::listing::{LabelList, Shown, begin_list, begin_row, begin_rows};
 use super::matches::{Answer, Found, Matches};
-use super::slices::{DeferredLength, Writer};
+use super::slices::Writer;
 use super::table::Table;
 use crate::read::{Budget, Query};
 
@@ -26,7 +26,8 @@ pub struct Ranges {
     query: Query,
     shown: Shown,
     /// With EXCLUDEEMPTY the number of entries is known only at the end.
-    deferred: Option<DeferredLength>,
+    deferred: Option<Mark>,
+    excludes_empty: bool,
     has_begun: bool,
     current: Option<Entry>,
     written: usize,
@@ -34,8 +35,7 @@ pub struct Ranges {
 
 impl Ranges {
     pub fn new(query: Query, shown: Shown, excludes_empty: bool) -> Ranges {
-        let deferred = excludes_empty.then(DeferredLength::default);
-        Ranges { query, shown, deferred, has_begun: false, current: None, written: 0 }
+        Ranges { query, shown, deferred: None, excludes_empty, has_begun: false, current: None, written: 0 }
     }
 
     fn begin_entry(&self, Found { key, labels, input }: Found, reply: &mut Reply<'_>) -> Entry {
@@ -67,17 +67,18 @@ impl Ranges {
 
 impl Answer for Ranges {
     fn write(&mut self, matches: &mut Matches, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
-        match &mut self.deferred {
+        match reply.version() {
             _ if std::mem::replace(&mut self.has_begun, true) => ready!(self.finish_entry(budget, reply)),
-            Some(length) => length.begin(reply),
-            None => begin_rows(reply, matches.len()),
+            _ if !self.excludes_empty => begin_rows(reply, matches.len()),
+            Version::Resp2 => self.deferred = Some(reply.deferred_array()),
+            Version::Resp3 => self.deferred = Some(reply.deferred_map()),
         }
         while let Some(found) = ready!(matches.take_first(budget)) {
             self.current = Some(self.begin_entry(found, reply));
             ready!(self.finish_entry(budget, reply));
         }
-        let Some(length) = &mut self.deferred else { return Poll::Ready(()) };
-        length.close(budget, reply, |reply| begin_rows(reply, self.written))
+        self.deferred.take().into_iter().for_each(|mark| reply.close(mark, self.written));
+        Poll::Ready(())
     }
 
     fn held_bytes(&self) -> usize {

@@ -2,9 +2,9 @@
 
 use std::task::{Poll, ready};
 
-use seawall_base::protocol::reply::Reply;
+use seawall_base::protocol::reply::{Mark, Reply};
 
-use super::slices::{DeferredLength, Writer};
+use super::slices::Writer;
 use super::values;
 use crate::read::{Budget, Input, Query, Rows, vec_bytes};
 
@@ -23,7 +23,8 @@ pub struct Table<R: ?Sized = dyn Rows> {
     rows_max: usize,
     /// The values of a row are an array of their own.
     nests_values: bool,
-    length: DeferredLength,
+    length: Option<Mark>,
+    is_complete: bool,
     written_rows: usize,
     values: Vec<f64>,
     written_values: usize,
@@ -38,7 +39,16 @@ impl Table {
 impl<R: Rows + ?Sized> Table<R> {
     pub fn new(rows: Box<R>, rows_max: usize, nests_values: bool) -> Table<R> {
         let (length, values) = Default::default();
-        Table { rows, rows_max, nests_values, length, written_rows: 0, values, written_values: 0 }
+        Table {
+            rows,
+            rows_max,
+            nests_values,
+            length,
+            is_complete: false,
+            written_rows: 0,
+            values,
+            written_values: 0,
+        }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -83,11 +93,12 @@ impl<R: Rows + ?Sized> Table<R> {
 
 impl<R: Rows + ?Sized + 'static> Writer for Table<R> {
     fn write(&mut self, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
-        self.length.begin(reply);
-        if !self.length.is_closing() {
+        if !self.is_complete {
+            self.length.get_or_insert_with(|| reply.deferred_array());
             ready!(self.write_rows(budget, reply));
+            self.length.take().into_iter().for_each(|mark| reply.close(mark, self.written_rows));
+            self.is_complete = true;
         }
-        ready!(self.length.close(budget, reply, |reply| reply.array(self.written_rows)));
         self.dismantle(budget)
     }
 
