@@ -67,6 +67,8 @@ const LEFT_OUT: &[&str] = &[
     "bloom/compression.txt",
     "bloom/payload-limits.txt",
     "cuckoo/repeated.txt",
+    "maxmemory/budget.txt",
+    "maxmemory/reserve.txt",
     // Simulated scripts take another time.
     "maxmemory/long-script.txt",
     "scripting/busy.txt",

@@ -16,6 +16,8 @@ pub(super) struct Unfinished {
     bytes: Vec<u8>,
     /// The larger buffer to which the bytes are being copied.
     larger: Option<Vec<u8>>,
+    /// The most that one step has added.
+    step_bytes: usize,
     /// The lengths that have to be inserted.
     gaps: Gaps,
     /// While they are inserted, from the last to the first: the bytes before this position have not moved yet.
@@ -42,7 +44,8 @@ impl Unfinished {
     ) -> Result<bool, Failure> {
         let mut reply = Reply::new(&mut self.bytes, version).in_slices(self.gaps.take());
         reply.set_limit(limit);
-        let is_complete = step(&mut reply);
+        let (start, is_complete) = (reply.position(), step(&mut reply));
+self.step_bytes = self.step_bytes.max(reply.position().saturating_sub(start));
         self.gaps = reply.take_gaps();
         if reply.missing_bytes() > 0 || reply.position() > limit {
             Err(Failure::OVER_BUDGET)
@@ -54,9 +57,9 @@ impl Unfinished {
     /// Takes a step toward a larger buffer, if this one is nearly full. False if there was nothing to do.
     pub fn grow(&mut self, limit: usize) -> Result<bool, Failure> {
         let (len, capacity) = (self.bytes.len(), self.bytes.capacity());
-        if self.larger.is_none() && len > slice_bytes() && capacity <= limit && capacity - len < len / 8 {
+        if self.larger.is_none() && len > slice_bytes() && capacity <= limit && capacity - len < len / 8 + self.step_bytes {
             // The last step may go beyond the limit before that is noticed.
-            let wanted = if len > limit / 3 { limit + SLICE_BYTES } else { 2 * len };
+            let wanted = self.step_bytes + if len > limit / 3 { limit + SLICE_BYTES } else { 2 * len };
             self.larger.insert(Vec::new()).try_reserve_exact(wanted).map_err(|_| Failure::OVER_BUDGET)?;
         }
         let Some(larger) = &mut self.larger else { return Ok(false) };

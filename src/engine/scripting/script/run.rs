@@ -129,6 +129,10 @@ impl Engine {
                     machine.with_call(|request, reply, version| {
                         self.call_from_script(running, request.request(), reply, version);
                     });
+                    if running.wrote && !self.is_applying() {
+                        // Half of its writes would be worse than the memory, unless that endangers the process.
+                        machine.set_budget(self.sessions.room.spare());
+                    }
                     if self.scripts.called_nanos > UNSUSPENDED_MAX.as_nanos() as u64 && !self.is_applying() {
                         return None;
                     }
