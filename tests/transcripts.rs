@@ -16,6 +16,8 @@
 
 #[path = "support/group.rs"]
 mod group;
+#[path = "support/names.rs"]
+mod names;
 #[path = "support/ports.rs"]
 mod ports;
 #[path = "support/process.rs"]
@@ -57,7 +59,8 @@ fn main() -> ExitCode {
         Trial::test(name.clone(), move || run(&name, ("", &path), &target, &recording).map_err(Failed::from))
             .with_ignored_flag(is_left_out)
     });
-    libtest_mimic::run(&arguments, trials.chain(with_files(&target)).collect()).exit_code()
+    let others = with_files(&target).into_iter().chain(of_names(&target, &recording));
+    libtest_mimic::run(&arguments, trials.chain(others).collect()).exit_code()
 }
 
 /// Whether a transcript's `only` line excludes this server. One that cannot be read is played, and fails.
@@ -77,6 +80,18 @@ fn with_files(target: &Arc<Target>) -> Vec<Trial> {
     };
     let cases = recorded::cases(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/modules"));
     cases.into_iter().filter(|_| target.identity == Identity::ours()).map(trial).collect()
+}
+
+/// Compares the names of our server with those of Redis 8.8, or records these.
+fn of_names(target: &Target, recording: &Recording) -> Option<Trial> {
+    let Identity { kind, version, .. } = &target.identity;
+    let work = match recording {
+        Recording::Off if target.identity == Identity::ours() => names::compare,
+        Recording::All if kind == "redis" && *version == names::VERSION => names::record,
+        _ => return None,
+    };
+    let program = target.program.clone();
+    Some(Trial::test("names-of-redis", move || Ok(work(&program)?)))
 }
 
 /// Plays the lines of `prelude`, and then a file.

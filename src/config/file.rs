@@ -3,7 +3,7 @@
 //! This module opens no files. For each `include`, the caller's closure returns the names and texts of the
 //! files. No text causes a panic. After an error the configuration is only partly loaded, and the server must
 //! not start.
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use seawall_base::text::lines::{Unreadable, decode, lines};
@@ -77,6 +77,8 @@ struct Loader<'a> {
     errors_max: usize,
     /// Parameters that an earlier line has set, with the last such line.
     seen: BTreeMap<&'static str, Place>,
+    /// Those that have a line of their own. It wins over an argument of `loadmodule`, wherever it stands.
+    named: BTreeSet<&'static str>,
     /// Set after an `include`: the next `save` line replaces all earlier ones instead of adding to them.
     /// Redis does the same, and the `save` lines that CONFIG REWRITE appends rely on it.
     is_behind_include: bool,
@@ -96,6 +98,7 @@ impl<'a> Loader<'a> {
             errors: Vec::new(),
             errors_max,
             seen: BTreeMap::new(),
+            named: BTreeSet::new(),
             is_behind_include: false,
             depth: 0,
             acl_file_at: None,
@@ -199,7 +202,10 @@ impl<'a> Loader<'a> {
             (b"sentinel", [_, ..]) => Err(NOT_A_SENTINEL.into()),
             // The command line `--sentinel` without anything behind it.
             (b"sentinel", []) if self.config.sentinel.is_some() => Ok(()),
-            _ => self.parameter(place, name, args),
+            _ => {
+                self.named.extend(rows::find(name).map(|(row, _)| row.name));
+                self.parameter(place, name, args)
+            }
         }
     }
 
@@ -214,6 +220,12 @@ impl<'a> Loader<'a> {
         }
         for pair in arguments.chunks(2) {
             match loadmodule::parameter(&pair[0]) {
+                Some(name) if self.named.contains(name) => {
+                    self.warn(
+                        place,
+                        "has an argument that has no effect, because another line sets its parameter",
+                    );
+                }
                 Some(name) => self.parameter(place, name.as_bytes(), &pair[1..])?,
                 None => self.warn(place, "has an argument that does not apply to Seawall and has no effect"),
             }

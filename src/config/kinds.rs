@@ -149,10 +149,8 @@ fn one_of(arg: &[u8], names: &[&'static str]) -> Option<Vec<u8>> {
     Some(name.as_bytes().to_vec())
 }
 
-/// Values on which Redis 8 and Valkey 9 do not agree. They are accepted, but errors keep the words of
-/// Redis 7.
-const LATER_VALUES: [&str; 6] =
-    ["safe", "failover", "volatile-lrm", "allkeys-lrm", "flushdb", "flush-before-load"];
+/// Values that only Valkey has. They are accepted, but errors keep the words of Redis.
+const LATER_VALUES: [&str; 3] = ["safe", "failover", "flush-before-load"];
 
 fn not_one_of(names: &[&str]) -> String {
     let names: Vec<&str> = names.iter().copied().filter(|name| !LATER_VALUES.contains(name)).collect();

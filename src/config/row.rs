@@ -141,8 +141,6 @@ pub struct Substitute {
 
 const NOT_YET: &str = "is not supported yet and has no effect";
 const MOOT: &str = "does not apply to Seawall and has no effect";
-const SUBKEYS: &str =
-    "asks for notifications about fields (S, T, I, V), which are not supported yet and have no effect";
 
 impl Row {
     pub(super) const fn revised(self, revise: fn(&Row, Parsed) -> Parsed) -> Self {
@@ -187,14 +185,10 @@ impl Row {
     /// What the log says if the parameter has this canonical value, and that has no effect or only a part of
     /// it.
     pub fn warning(&self, value: &[u8]) -> Option<&'static str> {
-        let names_subkeys = || value.iter().any(|letter| b"STIV".contains(letter));
         match self.support() {
             _ if value == self.default.as_bytes() => None,
             Support::NotYet => Some(NOT_YET),
             Support::Moot => Some(MOOT),
-            Support::Supported if matches!(self.kind, Kind::KeyspaceEvents) => {
-                names_subkeys().then_some(SUBKEYS)
-            }
             Support::Supported => self.substitute(value)?.warning,
         }
     }

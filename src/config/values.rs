@@ -327,13 +327,10 @@ pub struct KeyspaceEvents(u32);
 
 impl KeyspaceEvents {
     /// The letters, in the order of the bits. `K` publishes to the channel of the key, `E` to that of the
-    /// event. `S`, `T`, `I` and `V` are Redis 8.8's channels for fields, and are only kept. The others are
-    /// classes.
+    /// event. `S`, `T`, `I` and `V` publish to the channels that also name hash fields. The others are classes.
     pub const LETTERS: &'static [u8] = b"g$lshzxetdnmKEocaSTIV";
     /// The letter `A` means all classes except `n`, `m`, `o` and `c`.
-    const ALL: u32 = Self::BEFORE_ARRAYS | 1 << 16;
-    /// These are shown as `A` too, as by servers without arrays.
-    const BEFORE_ARRAYS: u32 = (1 << 10) - 1;
+    const ALL: u32 = ((1 << 10) - 1) | 1 << 16;
     const BY_KEY: u32 = 1 << 12;
     const BY_EVENT: u32 = 1 << 13;
 
@@ -349,7 +346,7 @@ impl KeyspaceEvents {
     /// The letters in canonical order. It is Redis's order, except that Redis omits `n`, `o` and `c` after
     /// `A`, and so loses them on CONFIG REWRITE.
     pub fn letters(self) -> Vec<u8> {
-        let all = self.0 & Self::BEFORE_ARRAYS == Self::BEFORE_ARRAYS;
+        let all = self.0 & Self::ALL == Self::ALL;
         let set = |letter: &u8| Self::from_letters(&[*letter]).is_some_and(|one| self.0 & one.0 == one.0);
         let classes = if all { b"A".to_vec() } else { b"g$lshzxetda".iter().copied().filter(set).collect() };
         classes.into_iter().chain(b"nocKEmSTIV".iter().copied().filter(set)).collect()
@@ -365,6 +362,13 @@ impl KeyspaceEvents {
     #[inline]
     pub fn has(self, class: u8) -> bool {
         self.0 & 1 << class != 0 && self.0 & (Self::BY_KEY | Self::BY_EVENT) != 0
+    }
+
+    /// Whether one of [`KeyspaceEvents::LETTERS`] is set, by its index.
+    #[doc(hidden)]
+    #[inline]
+    pub fn is_set(self, letter: u8) -> bool {
+        self.0 & 1 << letter != 0
     }
 
     /// Whether events are published to the channel of the key.

@@ -426,6 +426,15 @@ impl Engine {
         std::mem::take(&mut self.woken)
     }
 
+    /// Notes a new peak of `used_memory`, with its time.
+    #[doc(hidden)]
+    pub fn sample_peak_memory(&mut self, now: Now) {
+        let used = self.used_memory();
+        if used > self.stats.peak_memory_bytes {
+            (self.stats.peak_memory_bytes, self.stats.peak_memory_time) = (used, now.wall.seconds());
+        }
+    }
+
     /// Samples the counters from which INFO computes rates.
     pub fn sample_rates(&mut self, now: Monotonic) {
         let stats = &mut self.stats;
@@ -437,8 +446,6 @@ impl Engine {
         stats.cycles.sample(now, stats.event_loop_cycles);
         let busy = self.process_cpu.thread_system + self.process_cpu.thread_user;
         stats.busy_micros.sample(now, busy.as_micros() as u64);
-        let used = self.used_memory();
-        self.stats.peak_memory_bytes = self.stats.peak_memory_bytes.max(used);
     }
 
     /// Reports an event to LATENCY, if it took at least `latency-monitor-threshold`.

@@ -26,6 +26,8 @@ const EXPIRE_STEPS_MAX: usize = 1000;
 /// Percentage of a tick that eviction may use, in addition to eviction before commands.
 const EVICT_PERCENT: u32 = 10;
 const EVICT_STEPS_MAX: usize = 200;
+/// Maximum number of tracked keys that a tick invalidates because there are too many.
+const TRACKED_KEYS_MAX: usize = 2000;
 /// Minimum number of clients checked for idleness in a tick. All clients are checked within a second.
 const CLIENTS_MIN: usize = 5;
 /// The memory of the process is read once in so many ticks, and whenever `used_memory` has changed by so many bytes.
@@ -144,6 +146,7 @@ fn read_memory<R: Runtime>(engine: &mut Engine, ticks: u64, used_bytes: &mut usi
 fn housekeeping<R: Runtime>(shared: &Shared<R>, ticks: u64, at: Now) {
     let mut engine = shared.engine.borrow_mut();
     engine.process_cpu = R::process_cpu();
+    engine.sample_peak_memory(at);
     engine.sample_rates(at.mono);
     engine.observe(at);
     let cpu = engine.process_cpu;
@@ -159,6 +162,10 @@ fn housekeeping<R: Runtime>(shared: &Shared<R>, ticks: u64, at: Now) {
     }
     shared.tls.tick::<R>(&engine.config, at.mono);
     engine.evict_clients();
+    // An invalidation must not overtake the reply of a script that has read the key.
+    if engine.may_run(Activity::WaitReply, at.mono) {
+        engine.evict_tracked_keys(TRACKED_KEYS_MAX);
+    }
     engine.migrations.cached_sockets = shared.targets.borrow_mut().close_idle(at.mono);
     if engine.pause.take_ended(at.mono) {
         sometimes!("client: pause ends by time");

@@ -53,6 +53,9 @@ const INTERNAL_OF_MODULES: &[&str] = &["timeseries.clusterset"];
 /// Facts in which our table differs, with the reason.
 const DIFFERENT: &[(&str, &str, &str)] = &[
     ("exec", "flags", "Valkey has another name for skip_slowlog; we use Redis's"),
+    ("subscribe", "flags", "Redis 8.8 has added denyoom"),
+    ("psubscribe", "flags", "Redis 8.8 has added denyoom"),
+    ("ssubscribe", "flags", "Redis 8.8 has added denyoom"),
     ("sentinel|failover", "arity", "Redis has no options; we have those of Valkey"),
     ("cf.compact", "arity", "it has no other form"),
     ("cf.compact", "flags", "it writes"),

@@ -3,6 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use proptest::collection::vec;
+use proptest::proptest;
+use proptest::sample::select;
 use seawall::config::Config;
 use seawall::engine::big_keys::Step;
 use seawall::engine::figures::{Field, Kind, Row, SECTIONS, Value, View};
@@ -68,6 +71,8 @@ fn has_right_kind(field: &Field, value: &Value<'_>) -> bool {
 #[test]
 fn values_are_what_their_kind_says() {
     let mut test = TestEngine::new(Config::default());
+    test.run("config set slowlog-log-slower-than 0");
+    test.run("get a");
     test.run("set a 1");
     let Flow::Job(Job::FindBigKeys(search)) = test.send(&["memory", "bigkeys"]).0 else {
         panic!("it is a job")
@@ -110,4 +115,91 @@ fn a_replica_says_how_long_it_has_had_no_primary_whatever_it_is_told_to_follow()
     test.engine.follow("127.0.0.1", 2, at(15));
     let since = |engine: &Engine| engine.replication.upstream.as_ref().unwrap().down_since;
     assert_eq!(since(&test.engine), Some(at(10).mono));
+}
+
+fn assert_lines(test: &mut TestEngine, lines: &[&str]) {
+    let text = info(test);
+    for line in lines {
+        assert!(text.lines().any(|found| found == *line), "{line}: {text}");
+    }
+}
+
+#[test]
+fn attempts_and_outages_of_a_link_are_counted() {
+    let mut test = TestEngine::new(Config::default());
+    let at = |seconds: u64| Monotonic(seconds * 1_000_000_000);
+    test.engine.follow("127.0.0.1", 1, NOW);
+    let (attempt, up, down) = (Link::Connecting, Link::Connected, Link::Connect);
+    for (link, seconds) in
+        [(attempt, 1), (up, 5), (down, 10), (attempt, 11), (down, 11), (attempt, 12), (up, 13)]
+    {
+        test.engine.set_link(link, at(seconds));
+    }
+    test.now.mono = at(20);
+    assert_lines(&mut test, &["master_current_sync_attempts:2", "master_total_sync_attempts:3"]);
+    assert_lines(&mut test, &["master_link_up_since_seconds:7", "total_disconnect_time_sec:3"]);
+    test.engine.set_link(down, at(16));
+    assert_lines(&mut test, &["total_disconnect_time_sec:7"]);
+}
+
+#[test]
+fn expiry_by_the_cycle_is_counted_apart() {
+    let mut test = TestEngine::new(Config::default());
+    for name in ["read", "left"] {
+        test.run(&format!("set {name} 1 px 1"));
+        test.run(&format!("hsetex {name}-hash px 1 fields 2 a 1 b 1"));
+    }
+    test.now.wall.0 += 1_000_000;
+    test.run("exists read read-hash");
+    test.engine.expire_step(test.now);
+    assert_lines(
+        &mut test,
+        &["expired_keys:2", "expired_keys_active:1", "expired_subkeys:4", "expired_subkeys_active:2"],
+    );
+}
+
+#[test]
+fn a_client_is_active_for_half_a_second() {
+    let mut test = TestEngine::new(Config::default());
+    test.run("ping");
+    test.client = test.connect();
+    assert_lines(&mut test, &["active_clients:2"]);
+    test.now.mono.0 += 600_000_000;
+    assert_lines(&mut test, &["active_clients:1"]);
+}
+
+/// Each makes or ends a hash with field TTLs in another way. `K` and `L` are keys.
+const CHANGES: &[&str] = &[
+    "hset K a 1 b 1",
+    "hsetex K px 5 fields 1 a 1",
+    "hsetex K ex 100 fields 2 b 1 c 1",
+    "hpexpire K 9 fields 1 b",
+    "hgetex K px 3 fields 1 a",
+    "hpersist K fields 2 a b",
+    "hdel K b c",
+    "set K 1",
+    "del K",
+    "pexpire K 2",
+    "rename K L",
+    "copy K L replace",
+    "move K 1",
+    "swapdb 0 1",
+    "flushdb",
+];
+
+proptest! {
+    #[test]
+    fn subexpiry_counts_the_hashes_with_field_ttls(steps in vec((select(CHANGES), "[xyz]", "[xyz]"), 1..40)) {
+        let mut test = TestEngine::new(Config::default());
+        test.engine.config.set(&[(b"hash-max-listpack-entries", b"2")], true).unwrap();
+        for (change, key, other) in steps {
+            test.ask(&change.replace('K', &key).replace('L', &other));
+            test.now.wall.0 += 1000;
+            let ttls = ["x", "y", "z"].map(|key| test.ask(&format!("hpexpiretime {key} fields 3 a b c")));
+            let timed = ttls.iter().filter(|reply| reply.contains(":17")).count();
+            let info = test.run("info keyspace");
+            let line = info.lines().find(|line| line.starts_with("db0:")).unwrap_or("subexpiry=0");
+            assert_eq!(line.split("subexpiry=").nth(1), Some(&*timed.to_string()));
+        }
+    }
 }

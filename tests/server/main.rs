@@ -14,6 +14,7 @@ mod config;
 mod copy;
 mod doctor;
 mod dump;
+mod figures;
 mod group;
 mod http;
 mod limits;

@@ -21,7 +21,7 @@ const PORTS_TRIED_MAX: usize = 5;
 
 /// The program to test.
 pub struct Target {
-    program: String,
+    pub program: String,
     arguments: Vec<String>,
     /// The kind and version of the server.
     pub identity: Identity,

@@ -2,7 +2,7 @@
 
 use seawall_base::text::number::parse_i64;
 use seawall_data::keyspace::{Entry, Key, NewValue, Value};
-use seawall_engine::{Call, Failure};
+use seawall_engine::{Call, Class, Failure};
 
 const BAD_OFFSET: Failure = Failure::fixed("ERR bit offset is not an integer or out of range");
 
@@ -41,6 +41,7 @@ pub(super) fn edit<R>(
             extend(&mut bytes, bit)?;
             let result = change(&mut bytes);
             vacant.insert(NewValue::Heap(bytes), None, clock);
+            call.event(Class::New, "new", key);
             Ok((result, true))
         }
     }

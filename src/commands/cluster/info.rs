@@ -9,6 +9,7 @@ use seawall_ha::cluster::{Cluster, Health, Member};
 use super::access::show;
 
 pub(super) fn info(call: &mut Call<'_>) -> Result<(), Failure> {
+    let migrations = migrations(call.engine.imports.saved_jobs().len());
     show(call, |cluster, reply| {
         let report = &cluster.report;
         let overfull = format!("total_cluster_links_buffer_limit_exceeded:{}\r\n", report.overfull_links);
@@ -17,6 +18,7 @@ pub(super) fn info(call: &mut Call<'_>) -> Result<(), Failure> {
             messages("sent", &report.sent),
             messages("received", &report.received),
             overfull,
+            migrations,
             reasons(cluster),
         ];
         reply.verbatim("txt", parts.concat().as_bytes());
@@ -46,6 +48,15 @@ fn messages(direction: &str, counts: &[u64]) -> String {
     let kinds: String =
         seen.map(|(kind, count)| line(&format!("stats_messages_{kind}_{direction}"), count)).collect();
     kinds + &line(&format!("stats_messages_{direction}"), counts.iter().sum::<u64>())
+}
+
+/// Only a replica has tasks: the imports of its primary. Keys are deleted without a job of that kind.
+fn migrations(imports: usize) -> String {
+    let jobs = ["running", "current_job_keys", "current_job_trimmed"]
+        .map(|it| line(&format!("slot_migration_active_trim_{it}"), 0));
+    let totals = ["started", "completed", "cancelled"]
+        .map(|it| line(&format!("slot_migration_stats_active_trim_{it}"), 0));
+    line("slot_migration_active_tasks", imports) + &jobs.concat() + &totals.concat()
 }
 
 /// Each is shown only while it applies.

@@ -19,8 +19,7 @@ pub(super) fn meet(call: &mut Call<'_>) -> Result<(), Failure> {
 fn address(call: &Call<'_>) -> Result<Address, Failure> {
     let text = |at| String::from_utf8_lossy(call.arg(at));
     let number = |at, kind| {
-        call.integer(at)
-            .map_err(|_| Failure::new(format!("ERR Invalid TCP {kind} port specified: {}", text(at))))
+        call.integer(at).map_err(|_| Failure::new(format!("ERR Invalid {kind} port specified: {}", text(at))))
     };
     let port = number(3, "base")?;
     let bus_port =

@@ -52,10 +52,10 @@ fn answer_distance(reply: &mut Reply<'_>, length: f64) {
     reply.bulk(format!("{}.{:04}", scaled / 10_000, scaled % 10_000).as_bytes());
 }
 
-/// Writes a place as longitude and latitude, with up to 17 decimals. Only Redis 8 writes fewer.
+/// Writes a place as longitude and latitude.
 fn answer_place(reply: &mut Reply<'_>, place: Place) {
     reply.array(2);
     for degrees in [place.longitude, place.latitude] {
-        reply.decimal(format!("{degrees:.17}").trim_end_matches('0').trim_end_matches('.').as_bytes());
+        reply.double(degrees);
     }
 }

@@ -217,7 +217,7 @@ impl Query {
     /// The place of the member that argument `i` names.
     fn member(&self, call: &mut Call<'_>, form: Form, i: usize) -> Result<Origin, Failure> {
         let (key, member) = (call.key(form.source()), call.arg(i));
-        let (set, _) = call.read_as::<SortedSet>(&key)?;
+        let set = call.lookup(&key, LookupFlags::NONE).0.and_then(|entry| sorted_set(entry.value()));
         match set {
             Some(_) => place_of(set, member).map(Origin::At).ok_or(NOT_DECODED),
             None => Ok(Origin::Nowhere),

@@ -5,8 +5,9 @@ use seawall_base::text::number::parse_i64;
 use seawall_data::keyspace::{Expiry, Hash, Item, Payload};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RW, UPDATE};
-use seawall_engine::{Call, Class, Failure};
+use seawall_engine::{Call, Failure};
 
+use super::events;
 use super::growth::growth;
 use super::lookup::settle;
 use super::set_until::propagate_set;
@@ -40,7 +41,7 @@ fn hincrby(call: &mut Call<'_>) -> Result<(), Failure> {
         Ok::<_, Failure>(sum)
     })?;
     let sum = edited.result?;
-    call.changed(Class::Hash, "hincrby", &key);
+    events::changed(call, "hincrby", &key, || vec![field]);
     call.reply.integer(sum);
     Ok(())
 }
@@ -79,7 +80,7 @@ fn hincrbyfloat(call: &mut Call<'_>) -> Result<(), Failure> {
         Ok::<_, Failure>(())
     })?;
     edited.result?;
-    call.changed(Class::Hash, "hincrbyfloat", &key);
+    events::changed(call, "hincrbyfloat", &key, || vec![field]);
     // The sum is propagated, not the increment: another machine may round differently.
     propagate_set(call, &key, &[field, &text])?;
     call.reply.bulk(&text);

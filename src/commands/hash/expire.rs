@@ -10,6 +10,7 @@ use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE};
 use seawall_engine::{Call, Class, Failure};
 
+use super::events;
 use super::fields;
 use super::lookup::{check_type, settle};
 use crate::expiry::Term;
@@ -127,18 +128,24 @@ impl Condition {
     }
 }
 
+/// The condition, which may be repeated, and the range of arguments that name fields.
+fn parse_options(call: &Call<'_>) -> Result<(Condition, Range<usize>), Failure> {
+    let (mut condition, mut agree) = (None, true);
+    let fields = fields::Syntax::HEXPIRE.parse(call, |i| {
+        let named = Condition::parse(call, i);
+        agree &= condition.replace(named).is_none_or(|earlier| earlier == named);
+        if named == Condition::Always { Err(fields::unknown(call.arg(i))) } else { Ok(1) }
+    })?;
+    agree
+        .then_some((condition.unwrap_or(Condition::Always), fields))
+        .ok_or(Failure::fixed("ERR Multiple condition flags specified"))
+}
+
 fn expire(call: &mut Call<'_>, term: Term, command: &str) -> Result<(), Failure> {
     let (key, request, now_ms) = (call.key(1), call.request, call.now.wall.millis());
     check_type(call, &key)?;
     let expiry_ms = parse(call, 2, term, command)?;
-    let mut condition = Condition::parse(call, 3);
-    let word = if condition == Condition::Always { 3 } else { 4 };
-    let not_positive = Failure::fixed("ERR Parameter `numFields` should be greater than 0");
-    let fields = fields::parse_before(call, word, not_positive, |behind| {
-        let free = condition == Condition::Always;
-        condition = if free { Condition::parse(call, behind) } else { condition };
-        Ok(usize::from(free && condition != Condition::Always))
-    })?;
+    let (condition, fields) = parse_options(call)?;
     settle(call, &key, fields.clone(), 1);
     let mut done = Vec::new();
     let edited = call.edit::<Hash, _>(&key, |hash, around| {
@@ -181,7 +188,7 @@ fn answer_each(call: &mut Call<'_>, count: usize, answer: i64) {
 
 /// Reports that fields were given an expiry.
 pub(super) fn were_given(call: &mut Call<'_>, key: &Key<'_>, fields: &[&[u8]], expiry_ms: i64) {
-    call.changed(Class::Hash, "hexpire", key);
+    events::changed(call, "hexpire", key, || fields.to_vec());
     call.db().note_fields(key);
     propagate_expiry(call, key, fields, expiry_ms);
 }
@@ -195,7 +202,7 @@ pub(super) fn propagate_expiry(call: &mut Call<'_>, key: &Key<'_>, fields: &[&[u
 /// Reports that fields were removed because their new expiry is in the past. `removed` says whether the key
 /// is gone too.
 pub(super) fn were_deleted(call: &mut Call<'_>, key: &Key<'_>, fields: &[&[u8]], removed: bool) {
-    call.changed(Class::Hash, "hdel", key);
+    events::changed(call, "hdel", key, || fields.to_vec());
     if removed {
         call.event(Class::Generic, "del", key);
     }
@@ -210,7 +217,7 @@ pub(super) fn propagate_deleted(call: &mut Call<'_>, key: &Key<'_>, fields: &[&[
 
 /// Reports that fields have lost their expiry.
 pub(super) fn were_cleared(call: &mut Call<'_>, key: &Key<'_>, fields: &[&[u8]]) {
-    call.changed(Class::Hash, "hpersist", key);
+    events::changed(call, "hpersist", key, || fields.to_vec());
     propagate(call, key, &[b"HPERSIST", key.bytes], fields);
 }
 

@@ -5,6 +5,7 @@
 //! see expired fields.
 
 mod counter;
+mod events;
 mod expire;
 mod fields;
 mod get;

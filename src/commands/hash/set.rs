@@ -1,10 +1,13 @@
 //! HSET, HMSET, HSETNX and HDEL.
 
+use std::collections::BTreeSet;
+
 use seawall_data::keyspace::{Expiry, Hash, Key};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{DELETE, INSERT, RW, UPDATE};
 use seawall_engine::{Call, Class, Failure};
 
+use super::events;
 use super::growth::growth;
 use super::lookup::{peek, settle};
 
@@ -64,7 +67,7 @@ fn set_all(call: &mut Call<'_>, command: &str) -> Result<i64, Failure> {
         let pairs = (2..request.len()).step_by(2).map(|i| (request.arg(i), request.arg(i + 1)));
         pairs.map(|(field, value)| i64::from(hash.set(field, value, Expiry::Clear, growth))).sum()
     })?;
-    call.changed(Class::Hash, "hset", &key);
+    events::changed(call, "hset", &key, || request.iter_from(2).step_by(2).collect());
     call.count_elements(request.len() / 2 - 1);
     Ok(edited.result)
 }
@@ -94,7 +97,7 @@ fn hsetnx(call: &mut Call<'_>) -> Result<(), Failure> {
     call.edit_or_create::<Hash, _>(&key, |hash, around| {
         hash.set(field, value, Expiry::Clear, growth(around));
     })?;
-    call.changed(Class::Hash, "hset", &key);
+    events::changed(call, "hset", &key, || vec![field]);
     call.reply.integer(1);
     Ok(())
 }
@@ -122,12 +125,13 @@ pub(super) const HDEL: Command = Command {
 fn hdel(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
     settle(call, &key, 2..request.len(), 1);
+    let existing = call.engine.publishes_fields().then(|| existing_fields(call, &key));
     let edited = call.edit::<Hash, _>(&key, |hash, _| {
         (2..request.len()).map(|i| i64::from(hash.remove(request.arg(i)))).sum::<i64>()
     })?;
     let removed = edited.map_or(0, |edited| edited.result);
     if removed > 0 {
-        call.changed(Class::Hash, "hdel", &key);
+        events::changed(call, "hdel", &key, || existing.unwrap_or_default());
         call.count_elements(removed as usize);
     }
     if edited.is_some_and(|edited| edited.removed) {
@@ -135,4 +139,14 @@ fn hdel(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     call.reply.integer(removed);
     Ok(())
+}
+
+/// The fields that HDEL will remove, each once.
+#[cold]
+fn existing_fields<'a>(call: &mut Call<'a>, key: &Key<'_>) -> Vec<&'a [u8]> {
+    let (request, mut seen) = (call.request, BTreeSet::new());
+    request
+        .iter_from(2)
+        .filter(|field| matches!(holds(call, key, field), Ok(true)) && seen.insert(*field))
+        .collect()
 }

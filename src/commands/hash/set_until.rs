@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use seawall_base::text::number::parse_i64;
 use seawall_data::keyspace::{Expiry, Hash, Key};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{RW, UPDATE};
 use seawall_engine::{Call, Class, Failure};
 
+use super::events;
 use super::expire::{self, propagate_deleted, propagate_expiry};
+use super::fields::{NO_EXPIRE_TIME, Syntax, unknown};
 use super::growth::growth;
 use super::lookup::{peek, settle};
 use super::take::term;
@@ -48,20 +49,8 @@ struct Options {
 impl Options {
     fn parse(call: &Call<'_>) -> Result<Options, Failure> {
         let mut options = Options { key: None, condition: None, expiry: None, pairs: 0..0 };
-        let mut i = 2;
-        while i < call.len() {
-            if call.arg_is(i, "fields") && options.pairs.is_empty() {
-                options.pairs = pairs(call, i)?;
-                i = options.pairs.end;
-                continue;
-            }
-            i += match options.take(call, i) {
-                // An unknown word after the pairs counts as one argument too many, as in Redis.
-                Err(_) if !options.pairs.is_empty() => return Err(Failure::arity("hsetex")),
-                taken => taken?,
-            };
-        }
-        if options.pairs.is_empty() { Err(Failure::arity("hsetex")) } else { Ok(options) }
+        options.pairs = Syntax::HSETEX.parse(call, |i| options.take(call, i))?;
+        Ok(options)
     }
 
     /// Parses the option at argument `i`. Returns the number of arguments that it takes.
@@ -80,30 +69,13 @@ impl Options {
             return Err(TWO_LIFETIMES);
         }
         match term {
-            Some(_) if i + 1 == call.len() => return Err(Failure::arity("hsetex")),
+            Some(_) if i + 1 == call.len() => return Err(NO_EXPIRE_TIME),
             Some(term) => self.expiry = Some(Expiry::At(expire::parse(call, i + 1, term, "hsetex")?)),
             None if keep => self.expiry = Some(Expiry::Keep),
             None => return Err(unknown(call.arg(i))),
         }
         Ok(if keep { 1 } else { 2 })
     }
-}
-
-fn unknown(word: &[u8]) -> Failure {
-    Failure::new([b"ERR unknown argument: ", word].concat())
-}
-
-/// Parses `FIELDS numfields field value ...` at argument `i`. Returns the range of arguments with fields and
-/// values.
-fn pairs(call: &Call<'_>, i: usize) -> Result<Range<usize>, Failure> {
-    let pairs = i + 2..call.len();
-    if pairs.len() < 2 {
-        return Err(Failure::arity("hsetex"));
-    }
-    let count = parse_i64(call.arg(i + 1)).filter(|count| (1..=i64::from(i32::MAX)).contains(count));
-    let count = count.ok_or(Failure::fixed("ERR invalid number of fields"))?;
-    let end = pairs.start + 2 * count as usize;
-    if end <= pairs.end { Ok(pairs.start..end) } else { Err(Failure::arity("hsetex")) }
 }
 
 fn hsetex(call: &mut Call<'_>) -> Result<(), Failure> {
@@ -146,9 +118,10 @@ fn set(call: &mut Call<'_>, key: &Key<'_>, pairs: Range<usize>, expiry: Expiry) 
             hash.set(request.arg(i), request.arg(i + 1), expiry, growth);
         }
     })?;
-    call.changed(Class::Hash, "hset", key);
+    let fields = || pairs.clone().step_by(2).map(|i| request.arg(i)).collect();
+    events::changed(call, "hset", key, fields);
     if let Expiry::At(_) = expiry {
-        call.event(Class::Hash, "hexpire", key);
+        events::event(call, "hexpire", key, fields);
         call.db().note_fields(key);
     }
     let words: Vec<&[u8]> = pairs.map(|i| request.arg(i)).collect();
@@ -187,8 +160,11 @@ fn delete(call: &mut Call<'_>, key: &Key<'_>, pairs: Range<usize>) -> Result<(),
     })?;
     // As in Redis, there are events for setting and for removing the fields, and for the key if it is gone
     // too.
-    call.changed(Class::Hash, "hset", key);
-    call.event(Class::Hash, "hdel", key);
+    if edited.is_none() {
+        call.event(Class::New, "new", key);
+    }
+    events::changed(call, "hset", key, || fields.clone());
+    events::event(call, "hdel", key, || fields.clone());
     if edited.is_none_or(|edited| edited.removed) {
         call.event(Class::Generic, "del", key);
     }

@@ -5,6 +5,7 @@ use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, RW, UPDATE};
 use seawall_engine::{Call, Class, Failure};
 
+use super::events;
 use super::expire::{self, propagate_deleted, were_cleared, were_deleted, were_given};
 use super::fields;
 use super::lookup::{check_type, settle};
@@ -50,7 +51,7 @@ fn hgetdel(call: &mut Call<'_>) -> Result<(), Failure> {
         return Ok(());
     };
     if !done.is_empty() {
-        call.changed(Class::Hash, "hdel", &key);
+        events::changed(call, "hdel", &key, || done.clone());
         propagate_deleted(call, &key, &done);
     }
     if edited.removed {
@@ -86,27 +87,27 @@ pub(super) fn term(call: &Call<'_>, i: usize) -> Option<Term> {
     TERMS.iter().find(|(word, _)| call.arg_is(i, word)).map(|(_, term)| *term)
 }
 
-/// Parses the option at argument `i`, if there is one. Returns the number of arguments that it takes.
-fn parse(call: &Call<'_>, i: usize) -> Result<(Lifetime, usize), Failure> {
-    if let Some(term) = term(call, i).filter(|_| i + 1 < call.len()) {
-        return Ok((Lifetime::Until(expire::parse(call, i + 1, term, "hgetex")?), 2));
-    }
-    Ok(if call.arg_is(i, "persist") { (Lifetime::Persist, 1) } else { (Lifetime::Keep, 0) })
+/// Parses the option at argument `i`. Returns the number of arguments that it takes.
+fn parse(call: &Call<'_>, i: usize, lifetime: &mut Lifetime) -> Result<usize, Failure> {
+    let term = term(call, i);
+    *lifetime = match term {
+        None if !call.arg_is(i, "persist") => return Err(fields::unknown(call.arg(i))),
+        _ if !matches!(lifetime, Lifetime::Keep) => return Err(TWO_LIFETIMES),
+        None => Lifetime::Persist,
+        Some(_) if i + 1 == call.len() => return Err(fields::NO_EXPIRE_TIME),
+        Some(term) => Lifetime::Until(expire::parse(call, i + 1, term, "hgetex")?),
+    };
+    Ok(1 + usize::from(term.is_some()))
 }
+
+const TWO_LIFETIMES: Failure =
+    Failure::fixed("ERR Only one of EX, PX, EXAT, PXAT or PERSIST arguments can be specified");
 
 fn hgetex(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request, now_ms) = (call.key(1), call.request, call.now.wall.millis());
     check_type(call, &key)?;
-    let (mut lifetime, taken) = parse(call, 2)?;
-    let word = 2 + taken;
-    if word + 1 >= call.len() {
-        return Err(Failure::arity("hgetex"));
-    }
-    let fields = fields::parse_before(call, word, fields::NO_POSITIVE, |behind| {
-        let found = if taken == 0 { parse(call, behind)? } else { (lifetime, 0) };
-        lifetime = found.0;
-        Ok(found.1)
-    })?;
+    let mut lifetime = Lifetime::Keep;
+    let fields = fields::Syntax::HGETEX.parse(call, |i| parse(call, i, &mut lifetime))?;
     settle(call, &key, fields.clone(), 1);
     call.reply.array(fields.len());
     let mut done = Vec::new();

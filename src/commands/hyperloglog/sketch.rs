@@ -50,6 +50,7 @@ fn edit<R>(
             // As in Redis, a new sketch has no cached count, even if nothing was added to it.
             sketches::outdate(&mut sketch);
             vacant.insert(NewValue::Heap(sketch), None, clock);
+            call.event(Class::New, "new", key);
             Ok((result, true))
         }
     }

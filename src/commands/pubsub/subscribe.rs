@@ -10,13 +10,17 @@ use seawall_engine::{Call, Failure};
 
 const SUBSCRIBES: Command = Command {
     arity: -2,
-    flags: &[Flag::PubSub, Flag::NoScript, Flag::Loading, Flag::Stale, Flag::Subscriber],
+    flags: &[Flag::DenyOom, Flag::PubSub, Flag::NoScript, Flag::Loading, Flag::Stale, Flag::Subscriber],
     group: Group::PubSub,
     since: "2.0.0",
     complexity: "O(N) where N is the number of names given",
     ..Command::DEFAULT
 };
-const UNSUBSCRIBES: Command = Command { arity: -1, ..SUBSCRIBES };
+const UNSUBSCRIBES: Command = Command {
+    arity: -1,
+    flags: &[Flag::PubSub, Flag::NoScript, Flag::Loading, Flag::Stale, Flag::Subscriber],
+    ..SUBSCRIBES
+};
 
 pub(super) const SUBSCRIBE: Command = Command {
     name: "subscribe",

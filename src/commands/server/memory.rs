@@ -146,7 +146,8 @@ fn single(value: f64) -> f64 {
 
 fn stats(call: &mut Call<'_>) -> Result<(), Failure> {
     let figures = MemoryUse::of(call.engine);
-    let (whole, ratios) = (whole(&figures), ratios(&figures));
+    let shared = seawall_engine::figures::View::new(call.engine, call.now).shared_output_bytes();
+    let (whole, ratios) = (whole(&figures, shared), ratios(&figures));
     call.reply.map(whole.len() + ratios.len() + figures.databases.len());
     for DatabaseOverhead { index, tables, expires } in &figures.databases {
         call.reply.bulk(format!("db.{index}").as_bytes());
@@ -167,20 +168,27 @@ fn stats(call: &mut Call<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-fn whole(memory: &MemoryUse) -> Vec<(&'static str, i64)> {
+fn whole(memory: &MemoryUse, (shared, unshared): (usize, usize)) -> Vec<(&'static str, i64)> {
     let a_key = ratio(memory.used - memory.startup, memory.keys as f64) as i64;
     vec![
         ("peak.allocated", memory.peak as i64),
         ("total.allocated", memory.used as i64),
         ("startup.allocated", memory.startup as i64),
         ("replication.backlog", memory.replication.backlog as i64),
+        ("replica.fullsync.buffer", 0),
         ("clients.slaves", memory.replication.replicas as i64),
         ("clients.normal", memory.clients as i64),
+        ("clients.normal.shared", shared as i64),
+        ("clients.normal.unshared", unshared as i64),
         ("cluster.links", memory.bus as i64),
         ("aof.buffer", memory.aof_buffer as i64),
         ("lua.caches", memory.scripts as i64),
         ("functions.caches", memory.functions as i64),
         ("script.VMs", memory.machine as i64),
+        ("overhead.db.hashtable.lut", memory.databases.iter().map(|db| db.tables as i64).sum()),
+        // A table grows one bucket at a time, without a second one.
+        ("overhead.db.hashtable.rehashing", 0),
+        ("db.dict.rehashing.count", 0),
         ("overhead.total", memory.overhead as i64),
         ("keys.count", memory.keys as i64),
         ("keys.bytes-per-key", a_key),
@@ -188,6 +196,7 @@ fn whole(memory: &MemoryUse) -> Vec<(&'static str, i64)> {
         ("allocator.allocated", memory.allocated as i64),
         ("allocator.active", memory.active as i64),
         ("allocator.resident", memory.resident as i64),
+        ("allocator.muzzy", 0),
         ("allocator-fragmentation.bytes", memory.allocator_fragmentation().1 as i64),
         ("allocator-rss.bytes", memory.allocator_rss().1 as i64),
         ("rss-overhead.bytes", memory.rss_overhead().1 as i64),

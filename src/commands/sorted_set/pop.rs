@@ -4,11 +4,11 @@ use std::ops::Range;
 
 use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::text::number::parse_i64;
-use seawall_data::keyspace::{Key, SortedSet, SortedSetRef, View};
+use seawall_data::keyspace::{Key, ObjectRef, SortedSet, SortedSetRef, Value, View};
 use seawall_data::types::Payload;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, RW};
-use seawall_engine::{Call, Failure, Nothing, Wait};
+use seawall_engine::{Call, Failure, LookupFlags, Nothing, Wait};
 
 use super::changes::removed;
 use crate::timeout;
@@ -99,7 +99,8 @@ fn pop(call: &mut Call<'_>, end: End) -> Result<(), Failure> {
     let key = call.key(1);
     if count == 0 {
         // Nothing is removed, but another type is still an error.
-        call.read_as::<SortedSet>(&key)?;
+        is_there(call, &key)?;
+        call.note_access(&key);
         call.reply.array(0);
     } else if take(call, &key, end, count, form, |_| {})? == 0 {
         call.reply.array(0);
@@ -182,7 +183,11 @@ fn bzpop(call: &mut Call<'_>, end: End) -> Result<(), Failure> {
 
 /// Whether a key exists. Fails if it holds another type than a sorted set.
 fn is_there(call: &mut Call<'_>, key: &Key<'_>) -> Result<bool, Failure> {
-    Ok(call.read_as::<SortedSet>(key)?.0.is_some())
+    match call.lookup(key, LookupFlags::NONE).0.map(|entry| entry.value()) {
+        None => Ok(false),
+        Some(Value::Object(ObjectRef::SortedSet(_))) => Ok(true),
+        Some(_) => Err(Failure::WRONG_TYPE),
+    }
 }
 
 /// Pops one element and replies with its key, member and score.

@@ -38,6 +38,7 @@ fn xclaim(call: &mut Call<'_>) -> Result<(), Failure> {
         let options = Options::parse(request, now_ms, is_loading)?;
         Ok(claim(&mut group, log, request, &options, around, (wanted, now_ms)))
     })?;
+    call.looked_up(&key, edited.is_some());
     let claimed = edited.ok_or_else(|| no_group(request))?.result?;
     let party = Party { key, group: call.arg(2), consumer: call.arg(3) };
     propagate(call, party, &claimed);
@@ -256,6 +257,7 @@ fn xautoclaim(call: &mut Call<'_>) -> Result<(), Failure> {
         let (mut group, log) = stream.group_with_log(request.arg(2))?;
         Some(auto.claim(&mut group, log, request.arg(3), around, wanted))
     })?;
+    call.looked_up(&key, edited.is_some());
     let claimed = edited.and_then(|edited| edited.result).ok_or_else(|| no_group(request))?;
     let party = Party { key, group: call.arg(2), consumer: call.arg(3) };
     propagate(call, party, &claimed);

@@ -49,7 +49,7 @@ const CREATE: Command = Command {
 };
 
 fn create(call: &mut Call<'_>) -> Result<(), Failure> {
-    let options = Options::parse(call, true)?;
+    let mut options = Options::parse(call, true)?;
     let (key, name) = (call.key(2), call.arg(3));
     let exists = peek(call, &key)?.is_some();
     if !exists && !options.make_stream {
@@ -60,12 +60,14 @@ fn create(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     let id = Position::parse(call.arg(4), false)?;
     let edited = call.edit_or_create(&key, |stream: &mut Stream, _| {
+        options.cap(stream);
         let group = Group::new(id.resolve(stream), options.entries_read);
         stream.groups_mut().create(name, group)
     })?;
     if !edited.result {
         return Err(Failure::fixed("BUSYGROUP Consumer Group name already exists"));
     }
+    options.propagate_if_capped(call);
     if edited.created {
         call.changed(Class::Stream, "xgroup-create", &key);
     } else {
@@ -108,6 +110,9 @@ pub(super) fn no_group(key: &[u8], group: &[u8]) -> Failure {
 struct Options {
     make_stream: bool,
     entries_read: Option<i64>,
+    /// Whether `entries_read` is kept even if it exceeds the number of added entries.
+    is_exact: bool,
+    is_capped: bool,
 }
 
 impl Options {
@@ -128,7 +133,26 @@ impl Options {
                 return Err(Failure::subcommand("xgroup", call.arg(1)));
             }
         }
+        // Effects and AOF bases restore a group by its ID and its count, whatever that is.
+        options.is_exact = call.is_applying() && call.arg(4) != b"$";
         Ok(options)
+    }
+
+    /// A group cannot have read more entries than were added.
+    fn cap(&mut self, stream: &Stream) {
+        let added = i64::try_from(stream.log().figures().entries_added).unwrap_or(i64::MAX);
+        if !self.is_exact && self.entries_read > Some(added) {
+            (self.entries_read, self.is_capped) = (Some(added), true);
+        }
+    }
+
+    /// Replicas would keep the number of the request.
+    fn propagate_if_capped(&self, call: &mut Call<'_>) {
+        let Some(read) = self.entries_read.filter(|_| self.is_capped) else { return };
+        let mut words: Vec<&[u8]> = vec![b"XGROUP", call.arg(1), call.arg(2), call.arg(3), call.arg(4)];
+        words.extend(self.make_stream.then_some(&b"MKSTREAM"[..]));
+        words.push(b"ENTRIESREAD");
+        call.propagate_with_number(&words, read);
     }
 }
 
@@ -169,10 +193,11 @@ const SETID: Command = Command {
 };
 
 fn set_id(call: &mut Call<'_>) -> Result<(), Failure> {
-    let options = Options::parse(call, false)?;
+    let mut options = Options::parse(call, false)?;
     let (key, text) = (call.key(2), call.arg(4));
     let misfit = (call.len() > 7).then(|| Failure::subcommand("xgroup", call.arg(1)));
     edit(call, &key, |stream, name| {
+        options.cap(stream);
         let last_id = stream.log().figures().last_id;
         let mut group = stream.edit_group(name)?;
         Some(misfit.map_or_else(|| Position::parse(text, true), Err).map(|position| {
@@ -180,6 +205,7 @@ fn set_id(call: &mut Call<'_>) -> Result<(), Failure> {
             group.entries_read = options.entries_read;
         }))
     })??;
+    options.propagate_if_capped(call);
     propagate(call, "xgroup-setid", &key);
     call.reply.ok();
     Ok(())

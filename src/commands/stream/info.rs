@@ -2,7 +2,7 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_data::types::stream::{
-    Consumer, Group, Log, Pending, ProducerFigures, Producers, Stream, StreamId,
+    Consumer, Group, Log, Pending, ProducerFigures, ProducerLimits, Producers, Stream, StreamId,
 };
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO};
@@ -10,6 +10,7 @@ use seawall_engine::{Call, Failure};
 
 use super::base::BASE;
 use super::group::no_group;
+use super::producer::default_limits;
 use super::write;
 use crate::help;
 
@@ -130,13 +131,11 @@ fn info(call: &mut Call<'_>) -> Result<(), Failure> {
     // As in Redis, a missing key is reported before an error in the options.
     stream(call)?;
     let full = full_count(call)?;
+    let defaults = default_limits(&call.engine.config);
     let (stream, reply) = stream(call)?;
-    let producers = Some(stream.producers()).filter(|producers| producers.is_used());
-    reply.map(if full.is_some() { 9 } else { 10 } + if producers.is_some() { 6 } else { 0 });
+    reply.map(if full.is_some() { 15 } else { 16 });
     figures(reply, stream.log());
-    if let Some(producers) = producers {
-        producer_figures(reply, producers);
-    }
+    producer_figures(reply, stream.producers(), defaults);
     match full {
         None => short(reply, stream),
         Some(count) => long(reply, stream, count),
@@ -177,10 +176,11 @@ fn figures(reply: &mut Reply<'_>, log: &Log) {
     id_field(reply, "recorded-first-entry-id", figures.first_id);
 }
 
-/// Writes the six fields that Redis 8.6 added for idempotent producers. They are shown only for streams that
-/// have had such producers.
-fn producer_figures(reply: &mut Reply<'_>, producers: &Producers) {
+/// Writes the six fields about idempotent producers. A stream without limits shows those that its first
+/// producer would get.
+fn producer_figures(reply: &mut Reply<'_>, producers: &Producers, defaults: ProducerLimits) {
     let ProducerFigures { limits, counts } = *producers.figures();
+    let limits = if producers.has_own_limits() || producers.is_used() { limits } else { defaults };
     field(reply, "idmp-duration", limits.duration_s() as usize);
     field(reply, "idmp-maxsize", limits.ids_max() as usize);
     field(reply, "pids-tracked", producers.len());
@@ -203,16 +203,12 @@ fn long(reply: &mut Reply<'_>, stream: &Stream, count: usize) {
     reply.bulk(b"groups");
     reply.array(stream.groups().len());
     for (name, group) in stream.groups().iter() {
-        let nacked = group.nacked().len();
-        reply.map(7 + usize::from(nacked > 0));
+        reply.map(8);
         reply.bulk(b"name");
         reply.bulk(name);
         progress(reply, stream.log(), group);
         field(reply, "pel-count", group.pending_len());
-        // Redis 8.8 added this field. Clients of older servers do not expect it, so it is shown only if needed.
-        if nacked > 0 {
-            field(reply, "nacked-count", nacked);
-        }
+        field(reply, "nacked-count", group.nacked().len());
         reply.bulk(b"pending");
         reply.array(count.min(group.pending_len()));
         for (id, pending) in group.pending_from(StreamId::MIN).take(count) {

@@ -30,6 +30,7 @@ fn xack(call: &mut Call<'_>) -> Result<(), Failure> {
         let given = request.iter_from(3).flat_map(ids::id);
         Ok(given.filter(|id| group.acknowledge(*id)).count())
     })?;
+    call.looked_up(&key, edited.is_some());
     let acknowledged = edited.map_or(Ok(0), |edited| edited.result)?;
     call.engine.changes += acknowledged as u64;
     call.reply.integer(acknowledged as i64);

@@ -58,7 +58,7 @@ pub(super) fn choose_limits(producers: &mut Producers, config: &Config) -> Optio
     Some(limits).filter(|limits| *limits != ProducerLimits::default())
 }
 
-fn default_limits(config: &Config) -> ProducerLimits {
+pub(super) fn default_limits(config: &Config) -> ProducerLimits {
     // This cannot fail: the parameters have the same bounds as the limits.
     ProducerLimits::new(config.stream_idmp_duration_s, config.stream_idmp_max_ids).unwrap_or_default()
 }

@@ -6,7 +6,7 @@
 use seawall_data::types::stream::{References, Removal, Removed, Stream, StreamId};
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{DELETE, RW, UPDATE};
-use seawall_engine::{Call, Class, Failure};
+use seawall_engine::{Call, Class, Failure, LookupFlags};
 
 use super::effects::propagate_removed;
 use super::trim::references;
@@ -89,6 +89,7 @@ fn xdelex(call: &mut Call<'_>) -> Result<(), Failure> {
 fn xackdel(call: &mut Call<'_>) -> Result<(), Failure> {
     let options = Options::parse(call, 3)?;
     let group = call.arg(2);
+    call.lookup(&call.key(1), LookupFlags::COUNT | LookupFlags::KEYMISS);
     run(call, &options, |stream, id, removed| {
         if !stream.edit_group(group)?.acknowledge(id) {
             return None;

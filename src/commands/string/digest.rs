@@ -69,7 +69,8 @@ fn delex(call: &mut Call<'_>) -> Result<(), Failure> {
     let condition = if call.len() == 2 { Some(Condition::Always) } else { Condition::of_value(call, 2) };
     let key = call.key(1);
     call.note_access(&key);
-    let (entry, _) = call.lookup(&key, LookupFlags::NONE);
+    let flags = if call.len() == 2 { LookupFlags::NONE } else { LookupFlags::COUNT | LookupFlags::KEYMISS };
+    let (entry, _) = call.lookup(&key, flags);
     let admitted = match (entry.map(|entry| entry.value()), condition) {
         // As in Redis, the condition is not checked if the key does not exist.
         (None, _) => false,

@@ -70,6 +70,11 @@ fn assign<'a>(
     command: &'static str,
 ) -> Result<bool, Failure> {
     let expiry_ms = options.lifetime.expiry_ms(call, command)?;
+    if let (Lifetime::Until(Term::SecondsAt | Term::MillisAt, _), Some(at_ms)) = (options.lifetime, expiry_ms)
+        && at_ms <= call.now.wall.millis()
+    {
+        return assign_expired(call, *options);
+    }
     let (key, text, clock) = (call.key(1), call.arg(value), call.new_clock());
     let taken = call.may_take_argument(value);
     let (entry, reply) = call.write(&key);
@@ -96,6 +101,24 @@ fn assign<'a>(
         call.written(!found, Class::String, "set", &key);
         propagate_set(call, &key, text, options, expiry_ms);
     }
+    Ok(admitted)
+}
+
+/// [`assign`] with an expiry in the past: nothing is stored, and the old value is removed.
+#[cold]
+fn assign_expired(call: &mut Call<'_>, options: Options<'_>) -> Result<bool, Failure> {
+    let key = call.key(1);
+    let (entry, reply) = call.write(&key);
+    let old = if let Entry::Occupied(occupied) = &entry { Some(occupied.entry()) } else { None };
+    let (found, admitted) = (old.is_some(), check_old(reply, old, &options)?);
+    if options.get {
+        call.looked_up(&key, found);
+    }
+    if admitted && let Some(removed) = call.remove(&key) {
+        call.engine.discard(removed);
+        expiry::was_past(call, &key);
+    }
+    call.engine.stats.expired_keys += u64::from(admitted);
     Ok(admitted)
 }
 

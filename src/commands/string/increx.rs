@@ -75,6 +75,7 @@ fn answer<N: Number>(reply: &mut Reply<'_>, value: N, applied: N) {
 }
 
 fn remove(call: &mut Call<'_>, key: &Key<'_>) {
+    call.engine.stats.expired_keys += 1;
     // The value is a number, so there is nothing to free in slices.
     if call.remove(key).is_some() {
         expiry::was_past(call, key);

@@ -168,9 +168,9 @@ fn msetex(call: &mut Call<'_>) -> Result<(), Failure> {
 /// The index of the first argument after the pairs of MSETEX.
 fn msetex_end(call: &Call<'_>) -> Result<usize, Failure> {
     let keys = call.integer(1).ok().filter(|keys| (1..=i64::from(i32::MAX)).contains(keys));
-    let keys = keys.ok_or(Failure::fixed("ERR invalid numkeys value or out of range"))?;
+    let keys = keys.ok_or(Failure::fixed("ERR invalid numkeys value"))?;
     let end = 2 + 2 * keys as usize;
-    if end <= call.len() { Ok(end) } else { Err(Failure::SYNTAX) }
+    if end <= call.len() { Ok(end) } else { Err(Failure::fixed("ERR wrong number of key-value pairs")) }
 }
 
 /// Propagates a SET for one key of MSETEX, because older servers do not know MSETEX.

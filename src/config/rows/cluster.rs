@@ -24,17 +24,14 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("cluster-announce-client-tls-port", Kind::int(0, 65_535), "0").unlisted(),
     Row::new("cluster-announce-hostname", Kind::Checked(host_name), "")
         .field(field!(cluster.announce_hostname)),
-    Row::new("cluster-announce-human-nodename", Kind::Text, "")
-        .unlisted()
-        .field(field!(cluster.announce_nodename)),
+    Row::new("cluster-announce-human-nodename", Kind::Text, "").field(field!(cluster.announce_nodename)),
     Row::new("cluster-announce-ip", Kind::Text, "").field(field!(cluster.announce_ip)),
     Row::new("cluster-announce-port", Kind::int(0, 65_535), "0").field(field!(cluster.announce_port)),
     Row::new("cluster-announce-tls-port", Kind::int(0, 65_535), "0").field(field!(cluster.announce_tls_port)),
     Row::new("cluster-blacklist-ttl", Kind::int(0, U32_MAX), "60")
-        .unlisted()
         .field(field!(cluster.blacklist_ttl_seconds)),
-    Row::new(BUS_PROTECTION, Kind::Bool, "no").unlisted().field(field!(cluster.bus_port_protected_mode)),
-    Row::new("cluster-compatibility-sample-ratio", Kind::int(0, 100), "0").unlisted(),
+    Row::new(BUS_PROTECTION, Kind::Bool, "no").field(field!(cluster.bus_port_protected_mode)),
+    Row::new("cluster-compatibility-sample-ratio", Kind::int(0, 100), "0"),
     Row::new("cluster-config-file", Kind::Text, "nodes.conf").immutable().field(field!(cluster.config_file)),
     Row::new("cluster-config-save-behavior", Kind::Enum(&["sync", "best-effort"]), "sync").unlisted(),
     Row::new("cluster-databases", Kind::int(1, I32_MAX), "1").immutable().unlisted(),
@@ -42,7 +39,6 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("cluster-link-sendbuf-limit", Kind::memory(0, u64::MAX), "0")
         .field(field!(cluster.link_sendbuf_limit_bytes)),
     Row::new("cluster-manual-failover-timeout", Kind::int(1, I32_MAX), "5000")
-        .unlisted()
         .field(field!(cluster.manual_failover_timeout_ms)),
     Row::new("cluster-migration-barrier", Kind::int(0, I32_MAX), "1")
         .field(field!(cluster.migration_barrier)),
@@ -60,10 +56,9 @@ pub(super) const ROWS: &[Row] = &[
         .field(field!(cluster.replica_validity_factor)),
     Row::new("cluster-require-full-coverage", Kind::Bool, "yes").field(field!(cluster.require_full_coverage)),
     Row::new("cluster-slot-migration-log-max-len", Kind::int(0, I64_MAX), "1000").unlisted(),
-    Row::new("cluster-slot-migration-handoff-max-lag-bytes", Kind::memory(0, I64_MAX), "1048576").unlisted(),
-    Row::new("cluster-slot-migration-write-pause-timeout", Kind::int(0, I64_MAX), "10000").unlisted(),
+    Row::new("cluster-slot-migration-handoff-max-lag-bytes", Kind::memory(0, I64_MAX), "1048576"),
+    Row::new("cluster-slot-migration-write-pause-timeout", Kind::int(0, I64_MAX), "10000"),
     Row::new("cluster-slot-stats-enabled", Kind::Flags(SlotStats::NAMES), "no")
-        .unlisted()
         .field(field!(cluster.slot_stats)),
     Row::new("cluster-message-gossip-perc", Kind::int(1, 100), "10").unlisted(),
     Row::new("cluster-ping-interval", Kind::int(0, I64_MAX), "0").unlisted(),

@@ -18,21 +18,17 @@ fn version(text: &[u8]) -> Result<(), String> {
 pub(super) const ROWS: &[Row] = &[
     Row::new("always-show-logo", Kind::Bool, "no").immutable().field(field!(always_show_logo)),
     Row::new("availability-zone", Kind::Text, "").unlisted(),
-    Row::new("bio_cpulist", Kind::Text, "").later_names(&["bio-cpulist"]).immutable().moot(),
+    Row::new("bio_cpulist", Kind::Text, "").aliases(&["bio-cpulist"]).immutable().moot(),
     Row::new("busy-reply-threshold", Kind::int(0, I64_MAX), "5000")
         .aliases(&["lua-time-limit"])
         .field(field!(busy_reply_threshold_ms)),
     Row::new("commandlog-large-reply-max-len", Kind::int(0, I64_MAX), "128")
-        .unlisted()
         .field(field!(commandlog_large_reply_max_len)),
     Row::new("commandlog-large-request-max-len", Kind::int(0, I64_MAX), "128")
-        .unlisted()
         .field(field!(commandlog_large_request_max_len)),
     Row::new("commandlog-reply-larger-than", Kind::memory(-1, I64_MAX), "1048576")
-        .unlisted()
         .field(field!(commandlog_reply_larger_than_bytes)),
     Row::new("commandlog-request-larger-than", Kind::memory(-1, I64_MAX), "1048576")
-        .unlisted()
         .field(field!(commandlog_request_larger_than_bytes)),
     Row::new("crash-log-enabled", Kind::Bool, "yes"),
     Row::new("crash-memcheck-enabled", Kind::Bool, "yes"),
@@ -42,43 +38,38 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("dynamic-hz", Kind::Bool, "yes").field(field!(dynamic_hz)).moot(),
     Row::new("extended-redis-compatibility", Kind::Bool, "no").unlisted().moot(),
     Row::new("hash-seed", Kind::Text, "").immutable().unlisted().moot(),
-    Row::new("hide-user-data-from-log", Kind::Bool, "no").unlisted().field(field!(hide_user_data_from_log)),
+    Row::new("hide-user-data-from-log", Kind::Bool, "no").field(field!(hide_user_data_from_log)),
     Row::new("hz", Kind::Clamped { min: 1, max: 500 }, "10").field(field!(hz)).apply(Apply::Timer),
     Row::new("ignore-warnings", Kind::Text, "").moot(),
-    Row::new("key-memory-histograms", Kind::Bool, "no").unlisted(),
+    Row::new("key-memory-histograms", Kind::Bool, "no"),
     Row::new("latency-monitor-threshold", Kind::int(0, I64_MAX), "0")
         .field(field!(latency_monitor_threshold_ms)),
     Row::new("latency-tracking", Kind::Bool, "yes").field(field!(latency_tracking)),
     Row::new("latency-tracking-info-percentiles", Kind::Percentiles, "50 99 99.9")
         .field(field!(latency_tracking_info_percentiles)),
-    Row::new("locale-collate", Kind::Text, "").unlisted(),
+    Row::new("locale-collate", Kind::Text, ""),
     Row::new("log-format", Kind::Enum(&["legacy", "logfmt", "json"]), "legacy")
-        .unlisted()
         .looked_up()
         .apply(Apply::Logging),
     Row::new("log-timestamp-format", Kind::Enum(&["legacy", "iso8601", "milliseconds"]), "legacy")
-        .unlisted()
         .looked_up()
         .apply(Apply::Logging),
     Row::new("logfile", Kind::Text, "").immutable().field(field!(logfile)),
     Row::new("loglevel", Kind::Enum(LogLevel::NAMES), "notice").field(field!(loglevel)).apply(Apply::Logging),
-    Row::new("lookahead", Kind::int(1, I32_MAX), "16").unlisted().moot(),
+    Row::new("lookahead", Kind::int(1, I32_MAX), "16").moot(),
     Row::new("notify-keyspace-events", Kind::KeyspaceEvents, "").field(field!(notify_keyspace_events)),
     Row::new("pidfile", Kind::Text, "").immutable().field(field!(pidfile)),
     Row::new("proc-title-template", Kind::Checked(title_template), "{title} {listen-addr} {server-mode}")
         .field(field!(proc_title_template))
         .apply(Apply::ProcessTitle),
     Row::new("propagation-error-behavior", Kind::Enum(&["ignore", "panic", "panic-on-replicas"]), "ignore"),
-    Row::new("server_cpulist", Kind::Text, "").later_names(&["server-cpulist"]).immutable().moot(),
+    Row::new("server_cpulist", Kind::Text, "").aliases(&["server-cpulist"]).immutable().moot(),
     Row::new("set-proc-title", Kind::Bool, "yes").immutable().field(field!(set_proc_title)),
     Row::new("shutdown-on-sigint", Kind::Flags(SHUTDOWN), "default").looked_up(),
     Row::new("shutdown-on-sigterm", Kind::Flags(SHUTDOWN), "default").looked_up(),
     Row::new("shutdown-timeout", Kind::int(0, I32_MAX), "10").field(field!(shutdown_timeout_seconds)),
-    Row::new("slowlog-entry-max-argc", Kind::int(2, I32_MAX), "32")
-        .unlisted()
-        .field(field!(slowlog_entry_max_argc)),
+    Row::new("slowlog-entry-max-argc", Kind::int(2, I32_MAX), "32").field(field!(slowlog_entry_max_argc)),
     Row::new("slowlog-entry-max-string-len", Kind::memory(1, I64_MAX), "128")
-        .unlisted()
         .field(field!(slowlog_entry_max_string_bytes)),
     Row::new("slowlog-log-slower-than", Kind::int(-1, I64_MAX), "10000")
         .later_names(&["commandlog-execution-slower-than"])
@@ -96,13 +87,10 @@ pub(super) const ROWS: &[Row] = &[
     )
     .immutable(),
     Row::new("syslog-ident", Kind::Text, "redis").immutable(),
-    Row::new("redis-version", Kind::Checked(version), REDIS_VERSION)
-        .unlisted()
-        .field(field!(redis_version))
-        .own(
-            "The version of Redis that HELLO and INFO report. Client libraries choose their features by it.",
-        ),
-    Row::new("vset-force-single-threaded-execution", Kind::Bool, "no").immutable().unlisted().moot(),
+    Row::new("redis-version", Kind::Checked(version), REDIS_VERSION).field(field!(redis_version)).own(
+        "The version of Redis that HELLO and INFO report. Client libraries choose their features by it.",
+    ),
+    Row::new("vset-force-single-threaded-execution", Kind::Bool, "no").moot(),
     Row::new("key-load-delay", Kind::int(I32_MIN, I32_MAX), "0").field(field!(key_load_delay_us)).unlisted(),
     Row::new("loading-process-events-interval-bytes", Kind::memory(1024, I32_MAX), "2097152").unlisted(),
     Row::new("lua-enable-deprecated-api", Kind::Bool, "no").immutable().unlisted().moot(),

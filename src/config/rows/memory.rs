@@ -64,17 +64,11 @@ pub(super) const ROWS: &[Row] = &[
         .apply(Apply::OomScore),
     Row::new("set-max-intset-entries", Kind::int(0, I64_MAX), "512").field(field!(set_max_intset_entries)),
     Row::new("set-max-listpack-entries", Kind::int(0, I64_MAX), "128")
-        .unlisted()
         .field(field!(set_max_listpack_entries)),
     Row::new("set-max-listpack-value", Kind::int(0, I64_MAX), "64")
-        .unlisted()
         .field(field!(set_max_listpack_value_bytes)),
-    Row::new("stream-idmp-duration", Kind::int(1, 86_400), "100")
-        .unlisted()
-        .field(field!(stream_idmp_duration_s)),
-    Row::new("stream-idmp-maxsize", Kind::int(1, 10_000), "100")
-        .unlisted()
-        .field(field!(stream_idmp_max_ids)),
+    Row::new("stream-idmp-duration", Kind::int(1, 86_400), "100").field(field!(stream_idmp_duration_s)),
+    Row::new("stream-idmp-maxsize", Kind::int(1, 10_000), "100").field(field!(stream_idmp_max_ids)),
     Row::new("stream-node-max-bytes", Kind::memory(0, I64_MAX), "4096").field(field!(stream_node_max_bytes)),
     Row::new("stream-node-max-entries", Kind::int(0, I64_MAX), "100").field(field!(stream_node_max_entries)),
     Row::new("zset-max-listpack-entries", Kind::int(0, I64_MAX), "128")

@@ -1,7 +1,7 @@
 //! All parameters, in one file for each section of redis.conf.
 //!
-//! Ranges, defaults and mutability are those of Redis 7.0.15. Rows that are not listed come from Redis 8.0
-//! to 8.10 and Valkey 9.1 and 9.2, or are hidden in Redis too.
+//! Ranges, defaults and mutability are those of Redis 7.0.15. Patterns find all parameters of Redis 8.8, and all
+//! that have an effect. Rows that are not listed are only kept for other servers' files, or are hidden in Redis too.
 use super::row::Row;
 
 mod cluster;

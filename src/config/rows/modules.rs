@@ -24,9 +24,9 @@ fn filter_error_rate(row: &Row, parsed: Parsed) -> Parsed {
 }
 
 pub(super) const ROWS: &[Row] = &[
-    Row::new("array-slice-size", Kind::int(256, 65_536), "4096").unlisted().moot(),
-    Row::new("array-sparse-kmax", Kind::int(0, 256), "10").unlisted().moot(),
-    Row::new("array-sparse-kmin", Kind::int(0, 256), "5").unlisted().moot(),
+    Row::new("array-slice-size", Kind::int(256, 65_536), "4096").moot(),
+    Row::new("array-sparse-kmax", Kind::int(0, 256), "10").moot(),
+    Row::new("array-sparse-kmin", Kind::int(0, 256), "5").moot(),
     Row::new("bf-error-rate", Kind::Checked(rate), "0.01")
         .later_names(&["bf.bloom-fp-rate"])
         .revised(filter_error_rate)
@@ -58,11 +58,8 @@ pub(super) const ROWS: &[Row] = &[
         .revised(filter_range)
         .field(field!(modules.cf_max_iterations)),
     Row::new("json.max-document-size", Kind::memory(0, I64_MAX), "0")
-        .unlisted()
         .field(field!(modules.json_document_bytes_max)),
-    Row::new("json.max-path-limit", Kind::int(0, I32_MAX), "128")
-        .unlisted()
-        .field(field!(modules.json_depth_max)),
+    Row::new("json.max-path-limit", Kind::int(0, I32_MAX), "128").field(field!(modules.json_depth_max)),
     Row::new("ts-chunk-size-bytes", Kind::Rewritten(chunk_size), "4096")
         .field(field!(modules.ts_chunk_size_bytes)),
     Row::new("ts-compaction-policy", Kind::Rewritten(compaction_policy), "")

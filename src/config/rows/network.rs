@@ -17,12 +17,11 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("import-mode", Kind::Bool, "no").unlisted(),
     Row::new("io-threads", Kind::int(1, 256), "1").field(field!(io_threads)).apply(Apply::IoThreads),
     Row::new("io-threads-always-active", Kind::Bool, "no")
-        .unlisted()
         .field(field!(io_threads_always_active))
         .apply(Apply::IoThreads),
     Row::new("io-threads-do-reads", Kind::Bool, "no").immutable().moot(),
-    Row::new("max-new-connections-per-cycle", Kind::int(1, 1000), "10").unlisted(),
-    Row::new("max-new-tls-connections-per-cycle", Kind::int(1, 1000), "1").unlisted().moot(),
+    Row::new("max-new-connections-per-cycle", Kind::int(1, 1000), "10"),
+    Row::new("max-new-tls-connections-per-cycle", Kind::int(1, 1000), "1").moot(),
     Row::new("maxclients", Kind::int(1, U32_MAX), "10000").field(field!(maxclients)).apply(Apply::MaxClients),
     Row::new("mptcp", Kind::Bool, "no").immutable().unlisted(),
     Row::new("port", Kind::int(0, 65_535), "6379").field(field!(port)).apply(Apply::Listeners),

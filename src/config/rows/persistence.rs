@@ -19,26 +19,20 @@ pub(super) const ROWS: &[Row] = &[
              which Redis 7 and Valkey ignore.",
     ),
     Row::new("aof-disable-auto-gc", Kind::Bool, "no").field(field!(aof_disable_auto_gc)),
-    Row::new("aof-history-seconds", Kind::int(0, I32_MAX), "0")
-        .unlisted()
-        .field(field!(aof_history_seconds))
-        .own(
-            "Keeps the files that rewrites of the AOF replace for this time, and writes timestamps. \
+    Row::new("aof-history-seconds", Kind::int(0, I32_MAX), "0").field(field!(aof_history_seconds)).own(
+        "Keeps the files that rewrites of the AOF replace for this time, and writes timestamps. \
              `seawall restore` can then restore any second of it.",
-        ),
-    Row::new("aof-load-corrupt-tail-max-size", Kind::int(0, I64_MAX), "0").unlisted(),
+    ),
+    Row::new("aof-load-corrupt-tail-max-size", Kind::int(0, I64_MAX), "0"),
     Row::new("aof-load-truncated", Kind::Bool, "yes").field(field!(aof_load_truncated)),
-    Row::new("aof-skip-failing-commands", Kind::Bool, "no")
-        .unlisted()
-        .field(field!(aof_skip_failing_commands))
-        .own(
-            "Lets the server start although commands in its AOF cannot be applied. It skips them, except \
+    Row::new("aof-skip-failing-commands", Kind::Bool, "no").field(field!(aof_skip_failing_commands)).own(
+        "Lets the server start although commands in its AOF cannot be applied. It skips them, except \
              for a SELECT.",
-        ),
+    ),
     Row::new("aof-rewrite-incremental-fsync", Kind::Bool, "yes").field(field!(aof_rewrite_incremental_fsync)),
     Row::new("aof-timestamp-enabled", Kind::Bool, "no").field(field!(aof_timestamp_enabled)),
     Row::new("aof-use-rdb-preamble", Kind::Bool, "yes").field(field!(aof_use_rdb_preamble)),
-    Row::new("aof_rewrite_cpulist", Kind::Text, "").later_names(&["aof-rewrite-cpulist"]).immutable().moot(),
+    Row::new("aof_rewrite_cpulist", Kind::Text, "").aliases(&["aof-rewrite-cpulist"]).immutable().moot(),
     Row::new("appenddirname", Kind::Checked(append_dir_name), "appendonlydir")
         .immutable()
         .field(field!(appenddirname)),
@@ -55,17 +49,12 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("auto-aof-rewrite-percentage", Kind::int(0, I32_MAX), "100")
         .field(field!(auto_aof_rewrite_percentage))
         .apply(Apply::AofPolicy),
-    Row::new("backup-sealed-ttl", Kind::int(0, I64_MAX), "0")
-        .unlisted()
-        .field(field!(backup_sealed_ttl_seconds)),
-    Row::new("backupdirname", Kind::Text, "backupdir").immutable().unlisted().field(field!(backupdirname)),
+    Row::new("backup-sealed-ttl", Kind::int(0, I64_MAX), "0").field(field!(backup_sealed_ttl_seconds)),
+    Row::new("backupdirname", Kind::Text, "backupdir").immutable().field(field!(backupdirname)),
     Row::new("bgsave-default-method", Kind::Enum(&["fork", "forkless"]), "fork").unlisted().moot(),
     Row::new("forkless-infrastructure-enabled", Kind::Bool, "no").immutable().unlisted().moot(),
-    Row::new("preload-file", Kind::Checked(preload_file), "")
-        .immutable()
-        .unlisted()
-        .field(field!(preload_file)),
-    Row::new("bgsave_cpulist", Kind::Text, "").later_names(&["bgsave-cpulist"]).immutable().moot(),
+    Row::new("preload-file", Kind::Checked(preload_file), "").immutable().field(field!(preload_file)),
+    Row::new("bgsave_cpulist", Kind::Text, "").aliases(&["bgsave-cpulist"]).immutable().moot(),
     Row::new("dbfilename", Kind::Checked(dump_file_name), "dump.rdb").protected().field(field!(dbfilename)),
     Row::new("no-appendfsync-on-rewrite", Kind::Bool, "no")
         .field(field!(no_appendfsync_on_rewrite))

@@ -43,7 +43,7 @@ pub(super) const ROWS: &[Row] = &[
         .aliases(&["slave-announce-port"])
         .field(field!(replica_announce_port)),
     Row::new("replica-announced", Kind::Bool, "yes").field(field!(replica_announced)),
-    Row::new("replica-full-sync-buffer-limit", Kind::memory(0, I64_MAX), "0").unlisted(),
+    Row::new("replica-full-sync-buffer-limit", Kind::memory(0, I64_MAX), "0"),
     Row::new("replica-ignore-disk-write-errors", Kind::Bool, "no"),
     Row::new("replica-ignore-maxmemory", Kind::Bool, "yes")
         .aliases(&["slave-ignore-maxmemory"])

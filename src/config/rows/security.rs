@@ -9,15 +9,11 @@ pub(super) const ROWS: &[Row] = &[
         .field(field!(acl_pubsub_default)),
     Row::new("aclfile", Kind::Text, "").immutable().field(field!(aclfile)),
     Row::new("acllog-max-len", Kind::int(0, I64_MAX), "128").field(field!(acllog_max_len)),
-    Row::new("auth-failure-delay", Kind::int(0, 1000), "30")
-        .unlisted()
-        .field(field!(auth_failure_delay_ms))
-        .own(
-            "The milliseconds by which the error for a connection's first wrong password is delayed. \
+    Row::new("auth-failure-delay", Kind::int(0, 1000), "30").field(field!(auth_failure_delay_ms)).own(
+        "The milliseconds by which the error for a connection's first wrong password is delayed. \
              Further ones wait longer. 0 turns the delay off.",
-        ),
+    ),
     Row::new("auth-timeout", Kind::int(0, I32_MAX), "60")
-        .unlisted()
         .field(field!(auth_timeout_seconds))
         .own("The seconds after which a client that has not logged in is closed. 0 means never."),
     Row::new("enable-debug-command", Kind::Enum(Permission::NAMES), "no")
@@ -32,10 +28,8 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("tls-alt-key-file", Kind::Text, "").unlisted(),
     Row::new("tls-alt-key-file-pass", Kind::Text, "").unlisted().secret(),
     tls("tls-auth-clients", Kind::Enum(ClientCertificates::NAMES), "yes", field!(tls.auth_clients)),
-    tls("tls-auth-clients-user", Kind::Enum(CertificateUser::NAMES), "off", field!(tls.auth_clients_user))
-        .unlisted(),
-    tls("tls-auto-reload-interval", Kind::int(0, I32_MAX), "0", field!(tls.auto_reload_interval_seconds))
-        .unlisted(),
+    tls("tls-auth-clients-user", Kind::Enum(CertificateUser::NAMES), "off", field!(tls.auth_clients_user)),
+    tls("tls-auto-reload-interval", Kind::int(0, I32_MAX), "0", field!(tls.auto_reload_interval_seconds)),
     tls("tls-ca-cert-dir", Kind::Text, "", field!(tls.ca_cert_dir)),
     tls("tls-ca-cert-file", Kind::Text, "", field!(tls.ca_cert_file)),
     tls("tls-cert-file", Kind::Text, "", field!(tls.server.cert_file)),

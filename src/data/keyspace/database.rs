@@ -10,6 +10,7 @@ use super::ledger::Ledger;
 use super::slots::Slots;
 use super::snapshot::{Shown, Snapshot, SnapshotStep, WHOLE_BYTES_MAX};
 use super::terms::{self, Terms};
+use super::timed_hashes::TimedHashes;
 use crate::types::table::{ExpireLimits, ExpireStep, below};
 use crate::types::{EntryRef, HashKey, ObjectRef, OwnedEntry, Table, Value, size_class};
 
@@ -28,6 +29,7 @@ pub struct Database {
     ledger: Option<Box<Ledger>>,
     /// Index of the hashes that have fields with a TTL.
     fields: FieldExpiries,
+    timed: TimedHashes,
     /// Index of the streams that remember idempotent IDs, which expire too.
     producers: FieldExpiries,
     hash_key: HashKey,
@@ -41,7 +43,7 @@ impl Database {
         let count = if hasher.is_cluster() { usize::from(SLOT_COUNT) } else { 1 };
         let (tables, hash_key) = (empty_tables(count, hasher.hash_key()), hasher.hash_key());
         let (fields, producers) = (FieldExpiries::default(), FieldExpiries::default());
-        Self { tables, ledger, fields, producers, hash_key }
+        Self { tables, ledger, fields, timed: TimedHashes::default(), producers, hash_key }
     }
 
     #[inline]
@@ -202,7 +204,7 @@ impl Database {
     /// The entry of a key, or its absence, ready to be changed without a second lookup.
     #[inline(always)]
     pub fn entry<'a>(&'a mut self, key: &Key<'a>) -> Entry<'a> {
-        Entry::new(&mut self.tables[usize::from(key.slot)], self.ledger.as_deref_mut(), *key)
+        Entry::new(&mut self.tables[usize::from(key.slot)], self.ledger.as_deref_mut(), &mut self.timed, *key)
     }
 
     /// Removes a key and returns its entry.
@@ -225,6 +227,12 @@ impl Database {
         }
         self.note_fields(key);
         old
+    }
+
+    /// The number of hashes in which a field has a TTL.
+    #[doc(hidden)]
+    pub fn timed_hashes(&self) -> usize {
+        self.timed.0
     }
 
     /// Whether a hash field may have expired. A cheap check that may be true when no field has expired.
@@ -251,6 +259,7 @@ impl Database {
             }
         }
         if let Some(entry) = entry {
+            self.timed.note_first(entry);
             terms::of_entry(entry, |term| {
                 let index = &mut self.ledger.get_or_insert_default().terms;
                 index.get_or_insert_with(|| Terms::new(self.hash_key)).add(term, key.slot, key.hash);
@@ -310,6 +319,7 @@ impl Database {
         let fresh = empty_tables(self.tables.len(), self.hash_key);
         let mut tables = Some(std::mem::replace(&mut self.tables, fresh));
         (self.fields, self.producers) = (FieldExpiries::default(), FieldExpiries::default());
+        self.timed = TimedHashes::default();
         let terms = self.ledger.as_mut().and_then(|ledger| ledger.terms.take());
         if let Some(ledger) = &mut self.ledger {
             ledger.slots = ledger.slots.as_ref().map(|_| Slots::new());
@@ -325,6 +335,7 @@ impl Database {
     pub fn take_over(&mut self, other: Database) -> Cleared {
         let cleared = self.clear();
         (self.tables, self.fields, self.producers) = (other.tables, other.fields, other.producers);
+        self.timed = other.timed;
         if let Some(ledger) = &mut self.ledger {
             let other = other.ledger.unwrap_or_default();
             (ledger.slots, ledger.terms) = (other.slots, other.terms);

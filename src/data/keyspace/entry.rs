@@ -3,6 +3,7 @@
 
 use super::key::Key;
 use super::ledger::{Figures, Ledger};
+use super::timed_hashes::TimedHashes;
 use crate::types::{EntryRef, Expiry, Kind, NewValue, Object, OwnedEntry, Table, Value, table};
 
 /// The result of looking up a key that may then be changed.
@@ -15,13 +16,18 @@ pub enum Entry<'a> {
 
 impl<'a> Entry<'a> {
     #[inline(always)]
-    pub(super) fn new(table: &'a mut Table, ledger: Option<&'a mut Ledger>, key: Key<'a>) -> Self {
+    pub(super) fn new(
+        table: &'a mut Table,
+        ledger: Option<&'a mut Ledger>,
+        timed: &'a mut TimedHashes,
+        key: Key<'a>,
+    ) -> Self {
         match table.entry(key.hash, key.bytes) {
             table::Entry::Occupied(inner) => {
-                Entry::Occupied(Occupied { inner, ledger, slot: key.slot, hash: key.hash })
+                Entry::Occupied(Occupied { inner, ledger, timed, slot: key.slot, hash: key.hash })
             }
             table::Entry::Vacant(inner) => {
-                Entry::Vacant(Vacant { inner, ledger, slot: key.slot, hash: key.hash })
+                Entry::Vacant(Vacant { inner, ledger, timed, slot: key.slot, hash: key.hash })
             }
         }
     }
@@ -31,6 +37,7 @@ impl<'a> Entry<'a> {
 pub struct Occupied<'a> {
     inner: table::Occupied<'a, Object>,
     ledger: Option<&'a mut Ledger>,
+    timed: &'a mut TimedHashes,
     slot: u16,
     hash: u64,
 }
@@ -54,6 +61,7 @@ impl<'a> Occupied<'a> {
     #[inline(always)]
     pub fn set(&mut self, value: NewValue<'_>, expiry: Expiry) -> Option<Box<Object>> {
         let before = self.before_replacement();
+        self.timed.on_store(&value);
         let old = self.inner.set(value, expiry);
         self.after_change(before);
         old
@@ -78,7 +86,8 @@ impl<'a> Occupied<'a> {
     #[inline]
     pub fn edit<K: Kind, R>(&mut self, edit: impl FnOnce(&mut K) -> R) -> Option<R> {
         let before = self.before_change();
-        let result = self.inner.with_object(|object| K::of_mut(object).map(edit));
+        let result =
+            self.inner.with_object(|object| K::of_mut(object).map(|value| self.timed.edit(value, edit)));
         self.after_change(before);
         result.flatten()
     }
@@ -93,6 +102,7 @@ impl<'a> Occupied<'a> {
     /// Removes the entry from the database and returns it.
     #[inline]
     pub fn remove(self) -> OwnedEntry {
+        self.timed.on_loss(self.inner.entry());
         match self.ledger {
             None => self.inner.remove(),
             Some(ledger) => remove_noted(self.inner, ledger, self.slot, self.hash),
@@ -107,6 +117,7 @@ impl<'a> Occupied<'a> {
     /// [`Occupied::before_change`] for a change by which an object is lost.
     #[inline(always)]
     fn before_replacement(&mut self) -> Option<Figures> {
+        self.timed.on_loss(self.inner.entry());
         self.ledger.as_deref_mut()?.before_loss(self.slot, self.hash, self.inner.entry());
         self.before_change()
     }
@@ -142,6 +153,7 @@ fn remove_noted(inner: table::Occupied<'_, Object>, ledger: &mut Ledger, slot: u
 pub struct Vacant<'a> {
     inner: table::Vacant<'a, Object>,
     ledger: Option<&'a mut Ledger>,
+    timed: &'a mut TimedHashes,
     slot: u16,
     hash: u64,
 }
@@ -151,6 +163,7 @@ impl Vacant<'_> {
     /// count.
     #[inline]
     pub fn insert(self, value: NewValue<'_>, expiry: Option<i64>, clock: u32) {
+        self.timed.on_store(&value);
         let Some(ledger) = self.ledger else {
             self.inner.insert(value, expiry, clock, false);
             return;

@@ -28,6 +28,7 @@ mod snapshot_tests;
 mod terms;
 #[cfg(test)]
 mod tests;
+mod timed_hashes;
 
 pub use crate::types::table::{ExpireLimits, ExpireStep};
 pub use crate::types::{

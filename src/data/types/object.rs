@@ -162,10 +162,16 @@ pub trait Kind: Sized {
     /// Whether the key must be removed because the value has no elements. Never true for a stream, which may
     /// be empty.
     fn is_gone(&self) -> bool;
+    /// Whether it is a hash in which a field has a TTL.
+    #[doc(hidden)]
+    #[inline(always)]
+    fn has_timed_fields(&self) -> bool {
+        false
+    }
 }
 
 macro_rules! kind {
-    ($type:ident, $view:ty, $held:ident => $gone:expr) => {
+    ($type:ident, $view:ty, $held:ident => $gone:expr $(, $timed:expr)?) => {
         impl Kind for $type {
             type Ref<'a> = $view;
 
@@ -188,6 +194,12 @@ macro_rules! kind {
                 let $held = self;
                 $gone
             }
+
+            $(#[inline]
+            fn has_timed_fields(&self) -> bool {
+                let $held = self;
+                $timed
+            })?
         }
     };
 }
@@ -195,7 +207,7 @@ macro_rules! kind {
 kind!(List, ListRef<'a>, list => list.view().is_empty());
 kind!(Set, SetRef<'a>, set => set.view().is_empty());
 kind!(SortedSet, SortedSetRef<'a>, sorted_set => sorted_set.view().is_empty());
-kind!(Hash, HashRef<'a>, hash => hash.view().is_empty());
+kind!(Hash, HashRef<'a>, hash => hash.view().is_empty(), hash.view().soonest().is_some());
 kind!(Stream, &'a Stream, _stream => false);
 
 /// [`Kind::of`] does not find a value that is stored as small bytes. [`ModuleRef::small`] does.

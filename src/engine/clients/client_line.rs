@@ -12,7 +12,8 @@ use crate::Engine;
 use crate::observability::identity::address_text;
 
 impl Engine {
-    /// Describes a client, without a line end. `request_bytes` is the size of the request that it runs.
+    /// Describes a client, without a line end. `request_bytes` is the size of the request that it runs, if
+    /// it is the client that asks.
     pub fn client_line(&self, client: SessionHandle, request_bytes: usize, now: Now) -> Vec<u8> {
         let (session, mut line) = (&self.sessions[client], Vec::new());
         write_line(&mut line, session, &self.accounts[session.shown_user()].name, request_bytes, now);
@@ -20,7 +21,7 @@ impl Engine {
     }
 }
 
-/// Writes the fields of Redis 7.0 in its order, then those that 7.2 added.
+/// Writes the fields of Redis 8.8, in its order.
 fn write_line(out: &mut Vec<u8>, session: &Session, user: &[u8], request_bytes: usize, now: Now) {
     let traffic = &session.traffic;
     let (age, idle) = (now.mono - session.connected.mono, now.mono - session.active.mono);
@@ -51,6 +52,9 @@ fn write_line(out: &mut Vec<u8>, session: &Session, user: &[u8], request_bytes: 
     line.field("obl", buffered);
     line.field("oll", listed.div_ceil(REPLY_BUFFER_BYTES));
     line.field("omem", listed);
+    let (referenced, unshared) = session.shared_bytes();
+    line.field("omem-shared", referenced);
+    line.field("omem-unshared", unshared);
     // A replica's part of the shared replication buffer does not belong to its connection, but Redis adds it
     // here.
     let shared = if session.role == ClientRole::Replica { traffic.output_bytes } else { 0 };
@@ -62,7 +66,25 @@ fn write_line(out: &mut Vec<u8>, session: &Session, user: &[u8], request_bytes: 
     line.field("resp", if session.version == Version::Resp3 { 3 } else { 2 });
     line.text("lib-name", &session.library_name);
     line.text("lib-ver", &session.library_version);
+    line.field("io-thread", if session.is_lent { usize::from(session.io_thread) + 1 } else { 0 });
+    write_totals(&mut line, session, request_bytes);
     line.end();
+}
+
+/// A read is counted after its requests have run, so that of the client that asks is added here. A command counts when
+/// it has ended.
+fn write_totals(line: &mut Line<'_>, session: &Session, request_bytes: usize) {
+    let is_asking = request_bytes > 0;
+    let (reads, commands) = (session.reads + u64::from(is_asking), session.counts.commands(session.commands));
+    line.field("tot-net-in", session.traffic.received_bytes + request_bytes as u64);
+    line.field("tot-net-out", session.traffic.sent_bytes);
+    line.field("tot-cmds", commands.saturating_sub(u64::from(is_asking || session.blocked.is_some())));
+    line.field("read-events", reads);
+    line.field(
+        "avg-pipeline-len-sum",
+        if session.role == ClientRole::Primary { commands } else { session.commands },
+    );
+    line.field("avg-pipeline-len-cnt", session.counts.pipelines(reads));
 }
 
 /// The letters of the field `flags`.

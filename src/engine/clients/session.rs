@@ -7,16 +7,20 @@
 //! collects in its outbox. [`Engine::take_woken`](crate::Engine::take_woken) then names the client, and the
 //! node sends the outbox.
 
+use std::time::Duration;
+
 use seawall_base::address::Address;
-use seawall_base::protocol::reply::Version;
+use seawall_base::protocol::reply::{Gap, Version};
 use seawall_base::time::{Monotonic, Now};
 use seawall_config::ClientClass;
 
 use super::pending::{Transaction, Watch};
 use super::pubsub::Subscriptions;
+use super::shared_output::SharedOutput;
 use super::tracking::ClientTracking;
 use super::wait::Blocked;
 use crate::observability::observation::spans::{RequestTrace, TracedRequest};
+use crate::observability::stats::RequestCounts;
 use crate::request::long_read::Reading;
 use crate::roles::shards::Asking;
 
@@ -76,6 +80,10 @@ pub struct Session {
     pub last_command: &'static str,
     /// The number of commands that the client has run.
     pub commands: u64,
+    /// The number of reads from its socket.
+    pub(crate) reads: u64,
+    pub(crate) counts: RequestCounts,
+    shared_output: SharedOutput,
     /// Whether the client gets every command that others run (MONITOR).
     pub monitor: bool,
     /// Whether the client is exempt from client eviction (CLIENT NO-EVICT).
@@ -148,6 +156,17 @@ impl Session {
         self.no_touch = false;
         self.accepts_replica = false;
         self.reply_mode = ReplyMode::On;
+    }
+
+    /// Notes the strings that are sent in place of gaps, after `unsent_bytes` of earlier replies.
+    #[doc(hidden)]
+    pub fn note_gaps(&mut self, gaps: &[Gap], sent_bytes: u64, unsent_bytes: usize) {
+        self.shared_output.add(gaps, sent_bytes, unsent_bytes);
+    }
+
+    /// The bytes of strings that unsent replies refer to, and of those that no key has any more.
+    pub(crate) fn shared_bytes(&self) -> (usize, usize) {
+        self.shared_output.bytes(self.traffic.sent_bytes)
     }
 
     /// Whether ASKING applies to the present request. It holds for one command, or for a whole transaction.
@@ -235,6 +254,9 @@ pub struct Sessions {
 /// With more clients INFO and metrics show sampled figures: a look at 10,000 takes over half a millisecond.
 const EXACT_CLIENTS_MAX: usize = 1000;
 
+/// That of Redis.
+const ACTIVE_WINDOW: Duration = Duration::from_millis(512);
+
 /// The figures that need a look at each client.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ClientFigures {
@@ -243,21 +265,29 @@ pub(crate) struct ClientFigures {
     pub held_back: usize,
     pub input_bytes_max: usize,
     pub output_bytes_max: usize,
+    /// Those that have sent or received something within [`ACTIVE_WINDOW`].
+    pub active: usize,
+    pub shared_bytes: usize,
+    pub unshared_bytes: usize,
 }
 
 impl Sessions {
     /// Notes the largest buffers, and how many clients are replicas or held back. Call it once a second.
     pub fn sample(&mut self) {
-        self.sampled = self.figures();
+        self.sampled = self.figures(self.ticked_at);
     }
 
-    pub(crate) fn recent_figures(&self) -> ClientFigures {
-        if self.len() <= EXACT_CLIENTS_MAX { self.figures() } else { self.sampled }
+    pub(crate) fn recent_figures(&self, now: Monotonic) -> ClientFigures {
+        if self.len() <= EXACT_CLIENTS_MAX { self.figures(now) } else { self.sampled }
     }
 
-    fn figures(&self) -> ClientFigures {
+    fn figures(&self, now: Monotonic) -> ClientFigures {
         self.iter().fold(ClientFigures::default(), |all, (_, it)| ClientFigures {
             replicas: all.replicas + usize::from(it.role == ClientRole::Replica),
+            active: all.active
+                + usize::from(it.reads + it.commands > 0 && now < it.active.mono + ACTIVE_WINDOW),
+            shared_bytes: all.shared_bytes + it.shared_bytes().0,
+            unshared_bytes: all.unshared_bytes + it.shared_bytes().1,
             held_back: all.held_back + usize::from(it.waiting),
             input_bytes_max: all.input_bytes_max.max(it.traffic.query_bytes + it.traffic.query_free_bytes),
             output_bytes_max: all.output_bytes_max.max(it.traffic.output_bytes),
@@ -287,6 +317,9 @@ impl Sessions {
             active: now,
             last_command: "NULL",
             commands: 0,
+            reads: 0,
+            counts: RequestCounts::default(),
+            shared_output: SharedOutput::default(),
             monitor: false,
             no_evict: false,
             no_touch: false,

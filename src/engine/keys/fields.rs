@@ -108,7 +108,7 @@ impl Engine {
         self.effects.push(db, &command);
         // MIGRATE need not send the hash again: these fields expire at the target, too.
         self.tell_clients_of_change(db, key, None);
-        self.key_event(db, Class::Hash, "hexpired", key);
+        self.field_event(db, "hexpired", key, || command[2..].to_vec());
         if removed {
             self.key_event(db, Class::Generic, "del", key);
         }
@@ -132,6 +132,7 @@ impl Engine {
                 break;
             }
         }
+        self.stats.expired_fields_active += taken as u64;
         taken
     }
 }

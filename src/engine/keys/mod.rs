@@ -6,4 +6,5 @@ pub(crate) mod fields;
 pub(crate) mod garbage;
 pub(crate) mod memory;
 pub(crate) mod notify;
+mod notify_fields;
 pub(crate) mod producers;

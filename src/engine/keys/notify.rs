@@ -129,7 +129,7 @@ impl Engine {
     }
 
     #[cold]
-    fn publish_event(&mut self, db: usize, event: &'static str, key: &[u8]) {
+    pub(super) fn publish_event(&mut self, db: usize, event: &'static str, key: &[u8]) {
         let events = self.config.notify_keyspace_events;
         if events.by_key() {
             self.publish(Space::Channels, &channel("__keyspace@", db, key), event.as_bytes());
@@ -140,7 +140,7 @@ impl Engine {
     }
 }
 
-fn channel(start: &str, db: usize, end: &[u8]) -> Vec<u8> {
+pub(super) fn channel(start: &str, db: usize, end: &[u8]) -> Vec<u8> {
     let mut channel = Vec::with_capacity(start.len() + end.len() + 8);
     // Writing to memory cannot fail.
     let _ = write!(channel, "{start}{db}__:");

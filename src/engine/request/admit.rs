@@ -84,6 +84,7 @@ impl Engine {
         let version = session.version;
         let failure = self.refuse_transaction(client, prepared, failure);
         self.count_rejected(prepared, &failure);
+        self.count_not_run(client);
         self.trace_refusal(client, prepared.command, failure.code(), now);
         Reply::new(out, version).error(failure.text());
         Flow::Continue

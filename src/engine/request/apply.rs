@@ -136,6 +136,7 @@ impl Engine {
         let at = Now { mono: now.mono, wall: UnixTime(0) };
         let (start, changes) = (out.len(), self.changes);
         self.uncounted = false;
+        self.count_indirect(client);
         self.nesting += 1;
         let flow = self.execute(request, Running { client, command, id, key, version, source }, out, at);
         self.nesting -= 1;

@@ -45,6 +45,7 @@ impl Engine {
                 return None;
             }
         };
+        self.count_indirect(client);
         let begin = (self.stopwatch)();
         self.nesting += 1;
         let flow = self.execute(request, running, out, now);

@@ -49,6 +49,7 @@ impl Engine {
             }
             Ok(Admitted::Queue(command)) => {
                 self.sessions[client].last_command = command.name;
+                self.count_not_run(client);
                 self.queue(client, request, prepared, out);
                 None
             }

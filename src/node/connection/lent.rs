@@ -134,7 +134,7 @@ impl<R: Runtime> Connection<R> {
         if gaps.is_empty() {
             self.output.push(replies)
         } else {
-            self.output.push_with_gaps(&replies, gaps)
+            self.push_with_gaps(&replies, gaps)
         }
         self.owed_garbage += owed_garbage;
         self.ending |= flow == Flow::Close;

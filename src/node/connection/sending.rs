@@ -7,6 +7,7 @@
 use std::io;
 use std::task::{Context, Poll};
 
+use seawall_base::protocol::reply::Gap;
 use seawall_base::protocol::request::LargeArgument;
 use seawall_engine::Engine;
 use seawall_engine::session::{Closing, Traffic};
@@ -42,7 +43,7 @@ impl<R: Runtime> Connection<R> {
         self.count_turn(follows_other);
         let gaps = self.shared.engine.borrow_mut().take_gaps();
         if !gaps.is_empty() {
-            self.output.push_with_gaps(&scratch.output, gaps);
+            self.push_with_gaps(&scratch.output, gaps);
             scratch.output.clear();
             self.note_traffic(received, 0);
             return Ok(());
@@ -74,6 +75,12 @@ impl<R: Runtime> Connection<R> {
         };
         self.note_traffic(received, sent);
         Ok(())
+    }
+
+    pub(super) fn push_with_gaps(&mut self, replies: &[u8], gaps: Vec<Gap>) {
+        let mut engine = self.shared.engine.borrow_mut();
+        engine.sessions[self.client].note_gaps(&gaps, self.output.sent_bytes, self.output.unsent());
+        self.output.push_with_gaps(replies, gaps);
     }
 
     /// Whether replies may be held until all ready connections have been read. A client program with many
@@ -197,6 +204,7 @@ impl<R: Runtime> Connection<R> {
         engine.sessions.set_traffic(self.client, traffic);
         if received + sent > 0 {
             engine.sessions.note_transfer(self.client);
+            engine.count_read(self.client, received, traffic.query_bytes);
         }
         engine.evict_clients();
         engine.stats.count_traffic(received, sent);

@@ -81,7 +81,7 @@ pub fn transactions_agree(
 }
 
 /// Whether two values are equal, except for fields of streams that are ages or times.
-fn same(a: &Value, b: &Value) -> bool {
+pub(crate) fn same(a: &Value, b: &Value) -> bool {
     match (a, b) {
         (Value::Double(a), Value::Double(b)) => a == b || a.is_nan() && b.is_nan(),
         (Value::Map(a), Value::Map(b)) => {

@@ -2,7 +2,7 @@
 
 use seawall_base::protocol::client::Value;
 
-use crate::compare::lower;
+use crate::compare::{lower, same};
 use crate::server::Words;
 
 /// Whether a difference between replies to this request is accepted. `did` tells whether the case uses a
@@ -14,11 +14,10 @@ pub fn is_explained(words: &Words, ours: &Value, theirs: &Value, did: &impl Fn(&
     match (name.as_str(), text(ours), text(theirs)) {
         // Both servers refuse. Errors that a script repeats name a line of the script, which may differ.
         (_, Some(ours), Some(theirs)) => {
-            before_script(&ours) == before_script(&theirs) || is_about_fields(&name, &ours)
+            before_script(&ours) == before_script(&theirs) || is_about_fields(&name, &theirs)
         }
-        // Redis 8.6 shows figures of idempotent producers for every stream. Seawall shows them only for
-        // streams that have such producers.
-        ("xinfo", None, None) => *ours == without_producers(theirs),
+        // Servers before Redis 8.8 lack fields. All of them can show a negative lag, where Seawall shows 0.
+        ("xinfo", None, None) => same(&without_newer_fields(ours, theirs), &without_negative_lag(theirs)),
         // Redis shares small integers between keys, and shows that with a large reference count.
         ("object", None, None) if has("refcount") => true,
         // In Redis, SORT changes a sorted set to its large encoding.
@@ -40,25 +39,49 @@ pub fn is_explained(words: &Words, ours: &Value, theirs: &Value, did: &impl Fn(&
     }
 }
 
-/// Whether a request is refused because the number of fields is wrong. Redis 8.6 instead reports the first
-/// superfluous word as unknown.
-fn is_about_fields(command: &str, ours: &str) -> bool {
-    let is_count = ours.contains("`numfields` parameter must match");
-    command.starts_with('h') && (is_count || ours.contains("wrong number of arguments for 'hsetex'"))
+/// Whether Redis 8.0 refuses the options or the number of hash fields. Later versions have other words for that.
+fn is_about_fields(command: &str, theirs: &str) -> bool {
+    let texts =
+        ["`numfields` parameter must match", "Mandatory argument FIELDS", "Number of fields", "for 'hsetex'"];
+    command.starts_with('h') && texts.iter().any(|text| theirs.contains(text))
 }
 
-/// The reply of XINFO without the fields about idempotent producers.
-fn without_producers(reply: &Value) -> Value {
-    const FIGURES: [&[u8]; 3] = [b"idmp-", b"pids-", b"iids-"];
-    let is_other = |name: &Value| {
-        let name = name.as_bytes().unwrap_or_default();
-        !FIGURES.iter().any(|start| name.starts_with(start))
+/// Our reply to XINFO, without those fields of Redis 8.6 and 8.8 that the other server does not have.
+fn without_newer_fields(ours: &Value, theirs: &Value) -> Value {
+    const NEWER: [&[u8]; 4] = [b"idmp-", b"pids-", b"iids-", b"nacked-"];
+    let is_missing =
+        |name: &[u8]| NEWER.iter().any(|start| name.starts_with(start)) && !has_word(theirs, name);
+    edit_fields(ours, &|name, value| (!is_missing(name)).then_some(value))
+}
+
+fn without_negative_lag(reply: &Value) -> Value {
+    edit_fields(reply, &|name, value| match value {
+        Value::Integer(lag) if name == b"lag" => Some(Value::Integer(lag.max(0))),
+        other => Some(other),
+    })
+}
+
+fn has_word(reply: &Value, word: &[u8]) -> bool {
+    match reply {
+        Value::Map(pairs) => pairs.iter().any(|(name, value)| has_word(name, word) || has_word(value, word)),
+        Value::Array(values) => values.iter().any(|value| has_word(value, word)),
+        other => other.as_bytes() == Some(word),
+    }
+}
+
+/// Changes or drops the fields of a reply, at any depth. In RESP2 names and values take turns in an array.
+fn edit_fields(reply: &Value, edit: &impl Fn(&[u8], Value) -> Option<Value>) -> Value {
+    let pair = |name: &Value, value: &Value| {
+        Some([edit_fields(name, edit), edit(name.as_bytes().unwrap_or_default(), edit_fields(value, edit))?])
     };
     match reply {
-        Value::Map(pairs) => Value::Map(pairs.iter().filter(|pair| is_other(&pair.0)).cloned().collect()),
-        Value::Array(words) => {
-            Value::Array(words.chunks(2).filter(|pair| is_other(&pair[0])).flatten().cloned().collect())
+        Value::Map(pairs) => {
+            Value::Map(pairs.iter().filter_map(|it| pair(&it.0, &it.1)).map(Into::into).collect())
         }
+        Value::Array(values) if values.len().is_multiple_of(2) => {
+            Value::Array(values.chunks(2).filter_map(|it| pair(&it[0], &it[1])).flatten().collect())
+        }
+        Value::Array(values) => Value::Array(values.iter().map(|value| edit_fields(value, edit)).collect()),
         other => other.clone(),
     }
 }

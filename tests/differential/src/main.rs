@@ -33,7 +33,7 @@ use generate::Generator;
 use server::{Server, Words};
 
 /// Reference servers. The first one that is installed is used.
-const PEERS: &[&str] = &["redis8-server", "valkey9-server", "redis-server", "valkey-server"];
+const PEERS: &[&str] = &["redis88-server", "redis8-server", "valkey9-server", "redis-server", "valkey-server"];
 
 /// Sends random commands to Seawall and to a real server, and compares them.
 #[derive(Parser)]

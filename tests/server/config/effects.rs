@@ -54,7 +54,7 @@ fn the_log_names_settings_without_effect() {
     let named: Vec<&str> =
         warnings.map(|line| line.split('\'').nth(1).unwrap().split(' ').next().unwrap()).collect();
     let expected = "dynamic-hz lazyfree-lazy-user-del crash-log-enabled maxmemory-eviction-tenacity replica-lazy-flush \
-        tls-alt-key-file-pass notify-keyspace-events";
+        tls-alt-key-file-pass";
     assert_eq!(named.join(" "), expected, "{log}");
     assert!(!log.contains("sesame"));
 }

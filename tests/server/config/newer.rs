@@ -16,7 +16,7 @@ const LINES: [(&str, &str, bool); 17] = [
     ("hash-min-template-entries", "4", true),
     ("maxmemory-policy", "volatile-lrm", false),
     ("notify-keyspace-events", "aocKE", false),
-    ("notify-keyspace-events", "hSTIV", true),
+    ("notify-keyspace-events", "hSTIV", false),
     ("rdbcompression", "lz4", true),
     ("rdbcompression", "lzf", false),
     ("repl-diskless-load", "flush-before-load", false),
@@ -100,4 +100,18 @@ fn a_replica_that_flushes_first_gets_the_data_of_its_primary() {
     replica.wait_until("the link is up", |client| client.info("master_link_status") == "up");
     assert_eq!(replica.client().ask(&["EXISTS", "new", "new", "old"]), Value::Integer(2));
     assert!(!second.dump().exists());
+}
+
+#[test]
+fn a_parameter_wins_over_an_argument_of_its_module() {
+    let (line, module) =
+        ("TS-retention-policy 0", "loadmodule redistimeseries.so RETENTION_POLICY 30 ENCODING uncompressed");
+    for text in [format!("{line}\n{module}"), format!("{module}\n{line}")] {
+        let mut config = Config::default();
+        load(&mut config, text.as_bytes()).unwrap();
+        assert_eq!(
+            [value(&config, "ts-retention-policy"), value(&config, "ts-encoding")],
+            ["0", "uncompressed"]
+        );
+    }
 }

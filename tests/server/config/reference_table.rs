@@ -1,7 +1,8 @@
 //! Compares names and defaults of parameters with those of real servers.
 use std::collections::BTreeMap;
 
-use seawall::config::Config;
+use seawall::config::row::Support;
+use seawall::config::{Config, rows};
 
 use super::support::value;
 
@@ -34,23 +35,19 @@ fn redis_7_parameters_are_known_with_their_defaults() {
     }
 }
 
-/// Parameters that only Seawall has.
-const OURS: [&str; 3] = ["aof-checksum", "rdb-compatibility", "replica-accept-empty-primary"];
+/// Parameters for tests, which Redis hides too.
+const HIDDEN: [&str; 2] = ["key-load-delay", "rdb-key-save-delay"];
 
 #[test]
-fn get_lists_exactly_what_redis_7_and_the_modules_list() {
+fn patterns_find_the_parameters_of_redis_7_and_all_that_have_an_effect() {
     let listed = Config::default().get(&[b"*"]);
-    let names = listed.into_iter().map(|(name, _)| String::from_utf8(name).unwrap());
-    // The transcripts of the modules compare theirs.
-    let names = names.filter(|name| !["bf-", "cf-", "ts-"].iter().any(|prefix| name.starts_with(prefix)));
-    let (ours, listed): (Vec<String>, Vec<String>) = names.partition(|name| OURS.contains(&name.as_str()));
-    assert_eq!(ours, OURS);
-    let expected: Vec<String> = reference()
-        .into_iter()
-        .filter(|(_, values)| values.contains_key(REDIS7))
-        .map(|(name, _)| name)
-        .collect();
-    assert_eq!(listed, expected);
+    let of_redis =
+        reference().into_iter().filter(|(_, values)| values.contains_key(REDIS7)).map(|(name, _)| name);
+    let in_force =
+        rows::all().filter(|row| row.support() == Support::Supported).map(|row| row.name.to_owned());
+    let missing =
+        of_redis.chain(in_force).filter(|name| listed.iter().all(|(found, _)| found != name.as_bytes()));
+    assert_eq!(missing.collect::<Vec<_>>(), HIDDEN);
 }
 
 #[test]

@@ -29,7 +29,8 @@ fn list(call: &mut Call<'_>) -> Result<(), Failure> {
     };
     let mut text = Vec::new();
     for client in clients {
-        text.extend(call.engine.client_line(client, 0, call.now));
+        let request_bytes = if client == call.client { call.request.bytes() } else { 0 };
+        text.extend(call.engine.client_line(client, request_bytes, call.now));
         text.push(b'\n');
     }
     call.reply.verbatim("txt", &text);

@@ -67,14 +67,14 @@ impl<'a> Options<'a> {
                 return Ok(2);
             }
             b"by" if left >= 1 => {
-                check_slot(call, at + 1, "ERR BY option of SORT denied in Cluster mode.")?;
+                check_slot(call, at + 1, FOREIGN_BY)?;
                 self.by = Some(call.arg(at + 1));
                 // As in Redis, a BY without `*` turns off sorting even if another BY follows.
                 self.unsorted |= !call.arg(at + 1).contains(&b'*');
                 return Ok(2);
             }
             b"get" if left >= 1 => {
-                check_slot(call, at + 1, "ERR GET option of SORT denied in Cluster mode.")?;
+                check_slot(call, at + 1, FOREIGN_GET)?;
                 self.get.push(call.arg(at + 1));
                 return Ok(2);
             }
@@ -101,3 +101,7 @@ fn check_slot(call: &Call<'_>, pattern: usize, error: &'static str) -> Result<()
     let stays = hash_tag(fixed) != fixed && hash_slot(fixed) == hash_slot(call.arg(1));
     if stays { Ok(()) } else { call.refuse_in_cluster(error) }
 }
+
+const FOREIGN_BY: &str =
+    "ERR BY option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.";
+const FOREIGN_GET: &str = "ERR GET option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.";

@@ -50,7 +50,8 @@ impl Log {
             return Some(figures.len as i64);
         }
         match entries_read {
-            Some(read) if !self.may_have_gap_from(id) => Some(added.wrapping_sub(read)),
+            // XGROUP SETID and XSETID can leave a reader with more entries than were added.
+            Some(read) if !self.may_have_gap_from(id) => Some(added.wrapping_sub(read).max(0)),
             _ => self.entries_until(id).map(|read| added.wrapping_sub(read as i64)),
         }
     }

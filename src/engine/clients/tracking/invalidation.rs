@@ -88,8 +88,14 @@ impl Engine {
         {
             tracking.caching = false;
         }
+        self.evict_tracked_keys(EVICTIONS_MAX);
+    }
+
+    /// Invalidates up to `count` of the keys that exceed `tracking-table-max-keys`.
+    #[doc(hidden)]
+    pub fn evict_tracked_keys(&mut self, count: usize) {
         let limit = self.config.tracking_table_max_keys as usize;
-        for _ in 0..EVICTIONS_MAX {
+        for _ in 0..count {
             if limit == 0 || self.tracking.readers.len() <= limit {
                 return;
             }

@@ -43,6 +43,7 @@ impl<'a> Call<'a> {
     }
 
     /// Like [`Call::changed`] for a change without an event, such as the cached count that PFCOUNT stores.
+    #[inline(always)]
     pub fn changed_quietly(&mut self, key: &Key<'_>) {
         self.engine.changes += 1;
         self.engine.key_changed(self.db, key, Some(self.client));

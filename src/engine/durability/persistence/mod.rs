@@ -122,6 +122,8 @@ struct LastSave {
     failed: bool,
     /// A background save has left no file since then, because it failed or was aborted.
     unfinished: bool,
+    /// The number of background saves that have failed since then.
+    failures: u64,
     took: Option<Duration>,
 }
 

@@ -109,7 +109,7 @@ impl Engine {
         let last = &mut self.persistence.last;
         if durable {
             (last.ended, last.changes) = (now.wall.seconds(), saving.changes);
-            (last.failed, last.unfinished) = (false, false);
+            (last.failed, last.unfinished, last.failures) = (false, false, 0);
             self.persistence.saves += 1;
         }
         last.took = Some(now.mono - saving.since.mono);
@@ -118,6 +118,12 @@ impl Engine {
         let has_no_file = !durable && saving.in_background;
         last.unfinished |= has_no_file;
         last.failed |= has_no_file && !saving.aborted;
+        last.failures += u64::from(has_no_file && !saving.aborted);
+    }
+
+    /// The number of background saves that have failed since the last successful save.
+    pub(crate) fn failed_saves(&self) -> u64 {
+        self.persistence.last.failures
     }
 
     /// Whether an automatic or a scheduled save is due.

@@ -6,8 +6,9 @@ use seawall_base::protocol::reply::Reply;
 use seawall_base::time::Now;
 use seawall_data::keyspace::{Value, hash_slot};
 use seawall_data::types::EntryRef;
+use seawall_ha::cluster::SlotSet;
 
-use super::{KeySizes, Part, Search, Step, Walk};
+use super::{Histograms, KeySizes, Part, Search, Step, Walk};
 use crate::activity::Activity;
 use crate::clients::session::{Closing, SessionHandle};
 use crate::{Engine, Failure};
@@ -41,6 +42,29 @@ impl Engine {
         self.end_search(client)
     }
 
+    /// The histograms of all databases, in one step.
+    pub(crate) fn count_key_sizes(&self, now: Now) -> KeySizes {
+        let with_keys = self.keyspace.databases.iter().enumerate().filter(|(_, db)| !db.is_empty());
+        KeySizes {
+            ended: now.mono,
+            databases: with_keys.map(|(db, _)| (db, self.histograms_of(db, now))).collect(),
+        }
+    }
+
+    fn histograms_of(&self, db: usize, now: Now) -> Histograms {
+        let (mut histograms, mut cursor, hidden) = (Histograms::default(), 0, self.hidden_slots());
+        loop {
+            cursor = self.keyspace.databases[db].scan(cursor, |entry| {
+                if !is_hidden(entry, hidden.as_ref(), now) {
+                    histograms.add(entry.value());
+                }
+            });
+            if cursor == 0 {
+                return histograms;
+            }
+        }
+    }
+
     fn begin_walk(&self) -> Walk {
         let with_keys = self.keyspace.databases.iter().enumerate().filter(|(_, it)| !it.is_empty());
         let is_outdated = self.persistence.loading().is_some();
@@ -61,7 +85,7 @@ impl Engine {
         let (Part { cursor, histograms, largest }, hidden) = (part, self.hidden_slots());
         let mut visit = |entry: EntryRef<'_>| {
             let (key, bytes) = (entry.key(), entry.memory_bytes());
-            if is_due(entry, now) || hidden.as_ref().is_some_and(|slots| slots.contains(hash_slot(key))) {
+            if is_hidden(entry, hidden.as_ref(), now) {
                 return;
             }
             histograms.add(entry.value());
@@ -97,6 +121,10 @@ impl Engine {
         found.dedup_by_key(|(db, entry)| (*db, entry.key()));
         found
     }
+}
+
+fn is_hidden(entry: EntryRef<'_>, hidden: Option<&SlotSet>, now: Now) -> bool {
+    is_due(entry, now) || hidden.is_some_and(|slots| slots.contains(hash_slot(entry.key())))
 }
 
 fn is_due(entry: EntryRef<'_>, now: Now) -> bool {

@@ -20,6 +20,7 @@ pub(super) const ROWS: &[Row] = &[
     gauge("pubsub_clients", Count, |view| view.engine.pubsub.clients().into()),
     gauge("watching_clients", Count, |view| view.engine.watch_figures().clients.into()),
     gauge("clients_in_timeout_table", Count, |view| view.waits().clients_with_timeout.into()),
+    gauge("active_clients", Count, |view| view.clients().active.into()),
     gauge("total_watched_keys", Count, |view| view.engine.watch_figures().keys.into()),
     gauge("total_blocking_keys", Count, |view| view.waits().keys.into()),
     gauge("total_blocking_keys_on_nokey", Count, |view| view.waits().keys_on_loss.into()),

@@ -12,6 +12,10 @@ pub(super) const COMMANDS: &[Row] = &[Row::Each(Family {
         Field { name: "usec_per_call", kind: Kind::Gauge, unit: Unit::Microseconds },
         Field { name: "rejected_calls", kind: Kind::Counter, unit: Unit::Count },
         Field { name: "failed_calls", kind: Kind::Counter, unit: Unit::Count },
+        // Only for commands that have been in the slow log.
+        Field { name: "slowlog_count", kind: Kind::Counter, unit: Unit::Count },
+        Field { name: "slowlog_time_ms_sum", kind: Kind::Counter, unit: Unit::Milliseconds },
+        Field { name: "slowlog_time_ms_max", kind: Kind::Gauge, unit: Unit::Milliseconds },
     ],
     read: commands,
 })];
@@ -32,8 +36,15 @@ pub(super) const LATENCIES: &[Row] = &[Row::Each(Family {
 
 fn commands<'a>(view: &View<'a>) -> Vec<Member<'a>> {
     let rows = view.engine.table().rows().iter().zip(&view.stats.commands);
-    let used = rows.filter(|(_, stats)| stats.calls + stats.rejected + stats.failed > 0);
-    used.map(|(row, stats)| Member { label: row.command.name.into(), values: calls(stats) }).collect()
+    let used = rows.enumerate().filter(|(_, (_, stats))| stats.calls + stats.rejected + stats.failed > 0);
+    used.map(|(id, (row, stats))| {
+        let mut values = calls(stats);
+        if let Some(slow) = view.stats.slow_by_command.get(&id) {
+            values.extend([slow.count.into(), Value::millis(slow.sum_us), Value::millis(slow.max_us)]);
+        }
+        Member { label: row.command.name.into(), values }
+    })
+    .collect()
 }
 
 fn calls(stats: &CommandStats) -> Vec<Value<'static>> {

@@ -9,6 +9,7 @@ pub(super) const ROWS: &[Row] = &[Row::Each(Family {
         Field { name: "keys", kind: Kind::Gauge, unit: Unit::Count },
         Field { name: "expires", kind: Kind::Gauge, unit: Unit::Count },
         Field { name: "avg_ttl", kind: Kind::Gauge, unit: Unit::Milliseconds },
+        Field { name: "subexpiry", kind: Kind::Gauge, unit: Unit::Count },
     ],
     read: databases,
 })];
@@ -18,7 +19,12 @@ fn databases<'a>(view: &View<'a>) -> Vec<Member<'a>> {
     let databases = all.filter(|(_, db)| !db.is_empty() && !view.engine.hides_data());
     let member = |(index, db): (usize, &seawall_data::keyspace::Database)| Member {
         label: index.to_string().into(),
-        values: vec![db.len().into(), db.volatile_len().into(), view.engine.average_ttl_ms(index).into()],
+        values: vec![
+            db.len().into(),
+            db.volatile_len().into(),
+            view.engine.average_ttl_ms(index).into(),
+            db.timed_hashes().into(),
+        ],
     };
     databases.map(member).collect()
 }

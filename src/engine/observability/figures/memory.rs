@@ -2,7 +2,7 @@
 
 use seawall_base::text::size::human;
 
-use super::Unit::{Bytes, Count, Percent, Ratio};
+use super::Unit::{Bytes, Count, Percent, Ratio, Seconds};
 use super::row::{Row, counter, gauge, never, state, text};
 use super::{Value, View, ratio};
 use crate::ScriptFigures;
@@ -14,6 +14,10 @@ pub(super) const ROWS: &[Row] = &[
     text("used_memory_rss_human", |view| human(view.engine.process_memory.rss).into()),
     gauge("used_memory_peak", Bytes, |view| whole(view.memory().peak)),
     text("used_memory_peak_human", |view| human(view.memory().peak as u64).into()),
+    gauge("used_memory_peak_time", Seconds, |view| {
+        let is_now = view.memory().used > view.stats.peak_memory_bytes as f64;
+        if is_now { view.now.wall.seconds() } else { view.stats.peak_memory_time }.into()
+    }),
     gauge("used_memory_peak_perc", Percent, |view| {
         Value::Percent(ratio(view.memory().used, view.memory().peak) * 100.0)
     }),
@@ -55,11 +59,18 @@ pub(super) const ROWS: &[Row] = &[
     gauge("mem_not_counted_for_evict", Bytes, |view| view.engine.memory_not_evictable().into()),
     gauge("mem_replication_backlog", Bytes, |view| view.memory().replication.backlog.into()),
     gauge("mem_total_replication_buffers", Bytes, |view| view.memory().replication.total().into()),
+    gauge("mem_replica_full_sync_buffer", Bytes, never),
     gauge("mem_clients_slaves", Bytes, |view| view.memory().replication.replicas.into()),
     gauge("mem_clients_normal", Bytes, |view| whole(view.memory().clients)),
+    gauge("mem_clients_normal_shared", Bytes, |view| view.clients().shared_bytes.into()),
+    gauge("mem_clients_normal_unshared", Bytes, |view| view.clients().unshared_bytes.into()),
+    gauge("mem_cluster_slot_migration_output_buffer", Bytes, never),
+    gauge("mem_cluster_slot_migration_input_buffer", Bytes, never),
+    gauge("mem_cluster_slot_migration_input_buffer_peak", Bytes, never),
     gauge("mem_cluster_links", Bytes, |view| view.engine.bus_bytes().into()),
     gauge("mem_aof_buffer", Bytes, |view| view.engine.aof_memory().into()),
     text("mem_allocator", |_| "jemalloc".into()),
+    gauge("mem_overhead_db_hashtable_rehashing", Bytes, never),
     gauge("active_defrag_running", Percent, never),
     gauge("lazyfree_pending_objects", Count, |view| view.engine.garbage_len().into()),
     counter("lazyfreed_objects", Count, |view| view.stats.lazyfreed_objects.into()),

@@ -4,7 +4,7 @@
 //! figures for Prometheus. The table also decides which figures exist at the moment, such as those about a
 //! load under way.
 //!
-//! Dashboards and exporters read fields by name, so every field of Redis 7.0 exists. Figures about things that
+//! Dashboards and exporters read fields by name, so every field of Redis 8.8 exists. Figures about things that
 //! this server never does (forks, defragmentation) are 0, as in a Redis that has not done them.
 
 mod certificates;
@@ -78,7 +78,7 @@ pub const SECTIONS: &[Section] = &[
     Section { name: "latencystats", title: "Latencystats", by_default: false, rows: commandstats::LATENCIES },
     Section { name: "cluster", title: "Cluster", by_default: true, rows: cluster::ROWS },
     Section { name: "keyspace", title: "Keyspace", by_default: true, rows: keyspace::ROWS },
-    Section { name: "keysizes", title: "Keysizes", by_default: false, rows: keys::SIZES },
+    Section { name: "keysizes", title: "Keysizes", by_default: true, rows: keys::SIZES },
 ];
 
 /// The sections of a sentinel.

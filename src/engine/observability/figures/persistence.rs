@@ -32,6 +32,7 @@ pub(super) const ROWS: &[Row] = &[
         seconds_or_none(begun.map(|(begun, ..)| since(view, begun)))
     }),
     counter("rdb_saves", Count, |view| view.saves().saves.into()),
+    gauge("rdb_saves_consecutive_failures", Count, |view| view.engine.failed_saves().into()),
     // No process is forked, so no memory is copied on write.
     gauge("rdb_last_cow_size", Bytes, never),
     gauge("rdb_last_load_keys_expired", Count, |view| view.engine.persistence.loaded.expired.into()),
@@ -54,7 +55,7 @@ pub(super) const ROWS: &[Row] = &[
     gauge("aof_base_size", Bytes, |view| {
         aof(view).map(|aof| if aof.is_beginning() { 0 } else { aof.sizes().1 }).into()
     }),
-    flag("aof_pending_rewrite", |view| aof(view).map(|_| false).into()),
+    flag("aof_pending_rewrite", |view| aof(view).map(|_| is_rewrite_scheduled(view)).into()),
     gauge("aof_buffer_length", Bytes, |view| aof(view).map(AofPolicy::held).into()),
     gauge("aof_pending_bio_fsync", Count, |view| aof(view).map(AofPolicy::is_syncing).into()),
     counter("aof_delayed_fsync", Count, |view| aof(view).map(AofPolicy::delayed_syncs).into()),

@@ -6,8 +6,11 @@ use seawall_base::time::Monotonic;
 use seawall_ha::replication::{Link, Replica, ReplicationId, Upstream};
 
 use super::Unit::{Bytes, Count, Milliseconds, Percent, Seconds};
-use super::row::{Row, flag, gauge, own, state, text};
+use super::row::{Row, counter, flag, gauge, own, state, text};
 use super::{Family, Field, Kind, Member, Unit, Value, View};
+
+/// Links between primaries and replicas are never lent to I/O threads.
+const MAIN_THREAD: usize = 0;
 
 pub(super) const ROWS: &[Row] = &[
     state("role", |view| if upstream(view).is_some() { "slave" } else { "master" }.into()),
@@ -35,6 +38,15 @@ pub(super) const ROWS: &[Row] = &[
     flag("master_sync_in_progress", |view| upstream(view).map(|_| transfer(view).is_some()).into()),
     gauge("slave_read_repl_offset", Bytes, |view| upstream(view).map(|_| stream_offset(view)).into()),
     gauge("slave_repl_offset", Bytes, |view| upstream(view).map(|_| stream_offset(view)).into()),
+    // The primary keeps the stream during a full resync.
+    gauge("replica_full_sync_buffer_size", Bytes, |view| upstream(view).map(|_| 0).into()),
+    gauge("replica_full_sync_buffer_peak", Bytes, |view| upstream(view).map(|_| 0).into()),
+    gauge("master_current_sync_attempts", Count, |view| {
+        upstream(view).map(|_| view.engine.following.links.current_attempts).into()
+    }),
+    gauge("master_total_sync_attempts", Count, |view| {
+        upstream(view).map(|_| view.engine.following.links.total_attempts).into()
+    }),
     gauge("master_sync_total_bytes", Bytes, |view| {
         transfer(view).map(|transfer| transfer.total.unwrap_or(0)).into()
     }),
@@ -66,6 +78,13 @@ pub(super) const ROWS: &[Row] = &[
             upstream(view).and_then(|primary| primary.refused.as_ref()).into()
         }),
     ),
+    gauge("master_link_up_since_seconds", Seconds, |view| {
+        linked(view).and(view.engine.following.links.up_since).map(|at| seconds_since(view, at)).into()
+    }),
+    text("master_client_io_thread", |view| linked(view).map(|_| MAIN_THREAD).into()),
+    counter("total_disconnect_time_sec", Seconds, |view| {
+        upstream(view).map(|primary| seconds_down(view, primary)).into()
+    }),
     gauge("slave_priority", Count, |view| upstream(view).map(|_| view.config.replica_priority).into()),
     flag("slave_read_only", |view| upstream(view).map(|_| view.config.replica_read_only).into()),
     flag("replica_announced", |view| upstream(view).map(|_| view.config.replica_announced).into()),
@@ -84,6 +103,7 @@ pub(super) const ROWS: &[Row] = &[
             Field { name: "state", kind: Kind::State, unit: Unit::None },
             Field { name: "offset", kind: Kind::Gauge, unit: Bytes },
             Field { name: "lag", kind: Kind::Gauge, unit: Seconds },
+            Field { name: "io-thread", kind: Kind::Text, unit: Unit::None },
         ],
         read: each_replica,
     }),
@@ -121,6 +141,18 @@ fn upstream<'a>(view: &View<'a>) -> Option<&'a Upstream> {
 /// The primary, if the link to it is down.
 fn cut_off<'a>(view: &View<'a>) -> Option<&'a Upstream> {
     upstream(view).filter(|primary| !primary.is_connected())
+}
+
+/// The primary, if the link to it is up.
+fn linked<'a>(view: &View<'a>) -> Option<&'a Upstream> {
+    upstream(view).filter(|primary| primary.is_connected())
+}
+
+/// The length of all outages, including the present one.
+fn seconds_down(view: &View<'_>, primary: &Upstream) -> u64 {
+    let following = &view.engine.following;
+    let present = primary.down_since.filter(|_| following.was_linked).map(|since| view.now.mono - since);
+    (following.links.down_for + present.unwrap_or_default()).as_secs()
 }
 
 /// The snapshot that is being received.
@@ -167,7 +199,7 @@ fn each_replica<'a>(view: &View<'a>) -> Vec<Member<'a>> {
     let member = |(number, replica): (usize, &Replica)| {
         let (state, lag) = (replica.stage().word(), replica.lag_seconds(view.now.mono));
         let (ip, port, acked) = (replica.address(), replica.port, replica.acked());
-        let values = vec![ip.into(), port.into(), state.into(), acked.into(), lag.into()];
+        let values = vec![ip.into(), port.into(), state.into(), acked.into(), lag.into(), MAIN_THREAD.into()];
         Member { label: number.to_string().into(), values }
     };
     replicas(view).enumerate().map(member).collect()

@@ -47,7 +47,7 @@ pub struct Family {
 pub struct Member<'a> {
     /// Its label, such as the number of a database.
     pub label: Cow<'a, str>,
-    /// A value for each of the family's fields, in their order. None of them is absent.
+    /// A value for each of the family's fields, in their order. The last ones may be missing, but none is absent.
     pub values: Vec<Value<'a>>,
 }
 

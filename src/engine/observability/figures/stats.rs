@@ -6,7 +6,7 @@ use seawall_config::acl::log::Reason;
 
 use super::Unit::{Bytes, Count, KibibytesPerSecond, Microseconds, Milliseconds, PerSecond, Percent};
 use super::row::{Row, counter, gauge, never};
-use super::{Value, View};
+use super::{Value, View, ratio};
 use crate::clients::pubsub::Space;
 use crate::observability::stats::Rate;
 
@@ -27,7 +27,9 @@ pub(super) const ROWS: &[Row] = &[
     counter("sync_partial_ok", Count, |view| view.stats.sync_partial_ok.into()),
     counter("sync_partial_err", Count, |view| view.stats.sync_partial_err.into()),
     counter("expired_subkeys", Count, |view| view.stats.expired_fields.into()),
+    counter("expired_subkeys_active", Count, |view| view.stats.expired_fields_active.into()),
     counter("expired_keys", Count, |view| view.stats.expired_keys.into()),
+    counter("expired_keys_active", Count, |view| view.stats.expired_keys_active.into()),
     gauge("expired_stale_perc", Percent, |view| Value::Decimal(view.stats.expired_stale_percent, 2)),
     counter("expired_time_cap_reached_count", Count, |view| view.stats.expired_time_cap_reached_count.into()),
     counter("expire_cycle_cpu_milliseconds", Milliseconds, |view| {
@@ -88,7 +90,28 @@ pub(super) const ROWS: &[Row] = &[
     counter("eventloop_duration_cmd_sum", Microseconds, |view| command_time(view).as_micros().into()),
     gauge("instantaneous_eventloop_cycles_per_sec", PerSecond, |view| whole_rate(&view.stats.cycles)),
     gauge("instantaneous_eventloop_duration_usec", Microseconds, |view| micros_per_cycle(view).into()),
+    // The requests that an I/O thread has read run in bursts, each in one cycle.
+    counter("eventloop_cycles_with_clients_processing", Count, |view| {
+        (view.stats.total_reads_processed - view.stats.of_io_threads().reads + view.stats.bursts).into()
+    }),
+    counter("total_client_processing_events", Count, |view| view.stats.total_reads_processed.into()),
+    counter("avg_pipeline_length_sum", Count, |view| requests(view).into()),
+    counter("avg_pipeline_length_cnt", Count, |view| pipelines(view).into()),
+    gauge("avg_pipeline_length", Count, |view| {
+        Value::Decimal(ratio(requests(view) as f64, pipelines(view) as f64), 2)
+    }),
+    counter("slowlog_commands_count", Count, |view| view.stats.slow.count.into()),
+    gauge("slowlog_commands_time_ms_max", Milliseconds, |view| Value::millis(view.stats.slow.max_us)),
+    counter("slowlog_commands_time_ms_sum", Milliseconds, |view| Value::millis(view.stats.slow.sum_us)),
 ];
+
+fn requests(view: &View<'_>) -> u64 {
+    view.stats.counts.requests(view.stats.total_commands_processed)
+}
+
+fn pipelines(view: &View<'_>) -> u64 {
+    view.stats.counts.pipelines(view.stats.total_reads_processed)
+}
 
 fn denials(view: &View<'_>, reason: Reason) -> Value<'static> {
     view.stats.denials[reason as usize].into()

@@ -20,6 +20,13 @@ pub enum Value<'a> {
     Percentiles(Vec<(f64, f64)>),
 }
 
+impl Value<'_> {
+    /// Microseconds as milliseconds with two decimals.
+    pub(super) fn millis(micros: u64) -> Self {
+        Value::Decimal(micros as f64 / 1000.0, 2)
+    }
+}
+
 impl Display for Value<'_> {
     fn fmt(&self, out: &mut Formatter<'_>) -> Result {
         match self {

@@ -44,7 +44,13 @@ impl<'a> View<'a> {
     }
 
     pub(super) fn clients(&self) -> &ClientFigures {
-        self.clients.get_or_init(|| self.engine.sessions.recent_figures())
+        self.clients.get_or_init(|| self.engine.sessions.recent_figures(self.now.mono))
+    }
+
+    /// The bytes of strings that unsent replies refer to, and of those that no key has any more.
+    #[doc(hidden)]
+    pub fn shared_output_bytes(&self) -> (usize, usize) {
+        (self.clients().shared_bytes, self.clients().unshared_bytes)
     }
 
     /// All clients but replicas.

@@ -6,6 +6,7 @@ mod cost;
 mod durations;
 mod latency;
 mod rate;
+mod requests;
 mod top_keys;
 
 pub use command_log::{CommandLog, CommandLogEntry};
@@ -13,6 +14,7 @@ pub use cost::{Cost, SlotCosts};
 pub use durations::Durations;
 pub use latency::{LatencyMonitor, Series};
 pub use rate::Rate;
+pub(crate) use requests::{RequestCounts, SlowCalls};
 pub use top_keys::TopKeys;
 
 use std::collections::BTreeMap;
@@ -73,6 +75,13 @@ pub struct Stats {
     pub rejected_connections: u64,
     pub expired_keys: u64,
     pub expired_fields: u64,
+    /// The parts of these two that the expiry cycle has removed.
+    pub(crate) expired_keys_active: u64,
+    pub(crate) expired_fields_active: u64,
+    pub(crate) counts: RequestCounts,
+    pub(crate) slow: SlowCalls,
+    /// By the row in the command table.
+    pub(crate) slow_by_command: BTreeMap<usize, SlowCalls>,
     pub expired_time_cap_reached_count: u64,
     pub expire_cycle_cpu: Duration,
     /// An estimate of the share of expired keys among all keys with an expiry, in percent. It comes from the
@@ -94,6 +103,8 @@ pub struct Stats {
     pub client_output_buffer_limit_disconnections: u64,
     pub lazyfreed_objects: u64,
     pub peak_memory_bytes: usize,
+    /// When that was sampled, in Unix seconds.
+    pub(crate) peak_memory_time: i64,
     /// Commands per second, as a recent mean.
     pub operations: Rate,
     /// Received bytes per second, as a recent mean.
@@ -148,6 +159,7 @@ impl Stats {
     pub fn reset(&mut self) {
         *self = Stats {
             peak_memory_bytes: self.peak_memory_bytes,
+            peak_memory_time: self.peak_memory_time,
             io_threads: vec![ThreadStats::default(); self.io_threads.len()],
             ..Stats::new(self.commands.len())
         };

@@ -148,6 +148,7 @@ impl Engine {
     #[inline]
     pub fn count_lent_traffic(&mut self, client: SessionHandle, received: usize, sent: usize) {
         let session = &mut self.sessions[client];
+        session.reads += u64::from(received > 0);
         session.traffic.received_bytes += received as u64;
         session.traffic.sent_bytes += sent as u64;
         self.stats.count_traffic(received, sent);

@@ -1,6 +1,7 @@
 //! The gates that look at the state of the node and of the client.
 
 use seawall_base::time::Monotonic;
+use seawall_ha::sentinel::HELLO_CHANNEL;
 
 use super::admission::Verdict::{self, Pass, Refuse, Wait};
 use super::admission::{Admission, Candidate, Place};
@@ -99,10 +100,16 @@ pub(super) fn has_memory_limit(admission: &Admission<'_>) -> bool {
 #[inline(always)]
 pub(super) fn make_room(
     engine: &mut Engine,
-    Candidate { intent, now, .. }: Candidate<'_>,
+    Candidate { request, intent, now, .. }: Candidate<'_>,
     _: Place,
 ) -> Verdict {
-    engine.make_room(intent.has_any(Flag::DenyOom), now).map_or_else(Refuse, |()| Pass)
+    // Sentinels must hear each other, and a primary that shuts down, also while its memory is full.
+    let is_for_hellos =
+        || intent.has_any(Flag::PubSub) && request.len() == 2 && request.arg(1) == HELLO_CHANNEL;
+    match engine.make_room(intent.has_any(Flag::DenyOom), now) {
+        Err(failure) if !is_for_hellos() => Refuse(failure),
+        _ => Pass,
+    }
 }
 
 /// Refuses writes in a state that forbids them. If the disk fails, PING fails too, so that monitoring notices.

@@ -39,7 +39,7 @@ fn unknown_command(request: Request<'_>) -> Failure {
     }
     let mut text = b"ERR unknown command '".to_vec();
     push(&mut text, request.arg(0), ECHO_BYTES_MAX);
-    text.extend_from_slice(b"', with args beginning with: ");
+    text.extend_from_slice(if request.len() == 1 { b"'" } else { b"', with args beginning with: " });
     let mut room = ECHO_BYTES_MAX;
     for word in request.iter().skip(1) {
         text.push(b'\'');

@@ -72,6 +72,8 @@ fn check_room(state: &GroupState, row: &Row, intent: Intent) -> Result<(), Failu
     match row.command.name {
         _ if !state.group.lacks_space() => Ok(()),
         "flushall" | "flushdb" => Ok(()),
+        // They need memory, but no disk.
+        "subscribe" | "psubscribe" | "ssubscribe" => Ok(()),
         _ if state.group.has_no_room() && changes(intent) => Err(NO_ROOM),
         _ if adds_data(intent) => Err(DISK_FULL),
         _ => Ok(()),

@@ -80,7 +80,15 @@ impl<R: Runtime> Following<'_, R> {
         if filled.is_pending() {
             self.slice = None;
         }
-        filled.map_ok(|bytes| self.shared.engine.borrow_mut().heard_of_primary(bytes, R::now()))
+        filled.map_ok(|bytes| self.count_read(bytes))
+    }
+
+    fn count_read(&self, bytes: usize) {
+        let mut engine = self.shared.engine.borrow_mut();
+        engine.heard_of_primary(bytes, R::now());
+        engine.sessions[self.client].traffic.received_bytes += bytes as u64;
+        engine.sessions.note_transfer(self.client);
+        engine.count_read(self.client, bytes, 0);
     }
 
     fn is_closed(&self) -> bool {
@@ -167,7 +175,7 @@ impl<R: Runtime> Following<'_, R> {
 
     /// Sends this node's offset to the primary (REPLCONF ACK).
     fn report(&mut self) {
-        let engine = self.shared.engine.borrow();
+        let mut engine = self.shared.engine.borrow_mut();
         let offset = engine.replication.stream.offset().to_string();
         let policy = &engine.aof.policy;
         let mut request = Vec::new();
@@ -177,6 +185,7 @@ impl<R: Runtime> Following<'_, R> {
         } else {
             encode(&mut request, &[&b"REPLCONF"[..], b"ACK", offset.as_bytes()]);
         }
+        engine.sessions[self.client].traffic.sent_bytes += request.len() as u64;
         drop(engine);
         self.connection.report(&request);
     }

@@ -41,6 +41,7 @@ pub use sync::{Glimpse, Instead};
 pub use writer::Writer;
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 use seawall_data::keyspace::Keyspace;
@@ -68,6 +69,18 @@ pub struct ScriptTrace {
     pub(crate) has_published: bool,
 }
 
+/// What INFO shows about the links to primaries.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct LinkStats {
+    /// Attempts to connect since the link was last lost.
+    pub current_attempts: u64,
+    /// Attempts to connect to the present primary.
+    pub total_attempts: u64,
+    pub up_since: Option<Monotonic>,
+    /// The total length of the outages that have ended. The time before the first link is none.
+    pub down_for: Duration,
+}
+
 /// What a replica needs beside the data.
 #[derive(Default)]
 pub struct Following {
@@ -92,6 +105,7 @@ pub struct Following {
     pub(crate) script: ScriptTrace,
     /// Whether this node has had a link to a primary since it became a replica.
     pub was_linked: bool,
+    pub(crate) links: LinkStats,
     refusal: Option<refusal::Refusal>,
     /// `Engine::changes` after the last part of the stream that has changed data, and the offset there.
     last_write: Option<(u64, u64)>,

@@ -55,6 +55,8 @@ impl Engine {
             }
         }
         self.note_role_change(written, now);
+        let links = &mut self.following.links;
+        (links.current_attempts, links.total_attempts) = (0, 0);
         self.config.replicaof = format!("{host} {port}");
         self.following.generation += 1;
         upstream
@@ -121,12 +123,18 @@ impl Engine {
         let Some(upstream) = &mut self.replication.upstream else { return };
         let was_connected = upstream.is_connected();
         upstream.link = link;
+        let links = &mut self.following.links;
         if link == Link::Connecting {
             upstream.connected_at = now;
+            links.current_attempts += 1;
+            links.total_attempts += 1;
         }
         match upstream.is_connected() {
             true => {
-                upstream.down_since = None;
+                if let Some(since) = upstream.down_since.take().filter(|_| self.following.was_linked) {
+                    links.down_for += now - since;
+                }
+                links.up_since = Some(now);
                 upstream.left_at = None;
                 upstream.heard_at = now;
                 upstream.failure = None;
@@ -134,6 +142,7 @@ impl Engine {
             }
             false if was_connected => {
                 upstream.down_since = Some(now);
+                links.current_attempts = 0;
                 sometimes!("replica: link goes down");
                 upstream.left_at = Some(upstream.heard_at);
             }

@@ -272,6 +272,7 @@ impl<R: Runtime> Link<R> {
             sent_bytes: self.sent_bytes,
         };
         engine.sessions.set_traffic(self.client, traffic);
+        engine.count_read(self.client, received as usize, 0);
         let stats = &mut engine.stats;
         stats.total_net_input_bytes += received;
         stats.total_reads_processed += u64::from(received > 0);

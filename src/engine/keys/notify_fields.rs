@@ -1,0 +1,93 @@
+//! Notifications that name the hash fields that a command has changed. Redis calls them subkey notifications.
+//!
+//! | letter | channel | message |
+//! |---|---|---|
+//! | `S` | `__subkeyspace@DB__:KEY` | event, a bar, fields |
+//! | `T` | `__subkeyevent@DB__:EVENT` | the key with its length, a bar, fields |
+//! | `I` | `__subkeyspaceitem@DB__:KEY`, a line feed, one field | event |
+//! | `V` | `__subkeyspaceevent@DB__:EVENT`, a bar, the key | fields |
+//!
+//! Fields have their lengths, as in `1:a,3:age`. These channels need the class `h`, but neither `K` nor `E`.
+
+use seawall_data::keyspace::Key;
+
+use super::notify::{Class, channel};
+use crate::Engine;
+use crate::clients::pubsub::Space;
+
+/// The positions of `S`, `T`, `I` and `V` in [`KeyspaceEvents::LETTERS`](seawall_config::KeyspaceEvents::LETTERS).
+const BY_KEY: u8 = 17;
+const BY_EVENT: u8 = 18;
+const BY_FIELD: u8 = 19;
+const BY_EVENT_AND_KEY: u8 = 20;
+
+impl Engine {
+    /// Whether a client may get the names of changed fields.
+    #[doc(hidden)]
+    #[inline(always)]
+    pub fn publishes_fields(&self) -> bool {
+        let events = self.config.notify_keyspace_events;
+        events.is_set(Class::Hash as u8)
+            && (BY_KEY..=BY_EVENT_AND_KEY).any(|letter| events.is_set(letter))
+            && self.pubsub.clients() > 0
+    }
+
+    /// [`Engine::key_event`] for a hash. `fields` is called only if their names are published.
+    #[doc(hidden)]
+    #[inline(always)]
+    pub fn field_event<'f>(
+        &mut self,
+        db: usize,
+        event: &'static str,
+        key: &Key<'_>,
+        fields: impl FnOnce() -> Vec<&'f [u8]>,
+    ) {
+        if self.config.notify_keyspace_events.is_set(Class::Hash as u8) {
+            self.publish_event(db, event, key.bytes);
+            if self.publishes_fields() {
+                self.publish_fields(db, event.as_bytes(), key.bytes, &fields());
+            }
+        }
+    }
+
+    #[cold]
+    fn publish_fields(&mut self, db: usize, event: &[u8], key: &[u8], fields: &[&[u8]]) {
+        let (events, list) = (self.config.notify_keyspace_events, with_lengths(fields));
+        let joined = |first: &[u8], second: &[u8]| [first, second].join(&b'|');
+        if events.is_set(BY_KEY) {
+            self.publish(Space::Channels, &channel("__subkeyspace@", db, key), &joined(event, &list));
+        }
+        if events.is_set(BY_EVENT) {
+            let message = joined(&with_lengths(&[key]), &list);
+            self.publish(Space::Channels, &channel("__subkeyevent@", db, event), &message);
+        }
+        // With a line feed in the key, a subscriber could not tell where the field begins.
+        if events.is_set(BY_FIELD) && !key.contains(&b'\n') {
+            self.publish_each_field(channel("__subkeyspaceitem@", db, key), event, fields);
+        }
+        if events.is_set(BY_EVENT_AND_KEY) {
+            self.publish(Space::Channels, &channel("__subkeyspaceevent@", db, &joined(event, key)), &list);
+        }
+    }
+
+    fn publish_each_field(&mut self, mut channel: Vec<u8>, event: &[u8], fields: &[&[u8]]) {
+        channel.push(b'\n');
+        let start = channel.len();
+        for field in fields {
+            channel.truncate(start);
+            channel.extend_from_slice(field);
+            self.publish(Space::Channels, &channel, event);
+        }
+    }
+}
+
+fn with_lengths(names: &[&[u8]]) -> Vec<u8> {
+    let mut list = Vec::new();
+    for name in names {
+        for part in [itoa::Buffer::new().format(name.len()).as_bytes(), b":", name, b","] {
+            list.extend_from_slice(part);
+        }
+    }
+    list.pop();
+    list
+}
