@@ -47,6 +47,7 @@ mod io_thread;
 mod jobs;
 mod lending;
 mod listeners;
+mod log_text;
 mod migrate;
 mod options;
 mod peer;

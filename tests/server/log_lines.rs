@@ -102,3 +102,49 @@ fn a_crash_leaves_a_last_line_in_the_format_of_the_others() {
         assert_eq!(last.map(head), usual.map(head));
     }
 }
+
+/// An RDB file with these parts and no checksum.
+fn write_rdb(test_dir: &TestDir, parts: &[u8]) {
+    std::fs::write(test_dir.0.join("dump.rdb"), [b"REDIS0009", parts, b"\xff", &[0; 8]].concat()).unwrap();
+}
+
+/// A string of an RDB file, with 5,000 lines.
+fn long_rdb_text() -> Vec<u8> {
+    let text = b"\nforged \x1b[31m".repeat(5000);
+    [&[0x80][..], &(text.len() as u32).to_be_bytes(), &text].concat()
+}
+
+#[test]
+fn aux_fields_are_logged_shortly_and_in_bounded_number() {
+    let (test_dir, text) = (TestDir::new("log-aux"), long_rdb_text());
+    let fields = [&text[..], b"\x09redis-ver", b"\x03lua"].map(|name| [b"\xfa", name, &text].concat());
+    write_rdb(&test_dir, &fields.concat().repeat(30));
+    let (_, lines) = first_lines(&["--dir", test_dir.0.to_str().unwrap()], "DB loaded from disk");
+    let count = |words: &str| lines.iter().filter(|line| line.contains(words)).count();
+    assert_eq!([r"AUX field: '\nforged", r"by version \nforged", "Can't add a script"].map(count), [10; 3]);
+    assert_eq!(count("of this file are not logged"), 3);
+    assert!(lines.iter().all(|line| line.len() < 1000 && !line.contains(char::is_control)));
+}
+
+#[test]
+fn a_long_key_of_a_damaged_file_is_shortened() {
+    let test_dir = TestDir::new("log-long-key");
+    write_rdb(&test_dir, &[&b"\x10"[..], &long_rdb_text(), b"\x03bad"].concat());
+    let (_, lines) = first_lines(&["--dir", test_dir.0.to_str().unwrap()], "forged");
+    let last = lines.last().unwrap();
+    assert!(last.contains("forged") && last.len() < 16 * 1024, "{} bytes", last.len());
+}
+
+#[test]
+fn a_script_logs_all_its_text_but_cannot_forge_a_record() {
+    let (test_dir, long) = (TestDir::new("log-forged"), "x".repeat(20_000));
+    let server = Server::start(OURS, &test_dir.0, &["--logfile", "log"]);
+    server.client().ask(&[
+        "EVAL",
+        "redis.log(redis.LOG_WARNING, ARGV[1])",
+        "0",
+        &format!("{long}\n1:M forged"),
+    ]);
+    let log = std::fs::read_to_string(test_dir.0.join("log")).unwrap();
+    assert!(log.contains(&long) && log.contains("1:M forged") && !log.contains("\n1:M forged"));
+}

@@ -5,7 +5,6 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall_base::text::quote::write_quoted;
 use seawall_base::{sometimes, tuned};
 use seawall_data::keyspace::{Access, Place};
 use seawall_data::persistence::rdb::{ACTIVITY, Activity, Broken, Loader, Part, Used};
@@ -16,6 +15,7 @@ use tracing::{info, warn};
 
 use super::pace::Pace;
 use crate::clock::now;
+use crate::log_text::{LineCounts, excerpt};
 use crate::shared::Shared;
 
 /// Size of one read.
@@ -146,22 +146,21 @@ impl Intake {
         let verifies = engine.uses_rdb_checksums() && !engine.debug.skips_checksums;
         let loader = Loader::new(limits, bytes, verifies);
         let room = bytes.min(UNKNOWN_BYTES) / ENTRY_BYTES_MIN;
-        Intake { loader, taking: Taking { db: 0, room, libraries: Vec::new() } }
+        Intake { loader, taking: Taking { room, ..Taking::default() } }
     }
 
     /// Adds the next piece. Returns true when the data is complete.
     pub fn take<R: Runtime>(&mut self, engine: &mut Engine, piece: &[u8]) -> io::Result<bool> {
         self.loader.feed(piece);
         let taken = self.taking.take_all::<R>(engine, &mut self.loader);
-        for (key, what) in self.loader.take_corrected() {
-            let mut quoted = Vec::new();
-            write_quoted(&mut quoted, &key);
-            warn!(
-                "Key {}: {what} was wrong in the RDB file and has been corrected",
-                String::from_utf8_lossy(&quoted)
-            );
+        let lines = &mut self.taking.lines;
+        for (key, what) in self.loader.take_corrected().into_iter().filter(|_| lines.admits("corrected keys"))
+        {
+            warn!("Key \"{}\": {what} was wrong in the RDB file and has been corrected", excerpt(&key));
         }
-        for module in self.loader.take_skipped_modules() {
+        for module in
+            self.loader.take_skipped_modules().into_iter().filter(|_| lines.admits("skipped modules"))
+        {
             warn!("Skipped auxiliary data of the module type {module} in the RDB file. No key is left out");
         }
         taken
@@ -183,6 +182,7 @@ impl Intake {
 const UNKNOWN_BYTES: u64 = 1 << 30;
 
 /// Puts the loader's parts into the keyspace.
+#[derive(Default)]
 struct Taking {
     db: usize,
     /// For how many more entries space may be reserved in advance. The limit follows from the file's length,
@@ -190,6 +190,7 @@ struct Taking {
     room: u64,
     /// Function libraries that are held back until the data is complete.
     libraries: Vec<Vec<u8>>,
+    lines: LineCounts,
 }
 
 impl Taking {
@@ -239,16 +240,16 @@ impl Taking {
             }
             Part::Library(code) if engine.is_loading_beside() => self.libraries.push(code.into_owned()),
             Part::Library(code) => {
-                engine.load_library(&code, Existing::Stays).map_err(|e| {
-                    format!("can't load a function library: {}", String::from_utf8_lossy(e.text()))
-                })?;
+                engine
+                    .load_library(&code, Existing::Stays)
+                    .map_err(|e| format!("can't load a function library: {}", excerpt(e.text())))?;
             }
             Part::Aux { name, value } if *name == *ACTIVITY => {
                 if let Some(activity) = Activity::parse(&value) {
                     engine.load_activity(self.db, &activity);
                 }
             }
-            Part::Aux { name, value } => note(engine, &name, &value),
+            Part::Aux { name, value } => note(engine, &name, &value, &mut self.lines),
             Part::Sizes { keys, volatile } => {
                 // Keys with an expiry may have expired, so no space is reserved for them.
                 let keys = keys.saturating_sub(volatile).min(self.room);
@@ -265,8 +266,7 @@ fn broken(broken: Broken) -> io::Error {
 }
 
 /// Processes an AUX field.
-fn note(engine: &mut Engine, name: &[u8], value: &[u8]) {
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+fn note(engine: &mut Engine, name: &[u8], value: &[u8], lines: &mut LineCounts) {
     if matches!(name, b"redis-ver" | b"valkey-ver") {
         // A snapshot begins with this field, and names all imports that are under way.
         engine.imports = Imports::default();
@@ -276,8 +276,9 @@ fn note(engine: &mut Engine, name: &[u8], value: &[u8]) {
     }
     engine.note_loaded_writer(name, value);
     match name {
-        b"redis-ver" => info!("Loading RDB produced by version {}", text(value)),
-        b"valkey-ver" => info!("Loading RDB produced by Valkey version {}", text(value)),
+        b"redis-ver" | b"valkey-ver" if !lines.admits("versions") => {}
+        b"redis-ver" => info!("Loading RDB produced by version {}", excerpt(value)),
+        b"valkey-ver" => info!("Loading RDB produced by Valkey version {}", excerpt(value)),
         b"ctime" | b"used-mem" | b"redis-bits" | b"slot-info" => {}
         b"cluster-asm-task" if value.is_empty() || engine.imports.note_task(value).is_some() => {}
         _ if name == Imports::AUX.as_bytes() && engine.imports.load_job(value).is_some() => {}
@@ -286,11 +287,14 @@ fn note(engine: &mut Engine, name: &[u8], value: &[u8]) {
         b"aof-base" | b"aof-preamble" | b"repl-start" | b"repl-writer" => {}
         // Redis 4 to 6 save scripts here, because the replication stream may run them by their SHA-1.
         b"lua" => {
-            if let Err(failure) = engine.hold_script(value, true) {
-                warn!("Can't add a script to the script cache: {failure}");
+            if let Err(failure) = engine.hold_script(value, true)
+                && lines.admits("invalid scripts")
+            {
+                warn!("Can't add a script to the script cache: {}", excerpt(failure.text()));
             }
         }
-        _ => warn!("Unrecognized RDB AUX field: '{}' '{}'", text(name), text(value)),
+        _ if !lines.admits("unrecognized AUX fields") => {}
+        _ => warn!("Unrecognized RDB AUX field: '{}' '{}'", excerpt(name), excerpt(value)),
     }
 }
 
@@ -318,7 +322,7 @@ mod tests {
         let at = Now { mono: Monotonic(1), wall: UnixTime(1) };
         let mut engine = Engine::new(Config::default(), CommandTable::new(&[]), Identity::default(), 1);
         let (before, mut taking) =
-            (engine.keyspace.memory_bytes(), Taking { db: 0, room: 100_000, libraries: Vec::new() });
+            (engine.keyspace.memory_bytes(), Taking { room: 100_000, ..Taking::default() });
         for db in 0..16 {
             taking.take(&mut engine, Part::Database(db), None, at).expect("a database");
             let sizes = Part::Sizes { keys: u64::MAX, volatile: 0 };

@@ -12,6 +12,9 @@ use serde_json::Value;
 use tracing::Event;
 use tracing::field::{Field, Visit};
 
+/// A longer message quotes too much of a file or a peer.
+const MESSAGE_BYTES_MAX: usize = 16 * 1024;
+
 /// `log-format`
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Format {
@@ -58,11 +61,24 @@ impl Format {
     pub(super) fn write(self, line: &mut impl Write, head: Head, event: &Event<'_>) -> fmt::Result {
         let mut fields = Fields::default();
         event.record(&mut fields);
+        // What a script logs is its author's choice.
+        if !event.metadata().target().contains("::scripting::") {
+            shorten(&mut fields.message);
+        }
         match self {
             Format::Legacy => legacy(line, &head, &fields),
             Format::Logfmt => logfmt(line, &fields.behind(head)),
             Format::Json => json(line, &fields.behind(head)),
         }
+    }
+}
+
+/// Leaves out the middle, since the remedy often follows the quotation.
+fn shorten(message: &mut String) {
+    if message.len() > MESSAGE_BYTES_MAX {
+        let boundary = |from| (from..).find(|at| message.is_char_boundary(*at)).unwrap_or(message.len());
+        let middle = boundary(MESSAGE_BYTES_MAX / 4)..boundary(message.len() - MESSAGE_BYTES_MAX / 4);
+        message.replace_range(middle.clone(), &format!("... ({} bytes) ...", middle.len()));
     }
 }
 
@@ -134,11 +150,13 @@ fn legacy(
     Ok(())
 }
 
-/// Some messages have several lines. Other control characters could be orders for a terminal.
+/// Some messages have several lines. The further ones are indented, so that text from a client, a peer or a file cannot
+/// pass for a record. Other control characters could be orders for a terminal.
 fn write_for_terminal(line: &mut impl Write, text: &str) -> fmt::Result {
-    text.chars().try_for_each(|letter| match letter.is_control() && !matches!(letter, '\n' | '\t') {
-        true => write!(line, "\\x{:02x}", u32::from(letter)),
-        false => line.write_char(letter),
+    text.chars().try_for_each(|letter| match letter {
+        '\n' => line.write_str("\n  "),
+        _ if letter.is_control() && letter != '\t' => write!(line, "\\x{:02x}", u32::from(letter)),
+        _ => line.write_char(letter),
     })
 }
 

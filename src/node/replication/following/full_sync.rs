@@ -35,6 +35,7 @@ use super::peek::Peek;
 use super::snapshot_body::Body;
 use super::{invalid, refusing};
 use crate::clock::now;
+use crate::log_text::excerpt;
 use crate::peer::{Connection, Peer};
 use crate::persistence::{self, Behind, Intake, Pace, in_portions};
 use crate::shared::Shared;
@@ -122,11 +123,11 @@ async fn header<R: Runtime>(connection: &mut Connection<R>) -> io::Result<Form> 
             continue;
         }
         if let Some(error) = line.strip_prefix(b"-") {
-            let text = String::from_utf8_lossy(error);
+            let text = excerpt(error);
             return Err(io::Error::other(format!("MASTER aborted replication with an error: {text}")));
         }
         return Form::parse(&line).ok_or_else(|| {
-            let text = String::from_utf8_lossy(&line);
+            let text = excerpt(&line);
             invalid(format!(
                 "Bad protocol from MASTER, the first byte is not '$' (we received '{text}'), are you sure the host and port are right?"
             ))
@@ -179,7 +180,7 @@ impl<'a, R: Runtime> Loading<'a, R> {
         sometimes!("replica: snapshot is swapped in", beside);
         let ended = self.shared.engine.borrow_mut().end_full_sync(place, libraries, now::<R>());
         ended.map_err(|failure| {
-            let text = String::from_utf8_lossy(failure.text()).into_owned();
+            let text = excerpt(failure.text());
             invalid(format!("Failed trying to load the MASTER synchronization DB: {text}"))
         })?;
         persistence::renew_log(self.shared);

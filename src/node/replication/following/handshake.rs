@@ -11,6 +11,7 @@ use seawall_runtime::Runtime;
 use tracing::{info, warn};
 
 use crate::clock::now;
+use crate::log_text::excerpt;
 use crate::peer::Connection;
 use crate::shared::Shared;
 
@@ -35,10 +36,6 @@ fn refused(what: String) -> io::Error {
     io::Error::other(what)
 }
 
-fn text(line: &[u8]) -> String {
-    String::from_utf8_lossy(line).into_owned()
-}
-
 /// Does the handshake and requests the replication stream. An error ends the link.
 pub(super) async fn greet<R: Runtime>(
     shared: &Rc<Shared<R>>,
@@ -49,7 +46,7 @@ pub(super) async fn greet<R: Runtime>(
         .iter()
         .any(|start| answer.starts_with(start));
     if !is_alive {
-        return Err(refused(format!("Error reply to PING from master: '{}'", text(&answer))));
+        return Err(refused(format!("Error reply to PING from master: '{}'", excerpt(&answer))));
     }
     info!("Master replied to PING, replication can continue...");
     sometimes!("replica: primary has answered PING");
@@ -92,8 +89,8 @@ async fn introduce<R: Runtime>(connection: &mut Connection<R>, introduction: &Gr
         let answer = connection.line().await?;
         match *request {
             _ if !answer.starts_with(b"-") => {}
-            "AUTH" => return Err(refused(format!("Unable to AUTH to MASTER: {}", text(&answer)))),
-            what => info!("(Non critical) Master does not understand REPLCONF {what}: {}", text(&answer)),
+            "AUTH" => return Err(refused(format!("Unable to AUTH to MASTER: {}", excerpt(&answer)))),
+            what => info!("(Non critical) Master does not understand REPLCONF {what}: {}", excerpt(&answer)),
         }
     }
     Ok(())
@@ -129,7 +126,7 @@ fn check_handover<R: Runtime>(shared: &Shared<R>, answer: &[u8]) -> io::Result<(
     if let Resync::Full { .. } | Resync::Continue { .. } = Resync::parse(answer) {
         return Ok(());
     }
-    let why = format!("Failover target rejected psync request: {}", text(answer));
+    let why = format!("Failover target rejected psync request: {}", excerpt(answer));
     sometimes!("failover: target refuses");
     shared.engine.borrow_mut().abort_failover(&why, now::<R>());
     Err(refused(why))
@@ -182,13 +179,13 @@ async fn understand<R: Runtime>(
         }
         Resync::Later => Err(refused(format!(
             "Master is currently unable to PSYNC but should be in the future: {}",
-            text(answer)
+            excerpt(answer)
         ))),
         Resync::Continue { .. } | Resync::Nonsense => {
-            Err(refused(format!("Master replied with wrong syntax to PSYNC: {}", text(answer))))
+            Err(refused(format!("Master replied with wrong syntax to PSYNC: {}", excerpt(answer))))
         }
         Resync::Unknown => {
-            warn!("Master does not support PSYNC or is in error state (reply: {})", text(answer));
+            warn!("Master does not support PSYNC or is in error state (reply: {})", excerpt(answer));
             info!("Retrying with SYNC...");
             connection.send(b"SYNC\r\n").await?;
             Ok(Agreed::Full(None))
