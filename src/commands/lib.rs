@@ -17,6 +17,7 @@ mod help;
 pub mod hyperloglog;
 pub mod list;
 mod newer;
+mod propagation;
 pub mod pubsub;
 pub mod scripting;
 pub mod sentinel;

@@ -30,19 +30,18 @@ const NOT_YET: &[&str] = &[
     "module|load",
     "module|loadex",
     "module|unload",
-    // Atomic migration of hash slots between nodes, and additions of newer versions to Cluster.
+    // Atomic migration of hash slots between nodes.
     "cluster|cancelslotmigrations",
     "cluster|getslotmigrations",
     "cluster|migrateslots",
     "cluster|migration",
-    "clusterscan",
     // Valkey: redirection within a cluster, and import from another server.
     "client|capa",
     "client|import-source",
 ];
 
 /// Commands of Redis 8.10, which is not in the reference. They follow its documentation.
-const UNCOMPARED: &[&str] = &["backup"];
+const UNCOMPARED: &[&str] = &["backup", "blmovem", "himport", "lmovem", "sdiffcard", "sunioncard"];
 
 /// Commands of Valkey's modules, which are not in the reference.
 const OF_VALKEYS_MODULES: &[&str] = &["bf.load"];

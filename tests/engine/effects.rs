@@ -240,6 +240,8 @@ fn command() -> impl Strategy<Value = Vec<String>> {
         "HSETEX H PX M FIELDS 2 F V F V",
         "HSETEX H FNX EXAT s FIELDS 1 F V",
         "HSETEX H KEEPTTL FIELDS 1 F V",
+        "HIMPORT PREPARE pair F F",
+        "HIMPORT SET H pair V V",
         "HGETALL H",
         "HLEN H",
         "HRANDFIELD H 2",
@@ -255,6 +257,8 @@ fn command() -> impl Strategy<Value = Vec<String>> {
         "SINTERSTORE K K K",
         "SUNIONSTORE K K K",
         "SDIFFSTORE K K K",
+        "SUNIONCARD 3 K K K",
+        "SDIFFCARD 2 K K",
         "SETBIT K 7 1",
         "BITOP OR K K K",
         "BITOP NOT K K",
@@ -274,6 +278,9 @@ fn command() -> impl Strategy<Value = Vec<String>> {
         "LREM K N V",
         "LTRIM K 0 2",
         "LMOVE K K RIGHT LEFT",
+        "LMOVEM K K END END",
+        "LMOVEM K K END END COUNT 3 ORDER",
+        "LMOVEM K K END END EXACTLY 2 ORDER",
         "RPOPLPUSH K K",
         "LMPOP 2 K K RIGHT COUNT 2",
         "ZADD K 1 V 2.5 V",
@@ -328,6 +335,8 @@ fn fill(word: &str, random: u32) -> String {
         "s" => (START_MS / 1000 + random % 20).to_string(),
         "m" => (START_MS + random % 10_000).to_string(),
         "C" => pick(&["NX", "XX", "GT", "LT"]),
+        "END" => pick(&["LEFT", "RIGHT"]),
+        "ORDER" => pick(&["OBO", "BULK"]),
         "BODY" => pick(&[
             "return redis.call('get', KEYS[1])",
             "redis.call('set', KEYS[1], ARGV[1]) redis.call('append', KEYS[2], 'x') redis.call('nothing')",
@@ -471,6 +480,38 @@ fn what_might_have_waited_leaves_what_it_did() {
     assert_eq!(run("LTRIM b 0 -1"), [""; 0]);
     assert_eq!(run("LREM b 0 nothing"), [""; 0]);
     assert_eq!(run("LPOP b 0"), [""; 0]);
+}
+
+/// Runs a request, whose effects must give the follower the same data with commands that Redis 6.2 has.
+fn follow_with_older_commands(leader: &mut TestEngine, follower: &mut Follower, request: &str) {
+    const OLDER: &str = "SELECT MULTI EXEC UNLINK PEXPIREAT HSET LMOVE LPOP RPOP LPUSH RPUSH";
+    let words: Words = request.split(' ').map(Into::into).collect();
+    assert_ne!(run_in(leader, 0, &words)[0], b'-', "{request}");
+    let stream = leader.engine.effects.take().for_reader(Reader::Replicas).to_vec();
+    for effect in requests(&stream) {
+        assert!(OLDER.split(' ').any(|name| name.as_bytes() == effect[0]), "{request} left {effect:?}");
+    }
+    follower.apply(&stream);
+    assert_eq!(data(leader), data(&follower.machine), "after {request}");
+}
+
+#[test]
+fn commands_of_redis_8_10_reach_older_followers_with_order_and_ttl() {
+    let mut leader = new_engine(1, START_MS, false);
+    let mut follower = Follower { machine: new_engine(2, 1, false), db: 0 };
+    let mut run = |request: &str| follow_with_older_commands(&mut leader, &mut follower, request);
+    let many = (0..1100).map(|number| number.to_string()).collect::<Vec<_>>().join(" ");
+    for ends in ["LEFT LEFT", "LEFT RIGHT", "RIGHT LEFT", "RIGHT RIGHT"] {
+        for amount in ["1 OBO", "3 OBO", "3 BULK", "2000 OBO", "2000 BULK"] {
+            ["UNLINK a b", &format!("RPUSH a {many}"), "RPUSH b x", "EXPIRE a 100"]
+                .into_iter()
+                .for_each(&mut run);
+            run(&format!("LMOVEM a a {ends} COUNT {amount}"));
+            run(&format!("BLMOVEM a b {ends} 0 COUNT {amount}"));
+        }
+    }
+    ["HSET h old 1", "EXPIRE h 100", &format!("HIMPORT PREPARE s {many}")].into_iter().for_each(&mut run);
+    run(&format!("HIMPORT SET h s {many}"));
 }
 
 /// Effects for only one of the readers are left out for the other. SELECT, MULTI and EXEC are for both.

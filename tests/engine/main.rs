@@ -2,6 +2,7 @@
 
 mod big_keys;
 mod command_table;
+mod copy_budget;
 mod digest;
 mod effects;
 mod eviction;

@@ -15,13 +15,14 @@ const BYTES_MAX: [usize; 2] = [2 << 10, 256 << 10];
 const LARGE_ONE_IN: u64 = 8;
 
 /// The beginnings of the names of commands that a copy of their keys does not determine, by the reason.
-const UNDETERMINED: [(&str, &str); 3] = [
+const UNDETERMINED: [(&str, &str); 4] = [
     ("chance", "hrandfield spop srandmember vrandmember zrandmember"),
     (
         "layout",
         "dump hscan json.debug memory object pfdebug sscan vinfo xinfo zscan arinfo bf.info cf.info tdigest.info",
     ),
-    ("other keys", "copy migrate move rename sort ts. watch"),
+    ("state of the connection", "himport"),
+    ("other keys", "clusterscan copy migrate move rename sort ts. watch"),
 ];
 
 pub(super) struct Reference {

@@ -1,9 +1,10 @@
-//! CLUSTER, ASKING, READONLY, READWRITE and TRIMSLOTS.
+//! CLUSTER, CLUSTERSCAN, ASKING, READONLY, READWRITE and TRIMSLOTS.
 
 mod access;
 mod imports;
 mod info;
 mod members;
+mod scan;
 mod slot_stats;
 mod slots;
 mod views;
@@ -17,7 +18,7 @@ use super::help;
 pub(crate) use slots::slot;
 
 /// The cluster commands.
-pub const COMMANDS: &[Command] = &[CLUSTER, ASKING, READONLY, READWRITE, TRIMSLOTS];
+pub const COMMANDS: &[Command] = &[CLUSTER, scan::CLUSTERSCAN, ASKING, READONLY, READWRITE, TRIMSLOTS];
 
 const CLUSTER: Command = Command {
     name: "cluster",

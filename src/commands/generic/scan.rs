@@ -1,8 +1,8 @@
 //! SCAN, KEYS and RANDOMKEY.
 
-use seawall_base::protocol::reply::Reply;
+use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::text::pattern::{Case, matches};
-use seawall_data::keyspace::{EntryRef, hash_slot};
+use seawall_data::keyspace::{Database, EntryRef, hash_slot};
 use seawall_engine::command::{Category, Command, Flag, Group};
 use seawall_engine::{Call, Failure, LookupFlags};
 use seawall_ha::cluster::SlotSet;
@@ -32,16 +32,20 @@ pub(super) const SCAN: Command = Command {
 const BUCKETS_PER_KEY: u64 = 10;
 
 /// The options of SCAN: which keys it returns, and how many it looks at.
-struct Filter<'a> {
-    pattern: Option<&'a [u8]>,
-    type_name: Option<&'a [u8]>,
+pub(crate) struct Filter<'a> {
+    pub pattern: Option<&'a [u8]>,
+    pub type_name: Option<&'a [u8]>,
     count: u64,
     /// Slots that are being imported.
     hidden: Option<Box<SlotSet>>,
 }
 
 impl<'a> Filter<'a> {
-    fn parse(call: &Call<'a>) -> Result<Filter<'a>, Failure> {
+    /// `other` gets the position of each further option. A value follows it.
+    pub fn parse(
+        call: &Call<'a>,
+        mut other: impl FnMut(usize) -> Result<(), Failure>,
+    ) -> Result<Filter<'a>, Failure> {
         let mut filter = Filter {
             pattern: None,
             type_name: None,
@@ -59,7 +63,7 @@ impl<'a> Filter<'a> {
             } else if call.arg_is(i, "type") {
                 filter.type_name = Some(call.arg(i + 1));
             } else {
-                return Err(Failure::SYNTAX);
+                other(i)?;
             }
         }
         Ok(filter)
@@ -79,19 +83,48 @@ fn positive(count: i64) -> Result<u64, Failure> {
 }
 
 /// The result of one SCAN call, already encoded as reply elements.
-struct Page<'a> {
+pub(crate) struct Page<'a> {
     filter: &'a Filter<'a>,
     now_ms: i64,
     /// The encoded elements of the reply's array.
     bulks: Vec<u8>,
     shown: usize,
     visited: u64,
+    buckets_left: u64,
     /// Expired keys that the scan came across. They are removed after it.
     due: Vec<Vec<u8>>,
 }
 
-impl Page<'_> {
-    fn visit(&mut self, entry: EntryRef<'_>, reply: &Reply<'_>) {
+impl<'a> Page<'a> {
+    pub fn new(filter: &'a Filter<'a>, call: &Call<'_>) -> Page<'a> {
+        let (now_ms, buckets_left) = (call.now.wall.millis(), filter.count.saturating_mul(BUCKETS_PER_KEY));
+        Page { filter, now_ms, bulks: Vec::new(), shown: 0, visited: 0, buckets_left, due: Vec::new() }
+    }
+
+    /// Returns the database's next cursor.
+    pub fn add_bucket(&mut self, database: &Database, cursor: u64) -> u64 {
+        self.buckets_left -= 1;
+        database.scan(cursor, |entry| self.visit(entry))
+    }
+
+    pub fn is_full(&self) -> bool {
+        self.buckets_left == 0 || self.visited >= self.filter.count
+    }
+
+    /// The size of the keys in the reply.
+    pub fn bytes(&self) -> usize {
+        self.bulks.len()
+    }
+
+    pub fn reply(self, call: &mut Call<'_>, cursor: &str) {
+        remove_due(call, &self.due);
+        call.reply.array(2);
+        call.reply.bulk(cursor.as_bytes());
+        call.reply.array(self.shown);
+        call.reply.raw(&self.bulks);
+    }
+
+    fn visit(&mut self, entry: EntryRef<'_>) {
         self.visited += 1;
         if !self.filter.admits(entry) {
             return;
@@ -99,7 +132,7 @@ impl Page<'_> {
         if is_due(entry, self.now_ms) {
             return self.due.push(entry.key().to_vec());
         }
-        Reply::new(&mut self.bulks, reply.version()).bulk(entry.key());
+        Reply::new(&mut self.bulks, Version::Resp2).bulk(entry.key());
         self.shown += 1;
     }
 }
@@ -110,23 +143,15 @@ fn is_due(entry: EntryRef<'_>, now_ms: i64) -> bool {
 
 fn scan(call: &mut Call<'_>) -> Result<(), Failure> {
     let mut cursor = parse_cursor(call.arg(1)).ok_or(Failure::fixed("ERR invalid cursor"))?;
-    let filter = Filter::parse(call)?;
-    let now_ms = call.now.wall.millis();
-    let mut page = Page { filter: &filter, now_ms, bulks: Vec::new(), shown: 0, visited: 0, due: Vec::new() };
-    let database = &call.engine.keyspace.databases[call.db_index()];
-    let mut buckets_left = filter.count.saturating_mul(BUCKETS_PER_KEY);
+    let filter = Filter::parse(call, |_| Err(Failure::SYNTAX))?;
+    let mut page = Page::new(&filter, call);
     loop {
-        cursor = database.scan(cursor, |entry| page.visit(entry, &call.reply));
-        buckets_left -= 1;
-        if cursor == 0 || buckets_left == 0 || page.visited >= filter.count {
+        cursor = page.add_bucket(call.db(), cursor);
+        if cursor == 0 || page.is_full() {
             break;
         }
     }
-    remove_due(call, &page.due);
-    call.reply.array(2);
-    call.reply.bulk(itoa::Buffer::new().format(cursor).as_bytes());
-    call.reply.array(page.shown);
-    call.reply.raw(&page.bulks);
+    page.reply(call, itoa::Buffer::new().format(cursor));
     Ok(())
 }
 

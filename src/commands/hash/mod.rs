@@ -10,6 +10,7 @@ mod expire;
 mod fields;
 mod get;
 mod growth;
+mod import;
 mod lookup;
 mod random;
 mod reply;
@@ -31,6 +32,7 @@ pub const COMMANDS: &[Command] = &[
     get::HGETALL,
     take::HGETDEL,
     take::HGETEX,
+    import::HIMPORT,
     counter::HINCRBY,
     counter::HINCRBYFLOAT,
     get::HKEYS,

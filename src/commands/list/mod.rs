@@ -11,6 +11,7 @@ mod push;
 mod read;
 mod search;
 mod transfer;
+mod transfer_many;
 mod words;
 
 use seawall_engine::command::Command;
@@ -18,6 +19,7 @@ use seawall_engine::command::Command;
 /// The list commands.
 pub const COMMANDS: &[Command] = &[
     transfer::BLMOVE,
+    transfer_many::BLMOVEM,
     pop_any::BLMPOP,
     pop_any::BLPOP,
     pop_any::BRPOP,
@@ -26,6 +28,7 @@ pub const COMMANDS: &[Command] = &[
     change::LINSERT,
     read::LLEN,
     transfer::LMOVE,
+    transfer_many::LMOVEM,
     pop_any::LMPOP,
     pop::LPOP,
     search::LPOS,

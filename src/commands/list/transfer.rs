@@ -13,13 +13,14 @@ use seawall_engine::{Call, Class, Failure, LookupFlags, Nothing, Wait};
 use super::words::{BASE, end, limits, popped, pushed, report_loss, write};
 use crate::timeout;
 
-const TRANSFER: Command = Command {
+pub(super) const TRANSFER: Command = Command {
     flags: &[Flag::Write, Flag::DenyOom],
     keys: &[KeySpec::one(1, &[RW, ACCESS, DELETE]), KeySpec::one(2, &[RW, INSERT])],
     ..BASE
 };
 
-const WAITING: Command = Command { flags: &[Flag::Write, Flag::DenyOom, Flag::Blocking], ..TRANSFER };
+pub(super) const WAITING: Command =
+    Command { flags: &[Flag::Write, Flag::DenyOom, Flag::Blocking], ..TRANSFER };
 
 pub(super) const LMOVE: Command = Command {
     name: "lmove",
@@ -128,7 +129,7 @@ fn transfer(call: &mut Call<'_>, (from, to): (End, End)) -> Result<bool, Failure
 }
 
 /// Whether a key exists. Fails if it holds another type than a list.
-fn has_list(call: &mut Call<'_>, key: &Key<'_>) -> Result<bool, Failure> {
+pub(super) fn has_list(call: &mut Call<'_>, key: &Key<'_>) -> Result<bool, Failure> {
     match call.lookup(key, LookupFlags::NONE).0.map(|entry| entry.value()) {
         None => return Ok(false),
         Some(Value::Object(object)) if List::of(object).is_some() => return Ok(true),

@@ -27,7 +27,7 @@ const STORES: Command = Command {
     ..BASE
 };
 const OF_SMALLEST: &str = "O(N*M) with the size of the smallest set and the number of sets";
-const OF_ALL: &str = "O(N) with the number of members of all sets together";
+pub(super) const OF_ALL: &str = "O(N) with the number of members of all sets together";
 
 pub(super) const SINTER: Command = Command {
     name: "sinter",
@@ -116,7 +116,10 @@ impl Operation {
 
 /// The keys in these arguments, with `None` for each that does not exist. Fails if one of them does not hold
 /// a set.
-fn keys<'a>(call: &mut Call<'a>, arguments: Range<usize>) -> Result<Vec<Option<Key<'a>>>, Failure> {
+pub(super) fn keys<'a>(
+    call: &mut Call<'a>,
+    arguments: Range<usize>,
+) -> Result<Vec<Option<Key<'a>>>, Failure> {
     let mut keys = Vec::with_capacity(arguments.len());
     for i in arguments {
         let key = call.key(i);
@@ -127,7 +130,7 @@ fn keys<'a>(call: &mut Call<'a>, arguments: Range<usize>) -> Result<Vec<Option<K
 }
 
 /// The sets at these keys.
-fn sets<'e>(database: &'e Database, keys: &[Option<Key<'_>>]) -> Vec<Option<SetRef<'e>>> {
+pub(super) fn sets<'e>(database: &'e Database, keys: &[Option<Key<'_>>]) -> Vec<Option<SetRef<'e>>> {
     let set = |key: &Option<Key<'_>>| match database.get(key.as_ref()?)?.value() {
         Value::Object(object) => Set::of(object),
         _ => None,
@@ -174,36 +177,58 @@ fn store(call: &mut Call<'_>, operation: Operation, event: &'static str) -> Resu
 }
 
 fn sintercard(call: &mut Call<'_>) -> Result<(), Failure> {
-    let count = call.integer(1).ok().filter(|count| *count > 0);
-    let count = count.ok_or(Failure::fixed("ERR numkeys should be greater than 0"))? as usize;
-    if count > call.len() - 2 {
-        return Err(Failure::fixed("ERR Number of keys can't be greater than number of args"));
-    }
-    let limit = limit(call, 2 + count)?;
-    let (keys, db) = (keys(call, 2..2 + count)?, call.db_index());
+    let Counting { key_arguments, limit, .. } = Counting::parse(call, false)?;
+    let (keys, db) = (keys(call, key_arguments)?, call.db_index());
     let mut sets: Vec<SetRef<'_>> =
         sets(&call.engine.keyspace.databases[db], &keys).into_iter().flatten().collect();
     let mut found = 0;
-    if sets.len() == count {
+    if sets.len() == keys.len() {
         intersection(&mut sets, |_| {
             found += 1;
             if found == limit { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
     }
-    call.reply.integer(found);
+    call.reply.integer(found as i64);
     Ok(())
 }
 
-/// Parses the LIMIT of SINTERCARD from argument `i` on. 0 means no limit.
-fn limit(call: &Call<'_>, mut i: usize) -> Result<i64, Failure> {
-    const NEGATIVE: Failure = Failure::fixed("ERR LIMIT can't be negative");
-    let mut limit = 0;
-    while i < call.len() {
-        if !call.arg_is(i, "limit") || i + 1 == call.len() {
-            return Err(Failure::SYNTAX);
+/// The arguments of SINTERCARD, SUNIONCARD and SDIFFCARD.
+pub(super) struct Counting {
+    pub key_arguments: Range<usize>,
+    pub limit: usize,
+    pub is_estimate: bool,
+}
+
+impl Counting {
+    pub fn parse(call: &Call<'_>, may_estimate: bool) -> Result<Counting, Failure> {
+        let mut i = 2 + key_count(call)?;
+        let mut counting = Counting { key_arguments: 2..i, limit: usize::MAX, is_estimate: false };
+        while i < call.len() {
+            if call.arg_is(i, "limit") && i + 1 < call.len() {
+                (counting.limit, i) = (limit(call, i + 1)?, i + 2);
+            } else if call.arg_is(i, "approx") && may_estimate {
+                (counting.is_estimate, i) = (true, i + 1);
+            } else {
+                return Err(Failure::SYNTAX);
+            }
         }
-        limit = call.integer(i + 1).ok().filter(|limit| *limit >= 0).ok_or(NEGATIVE)?;
-        i += 2;
+        Ok(counting)
     }
-    Ok(limit)
+}
+
+fn key_count(call: &Call<'_>) -> Result<usize, Failure> {
+    let count = call.integer(1).ok().filter(|count| *count > 0);
+    let count = count.ok_or(Failure::fixed("ERR numkeys should be greater than 0"))? as usize;
+    if count > call.len() - 2 {
+        return Err(Failure::fixed("ERR Number of keys can't be greater than number of args"));
+    }
+    Ok(count)
+}
+
+fn limit(call: &Call<'_>, i: usize) -> Result<usize, Failure> {
+    match call.integer(i) {
+        Ok(0) => Ok(usize::MAX),
+        Ok(limit @ 1..) => Ok(limit as usize),
+        _ => Err(Failure::fixed("ERR LIMIT can't be negative")),
+    }
 }

@@ -1,5 +1,6 @@
 //! Set commands.
 
+mod cardinality;
 mod chance;
 mod combine;
 mod member;
@@ -13,6 +14,7 @@ pub const COMMANDS: &[Command] = &[
     member::SADD,
     member::SCARD,
     combine::SDIFF,
+    cardinality::SDIFFCARD,
     combine::SDIFFSTORE,
     combine::SINTER,
     combine::SINTERCARD,
@@ -26,5 +28,6 @@ pub const COMMANDS: &[Command] = &[
     member::SREM,
     scan::SSCAN,
     combine::SUNION,
+    cardinality::SUNIONCARD,
     combine::SUNIONSTORE,
 ];

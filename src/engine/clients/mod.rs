@@ -6,6 +6,7 @@ pub(crate) mod client;
 pub mod client_line;
 pub(crate) mod client_memory;
 mod counting;
+pub(crate) mod fieldsets;
 pub(crate) mod io_threads;
 pub(crate) mod monitor;
 pub(crate) mod pending;

@@ -14,6 +14,7 @@ use seawall_base::protocol::reply::{Gap, Version};
 use seawall_base::time::{Monotonic, Now};
 use seawall_config::ClientClass;
 
+use super::fieldsets::SessionFieldsets;
 use super::pending::{Transaction, Watch};
 use super::pubsub::Subscriptions;
 use super::shared_output::SharedOutput;
@@ -114,6 +115,8 @@ pub struct Session {
     pub transaction: Option<Box<Transaction>>,
     /// The keys that it watches.
     pub watch: Watch,
+    /// What it has prepared with HIMPORT.
+    pub(crate) fieldsets: SessionFieldsets,
     /// What it waits for, if it is blocked.
     pub blocked: Option<Box<Blocked>>,
     /// The state of CLIENT REPLY.
@@ -147,6 +150,7 @@ impl Session {
     pub fn reset(&mut self, user: Option<User>) {
         self.name.clear();
         self.db = 0;
+        self.fieldsets = SessionFieldsets::default();
         self.version = Version::Resp2;
         if std::mem::replace(&mut self.user, user).is_some() {
             self.reset_at = self.active.mono;
@@ -225,6 +229,7 @@ impl Session {
         size_of::<Session>()
             + self.outbox.capacity()
             + self.name.capacity()
+            + self.fieldsets.memory_bytes()
             + self.watch.memory_bytes()
             + self.transaction.as_ref().map_or(0, |transaction| transaction.memory_bytes())
             + self.blocked.as_ref().map_or(0, |blocked| blocked.memory_bytes())
@@ -335,6 +340,7 @@ impl Sessions {
             place_in_line: 0,
             transaction: None,
             watch: Watch::default(),
+            fieldsets: SessionFieldsets::default(),
             blocked: None,
             reply_mode: ReplyMode::On,
             closing: None,

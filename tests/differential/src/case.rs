@@ -129,6 +129,9 @@ impl Case {
             words(&["FLUSHALL"]),
             words(&["FUNCTION", "FLUSH"]),
             words(&["FUNCTION", "LOAD", LIBRARY]),
+            // A server without HIMPORT refuses these.
+            words(&["HIMPORT", "PREPARE", "s1", "a"]),
+            words(&["HIMPORT", "PREPARE", "s2", "foo", "b"]),
         ];
         pair.both(&before)?;
         let requests: Vec<Words> = self.steps.iter().map(|step| step.words.clone()).collect();

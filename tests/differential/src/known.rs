@@ -20,6 +20,10 @@ pub fn is_explained(words: &Words, ours: &Value, theirs: &Value, did: &impl Fn(&
         ("xinfo", None, None) => same(&without_newer_fields(ours, theirs), &without_negative_lag(theirs)),
         // Redis shares small integers between keys, and shows that with a large reference count.
         ("object", None, None) if has("refcount") => true,
+        // Redis has encodings of their own for the hashes of HIMPORT.
+        ("object", None, None) if did("himport") && is_small_or_large(ours) && !is_small_or_large(theirs) => {
+            true
+        }
         // In Redis, SORT changes a sorted set to its large encoding.
         ("object", None, None) if did("sort") && is_sorted_set_form(ours) && is_sorted_set_form(theirs) => {
             true

@@ -101,6 +101,7 @@ fn by_name(argument: &Argument, context: &Context<'_>, random: &mut Random) -> O
     match (argument.name.as_str(), context.command) {
         ("timeout", _) => from(&["0.01", "0.01", "0.01", "-1", "x"], random),
         ("milliseconds", "xread" | "xreadgroup") => from(&["1", "5"], random),
+        ("fieldset-name", _) => from(&["s1", "s2"], random),
         ("cursor", _) => from(&["0"], random),
         ("min" | "max" | "start" | "stop", "zrange" | "zrangestore") => from(BOUNDS, random),
         ("min" | "max", _) if context.group == "sorted-set" => from(BOUNDS, random),

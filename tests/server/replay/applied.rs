@@ -35,6 +35,20 @@ fn renamed_commands_are_known_by_their_own_names() {
     );
 }
 
+/// Redis 8.10 logs BLMOVEM as LMOVEM with EXACTLY, and HIMPORT SET as a RESTORE with a template and no checksum.
+#[test]
+fn writes_of_redis_8_10_are_applied() {
+    let restore =
+        r#"RESTORE h 0 "\x1f\x01\x02\x01a\x01b\x01x\x01y\x0f\x00\x00\x00\x00\x00\x00\x00\x00\x00" REPLACE"#;
+    let log = ["RPUSH a 1 2 3 4", "LMOVEM a b LEFT LEFT", "LMOVEM a b left left EXACTLY 2 BULK", restore];
+    check(
+        "redis-8-10",
+        &log,
+        &[],
+        &[("LLEN a", "1"), ("LINDEX b 0", "2"), ("LINDEX b 2", "1"), ("HGET h b", "y")],
+    );
+}
+
 #[test]
 fn definitions_of_search_indexes_are_skipped() {
     let create = "FT.CREATE people ON HASH SCHEMA name TEXT";

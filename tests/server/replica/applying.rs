@@ -46,6 +46,16 @@ fn the_link_stops_before_a_command_that_is_not_known() {
 }
 
 #[test]
+fn lmovem_of_redis_8_10_is_followed() {
+    let (test_dir, primary) = (TestDir::new("lmovem"), Primary::new());
+    let server = replica(&test_dir.0, &primary, &[]);
+    let mut link = primary.synced(&[("done", "0")], 100);
+    link.write(&["SELECT 0", "RPUSH a 1 2 3", "lmovem a b left left EXACTLY 2 OBO", "SET done 1"]);
+    wait_for(&server, "done", "1");
+    assert_eq!(text(&mut server.client(), &["LINDEX", "b", "0"]), "2");
+}
+
+#[test]
 fn data_that_does_not_fit_the_stream_is_replaced() {
     let (test_dir, primary) = (TestDir::new("unfit"), Primary::new());
     let server = replica(&test_dir.0, &primary, &["--replica-read-only", "no"]);

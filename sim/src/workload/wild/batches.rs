@@ -22,6 +22,8 @@ const SETTINGS: &[&str] = &[
     "RESET",
     "WATCH K",
     "UNWATCH",
+    "HIMPORT DISCARD s0",
+    "HIMPORT DISCARDALL",
     "CLIENT TRACKING ON",
     "CLIENT TRACKING OFF",
     "CLIENT NO-TOUCH ON",
@@ -104,6 +106,23 @@ pub(super) fn setting(values: &Values, random: &mut Random) -> Words {
         return words(&[&["CONFIG", "SET"], pairs.as_flattened()].concat());
     }
     expand(random.pick::<&str>(SETTINGS), &values.key(0), values, random)
+}
+
+/// Puts a fitting HIMPORT PREPARE before most requests of HIMPORT SET.
+pub(super) fn with_fieldsets(requests: Vec<Words>, random: &mut Random) -> Vec<Words> {
+    let mut all = Vec::new();
+    for request in requests {
+        if request.len() > 4 && request[0] == b"himport" && random.percent(90) {
+            let fields =
+                ["b", "a"].into_iter().map(String::from).chain((0..request.len()).map(|n| n.to_string()));
+            let mut prepare = words(&["HIMPORT", "PREPARE"]);
+            prepare.push(request[3].clone());
+            prepare.extend(fields.take(request.len() - 4).map(String::into_bytes));
+            all.push(prepare);
+        }
+        all.push(request);
+    }
+    all
 }
 
 /// The requests as a transaction. A few are discarded, or watch a key that may expire.

@@ -76,7 +76,8 @@ fn entry_of(form: Form) -> Option<Entry> {
         return Some(Entry { form, command, templates, kind: Some(kind) });
     }
     let group = command.group.name();
-    let kind = (!command.keys.is_empty() && group != GENERIC && group != "server").then_some(group);
+    let kind =
+        (!command.keys.is_empty() && ![GENERIC, "server", "cluster"].contains(&group)).then_some(group);
     let is_read = command.has(Flag::ReadOnly) && !command.keys.is_empty();
     let is_read = is_read && !matches!(form.group.as_str(), "scripting" | "server");
     // PFCOUNT stores its result also on a replica. Only a transaction with a write keeps it away from one.

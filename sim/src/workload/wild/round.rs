@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use seawall_base::protocol::client::Value;
-use seawall_data::keyspace::Value as Stored;
+use seawall_base::text::parse_u64;
+use seawall_data::keyspace::{Value as Stored, View};
 use seawall_differential::request;
 use seawall_engine::Engine;
 use seawall_engine::command::Flag;
@@ -165,8 +166,8 @@ impl WildClient {
     }
 
     fn batch(&mut self, entries: &[&'static Entry]) -> Vec<Words> {
-        let (key, mut requests) =
-            (self.values.key(0), entries.iter().map(|entry| self.request(entry)).collect());
+        let requests = entries.iter().map(|entry| self.request(entry)).collect();
+        let (key, mut requests) = (self.values.key(0), batches::with_fieldsets(requests, &mut self.random));
         if self.options.has("scripts") && self.random.percent(15) {
             requests =
                 batches::script(requests, &key, entries.iter().any(|it| it.is_write()), &mut self.random);
@@ -205,13 +206,15 @@ impl WildClient {
             request.iter().find(|word| word.starts_with(b"unnoted")) == Some(&key.clone().into());
         // Beside other clients, a slow replica may hold it back.
         let is_judged = waits_for_key && self.options.is_alone;
+        let exactly = request.iter().skip_while(|word| *word != b"EXACTLY").nth(1);
+        let needed = exactly.and_then(|count| parse_u64(count)).unwrap_or(1) as usize;
         let waiting = [self.emptying(), words(&["CLIENT", "SETNAME", &name]), request];
         let (serving, delay) = (self.serving(others), Duration::from_millis(self.random.below(40) as u64));
         let (db, shared, second) = (self.db, self.shared.as_ref().filter(|_| is_judged), &mut self.second);
         let serve = async {
             SimRuntime::sleep(delay).await;
             let (node, _) = second.send(db, &key, &serving).await?;
-            if shared?.deployment.inspect(node, |engine| is_forgotten(engine, &name, db, &key))? {
+            if shared?.deployment.inspect(node, |engine| is_forgotten(engine, &name, db, &key, needed))? {
                 let what =
                     format!("{} of a client waits at node {node}, although {key} has elements", entry.name());
                 shared?.onlooker.accuse(WOKEN.broken(what).servers([node]).key(&key).into());
@@ -258,8 +261,8 @@ fn adjust_migrate(request: &mut Words) {
     }
 }
 
-/// Whether the client of this name is blocked, although the key is a list or sorted set that it could take from.
-fn is_forgotten(engine: &Engine, name: &str, db: usize, key: &str) -> bool {
+/// Whether the client of this name is blocked, although the key is a list or sorted set with the elements that it needs.
+fn is_forgotten(engine: &Engine, name: &str, db: usize, key: &str, needed: usize) -> bool {
     let entry = engine.keyspace.databases[db].get(&engine.keyspace.hasher().key(key.as_bytes()));
     let Some(Stored::Object(object)) =
         entry.filter(|entry| entry.expiry().is_none()).map(|entry| entry.value())
@@ -276,5 +279,5 @@ fn is_forgotten(engine: &Engine, name: &str, db: usize, key: &str) -> bool {
     let is_blocked = |(_, session): (_, &seawall_engine::session::Session)| {
         session.blocked.is_some() && *session.name == *name.as_bytes()
     };
-    has_its_type && !may_hold_writes && engine.sessions.iter().any(is_blocked)
+    has_its_type && object.len() >= needed && !may_hold_writes && engine.sessions.iter().any(is_blocked)
 }

@@ -216,10 +216,11 @@ fn choices(argument: &Argument, context: &Context<'_>) -> Option<&'static [&'sta
         ("value", "delifeq") | ("ifeq-value" | "ifne-value" | "pivot", _) => &["a", "a", "1", "b"],
         ("member", _) if context.group == "geo" => &["a", "a", "b", "c", "d"],
         ("count", "lrem") => &["0", "1", "-1", "2"],
-        ("count", _) => &["1", "1", "2", "3", "10", "200", "0"],
+        ("count" | "exactly", _) => &["1", "1", "2", "3", "10", "200", "0"],
         ("cursor" | "lowerbound", _) => &["0"],
         ("upperbound", _) => &["5", "1000"],
         ("start" | "offset" | "index" | "frequency", _) => &["0", "0", "1", "2", "-2"],
+        ("fieldset-name", _) => &["s0", "s1"],
         ("pattern", _) => &["*"],
         _ if argument.kind == "integer" => &["1", "1", "2", "3", "-1", "-2", "0", "10"],
         _ if argument.kind == "double" => DOUBLES,
@@ -232,6 +233,8 @@ impl Vocabulary for Values {
         let name = argument.name.as_str();
         match (name, context.command) {
             _ if argument.kind == "key" => return self.any_key(argument, context, random).into_bytes(),
+            ("cursor", "clusterscan") => return format!("0-{{{}}}-0", self.tag).into_bytes(),
+            ("type", "clusterscan") => return self.kind.into(),
             ("serialized-value", "function|restore") => return self.libraries.clone(),
             ("serialized-value", _) => return self.payload.clone(),
             _ => {}

@@ -8,6 +8,7 @@ use seawall_base::protocol::request::Request;
 use super::{ClientTracking, Lasting, Prefix};
 use crate::Engine;
 use crate::clients::session::SessionHandle;
+use crate::command::key_flags::NOT_KEY;
 use crate::command::{Category, Command};
 
 impl Engine {
@@ -72,7 +73,7 @@ impl Engine {
             return;
         }
         let reader = self.lasting(client);
-        for (key, _) in command.keys_of(request) {
+        for (key, _) in command.keys_of(request).filter(|(_, flags)| !flags.contains(NOT_KEY)) {
             self.tracking.remember(key, reader);
         }
     }

@@ -27,6 +27,7 @@ use seawall_data::keyspace::{Database, Key};
 use super::failure::Failure;
 use super::table::CommandId;
 use super::times::Times;
+use crate::clients::fieldsets::Fieldsets;
 use crate::clients::session::{Session, SessionHandle};
 use crate::request::running::Source;
 use crate::{Call, Engine, Flow};
@@ -151,6 +152,12 @@ impl<'a> Call<'a> {
     /// The session of the client.
     pub fn session(&mut self) -> &mut Session {
         &mut self.engine.sessions[self.client]
+    }
+
+    /// The fieldsets of HIMPORT that this command sees.
+    #[doc(hidden)]
+    pub fn fieldsets(&mut self) -> &mut Fieldsets {
+        self.engine.sessions[self.client].fieldsets.in_scope(self.engine.scripts.is_calling)
     }
 
     /// The time to store in data, in Unix milliseconds. It is also right while an AOF is loaded. `now` must

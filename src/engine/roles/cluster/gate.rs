@@ -57,7 +57,7 @@ impl Engine {
             slot,
             crosses_slots: keys.any(|(key, _)| hash_slot(key) != slot),
             writes,
-            is_for_channels: flags.contains(NOT_KEY) && !row.has(Flag::RunsQueue),
+            is_for_channels: flags.contains(NOT_KEY) && row.has(Flag::PubSub),
             migrates: row.has(Flag::Migrates),
             is_asking: session.is_asking() || row.has(Flag::Asking),
             accepts_replica: session.accepts_replica,

@@ -189,6 +189,7 @@ impl Engine {
         self.effects.set_audience(Audience::ALL);
         self.scripts.note_ended(machine);
         self.sessions[running.client].db = running.db;
+        self.sessions[running.client].fieldsets.end_script();
         match outcome {
             Outcome::Returned(errors) => {
                 let copy = |result: &[u8]| reply.out().try_reserve(result.len()).map(|()| reply.raw(result));
