@@ -6,8 +6,9 @@ use seawall_data::keyspace::{Expiry, Hash};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::effects::Reader;
 use seawall_engine::key_flags::{OW, UPDATE};
-use seawall_engine::{Call, Class, Failure};
+use seawall_engine::{Call, Failure};
 
+use super::events;
 use super::growth::configured_growth;
 use super::lookup::check_type;
 use crate::help;
@@ -115,7 +116,7 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
         call.propagate(&[b"UNLINK", key.bytes]);
     }
     propagate_in_parts(call, [b"HSET", key.bytes], pairs().flatten());
-    call.changed(Class::Hash, "hset", &key);
+    events::changed(call, "hset", &key, || pairs().map(|[field, _]| field).collect());
     call.reply.ok();
     Ok(())
 }
