@@ -30,19 +30,18 @@ const NOT_YET: &[&str] = &[
     "module|load",
     "module|loadex",
     "module|unload",
-    // Atomic migration of hash slots between nodes, and additions of newer versions to Cluster.
+    // Atomic migration of hash slots between nodes.
     "cluster|cancelslotmigrations",
     "cluster|getslotmigrations",
     "cluster|migrateslots",
     "cluster|migration",
-    "clusterscan",
     // Valkey: redirection within a cluster, and import from another server.
     "client|capa",
     "client|import-source",
 ];
 
 /// Commands of Redis 8.10, which is not in the reference. They follow its documentation.
-const UNCOMPARED: &[&str] = &["backup"];
+const UNCOMPARED: &[&str] = &["backup", "blmovem", "himport", "lmovem", "sdiffcard", "sunioncard"];
 
 /// Commands of Valkey's modules, which are not in the reference.
 const OF_VALKEYS_MODULES: &[&str] = &["bf.load"];
@@ -53,6 +52,9 @@ const INTERNAL_OF_MODULES: &[&str] = &["timeseries.clusterset"];
 /// Facts in which our table differs, with the reason.
 const DIFFERENT: &[(&str, &str, &str)] = &[
     ("exec", "flags", "Valkey has another name for skip_slowlog; we use Redis's"),
+    ("subscribe", "flags", "Redis 8.8 has added denyoom"),
+    ("psubscribe", "flags", "Redis 8.8 has added denyoom"),
+    ("ssubscribe", "flags", "Redis 8.8 has added denyoom"),
     ("sentinel|failover", "arity", "Redis has no options; we have those of Valkey"),
     ("cf.compact", "arity", "it has no other form"),
     ("cf.compact", "flags", "it writes"),

@@ -3,6 +3,7 @@
 mod big_keys;
 mod budget;
 mod command_table;
+mod copy_budget;
 mod digest;
 mod effects;
 mod eviction;

@@ -7,16 +7,21 @@
 //! collects in its outbox. [`Engine::take_woken`](crate::Engine::take_woken) then names the client, and the
 //! node sends the outbox.
 
+use std::time::Duration;
+
 use seawall_base::address::Address;
-use seawall_base::protocol::reply::Version;
+use seawall_base::protocol::reply::{Gap, Version};
 use seawall_base::time::{Monotonic, Now};
 use seawall_config::ClientClass;
 
+use super::fieldsets::SessionFieldsets;
 use super::pending::{Transaction, Watch};
 use super::pubsub::Subscriptions;
+use super::shared_output::SharedOutput;
 use super::tracking::ClientTracking;
 use super::wait::Blocked;
 use crate::observability::observation::spans::{RequestTrace, TracedRequest};
+use crate::observability::stats::RequestCounts;
 use crate::request::budget::room::{Held, Room};
 use crate::request::long_read::reading::{Reading, Uncounted};
 use crate::roles::shards::Asking;
@@ -77,6 +82,10 @@ pub struct Session {
     pub last_command: &'static str,
     /// The number of commands that the client has run.
     pub commands: u64,
+    /// The number of reads from its socket.
+    pub(crate) reads: u64,
+    pub(crate) counts: RequestCounts,
+    shared_output: SharedOutput,
     /// Whether the client gets every command that others run (MONITOR).
     pub monitor: bool,
     /// Whether the client is exempt from client eviction (CLIENT NO-EVICT).
@@ -109,6 +118,8 @@ pub struct Session {
     pub transaction: Option<Box<Transaction>>,
     /// The keys that it watches.
     pub watch: Watch,
+    /// What it has prepared with HIMPORT.
+    pub(crate) fieldsets: SessionFieldsets,
     /// What it waits for, if it is blocked.
     pub blocked: Option<Box<Blocked>>,
     /// The state of CLIENT REPLY.
@@ -144,6 +155,7 @@ impl Session {
     pub fn reset(&mut self, user: Option<User>) {
         self.name.clear();
         self.db = 0;
+        self.fieldsets = SessionFieldsets::default();
         self.version = Version::Resp2;
         if std::mem::replace(&mut self.user, user).is_some() {
             self.reset_at = self.active.mono;
@@ -153,6 +165,17 @@ impl Session {
         self.no_touch = false;
         self.accepts_replica = false;
         self.reply_mode = ReplyMode::On;
+    }
+
+    /// Notes the strings that are sent in place of gaps, after `unsent_bytes` of earlier replies.
+    #[doc(hidden)]
+    pub fn note_gaps(&mut self, gaps: &[Gap], sent_bytes: u64, unsent_bytes: usize) {
+        self.shared_output.add(gaps, sent_bytes, unsent_bytes);
+    }
+
+    /// The bytes of strings that unsent replies refer to, and of those that no key has any more.
+    pub(crate) fn shared_bytes(&self) -> (usize, usize) {
+        self.shared_output.bytes(self.traffic.sent_bytes)
     }
 
     /// Whether ASKING applies to the present request. It holds for one command, or for a whole transaction.
@@ -219,6 +242,7 @@ impl Session {
         size_of::<Session>()
             + self.outbox.capacity()
             + self.name.capacity()
+            + self.fieldsets.memory_bytes()
             + self.watch.memory_bytes()
             + self.transaction.as_ref().map_or(0, |transaction| transaction.memory_bytes())
             + self.blocked.as_ref().map_or(0, |blocked| blocked.memory_bytes())
@@ -251,6 +275,9 @@ pub struct Sessions {
 /// With more clients INFO and metrics show sampled figures: a look at 10,000 takes over half a millisecond.
 const EXACT_CLIENTS_MAX: usize = 1000;
 
+/// That of Redis.
+const ACTIVE_WINDOW: Duration = Duration::from_millis(512);
+
 /// The figures that need a look at each client.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ClientFigures {
@@ -259,6 +286,10 @@ pub(crate) struct ClientFigures {
     pub held_back: usize,
     pub input_bytes_max: usize,
     pub output_bytes_max: usize,
+    /// Those that have sent or received something within [`ACTIVE_WINDOW`].
+    pub active: usize,
+    pub shared_bytes: usize,
+    pub unshared_bytes: usize,
 }
 
 impl Sessions {
@@ -268,16 +299,20 @@ impl Sessions {
         let holding: Vec<_> =
             self.iter().filter(|(_, it)| it.held.unsent > 0).map(|(client, _)| client).collect();
         holding.into_iter().for_each(|client| self.recount(client));
-        self.sampled = self.figures();
+        self.sampled = self.figures(self.ticked_at);
     }
 
-    pub(crate) fn recent_figures(&self) -> ClientFigures {
-        if self.len() <= EXACT_CLIENTS_MAX { self.figures() } else { self.sampled }
+    pub(crate) fn recent_figures(&self, now: Monotonic) -> ClientFigures {
+        if self.len() <= EXACT_CLIENTS_MAX { self.figures(now) } else { self.sampled }
     }
 
-    fn figures(&self) -> ClientFigures {
+    fn figures(&self, now: Monotonic) -> ClientFigures {
         self.iter().fold(ClientFigures::default(), |all, (_, it)| ClientFigures {
             replicas: all.replicas + usize::from(it.role == ClientRole::Replica),
+            active: all.active
+                + usize::from(it.reads + it.commands > 0 && now < it.active.mono + ACTIVE_WINDOW),
+            shared_bytes: all.shared_bytes + it.shared_bytes().0,
+            unshared_bytes: all.unshared_bytes + it.shared_bytes().1,
             held_back: all.held_back + usize::from(it.waiting),
             input_bytes_max: all.input_bytes_max.max(it.traffic.query_bytes + it.traffic.query_free_bytes),
             output_bytes_max: all.output_bytes_max.max(it.traffic.output_bytes + it.held.unfinished),
@@ -307,6 +342,9 @@ impl Sessions {
             active: now,
             last_command: "NULL",
             commands: 0,
+            reads: 0,
+            counts: RequestCounts::default(),
+            shared_output: SharedOutput::default(),
             monitor: false,
             no_evict: false,
             no_touch: false,
@@ -323,6 +361,7 @@ impl Sessions {
             place_in_line: 0,
             transaction: None,
             watch: Watch::default(),
+            fieldsets: SessionFieldsets::default(),
             blocked: None,
             reply_mode: ReplyMode::On,
             closing: None,

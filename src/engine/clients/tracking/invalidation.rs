@@ -8,6 +8,7 @@ use seawall_base::protocol::request::Request;
 use super::{ClientTracking, Lasting, Prefix};
 use crate::Engine;
 use crate::clients::session::SessionHandle;
+use crate::command::key_flags::NOT_KEY;
 use crate::command::{Category, Command};
 
 impl Engine {
@@ -72,7 +73,7 @@ impl Engine {
             return;
         }
         let reader = self.lasting(client);
-        for (key, _) in command.keys_of(request) {
+        for (key, _) in command.keys_of(request).filter(|(_, flags)| !flags.contains(NOT_KEY)) {
             self.tracking.remember(key, reader);
         }
     }
@@ -88,8 +89,14 @@ impl Engine {
         {
             tracking.caching = false;
         }
+        self.evict_tracked_keys(EVICTIONS_MAX);
+    }
+
+    /// Invalidates up to `count` of the keys that exceed `tracking-table-max-keys`.
+    #[doc(hidden)]
+    pub fn evict_tracked_keys(&mut self, count: usize) {
         let limit = self.config.tracking_table_max_keys as usize;
-        for _ in 0..EVICTIONS_MAX {
+        for _ in 0..count {
             if limit == 0 || self.tracking.readers.len() <= limit {
                 return;
             }

@@ -1,6 +1,7 @@
 //! The gates that look at the state of the node and of the client.
 
 use seawall_base::time::Monotonic;
+use seawall_ha::sentinel::HELLO_CHANNEL;
 
 use super::admission::Verdict::{self, Pass, Refuse, Wait};
 use super::admission::{Admission, Candidate, Place};
@@ -100,13 +101,19 @@ pub(super) fn has_memory_limit(admission: &Admission<'_>) -> bool {
 #[inline(always)]
 pub(super) fn make_room(
     engine: &mut Engine,
-    Candidate { intent, now, .. }: Candidate<'_>,
+    Candidate { request, intent, now, .. }: Candidate<'_>,
     place: Place,
 ) -> Verdict {
     if place == Place::Exec {
         return if has_outgrown_budget(engine, intent) { Refuse(Failure::OOM) } else { Pass };
     }
-    engine.make_room(intent.has_any(Flag::DenyOom), now).map_or_else(Refuse, |()| Pass)
+    // Sentinels must hear each other, and a primary that shuts down, also while its memory is full.
+    let is_for_hellos =
+        || intent.has_any(Flag::PubSub) && request.len() == 2 && request.arg(1) == HELLO_CHANNEL;
+    match engine.make_room(intent.has_any(Flag::DenyOom), now) {
+        Err(failure) if !is_for_hellos() => Refuse(failure),
+        _ => Pass,
+    }
 }
 
 /// A transaction or script evicts nothing, and goes on beyond `maxmemory` until that endangers the process.

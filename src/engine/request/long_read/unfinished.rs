@@ -45,7 +45,7 @@ impl Unfinished {
         let mut reply = Reply::new(&mut self.bytes, version).in_slices(self.gaps.take());
         reply.set_limit(limit);
         let (start, is_complete) = (reply.position(), step(&mut reply));
-self.step_bytes = self.step_bytes.max(reply.position().saturating_sub(start));
+        self.step_bytes = self.step_bytes.max(reply.position().saturating_sub(start));
         self.gaps = reply.take_gaps();
         if reply.missing_bytes() > 0 || reply.position() > limit {
             Err(Failure::OVER_BUDGET)
@@ -57,7 +57,11 @@ self.step_bytes = self.step_bytes.max(reply.position().saturating_sub(start));
     /// Takes a step toward a larger buffer, if this one is nearly full. False if there was nothing to do.
     pub fn grow(&mut self, limit: usize) -> Result<bool, Failure> {
         let (len, capacity) = (self.bytes.len(), self.bytes.capacity());
-        if self.larger.is_none() && len > slice_bytes() && capacity <= limit && capacity - len < len / 8 + self.step_bytes {
+        if self.larger.is_none()
+            && len > slice_bytes()
+            && capacity <= limit
+            && capacity - len < len / 8 + self.step_bytes
+        {
             // The last step may go beyond the limit before that is noticed.
             let wanted = self.step_bytes + if len > limit / 3 { limit + SLICE_BYTES } else { 2 * len };
             self.larger.insert(Vec::new()).try_reserve_exact(wanted).map_err(|_| Failure::OVER_BUDGET)?;
