@@ -203,6 +203,8 @@ struct Weighted<'a> {
     weight: f64,
     /// Whether every score counts as 1.
     counts: bool,
+    /// The name of its key, if that exists.
+    key: Option<&'a [u8]>,
 }
 
 impl Weighted<'_> {
@@ -315,7 +317,7 @@ fn combine(call: &Call<'_>, found: &Found, request: &Request, operation: Operati
     let counts = matches!(request.aggregate, Aggregate::Count);
     let weighted = sources.into_iter().enumerate();
     let mut sources: Vec<_> =
-        weighted.map(|(i, source)| Weighted { source, weight: weight(i), counts }).collect();
+        weighted.map(|(i, source)| Weighted { source, weight: weight(i), counts, key: found[i].map(|at| call.arg(at)) }).collect();
     let mut combined = match operation {
         Operation::Difference => difference(&sources),
         Operation::Union => {
@@ -353,7 +355,8 @@ fn intersection(sources: &[Weighted<'_>], aggregate: Aggregate) -> Combined {
     let (mut all, Some((first, others))) = (Vec::new(), sources.split_first()) else { return Vec::new() };
     first.source.each(|member, score| {
         let sum = others.iter().try_fold(first.weigh(score), |sum, other| {
-            Some(aggregate.of(sum, other.weigh(other.source.score(member)?)))
+let score = if other.key == first.key { score } else { other.source.score(member)? };
+ Some(aggregate.of(sum, other.weigh(score)))
         });
         all.extend(sum.map(|sum| (member.to_vec(), sum)));
         true
