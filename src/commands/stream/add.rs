@@ -59,7 +59,6 @@ fn xadd(call: &mut Call<'_>) -> Result<(), Failure> {
     let is_replaying = call.engine.persistence.replaying().is_some();
     let addition =
         Addition { request, wanted, options: &options, identity: identity.as_ref(), now_ms, is_replaying };
-    addition.check_identity()?;
     let run = |stream: &mut Stream, around: &mut Around<'_, '_>| addition.run(stream, around);
     let added = match options.no_make || addition.repeats_duplicate() {
         true => call.edit(&key, run)?.map(|edited| edited.result),
@@ -119,14 +118,6 @@ struct Addition<'r> {
 }
 
 impl Addition<'_> {
-    /// Clients may give either an idempotent ID or an entry ID. A primary sends both.
-    fn check_identity(&self) -> Result<(), Failure> {
-        if self.identity.is_none() || self.is_replaying || self.wanted == WantedId::Any {
-            return Ok(());
-        }
-        Err(Failure::fixed("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs"))
-    }
-
     /// Whether the primary found this entry to be a duplicate. Redis propagates duplicates with `*` as the
     /// entry ID, and added entries with the ID that they got.
     fn repeats_duplicate(&self) -> bool {

@@ -7,6 +7,7 @@ use seawall_data::keyspace::{Key, Kind, Value};
 use seawall_data::types::stream::{Group, GroupEdit, Stream, StreamId};
 use seawall_engine::command::{Category, Command, Flag, KeySpec};
 use seawall_engine::key_flags::{DELETE, INSERT, RW, UPDATE};
+use seawall_engine::replication::following::Writer;
 use seawall_engine::{Call, Class, Failure, LookupFlags};
 
 use super::base::BASE;
@@ -133,8 +134,9 @@ impl Options {
                 return Err(Failure::subcommand("xgroup", call.arg(1)));
             }
         }
-        // Effects and AOF bases restore a group by its ID and its count, whatever that is.
-        options.is_exact = call.is_applying() && call.arg(4) != b"$";
+        // Older servers have kept any number, and our effects and AOF bases restore the one that a group has.
+        let caps = |writer| matches!(writer, Writer::Redis(version) if version >= [8, 6, 0]);
+        options.is_exact = !call.writer().is_none_or(caps);
         Ok(options)
     }
 

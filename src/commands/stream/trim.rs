@@ -157,6 +157,7 @@ impl Options {
         while options.end < call.len() && options.id.is_none() {
             options.take(call, adds)?;
         }
+        options.check_producer(call)?;
         options.settle_limit(call, adds)?;
         if let (Some(trim), Some(references)) = (&mut options.trim, options.references) {
             trim.0.references = references;
@@ -215,6 +216,17 @@ impl Options {
         self.producer = Some(ProducerOption { producer: i + 1, id });
         self.end = id.unwrap_or(i + 1) + 1;
         Ok(())
+    }
+
+    /// Clients may give either an idempotent ID or an entry ID. A primary sends both.
+    fn check_producer(&self, call: &Call<'_>) -> Result<(), Failure> {
+        if self.producer.is_none()
+            || call.engine.persistence.replaying().is_some()
+            || self.id.is_none_or(|id| id == WantedId::Any)
+        {
+            return Ok(());
+        }
+        Err(Failure::fixed("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs"))
     }
 
     fn take_strategy(&mut self, call: &Call<'_>) -> Result<(), Failure> {
