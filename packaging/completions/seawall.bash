@@ -104,16 +104,17 @@ _seawall_server() {
         --port | --proc-title-template | --proto-max-bulk-len | --rdb-key-save-delay | \
         --redis-version | --repl-backlog-size | --repl-backlog-ttl | --repl-diskless-sync-delay | \
         --repl-diskless-sync-max-replicas | --repl-ping-replica-period | --repl-timeout | --replica-announce-ip | \
-        --replica-announce-port | --replica-priority | --replicaof | --requirepass | \
-        --save | --set-max-intset-entries | --set-max-listpack-entries | --set-max-listpack-value | \
-        --shutdown-timeout | --slowlog-entry-max-argc | --slowlog-entry-max-string-len | --slowlog-log-slower-than | \
-        --slowlog-max-len | --stream-idmp-duration | --stream-idmp-maxsize | --stream-node-max-bytes | \
-        --stream-node-max-entries | --tcp-backlog | --tcp-keepalive | --timeout | \
-        --tls-auto-reload-interval | --tls-ciphers | --tls-ciphersuites | --tls-client-key-file-pass | \
-        --tls-key-file-pass | --tls-port | --tls-protocols | --tls-session-cache-size | \
-        --tls-session-cache-timeout | --trace-slower-than | --tracking-table-max-keys | --ts-chunk-size-bytes | \
-        --ts-compaction-policy | --ts-ignore-max-time-diff | --ts-ignore-max-val-diff | --ts-retention-policy | \
-        --unixsocketperm | --zset-max-listpack-entries | --zset-max-listpack-value)
+        --replica-announce-port | --replica-priority | --replicaof | --request-max-memory | \
+        --request-max-time | --requirepass | --save | --set-max-intset-entries | \
+        --set-max-listpack-entries | --set-max-listpack-value | --shutdown-timeout | --slowlog-entry-max-argc | \
+        --slowlog-entry-max-string-len | --slowlog-log-slower-than | --slowlog-max-len | --stream-idmp-duration | \
+        --stream-idmp-maxsize | --stream-node-max-bytes | --stream-node-max-entries | --tcp-backlog | \
+        --tcp-keepalive | --timeout | --tls-auto-reload-interval | --tls-ciphers | \
+        --tls-ciphersuites | --tls-client-key-file-pass | --tls-key-file-pass | --tls-port | \
+        --tls-protocols | --tls-session-cache-size | --tls-session-cache-timeout | --trace-slower-than | \
+        --tracking-table-max-keys | --ts-chunk-size-bytes | --ts-compaction-policy | --ts-ignore-max-time-diff | \
+        --ts-ignore-max-val-diff | --ts-retention-policy | --unixsocketperm | --zset-max-listpack-entries | \
+        --zset-max-listpack-value)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
@@ -156,21 +157,22 @@ _seawall_server() {
             --repl-diskless-load --repl-diskless-sync --repl-diskless-sync-delay --repl-diskless-sync-max-replicas \
             --repl-ping-replica-period --repl-timeout --replica-accept-empty-primary --replica-announce-ip \
             --replica-announce-port --replica-announced --replica-ignore-maxmemory --replica-priority \
-            --replica-read-only --replica-serve-stale-data --replicaof --requirepass \
-            --save --set-max-intset-entries --set-max-listpack-entries --set-max-listpack-value \
-            --set-proc-title --shutdown-on-sigint --shutdown-on-sigterm --shutdown-timeout \
-            --slowlog-entry-max-argc --slowlog-entry-max-string-len --slowlog-log-slower-than --slowlog-max-len \
-            --stop-writes-on-bgsave-error --stream-idmp-duration --stream-idmp-maxsize --stream-node-max-bytes \
-            --stream-node-max-entries --supervised --tcp-backlog --tcp-keepalive \
-            --timeout --tls-auth-clients --tls-auth-clients-user --tls-auto-reload-interval \
-            --tls-ca-cert-dir --tls-ca-cert-file --tls-cert-file --tls-ciphers \
-            --tls-ciphersuites --tls-client-cert-file --tls-client-key-file --tls-client-key-file-pass \
-            --tls-cluster --tls-key-file --tls-key-file-pass --tls-port \
-            --tls-prefer-server-ciphers --tls-protocols --tls-replication --tls-session-cache-size \
-            --tls-session-cache-timeout --tls-session-caching --trace-keys --trace-slower-than \
-            --tracking-table-max-keys --ts-chunk-size-bytes --ts-compaction-policy --ts-duplicate-policy \
-            --ts-encoding --ts-ignore-max-time-diff --ts-ignore-max-val-diff --ts-retention-policy \
-            --unixsocket --unixsocketperm --zset-max-listpack-entries --zset-max-listpack-value ;;
+            --replica-read-only --replica-serve-stale-data --replicaof --request-max-memory \
+            --request-max-time --requirepass --save --set-max-intset-entries \
+            --set-max-listpack-entries --set-max-listpack-value --set-proc-title --shutdown-on-sigint \
+            --shutdown-on-sigterm --shutdown-timeout --slowlog-entry-max-argc --slowlog-entry-max-string-len \
+            --slowlog-log-slower-than --slowlog-max-len --stop-writes-on-bgsave-error --stream-idmp-duration \
+            --stream-idmp-maxsize --stream-node-max-bytes --stream-node-max-entries --supervised \
+            --tcp-backlog --tcp-keepalive --timeout --tls-auth-clients \
+            --tls-auth-clients-user --tls-auto-reload-interval --tls-ca-cert-dir --tls-ca-cert-file \
+            --tls-cert-file --tls-ciphers --tls-ciphersuites --tls-client-cert-file \
+            --tls-client-key-file --tls-client-key-file-pass --tls-cluster --tls-key-file \
+            --tls-key-file-pass --tls-port --tls-prefer-server-ciphers --tls-protocols \
+            --tls-replication --tls-session-cache-size --tls-session-cache-timeout --tls-session-caching \
+            --trace-keys --trace-slower-than --tracking-table-max-keys --ts-chunk-size-bytes \
+            --ts-compaction-policy --ts-duplicate-policy --ts-encoding --ts-ignore-max-time-diff \
+            --ts-ignore-max-val-diff --ts-retention-policy --unixsocket --unixsocketperm \
+            --zset-max-listpack-entries --zset-max-listpack-value ;;
         *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli playground doctor backup restore copy; else _seawall_paths; fi ;;
     esac
 }

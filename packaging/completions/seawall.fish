@@ -164,6 +164,8 @@ complete -c seawall -n '__seawall_runs server' -l replica-priority -r -f -d 'def
 complete -c seawall -n '__seawall_runs server' -l replica-read-only -r -f -a 'yes no' -d 'default: yes'
 complete -c seawall -n '__seawall_runs server' -l replica-serve-stale-data -r -f -a 'yes no' -d 'default: yes'
 complete -c seawall -n '__seawall_runs server' -l replicaof -r -f -d ''
+complete -c seawall -n '__seawall_runs server' -l request-max-memory -r -f -d 'default: 0'
+complete -c seawall -n '__seawall_runs server' -l request-max-time -r -f -d 'default: 60000'
 complete -c seawall -n '__seawall_runs server' -l requirepass -r -f -d ''
 complete -c seawall -n '__seawall_runs server' -l save -r -f -d 'default: 3600 1 300 100 60 10000'
 complete -c seawall -n '__seawall_runs server' -l set-max-intset-entries -r -f -d 'default: 512'

@@ -5,8 +5,9 @@ use std::cell::Cell;
 use proptest::prelude::*;
 use seawall::config::Config;
 use seawall::engine::command::{Command, Flag};
+use seawall::engine::session::Traffic;
 use seawall::engine::table::CommandTable;
-use seawall::engine::{Call, Failure, LongRead};
+use seawall::engine::{Call, Failure, Flow, LongRead};
 use seawall::protocol::reply::{Mark, Reply, Version};
 use seawall::runtime::Monotonic;
 
@@ -95,6 +96,30 @@ fn a_write_whose_reply_does_not_fit_closes_its_connection() {
     server.reply(&["HSET", "h", "f", &"x".repeat(1 << 20)]);
     server.ask(&format!("HGETEX h EX 100 FIELDS 200{}", " f".repeat(200)));
     assert!(server.engine.sessions[server.client].closing.is_some());
+}
+
+#[test]
+fn many_small_replies_of_a_transaction_stay_within_the_budget() {
+    for line in ["LINDEX l 0", "LMOVE l l LEFT LEFT"] {
+        let mut server = confined();
+        server.reply(&["RPUSH", "l", &"x".repeat(10_000)]);
+        server.run("MULTI");
+        (0..30_000).for_each(|_| drop(server.run(line)));
+        let capacity = server.send(&["EXEC"]).1.capacity();
+        assert!(capacity < 110 << 20, "{line}: {capacity}");
+    }
+}
+
+#[test]
+fn a_client_that_does_not_read_waits_before_others_have_to() {
+    let mut server = confined();
+    server
+        .engine
+        .sessions
+        .set_traffic(server.client, Traffic { output_bytes: 40 << 20, ..Traffic::default() });
+    assert!(matches!(server.send(&["GET", "k"]).0, Flow::Paused(_)));
+    server.client = server.connect();
+    assert_eq!(server.run("EVAL return(1) 0"), ":1\r\n");
 }
 
 #[test]

@@ -8,7 +8,7 @@ use crate::test_engine::{NOW, TestEngine};
 /// Runs a script with a `maxmemory` of 64 MB. `ARGV[1]` is a megabyte of text.
 fn run(script: &str) -> String {
     let mut config = Config::default();
-    config.maxmemory_bytes = 64 << 20;
+    (config.maxmemory_bytes, config.request_max_memory_bytes) = (64 << 20, 64 << 20);
     let mut node = TestEngine::with(config, commands::table(), 1, NOW);
     let (mut flow, mut reply) = node.send(&["EVAL", script, "0", &"x".repeat(1 << 20)]);
     while flow == seawall::engine::Flow::Script {

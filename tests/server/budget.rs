@@ -1,6 +1,6 @@
 //! The budget of requests, with many clients and with sockets that take nothing.
 
-use std::io::{Read, Write};
+use std::io::Write;
 use std::net::Shutdown;
 
 use seawall::protocol::client::Value;
@@ -70,6 +70,17 @@ fn a_client_that_takes_nothing_is_closed_when_another_waits_for_its_memory() {
 }
 
 #[test]
+fn replies_that_share_one_string_keep_no_request_waiting() {
+    let server = Server::ours(&["--request-max-memory", "32mb"]);
+    let mut other = server.client();
+    other.run(&[&format!("SET k {}", "x".repeat(8 << 20))]);
+    let _stalled = send_from(&server, 3, "MGET k k k k k k");
+    server.wait_until("the replies are made", |client| figure(client, "mem_clients_normal") > 100 << 20);
+    other.run(&[&format!("ECHO {}", "x".repeat(4 << 20))]);
+    assert_eq!(figure(&mut other, "postponed_requests"), 0);
+}
+
+#[test]
 fn long_reads_end_when_their_clients_have_gone() {
     let server = with_deep_document(&["--request-max-time", "0"]);
     let clients = send_from(&server, 20, ENDLESS);
@@ -82,11 +93,26 @@ fn long_reads_end_when_their_clients_have_gone() {
 }
 
 #[test]
-fn requests_behind_an_ended_read_still_run() {
+fn requests_behind_a_read_still_run_if_it_has_waited_or_was_ended() {
     let server = with_deep_document(&["--request-max-time", "0"]);
-    let (mut stream, mut replies) = (server.connect(), String::new());
-    stream.write_all(format!("{ENDLESS}\r\nINCR n\r\n").as_bytes()).unwrap();
-    stream.shutdown(Shutdown::Write).unwrap();
-    stream.read_to_string(&mut replies).unwrap();
-    assert_eq!(replies, "-ERR The read was ended, because its client has closed the connection\r\n:1\r\n");
+    let streams: Vec<_> = (0..20).map(|_| server.connect()).collect();
+    for mut stream in &streams {
+        stream.write_all(format!("{ENDLESS}\r\nINCR n\r\n").as_bytes()).unwrap();
+        stream.shutdown(Shutdown::Write).unwrap();
+    }
+    for replies in streams.iter().map(|stream| std::io::read_to_string(stream).unwrap()) {
+        assert!(
+            replies.starts_with("-ERR The read was ended, because its client has closed the connection\r\n:")
+        );
+    }
+    assert_eq!(server.client().ask(&["INCR", "n"]), Value::Integer(21));
+}
+
+#[test]
+fn more_input_than_the_process_can_hold_closes_clients() {
+    let server = Server::confined(600_000, "--maxmemory 100mb");
+    let begun = [&b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$10000001\r\n"[..], &vec![b'x'; 10_000_000]].concat();
+    let streams: Vec<_> = (0..100).map(|_| server.connect()).collect();
+    streams.iter().for_each(|mut stream| drop(stream.write_all(&begun)));
+    assert!(figure(&mut server.client(), "client_query_buffer_limit_disconnections") > 0);
 }

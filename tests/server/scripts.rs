@@ -1,8 +1,6 @@
 //! Scripts that take much memory or time.
 
-use std::process::Command;
-
-use crate::process::{Client, OURS, Server, TestDir, ok};
+use crate::process::{Client, Server, ok};
 
 fn error_of(client: &mut Client, script: &str) -> String {
     String::from_utf8_lossy(client.ask(&["EVAL", script, "0"]).as_error().expect(script)).into_owned()
@@ -10,7 +8,7 @@ fn error_of(client: &mut Client, script: &str) -> String {
 
 #[test]
 fn a_script_beyond_the_budget_gets_an_error_and_its_memory_is_freed() {
-    let server = Server::ours(&["--maxmemory", "64mb"]);
+    let server = Server::ours(&["--request-max-memory", "64mb"]);
     let mut client = server.client();
     let error = error_of(&mut client, "local s = ('x'):rep(1e6) for i = 1, 100 do ARGV[i] = s .. i end");
     assert!(error.contains("'request-max-memory'"), "{error}");
@@ -20,17 +18,7 @@ fn a_script_beyond_the_budget_gets_an_error_and_its_memory_is_freed() {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_failed_allocation_ends_only_the_script() {
-    let (test_dir, port) = (TestDir::new("scripts"), crate::ports::free_port());
-    let line = format!(
-        "ulimit -v 400000; MALLOC_ARENA_MAX=1 exec \"$0\" --port {port} --bind 127.0.0.1 --maxmemory 8gb --io-threads 1"
-    );
-    let program = std::env::var("SEAWALL_TEST_PROGRAM").unwrap_or(OURS.into());
-    let mut server =
-        Server::of(Command::new("sh").args(["-c", &line, &program]).current_dir(&test_dir.0), port).unwrap();
-    while !server.log().contains("Ready to accept") {
-        assert!(!server.has_ended(), "{}", server.log());
-        std::thread::sleep(std::time::Duration::from_millis(5));
-    }
+    let server = Server::confined(400_000, "--request-max-memory 8gb --io-threads 1");
     let values = "local s, t = ('x'):rep(1e6), {} for i = 1, 1000 do t[i] = s end";
     let small_blocks = "for i = 1, 1e9 do t = {t, unpack(ARGV, 1, i % 300)} end";
     for body in ["s:rep(1000)", "cmsgpack.pack(t)", "redis.call('echo', unpack(t))", "return t", small_blocks]

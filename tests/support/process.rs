@@ -82,6 +82,18 @@ impl Server {
         Server::start(OURS, &test_dir.0, options).owning(test_dir)
     }
 
+    /// Starts our server under `ulimit -v`.
+    pub fn confined(kilobytes: u64, options: &str) -> Server {
+        let (test_dir, port) = (TestDir::new("confined"), ports::free_port());
+        let line = format!("ulimit -v {kilobytes}; exec \"$0\" --port {port} --bind 127.0.0.1 {options}");
+        let program = std::env::var("SEAWALL_TEST_PROGRAM").unwrap_or(OURS.into());
+        let server =
+            Server::of(Command::new("sh").args(["-c", &line, &program]).current_dir(&test_dir.0), port)
+                .unwrap();
+        server.wait_until("it serves", |_| server.serves());
+        server.owning(test_dir)
+    }
+
     pub fn spawn(program: &str, test_dir: &Path, options: &[&str]) -> Server {
         Server::spawn_at(program, test_dir, ports::free_port(), options)
     }

@@ -410,7 +410,18 @@ impl Sessions {
         let session = &mut self[handle];
         let unfinished = session.reading.as_ref().map_or(0, |reading| reading.memory_bytes())
             + session.asking.as_ref().map_or(0, |asking| asking.memory_bytes());
-        let held = Held { unsent: session.own_output_bytes() + session.outbox.len(), unfinished };
+        let queued = session.transaction.as_ref().map_or(0, |transaction| transaction.memory_bytes());
+        let input = if session.role == ClientRole::Ordinary {
+            queued + session.traffic.query_bytes + session.traffic.query_free_bytes
+        } else {
+            0
+        };
+        let discounted = session.shared_output.discounted_bytes(session.traffic.sent_bytes);
+        let held = Held {
+            unsent: session.own_output_bytes().saturating_sub(discounted) + session.outbox.len(),
+            unfinished,
+            input,
+        };
         let held_before = std::mem::replace(&mut session.held, held);
         let bytes = session.memory_bytes();
         let before = std::mem::replace(&mut session.accounted_bytes, bytes);

@@ -1,6 +1,7 @@
 //! The large strings that a client's unsent replies refer to instead of copying them (`omem-shared`).
 
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::sync::{Arc, Weak};
 
 use seawall_base::protocol::reply::Gap;
@@ -15,6 +16,8 @@ struct Reference {
     bytes: usize,
     /// Where it ends, in bytes of output since the client connected.
     end: u64,
+    /// The bytes that other references to the same strings pay for: before this one, and with it.
+    discounted: Range<usize>,
 }
 
 impl SharedOutput {
@@ -24,12 +27,22 @@ impl SharedOutput {
         let mut before = sent_bytes + unsent_bytes as u64;
         for Gap { at, string, part } in gaps {
             before += part.len() as u64;
+            // The key has one of the references.
+            let share = part.len() / (Arc::strong_count(string) - 1).max(1);
+            let earlier = self.0.back().map_or(0, |last| last.discounted.end);
             self.0.push_back(Reference {
+                discounted: earlier..earlier + part.len() - share,
                 string: Arc::downgrade(string),
                 bytes: part.len(),
                 end: before + *at as u64,
             });
         }
+    }
+
+    /// The unsent bytes that do not count for the budget, because many replies share one string.
+    pub fn discounted_bytes(&self, sent_bytes: u64) -> usize {
+        let first = self.0.get(self.0.partition_point(|it| it.end <= sent_bytes));
+        first.zip(self.0.back()).map_or(0, |(first, last)| last.discounted.end - first.discounted.start)
     }
 
     /// The bytes of all references that are not sent yet, and of those whose string nothing else holds any more.

@@ -48,6 +48,10 @@ impl Engine {
         until: Monotonic,
         now: Now,
     ) -> Flow {
+        if self.budget.queues.is_woken(client) {
+            // Its turn for the budget has come, but another gate delays it.
+            self.leave_queue(client);
+        }
         let session = &mut self.sessions[client];
         session.commands -= 1;
         session.waiting = true;

@@ -45,7 +45,9 @@ impl Engine {
         let mut call = Call::new(self, (client, request), (version, source), out, now);
         call.turn_to(first_key, key);
         call.limit_reply(is_repeatable, source);
-        match call.handle(id, command) {
+        let (result, handled) = call.handle(id, command);
+        call.reply.check_limit(handled.start);
+        match (result, handled) {
             (Ok(()), handled) if call.has_only_replied() => {
                 call.conclude_plainly(id, handled);
                 None

@@ -13,6 +13,7 @@ use seawall_base::protocol::request::Request;
 use seawall_base::text::number::parse_i64;
 use seawall_base::time::Now;
 
+use super::budget::room::SMALL_BYTES;
 use super::nested::Nested;
 use super::running::Source;
 use crate::clients::pending::{Left, Performance, Queued};
@@ -126,7 +127,13 @@ impl Engine {
         now: Now,
     ) -> bool {
         (self.budget.transaction_start, self.budget.slices_at_once) = (start, 0);
+        let writes = |it: &Queued| it.prepared.command.is_some_and(|id| !self.table.row(id).is_repeatable);
+        self.budget.transaction_writes = performance.queue.as_slice().iter().any(writes);
         for Queued { request, prepared, copy } in performance.queue.by_ref() {
+            if out.len() > SMALL_BYTES && !self.keeps_replies(client, out) {
+                out.truncate(start);
+                performance.jobs.iter_mut().for_each(|(_, at)| *at = 0);
+            }
             let how = Nested { version: self.sessions[client].version, source: Source::Client };
             let before = self.changes;
             if request.request().has_leading() {
@@ -143,6 +150,7 @@ impl Engine {
             }
             performance.jobs.extend(job.map(|job| (job, out.len() - start)));
         }
+        (self.budget.transaction_start, self.budget.transaction_writes) = (0, false);
         true
     }
 

@@ -53,6 +53,7 @@ impl<R: Runtime> Connection<R> {
 
     /// Waits for the end of a pause, or until the client is woken. Earlier replies are sent meanwhile. Like
     /// in Redis, the requests of a client that is gone by then are dropped: it may have sent them again.
+    /// Those that wait for the budget are kept.
     pub async fn wait(&mut self, until: Monotonic) -> Wake {
         if until <= R::now() {
             // A request that works in slices only lets others run. It is completed even if its client has
@@ -62,16 +63,18 @@ impl<R: Runtime> Connection<R> {
             return Wake::Answered;
         }
         // While DEBUG SLEEP lasts, nothing may be read.
-        let is_frozen = self.shared.frozen_until.get() > R::now();
+        let mut may_read = self.shared.frozen_until.get() <= R::now();
+        let is_kept = self.shared.engine.borrow().is_postponed(self.client);
         let mut sleep = std::pin::pin!(R::sleep_until(until));
         let wake = std::future::poll_fn(|cx| {
             if self.shared.clone().poll_mailbox(self.client, cx) {
                 self.take_outbox();
                 return Poll::Ready(Wake::Answered);
             }
-            if matches!(self.poll_flush(cx), Poll::Ready(Err(_)))
-                || !is_frozen && self.poll_gone(cx).is_ready()
-            {
+            let has_failed = matches!(self.poll_flush(cx), Poll::Ready(Err(_)));
+            let has_closed = !has_failed && may_read && self.poll_gone(cx).is_ready();
+            may_read &= !has_closed;
+            if has_failed || has_closed && !is_kept {
                 sometimes!("client: leaves during a pause");
                 return Poll::Ready(Wake::Gone);
             }
@@ -134,11 +137,14 @@ impl<R: Runtime> Connection<R> {
         let mut buffer = ReadBuf::new(&mut scratch.input);
         ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer))?;
         let read = buffer.filled();
+        self.input.try_reserve(read.len())?;
         self.input.extend_from_slice(read);
         self.received_bytes += read.len() as u64;
         self.note_traffic(read.len(), 0);
         let mut engine = shared.engine.borrow_mut();
-        if self.input.len() as u64 > self.input_bytes_max(&engine) {
+        if self.input.len() as u64 > self.input_bytes_max(&engine)
+            || self.endangers_process(&engine, self.input.len())
+        {
             self.refuse_long_input(&mut engine, self.input.len(), &self.input);
             return Poll::Ready(Ok(0));
         }

@@ -147,6 +147,13 @@ impl<R: Runtime> Connection<R> {
     pub(super) fn is_too_long(&self, engine: &Engine, bytes: usize) -> bool {
         let queued = engine.sessions[self.client].transaction.as_ref().map_or(0, |t| t.argument_bytes());
         (bytes + queued) as u64 > self.input_bytes_max(engine)
+            || self.endangers_process(engine, bytes + queued)
+    }
+
+    /// Whether this client has much input, and all clients together have too much.
+    #[inline]
+    pub(super) fn endangers_process(&self, engine: &Engine, bytes: usize) -> bool {
+        bytes > ROOM_BYTES_MAX && engine.has_too_much_input()
     }
 
     pub(super) fn input_bytes_max(&self, engine: &Engine) -> u64 {
@@ -182,7 +189,7 @@ fn read_into<S: AsyncRead + Unpin>(
     cx: &mut Context<'_>,
 ) -> Poll<io::Result<usize>> {
     if buffer.len() == buffer.capacity() {
-        buffer.reserve(room);
+        buffer.try_reserve(room)?;
     }
     let mut limited = stream.take(room as u64);
     std::pin::pin!(limited.read_buf(buffer)).poll(cx)

@@ -1,4 +1,4 @@
-//! The limit on a reply. It is looked at only when the output has to grow, so small replies do not pay for it.
+//! The limit on a reply. It is looked at when the output has to grow, so small replies do not pay for it.
 //!
 //! What does not fit is left out. The reply is then malformed, and the engine, which sets the limit, replaces it.
 
@@ -6,6 +6,8 @@ use super::Reply;
 
 /// A smaller output grows like any vector.
 const CHECKED_BYTES_MIN: usize = 64 << 10;
+/// An error in place of a reply of this length would save nothing.
+const ALWAYS_KEPT_BYTES: usize = 128;
 
 #[doc(hidden)]
 impl Reply<'_> {
@@ -39,6 +41,14 @@ impl Reply<'_> {
         self.missing == 0
     }
 
+    /// Notices a reply from `start` on that has gone beyond the limit, into capacity that the output had already.
+    #[inline]
+    pub fn check_limit(&mut self, start: usize) {
+        if self.out.len() > self.limit && self.out.len() > start + ALWAYS_KEPT_BYTES {
+            self.missing = self.missing.max(1);
+        }
+    }
+
     /// Calls `append`, which adds at most so many bytes, if they fit.
     #[inline(always)]
     pub(super) fn write(&mut self, bytes: usize, append: impl FnOnce(&mut Vec<u8>)) {
@@ -66,7 +76,8 @@ impl Reply<'_> {
             self.out.reserve(bytes);
             return true;
         }
-        let more = self.out.len().min(self.room_bytes()).max(bytes);
+        // At the limit a transaction still needs room for errors.
+        let more = self.out.len().min(self.room_bytes() + self.out.len() / 4).max(bytes);
         if self.admits(bytes) && self.out.try_reserve_exact(more).is_err() {
             self.missing = bytes;
         }

@@ -60,14 +60,14 @@ impl LargeArgument {
         self.length + LINE_END_BYTES - self.value.len()
     }
 
-    /// The buffer to which the caller appends the missing bytes. It always has free capacity.
+    /// The buffer to which the caller appends the missing bytes. It has free capacity, unless the system refuses any.
     pub fn buffer(&mut self) -> &mut Vec<u8> {
         if self.value.len() == self.value.capacity() {
             let rest = self.whole_bytes() - self.value.len();
             // On systems that do not overcommit memory the reservation can fail. Then the buffer grows as it
             // is filled.
             if self.value.try_reserve_exact(rest).is_err() {
-                self.value.reserve(1);
+                _ = self.value.try_reserve(1);
             }
         }
         &mut self.value

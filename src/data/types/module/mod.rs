@@ -24,7 +24,6 @@ pub use small::Small;
 
 use super::payload::View;
 use super::size_class;
-use compressing::Compressing;
 use erased::Erased;
 
 /// What all values of a type have in common. Types are told apart by the address of this, so it must be a `static`.
@@ -220,15 +219,6 @@ impl<'a> ModuleRef<'a> {
     /// Passes on all pieces of its encoding.
     pub fn save(self, each: &mut dyn FnMut(Piece<'_>)) {
         self.with(|value| value.save_whole(each));
-    }
-
-    /// [`ModuleRef::save`] that compresses the strings of [`Fields::begin_string`].
-    pub(crate) fn save_compressed(self, each: &mut dyn FnMut(Piece<'_>)) {
-        let ModuleRef::Whole(module) = self else { return self.save(each) };
-        let mut compressing = Compressing::default();
-        while !compressing.is_done() {
-            compressing.step(&*module.0, each);
-        }
     }
 
     /// See [`ModuleValue::unshared_bytes`].

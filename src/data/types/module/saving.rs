@@ -3,7 +3,7 @@
 use std::any::Any;
 
 use super::compressing::Compressing;
-use super::{Fields, Module, Piece};
+use super::{Fields, Module, ModuleRef, Piece};
 
 /// Counting unshared bytes looks at every page. So it is done after the value has written this share of its size.
 const RECOUNTS: usize = 64;
@@ -75,5 +75,16 @@ impl Saving {
 
     pub fn free(&mut self, pages: usize) -> bool {
         self.value.dismantle(pages)
+    }
+}
+
+impl ModuleRef<'_> {
+    /// [`ModuleRef::save`] that compresses the strings of [`Fields::begin_string`].
+    pub(crate) fn save_compressed(self, each: &mut dyn FnMut(Piece<'_>)) {
+        let ModuleRef::Whole(module) = self else { return self.save(each) };
+        let mut compressing = Compressing::default();
+        while !compressing.is_done() {
+            compressing.step(&*module.0, each);
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! What becomes of a command that has met a limit of the budget.
 
 use super::queues::Need;
-use crate::clients::session::SessionHandle;
+use crate::clients::session::{Closing, SessionHandle};
 use crate::{Call, Engine, Failure};
 
 /// A command that does not know what it needs runs again when this many times its last room are free.
@@ -10,7 +10,21 @@ const NEED_FACTOR: usize = 4;
 /// Smaller outboxes are counted when their connections take them.
 const COUNTED_BYTES_MIN: usize = 256 << 10;
 
+/// What a transaction keeps free for the next reply, since errors and the replies of most writes cannot be left out.
+const NEXT_REPLY_BYTES: usize = 64 << 10;
+
 impl Engine {
+    /// Makes room for the next reply of a large transaction. False if its client is closed, and gets none.
+    #[cold]
+    pub(crate) fn keeps_replies(&mut self, client: SessionHandle, out: &mut Vec<u8>) -> bool {
+        let more =
+            out.len().min(self.sessions.room.reply_max(false).saturating_sub(out.len())).max(out.len() / 8);
+        if out.capacity() - out.len() < NEXT_REPLY_BYTES && out.try_reserve_exact(more).is_err() {
+            self.close_over_limit(client, out.len());
+        }
+        self.sessions[client].closing != Some(Closing::Now)
+    }
+
     /// Counts the messages for a client, and closes it if all unsent output endangers the process.
     #[inline]
     pub(crate) fn count_outbox(&mut self, client: SessionHandle) {
@@ -23,7 +37,7 @@ impl Engine {
     #[cold]
     fn count_large_outbox(&mut self, client: SessionHandle) {
         self.sessions.recount(client);
-        if self.sessions.room.for_outboxes() == 0 && self.sessions[client].closing.is_none() {
+        if self.sessions.room.is_exceeded() && self.sessions[client].closing.is_none() {
             self.close_over_limit(client, self.sessions[client].held().unsent);
             self.sessions.recount(client);
         }

@@ -1,12 +1,12 @@
 //! The size of the budget, and what handlers ask of it.
 
-use super::room::SMALL_BYTES;
+use super::room::{SMALL_BYTES, Sizes};
 use crate::durability::effects::Reader;
 use crate::request::running::Source;
 use crate::{Call, Engine, Failure};
 
-/// The least budget, unless the parameter sets another.
-const DERIVED_BYTES_MIN: u64 = 64 << 20;
+/// A lower `maxmemory` does not lower the budget.
+const DERIVED_BYTES_MIN: u64 = 256 << 20;
 /// The memory that is assumed where the system does not tell it.
 const ASSUMED_MEMORY_BYTES: u64 = 16 << 30;
 /// Sums of a few such sizes do not overflow.
@@ -23,15 +23,26 @@ impl Engine {
 
     /// Follows the parameters. Data beyond `maxmemory`, as a replica may have them, stay readable.
     pub(crate) fn resize_budget(&mut self) {
-        let quarter = DERIVED_BYTES_MIN.max(self.usable_memory_bytes() / 4);
-        let whole = match (self.config.request_max_memory_bytes, self.config.maxmemory_bytes) {
-            (0, 0) => quarter,
-            (0, limit) => limit.max(self.keyspace.memory_bytes() as u64).clamp(DERIVED_BYTES_MIN, quarter),
-            (bytes, _) => bytes,
+        let quarter = self.usable_memory_bytes() / 4;
+        let (whole, shared) = match (self.config.request_max_memory_bytes, self.config.maxmemory_bytes) {
+            (0, 0) => (quarter, quarter),
+            (0, limit) => {
+                (limit.max(self.keyspace.memory_bytes() as u64).max(DERIVED_BYTES_MIN).min(quarter), quarter)
+            }
+            (bytes, _) => (bytes, bytes),
         };
-        let [whole, spare] =
-            [whole, whole.max(quarter)].map(|it| it.clamp(SMALL_BYTES as u64, BYTES_MAX) as usize);
-        self.sessions.room.resize(whole, spare);
+        let [whole, shared, spare] =
+            [whole, shared, shared.max(quarter)].map(|it| it.clamp(SMALL_BYTES as u64, BYTES_MAX) as usize);
+        self.sessions.room.resize(Sizes { whole, shared, spare });
+    }
+
+    /// Whether the requests of all clients endanger the process. A command may copy its arguments.
+    #[doc(hidden)]
+    pub fn has_too_much_input(&self) -> bool {
+        let held = self.sessions.room.held();
+        let input = held.input;
+        let needed = || self.keyspace.memory_bytes() + held.unsent + held.unfinished + 2 * input;
+        input > self.sessions.room.spare() / 2 && needed() as u64 > self.usable_memory_bytes() / 4 * 3
     }
 
     fn usable_memory_bytes(&self) -> u64 {
@@ -74,14 +85,16 @@ impl Call<'_> {
         if self.engine.is_applying() {
             return;
         }
-        let room = &self.engine.sessions.room;
-        if source == Source::Waiting && is_repeatable {
-            return self.reply.set_limit(self.reply.position() + room.whole().min(room.for_outboxes()));
-        }
         if !self.is_nested() {
-            return self.limit_own_reply(is_repeatable);
+            return self.limit_own_reply(is_repeatable && source == Source::Client);
         }
-        let bytes = if is_repeatable { room.whole() } else { room.reply_max(false) };
+        let (room, scripts) = (&self.engine.sessions.room, &self.engine.scripts);
+        // A write beside a read may remove what that has read.
+        let bytes = match is_repeatable {
+            true if self.engine.budget.transaction_writes || scripts.batch_has_written => room.spare(),
+            true => room.whole(),
+            false => room.reply_max(false),
+        };
         self.reply.set_limit(self.engine.budget.transaction_start + bytes);
     }
 

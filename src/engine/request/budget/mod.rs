@@ -32,6 +32,8 @@ pub(crate) struct Budget {
     pub queues: queues::Queues,
     /// Where the reply of the running transaction begins. Its commands share one limit.
     pub transaction_start: usize,
+    /// Whether it has a command that may write.
+    pub transaction_writes: bool,
     /// The slices that long reads have taken in it.
     pub slices_at_once: u64,
     /// By the ids of clients with much unsent output: how many bytes they have taken, and since when.

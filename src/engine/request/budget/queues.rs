@@ -64,9 +64,13 @@ impl Queues {
         self.queues[1..].iter().flatten().any(|other| *other != client)
     }
 
-    /// False if it was woken already. An earlier gate may delay it, and it must not be woken without end.
+    /// False if it was woken already.
     pub fn note_woken(&mut self, client: SessionHandle, need: Need) -> bool {
         self.woken[need.queue()].replace(client) != Some(client)
+    }
+
+    pub fn is_woken(&self, client: SessionHandle) -> bool {
+        self.woken.contains(&Some(client))
     }
 
     pub fn note_waiting(&mut self, client: SessionHandle) {

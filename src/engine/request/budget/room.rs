@@ -10,39 +10,46 @@ pub(crate) struct Held {
     pub unsent: usize,
     /// Replies and intermediate results of long reads.
     pub unfinished: usize,
+    /// Requests that are arriving, waiting or queued.
+    pub input: usize,
+}
+
+/// The limits on bytes, in rising order.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Sizes {
+    /// For one request.
+    pub whole: usize,
+    /// Large reads wait while all clients together hold this much.
+    pub shared: usize,
+    /// For what cannot wait or be taken back. It protects only the process.
+    pub spare: usize,
 }
 
 /// The size of the budget, and its use.
 #[derive(Debug, Default)]
 pub(crate) struct Room {
-    whole: usize,
-    /// What cannot be taken back or wait may take this much: the limit protects only the process.
-    spare: usize,
+    sizes: Sizes,
     held: Held,
     /// The limits for replies, so that a request need not compute its own.
     reply_max: [usize; 2],
+    is_tight: bool,
 }
 
 impl Room {
     pub fn whole(&self) -> usize {
-        self.whole
+        self.sizes.whole
     }
 
     pub fn spare(&self) -> usize {
-        self.spare
-    }
-
-    /// What is left for messages, and for the replies to clients that were blocked. One request may cause many of them.
-    pub fn for_outboxes(&self) -> usize {
-        (self.spare + self.whole / 4).saturating_sub(self.held.unsent)
+        self.sizes.spare
     }
 
     pub fn held(&self) -> Held {
         self.held
     }
 
-    pub fn resize(&mut self, whole: usize, spare: usize) {
-        (self.whole, self.spare) = (whole, spare);
+    pub fn resize(&mut self, sizes: Sizes) {
+        self.sizes = sizes;
         self.exchange(Held::default(), Held::default());
     }
 
@@ -50,14 +57,17 @@ impl Room {
     pub fn exchange(&mut self, before: Held, now: Held) {
         self.held.unsent = self.held.unsent + now.unsent - before.unsent;
         self.held.unfinished = self.held.unfinished + now.unfinished - before.unfinished;
-        // A write cannot be taken back. Its limit leaves room for all data that it may have removed.
+        self.held.input = self.held.input + now.input - before.input;
+        // The writes of a transaction have room behind its reads.
         self.reply_max =
-            [self.spare.max(2 * self.whole), self.beside(self.held.unsent + self.held.unfinished)];
+            [self.spare() + self.spare() / 4, self.beside(self.held.unsent + self.held.unfinished)];
+        self.is_tight = self.is_too_much_for_one(self.held.unsent);
     }
 
-    /// What is left beside so many bytes. The first eighth is not counted, or a busy server would never have all left.
+    /// What one request may take beside so many bytes. The first eighth is not counted, or a busy server would never have all left.
     pub fn beside(&self, held: usize) -> usize {
-        self.whole.saturating_sub(held.saturating_sub(self.whole / 8)).max(SMALL_BYTES)
+        let Sizes { whole, shared, .. } = self.sizes;
+        shared.saturating_sub(held.saturating_sub(shared / 8)).min(whole).max(SMALL_BYTES)
     }
 
     /// The longest reply of a command, which depends on whether it can run again.
@@ -66,9 +76,24 @@ impl Room {
         self.reply_max[usize::from(is_repeatable)]
     }
 
-    /// Whether unsent replies alone take all.
+    /// Whether a client with so much unsent has to wait, so that it leaves room for others.
+    pub fn is_too_much_for_one(&self, unsent: usize) -> bool {
+        unsent > self.spare() / 2
+    }
+
+    /// Whether unsent replies may keep a request from running.
     #[inline(always)]
+    pub fn is_tight(&self) -> bool {
+        self.is_tight
+    }
+
+    /// Whether no more large replies may be added to the unsent ones.
     pub fn is_exhausted(&self) -> bool {
-        self.held.unsent > self.whole
+        self.held.unsent > self.spare()
+    }
+
+    /// Whether not even messages may, which cannot wait.
+    pub fn is_exceeded(&self) -> bool {
+        self.held.unsent > self.spare() + self.spare() / 2
     }
 }

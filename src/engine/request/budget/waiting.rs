@@ -8,8 +8,8 @@ use seawall_base::{sometimes, tuned};
 use super::queues::Need;
 use super::room::SMALL_BYTES;
 use crate::clients::session::SessionHandle;
-use crate::command::Flag;
-use crate::command::key_flags::{ACCESS, VARIABLE_FLAGS};
+use crate::command::key_flags::ACCESS;
+use crate::command::{Flag, Group};
 use crate::request::gates::{Admission, Candidate, Place, Verdict};
 use crate::{Engine, Failure};
 
@@ -17,6 +17,8 @@ use crate::{Engine, Failure};
 const READS_MAX: usize = 16;
 /// A request is woken when its turn has come, and looks at the time this often.
 const RECHECK: Duration = Duration::from_millis(500);
+/// The same for one that waits until its own client has read. There are only few of these.
+const OWN_OUTPUT_RECHECK: Duration = Duration::from_millis(10);
 /// A client that keeps others waiting is closed if it takes nothing of its replies for this time.
 const STALL_MAX: Duration = Duration::from_secs(10);
 
@@ -27,12 +29,19 @@ pub(crate) fn is_short(admission: &Admission<'_>) -> bool {
 
 #[inline(always)]
 pub(crate) fn has_shortage(engine: &Engine, _: SessionHandle) -> bool {
-    !engine.budget.queues.is_empty() || engine.sessions.room.is_exhausted()
+    !engine.budget.queues.is_empty() || engine.sessions.room.is_tight()
 }
 
 /// Delays a request that was postponed until its turn has come, and one that would add to too many unsent replies.
 #[inline(always)]
-pub(crate) fn wait_for_budget(engine: &mut Engine, candidate: Candidate<'_>, _: Place) -> Verdict {
+pub(crate) fn wait_for_budget(engine: &mut Engine, candidate: Candidate<'_>, place: Place) -> Verdict {
+    let (room, unsent) = (&engine.sessions.room, engine.sessions[candidate.client].held().unsent);
+    if place == Place::Unblocked {
+        return if room.is_exhausted() { Verdict::Wait(candidate.now.mono) } else { Verdict::Pass };
+    }
+    if room.is_too_much_for_one(unsent) {
+        return Verdict::Wait(candidate.now.mono + OWN_OUTPUT_RECHECK);
+    }
     let may_add = may_add_much(&candidate.at(engine));
     engine.judge_turn(candidate.client, may_add, candidate.now.mono)
 }
@@ -41,8 +50,9 @@ pub(crate) fn wait_for_budget(engine: &mut Engine, candidate: Candidate<'_>, _: 
 #[inline(always)]
 fn may_add_much(admission: &Admission<'_>) -> bool {
     let Admission { session, row, intent, .. } = admission;
+    // Large strings are not copied.
     let returns_data = || {
-        row.command.keys.iter().any(|key| key.flags.contains(ACCESS) && !key.flags.contains(VARIABLE_FLAGS))
+        row.command.group != Group::String && row.command.keys.iter().any(|key| key.flags.contains(ACCESS))
     };
     let runs_others = intent.has_any(Flag::RunsScript) || row.has(Flag::RunsQueue) && intent.touches_data();
     !admission.is_queued()
@@ -62,12 +72,25 @@ impl Engine {
                 self.leave_queue(client);
                 Verdict::Pass
             }
-            Some((_, since)) if self.has_waited_too_long(now - since) => Verdict::Refuse(Failure::OVER_TIME),
+            // A client that still has much to read would not see an error any sooner.
+            Some((_, since))
+                if self.has_waited_too_long(now - since)
+                    && self.sessions[client].held().unsent <= SMALL_BYTES =>
+            {
+                Verdict::Refuse(Failure::OVER_TIME)
+            }
             Some(_) => {
                 self.budget.queues.note_waiting(client);
                 Verdict::Wait(self.end_of_wait(now, RECHECK))
             }
         }
+    }
+
+    /// Whether a client's request waits for the budget. Redis would have run it already.
+    #[doc(hidden)]
+    pub fn is_postponed(&self, client: SessionHandle) -> bool {
+        self.budget.queues.of(client).is_some()
+            || self.sessions.room.is_too_much_for_one(self.sessions[client].held().unsent)
     }
 
     fn is_met(&self, need: Need) -> bool {
@@ -163,6 +186,9 @@ impl Engine {
 
     fn keeps_others_waiting(&self, client: SessionHandle) -> bool {
         let waits_for_output = |reader: &SessionHandle| *reader != client && self.waits_for_output(*reader);
-        self.budget.queues.waits_for_bytes_beside(client) || self.budget.readers.iter().any(waits_for_output)
+        let keeps_blocked = self.sessions.room.is_exhausted() && self.wait_figures().clients > 0;
+        keeps_blocked
+            || self.budget.queues.waits_for_bytes_beside(client)
+            || self.budget.readers.iter().any(waits_for_output)
     }
 }

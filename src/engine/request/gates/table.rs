@@ -112,7 +112,7 @@ gates! {
     [not_a_monitor]                            [once]                 false false     [];
     [unpaused]                                 [once]                 false false     [];
     [if outruns_replicas => wait_for_replicas] [once]                 false false     [];
-    [if is_short => wait_for_budget]           [each if has_shortage] false false     [];
+    [if is_short => wait_for_budget]           [each if has_shortage] false true      [];
     [if is_restore => decode_payload]          [once]                 false false     [];
 }
 

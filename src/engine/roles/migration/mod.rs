@@ -3,6 +3,7 @@
 //! The keys are locked while the node sends them: they can be read, and clients that would write them wait. A
 //! key can change all the same, if it expires or if a script writes it without naming it. Then it is sent again.
 
+mod decoding;
 mod dumping;
 mod receiving;
 mod sending;
@@ -12,7 +13,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-pub(crate) use receiving::Receiving;
+pub(crate) use decoding::Receiving;
 pub use sending::Cargo;
 
 /// What MIGRATE asks for.

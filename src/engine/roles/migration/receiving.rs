@@ -3,13 +3,11 @@
 //!
 //! A payload is refused before its compressed texts grow beyond the room below `maxmemory` or the budget of a request.
 
-use std::cell::Cell;
-use std::rc::Rc;
-
 use seawall_base::protocol::request::Request;
 use seawall_base::tuned;
 use seawall_data::dump::{self, Excess, Expansion, Form, Limits, Loaded, Restoring, footer};
 
+use super::decoding::{FREE_EXPANSION_BYTES, Receiving};
 use crate::clients::session::SessionHandle;
 use crate::{Call, Engine, Failure};
 
@@ -17,40 +15,10 @@ use crate::{Call, Engine, Failure};
 const WHOLE_BYTES_MAX: usize = 256 << 10;
 /// The limit for the value of a module, which has to be parsed after it has grown.
 const WHOLE_MODULE_BYTES_MAX: usize = 4 << 10;
-/// Any payload may grow by this much, as any write may exceed `maxmemory` a little.
-const FREE_EXPANSION_BYTES: usize = 1 << 20;
 /// Without `maxmemory` a payload may grow this many times whatever the budget is, so that large values can be moved.
 const USUAL_GROWTH: usize = 16;
 /// The index of the payload among the arguments of RESTORE.
 const PAYLOAD: usize = 3;
-
-/// The payload of a RESTORE that waits.
-#[derive(Debug)]
-pub(crate) struct Receiving {
-    restoring: Restoring,
-    /// By how much the payloads of all clients have grown, and the share of this one.
-    all_bytes: Rc<Cell<usize>>,
-    own_bytes: usize,
-}
-
-impl Receiving {
-    fn step(&mut self, payload: &[u8], limits: &Limits, most: Expansion) -> bool {
-        let Ok(taken) = self.restoring.expansion() else { return true };
-        let others_bytes = self.all_bytes.get() - self.own_bytes;
-        let stored_bytes = most.stored_bytes.saturating_sub(others_bytes).max(FREE_EXPANSION_BYTES);
-        let allowed = Expansion { stored_bytes, ..most }.less(taken).unwrap_or_default();
-        let is_done = self.restoring.step_within(payload, limits, allowed);
-        self.own_bytes = self.restoring.expansion().map_or(0, |it| it.stored_bytes);
-        self.all_bytes.set(others_bytes + self.own_bytes);
-        is_done
-    }
-}
-
-impl Drop for Receiving {
-    fn drop(&mut self) {
-        self.all_bytes.set(self.all_bytes.get() - self.own_bytes);
-    }
-}
 
 fn is_decoded_at_once(payload: &[u8]) -> bool {
     match payload.first().copied().and_then(Form::of_code) {
@@ -69,7 +37,7 @@ impl Engine {
         }
         let (limits, most, all_bytes) =
             (self.load_limits(), self.expansion_max(payload), self.migrations.expanded_bytes.clone());
-        let begin = || Box::new(Receiving { restoring: Restoring::default(), all_bytes, own_bytes: 0 });
+        let begin = || Box::new(Receiving::new(all_bytes));
         self.sessions[client].restoring.get_or_insert_with(begin).step(payload, &limits, most)
     }
 

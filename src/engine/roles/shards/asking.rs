@@ -12,6 +12,9 @@ use super::{Asking, MALFORMED, Merge, OwnReply, Shard, ShardAnswer, ShardQuery, 
 use crate::clients::session::SessionHandle;
 use crate::{Call, Engine, Failure, Flow, Job, LongRead, Nested, Source};
 
+/// Up to this size, replies are freed on the engine's thread.
+const SMALL_BYTES: usize = 1 << 20;
+
 const NESTED: Failure = Failure::fixed(
     "ERR Can not run multi sharded command inside a multi exec, lua, or when blocking is not allowed",
 );
@@ -52,7 +55,8 @@ impl Call<'_> {
         }
         let slots = self.engine.served_slots(self.now)?;
         let has_keys = !slots.is_empty() || self.imports_slots();
-        let gathered = GatheredBytes::new(self.engine);
+        let gathered =
+            GatheredBytes::new(self.engine.gathered_bytes.clone(), self.engine.whole_budget_bytes());
         let asking = Asking { slots, own: OwnReply::default(), gathered, merge: Box::new(merge) };
         self.session().asking = Some(Box::new(asking));
         let bytes = if has_keys { self.ask_myself(&words) } else { b"*0\r\n".to_vec() };
@@ -140,6 +144,26 @@ impl Engine {
                 self.count_long_read(client, &output[start..]);
             }
         }
+    }
+
+    /// Counts a part of a shard's reply to a client's query, before it is decoded.
+    pub fn count_shard_reply(&mut self, client: SessionHandle, part: &[u8]) -> Result<(), Failure> {
+        self.sessions[client].asking.as_mut().map_or(Ok(()), |asking| asking.gathered.count(part))?;
+        self.sessions.recount(client);
+        self.evict_clients();
+        Ok(())
+    }
+
+    /// The error of this node's own part of a client's query.
+    pub fn check_own_part(&self, client: SessionHandle) -> Result<(), Failure> {
+        let error = self.sessions[client].asking.as_ref().and_then(|it| it.own.value.as_ref()?.as_error());
+        error.map_or(Ok(()), |text| Err(Failure::new(text.to_vec())))
+    }
+
+    /// Takes this node's own reply from a query that has failed, if freeing what was gathered would take long.
+    pub fn take_own_part_if_large(&mut self, client: SessionHandle) -> Option<Box<dyn Send>> {
+        let asking = self.sessions[client].asking.as_mut().filter(|it| it.gathered.own > SMALL_BYTES)?;
+        Some(Box::new(std::mem::take(&mut asking.own)))
     }
 }
 

@@ -6,7 +6,7 @@ use super::rows::Budget;
 use crate::store::{Chunk, Position, Samples};
 
 /// The work of looking at a chunk.
-const CHUNK_UNITS: usize = 4;
+const LOOK_UNITS: usize = 4;
 
 /// How far the count has come.
 #[derive(Debug, Default)]
@@ -27,7 +27,7 @@ impl HiddenCount {
                 return self.count_within(chunk, oldest, budget);
             }
             (self.samples, self.since) = (self.samples + chunk.len(), chunk.last().time + 1);
-            budget.charge(CHUNK_UNITS);
+            budget.charge(LOOK_UNITS);
         }
         Poll::Ready((self.samples, 0))
     }

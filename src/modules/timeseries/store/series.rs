@@ -123,12 +123,12 @@ impl Series {
         Source { samples: &self.samples, oldest: self.oldest() }
     }
 
-    /// Samples that the old retention has hidden do not come back, unless rules need them.
+    /// Samples that the old retention has hidden do not come back. A later write of their time must find none.
     pub(crate) fn alter(&mut self, settings: Settings) {
-        let (oldest, needed) = (self.oldest(), self.needed_since(|_| true));
+        let oldest = self.oldest();
         self.settings = settings;
         if self.oldest() < oldest {
-            self.samples.remove(0..needed);
+            self.samples.remove(0..oldest);
             self.on_truncate();
         }
     }

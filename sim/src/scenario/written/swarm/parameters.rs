@@ -129,6 +129,8 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("maxmemory-clients", Any(&["0", "8mb", "50%"])),
     ("maxmemory-policy", Any(&["volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"])),
     ("maxmemory-samples", Any(&["1", "20"])),
+    ("request-max-memory", Any(&["0", "16mb"])),
+    ("request-max-time", Any(&["0", "600000"])),
     ("oom-score-adj", Any(&["no", "yes", "absolute"])),
     ("oom-score-adj-values", Any(&["1 2 3"])),
     ("set-max-intset-entries", Any(ENTRIES)),
