@@ -29,7 +29,10 @@ pub(super) fn find(outline: &Record, finding: &Finding, rerun: impl Fn()) -> Vec
     let other = others.first().copied().unwrap_or(one);
     let record = events::record(Request::everything().copy(vec![(other, then), (one, now)]), rerun).1;
     match (record.copies.get(&(one, now)), record.copies.get(&(other, then))) {
-        (Some(first), Some(second)) => compare([first, second], [record.name(one), record.name(other)]),
+        (Some(first), Some(second)) => {
+            let second_name = format!("{}{}", record.name(other), if one == other { " before" } else { "" });
+            compare([first, second], [record.name(one), &second_name])
+        }
         _ => Vec::new(),
     }
 }
@@ -113,7 +116,8 @@ pub(super) fn cause(record: &Record, witness: &Witness) -> Option<Cause> {
     })
 }
 
-/// Both servers have values that a primary has had. So the one whose value is older has missed a change.
+/// Both servers have values that a primary has had. So the one whose value is older has missed a change. A server
+/// that differs from itself has made one that it has not passed on.
 fn missed<'a>(
     record: &'a Record,
     witness: &Witness,
@@ -131,12 +135,10 @@ fn missed<'a>(
     };
     let (behind, kept) =
         witness.nodes.iter().filter_map(last).min_by_key(|pair| (is_primary(pair), age(pair)))?;
-    let (ahead, _) = witness
-        .nodes
-        .iter()
-        .filter(|node| **node != behind.node)
-        .find_map(last)
-        .unwrap_or(last(&behind.node)?);
+    let Some((ahead, _)) = witness.nodes.iter().filter(|node| **node != behind.node).find_map(last) else {
+        let text = format!("{}, which is not in its replication stream", record.describe(&behind.what));
+        return Some((behind.at, behind.node, text));
+    };
     let is_resync = |event: &&Event| event.node == behind.node && matches!(event.what, What::Resync { .. });
     let resync = past.iter().find(|event| event.at >= ahead.at && is_resync(event));
     let missed = format!(

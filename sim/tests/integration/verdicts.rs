@@ -148,8 +148,12 @@ fn a_lost_write_names_the_step_that_removed_it() {
 fn differing_data_name_the_key_and_both_values() {
     let failure = failure_of("unreplicated-drop");
     assert_eq!(failure["check"], "same-data");
-    assert!(has(&failure["story"]["witness"], ", and nothing on server-"), "{failure:#}");
-    assert!(has(&failure["story"]["cause"], "misses that server-"), "{failure:#}");
+    let (witness, cause) = (&failure["story"]["witness"], &failure["story"]["cause"]);
+    assert!(has(witness, "nothing on server-") && has(witness, "a list of "), "{failure:#}");
+    // The primary is compared with a replica, or with its own earlier data, whichever the checker meets first.
+    let is_with_itself = has(witness, " before");
+    let step = if is_with_itself { "not in its replication stream" } else { "misses that server-" };
+    assert!(has(cause, step) && has(cause, "by itself"), "{failure:#}");
 }
 
 #[test]

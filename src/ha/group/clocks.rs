@@ -68,9 +68,12 @@ impl Clocks {
         let lead = |voter| if voter == own { Some(0) } else { self.lead_ms(voter, own_ms) };
         let is_near = |lead: &i64| (-TOLERATED_MS..=TOLERATED_MS).contains(lead);
         let least = members.voters().filter_map(lead).filter(|lead| !is_near(lead)).min()?;
+        // One clock that is behind must not make all others worse than itself: nobody could take its role.
+        let is_ahead =
+            least < 0 && !members.has_majority(|voter| lead(voter).is_some_and(|lead| lead >= -TOLERATED_MS));
         let is_confirmed = members.has_majority(|voter| lead(voter).as_ref().is_some_and(is_near));
         let is_outvoted = members.has_majority(|voter| lead(voter).is_some_and(|lead| !is_near(&lead)));
         (is_outvoted || !is_confirmed && !serving.and_then(lead).as_ref().is_some_and(is_near))
-            .then_some(if least < 0 { Obstacle::ClockAhead } else { Obstacle::ClockBehind })
+            .then_some(if is_ahead { Obstacle::ClockAhead } else { Obstacle::ClockBehind })
     }
 }

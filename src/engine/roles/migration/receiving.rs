@@ -5,7 +5,7 @@
 
 use seawall_base::protocol::request::Request;
 use seawall_base::tuned;
-use seawall_data::dump::{self, Excess, Expansion, Form, Limits, Loaded, Restoring, footer};
+use seawall_data::dump::{self, Excess, Expansion, Form, Loaded, Restoring, footer};
 
 use super::decoding::{FREE_EXPANSION_BYTES, Receiving};
 use crate::clients::session::SessionHandle;

@@ -38,5 +38,3 @@ impl Drop for GatheredBytes {
         self.total.set(self.total.get() - self.own);
     }
 }
-
-#[doc(hidden)]
