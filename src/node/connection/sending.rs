@@ -192,9 +192,11 @@ impl<R: Runtime> Connection<R> {
     }
 
     pub(super) fn note_traffic(&mut self, received: usize, sent: usize) {
+        let reserved_bytes = self.large.as_ref().map_or(0, LargeArgument::free_bytes);
         let traffic = Traffic {
             query_bytes: self.input.len() + self.large.as_ref().map_or(0, LargeArgument::bytes),
             query_free_bytes: self.input.capacity() - self.input.len()
+                + reserved_bytes
                 + self.copy.as_ref().map_or(0, Blocks::memory_bytes),
             output_bytes: self.output.memory_bytes(),
             received_bytes: self.received_bytes,

@@ -55,6 +55,12 @@ impl LargeArgument {
         self.head.len() + self.value.len()
     }
 
+    /// The bytes that are reserved for what is missing.
+    #[doc(hidden)]
+    pub fn free_bytes(&self) -> usize {
+        self.value.capacity() - self.value.len()
+    }
+
     /// The number of bytes that are missing, including the line break.
     pub fn missing(&self) -> usize {
         self.length + LINE_END_BYTES - self.value.len()
