@@ -111,7 +111,8 @@ fn requests_behind_a_read_still_run_if_it_has_waited_or_was_ended() {
 #[test]
 fn more_input_than_the_process_can_hold_closes_clients() {
     let server = Server::confined(600_000, "--maxmemory 100mb");
-    let begun = [&b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$10000001\r\n"[..], &vec![b'x'; 10_000_000]].concat();
+    let begun = [&b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$10000001\r\n"[..], &vec![b'x'; 2_000_000]].concat();
+    // What is reserved for the rest counts too.
     let streams: Vec<_> = (0..100).map(|_| server.connect()).collect();
     streams.iter().for_each(|mut stream| drop(stream.write_all(&begun)));
     assert!(figure(&mut server.client(), "client_query_buffer_limit_disconnections") > 0);

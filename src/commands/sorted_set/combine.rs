@@ -316,8 +316,14 @@ fn combine(call: &Call<'_>, found: &Found, request: &Request, operation: Operati
     let weight = |i: usize| request.weights.get(i).copied().unwrap_or(1.0);
     let counts = matches!(request.aggregate, Aggregate::Count);
     let weighted = sources.into_iter().enumerate();
-    let mut sources: Vec<_> =
-        weighted.map(|(i, source)| Weighted { source, weight: weight(i), counts, key: found[i].map(|at| call.arg(at)) }).collect();
+    let mut sources: Vec<_> = weighted
+        .map(|(i, source)| Weighted {
+            source,
+            weight: weight(i),
+            counts,
+            key: found[i].map(|at| call.arg(at)),
+        })
+        .collect();
     let mut combined = match operation {
         Operation::Difference => difference(&sources),
         Operation::Union => {
@@ -353,10 +359,11 @@ fn union(sources: &[Weighted<'_>], aggregate: Aggregate) -> Combined {
 
 fn intersection(sources: &[Weighted<'_>], aggregate: Aggregate) -> Combined {
     let (mut all, Some((first, others))) = (Vec::new(), sources.split_first()) else { return Vec::new() };
+    let repeats: Vec<bool> = others.iter().map(|other| other.key == first.key).collect();
     first.source.each(|member, score| {
-        let sum = others.iter().try_fold(first.weigh(score), |sum, other| {
-let score = if other.key == first.key { score } else { other.source.score(member)? };
- Some(aggregate.of(sum, other.weigh(score)))
+        let sum = others.iter().zip(&repeats).try_fold(first.weigh(score), |sum, (other, is_first)| {
+            let score = if *is_first { score } else { other.source.score(member)? };
+            Some(aggregate.of(sum, other.weigh(score)))
         });
         all.extend(sum.map(|sum| (member.to_vec(), sum)));
         true
@@ -414,8 +421,12 @@ fn build(elements: &Combined, limits: &Limits) -> SortedSet {
 
 fn zintercard(call: &mut Call<'_>) -> Result<(), Failure> {
     let keys = keys(call, 1, "zintercard")?;
-    let found = look(call, keys.clone())?;
+    let mut found = look(call, keys.clone())?;
     let limit = intercard_limit(call, keys.end)?;
+    // A key that is named again changes nothing.
+    let name = |place: &Option<usize>| place.map(|at| call.arg(at));
+    found.sort_by_key(name);
+    found.dedup_by_key(|place| name(place));
     let mut sources = sources(call, &found);
     sources.sort_by_key(|source| source.len());
     let Some((first, others)) = sources.split_first() else { return Err(Failure::SYNTAX) };

@@ -52,9 +52,9 @@ pub(super) const ROWS: &[Row] = &[
         .field(field!(request_max_memory_bytes))
         .apply(Apply::Memory)
         .own("The memory for replies and intermediate results. 0 derives it from maxmemory and the machine."),
-    Row::new("request-max-time", Kind::int(0, I32_MAX), "60000")
-        .field(field!(request_max_time_ms))
-        .own("The milliseconds that a long read may work, and a request may wait for memory. 0 means no limit."),
+    Row::new("request-max-time", Kind::int(0, I32_MAX), "60000").field(field!(request_max_time_ms)).own(
+        "The milliseconds that a long read may work, and a request may wait for memory. 0 means no limit.",
+    ),
     Row::new("maxmemory-eviction-tenacity", Kind::int(0, 100), "10")
         .field(field!(maxmemory_eviction_tenacity))
         .moot(),

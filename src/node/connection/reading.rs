@@ -9,6 +9,7 @@ use seawall_base::tuned;
 use seawall_engine::secrets::may_have_password;
 use seawall_engine::session::Closing;
 use seawall_engine::{Engine, address_text};
+use seawall_ha::replication::Blocks;
 use seawall_runtime::Runtime;
 use tokio::io::{AsyncRead, AsyncReadExt, ReadBuf};
 use tracing::warn;
@@ -153,7 +154,8 @@ impl<R: Runtime> Connection<R> {
     /// Whether this client has much input, and all clients together have too much.
     #[inline]
     pub(super) fn endangers_process(&self, engine: &Engine, bytes: usize) -> bool {
-        bytes > ROOM_BYTES_MAX && engine.has_too_much_input()
+        bytes > ROOM_BYTES_MAX
+            && engine.has_too_much_input(self.copy.as_ref().map_or(0, Blocks::memory_bytes))
     }
 
     pub(super) fn input_bytes_max(&self, engine: &Engine) -> u64 {

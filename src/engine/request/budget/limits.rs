@@ -36,11 +36,12 @@ impl Engine {
         self.sessions.room.resize(Sizes { whole, shared, spare });
     }
 
-    /// Whether the requests of all clients endanger the process. A command may copy its arguments.
+    /// Whether the requests of all clients endanger the process. A command may copy its arguments, so they count twice.
+    /// `copied_bytes` of the input are such a copy already.
     #[doc(hidden)]
-    pub fn has_too_much_input(&self) -> bool {
+    pub fn has_too_much_input(&self, copied_bytes: usize) -> bool {
         let held = self.sessions.room.held();
-        let input = held.input;
+        let input = held.input.saturating_sub(copied_bytes);
         let needed = || self.keyspace.memory_bytes() + held.unsent + held.unfinished + 2 * input;
         input > self.sessions.room.spare() / 2 && needed() as u64 > self.usable_memory_bytes() / 4 * 3
     }
