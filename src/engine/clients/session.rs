@@ -7,6 +7,8 @@
 //! collects in its outbox. [`Engine::take_woken`](crate::Engine::take_woken) then names the client, and the
 //! node sends the outbox.
 
+use std::cell::Cell;
+use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::address::Address;
@@ -268,6 +270,8 @@ pub struct Sessions {
     memory_bytes: usize,
     /// What they hold of the budget.
     pub(crate) room: Room,
+    /// By how much the payloads of all waiting RESTOREs have grown.
+    pub(crate) expanded_bytes: Rc<Cell<usize>>,
     /// As of the last [`Sessions::sample`].
     sampled: ClientFigures,
 }

@@ -11,6 +11,7 @@ mod parse;
 mod path;
 mod pattern;
 mod portable;
+mod released;
 mod search;
 mod syntax;
 #[cfg(test)]
@@ -21,5 +22,6 @@ pub use limits::{Budget, NESTING_MAX, PATH_MAX_BYTES, PATTERN_MAX_BYTES};
 pub use node::{Located, Node, Step, View};
 pub use path::{Last, Path};
 pub use portable::portable_path;
+pub use released::{DEFAULT_STEPS, Value};
 pub use search::{Found, Results};
 pub use syntax::Dialect;

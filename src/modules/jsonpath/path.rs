@@ -108,11 +108,10 @@ impl<'t> Path<'t> {
     /// All matches.
     pub fn select<'d, N: Node<'d>>(&'d self, root: N, budget: &mut Budget) -> Result<Vec<N>, SelectError> {
         self.query()?;
-        Ok(self.evaluate(root, budget)?.iter().filter_map(Found::node).collect())
+        Ok(self.all_results(root, budget)?.iter().filter_map(Found::node).collect())
     }
 
-    /// All results.
-    pub fn evaluate<'d, N: Node<'d>>(
+    pub(crate) fn all_results<'d, N: Node<'d>>(
         &'d self,
         root: N,
         budget: &mut Budget,

@@ -140,7 +140,7 @@ proptest! {
                 *count += 1;
             }
         }
-        filter.compact(true, &mut Work::unlimited());
+        filter.compact(true);
         prop_assert!(counts.iter().all(|(item, count)| filter.count(&[*item]) >= *count));
         prop_assert_eq!(filter.items, counts.values().sum::<usize>() as u64);
     }

@@ -16,6 +16,7 @@ pub mod filter;
 pub mod hnsw;
 pub mod kernels;
 mod projection;
+mod released;
 mod rows;
 mod set;
 pub mod vectors;

@@ -8,9 +8,7 @@ mod dumping;
 mod receiving;
 mod sending;
 
-use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::rc::Rc;
 use std::time::Duration;
 
 pub(crate) use decoding::Receiving;
@@ -44,8 +42,6 @@ pub struct Migrations {
     locked: BTreeMap<usize, BTreeMap<Vec<u8>, Locked>>,
     /// The number of connections that the node keeps for later migrations.
     pub cached_sockets: usize,
-    /// By how much the payloads of all waiting RESTOREs have grown.
-    expanded_bytes: Rc<Cell<usize>>,
 }
 
 impl Migrations {

@@ -36,7 +36,7 @@ impl Engine {
             return true;
         }
         let (limits, most, all_bytes) =
-            (self.load_limits(), self.expansion_max(payload), self.migrations.expanded_bytes.clone());
+            (self.load_limits(), self.expansion_max(payload), self.sessions.expanded_bytes.clone());
         let begin = || Box::new(Receiving::new(all_bytes));
         self.sessions[client].restoring.get_or_insert_with(begin).step(payload, &limits, most)
     }

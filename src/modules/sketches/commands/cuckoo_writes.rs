@@ -360,7 +360,7 @@ fn delete(call: &mut Call<'_>) -> Result<(), Failure> {
 
 fn compact(call: &mut Call<'_>) -> Result<(), Failure> {
     edit(call, "Cuckoo filter was not found", CuckooFilter::compacting_ns_max, |filter, work| {
-        filter.compact(true, work)
+        filter.compact_within(true, work)
     })?;
     call.reply.ok();
     Ok(())

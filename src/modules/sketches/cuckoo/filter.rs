@@ -215,7 +215,7 @@ impl CuckooFilter {
         }
         (self.items, self.deletions) = (self.items.saturating_sub(1), self.deletions.saturating_add(1));
         if compacts {
-            self.compact(false, work);
+            self.compact_within(false, work);
         }
         true
     }
@@ -235,9 +235,12 @@ impl CuckooFilter {
 
     /// Moves fingerprints to older layers, and drops the newest layers if they become empty. Unless it is thorough, it
     /// ends with the first layer that stays. True if anything has changed.
-    ///
+    pub fn compact(&mut self, is_thorough: bool) -> bool {
+        self.compact_within(is_thorough, &mut Work::unlimited())
+    }
+
     /// The filter must not be used if this spends all the work.
-    pub(crate) fn compact(&mut self, is_thorough: bool, work: &mut Work) -> bool {
+    pub(crate) fn compact_within(&mut self, is_thorough: bool, work: &mut Work) -> bool {
         let mut is_changed = std::mem::take(&mut self.deletions) > 0;
         for number in (1..self.layers.len()).rev() {
             let (older, newer) = self.layers.split_at_mut(number);

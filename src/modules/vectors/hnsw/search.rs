@@ -70,7 +70,7 @@ impl FilteredSearch {
 
     /// Tests one node at most. A test that returns `None` gets the same node again. False if the search has ended.
     #[inline]
-    pub fn advance(&mut self, target: Target<'_>, passes: &mut dyn FnMut(Node) -> Option<bool>) -> bool {
+    pub(crate) fn step(&mut self, target: Target<'_>, passes: &mut dyn FnMut(Node) -> Option<bool>) -> bool {
         if self.walk.is_descending() {
             self.walk.advance(target)
         } else if self.walk.is_expanding() {

@@ -239,7 +239,7 @@ impl<'a> Slice<'a> {
         let (target, mut test) = (self.query.target(self.set), self.test(stepwise));
         while self.has_budget() {
             let before = (search.distances(), search.links());
-            if !search.advance(target, &mut |node| test(node, &mut self.work_bytes)) {
+            if !search.step(target, &mut |node| test(node, &mut self.work_bytes)) {
                 return Some(self.after_filtered_walk(search.take()));
             }
             self.charge(before, (search.distances(), search.links()));
