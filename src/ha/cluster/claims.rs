@@ -47,7 +47,7 @@ impl Cluster {
             sometimes!("cluster: claim may be outdated");
             return self.ask_again(id);
         }
-        if self.has_forgotten_election(header) {
+        if self.has_forgotten_election(header) || self.has_forgotten_import(header) {
             return;
         }
         match claim.primary {
@@ -66,6 +66,29 @@ impl Cluster {
         let followed = claim.primary.and_then(|id| self.member(id));
         followed.is_some_and(|followed| followed.primary() == Some(*sender))
             && self.member(*sender).is_some_and(|owner| owner.is_voter() && claim.epoch < owner.config_epoch)
+    }
+
+    /// Whether a primary lacks slots that it has claimed in a later epoch. It has started with a nodes.conf from before
+    /// their import, and no other node claims them. Only Seawall takes them back when it is told.
+    fn has_forgotten_import(&self, Header { sender, claim, status, .. }: &Header) -> bool {
+        let had_more = |owner: &Member| {
+            claim.epoch < owner.config_epoch && !claimed_by(owner).without(&claim.slots).is_empty()
+        };
+        status.is_some() && claim.primary.is_none() && self.member(*sender).is_some_and(had_more)
+    }
+
+    /// Others know a claim of this primary that its file lacks. To repeat exactly that claim takes no slot from a
+    /// later owner.
+    fn take_claim_back(&mut self, epoch: u64, slots: &SlotSet) {
+        warn!("The other nodes know my slots of configEpoch {epoch}, so my configuration file was outdated");
+        sometimes!("cluster: owner with an old file takes its slots back");
+        self.note_epoch(epoch);
+        self.set_config_epoch(self.id, epoch);
+        self.assign(&self.myself().slots.without(slots), None);
+        let won = self.won_by(self.id, epoch, slots);
+        self.open.retain(|slot, _| !won.contains(*slot));
+        self.assign(&won, Some(self.id));
+        self.due.announcement = true;
     }
 
     /// Others know this replica as the owner of its primary's slots, in an epoch that its file lacks.
@@ -129,6 +152,8 @@ impl Cluster {
             && self.my_primary().is_some_and(|primary| is_news(primary) && primary.slots.overlaps(slots))
         {
             self.take_role_back(epoch, slots);
+        } else if owner == self.id && is_news(self.myself()) && self.myself().is_primary() {
+            self.take_claim_back(epoch, slots);
         }
     }
 
@@ -281,13 +306,16 @@ impl Cluster {
         let is_third = |owner: &&Member| {
             owner.id != self.id && (owner.id != header.sender || self.has_forgotten_election(header))
         };
-        if let Some(owner) = self.newer_owner(&header.claim).filter(is_third) {
-            let slots = claimed_by(owner);
+        let sender = self.member(header.sender).filter(|_| self.has_forgotten_import(header));
+        let owners = sender.into_iter().chain(self.newer_owner(&header.claim).filter(is_third));
+        let update = |owner: &Member| Body::Update {
+            owner: owner.id,
+            epoch: owner.config_epoch,
+            slots: claimed_by(owner),
+        };
+        for update in owners.map(update).collect::<Vec<_>>() {
             sometimes!("cluster: outdated claim is corrected");
-            self.send_on(
-                link,
-                &self.message(Body::Update { owner: owner.id, epoch: owner.config_epoch, slots }),
-            );
+            self.send_on(link, &self.message(update));
         }
     }
 

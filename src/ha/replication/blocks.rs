@@ -75,7 +75,7 @@ impl Blocks {
 
     /// The memory that the blocks take, in bytes.
     pub fn memory_bytes(&self) -> usize {
-        self.blocks.len() * BLOCK_BYTES
+        self.blocks.len() * block_bytes()
     }
 
     /// Appends a copy of these bytes.
@@ -97,7 +97,7 @@ impl Blocks {
     fn with_room(&mut self) -> Vec<u8> {
         let last = self.blocks.pop_if(|last| last.len() < block_bytes());
         last.unwrap_or_else(|| {
-            self.share.iter_mut().for_each(|share| share.add(BLOCK_BYTES));
+            self.share.iter_mut().for_each(|share| share.add(block_bytes()));
             Vec::with_capacity(BLOCK_BYTES)
         })
     }

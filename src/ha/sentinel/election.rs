@@ -284,7 +284,8 @@ impl Group {
             sometimes!("sentinel: votes for a candidate that has failed");
             return SECOND_TRY;
         }
-        context.periods.election + context.random_below(RETRY)
+        // The leader's grace period is as long as an election, and begins a little after this vote.
+        context.periods.election + RETRY / 2 + context.random_below(RETRY / 2)
     }
 
     /// After a start, this sentinel may have an old file. So it listens before it votes, and counts every

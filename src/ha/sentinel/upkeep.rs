@@ -96,8 +96,10 @@ impl Group {
         if !is_due || !context.saves.is_settled(self.announced_after) {
             return;
         }
-        let is_requested =
-            |failover: &Failover| failover.request.is_some() && failover.stage == Stage::Selection;
+        // A paused primary would hold it, and FAILOVER ABORT behind it.
+        let is_requested = |failover: &Failover| {
+            failover.request.is_some() && matches!(failover.stage, Stage::Selection | Stage::Handover { .. })
+        };
         if server.is_paused(now) || id == self.primary && self.failover.as_ref().is_some_and(is_requested) {
             return;
         }

@@ -82,7 +82,7 @@ impl Files {
         let has_aof =
             role.is_stopping && (role.fsync.is_some() || disk.stopping.is_some()) && role.life == before.life;
         disk.stopping = has_aof.then(|| Start::of(subjects, node, true)).flatten().map(|start| start.config);
-        if role.saving == before.saving {
+        if (role.saving, role.saving_since) == (before.saving, before.saving_since) {
             return Ok(());
         }
         let ended = disk.saving.take().filter(|_| role.life == before.life);

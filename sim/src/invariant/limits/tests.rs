@@ -52,6 +52,7 @@ fn role(upstream: Option<Number>, shard: Option<Shard>) -> Role {
         is_paused: false,
         is_stopping: false,
         saving: None,
+        saving_since: None,
         has_failed_save: false,
         has_disk_failure: false,
         fsync: None,

@@ -63,6 +63,8 @@ pub(in crate::invariant) struct Role {
     pub is_paused: bool,
     pub is_stopping: bool,
     pub saving: Option<Purpose>,
+    /// When that save has begun. One may end and the next begin within one poll.
+    pub saving_since: Option<seawall_runtime::Monotonic>,
     pub has_failed_save: bool,
     /// Whether its disk makes it answer writes and PING with MISCONF.
     pub has_disk_failure: bool,
@@ -131,6 +133,12 @@ impl Role {
             is_paused: engine.pause.is_for(PausePurpose::Client),
             is_stopping: engine.shutdown.is_under_way(),
             saving: engine.persistence.saving_for(),
+            saving_since: engine
+                .persistence
+                .is_saving()
+                .then(|| engine.save_figures().under_way)
+                .flatten()
+                .map(|(since, ..)| since.mono),
             has_failed_save: engine.persistence.has_failed(),
             has_disk_failure: engine.aof.policy.refusal().is_some()
                 || engine.persistence.has_failed()

@@ -19,8 +19,12 @@ impl Engine {
     /// What the data needs beyond RDB version 10, as far as an index can tell: the version for hashes whose
     /// fields have TTLs.
     pub fn rdb_needs(&mut self) -> Result<Option<Needs>, StillSearching> {
+        self.rdb_needs_within(tuned!(STEP, 1..=3))
+    }
+
+    fn rdb_needs_within(&mut self, elements: usize) -> Result<Option<Needs>, StillSearching> {
         for database in &mut self.keyspace.databases {
-            if let Some(key) = database.key_with_timed_fields(tuned!(STEP, 1..=3))? {
+            if let Some(key) = database.key_with_timed_fields(elements)? {
                 return Ok(Some(Needs { version: VERSION_7_4, key }));
             }
         }
@@ -74,10 +78,11 @@ impl Engine {
         let place = (replica.address(), replica.port);
         let (needs, wait) = self.replication.serving.unread.waits(&place, now)?;
         let needs = needs.clone();
-        if !self.still_needs(&needs) && self.rdb_needs() == Ok(None) {
+        // Only a key that exists is a reason to refuse. If one step finds none, the snapshot searches to the end.
+        let needs = if self.still_needs(&needs) { Some(needs) } else { self.rdb_needs_within(STEP).ok()? };
+        if needs.is_none() {
             self.replication.serving.unread.forget(&place);
-            return None;
         }
-        Some((needs, wait))
+        Some((needs?, wait))
     }
 }

@@ -165,6 +165,18 @@ impl SentinelPods {
         if primary == replica {
             return Err(format!("{} is the primary already", name(replica)));
         }
+        // Sentinels do not find the replica of a replica, and would take it for a primary of another deployment.
+        if self
+            .pods
+            .deployment()
+            .look(replica)
+            .and_then(|look| look.upstream)
+            .is_some_and(|it| it.0 != primary)
+        {
+            self.pods.order(replica, &["REPLICAOF", &address(primary).ip().to_string(), "6379"]).await?;
+            await_order(self).await?;
+            return Box::pin(self.swap_roles(replica)).await;
+        }
         self.pods.order(replica, &["REPLICAOF", "NO", "ONE"]).await?;
         self.pods.order(primary, &["REPLICAOF", &address(replica).ip().to_string(), "6379"]).await?;
         self.demoted.set(Some((primary, self.pods.shared.now())));

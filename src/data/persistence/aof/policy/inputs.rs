@@ -22,6 +22,17 @@ impl AofPolicy {
         self.pump(now, out);
     }
 
+    /// A checksum or a replication offset was added. No reply tells of it, so with `everysec` none waits for it.
+    #[doc(hidden)]
+    pub fn on_annotation(&mut self, now: Monotonic, bytes: u64, out: &mut Vec<Action>) {
+        let holds_nothing = self.acknowledged == self.accepted && self.fsync() == super::Fsync::EverySecond;
+        self.on_effects(now, bytes, out);
+        if holds_nothing && matches!(self.state, State::On) && self.acknowledged < self.accepted {
+            self.acknowledged = self.accepted;
+            out.push(Action::Acknowledge { through: self.accepted });
+        }
+    }
+
     /// The requested write has ended.
     pub fn on_written(&mut self, now: Monotonic, wanted: u64, written: Written, out: &mut Vec<Action>) {
         let (bytes, error) = match written {
