@@ -5,6 +5,8 @@
 //! | [`sometimes!`](crate::sometimes) | nothing | counts that a branch was taken |
 //! | [`tuned!`](crate::tuned) | the constant | in some runs a small value |
 //! | [`buggify!`](crate::buggify) | `false` | now and then `true` |
+//! | `injected!` | `false` | `true` if the run has that injected bug |
+//! | `bounded!` | nothing | fails the run if an amount exceeds its bound |
 //!
 //! The points do not depend on the build's profile, so a seed gives the same run in each. The server's program never
 //! calls [`install`], so link-time optimisation removes them from its release build.
@@ -21,6 +23,14 @@ pub trait Probe: Sync {
     fn tune(&self, name: &'static str, small: RangeInclusive<u64>) -> Option<u64>;
     /// Whether the rare branch with this name is taken now.
     fn buggify(&self, name: &'static str) -> bool;
+    /// Whether the run has the injected bug with this name.
+    #[doc(hidden)]
+    fn is_injected(&self, _name: &'static str) -> bool {
+        false
+    }
+    /// The amount with this name must not exceed the bound.
+    #[doc(hidden)]
+    fn bound(&self, _name: &'static str, _amount: usize, _bound: usize) {}
 }
 
 static PROBE: OnceLock<&'static dyn Probe> = OnceLock::new();
@@ -96,5 +106,25 @@ macro_rules! tuned {
 macro_rules! buggify {
     ($name:literal) => {
         $crate::probe::installed().is_some_and(|probe| probe.buggify($name))
+    };
+}
+
+/// Whether to make a mistake that the simulator has to find, in code that no switch of the node reaches.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! injected {
+    ($name:literal) => {
+        $crate::probe::installed().is_some_and(|probe| probe.is_injected($name))
+    };
+}
+
+/// Shows the simulator an amount that no client can see: `bounded!("work of a slice", spent, limit)`.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! bounded {
+    ($name:literal, $amount:expr, $bound:expr) => {
+        if let Some(probe) = $crate::probe::installed() {
+            probe.bound($name, $amount, $bound);
+        }
     };
 }

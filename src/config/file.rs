@@ -186,7 +186,7 @@ impl<'a> Loader<'a> {
             }
             (b"loadmodule", [path, arguments @ ..]) => self.module(place, path, arguments),
             (name, [_, ..]) if loadmodule::is_skipped_parameter(name) => {
-                self.warn(place, "belongs to a module that Seawall does not have, and has no effect");
+                self.warn(place, "is a module's parameter that Seawall does not have, and has no effect");
                 Ok(())
             }
             (name, [_]) if OBSOLETE.contains(&name) => {
@@ -218,15 +218,15 @@ impl<'a> Loader<'a> {
         if !loadmodule::is_built_in(path) {
             return Err(NO_SUCH_MODULE.into());
         }
-        for pair in arguments.chunks(2) {
-            match loadmodule::parameter(&pair[0]) {
+        for (parameter, value) in loadmodule::arguments(path, arguments) {
+            match parameter {
                 Some(name) if self.named.contains(name) => {
                     self.warn(
                         place,
                         "has an argument that has no effect, because another line sets its parameter",
                     );
                 }
-                Some(name) => self.parameter(place, name.as_bytes(), &pair[1..])?,
+                Some(name) => self.parameter(place, name.as_bytes(), value.as_slice())?,
                 None => self.warn(place, "has an argument that does not apply to Seawall and has no effect"),
             }
         }
@@ -359,7 +359,7 @@ pub fn is_variable(word: &[u8]) -> bool {
 const KNOWN_OTHERS: [&[u8]; 6] =
     [b"role", b"include", b"rename-command", b"user", b"loadmodule", b"sentinel"];
 
-const NO_SUCH_MODULE: &str = "This module is not supported: only JSON, Bloom, time series and vector sets are built in. \
+const NO_SUCH_MODULE: &str = "This module is not supported: only search, JSON, Bloom, time series and vector sets are built in. \
     Remove this line to start without its commands";
 const NOT_A_SENTINEL: &str =
     "sentinel directive while not in sentinel mode. Start a sentinel with the option '--sentinel'";

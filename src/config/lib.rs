@@ -28,6 +28,8 @@ mod rewrite;
 mod roles;
 pub mod row;
 pub mod rows;
+#[doc(hidden)]
+pub mod search;
 pub mod sentinel;
 mod sentinel_state;
 pub mod settings;

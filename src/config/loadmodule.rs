@@ -1,14 +1,16 @@
 //! Lines `loadmodule` for modules that are built in, whose arguments stand for parameters, and for those that are
 //! skipped.
 
+use crate::search;
+
 /// The names of their files at Redis, Redis Stack and Valkey, without `lib` and the extension.
 const BUILT_IN: [&str; 8] =
     ["rejson", "redisjson", "redisbloom", "redistimeseries", "json", "valkey_bloom", "vset", "vectorset"];
+const SEARCH: [&str; 3] = ["redisearch", "search", "valkeysearch"];
 
 /// Modules that the files of Redis 8, Redis Stack and Valkey's bundle load whether or not they are used. Any other
 /// module was chosen by the operator, and may be what checks passwords.
-const SKIPPED: [&str; 6] =
-    ["redisearch", "search", "valkeysearch", "rediscompat", "redisgears", "redisgraph"];
+const SKIPPED: [&str; 3] = ["rediscompat", "redisgears", "redisgraph"];
 const SKIPPED_PREFIXES: [&str; 3] = ["search-", "search.", "redisgears_2."];
 
 /// Arguments of the modules, in upper case, with their parameters.
@@ -36,7 +38,7 @@ const ARGUMENTS: [(&str, &str); 19] = [
 
 /// Whether the commands of the module in this file are built in.
 pub fn is_built_in(path: &[u8]) -> bool {
-    is_among(path, &BUILT_IN)
+    is_among(path, &BUILT_IN) || is_among(path, &SEARCH)
 }
 
 /// Whether the server starts without the module in this file.
@@ -44,9 +46,10 @@ pub(super) fn is_skipped(path: &[u8]) -> bool {
     is_among(path, &SKIPPED)
 }
 
-/// Whether this is the name of a parameter of such a module.
+/// Whether this is the name of a parameter of such a module, or one of search that has no row.
 pub(super) fn is_skipped_parameter(name: &[u8]) -> bool {
     SKIPPED_PREFIXES.iter().any(|prefix| name.to_ascii_lowercase().starts_with(prefix.as_bytes()))
+        && crate::rows::find(name).is_none()
 }
 
 fn is_among(path: &[u8], modules: &[&str]) -> bool {
@@ -56,8 +59,37 @@ fn is_among(path: &[u8], modules: &[&str]) -> bool {
     modules.contains(&name.strip_prefix("lib").unwrap_or(name))
 }
 
+/// An argument of a module: its parameter, if it has one, and its value.
+type Argument = (Option<&'static str>, Option<Vec<u8>>);
+
+/// Splits the words behind the path of a module that is built in.
+pub(super) fn arguments(path: &[u8], words: &[Vec<u8>]) -> Vec<Argument> {
+    if is_among(path, &SEARCH) {
+        return search_arguments(words);
+    }
+    words.chunks(2).map(|pair| (parameter(&pair[0]), pair.get(1).cloned())).collect()
+}
+
+/// Some have no value, so an unknown one reaches up to the next known name.
+fn search_arguments(words: &[Vec<u8>]) -> Vec<Argument> {
+    let (mut words, mut found) = (words.iter(), Vec::new());
+    while let Some(word) = words.next() {
+        found.push(match search::option(word) {
+            Some(row) if matches!(row.name, "search-no-gc" | "search-no-mem-pools") => {
+                (Some(row.name), Some(b"yes".to_vec()))
+            }
+            Some(row) => {
+                (Some(row.name), words.next().map(|value| search::parameter_value(row, value).to_vec()))
+            }
+            None => (None, None),
+        });
+    }
+    found.dedup();
+    found
+}
+
 /// The parameter for an argument of a module. It may also have the parameter's own name.
-pub(super) fn parameter(argument: &[u8]) -> Option<&'static str> {
+fn parameter(argument: &[u8]) -> Option<&'static str> {
     let fits = |name: &&str| name.as_bytes().eq_ignore_ascii_case(argument);
     ARGUMENTS.iter().find(|(old, new)| fits(old) || fits(new)).map(|(_, name)| *name)
 }

@@ -351,6 +351,11 @@ impl Config {
         }
     }
 
+    /// The canonical text of a parameter that has no field.
+    pub(super) fn stored_text(&self, row: &Row) -> &[u8] {
+        self.stored.get(row.name).map_or(row.default.as_bytes(), |stored| &stored.text)
+    }
+
     /// The value as CONFIG GET returns it.
     fn answer(&self, row: &Row) -> Vec<u8> {
         let field = row.field.filter(|_| !self.stored.contains_key(row.name));

@@ -40,6 +40,8 @@ mod released;
 mod request;
 mod roles;
 mod scripting;
+#[doc(hidden)]
+pub mod state;
 
 pub use clients::{access, client_line, pubsub, session, tracking};
 #[doc(inline)]
@@ -213,6 +215,7 @@ pub struct Engine {
     uncounted: bool,
     budget: request::budget::Budget,
     garbage: Garbage,
+    states: state::holder::States,
     given: request::given::Given,
     gaps: request::gaps::Gaps,
     /// Clients that wait for keys.
@@ -304,6 +307,7 @@ impl Engine {
             changes: 0,
             stopwatch: Monotonic::default,
             entropy: None,
+            states: state::holder::States::new(table.new_state()),
             table,
             random,
             woken: Vec::new(),

@@ -14,6 +14,7 @@ use super::clock::{TICK_MAX, now};
 use super::lending::limit::fit_threads;
 use super::persistence;
 use super::replication::following::link;
+use super::shards::Gossip;
 use super::shared::Shared;
 
 /// Percentage of a tick that active expiry may use at effort 1. Each further level of effort adds two.
@@ -41,7 +42,7 @@ const SENTINEL_TICK: Duration = Duration::from_secs(1);
 pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
     // It has logged its error. The node serves with the threads that it has.
     let _ = fit_threads(&shared);
-    let (mut ticks, mut used_bytes) = (0, 0);
+    let (mut ticks, mut used_bytes, mut gossip) = (0, 0, Gossip::default());
     loop {
         let tick = tick_length(&shared.engine.borrow());
         R::sleep(tick).await;
@@ -61,6 +62,10 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         persistence::tick(&shared);
         link::step_failover(&shared);
         free_garbage(&shared);
+        if shared.engine.borrow().has_state() {
+            shared.state_work.notify_one();
+            gossip.tick(&shared);
+        }
         let at = now::<R>();
         read_memory::<R>(&mut shared.engine.borrow_mut(), ticks, &mut used_bytes);
         housekeeping(&shared, ticks, at);

@@ -12,8 +12,7 @@ use seawall_runtime::Runtime;
 use super::config_file::{Rewrite, rewrite_config};
 use super::shared::Shared;
 use super::{
-    acl_file, big_keys, cluster, configure, long_read, migrate, persistence, replication, sentinel, shards,
-    shutdown,
+    acl_file, big_keys, cluster, configure, migrate, persistence, replication, sentinel, shards, shutdown,
 };
 
 /// The reply to BGSAVE if the RDB file is not replaced. It must not say that a save has started, because
@@ -50,7 +49,7 @@ pub(super) async fn run<R: Runtime>(
         }
         Job::FindBigKeys(search) => big_keys::run(shared, search, client, output).await,
         Job::AskShards(query) => shards::run(shared, &query, client, output).await,
-        Job::LongRead => long_read::finish(shared, client, output).await,
+        Job::LongRead => shards::finish(shared, client, output).await,
         Job::Several(jobs) => {
             for (job, rest) in jobs {
                 Box::pin(run(shared, job, client, output)).await;

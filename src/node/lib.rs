@@ -18,6 +18,7 @@
 //! | `cluster` | the bus and the file of a node in a cluster |
 //! | `group` | the links and files of a member of a group |
 //! | `http`, `traces` | health checks, metrics and the status page; sends spans to a collector |
+//! | `state` | the background work of a module's state |
 //! | `big_keys` | the slices of MEMORY BIGKEYS |
 //! | `migrate` | sends keys to another server |
 //! | `sentinel` | the connections, saves and scripts of a sentinel |
@@ -62,6 +63,7 @@ mod shards;
 mod shared;
 mod shutdown;
 mod start;
+mod state;
 mod switch;
 mod traces;
 mod waiting;

@@ -6,15 +6,11 @@ use seawall_engine::Engine;
 use seawall_engine::session::SessionHandle;
 use seawall_runtime::Runtime;
 
+use super::clock::now;
 use super::shared::Shared;
 
 /// How often a read that waits for memory asks again. Only few reads are under way at a time.
 const RECHECK: Duration = Duration::from_millis(2);
-
-/// Finishes the read, and adds its reply.
-pub(super) async fn finish<R: Runtime>(shared: &Shared<R>, client: SessionHandle, output: &mut Vec<u8>) {
-    repeat(shared, client, |engine| engine.step_long_read(client, output)).await;
-}
 
 /// Calls `step` until it returns true. The handler has taken the first step, so others run first.
 pub(super) async fn repeat<R: Runtime>(
@@ -28,6 +24,9 @@ pub(super) async fn repeat<R: Runtime>(
             R::sleep(RECHECK).await
         } else {
             R::yield_between_slices().await
+        }
+        if shared.engine.borrow().has_state() {
+            shared.engine.borrow_mut().set_state_time(now::<R>());
         }
         let is_complete = step(&mut shared.engine.borrow_mut());
         shared.deliver();

@@ -67,6 +67,8 @@ pub(super) struct Shared<R: Runtime> {
     pub state_saved: Notify,
     /// An activity for which a task waits has no blocker any more.
     pub unblocked: Notify,
+    /// The state of a module may have work.
+    pub state_work: Notify,
     /// Idle connections of MIGRATE.
     pub targets: RefCell<Pool<R>>,
     /// The I/O threads, and the connections that are lent to them.
@@ -123,6 +125,7 @@ impl<R: Runtime> Shared<R> {
             group: GroupTasks::default(),
             state_saved: Notify::new(),
             unblocked: Notify::new(),
+            state_work: Notify::new(),
             targets: RefCell::default(),
             loans: RefCell::default(),
             balancer: RefCell::default(),
@@ -195,6 +198,9 @@ impl<R: Runtime> Shared<R> {
             self.bus.work.notify_one();
         }
         self.wake_group(&mut engine);
+        if engine.take_state_turn() {
+            self.state_work.notify_one();
+        }
         // Before the clients, whose next script would block these activities again.
         self.wake_waiters(&engine);
         let woken = engine.take_woken();

@@ -68,6 +68,7 @@ impl<R: Runtime> Node<R> {
         member.into_iter().for_each(|member| group::start(&shared, member, accept_from));
         http::start(&shared, http_listeners);
         R::spawn(cron::run(shared.clone()));
+        R::spawn(super::state::run(shared.clone()));
         match found {
             Some(plan) => R::spawn(bring_up(shared.clone(), plan, listeners, bus)),
             None => begin_serving(&shared, Some(listeners), bus),

@@ -5,6 +5,7 @@ use std::fmt::{Result as Written, Write};
 
 use seawall_engine::command::{Category, Command, Flag, Group};
 use seawall_engine::figures::{Family, Member, Row, SECTIONS, SENTINEL_SECTIONS, Section, Value, View};
+use seawall_engine::state::ModuleState;
 use seawall_engine::{Call, Failure};
 
 pub(super) const INFO: Command = Command {
@@ -28,6 +29,7 @@ fn info(call: &mut Call<'_>) -> Result<(), Failure> {
         // Writing to a string cannot fail.
         let _ = write_section(&mut text, section, &view);
     }
+    let _ = write_state(&mut text, call.engine.state(), &words);
     call.reply.verbatim("txt", text.as_bytes());
     Ok(())
 }
@@ -52,6 +54,16 @@ fn write_section(text: &mut String, section: &Section, view: &View<'_>) -> Writt
         }
     }
     Ok(())
+}
+
+/// As in Redis, the section of a module is not among `all`.
+fn write_state(text: &mut String, state: &dyn ModuleState, words: &BTreeSet<Vec<u8>>) -> Written {
+    let name = state.name();
+    if name.is_empty() || !["everything", "modules", name].iter().any(|it| words.contains(it.as_bytes())) {
+        return Ok(());
+    }
+    write!(text, "{}# {name}\r\n", if text.is_empty() { "" } else { "\r\n" })?;
+    state.figures().iter().try_for_each(|figure| write_line(text, figure.name, &figure.value.into()))
 }
 
 fn write_line(text: &mut String, name: &str, value: &Value<'_>) -> Written {

@@ -146,6 +146,14 @@ impl Patterns {
         self.is_all || self.grants.get(pattern).is_some_and(|grant| grant.access.reads)
     }
 
+    /// Whether one pattern allows all names that begin with a prefix: it matches the prefix, and ends with a wildcard.
+    #[doc(hidden)]
+    pub fn allows_prefix(&self, prefix: &[u8], needed: Access, budget: &mut Budget) -> bool {
+        let mut open =
+            self.grants.iter().filter(|(it, grant)| ends_with_wildcard(it) && grant.access.covers(needed));
+        self.is_all || open.any(|(it, grant)| grant.fits(it, prefix, budget))
+    }
+
     /// The rules that give these patterns. `sign` is `~` or `&`.
     pub fn rules(&self, sign: u8) -> Vec<Vec<u8>> {
         // No pattern may follow `~*`, so one that `%R~*` and `%W~*` have made stands alone.
@@ -157,6 +165,14 @@ impl Patterns {
             .map(|(pattern, grant)| [grant.access.prefix(), &[sign], pattern].concat())
             .collect()
     }
+}
+
+/// Whether the last byte is a `*` that is neither escaped nor within brackets.
+fn ends_with_wildcard(pattern: &[u8]) -> bool {
+    let Some(rest) = pattern.strip_suffix(b"*") else { return false };
+    let last = |wanted: &[u8]| rest.iter().rposition(|byte| wanted.contains(byte));
+    let is_closed = |at: usize| at > 0 && rest[at] == b']' && !b"\\-".contains(&rest[at - 1]);
+    !rest.ends_with(b"\\") && (last(b"[").is_none() || last(b"[]").is_some_and(is_closed))
 }
 
 #[cfg(all(test, not(miri)))]

@@ -13,11 +13,12 @@ mod network;
 mod observation;
 mod persistence;
 mod replication;
+pub(crate) mod search;
 mod security;
 
 pub use general::REDIS_VERSION;
 
-const SECTIONS: [&[Row]; 10] = [
+const SECTIONS: [&[Row]; 11] = [
     network::ROWS,
     general::ROWS,
     security::ROWS,
@@ -28,6 +29,7 @@ const SECTIONS: [&[Row]; 10] = [
     group::ROWS,
     observation::ROWS,
     modules::ROWS,
+    search::ROWS,
 ];
 
 /// Every parameter, in the order of redis.conf's sections.

@@ -7,7 +7,7 @@ use super::decompressing::{Decompressing, portion_bytes};
 use super::reader::{LongStrings, Reader};
 use super::writer::{COMPRESSED, Writer};
 use crate::types::HashKey;
-use crate::types::module::{Framing, Module, Piece, ValueType, tag};
+use crate::types::module::{Fields, Framing, Module, Piece, ValueType, tag};
 
 /// The characters of a module's name, which are stored in six bits each.
 pub(crate) const LETTERS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
@@ -89,6 +89,50 @@ impl ModuleId {
 
     pub fn version(self) -> u16 {
         (self.0 & ((1 << VERSION_BITS) - 1)) as u16
+    }
+}
+
+/// Data of a module that belongs to no key.
+#[doc(hidden)]
+pub struct ModuleAux<'a> {
+    /// The name of the module's type.
+    pub type_name: String,
+    /// The version of its encoding.
+    pub version: u16,
+    /// Whether its module has meant it to stand before the keys of its file.
+    pub is_before_keys: bool,
+    /// Its fields, and the tag for their end.
+    pub fields: Reader<'a>,
+}
+
+impl ModuleAux<'_> {
+    /// A loader that keeps such data returns it as an AUX field of this name.
+    pub const NAME: &'static [u8] = b"module-aux";
+    const BEFORE_KEYS: u64 = 1;
+    const AFTER_KEYS: u64 = 2;
+
+    /// Reads what follows the opcode.
+    pub fn parse(bytes: &[u8]) -> Option<ModuleAux<'_>> {
+        let mut fields = Reader::new(bytes);
+        let (id, is_before_keys) = (ModuleId(fields.length()?), fields.unsigned()? == Self::BEFORE_KEYS);
+        Some(ModuleAux { type_name: id.name(), version: id.version(), is_before_keys, fields })
+    }
+
+    /// What follows the opcode. Readers go by `is_before_keys`, wherever the data stand.
+    pub fn encode(
+        type_name: &str,
+        version: u16,
+        is_before_keys: bool,
+        write: impl FnOnce(&mut Fields<'_>),
+    ) -> Vec<u8> {
+        let mut out = Writer::new(Vec::new(), false);
+        out.length(ModuleId::new(type_name, version).0);
+        let mut add = |piece: Piece<'_>| write_piece(&mut out, true, piece);
+        let mut fields = Fields::new(&mut add);
+        fields.unsigned(if is_before_keys { Self::BEFORE_KEYS } else { Self::AFTER_KEYS });
+        write(&mut fields);
+        fields.piece(Piece::End);
+        out.out
     }
 }
 

@@ -12,6 +12,8 @@ use seawall_data::types::module::ValueType;
 use super::command_flags::USES_DATA;
 use super::data_use::uses_data;
 use crate::command::{Category, Command, Find, Flag, KeySpec, Module};
+use crate::state::contract::ModuleState;
+use crate::state::holder::NewState;
 
 pub use crate::request::prepared::CommandId;
 
@@ -81,6 +83,7 @@ pub struct CommandTable {
     /// The modules and the named categories of the commands, each once.
     modules: Vec<&'static Module>,
     categories: Vec<&'static str>,
+    new_state: Option<NewState>,
 }
 
 /// The names of commands, with a hash index.
@@ -131,6 +134,16 @@ impl CommandTable {
         }
         table.names.rebuild();
         table
+    }
+
+    /// Names the state that its commands share, so that it is loaded with the keys.
+    #[doc(hidden)]
+    pub fn with_state<S: ModuleState + Default>(self) -> CommandTable {
+        CommandTable { new_state: Some(|| Box::new(S::default())), ..self }
+    }
+
+    pub(crate) fn new_state(&self) -> Box<dyn ModuleState> {
+        self.new_state.map_or(Box::new(()), |new| new())
     }
 
     fn add(&mut self, command: &'static Command) -> CommandId {

@@ -15,6 +15,7 @@ use tracing::warn;
 use super::eviction_policy::{access, policy};
 use crate::activity::{Activity, Blocker};
 use crate::observability::stats::CommandLog;
+use crate::state::Change;
 use crate::{Class, Engine, Failure};
 
 /// The number of keys that one command evicts at most, so that no client waits long because of memory that
@@ -48,6 +49,7 @@ impl Engine {
             + self.keyspace.memory_bytes()
             + self.incoming_bytes()
             + self.garbage.bytes()
+            + self.states.status().memory_bytes
             + self.clients_memory()
             + self.scripts.memory_bytes()
             + self.tracking.memory_bytes()
@@ -151,7 +153,7 @@ impl Engine {
     /// Whether keys have to be evicted: `maxmemory` is exceeded even without the memory that waits to be
     /// freed.
     pub(crate) fn is_memory_full(&self) -> bool {
-        self.exceeds_limit(self.garbage.bytes())
+        self.exceeds_limit(self.garbage.bytes() + self.states.status().garbage_bytes)
     }
 
     /// Whether `maxmemory` is exceeded, and the policy finds no key to evict.
@@ -236,6 +238,9 @@ impl Engine {
             self.note_since("eviction-del", begin, now);
             self.key_event(db, Class::Evicted, "evicted", &key);
             self.key_changed(db, &key, None);
+            if db == 0 {
+                self.states.tell(Change::Evicted(key.bytes));
+            }
             self.stats.evicted_keys += 1;
             let verb: &[u8] = if self.config.lazyfree_lazy_eviction { b"UNLINK" } else { b"DEL" };
             self.effects.begin();

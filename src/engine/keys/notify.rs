@@ -1,5 +1,5 @@
-//! Tells others about changes of keys: WATCH, tracking clients, blocked clients and subscribers to keyspace
-//! notifications.
+//! Tells others about changes of keys: WATCH, tracking clients, blocked clients, the state of a module, and subscribers
+//! to keyspace notifications.
 //!
 //! Handlers report changes with [`Call::changed`](crate::Call::changed) and
 //! [`Call::event`](crate::Call::event). An event is a message to the channel of its key,
@@ -14,6 +14,7 @@ use seawall_data::keyspace::{Cleared, Key};
 use crate::Engine;
 use crate::clients::pubsub::Space;
 use crate::clients::session::SessionHandle;
+use crate::state::Change;
 
 /// The class of an event in `notify-keyspace-events`. The numbers are the positions of the classes' letters
 /// in [`KeyspaceEvents::LETTERS`](seawall_config::KeyspaceEvents::LETTERS).
@@ -61,6 +62,7 @@ impl Engine {
             || self.tracking.is_on()
             || !self.waiting.is_empty()
             || !self.watchers.is_empty()
+            || self.states.is_active
         {
             self.tell_of_change(db, *key, by);
         }
@@ -74,7 +76,7 @@ impl Engine {
         self.tell_clients_of_change(db, &key, by);
     }
 
-    /// The part of [`Engine::key_changed`] for clients that track, await or watch the key.
+    /// The part of [`Engine::key_changed`] for clients that track, await or watch the key, and for a module's state.
     #[inline(always)]
     pub(crate) fn tell_clients_of_change(&mut self, db: usize, key: &Key<'_>, by: Option<SessionHandle>) {
         if self.tracking.is_on() {
@@ -86,11 +88,18 @@ impl Engine {
         if !self.watchers.is_empty() {
             self.touch_watched(db, key);
         }
+        if db == 0 && self.states.tell(Change::Key(key.bytes)) {
+            self.states.was_written |= by.is_some() && !self.is_applying();
+        }
     }
 
     /// Empties a database. Returns its number of keys and its contents, or `None` if it was empty.
     pub fn clear_database(&mut self, db: usize, now: Now) -> Option<(usize, Cleared)> {
         self.big_keys.on_clear(db);
+        if db == 0 {
+            let has_slots = self.cluster.as_ref().is_some_and(|cluster| !cluster.myself().slots.is_empty());
+            self.states.tell(Change::Flushed { is_of_shard: has_slots && !self.is_applying() });
+        }
         let keys = self.keyspace.databases[db].len();
         if keys == 0 {
             return None;
@@ -113,6 +122,9 @@ impl Engine {
         }
         self.keyspace.swap(a, b);
         self.big_keys.on_swap(a, b);
+        if (a == 0) != (b == 0) {
+            self.states.tell(Change::Swapped);
+        }
         self.changes += 1;
         self.waiting.touch_all(a);
         self.waiting.touch_all(b);

@@ -16,8 +16,8 @@
 //! - Scripts, which Redis up to version 6 replicates as a whole. If a script has written and then fails, it
 //!   did the same where it came from. But if it met something that depends on the node and not on the data,
 //!   such as an unknown command, it may not fail.
-//!
-//! Commands that only define an index of Redis's search are skipped, as such definitions are in an RDB file.
+//! - Commands that change only the state of a module, such as an index that cannot be served here. They are skipped with
+//!   a warning, as in an RDB file.
 
 use std::fmt;
 
@@ -42,10 +42,6 @@ const NOT_REPEATED: Failure = Failure::fixed("ERR not a command that can come fr
 /// Commands whose replies have no fixed order. Redis up to version 6 replicates scripts as a whole, and sorts
 /// these replies for them.
 const SORTED: [&str; 7] = ["hkeys", "hvals", "keys", "sdiff", "sinter", "smembers", "sunion"];
-
-/// What follows `FT.` in the commands of Redis's search that change no key.
-const OF_INDEXES: &str = "create _createifnx alter _alterifnx dropindex _dropindexifx aliasadd _aliasaddifnx aliasupdate \
-    aliasdel _aliasdelifx synupdate dictadd dictdel";
 
 /// Why a command that has already happened cannot be applied here. The text is one line.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -90,10 +86,15 @@ impl Engine {
 
     /// Checks whether a command that has already happened can be run here.
     pub fn check_applied(&self, request: Request<'_>, prepared: Prepared) -> Result<(), Unapplied> {
+        self.check_known(request, prepared)
+            .or_else(|it| if self.state().may_skip(request) { Ok(()) } else { Err(it) })
+    }
+
+    #[inline]
+    fn check_known(&self, request: Request<'_>, prepared: Prepared) -> Result<(), Unapplied> {
         let refused = match gates::resolve(&self.table, prepared, request) {
             Ok(row) if row.has(Flag::Admin) && !row.has(Flag::Write) && !is_for_cluster(row) => NOT_REPEATED,
             Ok(_) => return Ok(()),
-            Err(_) if prepared.command.is_none() && is_of_an_index(request) => return Ok(()),
             Err(_) if prepared.command.is_none() => UNKNOWN,
             Err(failure) => failure,
         };
@@ -122,12 +123,11 @@ impl Engine {
         out: &mut Vec<u8>,
         now: Now,
     ) -> Result<(), Unapplied> {
-        if let Err(unapplied) = self.check_applied(request, prepared) {
+        if let Err(unapplied) = self.check_known(request, prepared) {
             self.count_rejected(prepared, &UNKNOWN);
-            return Err(unapplied);
+            return self.skip_if_of_state(request, unapplied);
         }
-        let Some(id) = prepared.command else {
-            self.skip_index_command(request);
+        let Some(id) = prepared.command.filter(|_| !self.apply_if_note(request, now)) else {
             return Ok(());
         };
         let (command, key) = (self.table.row(id).command, prepared.key);
@@ -153,13 +153,17 @@ impl Engine {
         if may_fail(self.table.row(id), has_changed) {
             return Ok(());
         }
-        let error = Failure::new(error.trim_ascii_end());
-        Err(self.unapplied(request, &error, false))
+        let unapplied = self.unapplied(request, &Failure::new(error.trim_ascii_end()), false);
+        if has_changed { Err(unapplied) } else { self.skip_if_of_state(request, unapplied) }
     }
 
     #[cold]
-    fn skip_index_command(&self, request: Request<'_>) {
-        tracing::warn!("'{}' is skipped: Seawall keeps no search indexes", self.shown_in_log(request));
+    fn skip_if_of_state(&self, request: Request<'_>, unapplied: Unapplied) -> Result<(), Unapplied> {
+        if !self.state().may_skip(request) {
+            return Err(unapplied);
+        }
+        tracing::warn!("'{}' is skipped: {}", unapplied.command, unapplied.error);
+        Ok(())
     }
 
     #[cold]
@@ -213,14 +217,6 @@ fn may_fail(row: &Row, has_changed: bool) -> bool {
         || row.has(Flag::PubSub)
         || is_for_cluster(row)
         || runs_script && has_changed
-}
-
-/// Whether the command changes only an index of Redis's search. With DD, dropping an index deletes its documents.
-fn is_of_an_index(request: Request<'_>) -> bool {
-    let name = request.name().to_ascii_lowercase();
-    let Some(name) = name.strip_prefix(b"ft.") else { return false };
-    let deletes = request.len() > 2 && request.arg(2).eq_ignore_ascii_case(b"dd");
-    OF_INDEXES.split(' ').any(|known| known.as_bytes() == name) && !deletes
 }
 
 /// Whether a primary in a cluster sends this command to its replicas. It changes no data.

@@ -4,6 +4,7 @@
 use seawall_base::time::Now;
 
 use crate::Engine;
+use crate::state::Change;
 
 /// The role that a node takes.
 #[derive(Clone, Copy)]
@@ -31,6 +32,7 @@ impl Engine {
             Role::GroupFollower => Some(self.upstream_in_group(now)),
         };
         self.update_readers();
+        self.states.tell(Change::Role);
         if !self.replication.is_replica() {
             self.effects.select_again();
             self.serve_waiting(now);

@@ -189,7 +189,7 @@ impl<R: Runtime> Connection<R> {
                 _ => {}
             }
             if self.owed_garbage > 0 {
-                self.owed_garbage = self.shared.engine.borrow_mut().free_owed_garbage(self.owed_garbage);
+                self.take_owed_step();
                 self.yielding = Yielding::ToAll;
                 continue;
             }
@@ -212,6 +212,14 @@ impl<R: Runtime> Connection<R> {
                 }
                 Err(e) => return Poll::Ready(self.lost("reading from", &e)),
             }
+        }
+    }
+
+    /// Does a slice of the work that this client's commands have left.
+    #[cold]
+    fn take_owed_step(&mut self) {
+        if !crate::state::step(&self.shared, seawall_engine::state::Urgency::Writer) {
+            self.owed_garbage = self.shared.engine.borrow_mut().free_owed_garbage(self.owed_garbage);
         }
     }
 

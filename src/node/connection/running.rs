@@ -24,6 +24,17 @@ fn output_burst_bytes() -> usize {
     tuned!(OUTPUT_BURST_BYTES, 64..=1024)
 }
 
+/// At a sentinel each batch of votes waits for a save, so elections take too long with small ones.
+fn batch_max(engine: &Engine) -> usize {
+    if engine.sentinel.is_some() { BATCH_MAX } else { tuned!(BATCH_MAX, 1..=4) }
+}
+
+/// Whether another sentinel sends this command between its requests for votes.
+#[cold]
+fn is_of_peer(name: &[u8]) -> bool {
+    [&b"sentinel"[..], b"ping", b"publish"].iter().any(|known| name.eq_ignore_ascii_case(known))
+}
+
 impl<R: Runtime> Connection<R> {
     /// Runs the requests in `input` that have waited for the end of a pause or job.
     pub(super) fn run_input(&mut self, cx: &mut Context<'_>) -> io::Result<Progress> {
@@ -70,7 +81,7 @@ impl<R: Runtime> Connection<R> {
         loop {
             let limits = limits(&engine, self.client);
             // A request that authenticates changes the limits for the next one.
-            let batch_max = if limits.authenticated { tuned!(BATCH_MAX, 1..=4) } else { 1 };
+            let batch_max = if limits.authenticated { batch_max(&engine) } else { 1 };
             let rest = &input[consumed..];
             let parsed = self.parser.parse(rest, &limits, batch_max, &mut scratch.batch);
             engine.fill_gaps(true);
@@ -117,7 +128,12 @@ impl<R: Runtime> Connection<R> {
         let (mut laps, mut next) = (laps::<R>(), 0);
         // Requests for votes arrive together if many primaries fail at once. One save covers them all.
         let mut saves = Vec::new();
-        let is_alike = |i: usize| i + 1 < prepared.len() && prepared[i + 1].command == prepared[i].command;
+        let is_sentinel = engine.sentinel.is_some();
+        let is_alike = |i: usize| {
+            i + 1 < prepared.len()
+                && (prepared[i + 1].command == prepared[i].command
+                    || is_sentinel && is_of_peer(batch.request(i + 1, input).name()))
+        };
         loop {
             // While there are saves, each request is looked at.
             let out_bytes_max = if saves.is_empty() { output_burst_bytes() } else { 0 };

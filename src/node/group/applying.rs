@@ -123,6 +123,9 @@ impl<R: Runtime> Applying<R> {
             entry.advance(bytes);
             applied.map_err(|unapplied| unapplied.to_string())?;
             self.entries.pop_front_if(|entry| entry.is_empty());
+            if self.applier.is_held {
+                break;
+            }
         }
         Ok(())
     }

@@ -28,7 +28,7 @@ const UNSENT_BYTES_MAX: usize = 64 * 1024;
 pub(crate) struct Connection<R: Runtime> {
     stream: Wire<R::Stream>,
     /// The limit on each wait for the other server.
-    timeout: Duration,
+    pub timeout: Duration,
     buffer: Vec<u8>,
     /// The unused bytes are `buffer[start..end]`.
     start: usize,

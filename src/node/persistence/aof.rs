@@ -61,7 +61,7 @@ pub(super) fn seal<R: Runtime>(engine: &mut Engine, log: &mut AofWriter<R>) {
 pub(super) fn append<R: Runtime>(engine: &mut Engine, log: &mut AofWriter<R>, line: &[u8]) {
     let bytes = log.held.extend(|held| held.extend_from_slice(line)) as u64;
     log.held.end_batch();
-    engine.aof.decide(|policy, out| policy.on_effects(R::now(), bytes, out));
+    engine.aof.decide(|policy, out| policy.on_annotation(R::now(), bytes, out));
 }
 
 /// Takes the effects from the engine. All earlier actions must have been executed, because the policy must

@@ -7,6 +7,7 @@ use seawall_data::persistence::rdb::{Options, Saver, Used};
 use seawall_engine::imports::Imports;
 use seawall_engine::persistence::{Position, Purpose, SaveHead};
 use seawall_engine::replication::following::Writer;
+use seawall_engine::state::{NOTE_AUX, Record};
 use seawall_engine::{Engine, REDIS_VERSION};
 use seawall_ha::replication::Needs;
 use seawall_runtime::Now;
@@ -51,6 +52,26 @@ impl Form {
                 Form::Log(Box::new(base))
             }
         }
+    }
+
+    /// Adds the next record of a module's state. False if none is left.
+    pub fn add_state(&mut self, engine: &mut Engine, head: &SaveHead) -> bool {
+        let form = if matches!(self, Form::Dump(_)) { BaseForm::Dump } else { BaseForm::Log };
+        let Some(record) = engine.next_state_record(form) else { return false };
+        match (self, record) {
+            (Form::Dump(saver), Record::Aux(bytes)) => saver.module_aux(&bytes),
+            (Form::Dump(saver), Record::Note(note)) => {
+                // A replica keeps all bytes until it knows whether there are keys.
+                saver.database(0, head.databases[0].0, head.databases[0].1);
+                saver.aux(NOTE_AUX, &note);
+            }
+            (Form::Log(base), Record::Note(note)) => base.command(&[b"PING", &note]),
+            (Form::Log(base), Record::Command(words)) => {
+                base.command(&words.iter().map(Vec::as_slice).collect::<Vec<_>>())
+            }
+            _ => debug_assert!(false, "the record is for another form"),
+        }
+        true
     }
 
     /// Adds what the snapshot shows of a database. `access` is set if idle times or counters must be written.

@@ -9,6 +9,7 @@ use seawall_base::{sometimes, tuned};
 use seawall_data::keyspace::{Access, Place};
 use seawall_data::persistence::rdb::{ACTIVITY, Activity, Broken, Loader, Part, Used};
 use seawall_engine::imports::Imports;
+use seawall_engine::state::Urgency;
 use seawall_engine::{Engine, Existing};
 use seawall_runtime::{File, Now, OpenMode, Runtime};
 use tracing::{info, warn};
@@ -94,7 +95,7 @@ pub(super) async fn read<R: Runtime>(
         let length = file.read_at(&mut buffer, offset)?;
         offset += length as u64;
         let take = |portion: &[u8]| intake.take::<R>(&mut shared.engine.borrow_mut(), portion);
-        let ended = in_portions::<R>(&buffer[..length], take).await?;
+        let ended = in_portions(shared, &buffer[..length], take).await?;
         shared.engine.borrow_mut().note_loaded(before + offset);
         pace.keep(shared).await;
         if ended {
@@ -117,6 +118,7 @@ pub(super) async fn read<R: Runtime>(
 
 /// Passes a piece of RDB data to `take` until that returns true. Other tasks run meanwhile if it takes long.
 pub(crate) async fn in_portions<R: Runtime>(
+    shared: &Shared<R>,
     piece: &[u8],
     mut take: impl FnMut(&[u8]) -> io::Result<bool>,
 ) -> io::Result<bool> {
@@ -126,11 +128,25 @@ pub(crate) async fn in_portions<R: Runtime>(
             R::yield_now().await;
             slice = R::now();
         }
-        if take(portion)? {
+        let is_whole = take(portion)?;
+        complete_state(shared).await;
+        if is_whole {
             return Ok(true);
         }
     }
     Ok(false)
+}
+
+/// Lets the state of a module cover all keys that have been loaded.
+pub(super) async fn complete_state<R: Runtime>(shared: &Shared<R>) {
+    let step = |engine: &mut Engine| {
+        engine.has_state()
+            && engine.persistence.loading().is_some()
+            && engine.step_state(Urgency::Load, now::<R>())
+    };
+    while step(&mut shared.engine.borrow_mut()) {
+        R::yield_now().await;
+    }
 }
 
 /// Loads RDB data that arrives in pieces into the keyspace.
@@ -144,7 +160,7 @@ impl Intake {
     pub fn new(engine: &Engine, bytes: u64) -> Intake {
         let limits = engine.load_limits();
         let verifies = engine.uses_rdb_checksums() && !engine.debug.skips_checksums;
-        let loader = Loader::new(limits, bytes, verifies);
+        let loader = Loader::new(limits, bytes, verifies).keeping_modules(engine.state().aux_types());
         let room = bytes.min(UNKNOWN_BYTES) / ENTRY_BYTES_MIN;
         Intake { loader, taking: Taking { room, ..Taking::default() } }
     }
@@ -249,6 +265,7 @@ impl Taking {
                     engine.load_activity(self.db, &activity);
                 }
             }
+            Part::Aux { name, value } if engine.load_state_aux(&name, &value, at) => {}
             Part::Aux { name, value } => note(engine, &name, &value, &mut self.lines),
             Part::Sizes { keys, volatile } => {
                 // Keys with an expiry may have expired, so no space is reserved for them.

@@ -33,7 +33,7 @@ pub(super) fn append<R: Runtime>(engine: &mut Engine, log: &mut AofWriter<R>) {
     let bytes = if engine.aof.policy.is_in_force() { add(engine, log) as u64 } else { 0 };
     if bytes > 0 {
         log.held.end_batch();
-        engine.aof.decide(|policy, out| policy.on_effects(R::now(), bytes, out));
+        engine.aof.decide(|policy, out| policy.on_annotation(R::now(), bytes, out));
     }
 }
 

@@ -120,6 +120,7 @@ async fn load_all<R: Runtime>(
         })?;
         (before, is_altered) = (before + found.bytes, loading.is_altered);
     }
+    load::complete_state(shared).await;
     let lasted = R::now() - started;
     info!("DB loaded from append only file: {:.3} seconds", lasted.as_secs_f64());
     Ok(())
@@ -198,7 +199,12 @@ impl<R: Runtime> Loading<'_, R> {
                     break;
                 }
                 match next.map_err(invalid)? {
-                    Next::Batch(batch) => self.run(batch)?,
+                    Next::Batch(batch) => {
+                        while !self.prepare_state(&batch) {
+                            share_time::<R>(&mut slice).await;
+                        }
+                        self.run(batch)?;
+                    }
                     Next::More => break,
                     Next::Torn(torn) => {
                         self.end(&mut reader);
@@ -251,6 +257,13 @@ impl<R: Runtime> Loading<'_, R> {
         let length = self.found.file.read_at(&mut rest, position)?;
         let found = memchr::memmem::find(&rest[..length], b"\r\n*");
         Ok(found.map(|at| position + at as u64 + 2))
+    }
+
+    /// Takes a step for the state of a module. True if the batch can be applied.
+    fn prepare_state(&self, batch: &AtomicBatch<'_>) -> bool {
+        let mut engine = self.shared.engine.borrow_mut();
+        !engine.has_state()
+            || batch.commands().next().is_none_or(|it| engine.prepare_state_for(it, now::<R>()))
     }
 
     fn run(&mut self, batch: AtomicBatch<'_>) -> io::Result<()> {

@@ -73,6 +73,9 @@ impl Snapshot {
     }
 
     fn step(&mut self, engine: &mut Engine) -> SnapshotStep {
+        if self.parts.data && self.form.add_state(engine, &self.head) {
+            return SnapshotStep::More;
+        }
         let (access, before) = (engine.saves_use().then(|| engine.access()), self.form.buffered());
         let step = engine.save_step(self.buckets, |database, shown| {
             if self.parts.data {

@@ -351,6 +351,12 @@ impl<'a> Reply<'a> {
         self.insert(mark.at, |reply| reply.aggregate(mark.aggregate, length));
     }
 
+    /// Like [`Reply::close`], for a head that has more than a length. `write` writes all of it.
+    #[doc(hidden)]
+    pub fn close_with(&mut self, mark: Mark, write: impl FnOnce(&mut Self)) {
+        self.insert(mark.at, write);
+    }
+
     /// Inserts what `write` writes at position `at`.
     fn insert(&mut self, at: usize, write: impl FnOnce(&mut Self)) {
         let end = self.out.len();

@@ -71,6 +71,13 @@ impl Loader {
         }
     }
 
+    /// Returns the auxiliary data of these module types as AUX fields, for `ModuleAux::parse`.
+    #[doc(hidden)]
+    pub fn keeping_modules(mut self, names: &'static [&'static str]) -> Loader {
+        self.parsing.parser.kept_modules = names;
+        self
+    }
+
     /// Adds the next bytes of the file.
     pub fn feed(&mut self, chunk: &[u8]) {
         self.input.feed(chunk);

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::metadata;
 use super::parts::{Part, Used};
 use super::{HEADER_BYTES, code};
-use crate::dump::module::{LETTERS, ModuleId};
+use crate::dump::module::{LETTERS, ModuleAux, ModuleId};
 use crate::dump::{
     self, Begun, Building, Fault, Form, Limits, Loaded, Reader, Templates, VERSION_8_8, VERSION_8_10,
     VERSION_VALKEY_9, VERSION_VALKEY_9_2, Version,
@@ -35,6 +35,8 @@ pub(super) struct Parser {
     templates: Templates,
     /// The names of the modules whose auxiliary data was skipped.
     pub skipped_modules: BTreeSet<String>,
+    /// The modules whose auxiliary data is not skipped.
+    pub kept_modules: &'static [&'static str],
     pub empty_keys: u64,
     /// Keys with a wrong number that could be corrected from their data, and the name of that number.
     pub corrected: Vec<(Vec<u8>, &'static str)>,
@@ -121,6 +123,7 @@ impl Parser {
             current: None,
             templates: Templates::default(),
             skipped_modules: BTreeSet::new(),
+            kept_modules: &[],
             empty_keys: 0,
             corrected: Vec::new(),
         }
@@ -178,7 +181,7 @@ impl Parser {
             code::HASH_TEMPLATE if self.version == VERSION_8_10 => {
                 return need(from, "a hash template", |from| self.templates.define(from)).map(|()| None);
             }
-            code::MODULE => return self.skip_module(from).map(|()| None),
+            code::MODULE => return Ok(self.module_aux(from)?.map(Got::Part)),
             code::LIBRARY_OLD => {
                 let what = "a function library in the format of a Redis 7.0 release candidate";
                 return Err(Stop::at(from, format!("{what}, which is not supported")));
@@ -188,12 +191,17 @@ impl Parser {
         Ok(Some(Got::Part(part)))
     }
 
-    /// Skips data of a module that belongs to no key. Modules write it even if they were never used.
-    fn skip_module(&mut self, from: &mut Reader<'_>) -> Result<(), Stop> {
-        let id = need(from, "the name of a module", Reader::length)?;
+    /// Reads or skips data of a module that belongs to no key. Modules write it even if they were never used.
+    fn module_aux<'a>(&mut self, from: &mut Reader<'a>) -> Result<Option<Part<'a>>, Stop> {
+        let start = from.rest();
+        let name = ModuleId(need(from, "the name of a module", Reader::length)?).name();
         need(from, "auxiliary data of a module", metadata::skip)?;
-        self.skipped_modules.insert(ModuleId(id).name());
-        Ok(())
+        if !self.kept_modules.contains(&name.as_str()) {
+            self.skipped_modules.insert(name);
+            return Ok(None);
+        }
+        let value = Cow::Borrowed(&start[..start.len() - from.rest().len()]);
+        Ok(Some(Part::Aux { name: Cow::Borrowed(ModuleAux::NAME), value }))
     }
 
     /// Checks that a file of this version can contain such a part. It also detects some damage in files

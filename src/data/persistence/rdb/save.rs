@@ -101,6 +101,13 @@ impl Saver {
         self.writer.text(value);
     }
 
+    /// Adds auxiliary data of a module, as `ModuleAux::encode` makes it.
+    #[doc(hidden)]
+    pub fn module_aux(&mut self, bytes: &[u8]) {
+        self.writer.out.push(code::MODULE);
+        self.writer.raw(bytes);
+    }
+
     /// Adds a library of functions, given its source code.
     pub fn library(&mut self, code: &[u8]) {
         self.writer.out.push(code::LIBRARY);

@@ -108,6 +108,16 @@ impl Account {
             || self.rules.selectors().any(|it| it.keys.allows_within(key, access, &mut budget))
     }
 
+    /// Whether one selector allows the command, and this use of all keys of database 0 that have a prefix.
+    pub(super) fn allows_prefix(&self, question: Question<'_>, prefix: &[u8], access: Access) -> bool {
+        let mut budget = Budget::default();
+        let mut has_keys = |it: &Selector| {
+            it.databases.as_ref().is_none_or(|allowed| allowed.contains(&0))
+                && it.keys.allows_prefix(prefix, access, &mut budget)
+        };
+        self.is_unrestricted || self.answers(question).any(|(it, denial)| denial.is_none() && has_keys(it))
+    }
+
     fn answers<'a>(&self, question: Question<'a>) -> impl Iterator<Item = (&Selector, Option<Denial<'a>>)> {
         let mut budget = Budget::default();
         self.rules.selectors().zip(&self.allowed).map(move |(selector, allowed)| match self.is_unrestricted {

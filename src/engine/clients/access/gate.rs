@@ -148,6 +148,30 @@ impl Call<'_> {
         self.is_applying() || self.engine.may_use_key(self.client, key, Access { reads: false, writes: true })
     }
 
+    /// Whether this command may read all keys of database 0 that have a prefix.
+    #[doc(hidden)]
+    pub fn may_read_prefix(&self, prefix: &[u8]) -> bool {
+        self.may_use_prefix(prefix, Access { reads: true, writes: false })
+    }
+
+    /// Whether this command may change all keys of database 0 that have a prefix.
+    #[doc(hidden)]
+    pub fn may_write_prefix(&self, prefix: &[u8]) -> bool {
+        self.may_use_prefix(prefix, Access { reads: false, writes: true })
+    }
+
+    fn may_use_prefix(&self, prefix: &[u8], access: Access) -> bool {
+        let account = &self.engine.accounts[self.engine.sessions[self.client].shown_user()];
+        let question = self.engine.question(self.client, self.command, self.request);
+        self.is_applying() || account.allows_prefix(question, prefix, access)
+    }
+
+    /// The name of the client's user.
+    #[doc(hidden)]
+    pub fn user_name(&self) -> &[u8] {
+        &self.engine.accounts[self.engine.sessions[self.client].shown_user()].name
+    }
+
     /// Whether this command may read keys whose names depend on data.
     pub fn may_read_any_key(&self) -> bool {
         let (engine, user) = (&*self.engine, self.engine.sessions[self.client].shown_user());

@@ -16,6 +16,28 @@ impl<'a> Call<'a> {
         &self.engine.config
     }
 
+    /// CONFIG SET of a parameter that is read where it is used.
+    #[doc(hidden)]
+    pub fn set_parameter(&mut self, name: &str, value: &[u8]) -> Result<(), Failure> {
+        let config = &mut self.engine.config;
+        let changes =
+            config.set(&[(name.as_bytes(), value)], false).map_err(|it| Failure::new(it.to_string()))?;
+        config.warnings(&changes).iter().for_each(|warning| tracing::warn!("{warning}"));
+        Ok(())
+    }
+
+    /// For a write in slices: the request runs again after those of other clients, and has no reply yet. What it has
+    /// changed stays, and must have been propagated. False if it has to finish now, as in a transaction.
+    #[doc(hidden)]
+    pub fn run_again(&mut self) -> bool {
+        if self.is_nested() || self.is_applying() {
+            return false;
+        }
+        let flow = self.engine.hold_back(self.client, false, self.now.mono, self.now);
+        self.then(flow);
+        true
+    }
+
     /// Whether the command comes from the AOF or the primary. It has succeeded there, so no limit applies to it.
     pub fn is_applying(&self) -> bool {
         self.engine.is_applying()

@@ -11,6 +11,7 @@ use seawall_data::types::stream::Stream;
 
 use super::{LoadFigures, Loading};
 use crate::Engine;
+use crate::state::Change;
 
 /// A loaded string of this size keeps the buffer that it has.
 const UNCOPIED_BYTES_MIN: usize = 256 << 10;
@@ -115,6 +116,9 @@ impl Engine {
         insert(vacant, loaded, expiry_ms, clock);
         if may_be_indexed {
             database.note_fields(&key);
+        }
+        if self.states.is_active && db == 0 {
+            self.states.loading_mut().on_change(Change::Key(key.bytes));
         }
         self.persistence.loaded.keys += 1;
         self.settle_garbage(true);

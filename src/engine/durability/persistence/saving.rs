@@ -44,6 +44,7 @@ impl Engine {
             database.set_snapshot_compression(self.config.rdbcompression);
         }
         head.libraries = self.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
+        self.states.unsaved = self.state().save();
         let keys = self.keyspace.len() as u64;
         if purpose == Purpose::Dump {
             self.persistence.scheduled = false;
@@ -90,6 +91,7 @@ impl Engine {
     pub fn abort_save(&mut self) {
         if let Some(saving) = &mut self.persistence.saving {
             saving.aborted = true;
+            self.states.unsaved = None;
             self.keyspace.databases.iter_mut().for_each(Database::snapshot_abort);
         }
     }
@@ -102,6 +104,7 @@ impl Engine {
     /// Notes the end of a save. All old values that were kept for it must have been freed.
     pub fn end_save(&mut self, durable: bool, now: Now) {
         let Some(saving) = self.persistence.saving.take() else { return };
+        self.states.unsaved = None;
         self.trace_work(saving.purpose.name(), &[("snapshot", saving.since.wall)], !durable, now.wall);
         if saving.purpose != Purpose::Dump {
             return;

@@ -45,10 +45,12 @@ impl Engine {
         !self.garbage.is_empty()
     }
 
-    /// Takes over how many bytes the last commands have left to their client's connection to free.
+    /// Takes over how many bytes the last commands have left to their client's connection to free. It is at least 1 if
+    /// the connection has to take steps for a module's state.
     #[inline]
     pub fn take_owed_garbage(&mut self) -> usize {
-        std::mem::take(&mut self.garbage.owed)
+        let has_written = self.states.was_written && std::mem::take(&mut self.states.was_written);
+        std::mem::take(&mut self.garbage.owed) + usize::from(has_written && self.is_state_behind())
     }
 
     /// Frees one step of this many bytes. Returns how many are left.

@@ -45,6 +45,7 @@ impl Metrics {
         self.link(page, view);
         labelled::write_all(page, view);
         self.own(page, view);
+        write_state(page, engine);
         std::mem::take(&mut page.text)
     }
 
@@ -90,6 +91,14 @@ impl Metrics {
     ) {
         let found = names.iter().filter_map(|(field, name)| Some((self.figures.get(field)?, name)));
         found.for_each(|(figure, name)| write(page, [prefix, name], labels, figure, view));
+    }
+}
+
+/// The figures of a module's state, once it is in use.
+fn write_state(page: &mut Page, engine: &Engine) {
+    for figure in engine.state().figures().into_iter().filter(|_| engine.has_state()) {
+        let help = ["The field ", figure.name, " of INFO."];
+        page.metric(["seawall_", figure.name], "gauge", &help).sample(&[], figure.value);
     }
 }
 

@@ -6,14 +6,27 @@ use seawall_base::sometimes;
 
 use super::LongRead;
 use super::reading::{Limits, Reading, Uncounted, failure_in};
+use super::steps::{OfState, Steps};
 use crate::request::budget::queues::Need;
 use crate::request::budget::room::SMALL_BYTES;
+use crate::state::StateRead;
 use crate::{Call, Flow, Job, Prepared};
 
 impl Call<'_> {
     /// Answers by a read that may take many steps, or by an error if it exceeds the budget. The handler must not have
     /// written a reply, and may be called again if the read has to wait. In a transaction or a script all steps are taken at once.
     pub fn read_in_slices(&mut self, read: impl LongRead + 'static) {
+        self.begin_read(read);
+    }
+
+    /// [`Call::read_in_slices`] for a read of the module's state.
+    #[doc(hidden)]
+    pub fn read_state(&mut self, read: impl StateRead + 'static) {
+        self.engine.states.time = (self.stamp_ms(), self.now.mono);
+        self.begin_read(OfState { read, generation: self.engine.states.generation });
+    }
+
+    fn begin_read(&mut self, read: impl Steps + 'static) {
         let mut reading = Reading::of(read);
         // What the handler has written before may have been cut.
         if self.reply.missing_bytes() == 0 && !self.answer_at_once(&mut reading) {
@@ -35,9 +48,14 @@ impl Call<'_> {
         let is_nested = self.is_nested() && self.session().asking.is_none();
         let reply = match is_nested || self.is_applying() || self.is_retried() {
             true => Some(self.take_all_steps(reading)),
-            false => reading.step(self.reply.version(), self.engine.limits_of_reads()),
+            false => self.take_step(reading, self.engine.limits_of_reads()),
         };
         reply.map(|reply| self.answer_with(reply)).is_some()
+    }
+
+    fn take_step(&mut self, reading: &mut Reading, limits: Limits) -> Option<Vec<u8>> {
+        let borrowed = self.engine.borrow_for_state(false);
+        reading.step((borrowed.states, borrowed.data), self.reply.version(), limits)
     }
 
     /// The reads of a transaction share its time. A script can be interrupted after each.
@@ -47,7 +65,7 @@ impl Call<'_> {
         let bytes = self.budget_bytes().min(usize::MAX / 2);
         let limits = Limits { bytes, slices: self.budget_slices().saturating_sub(spent) };
         loop {
-            if let Some(reply) = reading.step(self.reply.version(), limits) {
+            if let Some(reply) = self.take_step(reading, limits) {
                 self.engine.budget.slices_at_once += reading.slices.saturating_sub(1);
                 return reply;
             }
@@ -67,7 +85,9 @@ impl Call<'_> {
     }
 
     fn go_on_in_slices(&mut self, reading: Box<Reading>) {
-        if self.may_be_postponed() && !self.engine.has_place_for(self.client) {
+        // The read that asks has a place on its own node. Two nodes must not wait for each other's places.
+        let is_part = reading.generation().is_some() && self.is_asked_by_shard();
+        if !is_part && self.may_be_postponed() && !self.engine.has_place_for(self.client) {
             return self.postpone(Need::Place);
         }
         sometimes!("long read: goes on in slices");

@@ -4,6 +4,7 @@
 mod beginning;
 pub(crate) mod reading;
 mod stepping;
+mod steps;
 mod unfinished;
 
 use std::fmt::Debug;

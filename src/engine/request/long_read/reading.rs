@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
-use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::protocol::reply::Version;
 use seawall_base::protocol::request::OwnedRequest;
 use seawall_base::time::{Monotonic, Now};
 
-use super::LongRead;
+use super::steps::{Context, Steps};
 use super::unfinished::Unfinished;
 use crate::command::failure::Failure;
 use crate::request::prepared::Prepared;
+use crate::roles::shards::rounds::Rounds;
 
 /// What a long read may take.
 #[derive(Clone, Copy)]
@@ -20,7 +21,7 @@ pub(super) struct Limits {
 
 /// A client's long read, and its reply so far.
 #[derive(Debug)]
-pub(crate) struct Reading<R: ?Sized = dyn LongRead> {
+pub(crate) struct Reading<R: ?Sized = dyn Steps> {
     reply: Unfinished,
     /// The read's own bytes after its last step.
     held_bytes: usize,
@@ -34,7 +35,7 @@ pub(crate) struct Reading<R: ?Sized = dyn LongRead> {
     read: R,
 }
 
-impl<R: LongRead> Reading<R> {
+impl<R: Steps> Reading<R> {
     pub(super) fn of(read: R) -> Self {
         let reply = Unfinished::default();
         Reading {
@@ -49,26 +50,35 @@ impl<R: LongRead> Reading<R> {
     }
 }
 
-impl<R: LongRead + ?Sized> Reading<R> {
+impl<R: Steps + ?Sized> Reading<R> {
     pub fn memory_bytes(&self) -> usize {
         self.reply.len() + self.held_bytes
     }
 
+    /// The generation of the state that it still has to read.
+    pub(super) fn generation(&self) -> Option<u64> {
+        self.read.generation().filter(|_| !self.has_ended)
+    }
+
+    pub fn rounds(&mut self) -> Option<&mut Rounds> {
+        self.read.rounds().filter(|_| !self.has_ended)
+    }
+
     /// Takes a step. After the last it returns the reply, which may be an error.
-    pub(super) fn step(&mut self, version: Version, limits: Limits) -> Option<Vec<u8>> {
+    pub(super) fn step(&mut self, context: Context<'_>, version: Version, limits: Limits) -> Option<Vec<u8>> {
         if !self.has_ended
-            && let Err(failure) = self.work(version, limits)
+            && let Err(failure) = self.work(context, version, limits)
         {
             self.fail(&failure);
         }
         (self.has_ended && self.reply.fill_gaps() && self.read.dismantle()).then(|| self.reply.take())
     }
 
-    fn work(&mut self, version: Version, limits: Limits) -> Result<(), Failure> {
+    fn work(&mut self, context: Context<'_>, version: Version, limits: Limits) -> Result<(), Failure> {
         if self.reply.grow(limits.bytes)? {
             return Ok(());
         }
-        self.has_ended = self.reply.write(version, limits.bytes, |reply| self.read.step(reply))?;
+        self.has_ended = self.reply.write(version, limits.bytes, |reply| self.read.step(context, reply))?;
         (self.held_bytes, self.slices) = (self.read.held_bytes(), self.slices + 1);
         match self.has_ended {
             false if self.memory_bytes() > limits.bytes => Err(Failure::OVER_BUDGET),
@@ -82,20 +92,6 @@ impl<R: LongRead + ?Sized> Reading<R> {
         if !std::mem::replace(&mut self.has_ended, true) {
             self.reply = Unfinished::error(failure);
         }
-    }
-}
-
-impl LongRead for Box<dyn LongRead> {
-    fn step(&mut self, reply: &mut Reply<'_>) -> bool {
-        (**self).step(reply)
-    }
-
-    fn held_bytes(&self) -> usize {
-        (**self).held_bytes()
-    }
-
-    fn dismantle(&mut self) -> bool {
-        (**self).dismantle()
     }
 }
 

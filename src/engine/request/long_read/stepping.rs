@@ -85,21 +85,40 @@ impl Engine {
     }
 
     fn take_step(&mut self, client: SessionHandle, version: Version) -> Option<Vec<u8>> {
+        self.fail_if_replaced(client);
         if self.keeps_waiting(client) {
             return None;
         }
         let (limits, begin) = (self.limits_of_reads(), (self.stopwatch)());
         self.sessions.note_transfer(client);
-        let session = &mut self.sessions[client];
+        let (stopwatch, borrowed) = (self.stopwatch, self.borrow_for_state(false));
+        let session = &mut borrowed.sessions[client];
         let Some(reading) = &mut session.reading else { return Some(Vec::new()) };
-        let reply = reading.step(version, limits);
-        session.uncounted.iter_mut().for_each(|request| request.ran += (self.stopwatch)() - begin);
+        let reply = reading.step((borrowed.states, borrowed.data), version, limits);
+        session.uncounted.iter_mut().for_each(|request| request.ran += stopwatch() - begin);
         reply
     }
 
+    /// Ends a read of a module's state if a load replaces that.
+    fn fail_if_replaced(&mut self, client: SessionHandle) {
+        let is_loading = self.persistence.loading().is_some() && !self.is_loading_beside();
+        let Some(reading) = &mut self.sessions[client].reading else { return };
+        if reading.generation().is_some_and(|it| is_loading || it != self.states.generation) {
+            reading.fail(&Failure::LOADING);
+        }
+    }
+
+    /// A read of the present data must not see half of a script's writes.
+    fn waits_for_script(&self, client: SessionHandle) -> bool {
+        self.is_script_suspended()
+            && self.sessions[client].reading.as_ref().is_some_and(|it| it.generation().is_some())
+    }
+
     fn keeps_waiting(&mut self, client: SessionHandle) -> bool {
-        let (now, waits) =
-            (self.sessions.ticked_at, self.waits_for_reads(client) || self.waits_for_output(client));
+        let (now, waits) = (
+            self.sessions.ticked_at,
+            self.waits_for_reads(client) || self.waits_for_output(client) || self.waits_for_script(client),
+        );
         let Some(reading) = &mut self.sessions[client].reading else { return false };
         reading.waits_since = (waits && !reading.has_ended).then(|| reading.waits_since.unwrap_or(now));
         let Some(since) = reading.waits_since else { return false };

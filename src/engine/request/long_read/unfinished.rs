@@ -40,11 +40,11 @@ impl Unfinished {
         &mut self,
         version: Version,
         limit: usize,
-        step: impl FnOnce(&mut Reply<'_>) -> bool,
+        step: impl FnOnce(&mut Reply<'_>) -> Result<bool, Failure>,
     ) -> Result<bool, Failure> {
         let mut reply = Reply::new(&mut self.bytes, version).in_slices(self.gaps.take());
         reply.set_limit(limit);
-        let (start, is_complete) = (reply.position(), step(&mut reply));
+        let (start, is_complete) = (reply.position(), step(&mut reply)?);
         self.step_bytes = self.step_bytes.max(reply.position().saturating_sub(start));
         self.gaps = reply.take_gaps();
         if reply.missing_bytes() > 0 || reply.position() > limit {

@@ -52,7 +52,11 @@ impl Engine {
 
     fn local_of_member(&self, now: Now) -> Option<Local> {
         let state = self.group.as_ref()?;
-        let has_data = || !self.keyspace.is_empty() || self.scripts.libraries().iter().next().is_some();
+        let has_data = || {
+            !self.keyspace.is_empty()
+                || self.scripts.libraries().iter().next().is_some()
+                || self.state().save().is_some()
+        };
         Some(Local {
             has_data: state.data == Data::Own && has_data(),
             is_serving: state.is_serving(),

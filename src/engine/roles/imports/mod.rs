@@ -76,6 +76,18 @@ impl Imports {
         self.jobs.iter().map(value).collect()
     }
 
+    pub(crate) fn has_jobs(&self) -> bool {
+        !self.jobs.is_empty()
+    }
+
+    pub(crate) fn has_job_for(&self, slot: u16) -> bool {
+        self.jobs.values().any(|slots| slots.contains(slot))
+    }
+
+    pub(crate) fn slots_of_jobs(&self) -> impl Iterator<Item = u16> {
+        self.jobs.values().flat_map(SlotSet::iter)
+    }
+
     /// Stops watching these slots.
     fn forget(&mut self, slots: &SlotSet) {
         (self.unconfirmed, self.untrimmed) = (self.unconfirmed.without(slots), self.untrimmed.without(slots));

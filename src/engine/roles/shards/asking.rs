@@ -5,9 +5,8 @@ use seawall_base::protocol::request::OwnedRequest;
 use seawall_base::time::Now;
 use seawall_config::acl;
 use seawall_data::keyspace::{SLOT_COUNT, hash_slot};
-use seawall_ha::cluster::{Access, Cluster, Presence, SlotSet};
+use seawall_ha::cluster::{Access, Cluster, Member, Presence, SlotSet};
 
-use super::memory::GatheredBytes;
 use super::{Asking, MALFORMED, Merge, OwnReply, Shard, ShardAnswer, ShardQuery, joined, rows_of};
 use crate::clients::session::SessionHandle;
 use crate::{Call, Engine, Failure, Flow, Job, LongRead, Nested, Source};
@@ -15,7 +14,7 @@ use crate::{Call, Engine, Failure, Flow, Job, LongRead, Nested, Source};
 /// Up to this size, replies are freed on the engine's thread.
 const SMALL_BYTES: usize = 1 << 20;
 
-const NESTED: Failure = Failure::fixed(
+pub(super) const NESTED: Failure = Failure::fixed(
     "ERR Can not run multi sharded command inside a multi exec, lua, or when blocking is not allowed",
 );
 
@@ -55,8 +54,7 @@ impl Call<'_> {
         }
         let slots = self.engine.served_slots(self.now)?;
         let has_keys = !slots.is_empty() || self.imports_slots();
-        let gathered =
-            GatheredBytes::new(self.engine.gathered_bytes.clone(), self.engine.whole_budget_bytes());
+        let gathered = self.engine.new_gathered();
         let asking = Asking { slots, own: OwnReply::default(), gathered, merge: Box::new(merge) };
         self.session().asking = Some(Box::new(asking));
         let bytes = if has_keys { self.ask_myself(&words) } else { b"*0\r\n".to_vec() };
@@ -92,7 +90,7 @@ impl Call<'_> {
 
 impl Engine {
     /// The slots that this node owns. Fails if it may not serve reads of them now.
-    fn served_slots(&self, now: Now) -> Result<SlotSet, Failure> {
+    pub(super) fn served_slots(&self, now: Now) -> Result<SlotSet, Failure> {
         let Some(cluster) = &self.cluster else { return Ok(SlotSet::default()) };
         let slots = &cluster.myself().slots;
         if let Some(slot) = slots.iter().next() {
@@ -102,18 +100,15 @@ impl Engine {
         Ok(SlotSet::clone(slots))
     }
 
-    fn other_shards(&self) -> Vec<Shard> {
-        let others = |cluster: &'_ Cluster| -> Vec<Shard> {
-            let others = cluster.voters().filter(|member| member.id != cluster.myself().id);
-            let port = |member| cluster.port_for(member, self.config.cluster.tls);
-            others
-                .map(|it| Shard {
-                    address: (it.address.host.clone(), port(it)),
-                    slots: SlotSet::clone(&it.slots),
-                })
-                .collect()
-        };
-        self.cluster.as_deref().map(others).unwrap_or_default()
+    pub(super) fn other_shards(&self) -> Vec<Shard> {
+        let Some(cluster) = &self.cluster else { return Vec::new() };
+        let others = cluster.voters().filter(|member| member.id != cluster.myself().id);
+        others.map(|member| self.shard_of(cluster, member)).collect()
+    }
+
+    pub(super) fn shard_of(&self, cluster: &Cluster, member: &Member) -> Shard {
+        let port = cluster.port_for(member, self.config.cluster.tls);
+        Shard { address: (member.address.host.clone(), port), slots: SlotSet::clone(&member.slots) }
     }
 
     /// Takes a step of this node's own part of a client's query. True if that is complete.

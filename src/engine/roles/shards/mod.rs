@@ -12,7 +12,9 @@
 //!   meanwhile may be missed. The rows are not of one moment.
 
 mod asking;
+mod conducting;
 mod memory;
+pub(crate) mod rounds;
 
 use std::fmt::Debug;
 

@@ -25,6 +25,8 @@ pub(crate) struct Applier {
     batches: Batches,
     prepared: Vec<Prepared>,
     replies: Vec<u8>,
+    /// The last call has ended before a batch, because the state of a module needs more steps.
+    pub is_held: bool,
 }
 
 impl Applier {
@@ -47,11 +49,19 @@ impl Applier {
         input: &[u8],
     ) -> (usize, Result<bool, Unapplied>) {
         self.prepare(engine, client, input);
-        let Applier { batches, prepared, replies } = self;
+        let Applier { batches, prepared, replies, is_held } = self;
+        *is_held = false;
         let mut laps = laps::<R>();
         let (begun, mut done, mut end, mut outcome) = (laps.now(), 0, 0, Ok(false));
         for span in batches.whole() {
             let requests = span.commands().map(|index| (batches.request(index, input), prepared[index]));
+            if engine.has_state() {
+                *is_held = !engine.prepare_state_for(batches.request(span.requests.start, input), laps.now());
+                laps.end_one(|| ());
+                if *is_held {
+                    break;
+                }
+            }
             engine.begin_batch(laps.now());
             let is_transaction = span.requests.len() > 1;
             if is_transaction {

@@ -134,14 +134,19 @@ impl<R: Runtime> Following<'_, R> {
             let applied = self.apply();
             self.shared.deliver();
             self.pass_on_effects();
-            if applied? {
+            if applied? || self.applier.is_held && R::now() - reported > REPORT {
+                reported = R::now();
                 self.report();
             }
             if buggify!("replica: drops its link") {
                 return Err(io::ErrorKind::ConnectionAborted.into());
             }
             let at = R::now();
-            if at - *self.slice.get_or_insert(at) > SLICE || buggify!("replica: yields early") {
+            if self.applier.is_held {
+                // The primary is not silent: this node does not read.
+                self.shared.engine.borrow_mut().heard_of_primary(0, at);
+                R::yield_between_slices().await;
+            } else if at - *self.slice.get_or_insert(at) > SLICE || buggify!("replica: yields early") {
                 R::yield_now().await;
                 self.slice = None;
             }

@@ -265,7 +265,8 @@ impl<R: Runtime> Sync<'_, R> {
     async fn take(&self, intake: &mut Intake, piece: &[u8]) -> io::Result<bool> {
         let engine = &self.shared.engine;
         let mut pace = Pace::Load(engine.borrow().persistence.loaded.keys);
-        let is_whole = in_portions::<R>(piece, |it| intake.take::<R>(&mut engine.borrow_mut(), it)).await;
+        let is_whole =
+            in_portions(self.shared, piece, |it| intake.take::<R>(&mut engine.borrow_mut(), it)).await;
         engine.borrow_mut().note_loaded(intake.position());
         pace.keep(self.shared).await;
         is_whole.map_err(|e| invalid(format!("Failed trying to load the MASTER synchronization DB: {e}")))
@@ -292,7 +293,7 @@ impl<R: Runtime> Sync<'_, R> {
         while let Some(piece) = body.next(connection, self.hears()).await? {
             if !peek.is_done() {
                 let is_judged = peek.seen.is_some();
-                in_portions::<R>(piece, |portion| peek.see(portion).map(|()| peek.is_done())).await?;
+                in_portions(self.shared, piece, |portion| peek.see(portion).map(|()| peek.is_done())).await?;
                 if !is_judged {
                     self.refuse_if_lost(&peek).await?;
                 }

@@ -63,6 +63,12 @@ impl LogBase {
         self.commands.whole(&[b"FUNCTION", b"LOAD", code]);
     }
 
+    /// Adds a command before the entries.
+    #[doc(hidden)]
+    pub fn command(&mut self, words: &[&[u8]]) {
+        self.commands.whole(words);
+    }
+
     /// Selects the database of the following entries. Does nothing if it is the current one.
     pub fn database(&mut self, db: usize) {
         if self.database.replace(db) != Some(db) {

@@ -24,6 +24,7 @@ impl Engine {
     pub fn begin_reload(&mut self, bytes: u64, now: Now) {
         self.following.serves_meanwhile = false;
         self.following.incoming = Some(Keyspace::new(self.keyspace.databases.len(), *self.keyspace.hasher()));
+        self.states.set_incoming(Some(self.table.new_state()));
         self.begin_load(bytes, now);
     }
 
@@ -49,7 +50,10 @@ impl Engine {
             }
         }
         self.tracked_keys_flushed();
-        if !how.keeps_data {
+        if how.keeps_data {
+            self.states.set_incoming(None);
+        } else {
+            self.states.adopt_incoming();
             self.flush_libraries();
         }
         let existing = if how.keeps_data { Existing::Goes } else { Existing::Stays };
@@ -82,6 +86,7 @@ impl Engine {
     pub fn take_over(&mut self, twin: &mut Engine, now: Now) -> Result<(), Failure> {
         let loaded = std::mem::replace(&mut twin.keyspace, Keyspace::new(1, *self.keyspace.hasher()));
         self.following.incoming = Some(loaded);
+        self.states.set_incoming(Some(twin.states.take_live()));
         let libraries: Vec<Vec<u8>> =
             twin.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
         let ended = self.end_reload(Reload::default(), &libraries, now);
@@ -104,11 +109,13 @@ impl Engine {
             if let Some(entry) = database.remove(&key) {
                 let old = self.keyspace.databases[db].insert_removed(&key, entry);
                 self.discard(old);
+                self.key_changed(db, &key, None);
             }
         }
     }
 
     fn discard_incoming(&mut self, incoming: Keyspace) {
+        self.states.set_incoming(None);
         for mut database in incoming.databases {
             let cleared = database.clear();
             self.discard_later(cleared);

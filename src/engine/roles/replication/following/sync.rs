@@ -42,6 +42,7 @@ impl Engine {
             sometimes!("replica: serves old data while it loads", instead == Instead::Shown);
             let databases = self.keyspace.databases.len();
             self.following.incoming = Some(Keyspace::new(databases, *self.keyspace.hasher()));
+            self.states.set_incoming(Some(self.table.new_state()));
         } else {
             self.forget_all(now);
         }
@@ -63,6 +64,7 @@ impl Engine {
     /// Drops all data, and the replication ID and offset that belong to it.
     pub fn forget_all(&mut self, now: Now) {
         self.note_unlogged_change();
+        self.states.replace(self.table.new_state());
         for db in 0..self.keyspace.databases.len() {
             if let Some((_, cleared)) = self.clear_database(db, now) {
                 self.discard_later(cleared);
@@ -103,6 +105,7 @@ impl Engine {
             for (database, incoming) in self.keyspace.databases.iter_mut().zip(incoming.databases) {
                 database.take_over(incoming);
             }
+            self.states.adopt_incoming();
             for library in libraries {
                 self.load_library(library, Existing::Stays)?;
             }
@@ -141,6 +144,7 @@ impl Engine {
     /// Gives up a full resync. What was loaded is dropped. Old data that was kept stays.
     pub fn fail_full_sync(&mut self, now: Now) {
         if let Some(incoming) = self.following.incoming.take() {
+            self.states.set_incoming(None);
             for mut database in incoming.databases {
                 sometimes!("replica: keeps old data after a failed load");
                 let cleared = database.clear();

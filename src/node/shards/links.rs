@@ -1,79 +1,36 @@
-//! Sends a query to the other shards of the cluster, over the connections that MIGRATE keeps.
+//! Requests to other shards, over the connections that MIGRATE keeps.
 
 use std::time::Duration;
 
 use seawall_base::protocol::client::{Decoder, Value, encode};
-use seawall_engine::session::SessionHandle;
-use seawall_engine::shards::{Shard, ShardAnswer, ShardQuery};
+use seawall_engine::shards::{Shard, ShardQuery};
 use seawall_engine::{Failure, Migration};
 use seawall_runtime::Runtime;
 
-use super::long_read;
-use super::migrate::connect;
-use super::peer::Connection;
-use super::shared::Shared;
+use crate::migrate::connect;
+use crate::peer::Connection;
+use crate::shared::Shared;
 
 /// How long a shard may be silent, as in Redis.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What the other shards have sent so far.
-#[derive(Default)]
-struct Gathered {
-    answers: Vec<ShardAnswer>,
-    decoder: Decoder,
-}
-
-/// Runs a client's query, and adds its reply. Other clients are served between the steps.
-pub(super) async fn run<R: Runtime>(
-    shared: &Shared<R>,
-    query: &ShardQuery,
-    client: SessionHandle,
-    output: &mut Vec<u8>,
-) {
-    let answers = gather(shared, query, client).await;
-    shared.engine.borrow_mut().answer_shard_query(client, answers, output);
-    long_read::finish(shared, client, output).await;
-}
-
-/// After a failure, large replies are freed on another thread.
-async fn gather<R: Runtime>(
-    shared: &Shared<R>,
-    query: &ShardQuery,
-    client: SessionHandle,
-) -> Result<Vec<ShardAnswer>, Failure> {
-    let mut gathered = Gathered::default();
-    let Err(failure) = ask_all(shared, query, client, &mut gathered).await else {
-        return Ok(gathered.answers);
-    };
-    let own = shared.engine.borrow_mut().take_own_part_if_large(client);
-    if own.is_some() {
-        _ = R::blocking(move || drop((own, gathered))).await;
-    }
-    Err(failure)
-}
-
 /// All requests leave before the first reply is read, so the shards work at the same time.
-async fn ask_all<R: Runtime>(
+pub(super) async fn send_all<'a, R: Runtime>(
     shared: &Shared<R>,
-    query: &ShardQuery,
-    client: SessionHandle,
-    Gathered { answers, decoder }: &mut Gathered,
-) -> Result<(), Failure> {
+    query: &'a ShardQuery,
+) -> Result<Vec<(&'a Shard, Connection<R>)>, Failure> {
     let (requests, mut asked) = (requests(query), Vec::new());
     for shard in &query.shards {
         let mut connection = open(shared, shard).await.map_err(|why| failure(shard, &why))?;
         connection.send(&requests).await.map_err(|why| failure(shard, &why))?;
         asked.push((shard, connection));
     }
-    long_read::repeat(shared, client, |engine| engine.step_own_part(client)).await;
-    shared.engine.borrow().check_own_part(client)?;
-    let count = |part: &[u8]| shared.engine.borrow_mut().count_shard_reply(client, part);
-    for (shard, mut connection) in asked {
-        let replies = replies(shard, &mut connection, decoder, &count).await?;
-        shared.targets.borrow_mut().keep(&target(shared, shard), connection);
-        answers.push(ShardAnswer::of_replies(shard, replies).map_err(|refusal| refused(shard, refusal))?);
-    }
-    Ok(())
+    Ok(asked)
+}
+
+/// Keeps a connection whose replies have all been read.
+pub(super) fn keep<R: Runtime>(shared: &Shared<R>, shard: &Shard, connection: Connection<R>) {
+    shared.targets.borrow_mut().keep(&target(shared, shard), connection);
 }
 
 /// The mode that the last request sets ends with the first request of the next query.
@@ -85,7 +42,7 @@ fn requests(query: &ShardQuery) -> Vec<u8> {
     requests
 }
 
-async fn open<R: Runtime>(shared: &Shared<R>, shard: &Shard) -> Result<Connection<R>, Failure> {
+pub(super) async fn open<R: Runtime>(shared: &Shared<R>, shard: &Shard) -> Result<Connection<R>, Failure> {
     let target = target(shared, shard);
     let kept = shared.targets.borrow_mut().take(&target).filter(Connection::is_idle);
     match kept {
@@ -105,7 +62,7 @@ fn target<R: Runtime>(shared: &Shared<R>, shard: &Shard) -> Migration {
 /// Counts bytes that have arrived, or refuses them.
 type Count<'a> = &'a dyn Fn(&[u8]) -> Result<(), Failure>;
 
-async fn replies<R: Runtime>(
+pub(super) async fn replies<R: Runtime>(
     shard: &Shard,
     connection: &mut Connection<R>,
     decoder: &mut Decoder,
@@ -119,7 +76,7 @@ async fn replies<R: Runtime>(
     Ok(replies)
 }
 
-async fn next<R: Runtime>(
+pub(super) async fn next<R: Runtime>(
     shard: &Shard,
     connection: &mut Connection<R>,
     decoder: &mut Decoder,
@@ -138,14 +95,14 @@ async fn next<R: Runtime>(
 }
 
 /// Errors after which clients of a cluster try again stay as they are. Others must not be taken for the client's own.
-fn refused(shard: &Shard, refusal: Failure) -> Failure {
+pub(super) fn refused(shard: &Shard, refusal: Failure) -> Failure {
     match refusal.code() {
         "TRYAGAIN" | "CLUSTERDOWN" | "LOADING" => refusal,
         _ => failure(shard, &refusal),
     }
 }
 
-fn failure(Shard { address: (host, port), .. }: &Shard, why: &dyn std::fmt::Display) -> Failure {
+pub(super) fn failure(Shard { address: (host, port), .. }: &Shard, why: &dyn std::fmt::Display) -> Failure {
     let why = why.to_string().replace("ERR Target instance replied with error: ", "");
     let is_login = ["NOAUTH", "NOPERM", "WRONGPASS"].iter().any(|code| why.starts_with(code));
     let advice = if is_login { " (shards ask each other with masteruser and masterauth)" } else { "" };

@@ -1,0 +1,42 @@
+//! What the handlers of a module with a state may use.
+
+use seawall_base::protocol::reply::Reply;
+
+use super::contract::ModuleState;
+use super::data::Data;
+use crate::Call;
+
+#[doc(hidden)]
+impl<'a> Call<'a> {
+    /// The module's state, with the data and the reply.
+    pub fn state<S: ModuleState + Default>(&mut self) -> (&mut S, Data<'_>, &mut Reply<'a>) {
+        self.engine.states.time = (self.stamp_ms(), self.now.mono);
+        let borrowed = self.engine.borrow_for_state(false);
+        (borrowed.states.typed(), borrowed.data, &mut self.reply)
+    }
+
+    /// Reports that the command has changed the state. It is propagated like one that has changed a key.
+    pub fn state_changed(&mut self) {
+        self.engine.changes += 1;
+    }
+
+    /// Propagates a note. Whether the request is propagated stays as it is.
+    pub fn propagate_note(&mut self, note: &[u8]) {
+        self.engine.propagate_note(note);
+    }
+
+    /// Propagates a request that has changed something now, unless the handler has propagated other commands.
+    pub fn propagate_as_it_came(&mut self) {
+        if !self.is_propagated {
+            let words = [self.original_name()].into_iter().chain(self.request.iter_from(1));
+            self.propagate(&words.collect::<Vec<_>>());
+        }
+    }
+
+    /// Deletes a key of database 0, and propagates a DEL instead of the request. False if there is no such key.
+    pub fn delete_key(&mut self, name: &[u8]) -> bool {
+        let is_deleted = self.engine.delete_for_state(name, Some(self.client));
+        self.is_propagated |= is_deleted;
+        is_deleted
+    }
+}

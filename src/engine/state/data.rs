@@ -1,0 +1,105 @@
+//! What a module's state may read.
+
+use seawall_base::time::Monotonic;
+use seawall_config::Config;
+use seawall_data::keyspace::{EntryRef, HashKey, Keyspace, hash_slot};
+use seawall_ha::cluster::Cluster;
+
+use crate::roles::imports::Imports;
+
+/// Database 0, the time and the parameters. Nothing counts as an access, and expired keys are still there.
+#[derive(Clone, Copy)]
+pub struct Data<'a> {
+    pub(super) keyspace: &'a Keyspace,
+    pub(super) config: &'a Config,
+    pub(super) imports: &'a Imports,
+    pub(super) cluster: Option<&'a Cluster>,
+    pub(super) now_ms: i64,
+    pub(super) monotonic: Monotonic,
+}
+
+impl<'a> Data<'a> {
+    /// The entry of a key.
+    #[inline]
+    pub fn get(&self, key: &[u8]) -> Option<EntryRef<'a>> {
+        self.keyspace.databases[0].get(&self.keyspace.hasher().key(key))
+    }
+
+    /// Shows the entries of a bucket, and returns the next cursor. A walk begins and ends with 0. It shows each key that is
+    /// there throughout at least once.
+    pub fn scan(&self, cursor: u64, each: impl FnMut(EntryRef<'_>)) -> u64 {
+        self.keyspace.databases[0].scan(cursor, each)
+    }
+
+    /// The number of keys.
+    pub fn key_count(&self) -> usize {
+        self.keyspace.databases[0].len()
+    }
+
+    /// Unix time. A key or field whose expiry is less has expired.
+    pub fn now_ms(&self) -> i64 {
+        self.now_ms
+    }
+
+    /// The time for timeouts. It stands still within a transaction or a script.
+    pub fn monotonic(&self) -> Monotonic {
+        self.monotonic
+    }
+
+    /// Whether any key may be [hidden](Data::is_hidden).
+    pub fn hides_keys(&self) -> bool {
+        self.cluster.is_some() && self.imports.has_jobs()
+    }
+
+    /// Whether a key belongs to an import of hash slots that has not ended.
+    pub fn is_hidden(&self, key: &[u8]) -> bool {
+        self.hides_keys() && self.imports.has_job_for(hash_slot(key)) && !self.serves(key)
+    }
+
+    /// The slots whose keys are hidden.
+    pub fn hidden_slots(&self) -> Vec<u16> {
+        let is_hidden = |slot: &u16| self.cluster.is_some_and(|cluster| !serves_slot(cluster, *slot));
+        self.imports.slots_of_jobs().filter(is_hidden).collect()
+    }
+
+    /// Whether a key belongs into this node's answer: its slot is the shard's, or is being moved here.
+    pub fn serves(&self, key: &[u8]) -> bool {
+        self.cluster.is_none_or(|cluster| serves_slot(cluster, hash_slot(key)))
+    }
+
+    /// Whether this node still has keys of hash slots that another node has taken.
+    pub fn has_foreign_keys(&self) -> bool {
+        let has_keys = |slot| self.keyspace.databases[0].slot_len(slot) > 0;
+        let cluster = self.cluster.filter(|it| !it.lost.is_empty());
+        cluster.is_some_and(|it| it.lost.iter().any(|slot| has_keys(slot) && !serves_slot(it, slot)))
+    }
+
+    /// Whether MIGRATE may be moving keys to or from this node.
+    pub fn is_moving_slots(&self) -> bool {
+        self.cluster.is_some_and(|cluster| !cluster.open.is_empty())
+    }
+
+    /// Whether this node's keys are part of an answer for all shards. Those of a replica are not: its primary is asked.
+    pub fn has_own_part(&self) -> bool {
+        self.cluster.is_none_or(|cluster| cluster.myself().is_primary())
+    }
+
+    /// Whether the node is part of a cluster.
+    pub fn is_in_cluster(&self) -> bool {
+        self.cluster.is_some()
+    }
+
+    /// The parameters in force.
+    pub fn config(&self) -> &'a Config {
+        self.config
+    }
+
+    /// The server's secret, for hash tables over names that users choose.
+    pub fn hash_key(&self) -> HashKey {
+        self.keyspace.hasher().hash_key()
+    }
+}
+
+fn serves_slot(cluster: &Cluster, slot: u16) -> bool {
+    cluster.my_head().slots.contains(slot) || cluster.open.contains_key(&slot)
+}

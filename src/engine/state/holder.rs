@@ -1,0 +1,148 @@
+//! Keeps a module's state, so that it costs one test of a flag while it is empty.
+
+use std::any::Any;
+use std::cell::Cell;
+
+use seawall_base::time::Monotonic;
+
+use super::contract::{Change, ModuleState, Records, Status};
+
+/// Makes an empty state.
+pub(crate) type NewState = fn() -> Box<dyn ModuleState>;
+
+/// The state in force, and those that come or go.
+pub(crate) struct States {
+    live: Box<dyn ModuleState>,
+    /// That of data which are loaded beside the present ones.
+    incoming: Option<Box<dyn ModuleState>>,
+    /// Those that are being freed.
+    retired: Vec<Box<dyn ModuleState>>,
+    /// False only if all are empty.
+    pub is_active: bool,
+    /// Of all together. `None` if one may have changed.
+    status: Cell<Option<Status>>,
+    /// There may be new work for the background.
+    pub wants_turn: bool,
+    /// The client that is being served has added work.
+    pub was_written: bool,
+    /// How often the state was replaced.
+    pub generation: u64,
+    /// What the snapshot under way has not written yet.
+    pub unsaved: Option<Box<dyn Records>>,
+    /// Unix milliseconds and the monotonic time, for the next step.
+    pub time: (i64, Monotonic),
+}
+
+impl States {
+    pub fn new(live: Box<dyn ModuleState>) -> States {
+        States {
+            live,
+            incoming: None,
+            retired: Vec::new(),
+            is_active: false,
+            status: Cell::new(None),
+            wants_turn: false,
+            was_written: false,
+            generation: 0,
+            unsaved: None,
+            time: (0, Monotonic::default()),
+        }
+    }
+
+    fn note_use(&mut self) {
+        (self.is_active, self.wants_turn) = (true, true);
+        self.status.set(None);
+    }
+
+    pub fn live(&self) -> &dyn ModuleState {
+        &*self.live
+    }
+
+    pub fn live_mut(&mut self) -> &mut dyn ModuleState {
+        self.note_use();
+        &mut *self.live
+    }
+
+    /// The state in force. If the command table has named none, the first command makes it.
+    pub fn typed<S: ModuleState + Default>(&mut self) -> &mut S {
+        if (self.live() as &dyn Any).is::<()>() {
+            self.live = Box::new(S::default());
+        }
+        (self.live_mut() as &mut dyn Any).downcast_mut().expect("only one module has a state")
+    }
+
+    /// The state into which data are loaded.
+    pub fn loading_mut(&mut self) -> &mut dyn ModuleState {
+        self.note_use();
+        &mut **self.incoming.as_mut().unwrap_or(&mut self.live)
+    }
+
+    /// Returns whether the state is concerned.
+    pub fn tell(&mut self, change: Change<'_>) -> bool {
+        let is_concerned = self.is_active && self.live.on_change(change);
+        if is_concerned {
+            self.note_use();
+        }
+        is_concerned
+    }
+
+    #[inline]
+    pub fn status(&self) -> Status {
+        if self.is_active { self.status.get().unwrap_or_else(|| self.count()) } else { Status::default() }
+    }
+
+    #[inline(never)]
+    fn count(&self) -> Status {
+        let bytes = |state: &dyn ModuleState| state.status().map_or(0, |status| status.memory_bytes);
+        let retired_bytes: usize = self.retired.iter().map(|state| bytes(&**state)).sum();
+        let mut status = self.live.status().unwrap_or_default();
+        status.memory_bytes += retired_bytes + self.incoming.as_deref().map_or(0, bytes);
+        status.garbage_bytes += retired_bytes;
+        self.status.set(Some(status));
+        status
+    }
+
+    /// Puts another state in force.
+    pub fn replace(&mut self, state: Box<dyn ModuleState>) {
+        let old = std::mem::replace(&mut self.live, state);
+        self.generation += 1;
+        self.retire(Some(old));
+    }
+
+    /// Takes the state of an engine that is about to be dropped.
+    pub fn take_live(&mut self) -> Box<dyn ModuleState> {
+        std::mem::replace(&mut self.live, Box::new(()))
+    }
+
+    /// Begins or gives up a load beside the data.
+    pub fn set_incoming(&mut self, state: Option<Box<dyn ModuleState>>) {
+        let old = std::mem::replace(&mut self.incoming, state);
+        self.retire(old);
+    }
+
+    /// Completes a load beside the data.
+    pub fn adopt_incoming(&mut self) {
+        if let Some(state) = self.incoming.take() {
+            self.replace(state);
+        }
+    }
+
+    fn retire(&mut self, state: Option<Box<dyn ModuleState>>) {
+        self.retired.extend(state.filter(|state| state.status().is_some()));
+        self.note_use();
+        self.rest_if_empty();
+    }
+
+    /// Frees a slice of the retired states. True while more is left.
+    pub fn free_step(&mut self) -> bool {
+        self.status.set(None);
+        self.retired.pop_if(|state| state.dismantle());
+        !self.retired.is_empty()
+    }
+
+    pub fn rest_if_empty(&mut self) {
+        let mut in_use = self.incoming.iter().chain([&self.live]);
+        self.is_active = !self.retired.is_empty() || in_use.any(|state| state.status().is_some());
+        self.wants_turn &= self.is_active;
+    }
+}

@@ -1,0 +1,154 @@
+//! Gives a module's state its steps and its notes, and propagates their effects.
+
+use seawall_base::protocol::request::Request;
+use seawall_base::time::Now;
+
+use super::contract::{Authority, Effect, ModuleState, Turn, Urgency};
+use super::data::Data;
+use super::holder::States;
+use crate::activity::Activity;
+use crate::clients::session::{SessionHandle, Sessions};
+use crate::roles::replication::following::Writer;
+use crate::{Class, Engine};
+
+/// The parts of the engine that a step borrows.
+pub(crate) struct Borrowed<'a> {
+    pub states: &'a mut States,
+    pub data: Data<'a>,
+    pub sessions: &'a mut Sessions,
+}
+
+#[doc(hidden)]
+impl Engine {
+    /// The state in force.
+    pub fn state(&self) -> &dyn ModuleState {
+        self.states.live()
+    }
+
+    /// Whether there may be a state that is not empty.
+    #[inline]
+    pub fn has_state(&self) -> bool {
+        self.states.is_active
+    }
+
+    /// Whether writers have to take steps before they go on.
+    #[inline]
+    pub fn is_state_behind(&self) -> bool {
+        self.states.status().is_behind
+    }
+
+    /// Whether there may be new work for the background since the last call.
+    #[inline]
+    pub fn take_state_turn(&mut self) -> bool {
+        self.states.wants_turn && std::mem::take(&mut self.states.wants_turn)
+    }
+
+    /// Sets the time for the next steps of long reads.
+    pub fn set_state_time(&mut self, now: Now) {
+        self.states.time = (now.wall.millis(), now.mono);
+    }
+
+    /// With `is_load`, the data are those that are being loaded.
+    pub(crate) fn borrow_for_state(&mut self, is_load: bool) -> Borrowed<'_> {
+        let keyspace = self.following.incoming.as_ref().filter(|_| is_load).unwrap_or(&self.keyspace);
+        let ((now_ms, monotonic), cluster) = (self.states.time, self.cluster.as_deref());
+        let data =
+            Data { keyspace, config: &self.config, imports: &self.imports, cluster, now_ms, monotonic };
+        Borrowed { states: &mut self.states, data, sessions: &mut self.sessions }
+    }
+
+    pub(super) fn state_at(&mut self, is_load: bool, now: Now) -> (&mut dyn ModuleState, Data<'_>) {
+        self.set_state_time(now);
+        let Borrowed { states, data, .. } = self.borrow_for_state(is_load);
+        (if is_load { states.loading_mut() } else { states.live_mut() }, data)
+    }
+
+    /// Takes a step of the state's work. True if more of this urgency can be done.
+    pub fn step_state(&mut self, urgency: Urgency, now: Now) -> bool {
+        if !self.states.is_active {
+            return false;
+        }
+        let mut turn = Turn { urgency, authority: self.authority(now), effects: Vec::new() };
+        let (state, data) = self.state_at(urgency == Urgency::Load, now);
+        let mut has_more = state.step(data, &mut turn);
+        debug_assert!(turn.effects.is_empty() || turn.authority == Authority::Primary);
+        if urgency == Urgency::Background {
+            has_more |= self.states.free_step();
+            self.states.wants_turn = false;
+            self.states.rest_if_empty();
+        }
+        turn.effects.into_iter().for_each(|effect| self.carry_out(effect));
+        has_more
+    }
+
+    fn authority(&self, now: Now) -> Authority {
+        match self.stream_writer() {
+            _ if !self.may_run(Activity::ActiveExpiry, now.mono) => Authority::Held,
+            Writer::Redis(_) | Writer::Valkey => Authority::ForeignReplica,
+            _ if self.replication.is_replica() => Authority::Replica,
+            _ if self.replication.holds_writers() => Authority::Held,
+            _ => Authority::Primary,
+        }
+    }
+
+    fn carry_out(&mut self, effect: Effect) {
+        self.effects.begin();
+        match effect {
+            Effect::Note(note) => self.propagate_note(&note),
+            Effect::Delete(key) => _ = self.delete_for_state(&key, None),
+            Effect::Command(words) => {
+                self.changes += 1;
+                self.effects.push(0, &words.iter().map(Vec::as_slice).collect::<Vec<_>>());
+            }
+        }
+        self.effects.end();
+    }
+
+    pub(super) fn propagate_note(&mut self, note: &[u8]) {
+        self.effects.push(self.effects.selected().unwrap_or(0), &[b"PING", note]);
+    }
+
+    pub(super) fn delete_for_state(&mut self, name: &[u8], by: Option<SessionHandle>) -> bool {
+        let key = self.keyspace.hasher().key(name);
+        let Some(removed) = self.keyspace.databases[0].remove(&key) else { return false };
+        self.discard(removed);
+        self.changes += 1;
+        self.key_changed(0, &key, by);
+        self.key_event(0, Class::Generic, "del", &key);
+        self.effects.push(0, &[b"DEL", name]);
+        true
+    }
+
+    /// Does a slice of the work that precedes a command of the AOF or the primary. True if it can be applied without
+    /// holding up clients.
+    #[cold]
+    pub fn prepare_state_for(&mut self, request: Request<'_>, now: Now) -> bool {
+        if let Some(note) = note_in(request) {
+            let (state, data) = self.state_at(false, now);
+            return state.prepare_note(note, data);
+        }
+        !self.is_state_behind() || !self.step_state(Urgency::Writer, now)
+    }
+
+    /// Applies a command of the AOF or the primary if it is a note, and passes it on to this node's AOF.
+    #[inline]
+    pub(crate) fn apply_if_note(&mut self, request: Request<'_>, now: Now) -> bool {
+        note_in(request).is_some_and(|note| self.apply_note(note, now))
+    }
+
+    #[cold]
+    fn apply_note(&mut self, note: &[u8], now: Now) -> bool {
+        let (state, data) = self.state_at(false, now);
+        while !state.prepare_note(note, data) {}
+        let is_own = state.apply_note(note, data);
+        if is_own {
+            self.propagate_note(note);
+        }
+        is_own
+    }
+}
+
+#[inline]
+fn note_in<'a>(request: Request<'a>) -> Option<&'a [u8]> {
+    (request.len() == 2 && request.name() == b"PING").then(|| request.arg(1))
+}
