@@ -51,6 +51,7 @@ pub const GROUPS: &[&[Command]] = &[
     cluster::COMMANDS,
     server::COMMANDS,
     seawall_json::COMMANDS,
+    seawall_search::COMMANDS,
     seawall_sketches::COMMANDS,
     seawall_timeseries::COMMANDS,
     seawall_vectors::COMMANDS,

@@ -1,12 +1,14 @@
 //! JSON documents, with the commands, replies and files of RedisJSON.
 //!
-//! From the top down: `commands`; `loading` and `document`, which join the engine; `formats`; `stored`.
+//! From the top down: `commands`; `reader`; `loading` and `document`, which join the engine; `formats`; `stored`.
 //! Paths are the crate `seawall-jsonpath`.
 
 mod commands;
 mod document;
 mod formats;
 mod loading;
+#[doc(hidden)]
+pub mod reader;
 mod stored;
 #[cfg(test)]
 mod tests;

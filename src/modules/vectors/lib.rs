@@ -17,7 +17,8 @@ pub mod hnsw;
 pub mod kernels;
 mod projection;
 mod released;
-mod rows;
+#[doc(hidden)]
+pub mod rows;
 mod set;
 pub mod vectors;
 

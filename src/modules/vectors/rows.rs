@@ -36,6 +36,16 @@ impl<T: Clone + Default> Rows<T> {
         self.len
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.len == 0
+    }
+
+    /// The rows from this one to the end of its page.
+    pub fn run_from(&self, row: u32) -> impl Iterator<Item = &[T]> {
+        let (page, start) = self.place(row);
+        self.pages[page][start..].chunks_exact(self.width).take(self.len - row as usize)
+    }
+
     /// The page of a row, and where the row begins in it.
     #[inline]
     fn place(&self, row: u32) -> (usize, usize) {

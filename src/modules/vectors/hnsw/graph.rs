@@ -154,7 +154,7 @@ impl Graph {
             self.redirect(last, node);
         }
         self.levels[0].swap_remove(node);
-        while self.nodes.pop_if(|nodes| nodes.len() == 0).is_some() {
+        while self.nodes.pop_if(|nodes| nodes.is_empty()).is_some() {
             self.levels.pop();
         }
         self.update_entry(node, last);

@@ -11,6 +11,7 @@ mod graph;
 mod insert;
 mod level;
 mod near;
+mod ordered;
 mod remove;
 mod restore;
 mod search;
@@ -20,6 +21,8 @@ mod walk;
 
 pub use graph::{Graph, LEVEL_MAX, NODES_MAX};
 pub use near::{Near, Nearest, Node};
+#[doc(hidden)]
+pub use ordered::{OrderedSearch, Progress};
 pub use restore::Restoring;
 pub use search::{FilteredSearch, Search};
 pub use space::Space;

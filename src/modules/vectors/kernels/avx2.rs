@@ -43,6 +43,21 @@ pub fn floats(a: &[u8], b: &[u8]) -> f32 {
     plain::finish(unsafe { transmute::<[__m256; 4], [f32; SUMS]>(sums) }, a_rest, b_rest)
 }
 
+#[target_feature(enable = "avx2")]
+pub fn squares(a: &[u8], b: &[u8]) -> f32 {
+    let ((a, a_rest), (b, b_rest)) = (a.as_chunks::<BLOCK_BYTES>(), b.as_chunks::<BLOCK_BYTES>());
+    let mut sums = [_mm256_setzero_ps(); 4];
+    for (a, b) in a.iter().zip(b) {
+        for ((sum, a), b) in sums.iter_mut().zip(a.as_chunks().0).zip(b.as_chunks().0) {
+            let difference = _mm256_sub_ps(_mm256_castsi256_ps(load(a)), _mm256_castsi256_ps(load(b)));
+            *sum = _mm256_add_ps(*sum, _mm256_mul_ps(difference, difference));
+        }
+    }
+    // SAFETY: both types are 32 floats.
+    let sums = unsafe { transmute::<[__m256; 4], [f32; SUMS]>(sums) };
+    plain::finish(sums, &[], &[]) + plain::squared_differences(a_rest, b_rest).sum::<f32>()
+}
+
 #[target_feature(enable = "popcnt")]
 pub fn bits(a: &[u8], b: &[u8]) -> u32 {
     plain::bits(a, b)

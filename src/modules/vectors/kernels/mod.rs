@@ -18,22 +18,34 @@ mod tests;
 pub struct Kernels {
     bytes: unsafe fn(&[u8], &[u8]) -> i32,
     floats: unsafe fn(&[u8], &[u8]) -> f32,
+    squares: unsafe fn(&[u8], &[u8]) -> f32,
     bits: unsafe fn(&[u8], &[u8]) -> u32,
 }
 
 impl Kernels {
     /// The kernels that any processor runs.
-    pub const PLAIN: &Kernels = &Kernels { bytes: plain::bytes, floats: plain::floats, bits: plain::bits };
+    pub const PLAIN: &Kernels =
+        &Kernels { bytes: plain::bytes, floats: plain::floats, squares: plain::squares, bits: plain::bits };
 
     /// The fastest kernels that this processor runs.
     pub fn best() -> &'static Kernels {
         #[cfg(target_arch = "x86_64")]
         if is_x86_feature_detected!("avx2") && is_x86_feature_detected!("popcnt") {
-            return &Kernels { bytes: avx2::bytes, floats: avx2::floats, bits: avx2::bits };
+            return &Kernels {
+                bytes: avx2::bytes,
+                floats: avx2::floats,
+                squares: avx2::squares,
+                bits: avx2::bits,
+            };
         }
         #[cfg(all(target_arch = "aarch64", target_endian = "little"))]
         if std::arch::is_aarch64_feature_detected!("neon") {
-            return &Kernels { bytes: neon::bytes, floats: neon::floats, bits: plain::bits };
+            return &Kernels {
+                bytes: neon::bytes,
+                floats: neon::floats,
+                squares: plain::squares,
+                bits: plain::bits,
+            };
         }
         Kernels::PLAIN
     }
@@ -53,6 +65,17 @@ impl Kernels {
         }
         // SAFETY: a kernel only needs its instructions, and `best` has checked that the processor has them.
         unsafe { (self.floats)(a, b) }
+    }
+
+    /// The squared distance of little-endian floats.
+    #[doc(hidden)]
+    #[inline]
+    pub fn squared_distance(&self, a: &[u8], b: &[u8]) -> f32 {
+        if a.len() < plain::BLOCK_BYTES {
+            return plain::squared_differences(a, b).sum();
+        }
+        // SAFETY: a kernel only needs its instructions, and `best` has checked that the processor has them.
+        unsafe { (self.squares)(a, b) }
     }
 
     /// How many bits differ, in words of 64 bits.

@@ -54,3 +54,19 @@ pub fn few_floats(a: &[u8], b: &[u8]) -> f32 {
     }
     sums[0] + sums[1]
 }
+
+#[inline(always)]
+pub fn squared_differences(a: &[u8], b: &[u8]) -> impl Iterator<Item = f32> {
+    let pairs = a.as_chunks().0.iter().zip(b.as_chunks().0);
+    pairs.map(|(a, b)| f32::from_le_bytes(*a) - f32::from_le_bytes(*b)).map(|it| it * it)
+}
+
+/// The components after the last whole block have a sum of their own.
+pub fn squares(a: &[u8], b: &[u8]) -> f32 {
+    let ((a, a_rest), (b, b_rest)) = (a.as_chunks::<BLOCK_BYTES>(), b.as_chunks::<BLOCK_BYTES>());
+    let mut sums = [0.0; SUMS];
+    for (a, b) in a.iter().zip(b) {
+        sums.iter_mut().zip(squared_differences(a, b)).for_each(|(sum, square)| *sum += square);
+    }
+    finish(sums, &[], &[]) + squared_differences(a_rest, b_rest).sum::<f32>()
+}

@@ -1,0 +1,5 @@
+mod generate;
+mod histories;
+mod model;
+mod sizes;
+mod sliced;

@@ -1,0 +1,85 @@
+//! Which parts of a text a summary shows.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use crate::words::is_separator;
+
+/// Matches whose positions differ by more belong to different fragments.
+const DISTANCE_MAX: usize = 8;
+/// LEN counts words of this size, not those of the text.
+const WORD_BYTES: usize = 6;
+
+/// The options of SUMMARIZE.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Summary {
+    /// FRAGS
+    pub fragments: usize,
+    /// LEN
+    pub words: usize,
+    /// SEPARATOR, which follows each fragment.
+    pub separator: Vec<u8>,
+}
+
+impl Default for Summary {
+    fn default() -> Summary {
+        Summary { fragments: 3, words: 20, separator: b"... ".to_vec() }
+    }
+}
+
+/// A word of a text that a part of the query matches.
+#[derive(Debug)]
+pub(super) struct Match {
+    pub(super) bytes: Range<usize>,
+    pub(super) position: usize,
+    pub(super) part: usize,
+}
+
+impl Summary {
+    /// The fragments with the most different parts of the query, in the order of the text: their bytes and matches.
+    pub(super) fn choose<'a>(&self, text: &[u8], matches: &'a [Match]) -> Vec<(Range<usize>, &'a [Match])> {
+        let mut best: Vec<_> =
+            matches.chunk_by(|one, next| next.position - one.position <= DISTANCE_MAX).collect();
+        best.sort_by_cached_key(|fragment| {
+            Reverse(fragment.iter().map(|it| it.part).collect::<BTreeSet<_>>().len())
+        });
+        best.truncate(self.fragments);
+        best.sort_by_key(|fragment| fragment[0].position);
+        let with_context = |at: usize| {
+            let start = at.checked_sub(1).map_or(0, |before| span(best[before]).end);
+            let end = best.get(at + 1).map_or(text.len() - 1, |next| span(next).start);
+            (self.with_context(text, best[at], start..end), best[at])
+        };
+        (0..best.len()).map(with_context).collect()
+    }
+
+    /// The outermost word on each side may be cut, so it is always left out.
+    fn with_context(&self, text: &[u8], fragment: &[Match], limits: Range<usize>) -> Range<usize> {
+        let core = span(fragment);
+        let between = fragment[fragment.len() - 1].position + 1 - fragment[0].position - fragment.len();
+        if self.words <= between {
+            return core;
+        }
+        let side_bytes = ((self.words - between) / 2).saturating_mul(WORD_BYTES);
+        let before = core.start.saturating_sub(side_bytes).max(limits.start)..core.start;
+        let after = core.end..=core.end.saturating_add(side_bytes).min(limits.end);
+        let last = next_word(text, after.rev()).unwrap_or(core.end);
+        next_word(text, before).unwrap_or(core.start)..text.len().min(last + 1)
+    }
+}
+
+fn span(fragment: &[Match]) -> Range<usize> {
+    fragment[0].bytes.start..fragment[fragment.len() - 1].bytes.end
+}
+
+/// The first of these offsets that is in a word and comes after a separator.
+fn next_word(text: &[u8], offsets: impl Iterator<Item = usize>) -> Option<usize> {
+    offsets.skip_while(|at| !is_separator(text[*at])).find(|at| !is_separator(text[*at]))
+}
+
+pub(super) fn with_single_spaces(mut text: Vec<u8>) -> Vec<u8> {
+    text.iter_mut().filter(|byte| byte.is_ascii_whitespace()).for_each(|byte| *byte = b' ');
+    text.dedup_by(|one, other| *one == b' ' && *other == b' ');
+    text
+}

@@ -1,0 +1,5 @@
+//! Seeded properties against brute force.
+
+mod answers;
+mod graphs;
+mod model;

@@ -1,0 +1,224 @@
+//! Reads definitions. An index that cannot be served is read to its end, so that those after it are not lost.
+
+use std::rc::Rc;
+
+use seawall_data::dump::Reader;
+use seawall_search_query::error::Error;
+use seawall_search_query::language::Language;
+use seawall_search_query::schema::{
+    Definition, Field, Flags, Hnsw, Kind, Options, Rule, Tag, Text, Vamana, Vector,
+};
+
+use super::format::{
+    INDEX_ALL_VERSION, INDEXES_VERSION, RERANK_VERSION, VAMANA_VERSION, algorithm, index, kind, load_list,
+    load_name, option,
+};
+use crate::definition::field::NO_SHAPES;
+use crate::definition::names::{COMPRESSIONS, ELEMENTS, KEY_TYPES, METRICS};
+use crate::definition::requests::validated;
+use crate::definition::saved::{SavedIndex, Skipped};
+use crate::definition::vector::DEFAULT_GRAPH;
+
+/// Reads all indexes. `None` if there are some in an unknown version, or the items are malformed.
+pub fn load_indexes(version: u16, from: &mut Reader<'_>) -> Option<Vec<Result<SavedIndex, Skipped>>> {
+    load_list(from, |from| load_index(version, from))
+}
+
+pub fn load_index(version: u16, from: &mut Reader<'_>) -> Option<Result<SavedIndex, Skipped>> {
+    if !(INDEXES_VERSION..=RERANK_VERSION).contains(&version) {
+        return None;
+    }
+    let name = load_name(from)?;
+    let definition = Definition { name: name.clone(), ..Definition::default() };
+    let mut loading = Loading { version, from, definition, refusal: None };
+    loading.index()?;
+    let aliases = load_list(loading.from, load_name)?;
+    Some(match loading.refusal.map_or_else(|| validated(loading.definition), Err) {
+        Ok(definition) => Ok(SavedIndex { definition: Rc::new(definition), aliases }),
+        Err(reason) => Err(Skipped { name, reason }),
+    })
+}
+
+fn index_options(bits: u64) -> Options {
+    Options {
+        no_offsets: bits & index::OFFSETS == 0,
+        no_highlights: bits & index::HIGHLIGHTS == 0,
+        no_fields: bits & index::FIELDS == 0,
+        no_frequencies: bits & index::FREQUENCIES == 0,
+        max_text_fields: bits & index::MAX_TEXT_FIELDS != 0,
+        skip_initial_scan: bits & index::SKIP_INITIAL_SCAN != 0,
+        ..Options::default()
+    }
+}
+
+fn field_flags(bits: u64) -> Flags {
+    Flags {
+        sortable: bits & option::SORTABLE != 0,
+        unnormalized: bits & option::UNNORMALIZED != 0,
+        no_index: bits & option::NO_INDEX != 0,
+        index_missing: bits & option::INDEX_MISSING != 0,
+        index_empty: bits & option::INDEX_EMPTY != 0,
+        suffix_trie: bits & option::SUFFIX_TRIE != 0,
+    }
+}
+
+struct Loading<'r, 'a> {
+    version: u16,
+    from: &'r mut Reader<'a>,
+    /// It is not valid yet: its numbers may be anything.
+    definition: Definition,
+    /// Set by what a definition cannot express.
+    refusal: Option<Error>,
+}
+
+impl Loading<'_, '_> {
+    fn index(&mut self) -> Option<()> {
+        let bits = self.from.unsigned()?;
+        self.definition.options = index_options(bits);
+        (0..self.from.unsigned_count()?).try_for_each(|_| self.field())?;
+        self.definition.rule = self.rule()?;
+        self.definition.options.index_all = self.version >= INDEX_ALL_VERSION && self.from.unsigned()? != 0;
+        self.word_lists(bits)?;
+        let lifetime_ms = self.from.unsigned()?;
+        self.definition.options.temporary_ms = (bits & index::TEMPORARY != 0).then_some(lifetime_ms);
+        Some(())
+    }
+
+    fn number(&mut self) -> Option<usize> {
+        self.from.unsigned().map(|number| number.try_into().unwrap_or(usize::MAX))
+    }
+
+    fn optional_name(&mut self) -> Option<Option<Vec<u8>>> {
+        if self.from.unsigned()? == 0 { Some(None) } else { load_name(self.from).map(Some) }
+    }
+
+    fn rule(&mut self) -> Option<Rule> {
+        Some(Rule {
+            key_type: KEY_TYPES.named(&load_name(self.from)?)?,
+            prefixes: load_list(self.from, load_name)?,
+            filter: self.optional_name()?,
+            language_field: self.optional_name()?,
+            score_field: self.optional_name()?,
+            payload_field: self.optional_name()?,
+            score: self.from.double()?,
+            language: self.language()?,
+        })
+    }
+
+    fn language(&mut self) -> Option<Language> {
+        let language = Language::numbered(self.from.unsigned()?);
+        if language.is_none() {
+            self.refusal = Some("Its LANGUAGE is not supported".into());
+        }
+        Some(language.unwrap_or_default())
+    }
+
+    fn word_lists(&mut self, bits: u64) -> Option<()> {
+        if bits & index::STOP_WORDS != 0 {
+            self.definition.stop_words =
+                Some(load_list(self.from, |from| Some(from.string()?.into_owned()))?);
+        }
+        if bits & index::SYNONYMS != 0 {
+            for _ in 0..self.from.unsigned_count()? {
+                let (word, groups): (_, Vec<_>) = (load_name(self.from)?, load_list(self.from, load_name)?);
+                groups.iter().for_each(|group| self.definition.synonyms.add(group, &word));
+            }
+        }
+        Some(())
+    }
+
+    fn field(&mut self) -> Option<()> {
+        let name = load_name(self.from)?;
+        let identifier = self.optional_name()?.unwrap_or_else(|| name.clone());
+        let (number, bits, _column) = (self.from.unsigned()?, self.from.unsigned()?, self.number()?);
+        let kind = match number {
+            kind::TEXT => Kind::Text(self.text(bits)?),
+            kind::TAG => Kind::Tag(self.tag()?),
+            kind::NUMERIC => Kind::Numeric,
+            kind::GEO => Kind::Geo,
+            kind::VECTOR => Kind::Vector(self.vector()?),
+            kind::SHAPE => return self.shape(),
+            _ => return None,
+        };
+        self.definition.fields.push(Field { name, identifier, kind, flags: field_flags(bits) });
+        Some(())
+    }
+
+    fn shape(&mut self) -> Option<()> {
+        let _coordinate_system = self.number()?;
+        self.refusal = Some(NO_SHAPES.into());
+        Some(())
+    }
+
+    fn text(&mut self, bits: u64) -> Option<Text> {
+        let (_number, weight) = (self.number()?, self.from.double()?);
+        Some(Text {
+            number: 0,
+            weight,
+            no_stem: bits & option::NO_STEM != 0,
+            phonetic: bits & option::PHONETIC != 0,
+        })
+    }
+
+    fn tag(&mut self) -> Option<Tag> {
+        let (bits, separator) = (self.from.unsigned()?, *self.from.string()?.first()?);
+        Some(Tag { separator: (separator != 0).then_some(separator), case_sensitive: bits & 1 != 0 })
+    }
+
+    fn vector(&mut self) -> Option<Vector> {
+        let _size_bytes = self.number()?;
+        match self.number()? {
+            algorithm::FLAT => self.flat(),
+            algorithm::TIERED => self.graph(),
+            _ => None,
+        }
+    }
+
+    /// What all algorithms have.
+    fn space(&mut self) -> Option<Vector> {
+        let (element, dimensions) = (ELEMENTS.numbered(self.from.unsigned()?)?, self.number()?);
+        let (metric, _has_several_values) = (METRICS.numbered(self.from.unsigned()?)?, self.number()?);
+        if self.version < VAMANA_VERSION {
+            let _capacity = self.number()?;
+        }
+        Some(Vector { element, dimensions, metric, hnsw: None })
+    }
+
+    fn flat(&mut self) -> Option<Vector> {
+        let vector = self.space()?;
+        if self.version < VAMANA_VERSION {
+            let _block_size = self.number()?;
+        }
+        Some(vector)
+    }
+
+    fn graph(&mut self) -> Option<Vector> {
+        let (number, threshold, space) = (self.number()?, self.number()?, self.space()?);
+        let graph = match number {
+            algorithm::HNSW => self.hnsw()?,
+            algorithm::VAMANA => self.vamana(threshold)?,
+            _ => return None,
+        };
+        Some(Vector { hnsw: Some(graph), ..space })
+    }
+
+    fn hnsw(&mut self) -> Option<Hnsw> {
+        let (m, ef_construction, ef_runtime) = (self.number()?, self.number()?, self.number()?);
+        let epsilon =
+            if self.version >= VAMANA_VERSION { self.from.double()? } else { DEFAULT_GRAPH.epsilon };
+        if self.version >= RERANK_VERSION {
+            let _reranks = self.number()?;
+        }
+        Some(Hnsw { m, ef_construction, ef_runtime, epsilon })
+    }
+
+    fn vamana(&mut self, threshold: usize) -> Option<Hnsw> {
+        let compression = Some(self.from.unsigned()?).filter(|it| *it != 0).map(|it| COMPRESSIONS.name(it));
+        let (graph_max_degree, ef_construction) = (self.number()?, self.number()?);
+        let (reduced_dimensions, ef_runtime) = (self.number()?, self.number()?);
+        let training_threshold = compression.map_or(0, |_| threshold);
+        let vamana = Vamana { graph_max_degree, compression, reduced_dimensions, training_threshold };
+        self.definition.options.vamana.insert(self.definition.fields.len(), vamana);
+        Some(Hnsw { ef_construction, ef_runtime, epsilon: self.from.double()?, ..DEFAULT_GRAPH })
+    }
+}

@@ -1,0 +1,147 @@
+//! What an index consists of.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use seawall_base::time::Monotonic;
+use seawall_engine::state::Data;
+use seawall_search_index::Store;
+use seawall_search_query::error::Error;
+use seawall_search_query::schema::{Definition, FieldId, Kind};
+use seawall_search_query::work::Work;
+use seawall_search_vectors::VectorIndex;
+
+use super::backfill::Backfill;
+use super::expiries::Expiries;
+use super::failures::Failures;
+use super::key_set::KeySet;
+use crate::source::Extractor;
+
+const FREED_KEY_UNITS: usize = 20;
+
+#[derive(Debug)]
+pub struct Index {
+    pub extractor: Rc<Extractor>,
+    pub store: Store,
+    pub vectors: BTreeMap<FieldId, VectorIndex>,
+    pub failures: Failures,
+    /// How many commands have named it, and when the latest did.
+    pub uses: u64,
+    pub last_use: Option<Monotonic>,
+    pub(super) dirty: KeySet,
+    pub(super) expiries: Expiries,
+    pub(super) backfill: Option<Backfill>,
+    /// Grows whenever a key is indexed.
+    pub(super) version: u64,
+    handle: Handle,
+}
+
+/// Names an index from one slice to the next. A later index of the same name has another.
+#[derive(Clone, Debug)]
+pub struct Handle(Rc<[u8]>);
+
+impl Handle {
+    pub fn name(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl PartialEq for Handle {
+    fn eq(&self, other: &Handle) -> bool {
+        Rc::ptr_eq(&self.0, &other.0)
+    }
+}
+
+impl Index {
+    /// An empty index whose backfill has begun. Fails if a path or the filter does not parse.
+    pub fn new(definition: Definition) -> Result<Index, Error> {
+        Ok(Index::empty(Rc::new(Extractor::new(definition)?), Backfill::of_definition()))
+    }
+
+    fn empty(extractor: Rc<Extractor>, backfill: Backfill) -> Index {
+        let mut index = Index {
+            store: Store::new(extractor.definition.clone()),
+            handle: Handle(extractor.definition.name[..].into()),
+            extractor,
+            vectors: BTreeMap::new(),
+            failures: Failures::default(),
+            uses: 0,
+            last_use: None,
+            dirty: KeySet::default(),
+            expiries: Expiries::default(),
+            backfill: Some(backfill),
+            version: 0,
+        };
+        index.add_vector_fields();
+        index
+    }
+
+    /// Begins again, for other data. Queries wait until it is built. Returns what has to be freed.
+    pub fn rebuild(&mut self) -> Index {
+        std::mem::replace(self, Index::empty(self.extractor.clone(), Backfill::awaited()))
+    }
+
+    /// Looks at all keys again, because other keys are hidden than before. Queries wait for that.
+    pub fn rescan(&mut self) {
+        self.backfill = Some(Backfill::awaited());
+    }
+
+    /// Takes a definition with further fields or other synonyms. If that fails nothing has changed.
+    pub fn redefine(&mut self, definition: Definition) -> Result<(), Error> {
+        debug_assert!(definition.fields.starts_with(&self.definition().fields));
+        let has_new_fields = definition.fields.len() > self.definition().fields.len();
+        self.extractor = Rc::new(Extractor::new(definition)?);
+        self.store.redefine(self.extractor.definition.clone());
+        if has_new_fields {
+            self.add_vector_fields();
+            let is_awaited = self.backfill.as_ref().is_some_and(Backfill::is_awaited_whole);
+            self.backfill = Some(if is_awaited { Backfill::awaited() } else { Backfill::of_definition() });
+        }
+        Ok(())
+    }
+
+    fn add_vector_fields(&mut self) {
+        for (id, field) in self.extractor.definition.fields.iter().enumerate() {
+            if let Kind::Vector(vector) = field.kind {
+                self.vectors.entry(id).or_insert_with(|| VectorIndex::new(vector));
+            }
+        }
+    }
+
+    pub fn definition(&self) -> &Rc<Definition> {
+        &self.extractor.definition
+    }
+
+    pub fn handle(&self) -> &Handle {
+        &self.handle
+    }
+
+    pub fn version(&self) -> u64 {
+        self.version
+    }
+
+    pub fn is_backfilling(&self) -> bool {
+        self.backfill.is_some()
+    }
+
+    /// From 0 to 1.
+    pub fn indexed_share(&self, data: Data<'_>) -> f64 {
+        self.backfill.as_ref().map_or(1.0, |it| it.share(data))
+    }
+
+    pub fn memory_bytes(&self) -> usize {
+        let vectors: usize = self.vectors.values().map(VectorIndex::memory_bytes).sum();
+        self.store.memory_bytes() + vectors + self.dirty.memory_bytes() + self.expiries.memory_bytes()
+    }
+
+    /// True if the rest can be dropped at once.
+    pub fn free_step(&mut self, work: &mut Work) -> bool {
+        while self.dirty.pop().is_some() || self.expiries.free_one() {
+            work.spend(FREED_KEY_UNITS);
+            if work.is_spent() {
+                return false;
+            }
+        }
+        self.store.free_step(work) && self.vectors.values_mut().all(|it| it.free_step(work))
+    }
+}

@@ -1,0 +1,169 @@
+//! Brings the keys that have changed into the index.
+
+use std::collections::BTreeMap;
+
+use seawall_data::keyspace::EntryRef;
+use seawall_engine::state::Data;
+use seawall_search_query::document::{DocId, Document, Values};
+use seawall_search_query::schema::{FieldId, Rule};
+use seawall_search_query::work::Work;
+use seawall_search_vectors::VectorIndex;
+
+use super::backfill::Backfill;
+use super::expiries::Validity;
+use super::parts::Index;
+use crate::source::{Stored, fingerprint};
+
+const KEY_UNITS: usize = 60;
+
+fn has_prefix(rule: &Rule, key: &[u8]) -> bool {
+    rule.prefixes.iter().any(|prefix| key.starts_with(prefix))
+}
+
+impl Index {
+    pub fn key_changed(&mut self, key: &[u8]) {
+        if has_prefix(&self.definition().rule, key) {
+            self.dirty.insert(key);
+        }
+    }
+
+    /// Whether the vector fields have all that is in the keyspace.
+    pub fn is_current(&self) -> bool {
+        self.dirty.is_empty() && self.backfill.is_none()
+    }
+
+    pub fn dirty_len(&self) -> usize {
+        self.dirty.len()
+    }
+
+    pub fn has_work(&self) -> bool {
+        !self.is_current() || self.store.has_work()
+    }
+
+    /// Whether a writer has to [help](Self::work_off) before it goes on.
+    pub fn is_behind(&self) -> bool {
+        !self.dirty.is_empty() || self.store.is_behind()
+    }
+
+    /// The work that writers owe: no backfill, and no merge that can wait.
+    pub fn work_off(&mut self, data: Data<'_>, work: &mut Work) {
+        while self.step_of_writer(data, work) && !work.is_spent() {}
+    }
+
+    /// A slice of all background work.
+    pub fn step(&mut self, data: Data<'_>, work: &mut Work) {
+        while self.step_of_writer(data, work) || self.scan(data, work) {
+            if work.is_spent() {
+                return;
+            }
+        }
+        if self.store.has_work() {
+            self.store.step(work);
+        }
+    }
+
+    /// Does what has to come before a query. True if nothing of that is left.
+    pub fn catch_up(&mut self, data: Data<'_>, work: &mut Work) -> bool {
+        while !self.is_ready(data) {
+            if !self.step_of_writer(data, work) && !self.follow_clock(data, work) {
+                self.scan(data, work);
+            }
+            if work.is_spent() {
+                return self.is_ready(data);
+            }
+        }
+        true
+    }
+
+    fn is_ready(&self, data: Data<'_>) -> bool {
+        self.dirty.is_empty()
+            && self.expiries.outdated(data.now_ms()).is_none()
+            && !self.backfill.as_ref().is_some_and(Backfill::is_awaited)
+    }
+
+    /// False if there was nothing to do.
+    fn step_of_writer(&mut self, data: Data<'_>, work: &mut Work) -> bool {
+        if self.store.is_behind() {
+            self.store.step(work);
+            return true;
+        }
+        self.dirty.pop().map(|key| self.index_key(&key, data, work)).is_some()
+    }
+
+    fn follow_clock(&mut self, data: Data<'_>, work: &mut Work) -> bool {
+        self.expiries.outdated(data.now_ms()).map(|key| self.index_key(&key, data, work)).is_some()
+    }
+
+    fn scan(&mut self, data: Data<'_>, work: &mut Work) -> bool {
+        let Some(mut backfill) = self.backfill.take() else { return false };
+        let is_done = backfill.step(data, work, |key| self.key_changed(key));
+        self.backfill = (!is_done).then_some(backfill);
+        true
+    }
+
+    /// The value of a key, if it has the index's type. It may have expired.
+    pub fn stored<'a>(&self, entry: EntryRef<'a>, data: Data<'_>) -> Option<Stored<'a>> {
+        Stored::of(entry.value(), self.definition().rule.key_type, data.now_ms())
+    }
+
+    /// Whether a key is a document, or will be once it is indexed. It may have expired.
+    pub fn is_document(&self, entry: EntryRef<'_>, data: Data<'_>, work: &mut Work) -> bool {
+        let stored = self.stored(entry, data).filter(|_| has_prefix(&self.definition().rule, entry.key()));
+        stored.is_some_and(|it| matches!(self.extractor.document(entry.key(), it, work), Ok(Some(_))))
+    }
+
+    fn index_key(&mut self, key: &[u8], data: Data<'_>, work: &mut Work) {
+        work.spend(KEY_UNITS + key.len() / 16);
+        self.version += 1;
+        let found = data.get(key).and_then(|entry| Some((self.stored(entry, data)?, entry.expiry())));
+        let Some((stored, expiry_ms)) = found else { return self.forget(key) };
+        let is_due = expiry_ms.is_some_and(|at_ms| at_ms < data.now_ms());
+        self.expiries.set(key, self.validity(stored, expiry_ms, data.now_ms()));
+        self.index_value(key, stored, !is_due && !data.is_hidden(key), work);
+    }
+
+    fn forget(&mut self, key: &[u8]) {
+        self.store.remove(key);
+        self.expiries.set(key, Validity::ALWAYS);
+        self.vectors.values_mut().for_each(|it| it.remove(key));
+    }
+
+    fn validity(&self, stored: Stored<'_>, expiry_ms: Option<i64>, now_ms: i64) -> Validity {
+        if let Some(at_ms) = expiry_ms.filter(|at_ms| *at_ms < now_ms) {
+            return Validity { from_ms: Some(at_ms + 1), until_ms: None };
+        }
+        let until_ms = expiry_ms.into_iter().chain(self.extractor.field_expiry_ms(stored)).min();
+        Validity { from_ms: stored.has_due_field().then_some(now_ms), until_ms }
+    }
+
+    fn index_value(&mut self, key: &[u8], stored: Stored<'_>, is_visible: bool, work: &mut Work) {
+        let extractor = self.extractor.clone();
+        let document = extractor.document(key, stored, work).map_err(|bad| self.failures.note(key, bad));
+        let document = document.ok().flatten();
+        let visible = document.as_ref().filter(|_| is_visible);
+        let visible = visible.map(|it| (self.store.put(key, it, fingerprint(it, work), work), it));
+        if visible.is_none() {
+            self.store.remove(key);
+        }
+        let with_due =
+            stored.has_due_field().then(|| extractor.document(key, stored.with_due_fields(), work).ok()?);
+        set_vectors(&mut self.vectors, key, with_due.as_ref().unwrap_or(&document).as_ref(), visible, work);
+    }
+}
+
+/// `whole` is the document as if nothing had expired.
+fn set_vectors(
+    fields: &mut BTreeMap<FieldId, VectorIndex>,
+    key: &[u8],
+    whole: Option<&Document<'_>>,
+    visible: Option<(DocId, &Document<'_>)>,
+    work: &mut Work,
+) {
+    for (id, vectors) in fields {
+        let doc = visible.filter(|(_, document)| document.fields[*id] != Values::Missing).map(|it| it.0);
+        match whole.map(|it| &it.fields[*id]) {
+            Some(Values::Vectors(bytes)) => vectors.set(key, bytes, doc, work),
+            _ => vectors.remove(key),
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! The rows that this node's own keys give.
+
+use seawall_engine::state::Data;
+use seawall_search_index::Search;
+use seawall_search_query::error::Error;
+use seawall_search_query::work::Work;
+
+use super::finding::Finding;
+use super::loading::{Loaded, RowLoader};
+use super::matches::Present;
+use super::plan::Plan;
+use super::selection::{Row, Step};
+use crate::index::Index;
+
+#[derive(Debug)]
+pub struct LocalRows {
+    loader: RowLoader,
+    finding: Option<Finding>,
+    /// The position of the next hit.
+    at: usize,
+    /// Whether the row that is loaded still matches.
+    testing: Option<Box<Search>>,
+    /// Whether the backfill had not ended.
+    pub is_partial: bool,
+}
+
+impl LocalRows {
+    pub fn new(plan: &Plan) -> LocalRows {
+        LocalRows {
+            loader: RowLoader::new(plan),
+            finding: None,
+            at: plan.selection.skip,
+            testing: None,
+            is_partial: false,
+        }
+    }
+
+    pub fn total(&self) -> usize {
+        self.finding.as_ref().map_or(0, |it| it.total)
+    }
+
+    /// `row` must stay as it is after [`Step::Pending`].
+    pub fn next(
+        &mut self,
+        plan: &Plan,
+        index: &mut Index,
+        data: Data<'_>,
+        row: &mut Row,
+        work: &mut Work,
+    ) -> Result<Step, Error> {
+        loop {
+            let step = if self.testing.is_some() {
+                self.test(work)?
+            } else if self.needs_present() && !index.catch_up(data, work) {
+                None
+            } else {
+                self.advance(plan, Present { index, data, row_bytes_max: plan.row_bytes_max }, row, work)?
+            };
+            if step.is_some() || work.is_spent() {
+                return Ok(step.unwrap_or(Step::Pending));
+            }
+        }
+    }
+
+    fn needs_present(&self) -> bool {
+        self.finding.as_ref().is_none_or(|it| self.loader.reads_keyspace && it.hits().is_some())
+    }
+
+    fn test(&mut self, work: &mut Work) -> Result<Option<Step>, Error> {
+        let Some(found) = self.testing.as_mut().map_or(Ok(None), |it| it.step(work))? else {
+            return Ok(None);
+        };
+        self.testing = None;
+        Ok((found.total > 0).then_some(Step::Row))
+    }
+
+    fn advance(
+        &mut self,
+        plan: &Plan,
+        present: Present<'_>,
+        row: &mut Row,
+        work: &mut Work,
+    ) -> Result<Option<Step>, Error> {
+        self.is_partial |= self.finding.is_none() && present.index.is_backfilling();
+        let finding = self.finding.get_or_insert_with(|| Finding::new(plan, present.index));
+        let Some(hits) = finding.hits() else { return finding.step(plan, present, work).map(|()| None) };
+        let Some(&hit) = hits.get(self.at) else { return Ok(Some(Step::End)) };
+        self.at += 1;
+        match self.loader.load(plan, (&finding.moment, hit), present, row, work)? {
+            Loaded::Row => return Ok(Some(Step::Row)),
+            Loaded::Changed(search) => self.testing = Some(search),
+            Loaded::Gone => {}
+        }
+        Ok(None)
+    }
+
+    pub fn held_bytes(&self) -> usize {
+        self.finding.as_ref().map_or(0, Finding::held_bytes)
+            + self.testing.as_ref().map_or(0, |it| it.held_bytes())
+    }
+}

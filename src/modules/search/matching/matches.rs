@@ -1,0 +1,100 @@
+//! The matches of one moment, and where the values of their fields are.
+
+use seawall_engine::state::Data;
+use seawall_jsonpath::Budget;
+use seawall_search_aggregate::Value;
+use seawall_search_index::Snapshot;
+use seawall_search_query::document::{ColumnValue, DocId};
+use seawall_search_query::query::{Query, VectorQuery};
+use seawall_search_query::schema::{Definition, FieldId};
+
+use super::selection::Wanted;
+use crate::index::Index;
+use crate::source::{Loader, Property, Stored};
+
+/// What the paths of a request may do in one document: about 10 ms.
+const ROW_STEPS_MAX: u64 = 400_000;
+
+/// The ranges of a query, and then its KNN clause.
+pub fn vector_queries(query: &Query) -> impl Iterator<Item = &VectorQuery> {
+    query.ranges.iter().chain(&query.knn)
+}
+
+/// The documents of one moment.
+#[derive(Debug)]
+pub struct Moment {
+    pub snapshot: Snapshot,
+    /// [`Index::version`] then.
+    pub version: u64,
+    /// For each of [`vector_queries`], sorted by document.
+    pub distances: Vec<Vec<(DocId, f64)>>,
+}
+
+impl Moment {
+    pub fn of(index: &Index) -> Moment {
+        Moment { snapshot: index.store.snapshot(), version: index.version(), distances: Vec::new() }
+    }
+
+    pub fn distance(&self, vector_query: usize, doc: DocId) -> Option<f64> {
+        let all = self.distances.get(vector_query)?;
+        all.binary_search_by_key(&doc, |it| it.0).ok().map(|at| all[at].1)
+    }
+
+    pub fn column(&self, field: FieldId, doc: DocId) -> Option<Value> {
+        self.snapshot.column(doc, field).map(|it| match it {
+            ColumnValue::Number(number) => Value::Number(number),
+            ColumnValue::Text(text) => Value::text(text),
+        })
+    }
+
+    pub fn held_bytes(&self) -> usize {
+        self.distances.iter().map(|it| size_of_val(&it[..])).sum()
+    }
+}
+
+/// Where a wanted value is.
+#[derive(Debug)]
+pub enum Origin {
+    /// A position in [`vector_queries`].
+    Distance(usize),
+    Column(FieldId),
+    FirstMatch(Property),
+    AllMatches(Property),
+}
+
+impl Origin {
+    pub fn of(wanted: &Wanted, query: &Query, definition: &Definition) -> Origin {
+        if let Some(at) = vector_queries(query).position(|it| it.distance_name.as_ref() == Some(&wanted.name))
+        {
+            return Origin::Distance(at);
+        }
+        match definition.field(&wanted.name) {
+            Some((id, field)) if wanted.is_column_enough && field.has_column() => Origin::Column(id),
+            _ if wanted.is_array => Origin::AllMatches(Property::named(&wanted.name, definition)),
+            _ => Origin::FirstMatch(Property::named(&wanted.name, definition)),
+        }
+    }
+
+    pub fn is_keyspace(&self) -> bool {
+        matches!(self, Origin::FirstMatch(_) | Origin::AllMatches(_))
+    }
+}
+
+/// The keyspace as it is now.
+#[derive(Clone, Copy)]
+pub struct Present<'a> {
+    pub index: &'a Index,
+    pub data: Data<'a>,
+    /// The most memory of one row.
+    pub row_bytes_max: usize,
+}
+
+impl<'a> Present<'a> {
+    pub fn stored(self, key: &[u8]) -> Option<Stored<'a>> {
+        self.index.stored(self.data.get(key)?, self.data)
+    }
+
+    pub fn loader(self, key: &'a [u8]) -> Option<Loader<'a>> {
+        Some(Loader::new(key, self.stored(key)?, Budget::new(ROW_STEPS_MAX).with_bytes(self.row_bytes_max)))
+    }
+}

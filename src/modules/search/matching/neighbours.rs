@@ -1,0 +1,88 @@
+//! Runs a KNN clause or a VECTOR_RANGE.
+
+use seawall_search_index::Snapshot;
+use seawall_search_query::document::{DocId, DocSet};
+use seawall_search_query::query::VectorQuery;
+use seawall_search_query::schema::{FieldId, Kind};
+use seawall_search_query::sorting::Sorting;
+use seawall_search_query::work::Work;
+use seawall_search_vectors::{Documents, VectorSearch, VectorSnapshot, distance};
+
+use super::matches::Present;
+
+const LOOKUP_UNITS: usize = 20;
+
+#[derive(Debug)]
+pub enum Neighbours {
+    Searching(Box<VectorSearch>, FieldId),
+    Sorting(Sorting<(DocId, f64)>),
+}
+
+impl Neighbours {
+    pub fn new(vectors: VectorSnapshot, query: &VectorQuery, filter: Option<DocSet>) -> Neighbours {
+        Neighbours::Searching(Box::new(VectorSearch::new(vectors, query, filter)), query.field)
+    }
+
+    /// The neighbours with their distances, sorted by document.
+    pub fn step(
+        &mut self,
+        snapshot: &Snapshot,
+        present: Present<'_>,
+        work: &mut Work,
+    ) -> Option<Vec<(DocId, f64)>> {
+        if let Neighbours::Searching(search, field) = self {
+            let found = search.step(&mut Vectors { snapshot, present, field: *field }, work)?;
+            *self = Neighbours::Sorting(Sorting::new(found));
+        }
+        let Neighbours::Sorting(sorting) = self else { return None };
+        sorting.step(|one, other| one.0.cmp(&other.0), work)
+    }
+
+    pub fn held_bytes(&self) -> usize {
+        match self {
+            Neighbours::Searching(search, _) => search.held_bytes(),
+            Neighbours::Sorting(sorting) => sorting.held_bytes(),
+        }
+    }
+}
+
+struct Vectors<'a> {
+    snapshot: &'a Snapshot,
+    present: Present<'a>,
+    field: FieldId,
+}
+
+impl Documents for Vectors<'_> {
+    fn key(&self, doc: DocId) -> &[u8] {
+        self.snapshot.key(doc)
+    }
+
+    fn vectors(&mut self, doc: DocId, out: &mut Vec<u8>, work: &mut Work) -> bool {
+        read_vectors(self.snapshot.key(doc), self.field, self.present, out, work)
+    }
+}
+
+fn read_vectors(
+    key: &[u8],
+    field: FieldId,
+    present: Present<'_>,
+    out: &mut Vec<u8>,
+    work: &mut Work,
+) -> bool {
+    work.spend(LOOKUP_UNITS);
+    present.stored(key).is_some_and(|stored| present.index.extractor.vectors(field, stored, out, work))
+}
+
+/// The distance that a key has now: that of its nearest vector.
+pub fn present_distance(
+    key: &[u8],
+    query: &VectorQuery,
+    present: Present<'_>,
+    work: &mut Work,
+) -> Option<f64> {
+    let Kind::Vector(field) = &present.index.definition().fields[query.field].kind else { return None };
+    let mut bytes = Vec::new();
+    read_vectors(key, query.field, present, &mut bytes, work);
+    work.spend(bytes.len() / 32);
+    bytes.chunks_exact(field.size_bytes()).map(|it| distance(field, &query.vector, it)).min_by(f64::total_cmp)
+}
