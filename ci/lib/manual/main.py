@@ -1,6 +1,6 @@
 """Runs the examples of the manual as they stand in the Markdown, and checks the links between Markdown files.
 
-  ci/manual [--ours PROGRAM] [--sim PROGRAM] [PAGE...]    by default README.md, docs/*.md and docs/types/*.md
+  ci/manual [--ours PROGRAM] [--sim PROGRAM] [PAGE...]    by default README.md, and those in docs, docs/types and docs/search
   ci/manual --links                                       only the links
 
 Each page gets a Bash and a temporary directory. It runs the commands of the page's `console` blocks, and what each
@@ -39,6 +39,7 @@ from lib.programs import ROOT, build, ours, path_of
 from lib.servers import exit_on_signals
 from lib.waiting import Failed
 
+FOLDERS = ["docs", "docs/types", "docs/search"]
 PORT = re.compile(r"\b(70|263)\d\d\b")
 CARGO = """#!/usr/bin/env bash
 case "$*" in
@@ -170,6 +171,6 @@ def main() -> None:
     os.chdir(ROOT)
     problems = check_links()
     if not options.links:
-        pages = options.pages or [Path("README.md"), *sorted(Path("docs").glob("*.md")), *sorted(Path("docs/types").glob("*.md"))]
+        pages = options.pages or [Path("README.md"), *(page for folder in FOLDERS for page in sorted(Path(folder).glob("*.md")))]
         problems += check_examples(pages, options.ours or program(ours()), options.sim or built_simulator())
     sys.exit("\n".join(problems) or 0)

@@ -6,7 +6,7 @@
 /// The kind and version of a server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Identity {
-    /// `ours`, `redis` or `valkey`.
+    /// `ours`, `redis`, `valkey`, or `search` for a Redis with RediSearch.
     pub kind: String,
     /// The numbers of the version, the most significant first. Empty for our own server.
     pub version: Vec<u32>,
@@ -100,7 +100,8 @@ fn alternative(text: &str) -> Option<(String, Bound)> {
         [kind, "<", version] => (kind, Bound::Below(numbers(version)?)),
         _ => return None,
     };
-    matches!(kind, "ours" | "!ours" | "group" | "!group" | "redis" | "valkey").then(|| (kind.into(), bound))
+    matches!(kind, "ours" | "!ours" | "group" | "!group" | "redis" | "valkey" | "search")
+        .then(|| (kind.into(), bound))
 }
 
 fn numbers(version: &str) -> Option<Vec<u32>> {

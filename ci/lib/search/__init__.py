@@ -1,0 +1,1 @@
+"""For ci/search."""

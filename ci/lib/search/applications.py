@@ -1,0 +1,42 @@
+"""Runs the programs in tests/clients/search, which check their own results."""
+
+import subprocess
+from collections.abc import Callable, Iterator, Sequence
+
+from lib.search.deployments import Deployments
+from lib.search.environments import SOURCES, python
+
+TIMEOUT_S = 600
+# The environment of each program.
+PROGRAMS = {"langchain": "langchain", "langgraph-checkpointer": "langchain", "langgraph-store": "langchain", "llamaindex": "llamaindex"}
+
+
+def succeeds(environment: str, file: str, ports: Sequence[int], kill_primary: Callable[[], None] = lambda: None) -> bool:
+    words = ["timeout", "--foreground", str(TIMEOUT_S), str(python(environment)), str(SOURCES / file), *map(str, ports)]
+    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+        for line in process.stdout or ():
+            if line == "kill the primary\n":
+                kill_primary()
+                print(file=process.stdin, flush=True)
+            else:
+                print(line, end="")
+    return process.returncode == 0
+
+
+def check(name: str, deployments: Deployments) -> Iterator[str]:
+    program = PROGRAMS[name], f"on_{name.replace('-', '_')}.py"
+    if not succeeds(*program, [deployments.ours().port]):
+        yield "it fails with one server"
+        return
+    group, ports = deployments.group()
+    if not succeeds(*program, ports, lambda: group.primary().kill()):
+        yield "it fails over a failover"
+    elif len(group.running()) == len(ports):
+        yield "it has asked for no failover"
+    else:
+        print("passed with one server, and over a failover")
+
+
+def check_cache(deployments: Deployments) -> Iterator[str]:
+    if not succeeds("model", "real_cache.py", [deployments.ours().port]):
+        yield "it fails with real embeddings"
