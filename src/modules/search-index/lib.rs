@@ -6,6 +6,7 @@
 //! | `expansion` | the terms of a snapshot that fit a pattern |
 //! | `store`, `keys` | writes |
 //! | `merge` | sealing and merging, in slices |
+//! | `retired` | segments that only snapshots still need |
 //! | `snapshot` | the segments of one moment, with their live rows |
 //! | `segment` | rows, dictionaries, posting lists and columns |
 //!
@@ -17,6 +18,7 @@ mod collections;
 mod expansion;
 mod keys;
 mod merge;
+mod retired;
 mod search;
 mod segment;
 mod slices;
@@ -26,6 +28,7 @@ mod terms;
 #[cfg(test)]
 mod tests;
 
+pub use collections::heap;
 pub use search::Search;
 pub use search::options::{Collect, Found, Hit, Options, Order, Statistics};
 pub use search::scorer::Scorer;

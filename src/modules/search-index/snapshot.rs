@@ -48,6 +48,14 @@ impl Snapshot {
     pub fn column(&self, doc: DocId, field: FieldId) -> Option<ColumnValue<'_>> {
         self.0.value(self.0.locate(doc)?, field)
     }
+
+    /// The value of a TAG field of a hash as it is stored, if the index has a copy. Whether it has one depends on the
+    /// order of writes, so the caller must get the same from the key otherwise.
+    #[inline]
+    pub fn copied_tag(&self, doc: DocId, field: FieldId) -> Option<&[u8]> {
+        let location = self.0.locate(doc)?;
+        self.0.segment(location.part()).column(field)?.copy(location.row)
+    }
 }
 
 /// A segment, with the rows that are still documents.
@@ -200,12 +208,11 @@ impl State {
         at
     }
 
-    /// Returns the work of freeing it.
-    pub fn remove_part(&mut self, part: usize) -> usize {
-        let Some(part) = self.parts[part].take() else { return 0 };
+    pub fn remove_part(&mut self, part: usize) -> Rc<Segment> {
+        let part = self.parts[part].take().expect("a part is removed once");
         while self.parts.pop_if(|last| last.is_none()).is_some() {}
         self.part_bytes -= part.memory_bytes();
-        10 * (1 + part.segment.columns.len()) + part.memory_bytes() / 1024
+        part.segment
     }
 
     /// Changes the open segment, after copying it if a snapshot shares it.

@@ -8,6 +8,7 @@ use seawall_search_query::work::Work;
 
 use crate::keys::Keys;
 use crate::merge::{Merge, policy};
+use crate::retired::Retired;
 use crate::segment::writer::Writer;
 use crate::segment::{Row, Segment};
 use crate::slices::repeat;
@@ -30,6 +31,7 @@ pub struct Store {
     merge: Option<Box<Merge>>,
     may_need_merge: bool,
     merge_count: u64,
+    retired: Retired,
 }
 
 /// For FT.INFO. Unlike answers, these depend on how far merging has come.
@@ -51,7 +53,7 @@ pub struct Figures {
     pub position_bytes: usize,
     /// Tags with their postings.
     pub tag_bytes: usize,
-    /// Numbers, places and SORTABLE texts.
+    /// Numbers, places, SORTABLE texts and copies of tags.
     pub column_bytes: usize,
     /// Keys, fingerprints, lengths and scores.
     pub document_bytes: usize,
@@ -71,6 +73,7 @@ impl Store {
             merge: None,
             may_need_merge: false,
             merge_count: 0,
+            retired: Retired::default(),
         }
     }
 
@@ -88,7 +91,7 @@ impl Store {
             None => self.add_key(key),
         };
         self.mark_dead(doc);
-        self.append(key, document, Row { doc, fingerprint, ..Row::default() });
+        self.append(key, document, Row { doc, fingerprint, ..Row::default() }, work);
         work.spend(LOOKUP_UNITS + key.len() / 8 + document.fields.iter().map(indexing_units).sum::<usize>());
         doc
     }
@@ -105,9 +108,13 @@ impl Store {
         doc
     }
 
-    fn append(&mut self, key: &[u8], document: &Document, row: Row) {
+    fn append(&mut self, key: &[u8], document: &Document, row: Row, work: &mut Work) {
         let state = Rc::make_mut(&mut self.state);
         let open = *self.open.get_or_insert_with(|| state.add_part(Segment::default()));
+        if Rc::strong_count(&state.part(open).segment) > 1 {
+            // The write makes a copy.
+            self.retired.add(Rc::clone(&state.part(open).segment), work);
+        }
         let definition = Rc::clone(&state.definition);
         let row = state.write(open, |segment| self.writer.append(segment, &definition, (key, document), row));
         state.mark_live(Location::new(open, row));
@@ -131,7 +138,7 @@ impl Store {
         let state = Rc::make_mut(&mut self.state);
         state.remove_document(doc);
         if let Some(open) = self.open.take_if(|open| state.part(*open).live.is_empty()) {
-            state.remove_part(open);
+            self.retired.add(state.remove_part(open), &mut Work::of_units(0));
             self.release_if_empty();
         }
         Some(doc)
@@ -171,7 +178,7 @@ impl Store {
 
     /// Whether [`Store::step`] has something to do.
     pub fn has_work(&self) -> bool {
-        self.merge.is_some() || self.may_need_merge
+        self.merge.is_some() || self.may_need_merge || self.retired.has_unused()
     }
 
     /// Whether writes come faster than steps, so that writers must call [`Store::step`].
@@ -179,13 +186,16 @@ impl Store {
         self.unsealed >= UNSEALED_MAX
     }
 
-    /// Seals and merges segments.
+    /// Seals, merges and frees segments.
     pub fn step(&mut self, work: &mut Work) {
         repeat(work, |work| {
+            if self.retired.free_unused(work) {
+                return false;
+            }
             if self.merge.is_none() && self.may_need_merge {
                 self.begin_merge(work);
             }
-            if self.merge.take_if(|merge| merge.step(&mut self.state, work)).is_some() {
+            if self.merge.take_if(|merge| merge.step(&mut self.state, &mut self.retired, work)).is_some() {
                 self.merge_count += 1;
                 self.release_if_empty();
             }
@@ -208,20 +218,26 @@ impl Store {
             if self.keys.remove_any() {
                 work.spend(2);
             } else if let Some(last) = self.state.parts.len().checked_sub(1) {
-                work.spend(Rc::make_mut(&mut self.state).remove_part(last));
+                self.retired.add(Rc::make_mut(&mut self.state).remove_part(last), work);
             }
-            self.state.parts.is_empty()
+            self.state.parts.is_empty() && !self.retired.remove_any(work)
         })
     }
 
-    /// Bytes that it has allocated, in constant time.
+    /// Bytes that it has allocated, with the segments that only snapshots still need. It takes constant time.
     pub fn memory_bytes(&self) -> usize {
-        self.state.memory_bytes() + self.keys.memory_bytes() + self.buffer_bytes()
+        self.state.memory_bytes()
+            + self.retired.memory_bytes()
+            + self.keys.memory_bytes()
+            + self.buffer_bytes()
     }
 
     /// What [`Store::memory_bytes`] must be.
     pub fn recount_bytes(&self) -> usize {
-        self.state.recount_bytes() + self.keys.recount_bytes() + self.buffer_bytes()
+        self.state.recount_bytes()
+            + self.retired.recount_bytes()
+            + self.keys.recount_bytes()
+            + self.buffer_bytes()
     }
 
     fn buffer_bytes(&self) -> usize {

@@ -1,7 +1,8 @@
 //! A binary heap whose order needs a context, which `BinaryHeap` cannot borrow. Its top is the first item.
 
+/// Adds an item.
 #[inline]
-pub fn push<T>(heap: &mut Vec<T>, item: T, is_above: impl Fn(&T, &T) -> bool) {
+pub fn push<T>(heap: &mut Vec<T>, item: T, mut is_above: impl FnMut(&T, &T) -> bool) {
     let mut at = heap.len();
     heap.push(item);
     while at > 0 && is_above(&heap[at], &heap[(at - 1) / 2]) {
@@ -12,7 +13,7 @@ pub fn push<T>(heap: &mut Vec<T>, item: T, is_above: impl Fn(&T, &T) -> bool) {
 
 /// Restores the order after the top has changed.
 #[inline]
-pub fn sift_down<T>(heap: &mut [T], is_above: impl Fn(&T, &T) -> bool) {
+pub fn sift_down<T>(heap: &mut [T], mut is_above: impl FnMut(&T, &T) -> bool) {
     let mut at = 0;
     while 2 * at + 1 < heap.len() {
         let left = 2 * at + 1;

@@ -46,15 +46,19 @@ impl ColumnMerge {
         let mut rest = self.next_value..column.rows.len();
         let is_done = each(&mut rest, work, |at, work| {
             if let Some(row) = source.new_rows[usize::from(column.rows[at])] {
-                self.target.push_row(row);
-                self.copy_value(column, at, work);
+                self.copy_value(column, at, row, work);
             }
         });
         self.next_value = rest.start;
         is_done
     }
 
-    fn copy_value(&mut self, column: &Column, at: usize, work: &mut Work) {
+    fn copy_value(&mut self, column: &Column, at: usize, row: u16, work: &mut Work) {
+        if let Some(copies) = &column.copies {
+            work.spend(2);
+            return self.target.offer_copy(row, copies.get(at));
+        }
+        self.target.push_row(row);
         let Some(&number) = column.numbers.get(at) else {
             work.spend(1 + copy_units(column.texts.get(at).len()));
             return self.target.texts.push(column.texts.get(at));

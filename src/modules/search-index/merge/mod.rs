@@ -18,6 +18,7 @@ use self::dictionaries::DictionaryMerge;
 use self::source::Source;
 use crate::collections::bytes_of;
 use crate::collections::strings::Strings;
+use crate::retired::Retired;
 use crate::segment::Segment;
 use crate::segment::dictionary::TermKind;
 use crate::slices::{copy_units, repeat};
@@ -54,11 +55,9 @@ impl Merge {
         Merge { sources: parts.into_iter().map(source).collect(), target, stage: Stage::Rows }
     }
 
-    pub fn step(&mut self, state: &mut Rc<State>, work: &mut Work) -> bool {
+    pub fn step(&mut self, state: &mut Rc<State>, retired: &mut Retired, work: &mut Work) -> bool {
         if self.sources.iter().all(|source| state.part(source.part).live.is_empty()) && !self.is_moving() {
-            self.sources
-                .drain(..)
-                .for_each(|source| work.spend(Rc::make_mut(state).remove_part(source.part)));
+            (0..self.sources.len()).for_each(|_| self.retire_source(Rc::make_mut(state), retired, work));
             return true;
         }
         let is_stage_done = match &mut self.stage {
@@ -66,7 +65,7 @@ impl Merge {
             Stage::Dictionary(merge) => merge.step(&self.sources, work),
             Stage::Column(merge) => merge.step(&self.sources, work),
             &mut Stage::Moving(part) => {
-                return repeat(work, |work| self.move_row(Rc::make_mut(state), part, work));
+                return repeat(work, |work| self.move_row(Rc::make_mut(state), part, retired, work));
             }
         };
         if is_stage_done {
@@ -123,7 +122,7 @@ impl Merge {
         false
     }
 
-    fn move_row(&mut self, state: &mut State, part: usize, work: &mut Work) -> bool {
+    fn move_row(&mut self, state: &mut State, part: usize, retired: &mut Retired, work: &mut Work) -> bool {
         let Some(source) = self.sources.last_mut() else { return true };
         match source.new_rows.pop() {
             Some(Some(row)) => {
@@ -131,12 +130,15 @@ impl Merge {
                 move_document(state, from, Location::new(part, row), work);
             }
             Some(None) => {}
-            None => {
-                work.spend(state.remove_part(source.part));
-                self.sources.pop();
-            }
+            None => self.retire_source(state, retired, work),
         }
         false
+    }
+
+    fn retire_source(&mut self, state: &mut State, retired: &mut Retired, work: &mut Work) {
+        if let Some(part) = self.sources.pop().map(|it| it.part) {
+            retired.add(state.remove_part(part), work);
+        }
     }
 
     pub fn memory_bytes(&self) -> usize {

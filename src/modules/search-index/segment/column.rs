@@ -5,6 +5,7 @@ use std::ops::{Bound, Range, RangeBounds};
 use seawall_search_query::document::ColumnValue;
 use seawall_search_query::schema::FieldId;
 
+use super::copies::Copies;
 use crate::collections::bytes_of;
 use crate::collections::strings::Strings;
 
@@ -20,6 +21,8 @@ pub struct Column {
     pub longitudes: Vec<f64>,
     /// Of a SORTABLE text or tag, only the first of each row.
     pub texts: Strings,
+    /// Of a tag that is not SORTABLE. A row may have a value and no copy.
+    pub copies: Option<Box<Copies>>,
     /// In a sealed segment, the values by ascending number.
     pub order: Vec<u32>,
     /// Whether the number of some value differs from that of its row.
@@ -36,6 +39,7 @@ impl Column {
             numbers: Vec::with_capacity(numbers),
             longitudes: Vec::with_capacity(all.clone().map(|it| it.longitudes.len()).sum()),
             texts: Strings::sized_for(all.map(|it| &it.texts)),
+            copies: None,
             order: Vec::with_capacity(numbers),
             is_irregular: false,
         }
@@ -48,18 +52,34 @@ impl Column {
         self.rows.push(row);
     }
 
-    /// The first value of a row. Places have none.
+    pub fn offer_copy(&mut self, row: u16, value: &[u8]) {
+        if self.copies.get_or_insert_default().push(value) {
+            self.push_row(row);
+        }
+    }
+
+    /// The number of a row's first value.
+    #[inline]
+    fn position(&self, row: u16) -> Option<usize> {
+        if !self.is_irregular {
+            return Some(row.into()).filter(|at| *at < self.rows.len());
+        }
+        Some(self.rows.partition_point(|it| *it < row)).filter(|at| self.rows.get(*at) == Some(&row))
+    }
+
+    /// The first value of a row. Places and copies have none.
     #[inline]
     pub fn value(&self, row: u16) -> Option<ColumnValue<'_>> {
-        let mut at = usize::from(row);
-        if self.is_irregular || at >= self.rows.len() {
-            at = Some(self.rows.partition_point(|it| *it < row))
-                .filter(|at| self.rows.get(*at) == Some(&row))?;
-        }
+        let at = self.position(row)?;
         match self.numbers.get(at) {
             Some(number) => self.longitudes.is_empty().then_some(ColumnValue::Number(*number)),
-            None => Some(ColumnValue::Text(self.texts.get(at))),
+            None => self.copies.is_none().then(|| ColumnValue::Text(self.texts.get(at))),
         }
+    }
+
+    #[inline]
+    pub fn copy(&self, row: u16) -> Option<&[u8]> {
+        Some(self.copies.as_ref()?.get(self.position(row)?))
     }
 
     /// The part of `order` within the bounds, if there is an order.
@@ -75,12 +95,14 @@ impl Column {
         self.numbers.shrink_to_fit();
         self.longitudes.shrink_to_fit();
         self.texts.shrink();
+        self.copies.iter_mut().for_each(|it| it.shrink());
         self.order.shrink_to_fit();
     }
 
     pub fn memory_bytes(&self) -> usize {
         let number_bytes = bytes_of(&self.numbers) + bytes_of(&self.longitudes) + bytes_of(&self.order);
-        bytes_of(&self.rows) + number_bytes + self.texts.memory_bytes()
+        let copy_bytes = self.copies.as_ref().map_or(0, |it| it.memory_bytes());
+        bytes_of(&self.rows) + number_bytes + copy_bytes + self.texts.memory_bytes()
     }
 }
 

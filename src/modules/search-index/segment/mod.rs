@@ -1,8 +1,10 @@
 //! Up to 65,536 documents, in the order of their writes. Open and sealed segments are read by the same code.
 
 pub mod column;
+mod copies;
 pub mod dictionary;
 pub mod postings;
+mod tokens;
 pub mod writer;
 
 use seawall_search_query::document::DocId;

@@ -3,17 +3,16 @@
 use std::borrow::Cow;
 
 use seawall_search_query::document::{Document, Values};
-use seawall_search_query::schema::{Definition, Field, FieldId, Kind};
-use seawall_search_query::words::{Analyzer, each_tag, lower_case};
+use seawall_search_query::schema::{Definition, Field, FieldId, KeyType, Kind};
+use seawall_search_query::words::{each_tag, lower_case};
 
 use super::column::Column;
 use super::dictionary::{presence_term, tag_prefix};
 use super::postings::Usage;
+use super::tokens::{BUFFER_ITEMS_MAX, Token, Tokens};
 use super::{Row, Segment};
 use crate::collections::bytes_of;
 
-/// The capacity that buffers keep after a large document.
-const BUFFER_ITEMS_MAX: usize = 1024;
 /// Estimates for [`Row::size_bytes`].
 const ROW_BYTES: usize = 48;
 const POSTING_BYTES: usize = 4;
@@ -22,17 +21,8 @@ const VALUE_BYTES: usize = 16;
 /// It keeps only buffers and a cache.
 #[derive(Default, Debug)]
 pub struct Writer {
-    analyzer: Analyzer,
-    tokens: Vec<Token>,
+    tokens: Tokens,
     tag: Vec<u8>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Token {
-    term: u32,
-    position: u32,
-    frequency: u32,
-    text_number: u8,
 }
 
 /// A row that is being written.
@@ -59,6 +49,7 @@ impl Writer {
         for (id, (field, values)) in definition.fields.iter().zip(&document.fields).enumerate() {
             self.add_tags(&mut new, id, field, values);
             new.add_values(id, field, values);
+            new.copy_tag(definition, id, values);
         }
         let size_bytes = new.size_bytes.try_into().unwrap_or(u32::MAX);
         let field_count = definition.fields.len() as u16;
@@ -68,20 +59,11 @@ impl Writer {
     }
 
     fn add_texts(&mut self, new: &mut NewRow, definition: &Definition, document: &Document) {
-        self.analyzer.each_term(definition, document, &mut |it| {
-            let term = new.segment.texts.find_or_add(it.term);
-            new.length = new.length.saturating_add(if it.is_word { it.frequency } else { 0 });
-            self.tokens.push(Token {
-                term,
-                position: it.position,
-                frequency: it.frequency,
-                text_number: it.text_number,
-            });
-        });
-        self.tokens.sort_unstable_by_key(|it| u64::from(it.term) << 32 | u64::from(it.position));
-        self.tokens.chunk_by(|a, b| a.term == b.term).for_each(|tokens| new.add_term(definition, tokens));
-        self.tokens.clear();
-        self.tokens.shrink_to(BUFFER_ITEMS_MAX);
+        if new.row == 0 {
+            self.tokens.forget_terms();
+        }
+        new.length = self.tokens.read(definition, document, &mut new.segment.texts);
+        self.tokens.drain_by_term(|tokens| new.add_term(definition, tokens));
     }
 
     fn add_tags(&mut self, new: &mut NewRow, id: FieldId, field: &Field, values: &Values) {
@@ -104,7 +86,7 @@ impl Writer {
     }
 
     pub fn memory_bytes(&self) -> usize {
-        self.analyzer.memory_bytes() + bytes_of(&self.tokens) + bytes_of(&self.tag)
+        self.tokens.memory_bytes() + bytes_of(&self.tag)
     }
 }
 
@@ -150,6 +132,18 @@ impl NewRow<'_> {
                 self.extend_column(id, 1, |column| column.texts.push(&text));
             }
             _ => {}
+        }
+    }
+
+    /// Not of JSON, where a string, a boolean and an array can give the same values.
+    fn copy_tag(&mut self, definition: &Definition, id: FieldId, values: &Values) {
+        let (field, row) = (&definition.fields[id], self.row);
+        if let (KeyType::Hash, Kind::Tag(_), Values::Texts(texts)) =
+            (definition.rule.key_type, &field.kind, values)
+            && let [text] = &texts[..]
+            && !field.has_column()
+        {
+            self.extend_column(id, 0, |column| column.offer_copy(row, text));
         }
     }
 

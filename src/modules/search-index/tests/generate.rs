@@ -6,6 +6,7 @@ use std::ops::{Bound, RangeInclusive};
 
 use seawall_base::probe::{self, Probe};
 use seawall_search_query::document::{Document, Values};
+use seawall_search_query::language::Language;
 use seawall_search_query::query::{Circle, Node, Pattern, Proximity, Term};
 use seawall_search_query::schema::{Definition, Field, Flags, Kind, Tag, Text};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -114,7 +115,8 @@ impl Random {
 
     pub fn document(&mut self, definition: &Definition) -> Document<'static> {
         let fields = definition.fields.iter().enumerate().map(|(id, it)| self.values(id, &it.kind)).collect();
-        Document { score: self.pick(&[1.0, 1.0, 1.0, 0.3, 0.0]), ..document(fields) }
+        let language = Language::named(self.pick(&[&b"english"[..], b"english", b"german"])).unwrap();
+        Document { language, score: self.pick(&[1.0, 1.0, 1.0, 0.3, 0.0]), fields }
     }
 
     fn values(&mut self, id: usize, kind: &Kind) -> Values<'static> {

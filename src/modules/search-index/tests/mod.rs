@@ -1,5 +1,6 @@
 mod generate;
 mod histories;
+mod keeping;
 mod model;
 mod sizes;
 mod sliced;

@@ -25,6 +25,23 @@ pub struct Occurrence<'a> {
     pub is_word: bool,
 }
 
+/// The stem of a word, before it is computed.
+#[derive(Debug)]
+pub struct Stem<'a> {
+    /// As [`Occurrence::frequency`].
+    pub frequency: u32,
+    word: &'a [u8],
+    language: Language,
+    cache: &'a mut StemCache,
+}
+
+impl Stem<'_> {
+    /// `None` if the index stores no stem for the word.
+    pub fn term(&mut self) -> Option<&[u8]> {
+        Some(self.cache.term(self.language, self.word)).filter(|it| !it.is_empty())
+    }
+}
+
 /// Finds the terms of documents. It keeps only buffers and a cache.
 #[derive(Clone, Default, Debug)]
 pub struct Analyzer {
@@ -47,6 +64,23 @@ impl Analyzer {
         document: &Document,
         visit: &mut impl FnMut(Occurrence),
     ) {
+        self.each_unstemmed(definition, document, &mut |word, stem| {
+            visit(word);
+            if let Some(mut stem @ Stem { frequency, .. }) = stem
+                && let Some(term) = stem.term()
+            {
+                visit(Occurrence { term, frequency, is_word: false, ..word });
+            }
+        });
+    }
+
+    /// Like [`Analyzer::each_term`], for a caller that remembers stems: they are computed only if it asks.
+    pub fn each_unstemmed(
+        &mut self,
+        definition: &Definition,
+        document: &Document,
+        visit: &mut impl FnMut(Occurrence, Option<Stem>),
+    ) {
         let mut place = Place { definition, language: document.language, position: 0 };
         for (field, values) in
             definition.fields.iter().zip(&document.fields).filter(|it| !it.0.flags.no_index)
@@ -57,7 +91,7 @@ impl Analyzer {
                     place.position = place.position.saturating_add(VALUE_DISTANCE - 1);
                 }
                 if text.is_empty() && field.flags.index_empty {
-                    visit(place.next_word(options, &[]));
+                    visit(place.next_word(options, &[]), None);
                 }
                 self.each_in_text(&mut place, options, text, visit);
             }
@@ -69,7 +103,7 @@ impl Analyzer {
         place: &mut Place,
         options: &Text,
         text: &[u8],
-        visit: &mut impl FnMut(Occurrence),
+        visit: &mut impl FnMut(Occurrence, Option<Stem>),
     ) {
         let stem_frequency = frequency(options.weight / 5.0);
         self.tokenizer.each_word(text, |word, _| {
@@ -77,16 +111,13 @@ impl Analyzer {
                 return;
             }
             let occurrence = place.next_word(options, word);
-            visit(occurrence);
-            if !options.no_stem
-                && let term @ [_, ..] = self.stems.term(place.language, word)
-            {
-                visit(Occurrence { term, frequency: stem_frequency, is_word: false, ..occurrence });
-            }
+            let stem =
+                Stem { frequency: stem_frequency, word, language: place.language, cache: &mut self.stems };
+            visit(occurrence, (!options.no_stem).then_some(stem));
             if options.phonetic
                 && let Some(code) = Phonetic::in_document(word)
             {
-                visit(Occurrence { term: code.term(), is_word: false, ..occurrence });
+                visit(Occurrence { term: code.term(), is_word: false, ..occurrence }, None);
             }
         });
     }

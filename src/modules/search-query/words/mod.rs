@@ -7,7 +7,7 @@ mod stems;
 mod tags;
 mod tokenizer;
 
-pub use analyzer::{Analyzer, Occurrence};
+pub use analyzer::{Analyzer, Occurrence, Stem};
 pub use case::lower_case;
 pub(crate) use phonetic::Phonetic;
 pub(crate) use stems::StemCache;

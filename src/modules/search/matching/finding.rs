@@ -88,9 +88,7 @@ impl Finding {
             &mut Stage::Matching(ref mut it, is_ordered) => {
                 it.step(work)?.map(|found| self.after_matching(plan, found, is_ordered))
             }
-            Stage::Sorting(it) => {
-                it.step(&self.moment, present, plan.selection.end(), work)?.map(Stage::Done)
-            }
+            Stage::Sorting(it) => it.step(&self.moment, present, work)?.map(Stage::Done),
             Stage::Done(_) => None,
         })
     }
@@ -197,5 +195,5 @@ fn order_of_segments(plan: &Plan) -> Option<segments::Order> {
 
 fn sorting(plan: &Plan, hits: Vec<Hit>) -> Stage {
     let origin = plan.sort_key().map(|it| Origin::of(&it, &plan.query, &plan.definition));
-    Stage::Sorting(Box::new(Sorter::new(hits, origin, plan.direction())))
+    Stage::Sorting(Box::new(Sorter::new(hits, origin, plan.direction(), plan.selection.end())))
 }

@@ -59,6 +59,21 @@ impl RowLoader {
         Ok(Loaded::Changed(search_of_one(plan, now, doc)))
     }
 
+    /// Appends values up to the first that needs the key. True if there is none.
+    fn fill_from_index(&self, moment: &Moment, doc: DocId, values: &mut Vec<Option<Value>>) -> bool {
+        for origin in &self.origins {
+            values.push(match origin {
+                Origin::Distance(at) => moment.distance(*at, doc).map(Value::Number),
+                Origin::Column(field) => moment.column(*field, doc),
+                Origin::Tag(field, _) if let Some(text) = moment.snapshot.copied_tag(doc, *field) => {
+                    Some(Value::text(text))
+                }
+                _ => return false,
+            });
+        }
+        true
+    }
+
     fn fill(
         &self,
         plan: &Plan,
@@ -67,10 +82,13 @@ impl RowLoader {
         row: &mut Row,
         work: &mut Work,
     ) -> Result<(), Error> {
-        let mut loader = self.reads_keyspace.then(|| present.loader(&row.key)).flatten();
         row.values.clear();
         row.whole.clear();
-        for origin in &self.origins {
+        if self.fill_from_index(moment, doc, &mut row.values) && !plan.selection.whole {
+            return Ok(());
+        }
+        let mut loader = present.loader(&row.key);
+        for origin in &self.origins[row.values.len()..] {
             row.values.push(value_of(origin, moment, doc, loader.as_mut())?);
         }
         let Some(mut loader) = loader else { return Ok(()) };
@@ -95,7 +113,7 @@ fn value_of(
     match (origin, loader) {
         (Origin::Distance(at), _) => Ok(moment.distance(*at, doc).map(Value::Number)),
         (Origin::Column(field), _) => Ok(moment.column(*field, doc)),
-        (Origin::FirstMatch(property), Some(loader)) => loader.value(property),
+        (Origin::Tag(_, property) | Origin::FirstMatch(property), Some(loader)) => loader.value(property),
         (Origin::AllMatches(property), Some(loader)) => loader.all_matches(property),
         (_, None) => Ok(None),
     }
@@ -105,7 +123,9 @@ fn is_unchanged(moment: &Moment, doc: DocId, present: Present<'_>, work: &mut Wo
     let store = &present.index.store;
     moment.version == present.index.version() || {
         work.spend(LOOKUP_UNITS);
-        let now = store.find(moment.snapshot.key(doc));
+        let key = moment.snapshot.key(doc);
+        // A key keeps its number unless it was removed.
+        let now = if !key.is_empty() && store.key(doc) == key { Some(doc) } else { store.find(key) };
         now.is_some_and(|now| store.snapshot().fingerprint(now) == moment.snapshot.fingerprint(doc))
     }
 }

@@ -6,7 +6,7 @@ use seawall_search_aggregate::Value;
 use seawall_search_index::Snapshot;
 use seawall_search_query::document::{ColumnValue, DocId};
 use seawall_search_query::query::{Query, VectorQuery};
-use seawall_search_query::schema::{Definition, FieldId};
+use seawall_search_query::schema::{Definition, Field, FieldId, KeyType, Kind};
 
 use super::selection::Wanted;
 use crate::index::Index;
@@ -58,6 +58,8 @@ pub enum Origin {
     /// A position in [`vector_queries`].
     Distance(usize),
     Column(FieldId),
+    /// A tag of a hash. The index may have a copy.
+    Tag(FieldId, Property),
     FirstMatch(Property),
     AllMatches(Property),
 }
@@ -70,14 +72,24 @@ impl Origin {
         }
         match definition.field(&wanted.name) {
             Some((id, field)) if wanted.is_column_enough && field.has_column() => Origin::Column(id),
+            Some((id, field)) if is_tag_of_hash(field, definition) => {
+                Origin::Tag(id, Property::named(&wanted.name, definition))
+            }
             _ if wanted.is_array => Origin::AllMatches(Property::named(&wanted.name, definition)),
             _ => Origin::FirstMatch(Property::named(&wanted.name, definition)),
         }
     }
 
     pub fn is_keyspace(&self) -> bool {
-        matches!(self, Origin::FirstMatch(_) | Origin::AllMatches(_))
+        !matches!(self, Origin::Distance(_) | Origin::Column(_))
     }
+}
+
+/// Loading `__key` gives the key, even if a field has that name.
+fn is_tag_of_hash(field: &Field, definition: &Definition) -> bool {
+    matches!(field.kind, Kind::Tag(_))
+        && definition.rule.key_type == KeyType::Hash
+        && field.identifier != b"__key"
 }
 
 /// The keyspace as it is now.

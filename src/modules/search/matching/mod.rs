@@ -14,6 +14,7 @@ mod plan;
 mod rows;
 mod selection;
 pub mod shards;
+mod sort_values;
 
 pub use options::QueryOptions;
 pub use plan::distance_names;

@@ -1,15 +1,17 @@
 //! Sorts hits where the segments cannot: by a distance, by a field without a column, and all results of KNN.
 
 use std::cmp::Ordering;
+use std::mem;
 
 use seawall_search_aggregate::Value;
-use seawall_search_index::Hit;
+use seawall_search_index::{Hit, heap};
 use seawall_search_query::document::{ColumnValue, compare_keys};
 use seawall_search_query::error::Error;
 use seawall_search_query::sorting::Sorting;
 use seawall_search_query::work::Work;
 
 use super::matches::{Moment, Origin, Present};
+use super::sort_values::{Kept, SortValues};
 
 const HIT_UNITS: usize = 20;
 const COMPARISON_UNITS: usize = 3;
@@ -51,84 +53,89 @@ pub fn sort_value(value: &Value) -> Option<ColumnValue<'_>> {
     }
 }
 
-#[derive(Clone, Copy, Debug)]
-enum Kept {
-    Number(f64),
-    Text { start: usize, end: usize },
-}
+/// A hit with its value.
+type Entry = (Hit, Kept);
 
-/// The values of all hits, in two allocations.
-#[derive(Default, Debug)]
-struct SortValues {
-    all: Vec<Option<Kept>>,
-    texts: Vec<u8>,
-}
-
-impl SortValues {
-    fn push(&mut self, value: Option<ColumnValue<'_>>) {
-        self.all.push(value.map(|it| match it {
-            ColumnValue::Number(number) => Kept::Number(number),
-            ColumnValue::Text(text) => {
-                self.texts.extend_from_slice(text);
-                Kept::Text { start: self.texts.len() - text.len(), end: self.texts.len() }
-            }
-        }));
-    }
-
-    fn rank(&self, (hit, at): &(Hit, usize)) -> Rank<'_> {
-        let value = self.all[*at].map(|it| match it {
-            Kept::Number(number) => ColumnValue::Number(number),
-            Kept::Text { start, end } => ColumnValue::Text(&self.texts[start..end]),
-        });
-        Rank { score: hit.score, value }
-    }
-}
-
+/// Keeps only the hits that may be among the first `most`.
 #[derive(Debug)]
 pub struct Sorter {
     origin: Option<Origin>,
     direction: Direction,
+    most: usize,
+    /// At first the hits that have not been looked at, and in the end the result.
     hits: Vec<Hit>,
     values: SortValues,
-    /// Each hit with the position of its value.
-    numbered: Vec<(Hit, usize)>,
-    sorting: Option<Sorting<(Hit, usize)>>,
+    stage: Stage,
+}
+
+#[derive(Debug)]
+enum Stage {
+    /// A heap with the worst on top.
+    Selecting(Vec<Entry>),
+    Sorting(Sorting<Entry>),
+    Sorted(Vec<Entry>),
 }
 
 impl Sorter {
-    pub fn new(hits: Vec<Hit>, origin: Option<Origin>, direction: Direction) -> Sorter {
-        let values = SortValues { all: Vec::with_capacity(hits.len()), texts: Vec::new() };
-        Sorter { origin, direction, numbered: Vec::with_capacity(hits.len()), hits, values, sorting: None }
+    pub fn new(hits: Vec<Hit>, origin: Option<Origin>, direction: Direction, most: usize) -> Sorter {
+        let stage = Stage::Selecting(Vec::with_capacity(most.min(hits.len())));
+        Sorter { origin, direction, most, hits, values: SortValues::default(), stage }
     }
 
-    /// The first `most` hits, once they are sorted.
+    /// The first hits, once they are sorted.
     pub fn step(
         &mut self,
         moment: &Moment,
         present: Present<'_>,
-        most: usize,
         work: &mut Work,
     ) -> Result<Option<Vec<Hit>>, Error> {
-        while let Some(hit) = self.hits.pop() {
-            let value = self.value_of(hit, moment, present, work)?;
-            self.numbered.push((hit, self.numbered.len()));
-            self.values.push(value.as_ref().and_then(sort_value));
+        loop {
+            if let Some(hit) = self.hits.pop_if(|_| matches!(self.stage, Stage::Selecting(_))) {
+                let value = self.value_of(hit, moment, present, work)?;
+                self.offer(hit, value.as_ref().and_then(sort_value), moment, work);
+            } else if self.finish(moment, work) {
+                return Ok(Some(mem::take(&mut self.hits)));
+            }
             if work.is_spent() {
                 return Ok(None);
             }
         }
-        Ok(self.sort(moment, work).map(|all| all.into_iter().take(most).map(|it| it.0).collect()))
     }
 
-    fn sort(&mut self, moment: &Moment, work: &mut Work) -> Option<Vec<(Hit, usize)>> {
-        let key = |it: &(Hit, usize)| moment.snapshot.key(it.0.doc);
-        let compare = |one: &_, other: &_, work: &mut Work| {
-            let by_rank = self.direction.compare(self.values.rank(one), self.values.rank(other), work);
-            by_rank.then_with(|| compare_keys(key(one), key(other)))
-        };
-        self.sorting
-            .get_or_insert_with(|| Sorting::new(std::mem::take(&mut self.numbered)))
-            .step_counting(compare, work)
+    fn offer(&mut self, hit: Hit, value: Option<ColumnValue<'_>>, moment: &Moment, work: &mut Work) {
+        let Stage::Selecting(best) = &mut self.stage else { return };
+        let (order, values) = (HitOrder(self.direction, moment), &mut self.values);
+        if best.len() < self.most {
+            let entry = (hit, values.add(value));
+            heap::push(best, entry, |a, b| order.of_entries(values, a, b, work).is_gt());
+        } else if let Some(worst) = best.first_mut()
+            && order.of_hits((hit, value), (worst.0, values.get(worst.1)), work).is_lt()
+        {
+            *worst = (hit, values.replace(worst.1, value));
+            heap::sift_down(best, |a, b| order.of_entries(values, a, b, work).is_gt());
+        }
+    }
+
+    /// A step after all hits were offered. True if `hits` is the result, and the values are freed.
+    fn finish(&mut self, moment: &Moment, work: &mut Work) -> bool {
+        let order = HitOrder(self.direction, moment);
+        work.spend(1);
+        match &mut self.stage {
+            Stage::Selecting(best) => {
+                self.hits = Vec::with_capacity(best.len());
+                self.stage = Stage::Sorting(Sorting::new(mem::take(best)));
+            }
+            Stage::Sorting(it) => {
+                if let Some(all) =
+                    it.step_counting(|a, b, work| order.of_entries(&self.values, a, b, work), work)
+                {
+                    self.stage = Stage::Sorted(all);
+                }
+            }
+            Stage::Sorted(all) if self.hits.len() < all.len() => self.hits.push(all[self.hits.len()].0),
+            Stage::Sorted(_) => return !self.values.free_page(work),
+        }
+        false
     }
 
     fn value_of(
@@ -143,7 +150,7 @@ impl Sorter {
             None => Ok(None),
             Some(Origin::Distance(at)) => Ok(moment.distance(*at, hit.doc).map(Value::Number)),
             Some(Origin::Column(field)) => Ok(moment.column(*field, hit.doc)),
-            Some(Origin::FirstMatch(property) | Origin::AllMatches(property)) => {
+            Some(Origin::Tag(_, property) | Origin::FirstMatch(property) | Origin::AllMatches(property)) => {
                 let Some(mut loader) = present.loader(moment.snapshot.key(hit.doc)) else { return Ok(None) };
                 loader.value(property).inspect(|_| work.spend(loader.spent_units()))
             }
@@ -151,7 +158,30 @@ impl Sorter {
     }
 
     pub fn held_bytes(&self) -> usize {
-        let bytes_of_hit = size_of::<Hit>() + size_of::<Option<Kept>>() + 2 * size_of::<(Hit, usize)>();
-        self.values.all.capacity() * bytes_of_hit + self.values.texts.capacity()
+        let entries_bytes = match &self.stage {
+            Stage::Selecting(all) | Stage::Sorted(all) => all.capacity() * size_of::<Entry>(),
+            Stage::Sorting(sorting) => sorting.held_bytes(),
+        };
+        entries_bytes + self.hits.capacity() * size_of::<Hit>() + self.values.memory_bytes()
+    }
+}
+
+#[derive(Clone, Copy)]
+struct HitOrder<'a>(Direction, &'a Moment);
+
+impl HitOrder<'_> {
+    fn of_entries(self, values: &SortValues, one: &Entry, other: &Entry, work: &mut Work) -> Ordering {
+        self.of_hits((one.0, values.get(one.1)), (other.0, values.get(other.1)), work)
+    }
+
+    fn of_hits(
+        self,
+        one: (Hit, Option<ColumnValue<'_>>),
+        other: (Hit, Option<ColumnValue<'_>>),
+        work: &mut Work,
+    ) -> Ordering {
+        let [rank, other_rank] = [one, other].map(|(hit, value)| Rank { score: hit.score, value });
+        let key = |hit: Hit| self.1.snapshot.key(hit.doc);
+        self.0.compare(rank, other_rank, work).then_with(|| compare_keys(key(one.0), key(other.0)))
     }
 }

@@ -29,6 +29,39 @@ pub fn bytes(a: &[u8], b: &[u8]) -> i32 {
     if a_rest.is_empty() { sum } else { sum.wrapping_add(plain::bytes(a_rest, b_rest)) }
 }
 
+/// As [`bytes`]. The four share the loads of `a`, and the additions across lanes.
+#[target_feature(enable = "avx2")]
+pub fn four_bytes(a: &[u8], others: [&[u8]; 4]) -> [i32; 4] {
+    let (blocks, rest) = a.as_chunks();
+    let [b, c, d, e] =
+        [others[0].as_chunks().0, others[1].as_chunks().0, others[2].as_chunks().0, others[3].as_chunks().0];
+    let mut sums = [_mm256_setzero_si256(); 4];
+    for at in 0..blocks.len().min(b.len()).min(c.len()).min(d.len()).min(e.len()) {
+        let a = load(&blocks[at]);
+        for (sum, other) in sums.iter_mut().zip([&b[at], &c[at], &d[at], &e[at]]) {
+            let pairs = _mm256_maddubs_epi16(_mm256_abs_epi8(a), _mm256_sign_epi8(load(other), a));
+            *sum = _mm256_add_epi32(*sum, _mm256_madd_epi16(pairs, _mm256_set1_epi16(1)));
+        }
+    }
+    let mut totals = totals(sums);
+    if !rest.is_empty() {
+        for (total, other) in totals.iter_mut().zip(others) {
+            *total = total.wrapping_add(plain::bytes(rest, &other[a.len() - rest.len()..]));
+        }
+    }
+    totals
+}
+
+/// The sum of the lanes of each.
+#[inline]
+#[target_feature(enable = "avx2")]
+fn totals([a, b, c, d]: [__m256i; 4]) -> [i32; 4] {
+    let halves = _mm256_hadd_epi32(_mm256_hadd_epi32(a, b), _mm256_hadd_epi32(c, d));
+    let totals = _mm_add_epi32(_mm256_castsi256_si128(halves), _mm256_extracti128_si256::<1>(halves));
+    // SAFETY: both types are four integers.
+    unsafe { transmute::<__m128i, [i32; 4]>(totals) }
+}
+
 #[target_feature(enable = "avx2")]
 pub fn floats(a: &[u8], b: &[u8]) -> f32 {
     let ((a, a_rest), (b, b_rest)) = (a.as_chunks::<BLOCK_BYTES>(), b.as_chunks::<BLOCK_BYTES>());

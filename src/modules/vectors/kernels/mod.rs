@@ -13,10 +13,13 @@ mod plain;
 #[cfg(test)]
 mod tests;
 
+type FourBytes = unsafe fn(&[u8], [&[u8]; 4]) -> [i32; 4];
+
 /// The kernels for one kind of processor. Both arguments of a kernel have the same length.
 #[derive(Debug)]
 pub struct Kernels {
     bytes: unsafe fn(&[u8], &[u8]) -> i32,
+    four_bytes: Option<FourBytes>,
     floats: unsafe fn(&[u8], &[u8]) -> f32,
     squares: unsafe fn(&[u8], &[u8]) -> f32,
     bits: unsafe fn(&[u8], &[u8]) -> u32,
@@ -24,8 +27,13 @@ pub struct Kernels {
 
 impl Kernels {
     /// The kernels that any processor runs.
-    pub const PLAIN: &Kernels =
-        &Kernels { bytes: plain::bytes, floats: plain::floats, squares: plain::squares, bits: plain::bits };
+    pub const PLAIN: &Kernels = &Kernels {
+        bytes: plain::bytes,
+        four_bytes: None,
+        floats: plain::floats,
+        squares: plain::squares,
+        bits: plain::bits,
+    };
 
     /// The fastest kernels that this processor runs.
     pub fn best() -> &'static Kernels {
@@ -33,6 +41,7 @@ impl Kernels {
         if is_x86_feature_detected!("avx2") && is_x86_feature_detected!("popcnt") {
             return &Kernels {
                 bytes: avx2::bytes,
+                four_bytes: Some(avx2::four_bytes),
                 floats: avx2::floats,
                 squares: avx2::squares,
                 bits: avx2::bits,
@@ -42,6 +51,7 @@ impl Kernels {
         if std::arch::is_aarch64_feature_detected!("neon") {
             return &Kernels {
                 bytes: neon::bytes,
+                four_bytes: None,
                 floats: neon::floats,
                 squares: plain::squares,
                 bits: plain::bits,
@@ -55,6 +65,15 @@ impl Kernels {
     pub fn dot_bytes(&self, a: &[u8], b: &[u8]) -> i32 {
         // SAFETY: a kernel only needs its instructions, and `best` has checked that the processor has them.
         unsafe { (self.bytes)(a, b) }
+    }
+
+    /// [`Kernels::dot_bytes`] of one vector with four others.
+    #[doc(hidden)]
+    #[inline]
+    pub fn four_dots_of_bytes(&self, a: &[u8], others: [&[u8]; 4]) -> [i32; 4] {
+        let Some(kernel) = self.four_bytes else { return others.map(|it| self.dot_bytes(a, it)) };
+        // SAFETY: a kernel only needs its instructions, and `best` has checked that the processor has them.
+        unsafe { kernel(a, others) }
     }
 
     /// The dot product of little-endian floats.

@@ -26,6 +26,11 @@ fn results(kernels: &Kernels, len: usize) -> (i32, u32, u32) {
 fn the_best_kernels_give_the_bits_of_the_plain_ones() {
     for len in (1..200).chain([384, 1000, 1536]) {
         assert_eq!(results(Kernels::best(), len), results(Kernels::PLAIN, len), "{len} components");
+        let others = [2, 3, 4, 5].map(|seed| bytes(seed, len));
+        let four = |kernels: &Kernels| {
+            kernels.four_dots_of_bytes(&bytes(1, len), others.each_ref().map(Vec::as_slice))
+        };
+        assert_eq!(four(Kernels::best()), four(Kernels::PLAIN), "{len} components");
         let squares =
             |kernels: &Kernels| kernels.squared_distance(&floats(3, len), &floats(4, len)).to_bits();
         assert_eq!(squares(Kernels::best()), squares(Kernels::PLAIN), "{len} components");
