@@ -47,7 +47,7 @@ fn table(bug: Option<Bug>, config: &Config) -> CommandTable {
     match config.sentinel {
         Some(_) => commands::table_for(config),
         None if config.group.is_enabled() => {
-            CommandTable::new(&[bugs::commands_with(bug), commands::group::COMMANDS])
+            commands::table_of(&[bugs::commands_with(bug), commands::group::COMMANDS])
         }
         None => bugs::table(bug),
     }

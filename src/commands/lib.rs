@@ -60,7 +60,13 @@ pub const GROUPS: &[&[Command]] = &[
 
 /// The command table that a production node uses. Simulated nodes may get another one.
 pub fn table() -> CommandTable {
-    CommandTable::new(GROUPS)
+    table_of(GROUPS)
+}
+
+/// A table of these commands, whose search indexes are saved and loaded with the keys.
+#[doc(hidden)]
+pub fn table_of(groups: &[&'static [Command]]) -> CommandTable {
+    CommandTable::new(groups).with_state::<seawall_search::Catalog>()
 }
 
 /// The command table for a configuration: that of a sentinel, of a member of a group, or of any other server.

@@ -124,7 +124,7 @@ impl Bug {
 
 /// The command table of a node with this injected bug, or of a correct node.
 pub fn table(bug: Option<Bug>) -> CommandTable {
-    CommandTable::new(&[commands_with(bug)])
+    commands::table_of(&[commands_with(bug)])
 }
 
 /// The commands in that table.

@@ -16,6 +16,7 @@ pub const COMMANDS: &[Command] = &[GROUP, sentinel::SENTINEL];
 /// The command table of a member.
 pub fn table() -> CommandTable {
     CommandTable::of(GROUPS.iter().flat_map(|group| group.iter()).chain(COMMANDS))
+        .with_state::<seawall_search::Catalog>()
 }
 
 const NO_MEMBER: Failure = Failure::fixed("ERR This instance has no parameter 'group'");

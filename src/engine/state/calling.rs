@@ -25,14 +25,6 @@ impl<'a> Call<'a> {
         self.engine.propagate_note(note);
     }
 
-    /// Propagates a request that has changed something now, unless the handler has propagated other commands.
-    pub fn propagate_as_it_came(&mut self) {
-        if !self.is_propagated {
-            let words = [self.original_name()].into_iter().chain(self.request.iter_from(1));
-            self.propagate(&words.collect::<Vec<_>>());
-        }
-    }
-
     /// Deletes a key of database 0, and propagates a DEL instead of the request. False if there is no such key.
     pub fn delete_key(&mut self, name: &[u8]) -> bool {
         let is_deleted = self.engine.delete_for_state(name, Some(self.client));

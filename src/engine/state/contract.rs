@@ -100,6 +100,8 @@ pub struct Status {
     pub garbage_bytes: usize,
     /// Whether writers have to take steps before they go on.
     pub is_behind: bool,
+    /// Whether a step in the background should come before the next tick.
+    pub has_work: bool,
 }
 
 /// What has happened to database 0, or to the node.

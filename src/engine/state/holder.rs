@@ -98,6 +98,7 @@ impl States {
         let mut status = self.live.status().unwrap_or_default();
         status.memory_bytes += retired_bytes + self.incoming.as_deref().map_or(0, bytes);
         status.garbage_bytes += retired_bytes;
+        status.has_work |= !self.retired.is_empty();
         self.status.set(Some(status));
         status
     }

@@ -40,7 +40,7 @@ impl Engine {
     /// Whether there may be new work for the background since the last call.
     #[inline]
     pub fn take_state_turn(&mut self) -> bool {
-        self.states.wants_turn && std::mem::take(&mut self.states.wants_turn)
+        self.states.wants_turn && std::mem::take(&mut self.states.wants_turn) && self.states.status().has_work
     }
 
     /// Sets the time for the next steps of long reads.

@@ -161,6 +161,11 @@ impl Store {
         self.state.key(doc)
     }
 
+    /// The key of one of its documents.
+    pub fn any_key(&self) -> Option<&[u8]> {
+        self.keys.any().map(|doc| self.key(doc))
+    }
+
     /// The number of documents.
     pub fn len(&self) -> usize {
         self.state.len

@@ -1,14 +1,15 @@
 //! A cursor over the words of a request, with RediSearch's errors.
 
 use seawall_base::text::number::parse_i64;
+use seawall_base::text::parse_f64;
 use seawall_search_query::error::Error;
 
 /// The most arguments of a request.
 pub const ARGUMENTS_MAX: usize = 100_000;
 
-const MISSING: &str = "Expected an argument, but none provided";
+pub const MISSING: &str = "Expected an argument, but none provided";
 const WRONG_TYPE: &str = "Could not convert argument to expected type";
-const OUT_OF_BOUNDS: &str = "Value is outside acceptable bounds";
+pub const OUT_OF_BOUNDS: &str = "Value is outside acceptable bounds";
 /// No option has a longer name.
 const KEYWORD_BYTES_MAX: usize = 32;
 
@@ -23,7 +24,7 @@ pub fn keyword(word: &[u8]) -> Vec<u8> {
     word[..word.len().min(KEYWORD_BYTES_MAX)].to_ascii_uppercase()
 }
 
-fn bad(option: &str, reason: &str) -> Error {
+pub fn bad(option: &str, reason: &str) -> Error {
     format!("Bad arguments for {option}: {reason}").into()
 }
 
@@ -74,6 +75,10 @@ impl<'a> Arguments<'a> {
 
     pub fn positive(&mut self, option: &str) -> Result<usize, Error> {
         Some(self.unsigned(option)?).filter(|it| *it > 0).ok_or_else(|| bad(option, OUT_OF_BOUNDS))
+    }
+
+    pub fn finite(&mut self, option: &str) -> Result<f64, Error> {
+        parse_f64(self.word(option)?).filter(|it| it.is_finite()).ok_or_else(|| bad(option, WRONG_TYPE))
     }
 
     /// A count, and that many words.

@@ -157,6 +157,10 @@ impl Cursors {
         self.open.len()
     }
 
+    pub fn idle_count(&self) -> usize {
+        self.open.values().filter(|it| it.parked.is_some()).count()
+    }
+
     pub fn count_of(&self, index: &Handle) -> usize {
         self.open.values().filter(|it| it.index == *index).count()
     }

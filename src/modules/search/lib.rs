@@ -5,9 +5,16 @@ mod arguments;
 mod catalog;
 mod commands;
 mod cursors;
+#[doc(hidden)]
+pub mod definition;
 mod index;
 mod matching;
 mod source;
 mod state;
+mod wire;
 
+#[doc(hidden)]
+pub use catalog::Catalog;
 pub use commands::COMMANDS;
+#[doc(hidden)]
+pub use state::note::is_graph_note;

@@ -133,6 +133,8 @@ enum Fact {
 impl Fact {
     fn of(part: Part<'_>) -> Fact {
         match part {
+            // The graphs of search indexes: binary, and as large as the vectors.
+            Part::Aux { name, .. } if *name == *b"module-note" => Fact::Other,
             Part::Aux { name, value } => Fact::Aux(name.into_owned(), value.into_owned()),
             Part::Database(database) => Fact::Database(database),
             Part::Library(_) => Fact::Library,

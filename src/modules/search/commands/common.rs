@@ -51,3 +51,8 @@ pub fn open<'c, 'a>(
     (index.uses, index.last_use) = (index.uses + 1, Some(data.monotonic()));
     Ok((index, data, reply))
 }
+
+/// Writes a simple string, unless it would not survive as one.
+pub fn write_name(reply: &mut Reply<'_>, name: &[u8]) {
+    if name.iter().any(|byte| b"\r\n".contains(byte)) { reply.bulk(name) } else { reply.simple_bytes(name) }
+}

@@ -8,7 +8,7 @@ mod requests;
 mod saved;
 mod vector;
 
-pub use create::parse_create;
-pub(crate) use create::{add_fields, memory_bytes};
+pub(crate) use create::memory_bytes;
+pub use create::{add_fields, parse_create};
 pub use requests::{Words, dictionary_commands, to_commands};
 pub use saved::{Dictionaries, Dictionary, SavedIndex, Skipped};

@@ -18,6 +18,12 @@ impl KeySet {
         }
     }
 
+    pub fn remove(&mut self, key: &[u8]) {
+        if self.keys.remove(key) {
+            self.bytes -= key.len() + ENTRY_BYTES;
+        }
+    }
+
     pub fn pop(&mut self) -> Option<Box<[u8]>> {
         self.keys.pop_first().inspect(|key| self.bytes -= key.len() + ENTRY_BYTES)
     }

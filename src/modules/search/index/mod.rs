@@ -6,11 +6,14 @@
 //! The vector fields also get the keys and fields that are due, since a graph must not depend on a node's clock.
 
 mod backfill;
+mod deleting;
 mod expiries;
 mod failures;
+mod graphs;
 mod key_set;
 mod parts;
 mod upkeep;
 
 pub use failures::Failed;
+pub use graphs::Mark;
 pub use parts::{Handle, Index};

@@ -1,6 +1,6 @@
 //! What an index consists of.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use seawall_base::time::Monotonic;
@@ -8,6 +8,7 @@ use seawall_engine::state::Data;
 use seawall_search_index::Store;
 use seawall_search_query::error::Error;
 use seawall_search_query::schema::{Definition, FieldId, Kind};
+use seawall_search_query::words::lower_case;
 use seawall_search_query::work::Work;
 use seawall_search_vectors::VectorIndex;
 
@@ -15,6 +16,7 @@ use super::backfill::Backfill;
 use super::expiries::Expiries;
 use super::failures::Failures;
 use super::key_set::KeySet;
+use crate::definition::{self, SavedIndex};
 use crate::source::Extractor;
 
 const FREED_KEY_UNITS: usize = 20;
@@ -28,6 +30,18 @@ pub struct Index {
     /// How many commands have named it, and when the latest did.
     pub uses: u64,
     pub last_use: Option<Monotonic>,
+    pub aliases: BTreeSet<Vec<u8>>,
+    /// The background is to drop it with its documents.
+    pub has_expired: bool,
+    /// While its documents are being deleted: how many the last slice has left.
+    pub(super) undeleted: Option<usize>,
+    /// How many differences of graphs writers have to settle.
+    pub(super) owed_differences: usize,
+    /// Evicted documents whose memory is about to be freed.
+    pub(super) evicted: usize,
+    /// One key of each hash slot whose keys were hidden when they were indexed.
+    pub(super) hidden: BTreeMap<u16, Vec<u8>>,
+    definition_bytes: usize,
     pub(super) dirty: KeySet,
     pub(super) expiries: Expiries,
     pub(super) backfill: Option<Backfill>,
@@ -62,11 +76,18 @@ impl Index {
         let mut index = Index {
             store: Store::new(extractor.definition.clone()),
             handle: Handle(extractor.definition.name[..].into()),
+            definition_bytes: definition::memory_bytes(&extractor.definition),
             extractor,
             vectors: BTreeMap::new(),
             failures: Failures::default(),
             uses: 0,
             last_use: None,
+            aliases: BTreeSet::new(),
+            has_expired: false,
+            undeleted: None,
+            owed_differences: 0,
+            evicted: 0,
+            hidden: BTreeMap::new(),
             dirty: KeySet::default(),
             expiries: Expiries::default(),
             backfill: Some(backfill),
@@ -78,10 +99,14 @@ impl Index {
 
     /// Begins again, for other data. Queries wait until it is built. Returns what has to be freed.
     pub fn rebuild(&mut self) -> Index {
-        std::mem::replace(self, Index::empty(self.extractor.clone(), Backfill::awaited()))
+        let aliases = std::mem::take(&mut self.aliases);
+        std::mem::replace(
+            self,
+            Index { aliases, ..Index::empty(self.extractor.clone(), Backfill::awaited()) },
+        )
     }
 
-    /// Looks at all keys again, because other keys are hidden than before. Queries wait for that.
+    /// Looks at all keys again. Queries wait for that.
     pub fn rescan(&mut self) {
         self.backfill = Some(Backfill::awaited());
     }
@@ -92,12 +117,30 @@ impl Index {
         let has_new_fields = definition.fields.len() > self.definition().fields.len();
         self.extractor = Rc::new(Extractor::new(definition)?);
         self.store.redefine(self.extractor.definition.clone());
+        self.definition_bytes = definition::memory_bytes(self.definition());
         if has_new_fields {
             self.add_vector_fields();
             let is_awaited = self.backfill.as_ref().is_some_and(Backfill::is_awaited_whole);
             self.backfill = Some(if is_awaited { Backfill::awaited() } else { Backfill::of_definition() });
         }
         Ok(())
+    }
+
+    /// Only queries use synonyms. The definition is copied only if something else holds it.
+    pub fn add_synonyms(&mut self, group: &[u8], words: &[&[u8]]) -> Result<(), Error> {
+        let add =
+            |to: &mut Definition| words.iter().for_each(|word| to.synonyms.add(group, &lower_case(word)));
+        if let Some(extractor) = Rc::get_mut(&mut self.extractor) {
+            add(Rc::make_mut(&mut extractor.definition));
+            return Ok(());
+        }
+        let mut definition = (**self.definition()).clone();
+        add(&mut definition);
+        self.redefine(definition)
+    }
+
+    pub fn saved(&self) -> SavedIndex {
+        SavedIndex { definition: self.definition().clone(), aliases: self.aliases.iter().cloned().collect() }
     }
 
     fn add_vector_fields(&mut self) {
@@ -129,9 +172,17 @@ impl Index {
         self.backfill.as_ref().map_or(1.0, |it| it.share(data))
     }
 
+    pub fn vector_bytes(&self) -> usize {
+        self.vectors.values().map(VectorIndex::memory_bytes).sum()
+    }
+
     pub fn memory_bytes(&self) -> usize {
-        let vectors: usize = self.vectors.values().map(VectorIndex::memory_bytes).sum();
-        self.store.memory_bytes() + vectors + self.dirty.memory_bytes() + self.expiries.memory_bytes()
+        let fixed = size_of::<Index>() + self.definition_bytes + self.definition().synonyms.memory_bytes();
+        fixed
+            + self.store.memory_bytes()
+            + self.vector_bytes()
+            + self.dirty.memory_bytes()
+            + self.expiries.memory_bytes()
     }
 
     /// True if the rest can be dropped at once.

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use seawall_data::keyspace::EntryRef;
-use seawall_engine::state::Data;
+use seawall_data::keyspace::hash_slot;
+use seawall_engine::state::{Data, Status};
 use seawall_search_query::document::{DocId, Document, Values};
 use seawall_search_query::schema::{FieldId, Rule};
 use seawall_search_query::work::Work;
@@ -21,9 +22,29 @@ fn has_prefix(rule: &Rule, key: &[u8]) -> bool {
 }
 
 impl Index {
+    /// The key has one of its prefixes. A write counts as a use.
     pub fn key_changed(&mut self, key: &[u8]) {
-        if has_prefix(&self.definition().rule, key) {
-            self.dirty.insert(key);
+        self.dirty.insert(key);
+        self.last_use.take_if(|_| self.undeleted.is_none());
+    }
+
+    pub fn key_evicted(&mut self, key: &[u8]) {
+        self.evicted += usize::from(self.store.find(key).is_some());
+        self.dirty.remove(key);
+        self.forget(key);
+    }
+
+    pub fn status(&self) -> Status {
+        let share = |bytes: usize| bytes / (self.store.len() + self.evicted) * self.evicted;
+        Status {
+            memory_bytes: self.memory_bytes(),
+            garbage_bytes: if self.evicted == 0 {
+                0
+            } else {
+                share(self.store.memory_bytes() + self.vector_bytes())
+            },
+            is_behind: self.is_behind(),
+            has_work: self.has_work() || self.needs_mark() || self.has_expired,
         }
     }
 
@@ -37,33 +58,47 @@ impl Index {
     }
 
     pub fn has_work(&self) -> bool {
-        !self.is_current() || self.store.has_work()
+        !self.is_current() || self.store.has_work() || self.evicted > 0
     }
 
     /// Whether a writer has to [help](Self::work_off) before it goes on.
     pub fn is_behind(&self) -> bool {
-        !self.dirty.is_empty() || self.store.is_behind()
+        !self.dirty.is_empty() || self.store.is_behind() || self.owed_differences > 0
     }
 
-    /// The work that writers owe: no backfill, and no merge that can wait.
-    pub fn work_off(&mut self, data: Data<'_>, work: &mut Work) {
+    /// The work that writers owe: no backfill, and no merge that can wait. True if none is left.
+    pub fn work_off(&mut self, data: Data<'_>, work: &mut Work) -> bool {
         while self.step_of_writer(data, work) && !work.is_spent() {}
+        self.dirty.is_empty() && !self.store.is_behind()
+    }
+
+    /// Works until the index [is current](Self::is_current). False if the slice has ended before.
+    pub fn complete(&mut self, data: Data<'_>, work: &mut Work) -> bool {
+        while !self.is_current()
+            && (self.step_of_writer(data, work) || self.scan(data, work))
+            && !work.is_spent()
+        {}
+        self.is_current()
     }
 
     /// A slice of all background work.
     pub fn step(&mut self, data: Data<'_>, work: &mut Work) {
-        while self.step_of_writer(data, work) || self.scan(data, work) {
-            if work.is_spent() {
-                return;
-            }
-        }
-        if self.store.has_work() {
+        if self.complete(data, work) && self.store.has_work() {
             self.store.step(work);
+        }
+        if self.evicted > 0 {
+            let dead_rows =
+                if self.store.has_work() { self.store.figures().rows - self.store.len() } else { 0 };
+            self.evicted = self.evicted.min(dead_rows);
         }
     }
 
     /// Does what has to come before a query. True if nothing of that is left.
     pub fn catch_up(&mut self, data: Data<'_>, work: &mut Work) -> bool {
+        if self.hidden.values().any(|key| !data.is_hidden(key)) {
+            self.hidden.clear();
+            self.rescan();
+        }
         while !self.is_ready(data) {
             if !self.step_of_writer(data, work) && !self.follow_clock(data, work) {
                 self.scan(data, work);
@@ -96,7 +131,11 @@ impl Index {
 
     fn scan(&mut self, data: Data<'_>, work: &mut Work) -> bool {
         let Some(mut backfill) = self.backfill.take() else { return false };
-        let is_done = backfill.step(data, work, |key| self.key_changed(key));
+        let is_done = backfill.step(data, work, |key| {
+            if has_prefix(&self.definition().rule, key) {
+                self.dirty.insert(key);
+            }
+        });
         self.backfill = (!is_done).then_some(backfill);
         true
     }
@@ -106,12 +145,6 @@ impl Index {
         Stored::of(entry.value(), self.definition().rule.key_type, data.now_ms())
     }
 
-    /// Whether a key is a document, or will be once it is indexed. It may have expired.
-    pub fn is_document(&self, entry: EntryRef<'_>, data: Data<'_>, work: &mut Work) -> bool {
-        let stored = self.stored(entry, data).filter(|_| has_prefix(&self.definition().rule, entry.key()));
-        stored.is_some_and(|it| matches!(self.extractor.document(entry.key(), it, work), Ok(Some(_))))
-    }
-
     fn index_key(&mut self, key: &[u8], data: Data<'_>, work: &mut Work) {
         work.spend(KEY_UNITS + key.len() / 16);
         self.version += 1;
@@ -119,10 +152,13 @@ impl Index {
         let Some((stored, expiry_ms)) = found else { return self.forget(key) };
         let is_due = expiry_ms.is_some_and(|at_ms| at_ms < data.now_ms());
         self.expiries.set(key, self.validity(stored, expiry_ms, data.now_ms()));
-        self.index_value(key, stored, !is_due && !data.is_hidden(key), work);
+        let is_hidden = data.is_hidden(key);
+        self.hidden.extend(is_hidden.then(|| (hash_slot(key), key.into())));
+        self.index_value(key, stored, !is_due && !is_hidden, work);
     }
 
-    fn forget(&mut self, key: &[u8]) {
+    pub(super) fn forget(&mut self, key: &[u8]) {
+        self.version += 1;
         self.store.remove(key);
         self.expiries.set(key, Validity::ALWAYS);
         self.vectors.values_mut().for_each(|it| it.remove(key));

@@ -1,7 +1,8 @@
 //! The catalog as the engine sees it.
 
-use seawall_engine::state::ModuleState;
-
-use crate::catalog::Catalog;
-
-impl ModuleState for Catalog {}
+mod figures;
+mod files;
+pub mod gossip;
+mod hooks;
+pub mod note;
+mod steps;

@@ -64,7 +64,9 @@ impl Engine {
     /// Drops all data, and the replication ID and offset that belong to it.
     pub fn forget_all(&mut self, now: Now) {
         self.note_unlogged_change();
-        self.states.replace(self.table.new_state());
+        if !seawall_base::injected!("deposed-keeps-index") {
+            self.states.replace(self.table.new_state());
+        }
         for db in 0..self.keyspace.databases.len() {
             if let Some((_, cleared)) = self.clear_database(db, now) {
                 self.discard_later(cleared);

@@ -10,10 +10,10 @@ use seawall_search_query::sorting::Sorting;
 use seawall_search_query::work::Work;
 
 use super::records::{Record, Summary};
-use super::wire::Reader;
 use crate::matching::ordering::{Direction, Rank};
 use crate::matching::plan::Plan;
 use crate::matching::selection::{Order, Row, Step};
+use crate::wire::Reader;
 
 pub const MALFORMED: &str = "ERR A shard has sent a reply that is not understood";
 const RECORD_UNITS: usize = 6;

@@ -8,7 +8,6 @@ mod merging;
 mod part;
 mod question;
 mod records;
-mod wire;
 
 pub use gathering::Gathering;
 pub use part::Part;

@@ -8,11 +8,11 @@ use seawall_search_query::work::Work;
 
 use super::question::Question;
 use super::records::{Summary, TERMS_MAX, write_record};
-use super::wire::Writer;
 use crate::index::Index;
 use crate::matching::local::LocalRows;
 use crate::matching::plan::Plan;
 use crate::matching::selection::{Order, Row, Step};
+use crate::wire::Writer;
 
 const RECORD_UNITS: usize = 15;
 

@@ -11,10 +11,10 @@ use seawall_search_query::schema::{Definition, TextFields};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::records::{add_statistics, write_statistics};
-use super::wire::{Reader, Writer};
 use crate::arguments::ARGUMENTS_MAX;
 use crate::matching::options::{FILTERS_MAX, Filter, QueryOptions};
 use crate::matching::selection::{Order, Selection, Wanted};
+use crate::wire::{Reader, Writer};
 
 pub const COMMAND_NAME: &str = "ft._shardquery";
 /// Of the question and its answer.

@@ -4,9 +4,9 @@ use seawall_search_aggregate::Value;
 use seawall_search_index::Statistics;
 use seawall_search_query::document::ColumnValue;
 
-use super::wire::{Reader, Writer};
 use crate::matching::ordering::sort_value;
 use crate::matching::selection::Row;
+use crate::wire::{Reader, Writer};
 
 /// The most terms whose statistics shards exchange. They are encoded within one slice.
 pub const TERMS_MAX: usize = 50_000;

@@ -1,4 +1,4 @@
-//! The items of which questions and answers between shards consist.
+//! The items of which notes, and questions and answers between shards, consist.
 
 #[derive(Default, Debug)]
 pub struct Writer(pub Vec<u8>);

@@ -1,0 +1,88 @@
+//! Whole indexes and dictionaries, as files and other shards have them.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use seawall_search_query::error::Error;
+use seawall_search_query::schema::Definition;
+
+use super::root::Catalog;
+use super::versions::Item;
+use crate::definition::{SavedIndex, Words, dictionary_commands, rdb, to_commands};
+use crate::index::Index;
+use crate::wire::{Reader, Writer};
+
+const MALFORMED: &str = "ERR The definition is not understood";
+
+/// Whether an index can keep what it has indexed.
+fn is_extension(new: &Definition, old: &Definition) -> bool {
+    new.fields.starts_with(&old.fields)
+        && (&new.rule, &new.stop_words, &new.options) == (&old.rule, &old.stop_words, &old.options)
+}
+
+impl Catalog {
+    pub(crate) fn has(&self, item: &Item) -> bool {
+        match item {
+            Item::Index(name) => self.indexes.get(name).is_some(),
+            Item::Dictionary(name) => self.dictionaries.contains_key(name),
+        }
+    }
+
+    /// An item as bytes. They are empty if it does not exist.
+    pub(crate) fn contents(&self, item: &Item) -> Vec<u8> {
+        let mut out = Writer::default();
+        match item {
+            Item::Index(name) => {
+                out.0.extend(self.indexes.get(name).iter().flat_map(|it| rdb::encode(&it.saved())))
+            }
+            Item::Dictionary(name) => self
+                .dictionaries
+                .get(name)
+                .iter()
+                .for_each(|words| out.list(words.iter(), |out, it| out.bytes(it))),
+        }
+        out.0
+    }
+
+    /// Takes what [`Catalog::contents`] has given. If that fails nothing has changed.
+    pub(crate) fn set_contents(&mut self, item: &Item, contents: &[u8]) -> Result<(), Error> {
+        match (item, contents) {
+            (Item::Index(name), []) => self.drop_index(name),
+            (Item::Index(name), _) => self.set_index(
+                rdb::decode(contents).filter(|it| it.definition.name == *name).ok_or(MALFORMED)?,
+            )?,
+            (Item::Dictionary(name), []) => self.set_dictionary(name, None),
+            (Item::Dictionary(name), _) => {
+                let words: Option<BTreeSet<_>> = Reader(contents).list(usize::MAX, Reader::owned);
+                self.set_dictionary(name, Some(Rc::new(words.filter(|it| !it.is_empty()).ok_or(MALFORMED)?)));
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn set_index(&mut self, SavedIndex { definition, aliases }: SavedIndex) -> Result<(), Error> {
+        let (name, definition) = (definition.name.clone(), Rc::unwrap_or_clone(definition));
+        match self.indexes.get_mut(&name).filter(|it| is_extension(&definition, it.definition())) {
+            Some(index) => index.redefine(definition).map(|()| index.stop_deleting())?,
+            None => self.add_index(Index::new(definition)?),
+        }
+        self.remove_aliases_of(&name);
+        aliases.iter().for_each(|alias| self.set_alias(alias, &name));
+        Ok(())
+    }
+
+    /// The commands that make all items again, as they are now.
+    pub(crate) fn commands(&self) -> impl Iterator<Item = Words> + use<> {
+        let (indexes, dictionaries) =
+            (Vec::from_iter(self.indexes.iter().map(Index::saved)), self.dictionaries.clone());
+        let of_dictionaries = dictionaries.into_iter().flat_map(|it| dictionary_commands(&[it].into()));
+        indexes.into_iter().flat_map(|it| to_commands(&it)).chain(of_dictionaries)
+    }
+
+    /// Forgets the items that were dropped long ago.
+    pub(crate) fn forget_old_drops(&mut self) {
+        let old =
+            self.versions.iter().filter(|(item, version)| self.versions.is_old(*version) && !self.has(item));
+        Vec::from_iter(old.map(|it| it.0.clone())).iter().for_each(|item| self.versions.forget(item));
+    }
+}

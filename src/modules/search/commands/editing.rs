@@ -1,0 +1,152 @@
+//! The commands that make or change an index, an alias, synonyms or a dictionary.
+
+use seawall_engine::command::{Command, Flag};
+use seawall_engine::{Call, Failure};
+
+use super::common::{NO_ACCESS, READ, failure, open, words};
+use super::spreading::{apply_everywhere, check_rights_to_delete};
+use crate::catalog::{Catalog, Edit, Item, Verb};
+use crate::definition::parse_create;
+
+const GROWS: Command = Command { flags: &[Flag::Write, Flag::DenyOom], complexity: "O(1)", ..READ };
+pub const SHRINKS: Command = Command { flags: &[Flag::Write], ..GROWS };
+
+pub const CREATE: Command = Command {
+    name: "ft.create",
+    arity: -5,
+    summary: "Creates an index of hashes or JSON documents.",
+    complexity: "O(K) where K is the number of fields. The keys are indexed in the background",
+    syntax: "index [ON type] [PREFIX count prefix [prefix ...]] [FILTER expression] [LANGUAGE language] \
+        [LANGUAGE_FIELD field] [SCORE score] [SCORE_FIELD field] [TEMPORARY seconds] [NOOFFSETS] [NOHL] [NOFIELDS] \
+        [NOFREQS] [STOPWORDS count word [word ...]] [SKIPINITIALSCAN] SCHEMA field type [option [option ...]]",
+    handler: |call| edit(call, Verb::Create, false),
+    ..GROWS
+};
+
+pub const CREATE_IF_MISSING: Command = Command {
+    name: "ft._createifnx",
+    summary: "An internal command that creates an index unless it exists.",
+    handler: |call| edit(call, Verb::Create, true),
+    ..CREATE
+};
+
+pub const ALTER: Command = Command {
+    name: "ft.alter",
+    arity: -5,
+    summary: "Adds fields to an index.",
+    syntax: "index [SKIPINITIALSCAN] SCHEMA ADD field type [option [option ...]]",
+    handler: |call| edit(call, Verb::Alter, false),
+    ..CREATE
+};
+
+pub const ALTER_IF_MISSING: Command = Command {
+    name: "ft._alterifnx",
+    summary: "An internal command that adds fields to an index unless it has them.",
+    handler: |call| edit(call, Verb::Alter, true),
+    ..ALTER
+};
+
+pub const ALIAS_ADD: Command = Command {
+    name: "ft.aliasadd",
+    arity: 3,
+    summary: "Adds an alias to an index.",
+    syntax: "alias index",
+    handler: |call| edit(call, Verb::AliasAdd, false),
+    ..GROWS
+};
+
+pub const ALIAS_ADD_IF_MISSING: Command = Command {
+    name: "ft._aliasaddifnx",
+    summary: "An internal command that adds an alias to an index unless it has it.",
+    handler: |call| edit(call, Verb::AliasAdd, true),
+    ..ALIAS_ADD
+};
+
+pub const ALIAS_UPDATE: Command = Command {
+    name: "ft.aliasupdate",
+    summary: "Adds an alias to an index, and takes it from any other.",
+    handler: |call| edit(call, Verb::AliasUpdate, false),
+    ..ALIAS_ADD
+};
+
+pub const ALIAS_DEL: Command = Command {
+    name: "ft.aliasdel",
+    arity: 2,
+    summary: "Deletes an alias.",
+    syntax: "alias",
+    handler: |call| edit(call, Verb::AliasDel, false),
+    ..SHRINKS
+};
+
+pub const ALIAS_DEL_IF_PRESENT: Command = Command {
+    name: "ft._aliasdelifx",
+    summary: "An internal command that deletes an alias if it exists.",
+    handler: |call| edit(call, Verb::AliasDel, true),
+    ..ALIAS_DEL
+};
+
+pub const SYN_UPDATE: Command = Command {
+    name: "ft.synupdate",
+    arity: -4,
+    since: "1.2.0",
+    summary: "Adds words to a synonym group of an index.",
+    complexity: "O(N) where N is the number of words given",
+    syntax: "index group [SKIPINITIALSCAN] word [word ...]",
+    handler: |call| edit(call, Verb::SynUpdate, false),
+    ..GROWS
+};
+
+pub const DICT_ADD: Command = Command {
+    name: "ft.dictadd",
+    arity: -3,
+    since: "1.4.0",
+    summary: "Adds words to a dictionary.",
+    syntax: "dictionary word [word ...]",
+    handler: |call| edit(call, Verb::DictAdd, false),
+    ..SYN_UPDATE
+};
+
+pub const DICT_DEL: Command = Command {
+    name: "ft.dictdel",
+    flags: SHRINKS.flags,
+    summary: "Deletes words from a dictionary.",
+    handler: |call| edit(call, Verb::DictDel, false),
+    ..DICT_ADD
+};
+
+fn edit(call: &mut Call<'_>, verb: Verb, is_idempotent: bool) -> Result<(), Failure> {
+    let rest = &words(call, 2)?;
+    let edit = Edit { verb, name: call.arg(1), rest, is_idempotent, has_limits: !call.is_applying() };
+    if verb == Verb::Create {
+        check_creation(call, edit)?
+    } else {
+        check_access(call, edit)?
+    };
+    apply_everywhere(call, edit)
+}
+
+fn check_creation(call: &mut Call<'_>, edit: Edit<'_>) -> Result<(), Failure> {
+    if call.db_index() != 0 {
+        return Err(Failure::fixed("Cannot create index on db != 0"));
+    }
+    if call.state::<Catalog>().0.indexes.get(edit.name).is_some() {
+        return Ok(());
+    }
+    let definition = parse_create(&edit.command()[1..]).map_err(failure)?;
+    if !definition.rule.prefixes.iter().all(|prefix| call.may_read_prefix(prefix)) {
+        return Err(NO_ACCESS);
+    }
+    definition.options.temporary_ms.map_or(Ok(()), |_| check_rights_to_delete(call, &definition))
+}
+
+/// The user needs access to the index, and to the one that loses an alias.
+fn check_access(call: &mut Call<'_>, edit: Edit<'_>) -> Result<(), Failure> {
+    let catalog = call.state::<Catalog>().0;
+    let former = catalog
+        .aliased(edit.name)
+        .filter(|_| edit.verb == Verb::AliasUpdate)
+        .map(|it| Item::Index(it.into()));
+    let items = former.into_iter().chain([catalog.item_of(edit)]);
+    let indexes = Vec::from_iter(items.filter(|it| matches!(it, Item::Index(_)) && catalog.has(it)));
+    indexes.iter().try_for_each(|index| open(call, index.name()).map(drop))
+}

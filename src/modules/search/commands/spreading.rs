@@ -1,0 +1,177 @@
+//! Makes an edit here, and in a cluster on all shards before the client gets its reply.
+//!
+//! The shards get the edit itself. If one of them has another version of the item, all get the whole item.
+
+use std::rc::Rc;
+
+use seawall_base::protocol::client::Value;
+use seawall_base::protocol::reply::Reply;
+use seawall_engine::state::{Answers, Data, Rounds, StateRead};
+use seawall_engine::{Call, Failure};
+use seawall_search_query::schema::Definition;
+
+use super::common::failure;
+use crate::catalog::{Catalog, Edit, INDEX_EXISTS, Item, Verb, Version};
+use crate::definition::Words;
+use crate::state::gossip::request;
+use crate::state::note::Note;
+use crate::wire::Writer;
+
+const CONFLICT: &str = "TRYAGAIN Another client has changed the same index or dictionary meanwhile";
+
+pub fn check_rights_to_delete(call: &Call<'_>, definition: &Definition) -> Result<(), Failure> {
+    let may_delete = definition.rule.prefixes.iter().all(|prefix| call.may_write_prefix(prefix));
+    may_delete.then_some(()).ok_or(Failure::fixed(
+        "NOPERM User does not have the required permissions to delete the documents of the index",
+    ))
+}
+
+/// `None` if no other shard has to be told. Call it before anything is changed.
+pub fn rounds(call: &Call<'_>) -> Result<Option<Rounds>, Failure> {
+    (!call.is_applying() && !call.is_shard_query()).then(|| call.rounds()).transpose()
+}
+
+/// Makes and propagates an edit. Returns the number of changes.
+pub fn apply(call: &mut Call<'_>, edit: Edit<'_>) -> Result<usize, Failure> {
+    let changes = call.state::<Catalog>().0.edit(edit).map_err(failure)?;
+    if changes > 0 {
+        call.state_changed();
+        call.propagate(&edit.command());
+    }
+    Ok(changes)
+}
+
+pub fn set_version(call: &mut Call<'_>, item: &Item, version: Version) {
+    call.state::<Catalog>().0.versions.set(item.clone(), version);
+    call.propagate_note(&Note::Version(item.clone(), version).encode());
+}
+
+/// Makes a client's edit, and answers it.
+pub fn apply_everywhere(call: &mut Call<'_>, edit: Edit<'_>) -> Result<(), Failure> {
+    let (rounds, item) = (rounds(call)?, call.state::<Catalog>().0.item_of(edit));
+    let before = call.state::<Catalog>().0.versions.get(&item);
+    let done = Done { verb: edit.verb, changes: apply(call, edit)? };
+    let version =
+        (done.changes > 0 && call.is_in_cluster() && !call.is_applying()).then(|| new_version(call, &item));
+    match rounds.zip(version) {
+        Some((rounds, version)) => {
+            let request = edit_request(edit, before, version);
+            call.read_state(Spreading::new(rounds, request, Stage::Edit(item, version), done));
+        }
+        None => done.reply(&mut call.reply),
+    }
+    Ok(())
+}
+
+/// Has the other shards drop an index with its documents, and answers the client.
+pub fn delete_elsewhere(call: &mut Call<'_>, rounds: Option<Rounds>, name: Vec<u8>) {
+    let stage = Stage::Deletion {
+        _postponed: call.state::<Catalog>().0.versions.postpone_drop(Item::Index(name.clone())),
+    };
+    match rounds {
+        Some(rounds) => call.read_state(Spreading::new(
+            rounds,
+            request("DELETE", [name]),
+            stage,
+            Done { verb: Verb::Drop, changes: 1 },
+        )),
+        None => call.reply.ok(),
+    }
+}
+
+fn new_version(call: &mut Call<'_>, item: &Item) -> Version {
+    let (now_ms, random) = (call.stamp_ms(), call.random());
+    let version = call.state::<Catalog>().0.versions.next(now_ms, random);
+    set_version(call, item, version);
+    version
+}
+
+fn edit_request(edit: Edit<'_>, before: Option<Version>, after: Version) -> Words {
+    let mut versions = Writer::default();
+    versions.list(before, |out, it| it.write(out));
+    after.write(&mut versions);
+    request("EDIT", [versions.0].into_iter().chain(edit.command().into_iter().map(Vec::from)))
+}
+
+#[derive(Debug)]
+struct Done {
+    verb: Verb,
+    changes: usize,
+}
+
+impl Done {
+    fn reply(&self, reply: &mut Reply<'_>) {
+        if matches!(self.verb, Verb::DictAdd | Verb::DictDel) {
+            reply.integer(self.changes as i64)
+        } else {
+            reply.ok()
+        }
+    }
+}
+
+#[derive(Debug)]
+enum Stage {
+    Edit(Item, Version),
+    Contents,
+    Deletion { _postponed: Rc<()> },
+}
+
+#[derive(Debug)]
+struct Spreading {
+    rounds: Rounds,
+    request: Words,
+    stage: Stage,
+    done: Done,
+}
+
+impl Spreading {
+    fn new(mut rounds: Rounds, request: Words, stage: Stage, done: Done) -> Spreading {
+        rounds.ask(request.clone());
+        Spreading { rounds, request, stage, done }
+    }
+
+    fn send_contents(&mut self, catalog: &Catalog) -> Result<(), Failure> {
+        match std::mem::replace(&mut self.stage, Stage::Contents) {
+            Stage::Edit(item, version) if catalog.versions.get(&item) == Some(version) => {
+                let contents = catalog.contents(&item);
+                self.request = request("PUT", [Note::Contents(item, version, &contents).encode()]);
+                self.rounds.ask(self.request.clone());
+                Ok(())
+            }
+            _ => Err(Failure::fixed(if self.done.verb == Verb::Create { INDEX_EXISTS } else { CONFLICT })),
+        }
+    }
+
+    /// Its code is none after which clients try again by themselves, since the edit has been made.
+    fn incomplete(&self, cause: &Failure) -> Failure {
+        let outcome = match self.stage {
+            Stage::Deletion { .. } => "The index is dropped, but some shards may keep its documents",
+            _ => "The change is made here, and reaches the other shards when they answer again",
+        };
+        Failure::new(format!("ERR {outcome}: {}", cause.to_string().trim_start_matches("ERR ")))
+    }
+}
+
+impl StateRead for Spreading {
+    type State = Catalog;
+
+    fn step(&mut self, catalog: &mut Catalog, _: Data<'_>, reply: &mut Reply<'_>) -> Result<bool, Failure> {
+        match self.rounds.answers() {
+            Answers::Pending => {}
+            Answers::Restart => self.rounds.ask(self.request.clone()),
+            Answers::Failed(cause) => return Err(self.incomplete(&cause)),
+            Answers::Complete(all) if all.iter().any(|it| it.reply != Value::Integer(1)) => {
+                self.send_contents(catalog)?
+            }
+            Answers::Complete(_) => {
+                self.done.reply(reply);
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn rounds(&mut self) -> Option<&mut Rounds> {
+        Some(&mut self.rounds)
+    }
+}

@@ -1,0 +1,101 @@
+//! FT._SYNC, by which a primary gets indexes and dictionaries from another.
+//!
+//! A change is answered with 1 if this node has it afterwards, and with 0 otherwise.
+
+use seawall_engine::command::{Category, Command, Flag};
+use seawall_engine::{Call, Failure};
+
+use super::common::{NO_ACCESS, READ, failure};
+use super::dropping::drop_with_documents;
+use super::spreading::{apply, set_version};
+use crate::arguments::keyword;
+use crate::catalog::{Catalog, Edit, Item, Version};
+use crate::state::gossip::{self, COMMAND_NAME};
+use crate::state::note::Note;
+use crate::wire::Reader;
+
+pub const SYNC: Command = Command {
+    name: COMMAND_NAME,
+    arity: -3,
+    flags: &[Flag::Write, Flag::NoScript, Flag::SkipMonitor],
+    categories: &[Category::Named("search"), Category::Admin, Category::Dangerous],
+    summary: "An internal command that brings the definitions of indexes to another shard.",
+    complexity: "O(N) where N is the size of the definitions",
+    syntax: "<VERSIONS | EDIT | PUT | DELETE> argument [argument ...]",
+    handler: sync,
+    ..READ
+};
+
+fn sync(call: &mut Call<'_>) -> Result<(), Failure> {
+    check_sender(call)?;
+    let has_change = match &keyword(call.arg(1))[..] {
+        b"VERSIONS" => return versions(call),
+        b"DELETE" => return delete(call),
+        b"EDIT" => edit(call)?,
+        b"PUT" => {
+            (2..call.len()).try_fold(true, |has_all, at| put(call, call.arg(at)).map(|it| has_all && it))?
+        }
+        _ => return Err(Failure::SYNTAX),
+    };
+    call.reply.integer(has_change.into());
+    Ok(())
+}
+
+/// A TEMPORARY index can delete any key.
+fn check_sender(call: &Call<'_>) -> Result<(), Failure> {
+    if !call.is_in_cluster() {
+        return Err(Failure::fixed("ERR This instance has cluster support disabled"));
+    }
+    if call.may_read_prefix(b"") && call.may_write_prefix(b"") { Ok(()) } else { Err(NO_ACCESS) }
+}
+
+fn versions(call: &mut Call<'_>) -> Result<(), Failure> {
+    let versions = gossip::versions(call.state::<Catalog>().0);
+    if gossip::digest(&versions) == call.arg(2) {
+        call.reply.null()
+    } else {
+        call.reply.bulk(&versions)
+    };
+    Ok(())
+}
+
+/// A shard that has not heard of the index yet does not know which keys to delete.
+fn delete(call: &mut Call<'_>) -> Result<(), Failure> {
+    let (item, catalog) = (Item::Index(call.arg(2).into()), call.state::<Catalog>().0);
+    catalog.versions.get(&item).ok_or(Failure::fixed("ERR it does not have the index"))?;
+    if !catalog.has(&item) || drop_with_documents(call, item.name())? {
+        call.reply.integer(1);
+    }
+    Ok(())
+}
+
+/// An edit is made only to the version to which its client has made it.
+fn edit(call: &mut Call<'_>) -> Result<bool, Failure> {
+    let (versions, words) = (&mut Reader(call.arg(2)), Vec::from_iter(call.request.iter_from(3)));
+    let (before, after) =
+        versions.optional(Version::read).zip(Version::read(versions)).ok_or(Failure::SYNTAX)?;
+    let (edit, catalog) = (Edit::of_command(&words).ok_or(Failure::SYNTAX)?, call.state::<Catalog>().0);
+    let item = catalog.item_of(edit);
+    let own = catalog.versions.get(&item);
+    let is_made = own == before && apply(call, edit).is_ok_and(|changes| changes > 0);
+    if is_made {
+        set_version(call, &item, after);
+    }
+    Ok(is_made || own == Some(after))
+}
+
+fn put(call: &mut Call<'_>, note: &[u8]) -> Result<bool, Failure> {
+    let Some(Note::Contents(item, version, contents)) = Note::decode(note) else {
+        return Err(Failure::SYNTAX);
+    };
+    let catalog = call.state::<Catalog>().0;
+    if !catalog.versions.is_newer(&item, version) {
+        return Ok(catalog.versions.get(&item) == Some(version));
+    }
+    catalog.set_contents(&item, contents).map_err(failure)?;
+    catalog.versions.set(item, version);
+    call.state_changed();
+    call.propagate_nothing();
+    call.propagate_note(note);
+    Ok(true)
+}

@@ -1,0 +1,115 @@
+//! What the engine calls.
+
+use seawall_base::protocol::client::Value;
+use seawall_base::protocol::request::Request;
+use seawall_data::dump::module::ModuleAux;
+use seawall_engine::state::{Change, Data, Figure, ModuleState, Records, Status, Turn, Urgency};
+use seawall_search_query::work::Work;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::files::{self, Saved};
+use super::note::Note;
+use super::{figures, gossip, steps};
+use crate::catalog::Catalog;
+use crate::definition::rdb::{DICTIONARIES_TYPE, INDEXES_TYPE};
+use crate::index::Index;
+
+/// What follows `FT.` in the commands that change no key, unless they have DD.
+const OF_CATALOG: &str = "create _createifnx alter _alterifnx dropindex _dropindexifx aliasadd _aliasaddifnx aliasupdate \
+    aliasdel _aliasdelifx synupdate dictadd dictdel";
+
+impl ModuleState for Catalog {
+    fn name(&self) -> &'static str {
+        "search"
+    }
+
+    fn status(&self) -> Option<Status> {
+        let mut status = self.indexes.status();
+        status.memory_bytes += self.own_bytes();
+        status.has_work |= self.cursors.has_garbage();
+        (status.has_work || !self.versions.is_empty()).then_some(status)
+    }
+
+    fn on_change(&mut self, change: Change<'_>) -> bool {
+        match change {
+            Change::Key(key) => return self.indexes.for_key(key, Index::key_changed),
+            Change::Evicted(key) => return self.indexes.for_key(key, Index::key_evicted),
+            Change::Flushed { is_of_shard } => {
+                self.clear();
+                is_of_shard.then(|| self.versions.on_flush_of_shard());
+            }
+            Change::Swapped => self.indexes.rebuild(),
+            Change::Role => self.indexes.for_each(|it| it.lifetime().is_some(), Index::stop_deleting),
+        }
+        self.cursors.clear();
+        true
+    }
+
+    fn step(&mut self, data: Data<'_>, turn: &mut Turn) -> bool {
+        let work = &mut Work::slice();
+        match turn.urgency {
+            Urgency::Background => steps::in_background(self, data, turn, work),
+            Urgency::Writer => steps::for_writer(self, data, turn, work),
+            Urgency::Load => steps::for_load(self, data, work),
+        }
+    }
+
+    fn dismantle(&mut self) -> bool {
+        self.clear();
+        steps::free(self, &mut Work::slice())
+    }
+
+    fn prepare_note(&mut self, note: &[u8], data: Data<'_>) -> bool {
+        let Some(Note::Mark { index, .. }) = Note::decode(note) else { return true };
+        self.indexes.get_mut(index).is_none_or(|it| it.complete(data, &mut Work::slice()))
+    }
+
+    fn apply_note(&mut self, note: &[u8], _: Data<'_>) -> bool {
+        match Note::decode(note) {
+            Some(Note::Mark { index, mark }) => _ = self.indexes.get_mut(index).map(|it| it.apply(mark)),
+            Some(Note::Graph { index, field, part }) => files::load_graph(self, index, field, part),
+            Some(Note::Version(item, version)) => self.versions.set(item, version),
+            Some(Note::Contents(item, version, contents)) => match self.set_contents(&item, contents) {
+                Ok(()) => self.versions.set(item, version),
+                Err(reason) => files::warn_of_skipped(item.name(), &reason),
+            },
+            None => return false,
+        }
+        true
+    }
+
+    fn may_skip(&self, request: Request<'_>) -> bool {
+        let name = request.name().to_ascii_lowercase();
+        let Some(name) = name.strip_prefix(b"ft.") else { return false };
+        let deletes = request.len() > 2 && request.arg(2).eq_ignore_ascii_case(b"dd");
+        OF_CATALOG.split(' ').any(|known| known.as_bytes() == name) && !deletes
+    }
+
+    fn aux_types(&self) -> &'static [&'static str] {
+        &[INDEXES_TYPE, DICTIONARIES_TYPE]
+    }
+
+    fn load_aux(&mut self, aux: ModuleAux<'_>, _: Data<'_>) {
+        files::load_aux(self, aux);
+    }
+
+    fn save(&self) -> Option<Box<dyn Records>> {
+        self.versions.iter().next().map(|_| Box::new(Saved::of(self)) as _)
+    }
+
+    fn fingerprint(&self) -> u64 {
+        let items = self.versions.iter().map(|it| it.0).filter(|item| self.has(item));
+        let of_items =
+            items.fold(0, |sum, item| xxh3_64_with_seed(&[item.name(), &self.contents(item)].concat(), sum));
+        let graphs = self.indexes.iter().flat_map(|index| index.vectors.values());
+        graphs.fold(of_items, |sum, it| xxh3_64_with_seed(&it.graph_fingerprint().to_le_bytes(), sum))
+    }
+
+    fn figures(&self) -> Vec<Figure> {
+        figures::of(self)
+    }
+
+    fn gossip(&self, reply: Option<&Value>) -> Option<Vec<Vec<u8>>> {
+        gossip::next_request(self, reply)
+    }
+}

@@ -1,0 +1,115 @@
+//! The work for which no query waits. Each function does a slice, and returns true if more may be left.
+
+use std::time::Duration;
+
+use seawall_engine::state::{Authority, Data, Effect, Turn};
+use seawall_search_query::work::Work;
+
+use super::note::Note;
+use crate::catalog::{Catalog, Edit, Item};
+use crate::index::Index;
+
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+const TURN_UNITS: usize = 20;
+
+pub fn in_background(catalog: &mut Catalog, data: Data<'_>, turn: &mut Turn, work: &mut Work) -> bool {
+    check_timeouts(catalog, data, turn);
+    if !free(catalog, work) {
+        return true;
+    }
+    let is_ending = |index: &Index| index.has_expired && turn.authority == Authority::Primary;
+    let has_work =
+        |index: &Index| index.has_work() || is_ending(index) || may_settle(turn) && index.needs_mark();
+    let Some(index) = catalog.indexes.next_busy(has_work) else { return false };
+    if !is_ending(index) {
+        index.step(data, work);
+        settle(index, turn, work);
+    } else if let Some(name) = delete_documents(index, data, turn, work) {
+        drop_expired(catalog, name, data, turn);
+    }
+    true
+}
+
+pub fn for_writer(catalog: &mut Catalog, data: Data<'_>, turn: &mut Turn, work: &mut Work) -> bool {
+    while let Some(index) = catalog.indexes.next_behind() {
+        if work.is_spent() {
+            return true;
+        }
+        let differences = index.differences();
+        let is_worked_off = index.work_off(data, work);
+        index.charge_writer(differences);
+        if is_worked_off && index.is_behind() && !settle(index, turn, work) {
+            index.release_writers();
+        }
+        work.spend(TURN_UNITS);
+    }
+    false
+}
+
+pub fn for_load(catalog: &mut Catalog, data: Data<'_>, work: &mut Work) -> bool {
+    while let Some(index) = catalog.indexes.next_busy(|it| !it.is_current()) {
+        if work.is_spent() || !index.complete(data, work) {
+            return true;
+        }
+    }
+    false
+}
+
+/// Unlike the others, it returns true when nothing is left.
+pub fn free(catalog: &mut Catalog, work: &mut Work) -> bool {
+    catalog.cursors.free_step(work);
+    !catalog.cursors.has_garbage() && catalog.indexes.free_step(work)
+}
+
+fn may_settle(turn: &Turn) -> bool {
+    matches!(turn.authority, Authority::Primary | Authority::ForeignReplica)
+}
+
+/// False if no graph has changed.
+fn settle(index: &mut Index, turn: &mut Turn, work: &mut Work) -> bool {
+    let Some(mark) = may_settle(turn).then(|| index.settle(work)).flatten() else { return false };
+    if turn.authority == Authority::Primary {
+        turn.effects.push(Effect::Note(Note::Mark { index: index.handle().name(), mark }.encode()));
+    }
+    true
+}
+
+fn check_timeouts(catalog: &mut Catalog, data: Data<'_>, turn: &mut Turn) {
+    let (now, is_primary) = (data.monotonic(), turn.authority == Authority::Primary);
+    catalog.versions.on_time(now);
+    if now < catalog.check_at {
+        return;
+    }
+    catalog.check_at = now + CHECK_INTERVAL;
+    catalog.cursors.expire(now);
+    catalog.forget_old_drops();
+    // A replica does not know when an index is used, and during a pause clients may be waiting to use it.
+    let check =
+        |index: &mut Index| if is_primary { index.check_lifetime(now) } else { index.last_use = None };
+    catalog.indexes.for_each(|it| it.lifetime().is_some(), check);
+    let drops = if is_primary { catalog.versions.complete_drops() } else { Vec::new() };
+    turn.effects
+        .extend(drops.into_iter().map(|(item, version)| Effect::Note(Note::Version(item, version).encode())));
+}
+
+/// Returns the name of the index when it has no document left.
+fn delete_documents(index: &mut Index, data: Data<'_>, turn: &mut Turn, work: &mut Work) -> Option<Vec<u8>> {
+    let mut keys = Vec::new();
+    let is_empty = index.take_documents(data, &mut keys, work);
+    turn.effects.extend(keys.into_iter().map(Effect::Delete));
+    is_empty.then(|| index.handle().name().into())
+}
+
+/// In a cluster a TEMPORARY index keeps its version. So it does not come back, and each shard deletes its own documents.
+fn drop_expired(catalog: &mut Catalog, name: Vec<u8>, data: Data<'_>, turn: &mut Turn) {
+    let is_temporary =
+        catalog.indexes.get(&name).is_some_and(|it| it.definition().options.temporary_ms.is_some());
+    catalog.drop_index(&name);
+    turn.effects.push(Effect::Command(Edit::dropping(&name).command().into_iter().map(Vec::from).collect()));
+    if data.is_in_cluster() {
+        let item = Item::Index(name);
+        turn.effects
+            .push(Effect::Note(Note::Version(item.clone(), catalog.versions.keep(item.clone())).encode()));
+        (!is_temporary).then(|| catalog.versions.postpone_drop(item));
+    }
+}
