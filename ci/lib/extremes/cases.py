@@ -4,7 +4,7 @@ from dataclasses import dataclass, replace
 from enum import Enum
 from random import Random
 
-from lib.extremes import data, values
+from lib.extremes import data, search, values
 from lib.extremes.commands import LASTING, Command
 from lib.extremes.requests import Request, Role, Word
 from lib.extremes.templates import template
@@ -41,7 +41,7 @@ class Case:
     # How often the script or the transaction has the request.
     times: int
     protocol: int
-    # Writes that make NEW_KEY first.
+    # Writes that make NEW_KEY or an index first.
     setup: list[Request]
     request: Request
 
@@ -62,7 +62,7 @@ class Case:
 
 
 def cases_in_round(command: Command) -> int:
-    return 4 if command.has_keys or ("readonly" in command.flags and command.arguments) else 1
+    return 4 if command.has_keys or command.name in search.USUAL or ("readonly" in command.flags and command.arguments) else 1
 
 
 @dataclass(frozen=True)
@@ -79,7 +79,7 @@ class Generator:
         times = random.choice([1, 1, 100, 1000]) if mode in (Mode.SCRIPT, Mode.TRANSACTION) else 1
         keys, setup = self._operands(random, command) if command.has_keys else ([NEW_KEY], [])
         request = _request(random, command, keys, times * mode.clients, mode is Mode.SCRIPT)
-        setup = setup if request.has(NEW_KEY) else []
+        setup = search.setup(random) if search.needs_index(command.name) else setup if request.has(NEW_KEY) else []
         return Case(command, number, mode, times, random.choice([2, 2, 3]), setup, request)
 
     def _operands(self, random: Random, command: Command) -> tuple[list[bytes], list[Request]]:
@@ -143,8 +143,11 @@ def _mutate(random: Random, words: list[Word], family: str, limit_bytes: int) ->
     places = [at for at, it in enumerate(words) if any_word or it.role is Role.VALUE]
     if not places:
         return
-    at = random.choice(places)
-    if at + 1 in places and family != "json" and random.random() < 0.2:
+    texts = [at for at in places if family == "ft" and search.is_query_or_expression(words[at].text)]
+    at = random.choice(places + texts * 4)
+    if at in texts and random.random() < 0.8:
+        words[at] = replace(words[at], text=search.extreme(random, words[at].text, limit_bytes))
+    elif at + 1 in places and family != "json" and random.random() < 0.2:
         words[at : at + 2] = map(Word, random.choice(values.RANGES))
     else:
         words[at] = replace(words[at], text=values.extreme(random, words[at].text, family, limit_bytes))

@@ -24,7 +24,7 @@ NOT_SENT = {
 # A script, or a command that takes another as its arguments, must not bring them back.
 MENTIONS_NOT_SENT = re.compile(rf"\b({'|'.join(name.replace('|', '.*') for name in NOT_SENT)})\b".encode(), re.IGNORECASE)
 # What these leave behind is undone by a restart.
-LASTING = {"acl|setuser", "client|pause", "bgsave", "bgrewriteaof", "backup|start", "sync", "psync"}
+LASTING = {"acl|setuser", "client|pause", "bgsave", "bgrewriteaof", "backup|start", "sync", "psync", "ft.config", "ft.config|set"}
 # These may answer late or never, without having the flag `blocking`.
 WAITING = {"wait", "waitaof", "ts.read", "client|pause", "acl|setuser", "sync", "psync"}
 # These have no reply, several, or one that is not RESP.

@@ -24,7 +24,7 @@ def requests() -> Iterator[Words]:
         yield from _collections(shape, ["a", "b", *range(count)], "1")
         yield from _sketches(shape, count)
     yield from _collections("wide", ["a", 1, LONG], LONG[: 1 << 18])
-    for part in (_strings, _streams, _other_shapes, _documents, _series, _vectors):
+    for part in (_strings, _streams, _other_shapes, _documents, _series, _vectors, _suggestions):
         yield from part()
 
 
@@ -116,3 +116,8 @@ def _vectors() -> Iterator[Words]:
         for name in ["a", "b", *range(count)]:
             vector = [random.randint(-999, 999) for _ in range(dimensions)]
             yield "VADD", f"vectors:{shape}", "VALUES", dimensions, *vector, name, "EF", 16, "SETATTR", attributes
+
+
+def _suggestions() -> Iterator[Words]:
+    for shape, count, payload in (("small", 5, b"a"), ("large", 10_000, b""), ("wide", 2, LONG)):
+        yield from (("FT.SUGADD", f"ft:{shape}", f"a{number}", number + 1, "PAYLOAD", payload) for number in range(count))

@@ -6,6 +6,7 @@ from dataclasses import replace
 from itertools import pairwise
 from random import Random
 
+from lib.extremes import search
 from lib.extremes.commands import Argument, Command
 from lib.extremes.data import SCRIPT, SCRIPT_SHA
 from lib.extremes.requests import Role, Word
@@ -30,6 +31,18 @@ USUAL_BY_NAME = {
 
 
 def template(random: Random, command: Command) -> list[Word]:
+    if command.name in search.USUAL and random.random() < 0.8:
+        return search.usual(random, command.name)
+    words = _described(random, command)
+    if words and search.needs_index(command.name) and "create" not in command.name:
+        # A transcript has its own names.
+        for at, argument in enumerate(command.arguments[: len(words)]):
+            if argument.name == "index":
+                words[at] = Word(search.INDEX)
+    return words
+
+
+def _described(random: Random, command: Command) -> list[Word]:
     if command.samples and random.random() < 0.6:
         return list(random.choice(random.choice(list(command.samples.values()))))
     return list(_sequence(random, command, command.arguments))

@@ -8,7 +8,7 @@ use seawall_search_query::error::Error;
 pub const ARGUMENTS_MAX: usize = 100_000;
 
 pub const MISSING: &str = "Expected an argument, but none provided";
-const WRONG_TYPE: &str = "Could not convert argument to expected type";
+pub const WRONG_TYPE: &str = "Could not convert argument to expected type";
 pub const OUT_OF_BOUNDS: &str = "Value is outside acceptable bounds";
 /// No option has a longer name.
 const KEYWORD_BYTES_MAX: usize = 32;

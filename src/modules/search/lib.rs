@@ -11,6 +11,8 @@ mod index;
 mod matching;
 mod source;
 mod state;
+mod suggestions;
+mod vocabulary;
 mod wire;
 
 #[doc(hidden)]

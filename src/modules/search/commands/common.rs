@@ -10,8 +10,10 @@ use seawall_search_query::error::Error;
 use crate::arguments::ARGUMENTS_MAX;
 use crate::catalog::Catalog;
 use crate::index::Index;
+use crate::suggestions;
 
-pub static MODULE: Module = Module { name: Some("search"), version: 80_800, ..Module::DEFAULT };
+pub static MODULE: Module =
+    Module { name: Some("search"), version: 80_800, loaders: &[suggestions::LOADER], ..Module::DEFAULT };
 
 pub const READ: Command = Command {
     flags: &[Flag::ReadOnly],

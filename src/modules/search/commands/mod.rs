@@ -4,15 +4,22 @@ mod aggregate;
 mod common;
 mod config;
 mod cursor;
+mod documents;
 mod dropping;
 mod editing;
+mod explain;
 mod hybrid;
 mod info;
 mod listing;
+mod profile;
 mod search;
 mod shard_query;
+mod shard_terms;
+mod spellcheck;
 mod spreading;
+mod suggestions;
 mod sync;
+mod tag_values;
 
 use seawall_engine::command::Command;
 
@@ -43,7 +50,21 @@ pub const COMMANDS: &[Command] = &[
     listing::DICT_DUMP,
     info::INFO,
     sync::SYNC,
+    documents::ADD,
+    documents::DEL,
+    documents::GET,
+    documents::MGET,
+    explain::EXPLAIN,
+    explain::EXPLAINCLI,
     hybrid::HYBRID,
+    profile::PROFILE,
     search::SEARCH,
     shard_query::SHARD_QUERY,
+    shard_terms::SHARD_TERMS,
+    spellcheck::SPELLCHECK,
+    suggestions::SUGADD,
+    suggestions::SUGDEL,
+    suggestions::SUGGET,
+    suggestions::SUGLEN,
+    tag_values::TAGVALS,
 ];

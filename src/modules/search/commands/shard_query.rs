@@ -12,7 +12,7 @@ use crate::index::Handle;
 use crate::matching::shards::{COMMAND_NAME, Part, Question};
 
 /// Definitions reach all shards within about a second.
-const LACKS_INDEX: Failure = Failure::fixed("TRYAGAIN A shard does not have the index");
+pub const LACKS_INDEX: Failure = Failure::fixed("TRYAGAIN A shard does not have the index");
 
 pub const SHARD_QUERY: Command = Command {
     name: COMMAND_NAME,

@@ -59,6 +59,10 @@ impl Answer {
         })
     }
 
+    pub fn has_cursor(&self) -> bool {
+        matches!(self.page, Some(Page { shape: Shape::Cursor { .. }, .. }))
+    }
+
     /// Returns the cursor's ID.
     fn park(&mut self, cursors: &mut Cursors, now: Monotonic) -> Result<u64, Failure> {
         let bytes = cursors.memory_bytes() + self.held_bytes();

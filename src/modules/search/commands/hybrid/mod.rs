@@ -30,18 +30,32 @@ pub const HYBRID: Command = Command {
 };
 
 fn hybrid(call: &mut Call<'_>) -> Result<(), Failure> {
-    let (words, budget_bytes) = (words(call, 2)?, call.budget_bytes());
+    match begin(call, 2)? {
+        Begun::Fused(answer) => call.read_state(*answer),
+        Begun::Parts(parts, options) => open_cursors(call, *parts, options)?,
+    }
+    Ok(())
+}
+
+pub enum Begun {
+    Fused(Box<Answer>),
+    /// WITHCURSOR
+    Parts(Box<[Aggregation; 2]>, CursorOptions),
+}
+
+/// The index is the first argument. The word SEARCH stands at `query_at`.
+pub fn begin(call: &mut Call<'_>, query_at: usize) -> Result<Begun, Failure> {
+    let (words, budget_bytes) = (words(call, query_at)?, call.budget_bytes());
     let (index, data, _) = open(call, call.arg(1))?;
     let request =
         Request::parse(Arguments::new(&words), index.definition(), data.config()).map_err(failure)?;
     if let Some(options) = request.cursor {
         let [text, vector] = [0, 1].map(|part| request.part(part, index, budget_bytes).map_err(failure));
-        return open_cursors(call, [text?, vector?], options);
+        return Ok(Begun::Parts(Box::new([text?, vector?]), options));
     }
     let aggregation = request.fused(index, budget_bytes).map_err(failure)?;
     let answer = Answer::new(aggregation, Shape::Hybrid { began: data.monotonic() }, call)?;
-    call.read_state(answer);
-    Ok(())
+    Ok(Begun::Fused(Box::new(answer)))
 }
 
 /// Answers with a cursor for each query. A query runs when its cursor is first read.

@@ -10,5 +10,6 @@ mod question;
 mod records;
 
 pub use gathering::Gathering;
+pub use merging::MALFORMED;
 pub use part::Part;
 pub use question::{COMMAND_NAME, Question};
