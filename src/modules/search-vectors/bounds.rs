@@ -6,7 +6,7 @@
 use seawall_search_query::schema::{Metric, Vector};
 use seawall_vectors::kernels::Kernels;
 
-use crate::code::Code;
+use crate::code::{Bytes, Code};
 use crate::exact::rounds_each_step;
 
 /// The exact distance, as it is rounded for the reply, lies between these. NaN counts as infinite.
@@ -57,6 +57,29 @@ impl Estimator {
             (least * least * self.factor(), most * most * self.factor())
         };
         Bounds { lower: lower - self.absolute_error, upper: upper + self.absolute_error }
+    }
+
+    /// A cheaper test for four codes at a time. It is true only if all their lower bounds exceed the limit.
+    #[inline(always)]
+    pub fn all_beyond<'a>(self, query: Bytes<'a>, limit: f64) -> impl Fn([&'a [u8]; 4]) -> bool {
+        // The errors count twice, which covers the rounding of this test and of the bounds.
+        let radius = ((limit.max(0.0) + 2.0 * self.absolute_error) / self.factor()).sqrt() + query.error();
+        let widening = 1.0 + 2.0 * self.relative_error;
+        move |codes| {
+            let products = query.four_products(codes, self.kernels);
+            (0..4).all(|at| {
+                let code = Bytes::of(codes[at]);
+                if self.metric == Metric::InnerProduct {
+                    return 1.0
+                        - query.dot_from(&code, products[at])
+                        - self.error(&query, &code)
+                        - self.absolute_error
+                        > limit;
+                }
+                let reach = (radius + code.error()) * widening;
+                query.squared_distance_from(&code, products[at]) > reach * reach
+            })
+        }
     }
 
     /// The most by which rounding has changed the dot product for IP, and otherwise the Euclidean distance.

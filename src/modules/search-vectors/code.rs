@@ -132,9 +132,30 @@ impl Bytes<'_> {
         term(a, x) + term(b, y) + term(c, z)
     }
 
+    /// The dot products of its bytes with those of four codes.
     #[inline(always)]
-    fn dot_of_remainders(&self, other: &Self, kernels: &Kernels) -> f64 {
-        f64::from(kernels.dot_bytes(self.components, other.components)) * (self.scale * other.scale)
+    pub fn four_products(&self, [a, b, c, d]: [&[u8]; 4], kernels: &Kernels) -> [i32; 4] {
+        let len = self.components.len();
+        kernels.four_dots_of_bytes(self.components, [&a[..len], &b[..len], &c[..len], &d[..len]])
+    }
+
+    /// [`Code::dot`] from the dot product of the bytes.
+    #[inline(always)]
+    pub fn dot_from(&self, other: &Self, product: i32) -> f64 {
+        self.sum_along_axes(other, |a, b| a * b) + self.dot_of_remainders(other, product)
+    }
+
+    /// [`Code::squared_distance`] from the dot product of the bytes.
+    #[inline(always)]
+    pub fn squared_distance_from(&self, other: &Self, product: i32) -> f64 {
+        let along_axes = self.sum_along_axes(other, |a, b| (a - b) * (a - b));
+        let squares = along_axes + (self.squared_remainder + other.squared_remainder);
+        (squares - 2.0 * self.dot_of_remainders(other, product)).abs()
+    }
+
+    #[inline(always)]
+    fn dot_of_remainders(&self, other: &Self, product: i32) -> f64 {
+        f64::from(product) * (self.scale * other.scale)
     }
 }
 
@@ -155,13 +176,11 @@ impl<'a> Code<'a> for Bytes<'a> {
     }
     #[inline(always)]
     fn dot(&self, other: &Self, kernels: &Kernels) -> f64 {
-        self.sum_along_axes(other, |a, b| a * b) + self.dot_of_remainders(other, kernels)
+        self.dot_from(other, kernels.dot_bytes(self.components, other.components))
     }
     #[inline(always)]
     fn squared_distance(&self, other: &Self, kernels: &Kernels) -> f64 {
-        let along_axes = self.sum_along_axes(other, |a, b| (a - b) * (a - b));
-        let squares = along_axes + (self.squared_remainder + other.squared_remainder);
-        (squares - 2.0 * self.dot_of_remainders(other, kernels)).abs()
+        self.squared_distance_from(other, kernels.dot_bytes(self.components, other.components))
     }
 }
 

@@ -112,14 +112,43 @@ impl<'a> TableSpace<'a> {
 
     #[inline(always)]
     fn compare<'c, C: Code<'c>>(&self, a: &C, b: &C) -> f32 {
+        self.measured([a, b], || a.dot(b, self.kernels), || a.squared_distance(b, self.kernels))
+    }
+
+    #[inline(always)]
+    fn measured<'c, C: Code<'c>>(
+        &self,
+        [a, b]: [&C; 2],
+        dot: impl Fn() -> f64,
+        squared_distance: impl Fn() -> f64,
+    ) -> f32 {
         let distance = match self.measure {
-            Measure::SquaredDistance => a.squared_distance(b, self.kernels),
-            Measure::NegativeDot => -a.dot(b, self.kernels),
-            Measure::Inverted => {
-                inverted(a.squared_distance(b, self.kernels), a.squared_norm(), b.squared_norm())
-            }
+            Measure::SquaredDistance => squared_distance(),
+            Measure::NegativeDot => -dot(),
+            Measure::Inverted => inverted(squared_distance(), a.squared_norm(), b.squared_norm()),
         } as f32;
         if distance < f32::MAX { distance } else { f32::MAX }
+    }
+
+    fn compare_in_fours(&self, from: Bytes<'_>, nodes: &[Node], out: &mut Vec<Near>) {
+        let (fours, rest) = nodes.as_chunks::<4>();
+        nodes.iter().for_each(|node| prefetch(self.vector(*node)));
+        for four in fours {
+            let codes = four.map(|node| self.vector(node));
+            let products = from.four_products(codes, self.kernels);
+            for at in 0..4 {
+                let (code, product) = (&Bytes::of(codes[at]), products[at]);
+                let distance = self.measured(
+                    [&from, code],
+                    || from.dot_from(code, product),
+                    || from.squared_distance_from(code, product),
+                );
+                out.push(Near::new(distance, four[at]));
+            }
+        }
+        out.extend(
+            rest.iter().map(|&node| Near::new(self.compare(&from, &Bytes::of(self.vector(node))), node)),
+        );
     }
 
     fn compare_all<'c, C: Code<'c>>(&'c self, from: C, nodes: &[Node], out: &mut Vec<Near>) {
@@ -151,7 +180,7 @@ impl Space for TableSpace<'_> {
         self.distances.update(|it| it + nodes.len());
         match self.table.precision {
             Precision::Floats => self.compare_all(Floats::of(from), nodes, out),
-            Precision::Bytes => self.compare_all(Bytes::of(from), nodes, out),
+            Precision::Bytes => self.compare_in_fours(Bytes::of(from), nodes, out),
         }
     }
 }

@@ -82,32 +82,54 @@ impl Scan {
 
     /// Returns the row after the page.
     fn compare_page(&mut self, request: &Request, table: &Table, row: u32, out: &mut Candidates) -> u32 {
-        let estimator = request.estimator;
+        let (estimator, codes) = (request.estimator, table.codes.run_from(row));
         match (&request.settled_code, table.precision) {
-            (None, _) => self.compare_rows(request, table, row, out, |_| Bounds::UNKNOWN),
+            (None, _) => self.offer_rows(request, table, row, out, codes.map(|_| Bounds::UNKNOWN)),
             (_, Precision::Floats) => {
                 let query = Floats::of(&request.waiting_code);
-                self.compare_rows(request, table, row, out, |code| {
-                    estimator.bounds(&query, &Floats::of(code))
-                })
+                self.offer_rows(
+                    request,
+                    table,
+                    row,
+                    out,
+                    codes.map(|it| estimator.bounds(&query, &Floats::of(it))),
+                )
             }
-            (Some(query), Precision::Bytes) => {
-                let query = Bytes::of(query);
-                self.compare_rows(request, table, row, out, |code| estimator.bounds(&query, &Bytes::of(code)))
-            }
+            (Some(query), Precision::Bytes) => self.compare_bytes(request, table, row, out, Bytes::of(query)),
         }
     }
 
-    fn compare_rows<'a>(
+    /// Nearly all codes are far beyond the limit, and need no bounds.
+    fn compare_bytes(
         &mut self,
         request: &Request,
-        table: &'a Table,
+        table: &Table,
         mut row: u32,
         out: &mut Candidates,
-        bounds_of: impl Fn(&'a [u8]) -> Bounds,
+        query: Bytes<'_>,
     ) -> u32 {
-        for code in table.codes.run_from(row) {
-            let bounds = bounds_of(code);
+        let (all_beyond, mut codes) =
+            (request.estimator.all_beyond(query, self.limit), table.codes.run_from(row));
+        let bounds = |code| request.estimator.bounds(&query, &Bytes::of(code));
+        loop {
+            row = match [codes.next(), codes.next(), codes.next(), codes.next()] {
+                [None, ..] => return row,
+                [Some(a), Some(b), Some(c), Some(d)] if all_beyond([a, b, c, d]) => row + 4,
+                some => self.offer_rows(request, table, row, out, some.into_iter().flatten().map(bounds)),
+            };
+        }
+    }
+
+    /// Returns the row after the last.
+    fn offer_rows(
+        &mut self,
+        request: &Request,
+        table: &Table,
+        mut row: u32,
+        out: &mut Candidates,
+        all: impl Iterator<Item = Bounds>,
+    ) -> u32 {
+        for bounds in all {
             if bounds.lower <= self.limit {
                 let first = request.contents.vectors[table.vector(row)].first_posting;
                 self.offer(request, bounds, first, Extent::Vector, out);
