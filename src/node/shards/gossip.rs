@@ -53,8 +53,10 @@ impl Gossip {
     }
 }
 
+/// A primary without slots only listens: clients that flush a cluster leave it out.
 fn may_talk(engine: &Engine) -> bool {
-    engine.has_state() && !engine.replication.is_replica() && engine.persistence.loading().is_none()
+    let has_slots = engine.cluster.as_ref().is_some_and(|it| !it.myself().slots.is_empty());
+    engine.has_state() && has_slots && engine.persistence.loading().is_none()
 }
 
 async fn exchange<R: Runtime>(shared: &Shared<R>, shard: &Shard) -> Result<(), Failure> {
