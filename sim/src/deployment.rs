@@ -296,7 +296,7 @@ impl Deployment {
         seen.as_ref().map(|(_, look)| look.clone())
     }
 
-    /// A fingerprint of a node's keys and function libraries. Equal data have equal fingerprints.
+    /// A fingerprint of a node's keys, function libraries, and definitions and graphs of search. Equal data have equal fingerprints.
     pub fn fingerprint(&self, node: Number) -> Option<u64> {
         self.inspect(node, fingerprint_of)
     }
@@ -304,8 +304,9 @@ impl Deployment {
     /// Describes the keys that differ between two nodes.
     pub fn difference(&self, one: Number, other: Number) -> String {
         let of = |node| self.inspect(node, |engine| engine.keyspace.fingerprints()).unwrap_or_default();
+        let states = [one, other].map(|node| self.inspect(node, |engine| engine.state().fingerprint()));
         let (one, other) = (of(one), of(other));
-        let mut differing: Vec<String> = Vec::new();
+        let mut differing = Vec::from_iter((states[0] != states[1]).then(|| "the indexes differ".to_owned()));
         for (place, print) in &one {
             match other.get(place) {
                 None => differing.push(format!("only the first has {}", name(place))),
@@ -374,7 +375,7 @@ fn name((db, key): &(usize, Vec<u8>)) -> String {
 pub(crate) fn fingerprint_of(engine: &Engine) -> u64 {
     let mut hasher = DefaultHasher::new();
     engine.scripts.libraries().iter().for_each(|(_, library)| library.text.hash(&mut hasher));
-    engine.keyspace.fingerprint() ^ hasher.finish()
+    engine.keyspace.fingerprint() ^ engine.state().fingerprint() ^ hasher.finish()
 }
 
 /// Describes a node's replicas.

@@ -77,6 +77,7 @@ mod run;
 pub mod runtime;
 #[cfg(madsim)]
 pub mod scenario;
+mod search;
 #[cfg(madsim)]
 pub mod sentinels;
 #[cfg(madsim)]

@@ -30,6 +30,7 @@ pub fn start_with_file(
     events::traffic::note_config(&config, crate::probe::is_stressed());
     if let Some(bug) = bug {
         bug.configure(&mut config);
+        crate::probe::inject(bug);
     }
     let mut switches = bug.map_or(Faults { simulated_scripts: true, ..Faults::default() }, Bug::faults);
     add_options(&mut config, &mut switches);
@@ -133,6 +134,7 @@ impl Process {
         let node = start_with_file(bug, config, config_file);
         let node = Rc::new(node.map_err(|e| note_error(format!("does not start: {e}")))?);
         self.0.replace(Rc::downgrade(&node));
+        crate::search::add_server(self);
         let weak = Rc::downgrade(&node);
         events::servers::observe(move |look| weak.upgrade().map(|node| node.inspect(look)).is_some());
         node.stopped().await.map_err(|e| note_error(format!("cannot go on: {e}")))?;

@@ -51,6 +51,10 @@ enum Injection {
     Switch(fn(&mut Faults)),
     /// A parameter gets an unsafe value.
     Setting(fn(&mut Config)),
+    /// The server's `injected!` line with the name of the bug is turned on.
+    Line,
+    /// The `injected!` line with this name is turned on while one of these commands runs.
+    LineWithin(&'static str, &'static [&'static str]),
 }
 
 impl Bug {
@@ -114,6 +118,17 @@ impl Bug {
         switches
     }
 
+    /// Whether the `injected!` line with this name is on now.
+    pub(crate) fn has_line(self, name: &str) -> bool {
+        match self.row().injection {
+            Injection::Line => name == self.name(),
+            Injection::LineWithin(line, commands) => {
+                name == line && commands.contains(&crate::replies::running())
+            }
+            _ => false,
+        }
+    }
+
     /// Changes the node's configuration.
     pub fn configure(self, config: &mut Config) {
         if let Injection::Setting(inject) = self.row().injection {
@@ -158,7 +173,11 @@ fn inject(bug: Bug, command: &mut Command) {
                 command.flags = Vec::leak(flags.collect());
             }
         }
-        Injection::Disk(_) | Injection::Switch(_) | Injection::Setting(_) => {}
+        Injection::Disk(_)
+        | Injection::Switch(_)
+        | Injection::Setting(_)
+        | Injection::Line
+        | Injection::LineWithin(..) => {}
     }
 }
 

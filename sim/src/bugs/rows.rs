@@ -8,7 +8,7 @@
 
 use seawall_engine::command::Flag;
 
-use super::Injection::{Disk, Handlers, Setting, Switch, WithoutFlags};
+use super::Injection::{Disk, Handlers, Line, LineWithin, Setting, Switch, WithoutFlags};
 use super::{Row, data, gates, log, modules, propagation, saved, strings};
 
 macro_rules! bugs {
@@ -422,4 +422,31 @@ bugs! {
     /// With rdbchecksum no, the base of a group's log has no checksum.
     BaseWithoutChecksum("base-without-checksum", "group-operations", ["same-data"])
         => Switch(|s| s.group.skips_checksum = true);
+    /// A search index keeps the fields of a hash that have expired.
+    UnheardFieldExpiry("unheard-field-expiry", "replication-modules", ["exact-query", "sliced-query", "differs from a scan"])
+        => Line;
+    /// Search does not hear of RENAME.
+    UnheardRename("unheard-rename", "replication-modules", ["exact-query", "sliced-query", "differs from a scan"])
+        => LineWithin("unheard-change", &["rename", "renamenx"]);
+    /// A search index keeps the keys that were evicted.
+    UnheardEviction("unheard-eviction", "replication-modules", ["exact-query", "sliced-query", "differs from a scan"])
+        => Line;
+    /// Search does not hear of FLUSHALL and FLUSHDB.
+    UnheardFlush("unheard-flush", "replication-modules", ["exact-query", "sliced-query", "differs from a scan"])
+        => LineWithin("unheard-change", &["flushall", "flushdb"]);
+    /// The score of a term counts deleted documents.
+    DeadDocumentsCount("dead-documents-count", "replication-modules", ["exact-query", "sliced-query", "differs from a scan"])
+        => Line;
+    /// A replica applies a mark before it has scanned its keys.
+    EarlyMark("early-mark", "replication-modules", ["same-data", "holds other data"])
+        => Line;
+    /// A node that drops its data, as a deposed primary does, keeps its search indexes.
+    DeposedKeepsIndex("deposed-keeps-index", "group-wild", ["same-data", "exact-query"])
+        => Line;
+    /// A query loses the hits that a merge has moved meanwhile, as if they shared a bitmap.
+    MergeUnderQuery("merge-under-query", "replication-modules", ["exact-query", "sliced-query", "differs from a scan"])
+        => Line;
+    /// A pattern is expanded in one step.
+    PatternAtOnce("pattern-at-once", "replication-modules", ["slice", "exceeds its work limit"])
+        => Line;
 }

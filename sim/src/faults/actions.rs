@@ -18,6 +18,7 @@ use crate::deployment::{Number, address};
 use crate::probe::Buggifier;
 use crate::runtime::SimRuntime;
 use crate::variation::takes_place;
+use crate::workload::wild::search_at;
 
 /// It runs for some time slices, and changes nothing.
 const LONG_SCRIPT: &str = "for i = 1, 30000 do end";
@@ -26,7 +27,8 @@ const LONG_WRITE: &str = "redis.call('INCR', KEYS[1]) for i = 1, 60000 do end re
 const DELAYS_US: [u64; 4] = [1, 1_000, 10_000, 100_000];
 
 /// Each row has the fault that an injector's list must have for it.
-const TABLE: [(Fault, Action); 19] = [
+const TABLE: [(Fault, Action); 20] = [
+    (Fault::Slow, Action::Search),
     (Fault::Cut, Action::World(Kind::CachedNames)),
     (Fault::Reset, Action::Command("killed link", &["CLIENT", "KILL", "TYPE", "master"])),
     (Fault::Crash, Action::World(Kind::Step(None))),
@@ -58,6 +60,8 @@ pub(crate) enum Action {
     World(Kind),
     /// With its name. The server may refuse it.
     Command(&'static str, &'static [&'static str]),
+    /// A round of definitions, documents and queries.
+    Search,
     /// A topology's own, with its name.
     Own(&'static str, Procedure),
 }
@@ -67,6 +71,7 @@ impl Action {
         match self {
             Action::Fault(fault) => fault.name(),
             Action::World(kind) => kind.name(),
+            Action::Search => "search",
             Action::Command(name, _) | Action::Own(name, _) => name,
         }
     }
@@ -143,6 +148,7 @@ impl FaultInjector {
             }
             Action::World(kind) => self.inflict(*kind, victim).await,
             Action::Command(_, command) => send(victim, command).await,
+            Action::Search => search_at(&self.shared, victim, self.below(u64::MAX)).await,
             Action::Own(_, procedure) => procedure(victim).await,
         }
     }

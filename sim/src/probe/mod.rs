@@ -14,6 +14,7 @@ use std::time::Duration;
 use seawall_base::probe::Probe;
 use tokio::sync::oneshot;
 
+use crate::bugs::Bug;
 use crate::environment::NodeId;
 use crate::events;
 use crate::random::Seeds;
@@ -49,6 +50,7 @@ struct Waiter {
 thread_local! {
     static POINTS: RefCell<Option<Points>> = const { RefCell::new(None) };
     static WAITERS: RefCell<Vec<Waiter>> = const { RefCell::new(Vec::new()) };
+    static BUG: Cell<Option<Bug>> = const { Cell::new(None) };
     static IS_OBSERVING: Cell<bool> = const { Cell::new(false) };
 }
 
@@ -81,6 +83,23 @@ impl Probe for SimProbe {
         }
         is_taken
     }
+
+    fn is_injected(&self, name: &'static str) -> bool {
+        BUG.get().is_some_and(|bug| bug.has_line(name)) && running_server().is_some()
+    }
+
+    fn bound(&self, name: &'static str, amount: usize, bound: usize) {
+        if amount > bound
+            && let Some(node) = running_server()
+        {
+            crate::search::note_long_slice(node, name, amount, bound);
+        }
+    }
+}
+
+/// Turns on the `injected!` line of a bug, for the run of this thread.
+pub(crate) fn inject(bug: Bug) {
+    BUG.set(Some(bug));
 }
 
 /// `None` outside a run.

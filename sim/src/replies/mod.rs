@@ -8,7 +8,7 @@
 mod reference;
 mod watched;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::LazyLock;
@@ -24,6 +24,7 @@ use crate::bare_engine::{apart, decoded};
 use crate::environment::NodeId;
 use crate::events::{Finding, Rule, quoted};
 use crate::probe::write_counts::{self, PLAIN};
+use crate::search;
 use crate::world::World;
 use reference::{Expected, Reference};
 use watched::Watched;
@@ -42,6 +43,7 @@ const FRESH: Rule =
 const UNCOUNTED: [&str; 4] = ["client|reply", "monitor", "psync", "sync"];
 
 thread_local!(static JUDGE: RefCell<Option<Judge>> = const { RefCell::new(None) });
+thread_local!(static RUNNING: Cell<&'static str> = const { Cell::new("") });
 
 #[derive(Default)]
 struct Judge {
@@ -94,6 +96,16 @@ pub(crate) fn end() {
     on_judge(|judge| judge.has_ended = true);
 }
 
+/// The name of the command whose handler runs, if any.
+pub(crate) fn running() -> &'static str {
+    RUNNING.get()
+}
+
+/// Reports a violation at a server.
+pub(crate) fn accuse(server: NodeId, finding: Finding) {
+    on_judge(|judge| judge.accuse(server, finding));
+}
+
 /// The first violation.
 pub(crate) fn broken() -> Option<String> {
     on_judge(|judge| judge.broken.clone())?
@@ -126,7 +138,10 @@ fn handle(call: &mut Call<'_>) -> Result<(), Failure> {
     let command = PLAIN.row(sub.unwrap_or(parent)).command;
     let begun = (!call.engine.is_applying()).then(|| on_judge(|judge| judge.before(command, call))).flatten();
     let (start, changes) = (call.reply.position(), call.engine.changes);
+    let (window, outer) = (search::before_command(command.name, call), RUNNING.replace(command.name));
     let result = (command.handler)(call);
+    RUNNING.set(outer);
+    search::after_command(call, window.filter(|_| result.is_ok()), start);
     write_counts::note(command, call, result.is_ok(), call.engine.changes != changes);
     if let Some(expected) = begun {
         let reply = match &result {

@@ -22,7 +22,7 @@ const UNDETERMINED: [(&str, &str); 4] = [
         "dump hscan json.debug memory object pfdebug sscan vinfo xinfo zscan arinfo bf.info cf.info tdigest.info",
     ),
     ("state of the connection", "himport"),
-    ("other keys", "clusterscan copy migrate move rename sort ts. watch"),
+    ("other keys", "clusterscan copy ft.del ft.get ft.mget migrate move rename sort ts. watch"),
 ];
 
 pub(super) struct Reference {

@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 use std::ops::Range;
 
+use seawall_base::injected;
 use seawall_search_query::pattern::Matcher;
 use seawall_search_query::query::{PHONETIC_PREFIX, Pattern, STEM_PREFIX};
 use seawall_search_query::schema::FieldId;
@@ -175,7 +176,7 @@ impl Count {
     fn step(&mut self, all: Dictionaries, entries: &[Entry], work: &mut Work) -> bool {
         let entry = &entries[self.entry];
         let (part, list) = (all.0.part(entry.part as usize), all.of(entry).list(entry.term as usize));
-        if part.live.len() == part.segment.rows.len() {
+        if part.live.len() == part.segment.rows.len() || injected!("dead-documents-count") {
             self.documents += list.len();
             self.postings = list.len();
         } else {

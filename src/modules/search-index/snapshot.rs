@@ -43,6 +43,12 @@ impl Snapshot {
         self.0.locate(doc).map_or(0, |it| self.0.segment(it.part()).row(it.row).fingerprint)
     }
 
+    /// Whether a merge has put an unchanged document into another segment since this snapshot.
+    pub fn has_moved(&self, doc: DocId, later: &Snapshot) -> bool {
+        let part = |it: &Snapshot| it.0.locate(doc).map(Location::part);
+        self.fingerprint(doc) == later.fingerprint(doc) && part(self) != part(later)
+    }
+
     /// The first value of a field that has a column.
     #[inline]
     pub fn column(&self, doc: DocId, field: FieldId) -> Option<ColumnValue<'_>> {

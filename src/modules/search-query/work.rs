@@ -1,9 +1,11 @@
 //! Slices are measured in work done, so that a simulated run repeats.
 
-use seawall_base::tuned;
+use seawall_base::{bounded, tuned};
 
 /// A quarter of a millisecond.
 pub const SLICE_UNITS: usize = 25_000;
+/// How far the last step of a slice may exceed it, with the small documents of the simulator.
+const OVERRUN_UNITS: usize = 1000;
 
 /// What is left of a slice. A unit is about 10 ns. A function that gets one makes progress even if it is spent.
 #[derive(Debug)]
@@ -44,5 +46,12 @@ impl Work {
     /// All that has been counted.
     pub fn spent_units(&self) -> usize {
         self.spent_units
+    }
+}
+
+impl Drop for Work {
+    #[inline]
+    fn drop(&mut self) {
+        bounded!("a slice", self.spent_units, self.limit_units.saturating_add(OVERRUN_UNITS));
     }
 }

@@ -8,6 +8,8 @@ mod cursors;
 #[doc(hidden)]
 pub mod definition;
 mod index;
+#[doc(hidden)]
+pub mod inspect;
 mod matching;
 mod source;
 mod state;

@@ -4,7 +4,9 @@
 use std::collections::BTreeMap;
 
 use seawall_base::protocol::request::OwnedRequest;
+use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
+use seawall_engine::state::Record;
 use seawall_ha::group::raft::Raft;
 use seawall_ha::group::{Epoch, Position};
 use seawall_ha::replication::Batches;
@@ -117,7 +119,17 @@ fn commands_for(engine: &Engine) -> Vec<OwnedRequest> {
         .iter()
         .map(|(_, it)| [&b"FUNCTION"[..], b"LOAD", &it.text].into_iter().collect());
     let selected = engine.replication.upstream.as_ref().map_or(0, |upstream| upstream.db);
-    keys.flatten().chain(libraries).chain([select(selected)]).collect()
+    state_commands(engine).chain(keys.flatten()).chain(libraries).chain([select(selected)]).collect()
+}
+
+/// The definitions and graphs of search.
+fn state_commands(engine: &Engine) -> impl Iterator<Item = OwnedRequest> {
+    let mut records = engine.state().save();
+    std::iter::from_fn(move || match records.as_mut()?.next_record(BaseForm::Log)? {
+        Record::Command(words) => Some(words.iter().collect()),
+        Record::Note(note) => Some([&b"PING"[..], &note].into_iter().collect()),
+        Record::Aux(_) => None,
+    })
 }
 
 fn apply(bare: &mut BareEngine, bytes: &[u8]) -> Result<(), String> {
@@ -133,7 +145,7 @@ fn difference((node, whose): (Number, Whose), at: Position, own: &Engine, right:
     let [found, expected] = [own, right].map(|engine| engine.keyspace.fingerprints());
     let Some((db, key)) = found.keys().chain(expected.keys()).find(|key| found.get(key) != expected.get(key))
     else {
-        return SAME_DATA.broken(format!("{text}: the functions"));
+        return SAME_DATA.broken(format!("{text}: the functions or indexes"));
     };
     let dumped = |engine| {
         stored(engine, *db, key).map_or("absent".into(), |it| quoted(restoring(engine, it).request().arg(3)))

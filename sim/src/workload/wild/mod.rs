@@ -13,6 +13,7 @@
 //! | `batches.rs` | what is sent around the random requests |
 //! | `modules/` | the requests for the types of modules |
 //! | `round.rs` | the steps of a round |
+//! | `queries.rs` | the queries at the end of a round of search |
 //! | `connection.rs` | a connection with its selected database |
 //! | `contents.rs` | the comparison of data across restarts and moves |
 //! | `recount.rs` | the comparison of a node's label index and counted memory with its keys |
@@ -22,6 +23,7 @@ mod catalog;
 mod connection;
 mod contents;
 mod modules;
+mod queries;
 pub(crate) mod recount;
 mod round;
 mod values;
@@ -35,6 +37,7 @@ use seawall_differential::random::Random;
 pub(crate) use catalog::kinds;
 pub(crate) use contents::Contents;
 pub(crate) use modules::PARAMETERS;
+pub(crate) use queries::search_at;
 
 use super::replicated::Shared;
 use crate::session::Way;

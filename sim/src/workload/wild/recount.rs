@@ -17,7 +17,15 @@ const TERMS: [&[u8]; 3] = [b"", b"site=a", b"site=b"];
 /// The first thing that does not agree with the keys.
 pub(crate) fn check(engine: &Engine) -> Option<Finding> {
     let mut databases = engine.keyspace.databases.iter().enumerate();
-    databases.find_map(|(db, database)| check_index(db, database).or_else(|| check_memory(db, database)))
+    databases
+        .find_map(|(db, database)| check_index(db, database).or_else(|| check_memory(db, database)))
+        .or_else(|| check_search(engine))
+}
+
+fn check_search(engine: &Engine) -> Option<Finding> {
+    let [counted, sum] = seawall_search::inspect::segment_bytes(engine.state());
+    (sum != counted)
+        .then(|| COUNTED.broken(format!("search counts {counted} bytes of segments, and has {sum}")))
 }
 
 /// The series of database 0 that have a label, given as `name=value`. With each: whether it has a TTL.
@@ -66,7 +74,7 @@ fn terms(entry: EntryRef<'_>) -> BTreeSet<Vec<u8>> {
     terms
 }
 
-pub(super) fn each_entry(database: &Database, mut each: impl FnMut(EntryRef<'_>)) {
+pub(crate) fn each_entry(database: &Database, mut each: impl FnMut(EntryRef<'_>)) {
     let mut cursor = database.scan(0, &mut each);
     while cursor != 0 {
         cursor = database.scan(cursor, &mut each);

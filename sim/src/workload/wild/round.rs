@@ -33,6 +33,15 @@ impl WildClient {
     pub async fn round(&mut self) -> Option<()> {
         let entries = self.choose_entries();
         self.choose_keys(&entries);
+        self.play(entries).await?;
+        if self.is_of_search() { self.query().await } else { Some(()) }
+    }
+
+    fn is_of_search(&self) -> bool {
+        self.values.kind == modules::search::KIND
+    }
+
+    async fn play(&mut self, entries: Vec<&'static Entry>) -> Option<()> {
         if self.options.read_percent == 100 {
             return self.only_read(entries).await;
         }
@@ -93,6 +102,9 @@ impl WildClient {
         (values.module, values.now_ms) = (modules::Round::default(), SimRuntime::wall_clock().millis());
         if entries[0].name() == "flushdb" && !self.options.is_alone {
             self.db = *random.pick(values.swappable);
+        } else if values.kind == modules::search::KIND && random.percent(90) {
+            // No other database is indexed.
+            self.db = 0;
         } else if random.percent(20) {
             self.db = *random.pick(values.databases);
         }
@@ -166,7 +178,12 @@ impl WildClient {
     }
 
     fn batch(&mut self, entries: &[&'static Entry]) -> Vec<Words> {
-        let requests = entries.iter().map(|entry| self.request(entry)).collect();
+        let mut requests: Vec<_> = entries.iter().map(|entry| self.request(entry)).collect();
+        if self.is_of_search() && entries.iter().any(|entry| entry.is_write()) {
+            requests.extend(
+                ["@write", "@question"].map(|it| modules::expand(it, 0, &mut self.values, &mut self.random)),
+            );
+        }
         let (key, mut requests) = (self.values.key(0), batches::with_fieldsets(requests, &mut self.random));
         if self.options.has("scripts") && self.random.percent(15) {
             requests =

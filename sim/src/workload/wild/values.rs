@@ -79,7 +79,7 @@ impl Values {
         format!("{}{}", self.prefix(kind), (self.focus + distance) % KEYS)
     }
 
-    fn prefix(&self, kind: &str) -> String {
+    pub fn prefix(&self, kind: &str) -> String {
         format!("{UNNOTED}{{{}}}{kind}", self.tag)
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use seawall_base::injected;
 use seawall_search_query::document::DocId;
 use seawall_search_query::work::Work;
 
@@ -64,6 +65,9 @@ impl Lookup {
     pub fn step(&mut self, state: &State, request: &Request, work: &mut Work) -> bool {
         repeat(work, |work| {
             let is_done = match request.plan.operators.get(self.next_operator) {
+                Some(Operator::Terms(set)) if injected!("pattern-at-once") => {
+                    (0..).any(|_: u64| self.expand(state, request, set, work))
+                }
                 Some(Operator::Terms(set)) => self.expand(state, request, set, work),
                 Some(_) => true,
                 None => return self.place_next(state, &request.options, work),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use seawall_base::injected;
 use seawall_data::keyspace::EntryRef;
 use seawall_data::keyspace::hash_slot;
 use seawall_engine::state::{Data, Status};
@@ -31,7 +32,9 @@ impl Index {
     pub fn key_evicted(&mut self, key: &[u8]) {
         self.evicted += usize::from(self.store.find(key).is_some());
         self.dirty.remove(key);
-        self.forget(key);
+        if !injected!("unheard-eviction") {
+            self.forget(key);
+        }
     }
 
     pub fn status(&self) -> Status {
@@ -151,6 +154,12 @@ impl Index {
         let found = data.get(key).and_then(|entry| Some((self.stored(entry, data)?, entry.expiry())));
         let Some((stored, expiry_ms)) = found else { return self.forget(key) };
         let is_due = expiry_ms.is_some_and(|at_ms| at_ms < data.now_ms());
+        if injected!("unheard-field-expiry")
+            && !is_due
+            && self.expiries.outdated(data.now_ms()).as_deref() == Some(key)
+        {
+            return self.expiries.set(key, Validity::ALWAYS);
+        }
         self.expiries.set(key, self.validity(stored, expiry_ms, data.now_ms()));
         let is_hidden = data.is_hidden(key);
         self.hidden.extend(is_hidden.then(|| (hash_slot(key), key.into())));

@@ -1,6 +1,6 @@
 //! Makes the row of a hit.
 
-use seawall_base::sometimes;
+use seawall_base::{injected, sometimes};
 use seawall_search_aggregate::Value;
 use seawall_search_index::{Collect, Hit, Options, Order, Search};
 use seawall_search_query::document::DocId;
@@ -47,6 +47,11 @@ impl RowLoader {
         row: &mut Row,
         work: &mut Work,
     ) -> Result<Loaded, Error> {
+        if injected!("merge-under-query")
+            && moment.snapshot.has_moved(hit.doc, &present.index.store.snapshot())
+        {
+            return Ok(Loaded::Gone);
+        }
         moment.snapshot.key(hit.doc).clone_into(&mut row.key);
         row.score = hit.score;
         work.spend(ROW_UNITS + row.key.len() / 32 + 2 * self.origins.len());

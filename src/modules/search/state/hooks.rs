@@ -1,5 +1,6 @@
 //! What the engine calls.
 
+use seawall_base::injected;
 use seawall_base::protocol::client::Value;
 use seawall_base::protocol::request::Request;
 use seawall_data::dump::module::ModuleAux;
@@ -32,6 +33,7 @@ impl ModuleState for Catalog {
 
     fn on_change(&mut self, change: Change<'_>) -> bool {
         match change {
+            _ if injected!("unheard-change") => return false,
             Change::Key(key) => return self.indexes.for_key(key, Index::key_changed),
             Change::Evicted(key) => return self.indexes.for_key(key, Index::key_evicted),
             Change::Flushed { is_of_shard } => {
@@ -61,7 +63,9 @@ impl ModuleState for Catalog {
 
     fn prepare_note(&mut self, note: &[u8], data: Data<'_>) -> bool {
         let Some(Note::Mark { index, .. }) = Note::decode(note) else { return true };
-        self.indexes.get_mut(index).is_none_or(|it| it.complete(data, &mut Work::slice()))
+        self.indexes.get_mut(index).is_none_or(|it| {
+            injected!("early-mark") && it.is_backfilling() || it.complete(data, &mut Work::slice())
+        })
     }
 
     fn apply_note(&mut self, note: &[u8], _: Data<'_>) -> bool {

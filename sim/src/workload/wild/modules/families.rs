@@ -1,9 +1,10 @@
 //! The [templates](super::template) of each type. Values are small, so that they soon grow, fill up and collide.
 
 use super::Family;
+use super::search::{SEARCH, SUGGESTIONS};
 
 pub(super) const FAMILIES: &[Family] =
-    &[JSON, BLOOM, CUCKOO, COUNT_MIN, TOP_K, T_DIGEST, SERIES, VECTORS, ARRAY];
+    &[JSON, BLOOM, CUCKOO, COUNT_MIN, TOP_K, T_DIGEST, SERIES, VECTORS, ARRAY, SEARCH, SUGGESTIONS];
 
 const JSON: Family = Family {
     kind: "json",

@@ -1,4 +1,4 @@
-//! The wild client's requests for the types of modules: JSON, sketches, time series, vector sets and arrays.
+//! The wild client's requests for the types of modules: JSON, sketches, time series, vector sets, arrays and search.
 //!
 //! Their arguments depend on each other and on the value, and one wrong number allocates gigabytes. So they come from
 //! templates, and not from COMMAND DOCS.
@@ -9,10 +9,12 @@
 //! | `template.rs` | their notation |
 //! | `placeholders.rs` | the values that a template can name |
 //! | `json.rs`, `vectors.rs` | documents and paths; vectors and the settings of their sets |
+//! | `search.rs` | the templates and values of search |
 
 mod families;
 mod json;
 mod placeholders;
+pub(super) mod search;
 mod template;
 mod vectors;
 

@@ -51,7 +51,10 @@ impl Draft<'_> {
             "header" | "layer" => self.add_chunk(name == "layer"),
             "valkey-filter" => self.add_valkey_filter(),
             _ if self.add_of_json(name) || self.add_of_vectors(name) => {}
-            _ => self.add(PARTS.iter().find(|part| part.0 == name).expect("a known placeholder").1),
+            _ => match PARTS.iter().find(|part| part.0 == name) {
+                Some(part) => self.add(part.1),
+                None => assert!(self.add_of_search(name), "no placeholder is named {name}"),
+            },
         }
     }
 
