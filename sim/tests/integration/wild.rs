@@ -25,7 +25,7 @@ fn all_have_an_effect_except(name: &str, impossible: &[&str]) {
 #[test]
 fn every_write_command_has_an_effect_in_replicated_deployments() {
     // Only a node of a cluster accepts these.
-    all_have_an_effect_except("replication-wild", &["cluster|flushslot", "trimslots"]);
+    all_have_an_effect_except("replication-wild", &["cluster|flushslot", "ft._sync", "trimslots"]);
 }
 
 #[test]
