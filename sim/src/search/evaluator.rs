@@ -112,9 +112,9 @@ impl Evaluation<'_> {
             Node::Pattern(pattern) => self.words(|word| fits(pattern, word)),
             Node::Fuzzy(near) => self.words(|word| is_within_one_edit(word.as_bytes(), near.as_bytes())),
             Node::Phrase(words) => self.phrase(words),
-            Node::Colours(tags) => {
-                self.terms(|term, _| term.strip_prefix('#').is_some_and(|it| tags.contains(&it)))
-            }
+            Node::Colours(tags) => self.terms(|term, _| {
+                term.strip_prefix('#').is_some_and(|it| tags.iter().any(|tag| fits(tag, it)))
+            }),
             Node::NoColour => filter(self.document.get("colour").is_none()),
             Node::Range(field, low, high) => {
                 filter((*low..*high).contains(&self.document.numbers(field)?[0]))
@@ -186,6 +186,7 @@ fn squared(one: &[f64], other: &[f64]) -> f64 {
 
 fn fits(pattern: &str, word: &str) -> bool {
     match (pattern.strip_prefix('*'), pattern.strip_suffix('*')) {
+        (None, None) => word == pattern,
         (None, Some(prefix)) => word.starts_with(prefix),
         (Some(suffix), None) => word.ends_with(suffix),
         _ => word.contains(pattern.trim_matches('*')),

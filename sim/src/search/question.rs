@@ -21,7 +21,8 @@ pub enum Node {
     Pattern(&'static str),
     Fuzzy(String),
     Phrase([String; 2]),
-    Colours([&'static str; 2]),
+    /// Tags, and prefixes of tags.
+    Colours(Vec<String>),
     NoColour,
     /// Without its upper bound.
     Range(&'static str, f64, f64),
@@ -172,7 +173,7 @@ impl Node {
             0..4 => Node::Pattern(random.pick::<&str>(&["ru*", "wal*", "w1*", "*ea", "*al*"])),
             4..7 => Node::Fuzzy(word(random)),
             7..9 => Node::Phrase([word(random), word(random)]),
-            9..12 => Node::Colours([*random.pick(&COLOURS), *random.pick(&COLOURS)]),
+            9..12 => Node::Colours(colours(random)),
             12 => Node::NoColour,
             13..16 => Node::Range("price", low, low + 1.0 + random.below(8) as f64),
             16 => Node::Range("stock", low, 10.0),
@@ -181,6 +182,12 @@ impl Node {
             _ => Node::Word(*random.pick(&[None, None, Some("title"), Some("body")]), word(random)),
         }
     }
+}
+
+/// Some lists have many prefixes that nothing fits, so that their expansion takes several slices.
+fn colours(random: &mut Random) -> Vec<String> {
+    let unused = (0..*random.pick(&[0, 0, 0, 80])).map(|number| format!("no{number}*"));
+    unused.chain([*random.pick(&COLOURS), *random.pick(&["red", "blue", "gre*"])].map(String::from)).collect()
 }
 
 impl Display for Node {
@@ -192,7 +199,7 @@ impl Display for Node {
             Node::Pattern(pattern) => write!(f, "{pattern}"),
             Node::Fuzzy(word) => write!(f, "%{word}%"),
             Node::Phrase([first, second]) => write!(f, "\"{first} {second}\""),
-            Node::Colours([one, other]) => write!(f, "@colour:{{{one} | {other}}}"),
+            Node::Colours(all) => write!(f, "@colour:{{{}}}", all.join("|")),
             Node::NoColour => write!(f, "ismissing(@colour)"),
             Node::Range(field, low, high) => write!(f, "@{field}:[{low} ({high}]"),
             Node::Circle(radius_km) => write!(f, "@place:[1 1 {radius_km} km]"),

@@ -7,10 +7,12 @@ use seawall_sim::scenario::{self, Judgement, Settings};
 
 /// Commands are looked for in this number of seeds, until none is missing.
 const SEEDS_MAX: u64 = 60;
+/// It only says which commands replace it.
+const REFUSED: &str = "ft.add";
 
 /// Checks that exactly these write commands never change data in a scenario.
 fn all_have_an_effect_except(name: &str, impossible: &[&str]) {
-    let mut missing: BTreeSet<&str> = write_counts::names().collect();
+    let mut missing: BTreeSet<&str> = write_counts::names().filter(|name| *name != REFUSED).collect();
     for seed in 0..SEEDS_MAX {
         let report = (scenario::find(name).expect("a scenario").run)(Settings { seed, plant: None });
         assert_eq!(report.judgement, Judgement::Passed, "{report}");

@@ -81,7 +81,7 @@ pub(super) const SEARCH: Family = Family {
         "FT._EXPORT",
         "FT._SYNC VERSIONS 0",
         "FT._SHARDQUERY @any-index @text",
-        "FT._SHARDTERMS @any-index @text",
+        "FT._SHARDTERMS @any-index TAGS colour",
         "FT.ADD hashes @hash 1 FIELDS title sea",
     ],
 };
