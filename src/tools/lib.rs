@@ -13,6 +13,7 @@ mod copy;
 mod deployment;
 mod doctor;
 mod habits;
+mod indexes;
 mod playground;
 mod prompt;
 mod replies;

@@ -23,6 +23,20 @@ pub fn counted(count: impl ToString, thing: &str) -> String {
     format!("{count} {thing}{}", if count == "1" { "" } else { "s" })
 }
 
+/// As in `3 keys, 1 function library and 2 search indexes`.
+pub fn with_definitions(keys: String, libraries: usize, indexes: usize) -> String {
+    let part =
+        |count, one, many| (count > 0).then(|| format!("{count} {}", if count == 1 { one } else { many }));
+    match (
+        part(libraries, "function library", "function libraries"),
+        part(indexes, "search index", "search indexes"),
+    ) {
+        (Some(libraries), Some(indexes)) => format!("{keys}, {libraries} and {indexes}"),
+        (Some(one), None) | (None, Some(one)) => format!("{keys} and {one}"),
+        (None, None) => keys,
+    }
+}
+
 /// The lines of a reply that is a text.
 pub fn lines(reply: &Value) -> impl Iterator<Item = String> {
     let all = reply.as_bytes().unwrap_or_default().split(|byte| *byte == b'\n');

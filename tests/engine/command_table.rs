@@ -16,6 +16,8 @@ const REFERENCE: &str = include_str!("../data/commands.json");
 const SENTINEL_REFERENCE: &str = include_str!("../data/sentinel-commands.json");
 /// The commands of the modules of 8.10, and those of vector sets and arrays in Redis 8.8: arity, flags, keys, categories.
 const MODULE_REFERENCE: &str = include_str!("../data/module-commands.json");
+/// The commands of RediSearch 2.10, and whether they write. It declares neither arities nor categories.
+const SEARCH_REFERENCE: &str = include_str!("../data/search/names.txt");
 /// Commands that only ours has.
 const OURS: &[&str] = &["client|traceparent", "cluster|local", "memory|bigkeys"];
 /// Sub-commands of SENTINEL that only ours has.
@@ -48,6 +50,23 @@ const OF_VALKEYS_MODULES: &[&str] = &["bf.load"];
 
 /// Commands by which the shards of the original speak to each other.
 const INTERNAL_OF_MODULES: &[&str] = &["timeseries.clusterset"];
+
+/// Commands of RediSearch that we lack: those of its version 1, and the one that shows its internals.
+const NOT_OF_OUR_SEARCH: &[&str] = &["ft.add", "ft.debug", "ft.safeadd", "ft.synadd"];
+
+/// FT.HYBRID has come with Redis 8.4. The others are ours, for tools and other shards.
+const NOT_OF_REDISEARCH_2: &[&str] = &["ft._export", "ft._sync", "ft.hybrid"];
+
+/// RediSearch 2.10 declares these as reads, although it replicates them.
+const WRITES_OF_OUR_SEARCH: &[&str] = &[
+    "ft._aliasaddifnx",
+    "ft._aliasdelifx",
+    "ft.aliasadd",
+    "ft.aliasdel",
+    "ft.aliasupdate",
+    "ft.dictadd",
+    "ft.dictdel",
+];
 
 /// Facts in which our table differs, with the reason.
 const DIFFERENT: &[(&str, &str, &str)] = &[
@@ -117,7 +136,7 @@ fn commands_say_of_themselves_what_they_say_elsewhere() {
 fn commands_of_modules_say_of_themselves_what_the_originals_say() {
     let (mut ours, mut reference) = (ours(), read(MODULE_REFERENCE));
     ours.retain(|name, command| command.module.is_some() && !OURS.contains(name) && !name.contains('|'));
-    ours.retain(|name, _| !OF_VALKEYS_MODULES.contains(name));
+    ours.retain(|name, _| !OF_VALKEYS_MODULES.contains(name) && !name.starts_with("ft."));
     // The original's vector sets are in no category, so that `-@write` would allow VADD.
     for facts in reference.values_mut().filter(|facts| facts["acl"] == json!([])) {
         facts.as_object_mut().expect("facts have names").remove("acl");
@@ -127,6 +146,21 @@ fn commands_of_modules_say_of_themselves_what_the_originals_say() {
     let mut wrong: Vec<String> = missing.map(|name| format!("{name} is missing")).collect();
     wrong.extend(differences(&ours, &reference));
     assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn search_has_the_commands_of_redisearch_and_the_same_ones_write() {
+    let theirs = SEARCH_REFERENCE.lines().filter_map(|line| line.split_once(' '));
+    let theirs = theirs.filter(|(name, _)| !NOT_OF_OUR_SEARCH.contains(name));
+    let theirs = BTreeSet::from_iter(
+        theirs.map(|(name, flag)| (name, flag == "write" || WRITES_OF_OUR_SEARCH.contains(&name))),
+    );
+    let mut ours = ours();
+    ours.retain(|name, _| {
+        name.starts_with("ft.") && !name.contains('|') && !NOT_OF_REDISEARCH_2.contains(name)
+    });
+    let ours = BTreeSet::from_iter(ours.iter().map(|(name, command)| (*name, command.has(Flag::Write))));
+    assert!(ours == theirs, "only here: {:?}; only there: {:?}", &ours - &theirs, &theirs - &ours);
 }
 
 #[test]

@@ -185,3 +185,22 @@ fn certificates_are_verified_unless_that_is_turned_off() {
     assert_refused(port, "--tls --cacert gone.pem", "Failed to load CA certificates");
     assert_refused(port, "--tls --cacert authority.pem", "Cannot examine");
 }
+
+#[test]
+fn bad_documents_and_an_index_that_only_a_replica_has_are_found() {
+    let primary = server("");
+    let replica = server(&format!("--replica-read-only no --replicaof 127.0.0.1 {}", primary.port));
+    crate::indexes::define(&primary);
+    wait_for(primary.port, "", 2, &[]);
+    primary.client().run(&["HSET book:bad year soon"]);
+    replica.client().run(&["FT.CREATE own SCHEMA a TAG"]);
+    let text =
+        wait_for(primary.port, "", 2, &["indexing-failures", "indexes-differ"])["findings"].to_string();
+    assert!(text.contains("the key 'book:bad'") && text.contains("in the search index 'own'."), "{text}");
+    primary.client().run(&["ACL SETUSER default -@search"]);
+    assert!(
+        wait_for(primary.port, "", 2, &["users-differ"])["not_checked"]
+            .to_string()
+            .contains("Search indexes")
+    );
+}

@@ -18,6 +18,7 @@ mod dump;
 mod figures;
 mod group;
 mod http;
+mod indexes;
 mod limits;
 mod log_lines;
 mod playground;

@@ -11,13 +11,17 @@ use seawall_base::protocol::client::{Value, encode};
 use seawall_data::dump::footer::{self, Checksum};
 use seawall_data::dump::{VERSION_MIN, VERSION_VALKEY_9, Version, Writer};
 use seawall_data::persistence::rdb::HEADER_BYTES;
+use seawall_engine::state::{NOTE_AUX, Record};
 
 use super::history::{databases, is_unchanged};
-use super::terminal::Progress;
+use super::terminal::{Progress, note};
 use crate::connection::Connection;
+use crate::indexes::asking::{self, Failure, NOT_SHOWN};
+use crate::indexes::{Catalog, files};
 use crate::replies::{Fields, printable};
 
 /// The codes of an RDB file's parts.
+const MODULE_AUX: u8 = 247;
 const AUX: u8 = 250;
 const EXPIRY_MS: u8 = 252;
 const DATABASE: u8 = 254;
@@ -33,11 +37,27 @@ pub fn write(connection: &mut Connection, info: &Fields, file: &File, progress: 
         Err(e) if e.to_string().starts_with("ERR unknown command") => {}
         libraries => output.libraries(&libraries?)?,
     }
+    files::records(&catalog(connection, info)?).iter().for_each(|record| output.record(record));
     databases(info).try_for_each(|(db, _)| copy_database(connection, db, &mut output))?;
     match is_unchanged(info, &Fields::of_lines(&connection.ask_ok(&["INFO"])?)) {
         true => output.end(),
         false => Err(io::Error::other("its data have changed while they were read")),
     }
+}
+
+/// This replica may have the last copy of the keys, so a refusal does not end the backup.
+fn catalog(connection: &mut Connection, info: &Fields) -> io::Result<Catalog> {
+    match asking::catalog(connection, info, []) {
+        Ok(catalog) => {
+            let hidden = (catalog.is_partial && !catalog.is_empty()).then(|| NOT_SHOWN.into());
+            catalog.unsupported().chain(hidden).for_each(|what| note(&format!("Left out: {what}.")));
+            return Ok(catalog);
+        }
+        Err(Failure::Broken(error)) => return Err(error),
+        Err(Failure::NoSearch) => {}
+        Err(why) => note(&format!("Left out: search indexes, if there are any, because the replica {why}.")),
+    }
+    Ok(Catalog::default())
 }
 
 /// SCAN may repeat a key, which a file must not. Keys are told apart by a hash of 128 bits.
@@ -107,6 +127,21 @@ impl<'a> Output<'a> {
 
     fn libraries(&mut self, payload: &Value) -> io::Result<()> {
         self.without_footer(payload).map(|body| self.writer.raw(body))
+    }
+
+    fn record(&mut self, record: &Record) {
+        match record {
+            Record::Aux(bytes) => {
+                self.writer.raw(&[MODULE_AUX]);
+                self.writer.raw(bytes);
+            }
+            Record::Note(note) => {
+                self.writer.raw(&[AUX]);
+                self.writer.text(NOTE_AUX.as_bytes());
+                self.writer.text(note);
+            }
+            Record::Command(_) => {}
+        }
     }
 
     fn entry(&mut self, key: &[u8], expiry_ms: i64, payload: &Value) -> io::Result<()> {

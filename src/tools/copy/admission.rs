@@ -1,14 +1,12 @@
 //! What is checked before anything is written: at the start, and after each interruption.
 
-use seawall_base::protocol::client::Value;
-
 use super::error::{Error, Result};
 use super::link::Link;
 use super::plan::{Existing, Mode, Route, Tally};
 use super::side::Scan;
 use super::transfer::Transfer;
 use crate::backup::terminal::{Progress, note};
-use crate::replies::{counted, printable};
+use crate::replies::counted;
 
 /// Connects to the primaries of both sides.
 pub fn connect(transfer: &mut Transfer) -> Result<()> {
@@ -129,7 +127,7 @@ fn check_subset(transfer: &mut Transfer, route: Route, progress: &Progress) -> R
     Ok(())
 }
 
-/// Notes the source's search indexes, and the databases that its URL excludes.
+/// Notes the databases that the source's URL excludes.
 pub fn note_left_out(transfer: &mut Transfer) -> Result<()> {
     let databases = transfer.source.databases();
     databases.named.map_or(Ok(()), |db| transfer.source.require_database(db))?;
@@ -137,13 +135,5 @@ pub fn note_left_out(transfer: &mut Transfer) -> Result<()> {
     transfer
         .left_out
         .extend(others.map(|db| format!("database {db}, because the source's URL names another")));
-    for link in &mut transfer.source.links {
-        let reply = link.try_ask(&["FT._LIST"])?;
-        let names = reply.as_values().unwrap_or_default().iter().filter_map(Value::as_bytes);
-        transfer.left_out.extend(names.map(|name| format!("the search index '{}'", printable(name))));
-        if reply.as_error().is_some_and(|text| text.starts_with(b"NOPERM")) {
-            transfer.left_out.insert("search indexes, if there are any".into());
-        }
-    }
     Ok(())
 }

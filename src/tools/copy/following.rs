@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::{SigSet, Signal};
 
 use super::error::Result;
+use super::indexes::Indexes;
 use super::passes::Passes;
 use super::plan::Mode;
 use super::status::{Status, is_written};
@@ -38,12 +39,18 @@ pub fn catch_signals() -> io::Result<()> {
 }
 
 /// `since` is the source before the last pass over all keys.
-pub fn follow(passes: &mut Passes<'_>, mut since: Vec<Status>, quiet: Option<Duration>) -> Result<()> {
+pub fn follow(
+    passes: &mut Passes<'_>,
+    indexes: &mut Indexes,
+    mut since: Vec<Status>,
+    quiet: Option<Duration>,
+) -> Result<()> {
     let (mut report, mut written_at) = (Report::new(), Instant::now());
     while !is_signalled() && quiet.is_none_or(|quiet| written_at.elapsed() < quiet) {
         report.on_method(method(passes), quiet);
         let mut changed = passes.changed_keys(Mode::Write)?;
         passes.transfer.check_target()?;
+        indexes.poll(passes.transfer)?;
         let before = std::mem::replace(&mut since, passes.transfer.source.statuses());
         let is_written = is_written(&before, &since);
         changed += copy_unreported(passes, is_written)?;

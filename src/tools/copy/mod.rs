@@ -6,7 +6,8 @@
 //! | file, from the top layer down | what it does |
 //! |---|---|
 //! | `run`, `options` | the stages, and the attempts after an interruption |
-//! | `admission`, `following`, `functions` | checks before the first write; `--follow`; function libraries |
+//! | `admission`, `following` | checks before the first write; `--follow` |
+//! | `functions`, `indexes` | function libraries; the definitions of search |
 //! | `passes`, `changes` | which keys are transferred; the names that the source reports |
 //! | `transfer` | reads, compares and writes a batch |
 //! | `side`, `link`, `endpoint` | a deployment as one keyspace; one primary; the search for the primaries |
@@ -18,6 +19,7 @@ mod endpoint;
 mod error;
 mod following;
 mod functions;
+mod indexes;
 mod link;
 mod options;
 mod passes;
@@ -31,7 +33,7 @@ mod values;
 use std::process::ExitCode;
 
 use crate::backup::terminal::print;
-use crate::replies::counted;
+use crate::replies::{counted, with_definitions};
 use options::{Behaviour, SourceLogin, TargetLogin};
 use plan::Existing;
 use run::{Outcome, Run};
@@ -68,6 +70,7 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
     transfer
         .left_out
         .extend(behaviour.no_functions.then(|| "function libraries, because of --no-functions".into()));
+    transfer.left_out.extend(behaviour.no_indexes.then(|| "search indexes, because of --no-indexes".into()));
     let outcome = Run::new(behaviour)
         .complete(&mut transfer)
         .map_err(|why| format!("{why}\n{}", state_after_failure(&transfer)))?;
@@ -95,12 +98,7 @@ fn state_after_failure(transfer: &Transfer) -> &'static str {
 }
 
 fn contents(outcome: &Outcome) -> String {
-    let keys = counted(outcome.tally.keys, "key");
-    match outcome.libraries {
-        0 => keys,
-        1 => format!("{keys} and 1 function library"),
-        count => format!("{keys} and {count} function libraries"),
-    }
+    with_definitions(counted(outcome.tally.keys, "key"), outcome.libraries, outcome.indexes)
 }
 
 fn report_comparison(outcome: &Outcome) -> ExitCode {

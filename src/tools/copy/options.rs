@@ -29,6 +29,9 @@ pub struct Behaviour {
     /// Leave out function libraries
     #[arg(long)]
     pub no_functions: bool,
+    /// Leave out search indexes, with their aliases and dictionaries
+    #[arg(long)]
+    pub no_indexes: bool,
     /// The longest wait for a reply, and for the end of a failover or a slot migration
     #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=SECONDS_MAX))]
     timeout: u64,

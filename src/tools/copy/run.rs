@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use super::changes::Changes;
 use super::error::{Error, Result, Retries};
 use super::functions::Functions;
+use super::indexes::Indexes;
 use super::link::broken;
 use super::options::Behaviour;
 use super::passes::Passes;
@@ -22,6 +23,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(500);
 pub struct Outcome {
     pub tally: Tally,
     pub libraries: usize,
+    pub indexes: usize,
     /// Whether clients have written to the source meanwhile.
     pub is_source_written: bool,
 }
@@ -29,13 +31,21 @@ pub struct Outcome {
 pub struct Run {
     behaviour: Behaviour,
     functions: Functions,
+    indexes: Indexes,
     retries: Retries,
     is_admitted: bool,
 }
 
 impl Run {
     pub fn new(behaviour: Behaviour) -> Run {
-        Run { behaviour, functions: Functions::default(), retries: Retries::default(), is_admitted: false }
+        let indexes = Indexes::new(!behaviour.no_indexes);
+        Run {
+            behaviour,
+            functions: Functions::default(),
+            indexes,
+            retries: Retries::default(),
+            is_admitted: false,
+        }
     }
 
     pub fn complete(&mut self, transfer: &mut Transfer) -> std::result::Result<Outcome, String> {
@@ -77,6 +87,7 @@ impl Run {
         let mode = if transfer.had_keys || transfer.has_sent { Mode::Repair } else { Mode::Write };
         let (changes, before) = (Changes::subscribe(&transfer.source)?, transfer.source.statuses());
         self.sync_functions(transfer)?;
+        self.indexes.sync(transfer)?;
         announce(transfer)?;
         let passes = &mut Passes::new(transfer, changes);
         passes.all_keys("Copying", mode)?;
@@ -97,7 +108,7 @@ impl Run {
         let mut is_last = false;
         loop {
             // A copy that follows for weeks may see any number of failovers.
-            following::follow(passes, before, self.behaviour.quiet())
+            following::follow(passes, &mut self.indexes, before, self.behaviour.quiet())
                 .inspect_err(|_| self.retries = Retries::default())?;
             before = passes.transfer.source.statuses();
             let outcome = self.compare(passes, Mode::Repair)?;
@@ -118,6 +129,10 @@ impl Run {
         let (before, keys_before) = (passes.transfer.source.statuses(), keys_without_ttl(passes.transfer)?);
         let mut tally = passes.all_keys("Comparing", mode)?;
         match mode {
+            Mode::Inspect => self.indexes.inspect(passes.transfer, &mut tally)?,
+            _ => self.indexes.sync(passes.transfer)?,
+        }
+        match mode {
             Mode::Inspect if !self.behaviour.no_functions => {
                 self.functions.inspect(passes.transfer, &mut tally)?
             }
@@ -128,7 +143,7 @@ impl Run {
         if !is_source_written {
             check_scan(tally.scanned, keys_before.min(keys_without_ttl(passes.transfer)?))?;
         }
-        Ok(Outcome { tally, libraries: self.functions.count, is_source_written })
+        Ok(Outcome { tally, libraries: self.functions.count, indexes: self.indexes.count, is_source_written })
     }
 }
 

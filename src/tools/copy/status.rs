@@ -19,8 +19,16 @@ const MIGRATION_COMMANDS: [&str; 2] = ["migrate", "restore-asking"];
 static WRITE_COMMANDS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
     let table = seawall_commands::table();
     let writing = table.names().filter(|(_, id)| table.row(*id).has(Flag::Write));
-    writing.map(|(name, _)| String::from_utf8_lossy(name).to_lowercase()).collect()
+    writing
+        .map(|(name, _)| String::from_utf8_lossy(name).to_lowercase())
+        .filter(|it| !is_definition(it))
+        .collect()
 });
+
+/// Whether a writing command is for the definitions of search. A cluster passes the copy's own on to all primaries.
+fn is_definition(command: &str) -> bool {
+    command.strip_prefix("ft.").is_some_and(|rest| !matches!(rest, "del" | "sugadd" | "sugdel"))
+}
 
 /// INFO with the section `commandstats`, if the server gives that.
 #[derive(Clone, Default)]

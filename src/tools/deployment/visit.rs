@@ -51,9 +51,9 @@ impl Search {
 
 /// A connection that remembers which commands were denied.
 pub struct Session {
-    connection: Connection,
+    pub connection: Connection,
     /// Why the connection has failed. A reply that comes late must not be taken for that of the next request.
-    broken: Option<String>,
+    pub broken: Option<String>,
     /// The node, as far as it is known.
     pub node: Node,
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use seawall_base::protocol::client::Value;
 
 use super::survey::{Details, Examined, Users};
-use super::{probe, writes};
+use super::{indexes, probe, writes};
 use crate::deployment::{Denied, Deployment, Kind, Node, Role, Search, Session, in_parallel};
 use crate::replies::{Fields, lines, printable};
 
@@ -71,6 +71,9 @@ impl Collector<'_> {
             details.written_bytes_per_second = write_rate(&mut session, began, self.sample);
         }
         details.behind_bytes = self.behind_bytes(&mut session);
+        if (Examined { node, details: &details }).has_data() && details.behind_bytes.is_none() {
+            details.indexes = indexes::ask(&mut session);
+        }
         // It comes last, since a write that waits blocks the connection.
         if let Some(key) = self.key_to_probe(Examined { node, details: &details }) {
             details.probe = probe::run(&mut session, &key, self.timeout);

@@ -5,7 +5,7 @@ use super::survey::{Examined, Survey};
 use crate::deployment::{Denied, Failure, Kind, Role};
 
 /// The beginnings of commands, and what cannot be checked without them.
-const NEEDED_FOR: [(&str, &str); 11] = [
+const NEEDED_FOR: [(&str, &str); 13] = [
     (
         "CONFIG GET",
         "Save points, appendfsync, min-replicas-to-write, masterauth, the replica buffer, timeouts and 'bind'",
@@ -19,6 +19,8 @@ const NEEDED_FOR: [(&str, &str); 11] = [
     ("SUBSCRIBE", "Sentinels (begin at one to examine them)"),
     ("CLIENT LIST", "Which user the sentinels have"),
     ("COMMAND INFO", "Whether commands that sentinels need are renamed"),
+    ("FT.", "Search indexes"),
+    ("INFO search", "Search indexes"),
     ("INFO tls", "Certificates that the node does not show to clients"),
 ];
 

@@ -7,6 +7,7 @@ mod checks;
 mod collect;
 mod finding;
 mod gaps;
+mod indexes;
 mod losses;
 mod probe;
 mod report;

@@ -5,6 +5,7 @@ use std::ops::Deref;
 
 use super::rights::Rights;
 use crate::deployment::{Denied, Deployment, Failure, Kind, Node, Role, Shard};
+use crate::indexes::{Catalog, Name};
 use crate::replies::Fields;
 
 /// Replicas acknowledge once a second. One that has not for this long has stopped.
@@ -23,6 +24,21 @@ pub enum Probe {
 
 /// Users by name, each with the words of its rules.
 pub type Users = BTreeMap<String, Vec<String>>;
+
+/// The search indexes of a server. Without an index, its dictionaries are not asked for.
+#[derive(Clone, Default)]
+pub struct Indexes {
+    pub catalog: Catalog,
+    pub failures: Vec<IndexingFailures>,
+}
+
+#[derive(Clone)]
+pub struct IndexingFailures {
+    pub index: Name,
+    pub count: u64,
+    /// The key and the error.
+    pub last: Option<(String, String)>,
+}
 
 /// What a node has told beyond what the search has asked.
 #[derive(Clone, Default)]
@@ -45,6 +61,7 @@ pub struct Details {
     pub sentinel_users: BTreeSet<String>,
     /// Of the commands that sentinels send, those that are renamed or removed.
     pub missing_commands: Vec<&'static str>,
+    pub indexes: Option<Indexes>,
     pub denied: Vec<Denied>,
 }
 

@@ -6,11 +6,12 @@ use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
 use seawall_data::dump::{Form, VERSION_MIN, Version};
 use seawall_data::types::{ObjectRef, Value};
 
-use super::data::{Data, Each, Entry, Libraries};
+use super::data::{Data, Definitions, Each, Entry};
 use super::replay::{load_library, new_engine};
 use super::selection::{Outcome, Selection, Times};
 use crate::backup::snapshot::limits;
-use crate::replies::{counted, printable};
+use crate::indexes::Catalog;
+use crate::replies::{counted, printable, with_definitions};
 use crate::storage::terminal::note;
 
 #[derive(Default)]
@@ -19,6 +20,7 @@ pub struct Contents {
     pub databases: BTreeMap<u64, (usize, usize)>,
     /// The source texts of the function libraries, by name.
     pub libraries: BTreeMap<Vec<u8>, Vec<u8>>,
+    pub catalog: Catalog,
     /// The oldest RDB version that has a form for all values, and a key that needs it.
     pub version: (Version, Vec<u8>),
     /// The name of each type that a module adds, and a key that has it.
@@ -40,13 +42,23 @@ impl Contents {
         let (now_ms, owners) = (chrono::Utc::now().timestamp_millis(), vec![None; usize::from(SLOT_COUNT)]);
         let mut contents = Contents { now_ms, owners, selection: selection.clone(), ..Contents::default() };
         for (index, data) in all.iter().enumerate() {
-            let libraries = contents.add_keys(all, index, selection)?;
+            let Definitions { libraries, catalog } = contents.add_keys(all, index, selection)?;
+            for name in contents.catalog.merge(catalog) {
+                note(&format!("{} has another version of {name}, which is left out.", data.name));
+            }
             contents.add_libraries(if selection.is_part() { Vec::new() } else { libraries }, &data.name)?;
         }
+        selection.against_indexes().into_iter().for_each(|why| contents.leave_out_indexes(why));
         contents.check_selection().map(|()| contents)
     }
 
-    fn add_keys(&mut self, all: &[Data], index: usize, selection: &Selection) -> Result<Libraries, String> {
+    pub fn leave_out_indexes(&mut self, why: &str) {
+        std::mem::take(&mut self.catalog)
+            .names()
+            .for_each(|name| note(&format!("Left out: {name}, because {why}.")));
+    }
+
+    fn add_keys(&mut self, all: &[Data], index: usize, selection: &Selection) -> Result<Definitions, String> {
         let (data, growth) = (&all[index], limits().hash);
         data.read("Checking", &mut |entry| {
             let mut outcome = Outcome::Foreign;
@@ -141,12 +153,12 @@ impl Contents {
     pub fn text(&self) -> String {
         let keys = counted(self.databases.values().map(|(keys, _)| keys).sum::<usize>(), "key");
         let databases = (self.databases.len() > 1).then(|| format!(" in {} databases", self.databases.len()));
-        let libraries = match self.libraries.len() {
-            0 => String::new(),
-            1 => " and 1 function library".into(),
-            count => format!(" and {count} function libraries"),
-        };
-        format!("Checked: {keys}{}{libraries}.{}", databases.unwrap_or_default(), self.outcomes_text())
+        let all = with_definitions(
+            keys + &databases.unwrap_or_default(),
+            self.libraries.len(),
+            self.catalog.index_count(),
+        );
+        format!("Checked: {all}.{}", self.outcomes_text())
     }
 
     fn outcomes_text(&self) -> String {

@@ -1,4 +1,4 @@
-//! The keys and function libraries of one source, in the state that was chosen.
+//! The keys, function libraries and search indexes of one source, in the state that was chosen.
 
 use seawall_base::hash_slot::hash_slot;
 use seawall_data::dump::Loaded;
@@ -6,9 +6,10 @@ use seawall_data::persistence::rdb::{ACTIVITY, Activity, Part};
 use seawall_data::types::{Object, Payload, Value};
 use seawall_engine::Engine;
 
-use super::input::{Input, MORE};
+use super::input::{ENOUGH, Input, MORE};
 use super::replay;
 use super::survey::{Place, Survey};
+use crate::indexes::{Catalog, files};
 use crate::storage::terminal::Progress;
 
 /// Progress is reported after this many keys from memory.
@@ -28,6 +29,12 @@ pub type Each<'a> = &'a mut dyn FnMut(Entry<'_>) -> Result<(), String>;
 
 /// The source texts of function libraries.
 pub type Libraries = Vec<Vec<u8>>;
+
+/// What a source has beside its keys.
+pub struct Definitions {
+    pub libraries: Libraries,
+    pub catalog: Catalog,
+}
 
 pub struct Data {
     pub name: String,
@@ -73,8 +80,20 @@ impl Data {
         replay::load(&self.inputs, self.cut, &Progress::new(&format!("Loading {}", self.name), Some(bytes)))
     }
 
+    /// Gives `each` the notes with the HNSW graphs of a snapshot. After commands, they might be those of other indexes.
+    pub fn read_graphs(&self, mut each: impl FnMut(&[u8]) -> Result<(), String>) -> Result<(), String> {
+        let Some(input) = self.inputs.first().filter(|_| !self.has_commands) else { return Ok(()) };
+        let progress = Progress::new(&format!("Writing the graphs of {}", self.name), Some(input.bytes));
+        let ended = input.read_rdb(&progress, |part| match part {
+            Part::Aux { name, value } if files::is_of_graph(&name, &value) => each(&value).and(MORE),
+            Part::Entry { .. } => ENOUGH,
+            _ => MORE,
+        });
+        ended.map(drop)
+    }
+
     /// Gives each key to `each`. `doing` is a verb for the progress.
-    pub fn read(&self, doing: &str, each: Each<'_>) -> Result<Libraries, String> {
+    pub fn read(&self, doing: &str, each: Each<'_>) -> Result<Definitions, String> {
         let what = format!("{doing} {}", self.name);
         match (&self.engine, self.inputs.first()) {
             (Some(engine), _) => read_engine(engine, &what, each),
@@ -84,7 +103,7 @@ impl Data {
     }
 }
 
-fn read_engine(engine: &Engine, what: &str, each: Each<'_>) -> Result<Libraries, String> {
+fn read_engine(engine: &Engine, what: &str, each: Each<'_>) -> Result<Definitions, String> {
     let (progress, mut count) = (Progress::new(what, Some(engine.keyspace.len() as u64)), 0);
     replay::each_key(engine, |db, it| {
         count += 1;
@@ -93,19 +112,24 @@ fn read_engine(engine: &Engine, what: &str, each: Each<'_>) -> Result<Libraries,
         }
         each(Entry { db, key: it.key(), value: it.value(), expiry_ms: it.expiry() })
     })?;
-    Ok(engine.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect())
+    let libraries = engine.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
+    Ok(Definitions { libraries, catalog: files::catalog_of(engine)? })
 }
 
-fn read_snapshot(input: &Input, what: &str, each: Each<'_>) -> Result<Libraries, String> {
-    let mut reading = Reading { db: 0, libraries: Vec::new(), stream: None, each };
+fn read_snapshot(input: &Input, what: &str, each: Each<'_>) -> Result<Definitions, String> {
+    let mut reading = Reading { db: 0, libraries: Vec::new(), search: None, stream: None, each };
     input.read_rdb(&Progress::new(what, Some(input.bytes)), |part| reading.add(part).and(MORE))?;
-    reading.end_stream().map(|()| reading.libraries)
+    reading.end_stream()?;
+    let catalog = reading.search.as_ref().map(files::catalog_of).transpose()?.unwrap_or_default();
+    Ok(Definitions { libraries: reading.libraries, catalog })
 }
 
 /// Holds one value at a time.
 struct Reading<'a> {
     db: u64,
     libraries: Libraries,
+    /// It gets the definitions of search, and no key.
+    search: Option<Engine>,
     /// A stream with its key and expiry. Fields after it may say when its consumers were last active.
     stream: Option<(Vec<u8>, Object, Option<i64>)>,
     each: Each<'a>,
@@ -126,6 +150,9 @@ impl Reading<'_> {
                 return (self.each)(Entry { db: self.db, key: &key, value: view(&value), expiry_ms });
             }
             Part::Aux { name, value } if *name == *ACTIVITY => _ = self.note_activity(&value),
+            Part::Aux { name, value } if files::is_of_search(&name) => {
+                files::load(self.search.get_or_insert_with(files::new_engine), &name, &value);
+            }
             Part::Aux { .. } | Part::Sizes { .. } | Part::End => {}
         }
         Ok(())

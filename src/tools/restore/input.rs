@@ -13,6 +13,7 @@ use seawall_data::persistence::rdb::{Loader, Part};
 
 use crate::backup::description::checksum;
 use crate::backup::snapshot::limits;
+use crate::indexes::files;
 use crate::storage::terminal::{Progress, shown};
 
 const CHUNK_BYTES: usize = 256 << 10;
@@ -136,6 +137,14 @@ impl Input {
         }
     }
 
+    fn note_unsupported(&self, part: &Part<'_>) {
+        if let Part::Aux { name, value } = part {
+            self.skipped
+                .borrow_mut()
+                .extend(files::unsupported(name, value).iter().map(|it| format!("Left out: {it}.")));
+        }
+    }
+
     /// The checksum as backup.json has it.
     pub fn checksum(&self, progress: &Progress) -> Result<String, String> {
         checksum(&self.file, |bytes| progress.advance(bytes)).map_err(|e| self.damaged(e))
@@ -150,12 +159,16 @@ impl Input {
         if !self.has_rdb() {
             return Ok(0);
         }
-        let (mut loader, mut buffer, mut fed) =
-            (Loader::new(limits(), self.bytes, true), vec![0; CHUNK_BYTES], 0);
+        let (mut loader, mut buffer, mut fed) = (
+            Loader::new(limits(), self.bytes, true).keeping_modules(files::AUX_TYPES),
+            vec![0; CHUNK_BYTES],
+            0,
+        );
         loop {
             match loader.next().map_err(|broken| self.damaged(broken))? {
                 Some(Part::End) => return self.end_rdb(&mut loader, progress),
                 Some(part) => {
+                    self.note_unsupported(&part);
                     if each(part)?.is_break() {
                         return Ok(loader.position());
                     }
@@ -194,7 +207,5 @@ impl Input {
 
 /// Modules write such data even if they were never used.
 fn module_text(name: &str) -> String {
-    let what =
-        if name == "ft_index0" { "search indexes, if there are any" } else { "what belongs to no key" };
-    format!("Left out: {what} (auxiliary data of the module type {name}).")
+    format!("Left out: what belongs to no key (auxiliary data of the module type {name}).")
 }

@@ -173,7 +173,10 @@ fn read(locations: &[Location], goal: &Goal, arguments: &Arguments) -> Result<(V
     if let [only] = &mut all[..] {
         only.keep_in_memory()?;
     }
-    let contents = Contents::of(&all, &arguments.selection)?;
+    let mut contents = Contents::of(&all, &arguments.selection)?;
+    if arguments.dialect == Some(to_file::Dialect::Valkey) {
+        contents.leave_out_indexes("Valkey would refuse the file");
+    }
     BTreeSet::from_iter(all.iter().flat_map(|it| &it.inputs).flat_map(|it| it.skipped.take()))
         .iter()
         .for_each(|it| note(it));

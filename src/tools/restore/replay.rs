@@ -1,6 +1,7 @@
 //! Applies commands with the server's own engine. Their result depends on the data, so all data are in memory.
 
 use seawall_base::address::Address;
+use seawall_base::protocol::request::Request;
 use seawall_base::time::{Monotonic, Now, UnixTime};
 use seawall_config::Config;
 use seawall_data::keyspace::EntryRef;
@@ -11,6 +12,7 @@ use seawall_engine::{Engine, Existing, Identity};
 
 use super::input::{ENOUGH, Input, MORE};
 use super::survey::Place;
+use crate::indexes::files;
 use crate::replies::printable;
 use crate::storage::terminal::Progress;
 
@@ -96,22 +98,31 @@ impl Replay {
             }
             // Redis 4 to 6 save scripts here, because later commands may run them by their SHA-1.
             Part::Aux { name, value } if *name == *b"lua" => drop(self.engine.hold_script(&value, true)),
+            Part::Aux { name, value } if files::is_of_search(&name) => {
+                files::load(&mut self.engine, &name, &value)
+            }
             Part::Aux { name, value } => self.engine.note_loaded_writer(&name, &value),
             Part::Sizes { .. } | Part::End => {}
         }
         Ok(())
     }
 
+    /// The engine passes over a definition of search that fails. It has no reply for one with too few arguments.
+    fn note_if_skipped(&self, command: Request<'_>, input: &Input) {
+        if self.reply.first().is_none_or(|kind| *kind == b'-') && self.engine.state().may_skip(command) {
+            let why = printable(self.reply.get(1..).unwrap_or(b"invalid command").trim_ascii_end());
+            let [name, subject] = [0, 1].map(|at| printable(command.get(at).unwrap_or_default()));
+            input.skipped.borrow_mut().insert(format!("Left out: {name} {subject} ({why})."));
+        }
+    }
+
     fn apply(&mut self, batch: AtomicBatch<'_>, input: &Input) -> Result<(), String> {
-        for command in batch.commands() {
+        // The notes for graphs would have all indexes built here.
+        for command in batch.commands().filter(|it| !files::is_idle_ping(*it)) {
             self.reply.clear();
             let applied = self.engine.replay(self.client, command, &mut self.reply, self.now);
             applied.map_err(|why| format!("{why}, at offset {}", batch.start))?;
-            // The engine passes over those that only change an index, and fails at the others.
-            if command.name().get(..3).is_some_and(|it| it.eq_ignore_ascii_case(b"ft.")) {
-                let index = printable(command.get(1).unwrap_or_default());
-                input.skipped.borrow_mut().insert(format!("Left out: the search index {index}."));
-            }
+            self.note_if_skipped(command, input);
         }
         // No periodic work frees what the commands have deleted.
         while self.engine.garbage_bytes() > 0 && self.engine.free_garbage() {}

@@ -21,6 +21,9 @@ pub struct Selection {
     /// Also restore keys and fields that have expired since. They get no TTL
     #[arg(long)]
     with_expired: bool,
+    /// Leave out search indexes, with their aliases and dictionaries. A server without search refuses a file with them
+    #[arg(long)]
+    no_indexes: bool,
 }
 
 /// What has become of a key.
@@ -45,6 +48,17 @@ pub struct Times {
 impl Selection {
     pub fn is_part(&self) -> bool {
         !self.pattern.is_empty() || !self.from_db.is_empty()
+    }
+
+    /// Why search indexes are left out, if they are.
+    pub fn against_indexes(&self) -> Option<&'static str> {
+        if self.no_indexes {
+            Some("of --no-indexes")
+        } else if self.is_part() {
+            Some("only some keys are selected")
+        } else {
+            self.into_db.filter(|db| *db != 0).and(Some("only database 0 is indexed"))
+        }
     }
 
     fn has(&self, entry: &Entry<'_>) -> bool {

@@ -6,6 +6,7 @@ use seawall_data::persistence::aof::{AtomicBatch, Torn};
 use seawall_data::persistence::rdb::Part;
 
 use super::input::{ENOUGH, Input, MORE, Wanted};
+use crate::indexes::files::is_idle_ping;
 use crate::storage::terminal::Progress;
 
 /// Which state is to be restored.
@@ -121,7 +122,7 @@ impl Survey {
 
     fn note(&mut self, place: Place, batch: &AtomicBatch<'_>) {
         // The log of a group begins with these, and has PING for its own purposes.
-        let is_write = |command: Request<'_>| !is_named(command, b"select") && !is_named(command, b"ping");
+        let is_write = |command: Request<'_>| !is_named(command, b"select") && !is_idle_ping(command);
         if !batch.commands().any(is_write) {
             return;
         }

@@ -10,9 +10,11 @@ use std::path::Path;
 use seawall_data::dump::{VERSION_7_4, VERSION_MIN, VERSION_VALKEY_9, Version};
 use seawall_data::persistence::rdb::{Options, Saver, Used};
 use seawall_engine::REDIS_VERSION;
+use seawall_engine::state::{NOTE_AUX, Record};
 
 use super::contents::Contents;
 use super::data::{Data, Entry};
+use crate::indexes::files;
 use crate::replies::printable;
 use crate::storage::directory::NewDirectory;
 
@@ -43,6 +45,10 @@ pub fn write(path: &Path, dialect: Option<Dialect>, all: &[Data], contents: &Con
     let readers = readers(dialect, all, contents)?;
     let directory = NewDirectory::create(path)?;
     let mut output = Output::begin(directory.file("dump.rdb")?, readers, contents);
+    // The graphs of several shards cannot be joined.
+    if let ([only], false) = (all, contents.catalog.is_empty()) {
+        only.read_graphs(|note| output.add_note(note).map_err(|e| directory.failure(e)))?;
+    }
     contents
         .read(all, "Writing", &mut |entry| output.add(&entry, contents).map_err(|e| directory.failure(e)))?;
     output.end().map_err(|e| directory.failure(e))?;
@@ -61,13 +67,29 @@ impl Output {
         saver.aux("redis-ver", REDIS_VERSION.as_bytes());
         saver.aux("ctime", (contents.now_ms / 1000).to_string().as_bytes());
         contents.libraries.values().for_each(|code| saver.library(code));
+        for record in files::records(&contents.catalog) {
+            match record {
+                Record::Aux(bytes) => saver.module_aux(&bytes),
+                Record::Note(note) => saver.aux(NOTE_AUX, &note),
+                Record::Command(_) => {}
+            }
+        }
         Output { file, saver }
+    }
+
+    fn add_note(&mut self, note: &[u8]) -> io::Result<()> {
+        self.saver.aux(NOTE_AUX, note);
+        self.write_if_full()
     }
 
     fn add(&mut self, entry: &Entry<'_>, contents: &Contents) -> io::Result<()> {
         let (keys, volatile) = contents.databases.get(&entry.db).copied().unwrap_or_default();
         self.saver.database(entry.db as usize, keys, volatile);
         self.saver.entry(entry.key, entry.value, entry.expiry_ms, Used::Unknown);
+        self.write_if_full()
+    }
+
+    fn write_if_full(&mut self) -> io::Result<()> {
         if self.saver.buffered() < CHUNK_BYTES { Ok(()) } else { self.file.write_all(&self.saver.take()) }
     }
 

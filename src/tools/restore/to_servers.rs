@@ -17,9 +17,12 @@ use crate::backup::failover::Obstacle;
 use crate::backup::{choice, history, snapshot};
 use crate::connection::{Connection, Login};
 use crate::deployment::{Deployment, Kind, Node, Shard};
+use crate::indexes::asking::{self, Failure};
+use crate::indexes::{Catalog, Words};
 use crate::replies::{Fields, printable};
+use crate::storage::terminal::note;
 
-/// What becomes of a key or a library that the target has already.
+/// What becomes of a key, a library or a search index that the target has already.
 #[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
 pub enum Existing {
     Keep,
@@ -44,7 +47,7 @@ const TRANSIENT: [&str; 9] = [
 
 /// The types of modules, each with a command that only a server with that type has. The names of modules would not do:
 /// Redis and Valkey both have `bf`, with different types.
-const MODULE_TYPES: [(&str, &str); 9] = [
+const MODULE_TYPES: [(&str, &str); 10] = [
     ("bloomfltr", "BF.LOAD"),
     ("CMSk-TYPE", "CMS.INCRBY"),
     ("MBbloom--", "BF.LOADCHUNK"),
@@ -52,6 +55,7 @@ const MODULE_TYPES: [(&str, &str); 9] = [
     ("ReJSON-RL", "JSON.SET"),
     ("TDIS-TYPE", "TDIGEST.ADD"),
     ("TopK-TYPE", "TOPK.ADD"),
+    ("trietype0", "FT.SUGADD"),
     ("TSDB-TYPE", "TS.ADD"),
     ("vectorset", "VADD"),
 ];
@@ -78,7 +82,7 @@ impl Servers {
         self.primaries.iter_mut().try_for_each(|primary| primary.check(contents))
     }
 
-    /// Sends the libraries and the keys, and waits for replicas and disks.
+    /// Sends the libraries, the definitions of search and the keys, and waits for replicas and disks.
     pub fn fill(mut self, all: &[Data], contents: &Contents) -> Result<Vec<Written>, Obstacle> {
         self.send(all, contents).map_err(|why| match self.primaries.iter().any(|it| it.is_unavailable) {
             true => Obstacle::Transient(why),
@@ -88,6 +92,7 @@ impl Servers {
 
     fn send(&mut self, all: &[Data], contents: &Contents) -> Result<Vec<Written>, String> {
         self.primaries.iter_mut().try_for_each(Primary::load_libraries)?;
+        self.primaries.iter_mut().try_for_each(|primary| primary.define_indexes(&contents.catalog))?;
         contents.read(all, "Sending", &mut |entry| {
             let owner = self.owners.get(usize::from(hash_slot(entry.key))).copied().unwrap_or(0);
             self.primaries[owner].restore(&entry)
@@ -105,6 +110,22 @@ pub fn check_empty(address: &str, info: &Fields, existing: Option<Existing>) -> 
         )),
         None if info.is("loading", "1") => Err(format!("{address}: it is loading data.")),
         None => Ok(()),
+    }
+}
+
+/// What only the target has is kept.
+fn allowed_changes(
+    source: &Catalog,
+    target: &Catalog,
+    existing: Option<Existing>,
+) -> Result<Vec<Words>, String> {
+    let mut names = source.differences(target);
+    names.retain(|name| source.has(name) && !(target.has(name) && existing == Some(Existing::Keep)));
+    match names.iter().find(|name| target.has(name) && existing.is_none()) {
+        Some(name) => {
+            Err(format!("it has another version of {name}. Add --existing keep or --existing replace."))
+        }
+        None => Ok(source.changes(target, &names)),
     }
 }
 
@@ -208,6 +229,12 @@ impl Primary {
             self.db = *db;
         }
         self.check_module_types(contents)?;
+        if let Err(why) = self.index_changes(&contents.catalog)? {
+            contents
+                .catalog
+                .names()
+                .for_each(|name| note(&format!("Left out: {name}, because {} {why}.", self.address)));
+        }
         self.libraries = self.missing_libraries(contents)?;
         Ok(())
     }
@@ -249,6 +276,38 @@ impl Primary {
     fn load_libraries(&mut self) -> Result<(), String> {
         let all = std::mem::take(&mut self.libraries);
         all.iter().try_for_each(|code| self.ask(&[&b"FUNCTION"[..], b"LOAD", b"REPLACE", code]).map(drop))
+    }
+
+    /// After the inner failure, the keys are restored without indexes.
+    fn index_changes(&mut self, source: &Catalog) -> Result<Result<Vec<Words>, Failure>, String> {
+        if source.is_empty() {
+            return Ok(Ok(Vec::new()));
+        } else if std::mem::take(&mut self.db) != 0 {
+            self.ask(&["SELECT", "0"])?;
+        }
+        match asking::catalog(&mut self.connection, &self.info, source.names()) {
+            Ok(own) => allowed_changes(source, &own, self.existing).map(Ok).map_err(|why| self.about(why)),
+            Err(Failure::Broken(error)) => Err(self.failure("", &error)),
+            Err(Failure::Refused(command, text)) => {
+                Err(self.index_failure(command, &io::Error::other(printable(&text))))
+            }
+            Err(why) => Ok(Err(why)),
+        }
+    }
+
+    /// It asks again, since another primary of its cluster may have passed the definitions on.
+    fn define_indexes(&mut self, source: &Catalog) -> Result<(), String> {
+        for words in self.index_changes(source)?.unwrap_or_default() {
+            self.connection
+                .ask_ok(&words)
+                .map_err(|e| self.index_failure(&printable(&words[..2].join(&b' ')), &e))?;
+        }
+        Ok(())
+    }
+
+    fn index_failure(&mut self, command: &str, error: &io::Error) -> String {
+        let why = self.failure(&format!("{command} has failed: "), error);
+        if self.is_unavailable { why } else { why + "\n--no-indexes leaves search indexes out." }
     }
 
     fn restore(&mut self, entry: &Entry<'_>) -> Result<(), String> {

@@ -74,7 +74,8 @@ fn imported<'a>(source: &'a Source, path: &'a [String]) -> Option<&'a str> {
         ("crate", None) => layer_at([name(1), name(2), name(3)]),
         // The table of all commands names those of the modules.
         (
-            "seawall_json" | "seawall_sketches" | "seawall_timeseries" | "seawall_vectors" | "seawall_arrays",
+            "seawall_json" | "seawall_sketches" | "seawall_timeseries" | "seawall_vectors" | "seawall_arrays"
+            | "seawall_search",
             Some("commands"),
         ) => None,
         (other, _) => layer_at([other.strip_prefix("seawall_")?, name(1), name(2)]),

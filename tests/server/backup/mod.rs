@@ -4,6 +4,7 @@ pub mod cluster;
 mod command;
 mod failovers;
 mod history;
+mod indexes;
 mod parts;
 mod pipes;
 mod refusals;

@@ -3,6 +3,7 @@
 mod existing;
 mod faults;
 mod following;
+mod indexes;
 mod values;
 
 use std::process::Command;

@@ -50,10 +50,11 @@ fn writes_of_redis_8_10_are_applied() {
 }
 
 #[test]
-fn definitions_of_search_indexes_are_skipped() {
+fn only_the_search_indexes_that_cannot_be_served_are_skipped() {
     let create = "FT.CREATE people ON HASH SCHEMA name TEXT";
-    let log = [create, "HSET a name Ada", "MULTI", "ft.dropindex people", "SET b 1", "EXEC"];
-    check("indexes", &log, &[], &[("HGET a name", "Ada"), ("GET b", "1")]);
+    let shapes = "FT.CREATE shapes SCHEMA outline GEOSHAPE";
+    let log = [create, shapes, "HSET a name Ada", "MULTI", "ft.dropindex shapes", "SET b 1", "EXEC"];
+    check("indexes", &log, &[], &[("FT.SEARCH people ada NOCONTENT", "1 a"), ("GET b", "1")]);
 }
 
 #[test]

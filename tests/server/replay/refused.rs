@@ -31,7 +31,7 @@ fn an_error_says_which_command_it_was() {
 
 #[test]
 fn a_command_that_is_not_known_is_named() {
-    check("unknown", &["FT.SUGADD words a 1"], &[], &["'FT.SUGADD words a 1'", "unknown command"]);
+    check("unknown", &["GRAPH.QUERY words a 1"], &[], &["'GRAPH.QUERY words a 1'", "unknown command"]);
     check("subcommand", &["XGROUP RENAME s g h"], &[], &["'XGROUP RENAME s g h'"]);
     check("arguments", &["SET a"], &[], &["'SET a'", "wrong number of arguments"]);
     // Commands that manage a node are never accepted from an AOF.
@@ -52,8 +52,8 @@ fn nothing_goes_to_another_database_than_it_was_written_to() {
 
 #[test]
 fn scripts_do_not_hide_what_is_not_known() {
-    let script = "EVAL \"redis.call('set','a','1') redis.pcall('ft.sugadd','words')\" 0";
-    check("script", &[script], &[], &["'ft.sugadd words'", "unknown command"]);
+    let script = "EVAL \"redis.call('set','a','1') redis.pcall('graph.query','words')\" 0";
+    check("script", &[script], &[], &["'graph.query words'", "unknown command"]);
     // The script failed after it had changed something on the original server.
     check(
         "idle",
@@ -74,13 +74,13 @@ fn a_transaction_is_named_by_its_beginning() {
 
 #[test]
 fn an_operator_may_start_without_what_fails() {
-    let log = stream(&["SET a x", "INCR a", "FT.SUGADD words a 1", "SET b 1"]);
+    let log = stream(&["SET a x", "INCR a", "GRAPH.QUERY words a 1", "SET b 1"]);
     let test_dir = test_dir("skipped", &log);
     let skip = ["--aof-skip-failing-commands", "yes"];
     let server = load(&test_dir, &skip);
     assert_eq!(ask(&mut server.client(), "MGET a b"), "x 1");
     let said = fs::read_to_string(test_dir.0.join("server.log")).unwrap();
-    assert!(said.contains("'INCR a'") && said.contains("'FT.SUGADD words a 1'"), "{said}");
+    assert!(said.contains("'INCR a'") && said.contains("'GRAPH.QUERY words a 1'"), "{said}");
     // SELECT cannot be skipped, because later commands would go to another database.
     let test_dir = super::files::test_dir("never-skipped", &stream(&["SELECT 99", "SET a 1"]));
     assert!(refusal(&test_dir, &skip).contains("'SELECT 99'"));

@@ -32,9 +32,9 @@ fn the_link_stops_before_a_command_that_is_not_known() {
     let server = replica(&test_dir.0, &primary, &[]);
     let mut link = primary.synced(&[("a", "0")], 100);
     let applied = link.write(&["SELECT 0", "SET a 1"]);
-    link.write(&["MULTI", "SET a 2", "FT.SUGADD words x 1", "EXEC", "SET a 3"]);
+    link.write(&["MULTI", "SET a 2", "GRAPH.QUERY words x 1", "EXEC", "SET a 3"]);
     assert!(std::iter::from_fn(|| link.next()).last().is_none_or(|words| words[0] == "REPLCONF"));
-    wait_for_reason(&server, &["'FT.SUGADD words x 1'", "unknown command"]);
+    wait_for_reason(&server, &["'GRAPH.QUERY words x 1'", "unknown command"]);
     assert_eq!(text(&mut server.client(), &["GET", "a"]), "1", "nothing of the transaction was applied");
     // After an upgrade the command may be known, so the replica asks for a partial resync from the same
     // position.

@@ -57,6 +57,11 @@ pub fn is_graph_note(note: &[u8]) -> bool {
     matches!(Note::decode(note), Some(Note::Graph { .. }))
 }
 
+/// Whether a note makes, changes or drops an index or a dictionary.
+pub fn is_definition_note(note: &[u8]) -> bool {
+    matches!(Note::decode(note), Some(Note::Contents(..)))
+}
+
 fn of_field(kind: u8, index: &[u8], field: FieldId, rest: impl FnOnce(&mut Writer)) -> Vec<u8> {
     let mut out = Writer([PREFIX, &[kind]].concat());
     out.bytes(index);

@@ -9,6 +9,7 @@ mod group;
 mod links;
 mod placement;
 mod replication;
+mod search;
 mod sentinel;
 mod service;
 
@@ -27,6 +28,6 @@ pub fn all() -> impl Iterator<Item = &'static Check> {
     ];
     of_topology
         .into_iter()
-        .chain([disk::CHECKS, capacity::CHECKS, access::CHECKS, failover_rights::CHECKS])
+        .chain([disk::CHECKS, capacity::CHECKS, access::CHECKS, failover_rights::CHECKS, search::CHECKS])
         .flatten()
 }

@@ -19,6 +19,7 @@ pub fn all() -> Cases {
         disk(),
         capacity(),
         access(),
+        search(),
     ]
     .concat()
 }
@@ -288,5 +289,17 @@ fn access() -> Cases {
         ("certificate", expiring("2000000")),
         ("certificate!", expiring("500000")),
         ("certificate!", expiring("-5")),
+    ]
+}
+
+fn search() -> Cases {
+    let indexed = |model: Model| model.everywhere("[tls]", "[export]\nFT.CREATE books SCHEMA a TAG\n[tls]");
+    vec![
+        ("", indexed(cluster())),
+        ("indexing-failures", indexed(replicas()).with(0, "[tls]", "[failing]\nbooks\n[tls]")),
+        ("indexes-differ", indexed(group()).with(2, "[export]", "[none]")),
+        ("indexes-differ", indexed(sentinel()).with(1, "a TAG", "a TAG\nFT.ALIASADD library books")),
+        ("indexes-differ", indexed(cluster()).with(1, "a TAG", "a TEXT").with(4, "a TAG", "a TEXT")),
+        ("no-replica link-down", link_down(indexed(replicas())).with(1, "a TAG", "a TEXT")),
     ]
 }

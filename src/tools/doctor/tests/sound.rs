@@ -5,7 +5,8 @@ use seawall_base::protocol::client::Value;
 use crate::connection::Peer;
 use crate::deployment::{Denied, Deployment, Failure, Monitored, Node, parse_cluster_nodes};
 use crate::doctor::collect::{sentinel_users_in, users_in};
-use crate::doctor::survey::{Details, Probe, Survey};
+use crate::doctor::survey::{Details, Indexes, IndexingFailures, Probe, Survey};
+use crate::indexes::{Catalog, Kind, Name};
 use crate::replies::{Fields, host_of};
 
 const NOW_SECONDS: i64 = 1_800_000_000;
@@ -218,6 +219,7 @@ impl Model {
             behind_bytes: part(text, "behind").parse().ok(),
             sentinel_users: sentinel_users_in(&bulk(part(text, "clients"))),
             missing_commands: Vec::from_iter(self.denied.contains(&"SLAVEOF").then_some("slaveof")),
+            indexes: Some(indexes(text)),
             denied: self.denied.iter().map(denied).collect(),
         }
     }
@@ -240,6 +242,16 @@ fn node(address: String, text: &str) -> Node {
         monitored: entries("primary").into_iter().map(monitored).collect(),
         address,
         ..Node::default()
+    }
+}
+
+fn indexes(text: &str) -> Indexes {
+    let commands = part(text, "export").lines().map(|line| line.split(' ').map(Vec::from).collect());
+    let failures =
+        |name: &str| IndexingFailures { index: Name(Kind::Index, name.into()), count: 1, last: None };
+    Indexes {
+        catalog: Catalog::of_commands(commands).unwrap(),
+        failures: part(text, "failing").lines().map(failures).collect(),
     }
 }
 
