@@ -65,7 +65,10 @@ impl Document {
             }
             _ => None,
         }
-        .map(|document| Document { expiry_ms: entry.expiry(), ..document })
+        .map(|document| Document {
+            expiry_ms: entry.expiry().into_iter().chain(document.expiry_ms).min(),
+            ..document
+        })
     }
 
     fn of_hash(hash: HashRef<'_>, fields: &[&'static Field]) -> Document {
@@ -75,7 +78,9 @@ impl Document {
             let (bytes, expiry_ms) = all.get(field.name.as_bytes())?;
             Some((*field, of_bytes(field.kind, bytes), *expiry_ms))
         });
-        Document { values: values.collect(), expiry_ms: None }
+        // A hash ends with its last field.
+        let expiry_ms = all.values().try_fold(0, |latest, it| Some(it.1?.max(latest)));
+        Document { values: values.collect(), expiry_ms }
     }
 
     fn of_json(root: Part<'_>, fields: &[&'static Field]) -> Document {
@@ -127,6 +132,7 @@ fn of_json(kind: Kind, value: &Json) -> Option<Datum> {
     let texts: Option<Vec<_>> = parts.iter().map(Json::as_str).collect();
     let small = |it: &Json| it.as_f64().filter(|it| it.fract() == 0.0 && it.abs() < 1000.0);
     Some(match (kind, value, texts, parts.iter().map(small).collect::<Option<Vec<_>>>()) {
+        (Kind::Tag, Json::Null, ..) => Datum::Tags(Vec::new()),
         (_, Json::Null, ..) => return None,
         (_, Json::Object(_), ..) => Datum::Bad,
         (Kind::Text { .. } | Kind::Tag, _, Some(texts), _) => of_texts(kind, &texts),

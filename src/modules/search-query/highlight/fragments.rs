@@ -54,6 +54,16 @@ impl Summary {
         (0..best.len()).map(with_context).collect()
     }
 
+    /// What stands for a text without a match: its first words.
+    pub(super) fn beginning<'a>(&self, text: &'a [u8]) -> &'a [u8] {
+        let bytes = self.words.saturating_mul(self.fragments).saturating_add(1).saturating_mul(WORD_BYTES);
+        if text.len() <= bytes {
+            return text;
+        }
+        let last = next_word(text, (0..bytes).rev());
+        &text[..last.map_or(text.len(), |at| at + 1)]
+    }
+
     /// The outermost word on each side may be cut, so it is always left out.
     fn with_context(&self, text: &[u8], fragment: &[Match], limits: Range<usize>) -> Range<usize> {
         let core = span(fragment);

@@ -82,6 +82,9 @@ impl Highlighter {
         };
         let out = match summary {
             Some(summary) if !matches.is_empty() => summarize(text, &matches, tags, summary),
+            Some(summary) if tags.is_none() => {
+                fragments::with_single_spaces(summary.beginning(text).to_vec())
+            }
             _ => with_tags(text, 0..text.len(), &matches, tags),
         };
         work.spend((text.len() + out.len()) / 8);

@@ -153,6 +153,7 @@ impl Index {
         self.version += 1;
         let found = data.get(key).and_then(|entry| Some((self.stored(entry, data)?, entry.expiry())));
         let Some((stored, expiry_ms)) = found else { return self.forget(key) };
+        let expiry_ms = expiry_ms.into_iter().chain(stored.lives_until_ms()).min();
         let is_due = expiry_ms.is_some_and(|at_ms| at_ms < data.now_ms());
         if injected!("unheard-field-expiry")
             && !is_due

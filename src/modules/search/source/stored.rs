@@ -35,6 +35,20 @@ impl<'a> Stored<'a> {
         matches!(self, Stored::Hash(hash, now_ms) if hash.soonest().is_some_and(|at_ms| at_ms < now_ms))
     }
 
+    /// A hash ends with its last field. This is a time until which some field lives, or a past one if none is left.
+    /// It looks no further than it must, so the hash may live longer.
+    pub fn lives_until_ms(self) -> Option<i64> {
+        let Stored::Hash(hash, now_ms) = self else { return None };
+        hash.soonest()?;
+        let (mut cursor, mut until_ms) = (0, now_ms - 1);
+        loop {
+            cursor = hash.scan(cursor, now_ms, |it| until_ms = until_ms.max(it.expiry.unwrap_or(i64::MAX)));
+            if cursor == 0 || until_ms >= now_ms {
+                return (until_ms < i64::MAX).then_some(until_ms);
+            }
+        }
+    }
+
     /// With the fields that have expired.
     pub fn with_due_fields(self) -> Stored<'a> {
         if let Stored::Hash(hash, _) = self { Stored::Hash(hash, i64::MIN) } else { self }

@@ -32,10 +32,13 @@ fn parsed_place(text: &[u8]) -> Result<[f64; 2], Error> {
     geo::parse_place(text).ok_or_else(|| "Invalid geo string".into())
 }
 
+/// As in RediSearch, a null is no value, but the field is not missing.
 pub fn of_matches<'a>(kind: &Kind, mut matches: Vec<Part<'a>>) -> Result<Values<'a>, Error> {
+    let is_missing = matches.is_empty();
     matches.retain(|it| it.view() != View::Null);
     Ok(match kind {
-        _ if matches.is_empty() => Values::Missing,
+        _ if is_missing => Values::Missing,
+        Kind::Vector(_) if matches.is_empty() => Values::Missing,
         Kind::Text(_) => Values::Texts(converted(&matches, text)?),
         Kind::Tag(_) => Values::Texts(converted(&matches, tag)?),
         Kind::Numeric => Values::Numbers(converted(&matches, number_of)?),
