@@ -50,7 +50,8 @@ pub fn open<'c, 'a>(
     }
     let (catalog, data, reply) = call.state::<Catalog>();
     let index = catalog.find(name).map_err(failure)?;
-    (index.uses, index.last_use) = (index.uses + 1, Some(data.monotonic()));
+    index.uses += 1;
+    index.note_use();
     Ok((index, data, reply))
 }
 

@@ -19,6 +19,11 @@ impl Index {
         self.undeleted.map(|_| ABANDONED_AFTER).or(of_definition)
     }
 
+    /// A deletion that has begun is not put off by that.
+    pub fn note_use(&mut self) {
+        self.last_use.take_if(|_| self.undeleted.is_none());
+    }
+
     pub fn check_lifetime(&mut self, now: Monotonic) {
         let idle = now - *self.last_use.get_or_insert(now);
         self.has_expired |= self.lifetime().is_some_and(|lifetime| idle >= lifetime);
@@ -33,6 +38,7 @@ impl Index {
     /// Each slice leaves fewer than the one before, so that it ends although clients write.
     pub fn take_documents(&mut self, data: Data<'_>, keys: &mut Vec<Vec<u8>>, work: &mut Work) -> bool {
         let before = *self.undeleted.get_or_insert(usize::MAX);
+        self.last_use = None;
         if !self.complete(data, work) || !self.catch_up(data, work) {
             return false;
         }

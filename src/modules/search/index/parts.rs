@@ -27,8 +27,9 @@ pub struct Index {
     pub store: Store,
     pub vectors: BTreeMap<FieldId, VectorIndex>,
     pub failures: Failures,
-    /// How many commands have named it, and when the latest did.
+    /// How many commands have named it.
     pub uses: u64,
+    /// The first check of its lifetime after the latest use.
     pub last_use: Option<Monotonic>,
     pub aliases: BTreeSet<Vec<u8>>,
     /// The background is to drop it with its documents.

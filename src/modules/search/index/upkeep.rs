@@ -26,7 +26,7 @@ impl Index {
     /// The key has one of its prefixes. A write counts as a use.
     pub fn key_changed(&mut self, key: &[u8]) {
         self.dirty.insert(key);
-        self.last_use.take_if(|_| self.undeleted.is_none());
+        self.note_use();
     }
 
     pub fn key_evicted(&mut self, key: &[u8]) {

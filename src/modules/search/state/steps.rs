@@ -83,6 +83,8 @@ fn check_timeouts(catalog: &mut Catalog, data: Data<'_>, turn: &mut Turn) {
     catalog.check_at = now + CHECK_INTERVAL;
     catalog.cursors.expire(now);
     catalog.forget_old_drops();
+    // The end of a query can leave segments to free, in an index that was counted as idle.
+    catalog.indexes.for_each(Index::has_work, |_| {});
     // A replica does not know when an index is used, and during a pause clients may be waiting to use it.
     let check =
         |index: &mut Index| if is_primary { index.check_lifetime(now) } else { index.last_use = None };
