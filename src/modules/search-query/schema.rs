@@ -59,7 +59,7 @@ pub struct Options {
     pub max_text_fields: bool,
     /// TEMPORARY: after how long without use the index is dropped.
     pub temporary_ms: Option<u64>,
-    /// SKIPINITIALSCAN, which is only remembered.
+    /// SKIPINITIALSCAN. It holds only for the FT.CREATE that has it, and no index keeps it.
     pub skip_initial_scan: bool,
     /// INDEXALL ENABLE, which is only remembered.
     pub index_all: bool,

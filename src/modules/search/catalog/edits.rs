@@ -132,9 +132,11 @@ impl Catalog {
         let index = self.find(edit.name)?;
         let (fields, mut definition) = (added_fields(edit.rest)?, (**index.definition()).clone());
         match add_fields(&mut definition, fields) {
-            Err(Error(text)) if text.starts_with("Duplicate field") => edit.made_already(&text),
-            added => added.and_then(|()| index.redefine(definition)).map(|()| 1),
+            Err(Error(text)) if text.starts_with("Duplicate field") => return edit.made_already(&text),
+            added => added.and_then(|()| index.redefine(definition))?,
         }
+        index.skip_backfill(Arguments::new(edit.rest).accept("SKIPINITIALSCAN"));
+        Ok(1)
     }
 
     fn drop_named(&mut self, edit: Edit<'_>) -> usize {

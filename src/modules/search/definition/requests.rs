@@ -115,7 +115,7 @@ impl Builder {
     fn head(&mut self, Definition { name, rule, options, stop_words, .. }: &Definition) {
         self.words([name]);
         self.rule(rule);
-        self.words(option_names(options).chain(options.skip_initial_scan.then_some("SKIPINITIALSCAN")));
+        self.words(option_names(options));
         self.optional("TEMPORARY", options.temporary_ms.map(|ms| ms.div_ceil(1000).to_string()));
         self.optional("INDEXALL", options.index_all.then_some("ENABLE"));
         if let Some(words) = stop_words {

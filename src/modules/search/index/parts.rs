@@ -42,6 +42,7 @@ pub struct Index {
     pub(super) evicted: usize,
     /// One key of each hash slot whose keys were hidden when they were indexed.
     pub(super) hidden: BTreeMap<u16, Vec<u8>>,
+    lacks_old_keys: bool,
     definition_bytes: usize,
     pub(super) dirty: KeySet,
     pub(super) expiries: Expiries,
@@ -69,8 +70,18 @@ impl PartialEq for Handle {
 
 impl Index {
     /// An empty index whose backfill has begun. Fails if a path or the filter does not parse.
-    pub fn new(definition: Definition) -> Result<Index, Error> {
-        Ok(Index::empty(Rc::new(Extractor::new(definition)?), Backfill::of_definition()))
+    pub fn new(mut definition: Definition) -> Result<Index, Error> {
+        let lacks_old_keys = std::mem::take(&mut definition.options.skip_initial_scan);
+        let mut index = Index::empty(Rc::new(Extractor::new(definition)?), Backfill::of_definition());
+        index.lacks_old_keys = lacks_old_keys;
+        index.skip_backfill(true);
+        Ok(index)
+    }
+
+    /// SKIPINITIALSCAN counts only as long as every definition has had it. Other indexes stay a function of the data.
+    pub fn skip_backfill(&mut self, is_asked: bool) {
+        self.lacks_old_keys &= is_asked;
+        self.backfill.take_if(|it| self.lacks_old_keys && !it.is_awaited_whole());
     }
 
     fn empty(extractor: Rc<Extractor>, backfill: Backfill) -> Index {
@@ -85,6 +96,7 @@ impl Index {
             last_use: None,
             aliases: BTreeSet::new(),
             has_expired: false,
+            lacks_old_keys: false,
             undeleted: None,
             owed_differences: 0,
             evicted: 0,

@@ -24,7 +24,6 @@ pub mod index {
     pub const MAX_TEXT_FIELDS: u64 = 0x80;
     pub const SYNONYMS: u64 = 0x100;
     pub const TEMPORARY: u64 = 0x200;
-    pub const SKIP_INITIAL_SCAN: u64 = 0x1000;
     pub const PHONETIC: u64 = 0x400;
     pub const RENAMED: u64 = 0x4000;
     pub const VECTORS: u64 = 0x8000;

@@ -46,7 +46,7 @@ fn index_options(bits: u64) -> Options {
         no_fields: bits & index::FIELDS == 0,
         no_frequencies: bits & index::FREQUENCIES == 0,
         max_text_fields: bits & index::MAX_TEXT_FIELDS != 0,
-        skip_initial_scan: bits & index::SKIP_INITIAL_SCAN != 0,
+
         ..Options::default()
     }
 }

@@ -57,7 +57,6 @@ fn index_flags(Definition { options, stop_words, synonyms, .. }: &Definition) ->
         (index::MAX_TEXT_FIELDS, options.max_text_fields),
         (index::SYNONYMS, !synonyms.is_empty()),
         (index::TEMPORARY, options.temporary_ms.is_some()),
-        (index::SKIP_INITIAL_SCAN, options.skip_initial_scan),
     ])
     .sum()
 }
