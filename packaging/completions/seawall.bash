@@ -26,6 +26,8 @@ _seawall_first() {
 
 _seawall_server() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --search-default-scorer)
+            _seawall_words BM25STD BM25STD.NORM BM25STD.TANH BM25 TFIDF TFIDF.DOCNORM DISMAX DOCSCORE; return ;;
         --tls-auth-clients-user)
             _seawall_words CN URI off; return ;;
         --acl-pubsub-default)
@@ -60,6 +62,8 @@ _seawall_server() {
             _seawall_words no yes relative absolute; return ;;
         --rdb-compatibility)
             _seawall_words redis-7.0 redis-7.2 redis-7.4 redis-8.6 valkey-9; return ;;
+        --search-on-timeout)
+            _seawall_words return fail return-strict; return ;;
         --supervised)
             _seawall_words upstart systemd auto no; return ;;
         --maxmemory-policy)
@@ -105,16 +109,17 @@ _seawall_server() {
         --redis-version | --repl-backlog-size | --repl-backlog-ttl | --repl-diskless-sync-delay | \
         --repl-diskless-sync-max-replicas | --repl-ping-replica-period | --repl-timeout | --replica-announce-ip | \
         --replica-announce-port | --replica-priority | --replicaof | --request-max-memory | \
-        --request-max-time | --requirepass | --save | --set-max-intset-entries | \
-        --set-max-listpack-entries | --set-max-listpack-value | --shutdown-timeout | --slowlog-entry-max-argc | \
-        --slowlog-entry-max-string-len | --slowlog-log-slower-than | --slowlog-max-len | --stream-idmp-duration | \
-        --stream-idmp-maxsize | --stream-node-max-bytes | --stream-node-max-entries | --tcp-backlog | \
-        --tcp-keepalive | --timeout | --tls-auto-reload-interval | --tls-ciphers | \
-        --tls-ciphersuites | --tls-client-key-file-pass | --tls-key-file-pass | --tls-port | \
-        --tls-protocols | --tls-session-cache-size | --tls-session-cache-timeout | --trace-slower-than | \
-        --tracking-table-max-keys | --ts-chunk-size-bytes | --ts-compaction-policy | --ts-ignore-max-time-diff | \
-        --ts-ignore-max-val-diff | --ts-retention-policy | --unixsocketperm | --zset-max-listpack-entries | \
-        --zset-max-listpack-value)
+        --request-max-time | --requirepass | --save | --search-cursor-max-idle | \
+        --search-default-dialect | --search-index-cursor-limit | --search-max-aggregate-results | --search-max-search-results | \
+        --search-min-prefix | --search-timeout | --set-max-intset-entries | --set-max-listpack-entries | \
+        --set-max-listpack-value | --shutdown-timeout | --slowlog-entry-max-argc | --slowlog-entry-max-string-len | \
+        --slowlog-log-slower-than | --slowlog-max-len | --stream-idmp-duration | --stream-idmp-maxsize | \
+        --stream-node-max-bytes | --stream-node-max-entries | --tcp-backlog | --tcp-keepalive | \
+        --timeout | --tls-auto-reload-interval | --tls-ciphers | --tls-ciphersuites | \
+        --tls-client-key-file-pass | --tls-key-file-pass | --tls-port | --tls-protocols | \
+        --tls-session-cache-size | --tls-session-cache-timeout | --trace-slower-than | --tracking-table-max-keys | \
+        --ts-chunk-size-bytes | --ts-compaction-policy | --ts-ignore-max-time-diff | --ts-ignore-max-val-diff | \
+        --ts-retention-policy | --unixsocketperm | --zset-max-listpack-entries | --zset-max-listpack-value)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
@@ -158,21 +163,23 @@ _seawall_server() {
             --repl-ping-replica-period --repl-timeout --replica-accept-empty-primary --replica-announce-ip \
             --replica-announce-port --replica-announced --replica-ignore-maxmemory --replica-priority \
             --replica-read-only --replica-serve-stale-data --replicaof --request-max-memory \
-            --request-max-time --requirepass --save --set-max-intset-entries \
-            --set-max-listpack-entries --set-max-listpack-value --set-proc-title --shutdown-on-sigint \
-            --shutdown-on-sigterm --shutdown-timeout --slowlog-entry-max-argc --slowlog-entry-max-string-len \
-            --slowlog-log-slower-than --slowlog-max-len --stop-writes-on-bgsave-error --stream-idmp-duration \
-            --stream-idmp-maxsize --stream-node-max-bytes --stream-node-max-entries --supervised \
-            --tcp-backlog --tcp-keepalive --timeout --tls-auth-clients \
-            --tls-auth-clients-user --tls-auto-reload-interval --tls-ca-cert-dir --tls-ca-cert-file \
-            --tls-cert-file --tls-ciphers --tls-ciphersuites --tls-client-cert-file \
-            --tls-client-key-file --tls-client-key-file-pass --tls-cluster --tls-key-file \
-            --tls-key-file-pass --tls-port --tls-prefer-server-ciphers --tls-protocols \
-            --tls-replication --tls-session-cache-size --tls-session-cache-timeout --tls-session-caching \
-            --trace-keys --trace-slower-than --tracking-table-max-keys --ts-chunk-size-bytes \
-            --ts-compaction-policy --ts-duplicate-policy --ts-encoding --ts-ignore-max-time-diff \
-            --ts-ignore-max-val-diff --ts-retention-policy --unixsocket --unixsocketperm \
-            --zset-max-listpack-entries --zset-max-listpack-value ;;
+            --request-max-time --requirepass --save --search-cursor-max-idle \
+            --search-default-dialect --search-default-scorer --search-index-cursor-limit --search-max-aggregate-results \
+            --search-max-search-results --search-min-prefix --search-on-timeout --search-timeout \
+            --set-max-intset-entries --set-max-listpack-entries --set-max-listpack-value --set-proc-title \
+            --shutdown-on-sigint --shutdown-on-sigterm --shutdown-timeout --slowlog-entry-max-argc \
+            --slowlog-entry-max-string-len --slowlog-log-slower-than --slowlog-max-len --stop-writes-on-bgsave-error \
+            --stream-idmp-duration --stream-idmp-maxsize --stream-node-max-bytes --stream-node-max-entries \
+            --supervised --tcp-backlog --tcp-keepalive --timeout \
+            --tls-auth-clients --tls-auth-clients-user --tls-auto-reload-interval --tls-ca-cert-dir \
+            --tls-ca-cert-file --tls-cert-file --tls-ciphers --tls-ciphersuites \
+            --tls-client-cert-file --tls-client-key-file --tls-client-key-file-pass --tls-cluster \
+            --tls-key-file --tls-key-file-pass --tls-port --tls-prefer-server-ciphers \
+            --tls-protocols --tls-replication --tls-session-cache-size --tls-session-cache-timeout \
+            --tls-session-caching --trace-keys --trace-slower-than --tracking-table-max-keys \
+            --ts-chunk-size-bytes --ts-compaction-policy --ts-duplicate-policy --ts-encoding \
+            --ts-ignore-max-time-diff --ts-ignore-max-val-diff --ts-retention-policy --unixsocket \
+            --unixsocketperm --zset-max-listpack-entries --zset-max-listpack-value ;;
         *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli playground doctor backup restore copy; else _seawall_paths; fi ;;
     esac
 }
@@ -225,7 +232,7 @@ _seawall_playground() {
 _seawall_doctor() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
         --ignore)
-            _seawall_words writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full no-password masterauth replication-rights users-differ login-refused certificate sentinel-rights renamed-command; return ;;
+            _seawall_words writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full no-password masterauth replication-rights users-differ login-refused certificate sentinel-rights renamed-command indexing-failures indexes-differ; return ;;
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --backup-age | --sample | --timeout | --user | \
@@ -282,11 +289,12 @@ _seawall_restore() {
         -*) _seawall_words --to --into --existing --dialect \
             --until --before-last --allow-partial --allow-stale \
             --allow-inexact --pattern --from-db --into-db \
-            --with-expired --wait --s3-endpoint --s3-region \
-            --s3-profile --user -a --password \
-            --pass --tls --cacert --cert \
-            --key --sni --insecure --sentinel-user \
-            --sentinel-password --primary-name -h --help ;;
+            --with-expired --no-indexes --wait --s3-endpoint \
+            --s3-region --s3-profile --user -a \
+            --password --pass --tls --cacert \
+            --cert --key --sni --insecure \
+            --sentinel-user --sentinel-password --primary-name -h \
+            --help ;;
         *) _seawall_paths ;;
     esac
 }
@@ -304,13 +312,13 @@ _seawall_copy() {
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --follow --until-quiet --mirror --replace \
-            --compare --no-functions --timeout --source-user \
-            --source-password --source-cacert --source-cert --source-key \
-            --source-sni --source-sentinel-user --source-sentinel-password --source-primary-name \
-            --source-tls --source-insecure --target-user --target-password \
-            --target-cacert --target-cert --target-key --target-sni \
-            --target-sentinel-user --target-sentinel-password --target-primary-name --target-tls \
-            --target-insecure -h --help ;;
+            --compare --no-functions --no-indexes --timeout \
+            --source-user --source-password --source-cacert --source-cert \
+            --source-key --source-sni --source-sentinel-user --source-sentinel-password \
+            --source-primary-name --source-tls --source-insecure --target-user \
+            --target-password --target-cacert --target-cert --target-key \
+            --target-sni --target-sentinel-user --target-sentinel-password --target-primary-name \
+            --target-tls --target-insecure -h --help ;;
         *) : ;;
     esac
 }

@@ -51,11 +51,12 @@ const OF_VALKEYS_MODULES: &[&str] = &["bf.load"];
 /// Commands by which the shards of the original speak to each other.
 const INTERNAL_OF_MODULES: &[&str] = &["timeseries.clusterset"];
 
-/// Commands of RediSearch that we lack: those of its version 1, and the one that shows its internals.
-const NOT_OF_OUR_SEARCH: &[&str] = &["ft.add", "ft.debug", "ft.safeadd", "ft.synadd"];
+/// Commands of RediSearch that we lack: two of its version 1, and the one that shows its internals.
+const NOT_OF_OUR_SEARCH: &[&str] = &["ft.debug", "ft.safeadd", "ft.synadd"];
 
 /// FT.HYBRID has come with Redis 8.4. The others are ours, for tools and other shards.
-const NOT_OF_REDISEARCH_2: &[&str] = &["ft._export", "ft._sync", "ft.hybrid"];
+const NOT_OF_REDISEARCH_2: &[&str] =
+    &["ft._export", "ft._shardquery", "ft._shardterms", "ft._sync", "ft.hybrid"];
 
 /// RediSearch 2.10 declares these as reads, although it replicates them.
 const WRITES_OF_OUR_SEARCH: &[&str] = &[

@@ -14,7 +14,7 @@ user default on >hunter2 ~* &* +@all
 dir /var/lib/redis
 tls-cert-file /etc/ssl/redis.crt
 loadmodule /usr/lib/redisearch.so
-search-timeout 500
+search-of-a-later-version 500
 rename-command FLUSHALL \"\"
 include /etc/redis/conf.d/*.conf
 ";

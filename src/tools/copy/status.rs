@@ -27,7 +27,7 @@ static WRITE_COMMANDS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
 
 /// Whether a writing command is for the definitions of search. A cluster passes the copy's own on to all primaries.
 fn is_definition(command: &str) -> bool {
-    command.strip_prefix("ft.").is_some_and(|rest| !matches!(rest, "del" | "sugadd" | "sugdel"))
+    command.strip_prefix("ft.").is_some_and(|rest| !matches!(rest, "add" | "del" | "sugadd" | "sugdel"))
 }
 
 /// INFO with the section `commandstats`, if the server gives that.

@@ -17,6 +17,7 @@ const UNTUNED: &[(&str, &str)] = &[
     ("src/data/types/lzf.rs", "SPARSE_STEP"),
     ("src/engine/observability/stats/durations.rs", "STEP_BITS"),
     ("src/ha/sentinel/context.rs", "EPOCH_STEP_MAX"),
+    ("src/modules/search/state/steps.rs", "TURN_UNITS"),
     ("src/node/lending/balance.rs", "STEP"),
     // They are small already.
     ("src/engine/keys/garbage/mod.rs", "SLICE_ELEMENTS"),
@@ -35,6 +36,7 @@ const UNTUNED: &[(&str, &str)] = &[
     // They only decide when memory is allocated or freed.
     ("src/base/protocol/client/mod.rs", "LARGE_BYTES"),
     ("src/engine/keys/garbage/mod.rs", "STEP_BYTES"),
+    ("src/modules/search-aggregate/grouping/mod.rs", "LARGE_LIST_BYTES"),
     ("src/node/connection/output.rs", "CHUNK_BYTES"),
 ];
 

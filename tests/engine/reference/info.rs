@@ -1,8 +1,10 @@
 //! The page of INFO fields.
 
+use seawall::config::Config;
 use seawall::engine::figures::{Family, Field, Kind, Row, SECTIONS, SENTINEL_SECTIONS, Section, Unit};
 
 use super::{code, contents, table};
+use crate::test_engine::TestEngine;
 
 const HEAD: &str = "\
 # INFO fields
@@ -28,9 +30,17 @@ Some lines exist once for each database, replica or command. Below, `db<db>: key
 pub fn page() -> String {
     let of_sentinel = SENTINEL_SECTIONS.iter().filter(|section| !is_in(SECTIONS, section));
     let sections: Vec<&Section> = SECTIONS.iter().chain(of_sentinel).collect();
-    let links = contents(sections.iter().map(|section| section.name));
+    let links = contents(sections.iter().map(|section| section.name).chain(["search"]));
     let described: String = sections.iter().map(|section| describe(section)).collect();
-    format!("{HEAD}{links}\n## Only in Seawall\n{}{described}", own(&sections))
+    format!("{HEAD}{links}\n## Only in Seawall\n{}{described}{}", own(&sections), search())
+}
+
+fn search() -> String {
+    let figures = TestEngine::new(Config::default()).engine.state().figures();
+    let fields = table(["field", "kind"], figures.iter().map(|it| [code([it.name]), "gauge".into()]));
+    format!(
+        "\n## search\n\nOnly `INFO search`, `INFO modules` and `INFO everything` show this section. Memory is in bytes.\n{fields}"
+    )
 }
 
 fn is_in(sections: &[Section], section: &Section) -> bool {

@@ -142,6 +142,9 @@ fn checked_text(name: &str) -> &'static str {
              `{config-file}`"
         }
         "redis-version" => "three numbers, such as `7.0.15`",
+        "search-max-aggregate-results" | "search-max-search-results" => {
+            "0 to 2^31; other numbers become 2^31"
+        }
         "ts-ignore-max-val-diff" => "a number, 0 or more",
         "ts-chunk-size-bytes" => "a multiple of 8, 48 to 1048576",
         "ts-compaction-policy" => "rules such as `max:1M:1d;avg:1h:30d`",
@@ -170,7 +173,8 @@ fn a_parameter_in_effect_is_described_exactly_if_no_other_server_has_it() {
         serde_json::from_str(include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/config.json")))
             .unwrap();
     for row in rows::all().filter(|row| row.support() == Support::Supported) {
-        let is_of_a_module = ["bf-", "cf-", "ts-", "json."].iter().any(|prefix| row.name.starts_with(prefix));
+        let is_of_a_module =
+            ["bf-", "cf-", "ts-", "json.", "search-"].iter().any(|prefix| row.name.starts_with(prefix));
         let is_own =
             !known.contains_key(row.name) && !OF_OTHER_SERVERS.contains(&row.name) && !is_of_a_module;
         assert_eq!(row.own.is_some(), is_own, "{}: only Seawall's own parameters have `.own(...)`", row.name);

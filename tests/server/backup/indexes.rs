@@ -72,6 +72,12 @@ fn neighbours(server: &Server) -> Vec<Value> {
     (0..100).map(vector).map(ask).collect()
 }
 
+fn vectors_outside_graphs(server: &Server) -> u32 {
+    let info = server.client().ask(&["INFO", "search"]);
+    let mut lines = std::str::from_utf8(info.as_bytes().unwrap()).unwrap().lines();
+    lines.find_map(|line| line.strip_prefix("search_graph_differences:")?.parse().ok()).unwrap()
+}
+
 fn vector(number: u32) -> String {
     format!("{:08x}", number.wrapping_mul(2_654_435_761))
 }
@@ -84,9 +90,7 @@ fn the_file_from_one_snapshot_keeps_its_graphs() {
         .client()
         .run_together(&Vec::from_iter((0..400).map(|n| format!("HSET point:{n} v {}", vector(n)))));
     assert_eq!(count(&source, "points", "*"), 400);
-    source.wait_until("there is a graph", |client| {
-        client.info("search_graph_differences").parse::<u32>().unwrap() < 256
-    });
+    source.wait_until("there is a graph", |_| vectors_outside_graphs(&source) < 256);
     let test_dir = backed_up(&source);
     succeed(&test_dir, &["restore", "one", "--to", "two"]);
     // A replica does not change its graphs.
@@ -95,7 +99,7 @@ fn the_file_from_one_snapshot_keeps_its_graphs() {
         Server::start(OURS, &test_dir.0.join(name), &["--replicaof", "127.0.0.1", &source.port.to_string()])
     };
     let [one, two] = ["one", "two"].map(start);
-    assert_eq!(two.client().info("search_graph_differences"), one.client().info("search_graph_differences"));
+    assert_eq!(vectors_outside_graphs(&two), vectors_outside_graphs(&one));
     assert!(neighbours(&two) == neighbours(&one));
     let report = succeed(&test_dir, &["--check-rdb", "two/dump.rdb"]);
     assert!(report.len() < 2000, "the report has {} bytes", report.len());

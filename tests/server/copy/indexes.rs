@@ -80,3 +80,11 @@ fn indexes_are_never_left_out_in_silence() {
     source.client().run(&["ACL SETUSER default -@search"]);
     copy(&source, &target, &[]).expect(0, "Left out: search indexes, if there are any");
 }
+
+#[test]
+fn an_index_that_comes_after_its_keys_has_them_despite_skipinitialscan() {
+    let source = server(&["FT.CREATE books SKIPINITIALSCAN SCHEMA title TEXT", BOOKS[0]]);
+    let target = server(&[BOOKS[0]]);
+    copy(&source, &target, &[]).expect(0, EQUAL);
+    assert_eq!(count(&target, "books", "sea"), 1);
+}
