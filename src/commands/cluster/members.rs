@@ -70,6 +70,10 @@ pub(super) fn reset(call: &mut Call<'_>) -> Result<(), Failure> {
         call.propagate_to_log(&[b"FUNCTION", b"FLUSH"]);
     } else if !call.db().is_empty() {
         return Err(Failure::fixed("ERR CLUSTER RESET can't be called with master nodes containing keys"));
+    } else if call.engine.state().save().is_some() {
+        // Its search indexes, and what it knows of dropped ones, would spread in the next cluster that it joins.
+        call.engine.clear_database(call.db_index(), call.now);
+        call.propagate(&[b"FLUSHDB"]);
     }
     change(call, |cluster| {
         cluster.reset(is_hard);

@@ -61,10 +61,6 @@ impl Keys {
         true
     }
 
-    pub fn any(&self) -> Option<DocId> {
-        self.by_hash.values().chain(self.colliding.values()).next().copied()
-    }
-
     pub fn memory_bytes(&self) -> usize {
         self.by_hash.len() * HASHED_ENTRY_BYTES + self.colliding_bytes
     }

@@ -161,9 +161,9 @@ impl Store {
         self.state.key(doc)
     }
 
-    /// The key of one of its documents.
-    pub fn any_key(&self) -> Option<&[u8]> {
-        self.keys.any().map(|doc| self.key(doc))
+    /// The keys of all documents, in no order.
+    pub fn keys(&self) -> impl Iterator<Item = &[u8]> {
+        (0..).filter(|doc| self.state.locate(*doc).is_some()).take(self.len()).map(|doc| self.key(doc))
     }
 
     /// The number of documents.

@@ -63,7 +63,7 @@ impl Catalog {
     pub(crate) fn set_index(&mut self, SavedIndex { definition, aliases }: SavedIndex) -> Result<(), Error> {
         let (name, definition) = (definition.name.clone(), Rc::unwrap_or_clone(definition));
         match self.indexes.get_mut(&name).filter(|it| is_extension(&definition, it.definition())) {
-            Some(index) => index.redefine(definition).map(|()| index.stop_deleting())?,
+            Some(index) => index.redefine(definition).map(|()| index.note_use())?,
             None => self.add_index(Index::new(definition)?),
         }
         self.remove_aliases_of(&name);

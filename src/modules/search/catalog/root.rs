@@ -8,7 +8,7 @@ use seawall_search_query::schema::Vector;
 use seawall_search_vectors::Loading;
 
 use super::indexes::Indexes;
-use super::versions::{Item, Versions};
+use super::versions::{Item, Version, Versions};
 use crate::cursors::Cursors;
 use crate::definition::{Dictionaries, Dictionary};
 use crate::index::{Handle, Index};
@@ -23,6 +23,8 @@ pub struct Catalog {
     pub(super) dictionary_bytes: usize,
     alias_bytes: usize,
     pub(crate) versions: Versions,
+    /// Indexes that the next step drops if they still have these versions. A request that waits cannot write.
+    pub(crate) requested_drops: Vec<(Item, Version)>,
     pub(crate) cursors: Cursors,
     /// The graph whose parts are being read from a snapshot.
     pub(crate) loading: Option<Box<(Vector, Loading)>>,
@@ -61,7 +63,7 @@ impl Catalog {
     /// Replaces an index of the same name.
     pub(super) fn add_index(&mut self, index: Index) {
         self.drop_index(index.handle().name());
-        self.versions.keep(Item::Index(index.handle().name().into()));
+        self.versions.on_added(Item::Index(index.handle().name().into()));
         self.indexes.insert(index);
     }
 
@@ -102,7 +104,7 @@ impl Catalog {
         let Some(words) = words else { return self.versions.on_removed(&Item::Dictionary(name.into())) };
         self.dictionary_bytes += bytes(&words);
         self.dictionaries.insert(name.into(), words);
-        self.versions.keep(Item::Dictionary(name.into()));
+        self.versions.on_added(Item::Dictionary(name.into()));
     }
 
     /// Drops all indexes and dictionaries, and forgets that they have existed.

@@ -4,7 +4,6 @@
 //! that a shard which has missed the drop does not bring it back. Outside a cluster all versions are zero.
 
 use std::collections::BTreeMap;
-use std::rc::{Rc, Weak};
 use std::time::Duration;
 
 use seawall_base::time::Monotonic;
@@ -50,7 +49,7 @@ pub struct Version {
 
 impl Version {
     /// It loses against every edit that follows this version.
-    fn successor(self) -> Version {
+    pub fn successor(self) -> Version {
         Version { random: self.random.saturating_add(1), ..self }
     }
 
@@ -72,8 +71,6 @@ pub struct Versions {
     highest: Version,
     /// The highest version at a recent flush, and until when it counts as recent.
     flush: Option<(Version, Option<Monotonic>)>,
-    /// Drops that get their version when the request has ended.
-    postponed: Vec<(Item, Version, Weak<()>)>,
 }
 
 impl Versions {
@@ -105,11 +102,9 @@ impl Versions {
         self.bytes -= self.all.remove(item).map_or(0, |_| ENTRY_BYTES + item.name().len());
     }
 
-    /// Makes sure that an item has a version, and returns it.
-    pub fn keep(&mut self, item: Item) -> Version {
+    pub(super) fn on_added(&mut self, item: Item) {
         let version = self.get(&item).unwrap_or_default();
         self.set(item, version);
-        version
     }
 
     pub(super) fn on_removed(&mut self, item: &Item) {
@@ -119,7 +114,7 @@ impl Versions {
     }
 
     pub(super) fn clear(&mut self) {
-        (self.all, self.bytes, self.postponed) = Default::default();
+        (self.all, self.bytes) = Default::default();
     }
 
     pub fn on_flush_of_shard(&mut self) {
@@ -134,23 +129,6 @@ impl Versions {
     /// Whether an item that was dropped at this version can be forgotten.
     pub fn is_old(&self, version: Version) -> bool {
         version.time_ms > 0 && self.highest.time_ms.saturating_sub(version.time_ms) > REMEMBERED_MS
-    }
-
-    /// Keeps a dropped index from being dropped elsewhere while the result lives. Other shards still need it to delete
-    /// their documents.
-    pub fn postpone_drop(&mut self, item: Item) -> Rc<()> {
-        let (version, request) = (self.get(&item).unwrap_or_default(), Rc::new(()));
-        self.postponed.push((item, version, Rc::downgrade(&request)));
-        request
-    }
-
-    /// Gives versions to the postponed drops whose requests have ended, and returns them.
-    pub fn complete_drops(&mut self) -> Vec<(Item, Version)> {
-        let ended = self.postponed.extract_if(.., |it| it.2.strong_count() == 0);
-        let unchanged = ended.filter(|(item, version, _)| self.all.get(item) == Some(version));
-        let drops: Vec<_> = unchanged.map(|(item, version, _)| (item, version.successor())).collect();
-        drops.iter().for_each(|(item, version)| self.set(item.clone(), *version));
-        drops
     }
 
     pub fn on_time(&mut self, now: Monotonic) {

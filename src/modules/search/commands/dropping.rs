@@ -4,11 +4,10 @@ use seawall_engine::command::{Category, Command};
 use seawall_engine::{Call, Failure};
 use seawall_search_query::work::Work;
 
+use super::cluster_deletion::ClusterDeletion;
 use super::common::{failure, open};
 use super::editing::SHRINKS;
-use super::spreading::{
-    apply, apply_everywhere, check_rights_to_delete, delete_elsewhere, rounds, set_version,
-};
+use super::spreading::{apply_everywhere, check_rights_to_delete, rounds};
 use crate::arguments::keyword;
 use crate::catalog::{Catalog, Edit, Item};
 
@@ -63,13 +62,16 @@ fn drop_index(call: &mut Call<'_>, deletes_by_default: bool) -> Result<(), Failu
         return apply_everywhere(call, Edit::dropping(&definition.name));
     }
     let rounds = rounds(call)?;
-    match drop_with_documents(call, &definition.name)? {
-        true if call.is_in_cluster() && !call.is_applying() => {
-            delete_elsewhere(call, rounds, definition.name.clone())
+    let Some(keys) = keys_to_delete(call, &definition.name)? else { return Ok(()) };
+    match rounds {
+        Some(rounds) => {
+            let deletion =
+                ClusterDeletion::new(rounds, Item::Index(definition.name.clone()), call.state::<Catalog>().0);
+            call.read_state(deletion);
         }
-        true => call.reply.ok(),
-        false => {}
+        None => apply_everywhere(call, Edit::dropping(&definition.name))?,
     }
+    keys.iter().for_each(|key| _ = call.delete_key(key));
     Ok(())
 }
 
@@ -83,28 +85,18 @@ fn deletes(call: &Call<'_>, by_default: bool) -> Result<bool, Failure> {
     }
 }
 
-/// Does so on this node alone, in slices. False if the request runs again.
-pub fn drop_with_documents(call: &mut Call<'_>, name: &[u8]) -> Result<bool, Failure> {
+/// This node's documents. `None` if the request runs again, because the backfill has not ended.
+pub fn keys_to_delete(call: &mut Call<'_>, name: &[u8]) -> Result<Option<Vec<Vec<u8>>>, Failure> {
     let definition = open(call, name)?.0.definition().clone();
     check_rights_to_delete(call, &definition)?;
-    while !delete_slice(call, name)? {
-        if call.run_again() {
-            return Ok(false);
+    loop {
+        let (is_applying, (catalog, data, _)) = (call.is_applying(), call.state::<Catalog>());
+        if data.is_moving_slots() && !is_applying {
+            return Err(Failure::fixed("TRYAGAIN Documents cannot be deleted while hash slots are moving"));
+        }
+        let keys = catalog.find(name).map_err(failure)?.document_keys(data, &mut Work::slice());
+        if keys.is_some() || call.run_again() {
+            return Ok(keys);
         }
     }
-    apply(call, Edit::dropping(name))?;
-    if call.is_in_cluster() && !call.is_applying() {
-        let item = Item::Index(name.into());
-        let version = call.state::<Catalog>().0.versions.keep(item.clone());
-        set_version(call, &item, version);
-    }
-    Ok(true)
-}
-
-/// True if no document is left.
-fn delete_slice(call: &mut Call<'_>, name: &[u8]) -> Result<bool, Failure> {
-    let ((catalog, data, _), mut keys) = (call.state::<Catalog>(), Vec::new());
-    let is_last = catalog.find(name).map_err(failure)?.take_documents(data, &mut keys, &mut Work::slice());
-    keys.iter().for_each(|key| _ = call.delete_key(key));
-    Ok(is_last)
 }

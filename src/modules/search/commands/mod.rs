@@ -1,6 +1,7 @@
 //! The commands.
 
 mod aggregate;
+mod cluster_deletion;
 mod common;
 mod config;
 mod cursor;

@@ -2,8 +2,6 @@
 //!
 //! The shards get the edit itself. If one of them has another version of the item, all get the whole item.
 
-use std::rc::Rc;
-
 use seawall_base::protocol::client::Value;
 use seawall_base::protocol::reply::Reply;
 use seawall_engine::state::{Answers, Data, Rounds, StateRead};
@@ -17,6 +15,7 @@ use crate::state::gossip::request;
 use crate::state::note::Note;
 use crate::wire::Writer;
 
+pub const MADE_HERE: &str = "The change is made here, and reaches the other shards when they answer again";
 const CONFLICT: &str = "TRYAGAIN Another client has changed the same index or dictionary meanwhile";
 
 pub fn check_rights_to_delete(call: &Call<'_>, definition: &Definition) -> Result<(), Failure> {
@@ -63,22 +62,6 @@ pub fn apply_everywhere(call: &mut Call<'_>, edit: Edit<'_>) -> Result<(), Failu
     Ok(())
 }
 
-/// Has the other shards drop an index with its documents, and answers the client.
-pub fn delete_elsewhere(call: &mut Call<'_>, rounds: Option<Rounds>, name: Vec<u8>) {
-    let stage = Stage::Deletion {
-        _postponed: call.state::<Catalog>().0.versions.postpone_drop(Item::Index(name.clone())),
-    };
-    match rounds {
-        Some(rounds) => call.read_state(Spreading::new(
-            rounds,
-            request("DELETE", [name]),
-            stage,
-            Done { verb: Verb::Drop, changes: 1 },
-        )),
-        None => call.reply.ok(),
-    }
-}
-
 fn new_version(call: &mut Call<'_>, item: &Item) -> Version {
     let (now_ms, random) = (call.stamp_ms(), call.random());
     let version = call.state::<Catalog>().0.versions.next(now_ms, random);
@@ -113,7 +96,6 @@ impl Done {
 enum Stage {
     Edit(Item, Version),
     Contents,
-    Deletion { _postponed: Rc<()> },
 }
 
 #[derive(Debug)]
@@ -141,15 +123,11 @@ impl Spreading {
             _ => Err(Failure::fixed(if self.done.verb == Verb::Create { INDEX_EXISTS } else { CONFLICT })),
         }
     }
+}
 
-    /// Its code is none after which clients try again by themselves, since the edit has been made.
-    fn incomplete(&self, cause: &Failure) -> Failure {
-        let outcome = match self.stage {
-            Stage::Deletion { .. } => "The index is dropped, but some shards may keep its documents",
-            _ => "The change is made here, and reaches the other shards when they answer again",
-        };
-        Failure::new(format!("ERR {outcome}: {}", cause.to_string().trim_start_matches("ERR ")))
-    }
+/// Its code is none after which clients try again by themselves, since something has been changed.
+pub fn incomplete(outcome: &str, cause: &Failure) -> Failure {
+    Failure::new(format!("ERR {outcome}: {}", cause.to_string().trim_start_matches("ERR ")))
 }
 
 impl StateRead for Spreading {
@@ -159,7 +137,7 @@ impl StateRead for Spreading {
         match self.rounds.answers() {
             Answers::Pending => {}
             Answers::Restart => self.rounds.ask(self.request.clone()),
-            Answers::Failed(cause) => return Err(self.incomplete(&cause)),
+            Answers::Failed(cause) => return Err(incomplete(MADE_HERE, &cause)),
             Answers::Complete(all) if all.iter().any(|it| it.reply != Value::Integer(1)) => {
                 self.send_contents(catalog)?
             }

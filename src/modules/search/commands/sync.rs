@@ -6,10 +6,10 @@ use seawall_engine::command::{Category, Command, Flag};
 use seawall_engine::{Call, Failure};
 
 use super::common::{NO_ACCESS, READ, failure};
-use super::dropping::drop_with_documents;
+use super::dropping::keys_to_delete;
 use super::spreading::{apply, set_version};
 use crate::arguments::keyword;
-use crate::catalog::{Catalog, Edit, Item, Version};
+use crate::catalog::{Catalog, Edit, Version};
 use crate::state::gossip::{self, COMMAND_NAME};
 use crate::state::note::Note;
 use crate::wire::Reader;
@@ -59,11 +59,16 @@ fn versions(call: &mut Call<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A shard that has not heard of the index yet does not know which keys to delete.
+/// Deletes the documents of an index, but only of the version that the client has meant.
 fn delete(call: &mut Call<'_>) -> Result<(), Failure> {
-    let (item, catalog) = (Item::Index(call.arg(2).into()), call.state::<Catalog>().0);
-    catalog.versions.get(&item).ok_or(Failure::fixed("ERR it does not have the index"))?;
-    if !catalog.has(&item) || drop_with_documents(call, item.name())? {
+    let Some(Note::Version(item, version)) = Note::decode(call.arg(2)) else { return Err(Failure::SYNTAX) };
+    let catalog = call.state::<Catalog>().0;
+    if ![Some(version), Some(version.successor())].contains(&catalog.versions.get(&item)) {
+        return Err(Failure::fixed("TRYAGAIN Shards have different definitions of the index"));
+    }
+    let keys = if catalog.has(&item) { keys_to_delete(call, item.name())? } else { Some(Vec::new()) };
+    if let Some(keys) = keys {
+        keys.iter().for_each(|key| _ = call.delete_key(key));
         call.reply.integer(1);
     }
     Ok(())

@@ -34,8 +34,6 @@ pub struct Index {
     pub aliases: BTreeSet<Vec<u8>>,
     /// The background is to drop it with its documents.
     pub has_expired: bool,
-    /// While its documents are being deleted: how many the last slice has left.
-    pub(super) undeleted: Option<usize>,
     /// How many differences of graphs writers have to settle.
     pub(super) owed_differences: usize,
     /// Evicted documents whose memory is about to be freed.
@@ -97,7 +95,7 @@ impl Index {
             aliases: BTreeSet::new(),
             has_expired: false,
             lacks_old_keys: false,
-            undeleted: None,
+
             owed_differences: 0,
             evicted: 0,
             hidden: BTreeMap::new(),

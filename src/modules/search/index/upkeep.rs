@@ -167,7 +167,7 @@ impl Index {
         self.index_value(key, stored, !is_due && !is_hidden, work);
     }
 
-    pub(super) fn forget(&mut self, key: &[u8]) {
+    fn forget(&mut self, key: &[u8]) {
         self.version += 1;
         self.store.remove(key);
         self.expiries.set(key, Validity::ALWAYS);

@@ -27,7 +27,7 @@ impl ModuleState for Catalog {
     fn status(&self) -> Option<Status> {
         let mut status = self.indexes.status();
         status.memory_bytes += self.own_bytes();
-        status.has_work |= self.cursors.has_garbage();
+        status.has_work |= self.cursors.has_garbage() || !self.requested_drops.is_empty();
         (status.has_work || !self.versions.is_empty()).then_some(status)
     }
 
@@ -41,7 +41,7 @@ impl ModuleState for Catalog {
                 is_of_shard.then(|| self.versions.on_flush_of_shard());
             }
             Change::Swapped => self.indexes.rebuild(),
-            Change::Role => self.indexes.for_each(|it| it.lifetime().is_some(), Index::stop_deleting),
+            Change::Role => self.indexes.for_each(|it| it.lifetime().is_some(), Index::note_use),
         }
         self.cursors.clear();
         true

@@ -6,7 +6,7 @@ use seawall_engine::state::{Authority, Data, Effect, Turn};
 use seawall_search_query::work::Work;
 
 use super::note::Note;
-use crate::catalog::{Catalog, Edit, Item};
+use crate::catalog::{Catalog, Edit, Item, Version};
 use crate::index::Index;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -14,6 +14,7 @@ const TURN_UNITS: usize = 20;
 
 pub fn in_background(catalog: &mut Catalog, data: Data<'_>, turn: &mut Turn, work: &mut Work) -> bool {
     check_timeouts(catalog, data, turn);
+    drop_requested(catalog, turn);
     if !free(catalog, work) {
         return true;
     }
@@ -24,8 +25,12 @@ pub fn in_background(catalog: &mut Catalog, data: Data<'_>, turn: &mut Turn, wor
     if !is_ending(index) {
         index.step(data, work);
         settle(index, turn, work);
-    } else if let Some(name) = delete_documents(index, data, turn, work) {
-        drop_expired(catalog, name, data, turn);
+    } else if let Some(keys) = index.document_keys(data, work) {
+        let item = Item::Index(index.handle().name().into());
+        turn.effects.extend(keys.into_iter().map(Effect::Delete));
+        // With its version unchanged it does not come back, and each shard deletes its own documents.
+        let version = catalog.versions.get(&item).filter(|_| data.is_in_cluster());
+        drop_index(catalog, item, version, turn);
     }
     true
 }
@@ -86,32 +91,24 @@ fn check_timeouts(catalog: &mut Catalog, data: Data<'_>, turn: &mut Turn) {
     // The end of a query can leave segments to free, in an index that was counted as idle.
     catalog.indexes.for_each(Index::has_work, |_| {});
     // A replica does not know when an index is used, and during a pause clients may be waiting to use it.
-    let check =
-        |index: &mut Index| if is_primary { index.check_lifetime(now) } else { index.last_use = None };
+    let check = |index: &mut Index| if is_primary { index.check_lifetime(now) } else { index.note_use() };
     catalog.indexes.for_each(|it| it.lifetime().is_some(), check);
-    let drops = if is_primary { catalog.versions.complete_drops() } else { Vec::new() };
+}
+
+fn drop_requested(catalog: &mut Catalog, turn: &mut Turn) {
+    for (item, version) in std::mem::take(&mut catalog.requested_drops) {
+        if turn.authority == Authority::Primary && catalog.versions.get(&item) == Some(version) {
+            drop_index(catalog, item, Some(version.successor()), turn);
+        }
+    }
+}
+
+fn drop_index(catalog: &mut Catalog, item: Item, version: Option<Version>, turn: &mut Turn) {
+    catalog.drop_index(item.name());
     turn.effects
-        .extend(drops.into_iter().map(|(item, version)| Effect::Note(Note::Version(item, version).encode())));
-}
-
-/// Returns the name of the index when it has no document left.
-fn delete_documents(index: &mut Index, data: Data<'_>, turn: &mut Turn, work: &mut Work) -> Option<Vec<u8>> {
-    let mut keys = Vec::new();
-    let is_empty = index.take_documents(data, &mut keys, work);
-    turn.effects.extend(keys.into_iter().map(Effect::Delete));
-    is_empty.then(|| index.handle().name().into())
-}
-
-/// In a cluster a TEMPORARY index keeps its version. So it does not come back, and each shard deletes its own documents.
-fn drop_expired(catalog: &mut Catalog, name: Vec<u8>, data: Data<'_>, turn: &mut Turn) {
-    let is_temporary =
-        catalog.indexes.get(&name).is_some_and(|it| it.definition().options.temporary_ms.is_some());
-    catalog.drop_index(&name);
-    turn.effects.push(Effect::Command(Edit::dropping(&name).command().into_iter().map(Vec::from).collect()));
-    if data.is_in_cluster() {
-        let item = Item::Index(name);
-        turn.effects
-            .push(Effect::Note(Note::Version(item.clone(), catalog.versions.keep(item.clone())).encode()));
-        (!is_temporary).then(|| catalog.versions.postpone_drop(item));
+        .push(Effect::Command(Edit::dropping(item.name()).command().into_iter().map(Vec::from).collect()));
+    if let Some(version) = version {
+        catalog.versions.set(item.clone(), version);
+        turn.effects.push(Effect::Note(Note::Version(item, version).encode()));
     }
 }
