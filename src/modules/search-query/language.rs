@@ -1,5 +1,7 @@
 //! The languages that have a stemmer.
 
+use std::borrow::Cow;
+
 use rust_stemmers::{Algorithm, Stemmer};
 
 /// The language of a document or a query.
@@ -52,7 +54,13 @@ impl Language {
         LANGUAGES[usize::from(self.0)].1.into()
     }
 
-    pub(crate) fn stemmer(self) -> Stemmer {
-        Stemmer::create(LANGUAGES[usize::from(self.0)].2)
+    /// Later versions of Snowball than the library's read ё as е, since writers often leave the dots out.
+    pub(crate) fn stem(self, word: &str) -> Cow<'_, str> {
+        match LANGUAGES[usize::from(self.0)].2 {
+            Algorithm::Russian if word.contains('ё') => {
+                self.stem(&word.replace('ё', "е")).into_owned().into()
+            }
+            algorithm => Stemmer::create(algorithm).stem(word),
+        }
     }
 }

@@ -15,7 +15,7 @@ const SLOT_BYTES: usize = 22;
 /// The stem of a word in lower case.
 pub fn stem(language: Language, word: &[u8]) -> Cow<'_, [u8]> {
     let text = (word.len() <= WORD_BYTES_MAX).then(|| str::from_utf8(word).ok()).flatten();
-    match text.map(|text| language.stemmer().stem(text)) {
+    match text.map(|text| language.stem(text)) {
         Some(Cow::Owned(stem)) if !stem.is_empty() => Cow::Owned(stem.into_bytes()),
         _ => Cow::Borrowed(word),
     }
