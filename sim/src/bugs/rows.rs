@@ -441,7 +441,7 @@ bugs! {
     EarlyMark("early-mark", "replication-modules", ["same-data", "holds other data"])
         => Line;
     /// A node that drops its data, as a deposed primary does, keeps its search indexes.
-    DeposedKeepsIndex("deposed-keeps-index", "group-wild", ["same-data", "exact-query"])
+    DeposedKeepsIndex("deposed-keeps-index", "replication-modules", ["same-data", "holds other data"])
         => Line;
     /// A query loses the hits that a merge has moved meanwhile, as if they shared a bitmap.
     MergeUnderQuery("merge-under-query", "replication-modules", ["exact-query", "sliced-query", "differs from a scan"])

@@ -186,7 +186,7 @@ impl Node {
 
 /// Some lists have many prefixes that nothing fits, so that their expansion takes several slices.
 fn colours(random: &mut Random) -> Vec<String> {
-    let unused = (0..*random.pick(&[0, 0, 0, 80])).map(|number| format!("no{number}*"));
+    let unused = (0..*random.pick(&[0, 0, 0, 150])).map(|number| format!("no{number}*"));
     unused.chain([*random.pick(&COLOURS), *random.pick(&["red", "blue", "gre*"])].map(String::from)).collect()
 }
 

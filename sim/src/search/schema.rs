@@ -48,10 +48,18 @@ pub static FIELDS: [Field; 10] = [
     field("price", Kind::Number, "NUMERIC SORTABLE"),
     field("place", Kind::Place, "GEO"),
     field("flat", Kind::Vector, "VECTOR FLAT 6 TYPE FLOAT32 DIM 3 DISTANCE_METRIC L2"),
-    field("graph", Kind::Vector, "VECTOR HNSW 10 TYPE FLOAT32 DIM 3 DISTANCE_METRIC L2 M 2 EF_RUNTIME 1"),
+    field(
+        "graph",
+        Kind::Vector,
+        "VECTOR HNSW 12 TYPE FLOAT32 DIM 3 DISTANCE_METRIC L2 M 2 EF_CONSTRUCTION 4 EF_RUNTIME 1",
+    ),
     field("note", Kind::Text { weight: 1, has_stems: true }, "TEXT"),
     field("stock", Kind::Number, "NUMERIC"),
-    field("later", Kind::Vector, "VECTOR HNSW 8 TYPE FLOAT32 DIM 3 DISTANCE_METRIC L2 M 3"),
+    field(
+        "later",
+        Kind::Vector,
+        "VECTOR HNSW 10 TYPE FLOAT32 DIM 3 DISTANCE_METRIC L2 M 3 EF_CONSTRUCTION 8",
+    ),
 ];
 
 const fn field(name: &'static str, kind: Kind, declaration: &'static str) -> Field {

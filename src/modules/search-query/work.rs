@@ -4,8 +4,9 @@ use seawall_base::{bounded, tuned};
 
 /// A quarter of a millisecond.
 pub const SLICE_UNITS: usize = 25_000;
-/// How far the last step of a slice may exceed it, with the small documents of the simulator.
-const OVERRUN_UNITS: usize = 1000;
+/// How far the last step of a slice may exceed it, with the small documents of the simulator. Freeing a cursor
+/// alone counts half of this.
+const OVERRUN_UNITS: usize = 2000;
 
 /// What is left of a slice. A unit is about 10 ns. A function that gets one makes progress even if it is spent.
 #[derive(Debug)]

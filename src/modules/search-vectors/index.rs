@@ -20,7 +20,7 @@ use crate::slab::{Count, Id, NONE};
 pub const DIMENSIONS_MAX: usize = 32_768;
 /// The work of looking up a hash and changing a record.
 const RECORD_UNITS: usize = 50;
-const FREED_PAGES: usize = 64;
+const FREED_PAGES: usize = 16;
 
 /// The index of one VECTOR field.
 #[derive(Debug)]

@@ -80,11 +80,20 @@ async fn phases(run: &Run<Replicated>, wild: &WildRun<Replicated>, plan: Plan) -
 async fn inject(run: &Run<Replicated>) -> Result<(), String> {
     let (primary, count) = (run.shared.primary.get(), run.deployment.len());
     let replica = (primary + 1 + run.below(count as u64 - 1) as usize) % count;
-    let fault =
-        run.pick(&["reset", "crash", "clock jump", "FAILOVER", "BGSAVE", "BGREWRITEAOF", "BGREWRITEAOF"]);
+    let fault = run.pick(&[
+        "reset",
+        "cut",
+        "crash",
+        "clock jump",
+        "FAILOVER",
+        "BGSAVE",
+        "BGREWRITEAOF",
+        "BGREWRITEAOF",
+    ]);
     run.sim.count(&format!("fault {fault}"));
     match fault {
         "reset" => _ = run.sim.reset_connections(run.machine(primary), run.machine(replica)),
+        "cut" => cut(run, primary, replica),
         "crash" => run.sim.crash(run.machine(replica)),
         "clock jump" => {
             run.sim.jump_wall_clock(run.machine(run.any_node()), run.pick(&[-2_000_000, 2_000_000]))
@@ -93,6 +102,12 @@ async fn inject(run: &Run<Replicated>) -> Result<(), String> {
         save => call(run.pick(&[primary, replica]), save).await?,
     }
     Ok(())
+}
+
+/// The backlog overflows meanwhile, so a full resync replaces data that the replica has served.
+fn cut(run: &Run<Replicated>, primary: Number, replica: Number) {
+    run.sim.reset_connections(run.machine(primary), run.machine(replica));
+    run.sim.partition(&[run.machine(primary)], &[run.machine(replica)]);
 }
 
 async fn call(node: Number, command: &str) -> Result<(), String> {

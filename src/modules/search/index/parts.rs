@@ -204,6 +204,7 @@ impl Index {
                 return false;
             }
         }
-        self.store.free_step(work) && self.vectors.values_mut().all(|it| it.free_step(work))
+        self.store.free_step(work)
+            && self.vectors.values_mut().all(|it| !work.is_spent() && it.free_step(work))
     }
 }

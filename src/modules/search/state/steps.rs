@@ -15,7 +15,7 @@ const TURN_UNITS: usize = 20;
 pub fn in_background(catalog: &mut Catalog, data: Data<'_>, turn: &mut Turn, work: &mut Work) -> bool {
     check_timeouts(catalog, data, turn);
     drop_requested(catalog, turn);
-    if !free(catalog, work) {
+    if !free(catalog, work) || work.is_spent() {
         return true;
     }
     let is_ending = |index: &Index| index.has_expired && turn.authority == Authority::Primary;

@@ -38,6 +38,9 @@ pub(super) const SEARCH: Family = Family {
         "FT.CREATE @of-hashes",
         "FT.CREATE @of-json",
         "FT.CREATE @of-spare",
+        // These come and go, so a node that has missed some writes has other indexes than its primary.
+        "FT.CREATE|FT._CREATEIFNX x|y|z PREFIX 1 unnoted:none SCHEMA title TEXT",
+        "FT.DROPINDEX x|y|z",
         "FT.ALIASADD one spare",
         "FT.DICTADD words sea",
         "@write",
