@@ -88,7 +88,8 @@ impl Indexes {
         (self.next_poll, self.count) = (None, 0);
         let route = transfer.routes()?.into_iter().find(|route| route.from == 0 && self.is_wanted);
         let Some(route) = route else { return Ok(None) };
-        let Some(source) = read_source(transfer)? else { return Ok(None) };
+        let Some(mut source) = read_source(transfer)? else { return Ok(None) };
+        source.leave_out_temporary();
         if route.to != 0 {
             transfer
                 .left_out

@@ -35,7 +35,7 @@ impl fmt::Display for Name {
 #[derive(Clone, PartialEq, Debug)]
 pub enum Item {
     Index(Box<Definition>),
-    /// An index that Seawall has no definition for, and the reason.
+    /// It is neither compared nor made, for this reason.
     Unsupported(String),
     /// The name of its index.
     Alias(Vec<u8>),
@@ -111,7 +111,20 @@ impl Catalog {
         self.names().filter(|name| name.0 == Kind::Index)
     }
 
-    /// The indexes that no command can be made for, each with the reason.
+    /// Such an index ends where nobody uses it, and deletes its keys. Its aliases are left out with it.
+    pub fn leave_out_temporary(&mut self) {
+        let is_temporary = |index: &[u8]| matches!(self.items.get(&Name(Kind::Index, index.to_vec())), Some(Item::Index(it)) if it.options.temporary_ms.is_some());
+        let found = self.items.iter().filter(|(name, item)| match item {
+            Item::Alias(index) => is_temporary(index),
+            _ => name.0 == Kind::Index && is_temporary(&name.1),
+        });
+        let why =
+            Item::Unsupported("a TEMPORARY index could expire in the target, and delete its keys".into());
+        let found = Vec::from_iter(found.map(|(name, _)| (name.clone(), why.clone())));
+        self.items.extend(found);
+    }
+
+    /// What no command is made for, each with the reason.
     pub fn unsupported(&self) -> impl Iterator<Item = String> {
         self.items.iter().filter_map(|(name, item)| match item {
             Item::Unsupported(why) => Some(format!("{name} ({})", printable(why.as_bytes()))),

@@ -112,11 +112,22 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
     let target = arguments.into.as_ref().map(examine).transpose()?;
     let (all, contents) = read(&locations, &goal, &arguments).map_err(|why| format!("{why}\n{UNCHANGED}"))?;
     print(&contents.text());
+    warn_of_deleted_documents(&goal);
     if let Some(directory) = &arguments.to {
         to_file::write(directory, arguments.dialect, &all, &contents)?;
         print(&format!("Restored to {}. Start a server with this directory as its dir.", shown(directory)));
     }
     target.map_or(Ok(()), |it| it.restore(&all, &contents)).map(|()| ExitCode::SUCCESS)
+}
+
+/// The AOF does not tell these DELs from those of clients.
+fn warn_of_deleted_documents(goal: &Goal) {
+    if matches!(goal, Goal::BeforeLast(words) if words[0].to_ascii_lowercase().starts_with(b"ft._drop")) {
+        note(
+            "If the index was dropped with its documents, most of them were deleted before this command, and are \
+             not restored. To get them, use --until with a time before the drop began.",
+        );
+    }
 }
 
 /// As for `cp`, the last argument may be meant as the target.

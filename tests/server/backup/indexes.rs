@@ -39,7 +39,9 @@ fn a_dropped_index_is_restored_from_both_forms_of_the_aof() {
         rewrite(&source);
         source.client().run(&["FT.DICTADD names ishmael"]);
         let before = exported(&source);
-        source.client().run(&["FT.DROPINDEX books DD"]);
+        source.client().run(&["FT.DROPINDEX books"]);
+        let text = succeed(&test_dir, &["restore", &home_of(&source), "--before-last", "ft._dropindexifx"]);
+        assert!(text.contains("If the index was dropped with its documents"), "{text}");
         let earlier = restored(&test_dir, &[&home_of(&source), "--before-last", "FT._DROPINDEXIFX books"]);
         assert_eq!((exported(&earlier), count(&earlier, "library", "sea")), (before, 2));
         assert_eq!(exported(&restored(&test_dir, &[&home_of(&source)])), exported(&source));

@@ -91,7 +91,8 @@ fn a_failover_by_a_sentinel_is_followed() {
     let tool = follow(&sentinel, &target, &[]);
     sentinel.wait_until("a failover begins", |client| client.ask(&["SENTINEL", "FAILOVER", "main"]).is_ok());
     replica.wait_until("it takes writes", |client| client.ask(&["RENAME", "a", "b"]).is_ok());
-    wait_until_equal(&replica, &target);
+    // The sentinel is about to close the connections of the new primary's clients, so that is not asked.
+    wait_until_equal(&server(&["SET b 1"]), &target);
     tool.finish();
 }
 

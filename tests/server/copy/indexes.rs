@@ -88,3 +88,11 @@ fn an_index_that_comes_after_its_keys_has_them_despite_skipinitialscan() {
     copy(&source, &target, &[]).expect(0, EQUAL);
     assert_eq!(count(&target, "books", "sea"), 1);
 }
+
+#[test]
+fn a_temporary_index_is_left_out_with_its_alias() {
+    let source = server(&["FT.CREATE brief TEMPORARY 9000 SCHEMA a TAG", "FT.ALIASADD short brief"]);
+    let target = server(&[]);
+    copy(&source, &target, &[]).expect(0, "Left out: the search index 'brief' (a TEMPORARY");
+    assert!(exported(&target).is_empty());
+}
