@@ -237,6 +237,11 @@ impl Store {
             + self.buffer_bytes()
     }
 
+    /// The part of that which only snapshots still need.
+    pub fn retired_bytes(&self) -> usize {
+        self.retired.memory_bytes()
+    }
+
     /// What [`Store::memory_bytes`] must be.
     pub fn recount_bytes(&self) -> usize {
         self.state.recount_bytes()

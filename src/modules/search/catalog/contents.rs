@@ -20,11 +20,16 @@ fn is_extension(new: &Definition, old: &Definition) -> bool {
         && (&new.rule, &new.stop_words, &new.options) == (&old.rule, &old.stop_words, &old.options)
 }
 
+fn without_aliases(index: &Index) -> Vec<u8> {
+    rdb::encode(&SavedIndex { definition: index.definition().clone(), aliases: Vec::new() })
+}
+
 impl Catalog {
     pub(crate) fn has(&self, item: &Item) -> bool {
         match item {
             Item::Index(name) => self.indexes.get(name).is_some(),
             Item::Dictionary(name) => self.dictionaries.contains_key(name),
+            Item::Alias(name) => self.aliased(name).is_some(),
         }
     }
 
@@ -32,8 +37,9 @@ impl Catalog {
     pub(crate) fn contents(&self, item: &Item) -> Vec<u8> {
         let mut out = Writer::default();
         match item {
+            Item::Alias(name) => self.aliased(name).iter().for_each(|index| out.bytes(index)),
             Item::Index(name) => {
-                out.0.extend(self.indexes.get(name).iter().flat_map(|it| rdb::encode(&it.saved())))
+                out.0.extend(self.indexes.get(name).iter().flat_map(|it| without_aliases(it)))
             }
             Item::Dictionary(name) => self
                 .dictionaries
@@ -51,6 +57,11 @@ impl Catalog {
             (Item::Index(name), _) => self.set_index(
                 rdb::decode(contents).filter(|it| it.definition.name == *name).ok_or(MALFORMED)?,
             )?,
+            (Item::Alias(name), []) => self.remove_alias(name),
+            (Item::Alias(name), _) => {
+                let index = Reader(contents).bytes().filter(|it| self.indexes.get(it).is_some());
+                self.set_alias(name, index.ok_or("TRYAGAIN A shard does not have the index")?);
+            }
             (Item::Dictionary(name), []) => self.set_dictionary(name, None),
             (Item::Dictionary(name), _) => {
                 let words: Option<BTreeSet<_>> = Reader(contents).list(usize::MAX, Reader::owned);
@@ -66,7 +77,7 @@ impl Catalog {
             Some(index) => index.redefine(definition).map(|()| index.note_use())?,
             None => self.add_index(Index::new(definition)?),
         }
-        self.remove_aliases_of(&name);
+
         aliases.iter().for_each(|alias| self.set_alias(alias, &name));
         Ok(())
     }

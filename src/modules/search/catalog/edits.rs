@@ -97,13 +97,12 @@ impl<'a> Edit<'a> {
 impl Catalog {
     /// What an edit would change. It need not exist.
     pub(crate) fn item_of(&self, edit: Edit<'_>) -> Item {
-        Item::Index(Vec::from(match edit.verb {
-            Verb::Create => edit.name,
-            Verb::Alter | Verb::Drop | Verb::SynUpdate => self.resolve(edit.name),
-            Verb::AliasAdd | Verb::AliasUpdate => edit.second(),
-            Verb::AliasDel => self.aliased(edit.name).unwrap_or(edit.name),
-            Verb::DictAdd | Verb::DictDel => return Item::Dictionary(edit.name.into()),
-        }))
+        match edit.verb {
+            Verb::Create => Item::Index(edit.name.into()),
+            Verb::Alter | Verb::Drop | Verb::SynUpdate => Item::Index(self.resolve(edit.name).into()),
+            Verb::AliasAdd | Verb::AliasUpdate | Verb::AliasDel => Item::Alias(edit.name.into()),
+            Verb::DictAdd | Verb::DictDel => Item::Dictionary(edit.name.into()),
+        }
     }
 
     /// Returns the number of changes. After an error there are none.

@@ -85,7 +85,7 @@ impl Indexes {
     }
 
     /// Changes those that have a prefix of the key. False if there is none.
-    pub fn for_key(&mut self, key: &[u8], change: impl Fn(&mut Index, &[u8])) -> bool {
+    pub fn for_key(&mut self, key: &[u8], mut change: impl FnMut(&mut Index, &[u8])) -> bool {
         let names = self.prefixes.indexes_of(key);
         names.filter_map(|name| self.counted.borrow(name).map(|index| change(index, key))).count() > 0
     }

@@ -1,6 +1,6 @@
 //! Indexes, aliases and dictionaries by their names.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seawall_base::time::Monotonic;
 use seawall_search_query::error::{Error, shown};
@@ -60,19 +60,28 @@ impl Catalog {
         index.ok_or_else(|| "The index was dropped before the query could be executed".into())
     }
 
-    /// Replaces an index of the same name.
-    pub(super) fn add_index(&mut self, index: Index) {
-        self.drop_index(index.handle().name());
+    /// Replaces an index of the same name, and takes over its aliases.
+    pub(super) fn add_index(&mut self, mut index: Index) {
+        index.aliases = self.remove_index(index.handle().name());
         self.versions.on_added(Item::Index(index.handle().name().into()));
         self.indexes.insert(index);
     }
 
     pub(crate) fn drop_index(&mut self, name: &[u8]) {
-        let Some(index) = self.indexes.get(name) else { return };
-        self.cursors.close_all(index.handle());
-        self.remove_aliases_of(name);
-        self.indexes.remove(name);
+        for alias in self.remove_index(name) {
+            self.remove_alias(&alias);
+            self.versions.advance(&Item::Alias(alias));
+        }
         self.versions.on_removed(&Item::Index(name.into()));
+    }
+
+    /// Returns its aliases.
+    fn remove_index(&mut self, name: &[u8]) -> BTreeSet<Vec<u8>> {
+        let Some(index) = self.indexes.get_mut(name) else { return BTreeSet::new() };
+        let aliases = std::mem::take(&mut index.aliases);
+        self.cursors.close_all(index.handle());
+        self.indexes.remove(name);
+        aliases
     }
 
     /// Takes the alias from the index that has it.
@@ -81,20 +90,17 @@ impl Catalog {
         let Some(index) = self.indexes.get_mut(name) else { return };
         index.aliases.insert(alias.into());
         self.aliases.insert(alias.into(), name.into());
+        self.versions.on_added(Item::Alias(alias.into()));
         self.alias_bytes += 2 * word_bytes(alias) + name.len();
     }
 
     pub(super) fn remove_alias(&mut self, alias: &[u8]) {
         let Some(name) = self.aliases.remove(alias) else { return };
+        self.versions.on_removed(&Item::Alias(alias.into()));
         self.alias_bytes -= 2 * word_bytes(alias) + name.len();
         if let Some(index) = self.indexes.get_mut(&name) {
             index.aliases.remove(alias);
         }
-    }
-
-    pub(super) fn remove_aliases_of(&mut self, name: &[u8]) {
-        let aliases = self.indexes.get(name).map(|it| it.aliases.clone());
-        aliases.iter().flatten().for_each(|alias| self.remove_alias(alias));
     }
 
     pub(crate) fn set_dictionary(&mut self, name: &[u8], words: Option<Dictionary>) {

@@ -1,4 +1,4 @@
-//! The versions by which the shards of a cluster agree on indexes and dictionaries.
+//! The versions by which the shards of a cluster agree on indexes, aliases and dictionaries.
 //!
 //! Each edit gives its item a higher version, and the highest wins. A dropped item keeps its version for a while, so
 //! that a shard which has missed the drop does not bring it back. Outside a cluster all versions are zero.
@@ -16,27 +16,32 @@ const REMEMBERED_MS: u64 = 30 * 86_400_000;
 const FLUSH_DURATION: Duration = Duration::from_secs(2);
 const ENTRY_BYTES: usize = 96;
 
-/// What has a version. Aliases and synonyms are part of their index.
+/// What has a version. Synonyms are part of their index. Indexes come first, since an alias needs its index.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Item {
     Index(Vec<u8>),
     Dictionary(Vec<u8>),
+    Alias(Vec<u8>),
 }
 
 impl Item {
     pub fn name(&self) -> &[u8] {
-        let (Item::Index(name) | Item::Dictionary(name)) = self;
+        let (Item::Index(name) | Item::Dictionary(name) | Item::Alias(name)) = self;
         name
     }
 
     pub fn write(&self, out: &mut Writer) {
-        out.flags([matches!(self, Item::Dictionary(_))]);
+        out.number(match self {
+            Item::Index(_) => 0,
+            Item::Dictionary(_) => 1,
+            Item::Alias(_) => 2,
+        });
         out.bytes(self.name());
     }
 
     pub fn read(input: &mut Reader<'_>) -> Option<Item> {
-        let ([is_dictionary], name) = (input.flags()?, input.owned()?);
-        Some(if is_dictionary { Item::Dictionary(name) } else { Item::Index(name) })
+        let kind = *[Item::Index, Item::Dictionary, Item::Alias].get(input.count::<usize>()?)?;
+        input.owned().map(kind)
     }
 }
 
@@ -110,6 +115,13 @@ impl Versions {
     pub(super) fn on_removed(&mut self, item: &Item) {
         if self.get(item) == Some(Version::default()) {
             self.forget(item);
+        }
+    }
+
+    /// For an item that has gone with another. All shards that remove it come to the same version.
+    pub(super) fn advance(&mut self, item: &Item) {
+        if let Some(version) = self.all.get_mut(item) {
+            *version = version.successor();
         }
     }
 

@@ -142,11 +142,13 @@ fn check_creation(call: &mut Call<'_>, edit: Edit<'_>) -> Result<(), Failure> {
 /// The user needs access to the index, and to the one that loses an alias.
 fn check_access(call: &mut Call<'_>, edit: Edit<'_>) -> Result<(), Failure> {
     let catalog = call.state::<Catalog>().0;
-    let former = catalog
-        .aliased(edit.name)
-        .filter(|_| edit.verb == Verb::AliasUpdate)
-        .map(|it| Item::Index(it.into()));
-    let items = former.into_iter().chain([catalog.item_of(edit)]);
-    let indexes = Vec::from_iter(items.filter(|it| matches!(it, Item::Index(_)) && catalog.has(it)));
-    indexes.iter().try_for_each(|index| open(call, index.name()).map(drop))
+    let names = match catalog.item_of(edit) {
+        Item::Index(_) => [Some(catalog.resolve(edit.name)), None],
+        Item::Alias(_) => [edit.rest.first().copied(), catalog.aliased(edit.name)],
+        Item::Dictionary(_) => [None, None],
+    };
+    let indexes = Vec::from_iter(
+        names.into_iter().flatten().filter(|it| catalog.indexes.get(it).is_some()).map(Vec::from),
+    );
+    indexes.iter().try_for_each(|name| open(call, name).map(drop))
 }

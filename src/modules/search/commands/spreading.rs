@@ -16,7 +16,7 @@ use crate::state::note::Note;
 use crate::wire::Writer;
 
 pub const MADE_HERE: &str = "The change is made here, and reaches the other shards when they answer again";
-const CONFLICT: &str = "TRYAGAIN Another client has changed the same index or dictionary meanwhile";
+const CONFLICT: &str = "TRYAGAIN Another client has changed the same index, alias or dictionary meanwhile";
 
 pub fn check_rights_to_delete(call: &Call<'_>, definition: &Definition) -> Result<(), Failure> {
     let may_delete = definition.rule.prefixes.iter().all(|prefix| call.may_write_prefix(prefix));

@@ -9,7 +9,7 @@ use super::common::{NO_ACCESS, READ, failure};
 use super::dropping::keys_to_delete;
 use super::spreading::{apply, set_version};
 use crate::arguments::keyword;
-use crate::catalog::{Catalog, Edit, Version};
+use crate::catalog::{Catalog, Edit, Item, Version};
 use crate::state::gossip::{self, COMMAND_NAME};
 use crate::state::note::Note;
 use crate::wire::Reader;
@@ -61,7 +61,9 @@ fn versions(call: &mut Call<'_>) -> Result<(), Failure> {
 
 /// Deletes the documents of an index, but only of the version that the client has meant.
 fn delete(call: &mut Call<'_>) -> Result<(), Failure> {
-    let Some(Note::Version(item, version)) = Note::decode(call.arg(2)) else { return Err(Failure::SYNTAX) };
+    let Some(Note::Version(item @ Item::Index(_), version)) = Note::decode(call.arg(2)) else {
+        return Err(Failure::SYNTAX);
+    };
     let catalog = call.state::<Catalog>().0;
     if ![Some(version), Some(version.successor())].contains(&catalog.versions.get(&item)) {
         return Err(Failure::fixed("TRYAGAIN Shards have different definitions of the index"));

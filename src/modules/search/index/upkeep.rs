@@ -44,7 +44,7 @@ impl Index {
             garbage_bytes: if self.evicted == 0 {
                 0
             } else {
-                share(self.store.memory_bytes() + self.vector_bytes())
+                share(self.store.memory_bytes() - self.store.retired_bytes() + self.vector_bytes())
             },
             is_behind: self.is_behind(),
             has_work: self.has_work() || self.needs_mark() || self.has_expired,

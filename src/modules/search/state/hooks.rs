@@ -12,12 +12,21 @@ use super::files::{self, Saved};
 use super::note::Note;
 use super::{figures, gossip, steps};
 use crate::catalog::Catalog;
+use crate::cursors::Cursors;
 use crate::definition::rdb::{DICTIONARIES_TYPE, INDEXES_TYPE};
 use crate::index::Index;
 
 /// What follows `FT.` in the commands that change no key, unless they have DD.
 const OF_CATALOG: &str = "create _createifnx alter _alterifnx dropindex _dropindexifx aliasadd _aliasaddifnx aliasupdate \
     aliasdel _aliasdelifx synupdate dictadd dictdel";
+
+/// Eviction frees nothing of the segments that cursors hold. They must not take the memory of all keys.
+fn on_evicted(index: &mut Index, key: &[u8], cursors: &mut Cursors) {
+    index.key_evicted(key);
+    if index.store.retired_bytes() > index.memory_bytes() / 2 {
+        cursors.close_all(index.handle());
+    }
+}
 
 impl ModuleState for Catalog {
     fn name(&self) -> &'static str {
@@ -35,7 +44,9 @@ impl ModuleState for Catalog {
         match change {
             _ if injected!("unheard-change") => return false,
             Change::Key(key) => return self.indexes.for_key(key, Index::key_changed),
-            Change::Evicted(key) => return self.indexes.for_key(key, Index::key_evicted),
+            Change::Evicted(key) => {
+                return self.indexes.for_key(key, |index, key| on_evicted(index, key, &mut self.cursors));
+            }
             Change::Flushed { is_of_shard } => {
                 self.clear();
                 is_of_shard.then(|| self.versions.on_flush_of_shard());
