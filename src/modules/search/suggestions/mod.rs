@@ -5,6 +5,8 @@ mod encoding;
 mod entry;
 mod list;
 mod prefix;
+#[cfg(test)]
+mod tests;
 
 pub use completion::{Completion, Options};
 pub use encoding::LOADER;

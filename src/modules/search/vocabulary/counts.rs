@@ -10,6 +10,15 @@ const ENTRY_BYTES: usize = 96;
 const ENTRY_UNITS: usize = 30;
 const BYTES_PER_UNIT: usize = 16;
 
+/// How a term is used.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct Usage {
+    /// Those that have it in any field.
+    pub documents: u64,
+    /// Whether it occurs in the fields of the question. If it does on one shard, the documents of all count.
+    pub is_wanted: bool,
+}
+
 /// A part of a shard's answer.
 #[derive(Clone, Copy, Debug)]
 pub enum Record<'a> {
@@ -18,26 +27,26 @@ pub enum Record<'a> {
     Term {
         list: usize,
         term: &'a [u8],
-        documents: u64,
+        usage: Usage,
     },
 }
 
 impl<'a> Record<'a> {
     pub fn encode(self, out: &mut Writer) {
-        let (Record::Documents(documents) | Record::Term { documents, .. }) = self;
+        let (Record::Documents(documents) | Record::Term { usage: Usage { documents, .. }, .. }) = self;
         out.number(documents);
-        out.flags([matches!(self, Record::Term { .. })]);
-        if let Record::Term { list, term, .. } = self {
-            out.count(list);
-            out.bytes(term);
-        }
+        let Record::Term { list, term, usage } = self else { return out.flags([false, false]) };
+        out.flags([true, usage.is_wanted]);
+        out.count(list);
+        out.bytes(term);
     }
 
     pub fn decode(from: &mut Reader<'a>) -> Option<Record<'a>> {
-        Some(match (from.number()?, from.flags()?) {
-            (documents, [false]) => Record::Documents(documents),
-            (documents, [true]) => Record::Term { list: from.count()?, term: from.bytes()?, documents },
-        })
+        let (documents, [is_term, is_wanted]) = (from.number()?, from.flags()?);
+        if !is_term {
+            return Some(Record::Documents(documents));
+        }
+        Some(Record::Term { list: from.count()?, term: from.bytes()?, usage: Usage { documents, is_wanted } })
     }
 }
 
@@ -45,25 +54,28 @@ impl<'a> Record<'a> {
 pub struct Counts {
     /// The size of the index.
     pub documents: u64,
-    terms: BTreeMap<(usize, Vec<u8>), u64>,
+    terms: BTreeMap<(usize, Vec<u8>), Usage>,
     /// Includes the terms that were taken, since their reader may keep them.
     pub peak_bytes: usize,
 }
 
 impl Counts {
     pub fn add(&mut self, record: Record<'_>, work: &mut Work) {
-        let (sum, documents) = match record {
-            Record::Documents(documents) => (&mut self.documents, documents),
-            Record::Term { list, term, documents } => (self.sum_of(list, term, work), documents),
-        };
-        *sum = sum.saturating_add(documents);
+        match record {
+            Record::Documents(documents) => self.documents = self.documents.saturating_add(documents),
+            Record::Term { list, term, usage } => {
+                let sum = self.sum_of(list, term, work);
+                sum.documents = sum.documents.saturating_add(usage.documents);
+                sum.is_wanted |= usage.is_wanted;
+            }
+        }
     }
 
-    fn sum_of(&mut self, list: usize, term: &[u8], work: &mut Work) -> &mut u64 {
+    fn sum_of(&mut self, list: usize, term: &[u8], work: &mut Work) -> &mut Usage {
         work.spend(ENTRY_UNITS + term.len() / BYTES_PER_UNIT);
         self.terms.entry((list, term.to_vec())).or_insert_with(|| {
             self.peak_bytes += ENTRY_BYTES + term.len();
-            0
+            Usage::default()
         })
     }
 
@@ -71,11 +83,11 @@ impl Counts {
         self.terms.contains_key(&(list, term.to_vec()))
     }
 
-    /// The least term of the lists up to this one, and its number of documents.
-    pub fn take_first(&mut self, list: usize, work: &mut Work) -> Option<(Vec<u8>, u64)> {
-        let ((_, term), documents) = self.terms.first_entry().filter(|it| it.key().0 <= list)?.remove_entry();
+    /// The least term of the lists up to this one.
+    pub fn take_first(&mut self, list: usize, work: &mut Work) -> Option<(Vec<u8>, Usage)> {
+        let ((_, term), usage) = self.terms.first_entry().filter(|it| it.key().0 <= list)?.remove_entry();
         work.spend(ENTRY_UNITS + term.len() / BYTES_PER_UNIT);
-        Some((term, documents))
+        Some((term, usage))
     }
 
     /// True if no term is left.

@@ -10,7 +10,7 @@ use seawall_search_query::query::{Node, Pattern, Query, Term};
 use seawall_search_query::schema::TextFields;
 use seawall_search_query::work::Work;
 
-use super::counts::Record;
+use super::counts::{Record, Usage};
 use super::question::Question;
 use crate::index::Index;
 
@@ -67,12 +67,17 @@ impl Listing {
     /// False if nothing was left to do.
     fn advance(&mut self, snapshot: Snapshot, work: &mut Work, out: Sink<'_>) -> Result<bool, Error> {
         if !self.candidates.is_empty() {
-            let is_wanted = self.test_candidate(snapshot, work)?;
-            if let Some(is_wanted) = is_wanted
+            if let Some(is_wanted) = self.test_candidate(snapshot, work)?
                 && let Some((term, documents)) = self.candidates.pop_front()
-                && is_wanted
             {
-                out(Record::Term { list: self.begun_lists - 1, term: &term, documents }, work);
+                out(
+                    Record::Term {
+                        list: self.begun_lists - 1,
+                        term: &term,
+                        usage: Usage { documents, is_wanted },
+                    },
+                    work,
+                );
             }
         } else if self.terms.is_some() {
             let keep = |term: &[u8], documents| self.candidates.push_back((term.to_vec(), documents));
@@ -97,11 +102,11 @@ impl Listing {
         Some(Terms::new(snapshot, field, pattern))
     }
 
-    /// Whether the first candidate belongs into its list. `None` if that takes more work.
+    /// Whether the first candidate occurs in the fields of its list. `None` if that takes more work.
     fn test_candidate(&mut self, snapshot: Snapshot, work: &mut Work) -> Result<Option<bool>, Error> {
         let Question::Similar(words, _) = &self.question else { return Ok(Some(true)) };
         let (word, term) = (&words[self.begun_lists - 1], &self.candidates[0].0);
-        if word.fields == TextFields::MAX || word.bytes == *term || term.is_empty() {
+        if word.fields == TextFields::MAX || term.is_empty() {
             return Ok(Some(!term.is_empty()));
         }
         let begin = || search_for(Term { bytes: term.clone(), fields: word.fields }, snapshot);

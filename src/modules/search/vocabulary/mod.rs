@@ -5,7 +5,7 @@ mod gathering;
 mod listing;
 mod question;
 
-pub use counts::{Counts, Record};
+pub use counts::{Counts, Record, Usage};
 pub use gathering::Gathering;
 pub use listing::Listing;
 pub use question::{COMMAND_NAME, DISTANCE_MAX, Question};

@@ -17,7 +17,7 @@ const ENCODED_BYTES_MAX: usize = 2 * QUERY_BYTES_MAX;
 pub enum Question {
     /// One list: all tags of a field.
     Tags(FieldId),
-    /// A list for each word: the word itself, and those of its fields within this many edits.
+    /// A list for each word: the words within this many edits.
     Similar(Vec<Term>, u8),
 }
 

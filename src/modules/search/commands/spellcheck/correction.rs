@@ -13,7 +13,7 @@ use seawall_search_query::work::Work;
 use super::request::Request;
 use crate::catalog::Catalog;
 use crate::definition::Dictionary;
-use crate::vocabulary::{Counts, Record};
+use crate::vocabulary::{Counts, Record, Usage};
 
 const DICTIONARY_UNITS: usize = 30;
 const WORD_UNITS: usize = 4;
@@ -73,7 +73,8 @@ impl Correction {
             if !is_included {
                 self.is_needless |= lower_case(term) == &self.word[..];
             } else if self.matcher.matches(&lower_case(term), work) {
-                counts.add(Record::Term { list: self.list, term, documents: 0 }, work);
+                let usage = Usage { documents: 0, is_wanted: true };
+                counts.add(Record::Term { list: self.list, term, usage }, work);
             }
             work.spend(WORD_UNITS + term.len() / 8);
             if work.is_spent() {
@@ -85,9 +86,9 @@ impl Correction {
 
     /// Moves one suggestion from the counts to the ranking. False if none was left.
     pub fn rank_one(&self, counts: &mut Counts, ranking: &mut Ranking, work: &mut Work) -> bool {
-        let Some((term, documents)) = counts.take_first(self.list, work) else { return false };
-        if !self.is_needless {
-            ranking.push((documents, Reverse(term)));
+        let Some((term, usage)) = counts.take_first(self.list, work) else { return false };
+        if usage.is_wanted && !self.is_needless {
+            ranking.push((usage.documents, Reverse(term)));
         }
         true
     }
