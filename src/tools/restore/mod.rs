@@ -112,7 +112,6 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
     let target = arguments.into.as_ref().map(examine).transpose()?;
     let (all, contents) = read(&locations, &goal, &arguments).map_err(|why| format!("{why}\n{UNCHANGED}"))?;
     print(&contents.text());
-    warn_of_deleted_documents(&goal);
     if let Some(directory) = &arguments.to {
         to_file::write(directory, arguments.dialect, &all, &contents)?;
         print(&format!("Restored to {}. Start a server with this directory as its dir.", shown(directory)));
@@ -120,11 +119,11 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
     target.map_or(Ok(()), |it| it.restore(&all, &contents)).map(|()| ExitCode::SUCCESS)
 }
 
-/// The AOF does not tell these DELs from those of clients.
+/// A shard deletes them in an earlier batch, which the AOF does not tell from a client's.
 fn warn_of_deleted_documents(goal: &Goal) {
     if matches!(goal, Goal::BeforeLast(words) if words[0].to_ascii_lowercase().starts_with(b"ft._drop")) {
         note(
-            "If the index was dropped with its documents, most of them were deleted before this command, and are \
+            "If the index was dropped with its documents, the shards have deleted them before this command, and they are \
              not restored. To get them, use --until with a time before the drop began.",
         );
     }
@@ -180,6 +179,9 @@ fn read(locations: &[Location], goal: &Goal, arguments: &Arguments) -> Result<(V
     );
     let shares = Vec::from_iter(sources.iter().map(|it| it.share.clone()));
     let mut all = timeline::choose(sources, goal, arguments.leeway)?;
+    if !matches!(shares[..], [None]) {
+        warn_of_deleted_documents(goal);
+    }
     // With several sources, only one is in memory at a time, so their commands are applied twice.
     if let [only] = &mut all[..] {
         only.keep_in_memory()?;

@@ -38,18 +38,17 @@ fn a_dropped_index_is_restored_from_both_forms_of_the_aof() {
         let (test_dir, source) = (TestDir::new("indexes"), source(&options));
         rewrite(&source);
         source.client().run(&["FT.DICTADD names ishmael"]);
+        source.client().run_together(&Vec::from_iter((0..500).map(|n| format!("HSET book:{n} title sea"))));
         let before = exported(&source);
-        source.client().run(&["FT.DROPINDEX books"]);
-        let text = succeed(&test_dir, &["restore", &home_of(&source), "--before-last", "ft._dropindexifx"]);
-        assert!(text.contains("If the index was dropped with its documents"), "{text}");
+        source.client().run(&["FT.DROPINDEX books DD"]);
         let earlier = restored(&test_dir, &[&home_of(&source), "--before-last", "FT._DROPINDEXIFX books"]);
-        assert_eq!((exported(&earlier), count(&earlier, "library", "sea")), (before, 2));
+        assert_eq!((exported(&earlier), count(&earlier, "library", "sea")), (before, 502));
         assert_eq!(exported(&restored(&test_dir, &[&home_of(&source)])), exported(&source));
     }
 }
 
 #[test]
-fn definitions_that_a_shard_got_by_gossip_are_restored_from_its_aof() {
+fn the_aof_of_a_shard_gives_definitions_from_gossip_and_a_warning_before_a_drop() {
     let (test_dir, nodes) = (TestDir::new("indexes"), cluster(2));
     nodes[1].client().run(&["CONFIG SET appendfsync always appendonly yes"]);
     nodes[1].wait_until("it has an AOF", |client| {
@@ -63,6 +62,10 @@ fn definitions_that_a_shard_got_by_gossip_are_restored_from_its_aof() {
         exported(&restored(&test_dir, &[&home_of(&nodes[1]), "--allow-partial"])),
         exported(&nodes[0])
     );
+
+    nodes[1].client().run(&["FT.DROPINDEX books DD", "SET {a} 1", "WAITAOF 1 0 0"]);
+    let text = succeed(&test_dir, &["restore", &home_of(&nodes[1]), "--before-last", "ft._dropindexifx"]);
+    assert!(text.contains("If the index was dropped with its documents"), "{text}");
 }
 
 /// With so little effort, the answers depend on the graph.
