@@ -52,6 +52,7 @@ def text_rows(deployments: Deployments) -> Iterator[Row]:
         "patterns and a fuzzy word": [search("co*"), search("*er*"), search("%%%station%%%")],
         "a late page of all, sorted": [search("*", "SORTBY", "offset", "DESC", "LIMIT", 500_000, 10)],
         "sorting all by a text": [search("*", "SORTBY", "gloss")],
+        "a late page, sorted by a text": [search("*", "SORTBY", "gloss", "LIMIT", 500_000, 10)],
         "a reply of 100,000 documents": [search("*", "LIMIT", 0, 100_000)],
         "GROUPBY over all": [nouns.GROUP_ALL],
         "GROUPBY with a group for each": [["FT.AGGREGATE", INDEX, "*", "GROUPBY", 1, "@offset", "SORTBY", 1, "@offset"]],

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use seawall_search_query::number;
 
-const INLINE_MAX_BYTES: usize = 22;
+const INLINE_MAX_BYTES: usize = 15;
 /// The counts of an `Rc`, and what the allocator rounds up.
 const SHARED_BYTES: usize = 24;
 /// No longer text is taken for a number.
@@ -133,7 +133,7 @@ impl Ord for Value {
     fn cmp(&self, other: &Value) -> Ordering {
         match (self, other) {
             (Value::Text(Text(Bytes::Inline(a))), Value::Text(Text(Bytes::Inline(b)))) => {
-                a.as_numbers().cmp(&b.as_numbers())
+                u128::from_be_bytes(a.0).cmp(&u128::from_be_bytes(b.0))
             }
             _ => self.cmp_any(other),
         }
@@ -165,17 +165,10 @@ enum Bytes {
 }
 
 /// The bytes, zeros, and at the end the length. Such arrays have the order of their texts.
+/// It is made, moved and compared in whole words: a word that was just written in parts is slow to read.
 #[derive(Clone, Copy, Debug)]
+#[repr(align(8))]
 struct Inline([u8; INLINE_MAX_BYTES + 1]);
-
-impl Inline {
-    /// Comparing these is several times faster than a call of `memcmp`.
-    #[inline]
-    fn as_numbers(&self) -> (u128, u64) {
-        let head = self.0.first_chunk().map_or(0, |it| u128::from_be_bytes(*it));
-        (head, self.0.last_chunk().map_or(0, |it| u64::from_be_bytes(*it)))
-    }
-}
 
 impl Text {
     #[inline]
@@ -183,10 +176,8 @@ impl Text {
         if bytes.len() > INLINE_MAX_BYTES {
             return Text(Bytes::Shared(bytes.into()));
         }
-        let mut inline = [0; INLINE_MAX_BYTES + 1];
-        inline[..bytes.len()].copy_from_slice(bytes);
-        inline[INLINE_MAX_BYTES] = bytes.len() as u8;
-        Text(Bytes::Inline(Inline(inline)))
+        let number = bytes.iter().rfold(0, |number, byte| number << 8 | u128::from(*byte));
+        Text(Bytes::Inline(Inline((number | (bytes.len() as u128) << (8 * INLINE_MAX_BYTES)).to_le_bytes())))
     }
 }
 

@@ -33,3 +33,4 @@ pub use exact::distance;
 pub use index::{DIMENSIONS_MAX, VectorIndex, VectorSnapshot};
 pub use saved::{Loading, Saving};
 pub use search::{Documents, VectorSearch};
+pub use seawall_vectors::kernels::prefetch;

@@ -59,7 +59,7 @@ impl VectorSearch {
             return;
         }
         let limit = candidates.hits.limit();
-        match self.walk.as_mut().map(|walk| walk.step(request, candidates, work)) {
+        match self.walk.as_mut().map(|walk| walk.step(request, candidates, documents, work)) {
             Some(Outcome::Walking) => {}
             Some(Outcome::Ended) => self.walk = None,
             Some(Outcome::NeedsScan) => (self.walk, self.scan) = (None, Scan::of_all(request, limit)),

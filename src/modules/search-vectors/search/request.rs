@@ -19,6 +19,8 @@ pub trait Documents {
 
     /// Appends the vectors that the key has now to an empty buffer. False if it is gone.
     fn vectors(&mut self, doc: DocId, out: &mut Vec<u8>, work: &mut Work) -> bool;
+    /// A hint that the vectors of these few documents will be read soon.
+    fn prefetch(&self, _docs: &[DocId]) {}
 }
 
 #[derive(Debug)]

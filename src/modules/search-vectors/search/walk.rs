@@ -10,7 +10,7 @@ use seawall_search_query::work::Work;
 use seawall_vectors::hnsw::{Node, OrderedSearch, Progress, Target};
 
 use super::candidates::{Candidates, Extent};
-use super::request::Request;
+use super::request::{Documents, Request};
 use crate::slab::NONE;
 use crate::table::TableSpace;
 
@@ -20,6 +20,7 @@ const VECTORS_PER_EXPANSION: usize = 24;
 const RANGE_EF_MIN: usize = 32;
 /// An error points in any direction, so its part along one line is about 1/√DIM. The margin is this many times that.
 const DEVIATIONS: f64 = 3.0;
+const PREFETCHED_HITS_MAX: usize = 16;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Outcome {
@@ -59,7 +60,13 @@ impl Walk {
     }
 
     /// Walks to the next candidate at most.
-    pub fn step(&mut self, request: &Request, out: &mut Candidates, work: &mut Work) -> Outcome {
+    pub fn step(
+        &mut self,
+        request: &Request,
+        out: &mut Candidates,
+        documents: &dyn Documents,
+        work: &mut Work,
+    ) -> Outcome {
         let space = TableSpace::for_queries(&request.contents.settled, request.contents.field.metric);
         let Some(target) = target(request, &space) else { return Outcome::NeedsScan };
         let reach = self.reach(request, out.hits.limit());
@@ -70,12 +77,30 @@ impl Walk {
                 _ if self.search.distances() > self.distances_max => return Outcome::NeedsScan,
                 Progress::Ended if reach == f32::INFINITY => return Outcome::NeedsScan,
                 Progress::Ended => return Outcome::Ended,
-                Progress::Found(near) => self.on_found(request, near.node(), out),
+                Progress::Found(near) => {
+                    if self.error.is_none() {
+                        self.prefetch_hits(request, near.node(), documents);
+                    }
+                    self.on_found(request, near.node(), out)
+                }
                 Progress::Searching if !work.is_spent() => continue,
                 Progress::Searching => {}
             }
             return Outcome::Walking;
         }
+    }
+
+    /// From a node to its key's value is a chain of cache misses. Those of several nodes overlap if they go link by link.
+    fn prefetch_hits(&self, request: &Request, first: Node, documents: &dyn Documents) {
+        let (Reach::Nearest(count @ 2..), contents) = (request.reach, &request.contents) else { return };
+        let nodes = self.search.upcoming(count.min(PREFETCHED_HITS_MAX) - 1).into_iter().chain([first]);
+        let vectors = Vec::from_iter(nodes.map(|node| contents.settled.vector(node)));
+        let postings = Vec::from_iter(vectors.into_iter().map(|it| contents.vectors[it].first_posting));
+        let docs = postings
+            .into_iter()
+            .filter(|it| *it != NONE)
+            .filter_map(|it| request.matching_doc(&contents.postings[it]));
+        documents.prefetch(&Vec::from_iter(docs));
     }
 
     fn reach(&self, request: &Request, limit: f64) -> f32 {

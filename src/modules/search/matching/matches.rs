@@ -40,6 +40,7 @@ impl Moment {
         all.binary_search_by_key(&doc, |it| it.0).ok().map(|at| all[at].1)
     }
 
+    #[inline]
     pub fn column(&self, field: FieldId, doc: DocId) -> Option<Value> {
         self.snapshot.column(doc, field).map(|it| match it {
             ColumnValue::Number(number) => Value::Number(number),

@@ -1,14 +1,16 @@
 //! Runs a KNN clause or a VECTOR_RANGE.
 
+use seawall_data::types::listpack::Item;
 use seawall_search_index::Snapshot;
 use seawall_search_query::document::{DocId, DocSet};
 use seawall_search_query::query::VectorQuery;
 use seawall_search_query::schema::{FieldId, Kind};
 use seawall_search_query::sorting::Sorting;
 use seawall_search_query::work::Work;
-use seawall_search_vectors::{Documents, VectorSearch, VectorSnapshot, distance};
+use seawall_search_vectors::{Documents, VectorSearch, VectorSnapshot, distance, prefetch};
 
 use super::matches::Present;
+use crate::source::Stored;
 
 const LOOKUP_UNITS: usize = 20;
 
@@ -59,6 +61,22 @@ impl Documents for Vectors<'_> {
 
     fn vectors(&mut self, doc: DocId, out: &mut Vec<u8>, work: &mut Work) -> bool {
         read_vectors(self.snapshot.key(doc), self.field, self.present, out, work)
+    }
+
+    /// Each pass is short, so that the processor waits for the memory of several keys at once.
+    fn prefetch(&self, docs: &[DocId]) {
+        let Present { index, data, .. } = self.present;
+        let keys = Vec::from_iter(docs.iter().map(|doc| self.snapshot.key(*doc)));
+        keys.iter().for_each(|key| prefetch(key));
+        let entries = Vec::from_iter(keys.into_iter().filter_map(|key| data.get(key)));
+        let name = &index.definition().fields[self.field].identifier;
+        for stored in Vec::from_iter(entries.into_iter().filter_map(|entry| index.stored(entry, data))) {
+            if let Stored::Hash(hash, now_ms) = stored
+                && let Some(Item::Bytes(vector)) = hash.get(name, now_ms)
+            {
+                prefetch(vector);
+            }
+        }
     }
 }
 

@@ -120,6 +120,12 @@ impl Walk {
         self.frontier.push(Reverse(near));
     }
 
+    /// The nodes of the last batch.
+    #[inline]
+    pub fn measured(&self) -> &[Near] {
+        &self.measured
+    }
+
     pub fn memory_bytes(&self, graph: &Graph) -> usize {
         let lists_bytes = (self.frontier.capacity() + self.measured.capacity()) * size_of::<Near>();
         self.visited.memory_bytes(graph.len()) + self.nearest.memory_bytes() + lists_bytes

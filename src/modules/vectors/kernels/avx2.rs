@@ -29,7 +29,7 @@ pub fn bytes(a: &[u8], b: &[u8]) -> i32 {
     if a_rest.is_empty() { sum } else { sum.wrapping_add(plain::bytes(a_rest, b_rest)) }
 }
 
-/// As [`bytes`]. The four share the loads of `a`, and the additions across lanes.
+/// As [`bytes`]. The four share the loads of `a`, and the additions across elements.
 #[target_feature(enable = "avx2")]
 pub fn four_bytes(a: &[u8], others: [&[u8]; 4]) -> [i32; 4] {
     let (blocks, rest) = a.as_chunks();
@@ -52,7 +52,7 @@ pub fn four_bytes(a: &[u8], others: [&[u8]; 4]) -> [i32; 4] {
     totals
 }
 
-/// The sum of the lanes of each.
+/// The sum of the elements of each.
 #[inline]
 #[target_feature(enable = "avx2")]
 fn totals([a, b, c, d]: [__m256i; 4]) -> [i32; 4] {
