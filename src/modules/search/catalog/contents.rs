@@ -60,7 +60,7 @@ impl Catalog {
             (Item::Alias(name), []) => self.remove_alias(name),
             (Item::Alias(name), _) => {
                 let index = Reader(contents).bytes().filter(|it| self.indexes.get(it).is_some());
-                self.set_alias(name, index.ok_or("TRYAGAIN A shard does not have the index")?);
+                self.set_alias(name, index.ok_or("Its index is missing")?);
             }
             (Item::Dictionary(name), []) => self.set_dictionary(name, None),
             (Item::Dictionary(name), _) => {

@@ -5,7 +5,7 @@
 use seawall_engine::command::{Category, Command, Flag};
 use seawall_engine::{Call, Failure};
 
-use super::common::{NO_ACCESS, READ, failure};
+use super::common::{NO_ACCESS, READ};
 use super::dropping::keys_to_delete;
 use super::spreading::{apply, set_version};
 use crate::arguments::keyword;
@@ -96,10 +96,9 @@ fn put(call: &mut Call<'_>, note: &[u8]) -> Result<bool, Failure> {
         return Err(Failure::SYNTAX);
     };
     let catalog = call.state::<Catalog>().0;
-    if !catalog.versions.is_newer(&item, version) {
+    if !catalog.versions.is_newer(&item, version) || catalog.set_contents(&item, contents).is_err() {
         return Ok(catalog.versions.get(&item) == Some(version));
     }
-    catalog.set_contents(&item, contents).map_err(failure)?;
     catalog.versions.set(item, version);
     call.state_changed();
     call.propagate_nothing();
