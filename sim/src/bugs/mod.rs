@@ -53,7 +53,8 @@ enum Injection {
     Setting(fn(&mut Config)),
     /// The server's `injected!` line with the name of the bug is turned on.
     Line,
-    /// The `injected!` line with this name is turned on while one of these commands runs.
+    /// The `injected!` line with this name is turned on while one of these commands runs. The empty name stands for
+    /// the time between commands.
     LineWithin(&'static str, &'static [&'static str]),
 }
 

@@ -442,7 +442,7 @@ bugs! {
         => Line;
     /// A node that drops its data, as a deposed primary does, keeps its search indexes.
     DeposedKeepsIndex("deposed-keeps-index", "replication-modules", ["same-data", "holds other data"])
-        => Line;
+        => LineWithin("deposed-keeps-index", &[""]);
     /// A query loses the hits that a merge has moved meanwhile, as if they shared a bitmap.
     MergeUnderQuery("merge-under-query", "replication-modules", ["exact-query", "sliced-query", "differs from a scan"])
         => Line;

@@ -10,6 +10,9 @@ use crate::runtime::SimRuntime;
 use crate::session::{Outcome, Session, Way, Words, words};
 
 const PATIENCE: Duration = Duration::from_millis(1500);
+/// A command for all shards tries again for some seconds. If a client that is alone gave up before, the rest of its
+/// pipeline would run while the scenario compares data.
+const ALL_SHARDS_TIMEOUT: Duration = Duration::from_secs(10);
 /// The RESTORE of a MIGRATE that has timed out may still run. It has no reply for the client to wait for.
 const LATE_RESTORE_MAX: Duration = Duration::from_millis(200);
 /// The number of bytes of a word that the log shows.
@@ -25,8 +28,10 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    pub fn new(way: &Way) -> Connection {
-        let (session, is_cluster) = (Session::new(way.clone(), PATIENCE), matches!(way, Way::Cluster { .. }));
+    pub fn new(way: &Way, is_alone: bool) -> Connection {
+        let is_cluster = matches!(way, Way::Cluster { .. });
+        let session =
+            Session::new(way.clone(), if is_cluster && is_alone { ALL_SHARDS_TIMEOUT } else { PATIENCE });
         Connection { session, is_cluster, place: None, is_in_doubt: false }
     }
 

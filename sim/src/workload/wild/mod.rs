@@ -146,8 +146,8 @@ impl WildClient {
                 .filter(|entry| is_usable(entry, &options, has_databases))
                 .collect(),
             random,
-            first: Connection::new(way),
-            second: Connection::new(way),
+            first: Connection::new(way, options.is_alone),
+            second: Connection::new(way, options.is_alone),
             waiting: Vec::new(),
             db: 0,
             shared: None,

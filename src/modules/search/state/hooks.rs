@@ -47,6 +47,7 @@ impl ModuleState for Catalog {
             Change::Evicted(key) => {
                 return self.indexes.for_key(key, |index, key| on_evicted(index, key, &mut self.cursors));
             }
+            Change::Flushed { .. } if injected!("deposed-keeps-index") => {}
             Change::Flushed { is_of_shard } => {
                 self.clear();
                 is_of_shard.then(|| self.versions.on_flush_of_shard());
