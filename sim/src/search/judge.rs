@@ -115,13 +115,16 @@ pub fn note_long_slice(server: NodeId, name: &str, units: usize, bound_units: us
     }
 }
 
+/// The fingerprints of the servers that have answered, and the documents.
+type State = (Vec<u64>, Corpus);
+
 /// A question that a client asks one or more servers, one after the other.
 pub struct Watch {
     pub question: Question,
     /// The fingerprints of the servers' definitions and graphs, before the request.
     graphs: BTreeMap<NodeId, u64>,
     /// The rows of the last answer, with all that has decided them.
-    last: Option<((Vec<u64>, Corpus), Vec<Row>)>,
+    last: Option<(State, Vec<Row>)>,
 }
 
 impl Watch {
@@ -151,7 +154,7 @@ impl Watch {
         }
     }
 
-    fn compare(&mut self, server: NodeId, state: (Vec<u64>, Corpus), rows: Vec<Row>) {
+    fn compare(&mut self, server: NodeId, state: State, rows: Vec<Row>) {
         match self.last.replace((state.clone(), rows.clone())).filter(|last| last.0 == state) {
             Some((_, before)) if before != rows => {
                 let [one, other] = [before, rows].map(|it| shown(it.into_iter()));

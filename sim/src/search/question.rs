@@ -89,7 +89,7 @@ impl Question {
 
     /// The question that has made a request.
     pub fn of(request: Request<'_>) -> Option<Question> {
-        let question = Question::new(parse_u64(request.iter().last()?)?);
+        let question = Question::new(parse_u64(request.iter().next_back()?)?);
         request.iter().eq(question.request()).then_some(question)
     }
 
