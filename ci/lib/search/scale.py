@@ -59,7 +59,6 @@ def text_rows(deployments: Deployments) -> Iterator[Row]:
         "changing a third, with merges": (noun.write(copy, "changed") for noun in documents[::3] for copy in range(FACTOR)),
         "FT.DROPINDEX": [["FT.DROPINDEX", INDEX]],
         "a build of one tag field": [["FT.CREATE", INDEX, "SCHEMA", "category", "TAG"]],
-        "FT.DROPINDEX DD": [["FT.DROPINDEX", INDEX, "DD"]],
     }
     return rows(deployments, nouns.CREATE, [noun.write(copy) for copy in range(FACTOR) for noun in documents], jobs)
 

@@ -95,6 +95,8 @@ def stall_rows(servers: Sequence[Server], documents: Sequence[Noun]) -> Iterator
     }
     for name, commands in jobs.items():
         yield Row(f"longest PING during {name}, ms", [stall_ms(servers[0], commands), *theirs], 0.1, "RediSearch's GROUPBY")
+    # DD is atomic in both.
+    yield Row("longest PING during FT.DROPINDEX DD, ms", [stall_ms(it, [["FT.DROPINDEX", INDEX, "DD"]]) for it in servers], 1)
 
 
 def rows(deployments: Deployments) -> Iterator[Row]:
