@@ -13,7 +13,7 @@ use crate::run::Run;
 use crate::scenario::wild::{Plan, WildRun, judge, lines_of_node};
 use crate::scenario::{Scenario, harness};
 use crate::simulation::Simulation;
-use crate::topology::{OperatorTask, Replicated, Topology};
+use crate::topology::{OperatorTask, Replicated, Topology, ask};
 
 pub(in crate::scenario) const SCENARIO: Scenario = Scenario {
     name: "replication-wild",
@@ -44,6 +44,8 @@ pub(in crate::scenario) const MODULES: Scenario = Scenario {
 };
 
 const CONFIG: &str = "appendfsync always\nrepl-diskless-sync-delay 0\nrepl-backlog-size 8kb\n";
+/// Writes more than a primary keeps for a replica that is not connected.
+const OVERFLOW: &str = "redis.call('SET', KEYS[1], string.rep('x', 100000)) redis.call('DEL', KEYS[1])";
 /// The operator only hands the role over: no primary is silent for this long.
 const DOWN_AFTER: Duration = Duration::from_secs(3600);
 
@@ -93,7 +95,7 @@ async fn inject(run: &Run<Replicated>) -> Result<(), String> {
     run.sim.count(&format!("fault {fault}"));
     match fault {
         "reset" => _ = run.sim.reset_connections(run.machine(primary), run.machine(replica)),
-        "cut" => cut(run, primary, replica),
+        "cut" => cut(run, primary, replica).await,
         "crash" => run.sim.crash(run.machine(replica)),
         "clock jump" => {
             run.sim.jump_wall_clock(run.machine(run.any_node()), run.pick(&[-2_000_000, 2_000_000]))
@@ -105,9 +107,11 @@ async fn inject(run: &Run<Replicated>) -> Result<(), String> {
 }
 
 /// The backlog overflows meanwhile, so a full resync replaces data that the replica has served.
-fn cut(run: &Run<Replicated>, primary: Number, replica: Number) {
+async fn cut(run: &Run<Replicated>, primary: Number, replica: Number) {
     run.sim.reset_connections(run.machine(primary), run.machine(replica));
     run.sim.partition(&[run.machine(primary)], &[run.machine(replica)]);
+    ask(primary, &["CLIENT", "KILL", "TYPE", "replica"]).await;
+    ask(primary, &["EVAL", OVERFLOW, "1", "unnoted:large"]).await;
 }
 
 async fn call(node: Number, command: &str) -> Result<(), String> {
