@@ -14,6 +14,7 @@ use crate::scenario::wild::{Plan, WildRun, judge, lines_of_node};
 use crate::scenario::{Scenario, harness};
 use crate::simulation::Simulation;
 use crate::topology::{OperatorTask, Replicated, Topology, ask};
+use crate::workload::wild::search_at;
 
 pub(in crate::scenario) const SCENARIO: Scenario = Scenario {
     name: "replication-wild",
@@ -44,8 +45,6 @@ pub(in crate::scenario) const MODULES: Scenario = Scenario {
 };
 
 const CONFIG: &str = "appendfsync always\nrepl-diskless-sync-delay 0\nrepl-backlog-size 8kb\n";
-/// Writes more than a primary keeps for a replica that is not connected.
-const OVERFLOW: &str = "redis.call('SET', KEYS[1], string.rep('x', 100000)) redis.call('DEL', KEYS[1])";
 /// The operator only hands the role over: no primary is silent for this long.
 const DOWN_AFTER: Duration = Duration::from_secs(3600);
 
@@ -84,7 +83,7 @@ async fn inject(run: &Run<Replicated>) -> Result<(), String> {
     let replica = (primary + 1 + run.below(count as u64 - 1) as usize) % count;
     let fault = run.pick(&[
         "reset",
-        "cut",
+        "second primary",
         "crash",
         "clock jump",
         "FAILOVER",
@@ -95,7 +94,7 @@ async fn inject(run: &Run<Replicated>) -> Result<(), String> {
     run.sim.count(&format!("fault {fault}"));
     match fault {
         "reset" => _ = run.sim.reset_connections(run.machine(primary), run.machine(replica)),
-        "cut" => cut(run, primary, replica).await,
+        "second primary" => diverge(run, primary, replica).await,
         "crash" => run.sim.crash(run.machine(replica)),
         "clock jump" => {
             run.sim.jump_wall_clock(run.machine(run.any_node()), run.pick(&[-2_000_000, 2_000_000]))
@@ -106,12 +105,11 @@ async fn inject(run: &Run<Replicated>) -> Result<(), String> {
     Ok(())
 }
 
-/// The backlog overflows meanwhile, so a full resync replaces data that the replica has served.
-async fn cut(run: &Run<Replicated>, primary: Number, replica: Number) {
-    run.sim.reset_connections(run.machine(primary), run.machine(replica));
-    run.sim.partition(&[run.machine(primary)], &[run.machine(replica)]);
-    ask(primary, &["CLIENT", "KILL", "TYPE", "replica"]).await;
-    ask(primary, &["EVAL", OVERFLOW, "1", "unnoted:large"]).await;
+/// A replica is a primary for one round of search. A full resync then has to undo that.
+async fn diverge(run: &Run<Replicated>, primary: Number, replica: Number) {
+    ask(replica, &["REPLICAOF", "NO", "ONE"]).await;
+    search_at(&run.shared, replica, run.below(u64::MAX)).await;
+    ask(replica, &["REPLICAOF", &address(primary).ip().to_string(), "6379"]).await;
 }
 
 async fn call(node: Number, command: &str) -> Result<(), String> {
