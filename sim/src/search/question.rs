@@ -109,7 +109,12 @@ impl Question {
     pub fn request(&self) -> Words {
         let command = if matches!(self.order, Order::Key { .. }) { "FT.AGGREGATE" } else { "FT.SEARCH" };
         let mut request = words(&[command, self.index(), &self.text()]);
-        request.extend(format!("{} DIALECT 2 PARAMS 4 v", self.options()).split_whitespace().map(Vec::from));
+        // It does not depend on the defaults of its node.
+        request.extend(
+            format!("SCORER BM25STD TIMEOUT 0 {} DIALECT 2 PARAMS 4 v", self.options())
+                .split_whitespace()
+                .map(Vec::from),
+        );
         request.extend([blob(&self.vector), "seed".into(), self.seed.to_string().into()]);
         request
     }
