@@ -70,7 +70,7 @@ impl VectorIndex {
         if first != NONE {
             self.keys.insert(&self.contents.postings, first);
         }
-        self.settle_flat(work);
+        self.settle_flat(new.len(), work);
         first
     }
 
@@ -162,10 +162,11 @@ impl VectorIndex {
     }
 
     /// No answer of FLAT depends on its codes, so its vectors wait only until they suffice for a basis.
-    fn settle_flat(&mut self, work: &mut Work) {
+    /// Those of the sample then go one with each write.
+    fn settle_flat(&mut self, added: usize, work: &mut Work) {
         let has_sample = self.differences.len() >= Basis::sample_len(self.contents.field.dimensions);
         if !self.has_graph() && (has_sample || self.contents.settled.len() > 0) {
-            (0..self.differences.len()).for_each(|_| self.settle_one(work));
+            (0..self.differences.len().min(added + 1)).for_each(|_| self.settle_one(work));
         }
     }
 

@@ -36,7 +36,12 @@ impl RowLoader {
     pub fn new(plan: &Plan) -> RowLoader {
         let origins: Vec<_> =
             plan.selection.fields.iter().map(|it| Origin::of(it, &plan.query, &plan.definition)).collect();
-        RowLoader { reads_keyspace: plan.selection.whole || origins.iter().any(Origin::is_keyspace), origins }
+        // Distances come from the keys too, so they may be newer than the match.
+        let has_distances = vector_queries(&plan.query).next().is_some();
+        RowLoader {
+            reads_keyspace: has_distances || plan.selection.whole || origins.iter().any(Origin::is_keyspace),
+            origins,
+        }
     }
 
     pub fn load(
