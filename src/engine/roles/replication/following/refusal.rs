@@ -121,7 +121,9 @@ impl Engine {
     fn is_early(&self, upstream: &Upstream, id: Option<ReplicationId>, glimpse: Glimpse) -> bool {
         let (now, faults) = (upstream.heard_at, self.replication.faults);
         let is_young = |start: Start| start.age.saturating_sub(now - upstream.connected_at) < BEGINS_WITHIN;
-        match self.following.refusal.filter(|last| last.id == id) {
+        // Between two attempts, a short `repl-backlog-ttl` gives the same process another ID.
+        let goes_on = |last: &Refusal| last.id == id || self.cluster.is_some() && now < last.until;
+        match self.following.refusal.filter(goes_on) {
             Some(last) => now < last.until || faults.refuses_without_end,
             None => glimpse.start.is_none_or(is_young) || faults.refuses_late,
         }
