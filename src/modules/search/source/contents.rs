@@ -70,7 +70,7 @@ impl<'a> Loader<'a> {
             _ if property.location.identifier == b"__key" => Ok(Some(Value::text(self.key))),
             Stored::Hash(hash, now_ms) => {
                 let text = property.location.in_hash(hash, now_ms);
-                self.count(text.as_ref().map_or(0, |it| it.len()), COPIED_BYTES_PER_UNIT)?;
+                self.count(text.as_ref().map_or(0, |it| it.len()))?;
                 Ok(text.map(|it| property.value_of(&it)))
             }
             Stored::Json(root) => {
@@ -116,7 +116,7 @@ impl<'a> Loader<'a> {
         hash.each(now_ms, |field| {
             if counted.is_ok() {
                 let (name, text) = (field.name.to_vec(), text_of(field.value));
-                counted = self.count(name.len() + text.len(), COPIED_BYTES_PER_UNIT);
+                counted = self.count(name.len() + text.len());
                 out.extend(counted.is_ok().then(|| (name, Value::text(&text))));
             }
         });
@@ -133,7 +133,7 @@ impl<'a> Loader<'a> {
             View::Bool(is_true) => Value::Number(u8::from(is_true).into()),
             View::Int(number) if number.unsigned_abs() <= EXACT_INTEGER_MAX => Value::Number(number as f64),
             View::Float(number) => Value::Number(number),
-            View::Text(text) => self.count(text.len(), COPIED_BYTES_PER_UNIT).map(|()| Value::text(text))?,
+            View::Text(text) => self.count(text.len()).map(|()| Value::text(text))?,
             _ => Value::text(&self.printed(part, Vec::new())?),
         })
     }
@@ -152,13 +152,15 @@ impl<'a> Loader<'a> {
     }
 
     fn printed(&mut self, part: Part<'_>, mut text: Vec<u8>) -> Result<Vec<u8>, Error> {
-        self.count(2 * part.memory_bytes(), PRINTED_BYTES_PER_UNIT)?;
+        self.count(2 * part.memory_bytes())?;
+        let start = text.len();
         part.print(&mut text);
+        self.copying_units += (text.len() - start) / PRINTED_BYTES_PER_UNIT;
         Ok(text)
     }
 
-    fn count(&mut self, bytes: usize, bytes_per_unit: usize) -> Result<(), Error> {
-        self.copying_units += VALUE_UNITS + bytes / bytes_per_unit;
+    fn count(&mut self, bytes: usize) -> Result<(), Error> {
+        self.copying_units += VALUE_UNITS + bytes / COPIED_BYTES_PER_UNIT;
         let too_much = |_| String::from_utf8_lossy(Failure::OVER_BUDGET.text()).into();
         self.budget.allocate(bytes + 2 * size_of::<Value>()).map_err(too_much)
     }
