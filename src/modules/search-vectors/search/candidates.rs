@@ -98,15 +98,25 @@ impl Candidates {
     fn read(&mut self, request: &Request, doc: DocId, documents: &mut dyn Documents, work: &mut Work) {
         self.read.insert(doc);
         self.buffer.clear();
-        if !documents.vectors(doc, &mut self.buffer, work) {
-            return;
-        }
+        documents.vectors(doc, &mut self.buffer, work);
         let vectors = self.buffer.chunks_exact(request.contents.field.size_bytes());
         work.spend(vectors.len() * (8 + request.contents.field.dimensions / 8));
-        if let Some(distance) = vectors.map(|it| request.origin.distance(it)).min_by(f64::total_cmp) {
+        let distance = vectors.map(|it| request.origin.distance(it)).min_by(f64::total_cmp);
+        if self.has_left_range(request, distance) {
+            self.hits.offer((doc, self.lower.into()), documents, work);
+        } else if let Some(distance) = distance {
             self.hits.offer((doc, distance), documents, work);
             self.distance = self.distance.or_else(|| self.has_read_duplicate(request).then_some(distance));
         }
+    }
+
+    /// Whether the key has lost the candidate's vector, and is outside the radius now. It stays a hit, since the other
+    /// clauses of its query see the old document too. The caller tests changed documents again.
+    fn has_left_range(&self, request: &Request, distance: Option<f64>) -> bool {
+        let (Reach::Within(radius), contents) = (request.reach, &request.contents) else { return false };
+        let is_candidate = |it| Hash::of(it) == contents.vectors[contents.postings[self.posting].vector].hash;
+        !distance.is_some_and(|it| it <= radius)
+            && !self.buffer.chunks_exact(contents.field.size_bytes()).any(is_candidate)
     }
 
     /// Whether the buffer has just the candidate's vector, and further keys have it too. The key may have changed.

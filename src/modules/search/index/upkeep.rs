@@ -1,15 +1,12 @@
 //! Brings the keys that have changed into the index.
 
-use std::collections::BTreeMap;
-
 use seawall_base::injected;
 use seawall_data::keyspace::EntryRef;
 use seawall_data::keyspace::hash_slot;
 use seawall_engine::state::{Data, Status};
-use seawall_search_query::document::{DocId, Document, Values};
+use seawall_search_query::document::{DocId, Values};
 use seawall_search_query::schema::{FieldId, Rule};
 use seawall_search_query::work::Work;
-use seawall_search_vectors::VectorIndex;
 
 use super::backfill::Backfill;
 use super::expiries::Validity;
@@ -191,25 +188,32 @@ impl Index {
         if visible.is_none() {
             self.store.remove(key);
         }
-        let with_due =
-            stored.has_due_field().then(|| extractor.document(key, stored.with_due_fields(), work).ok()?);
-        set_vectors(&mut self.vectors, key, with_due.as_ref().unwrap_or(&document).as_ref(), visible, work);
+        let doc = |id: FieldId| visible.filter(|it| it.1.fields[id] != Values::Missing).map(|it| it.0);
+        if extractor.field_expiry_ms(stored.with_due_fields()).is_some() {
+            return self.set_all_vectors(key, stored.with_due_fields(), doc, work);
+        }
+        for (id, vectors) in &mut self.vectors {
+            match document.as_ref().map(|it| &it.fields[*id]) {
+                Some(Values::Vectors(bytes)) => vectors.set(key, bytes, doc(*id), work),
+                _ => vectors.remove(key),
+            }
+        }
     }
-}
 
-/// `whole` is the document as if nothing had expired.
-fn set_vectors(
-    fields: &mut BTreeMap<FieldId, VectorIndex>,
-    key: &[u8],
-    whole: Option<&Document<'_>>,
-    visible: Option<(DocId, &Document<'_>)>,
-    work: &mut Work,
-) {
-    for (id, vectors) in fields {
-        let doc = visible.filter(|(_, document)| document.fields[*id] != Values::Missing).map(|it| it.0);
-        match whole.map(|it| &it.fields[*id]) {
-            Some(Values::Vectors(bytes)) => vectors.set(key, bytes, doc, work),
-            _ => vectors.remove(key),
+    /// With fields that expire, the time decides whether a key is a document. So its vectors count even while it is none.
+    fn set_all_vectors(
+        &mut self,
+        key: &[u8],
+        stored: Stored<'_>,
+        doc: impl Fn(FieldId) -> Option<DocId>,
+        work: &mut Work,
+    ) {
+        for (id, vectors) in &mut self.vectors {
+            let mut bytes = Vec::new();
+            match self.extractor.vectors(*id, stored, &mut bytes, work) {
+                true => vectors.set(key, &bytes, doc(*id), work),
+                false => vectors.remove(key),
+            }
         }
     }
 }
