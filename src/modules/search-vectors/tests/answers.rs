@@ -125,3 +125,15 @@ fn integer_types_refuse_numbers_that_they_cannot_hold() {
     assert_eq!(fits(Element::Int8), [false, true, false, true, false, false]);
     assert_eq!(fits(Element::Uint8), [false, false, false, true, true, false]);
 }
+
+#[test]
+fn keys_that_leave_a_range_during_a_search_stay_its_hits() {
+    let random = &mut Random(5);
+    let field = Vector { element: Element::Uint8, dimensions: 1, metric: Metric::L2, hnsw: None };
+    let mut model = Model::filled(field, Shape::Plain, 3, random);
+    [1, 2, 50].into_iter().zip(0..).for_each(|(value, key)| model.set(key, vec![value]));
+    let search = model.begin(&[0], Reach::Within(10.0), 1);
+    model.set(0, vec![100]);
+    model.set(1, Vec::new());
+    assert_eq!(Vec::from_iter(model.finish(search, 0).iter().map(|hit| hit.0)), [0, 1]);
+}
