@@ -7,7 +7,7 @@ use super::store::Config;
 impl Config {
     /// Refuses a bus that any host could use, if `cluster-bus-port-protected-mode` forbids that.
     pub(super) fn check_bus(&self) -> Result<(), &'static str> {
-        let is_open = self.cluster.enabled && !self.cluster.tls;
+        let is_open = self.has_bus() && !self.cluster.tls;
         if is_open && self.cluster.bus_port_protected_mode {
             return Err(
                 "cluster-bus-port-protected-mode is enabled but tls-cluster is disabled. Set 'tls-cluster yes', \

@@ -33,6 +33,7 @@ pub mod search;
 pub mod sentinel;
 mod sentinel_state;
 pub mod settings;
+mod slots;
 mod store;
 mod threads;
 mod thresholds;
@@ -52,6 +53,7 @@ pub use row::Apply;
 pub use rows::REDIS_VERSION;
 pub use sentinel::{SentinelDirective, SentinelLine};
 pub use settings::Settings;
+pub use slots::SlotMigrationSettings;
 pub use store::{Changed, Changes, Config, Rename};
 pub use tls::{KeyFiles, TlsSettings};
 pub use values::{

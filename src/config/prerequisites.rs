@@ -9,7 +9,12 @@ struct Prerequisite {
     warning: &'static str,
 }
 
-const PREREQUISITES: [Prerequisite; 7] = [
+const PREREQUISITES: [Prerequisite; 8] = [
+    Prerequisite {
+        of: &["cluster-databases"],
+        is_met: |config| !config.is_strong_cluster(),
+        warning: "has no effect with 'group': a strong cluster has one database",
+    },
     Prerequisite {
         of: &["aof-history-seconds", "aof-timestamp-enabled", "appendfsync"],
         is_met: |config| config.appendonly,

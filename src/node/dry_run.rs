@@ -32,8 +32,7 @@ pub fn check_config<R: Runtime>(config: &Config) -> io::Result<Vec<SocketAddr>> 
 /// The ports of a group and of a cluster.
 fn other_ports<R: Runtime>(config: &Config) -> io::Result<Vec<u16>> {
     let of_group = group::dry_run::<R>(config)?;
-    let is_in_cluster = config.cluster.enabled && config.sentinel.is_none();
-    let bus = is_in_cluster.then(|| cluster::dry_run::<R>(config)).transpose()?;
+    let bus = config.has_bus().then(|| cluster::dry_run::<R>(config)).transpose()?;
     Ok(of_group.into_iter().chain(bus).collect())
 }
 

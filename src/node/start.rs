@@ -43,9 +43,9 @@ impl<R: Runtime> Node<R> {
         engine.replication.faults = faults.replication;
         engine.scripts.is_simulated = faults.simulated_scripts;
         let is_sentinel = engine.config.sentinel.is_some();
-        let is_in_cluster = engine.config.cluster.enabled && !is_sentinel;
+        let has_bus = engine.config.has_bus();
         let member = group::load::<R>(&mut engine, faults.group)?;
-        let bus = is_in_cluster.then(|| cluster::load::<R>(&mut engine, faults.cluster)).transpose()?;
+        let bus = has_bus.then(|| cluster::load::<R>(&mut engine, faults.cluster)).transpose()?;
         let found = if is_sentinel {
             sentinel::load::<R>(&mut engine, faults.sentinel)?;
             None

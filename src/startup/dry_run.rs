@@ -71,7 +71,7 @@ fn check_files(config: &Config) -> Result<(), String> {
     if !config.unixsocket.is_empty() {
         check_beside("Can't create the Unix socket", &config.in_directory(&config.unixsocket))?;
     }
-    if config.cluster.enabled && config.sentinel.is_none() {
+    if config.has_bus() {
         check_beside("Can't write cluster-config-file", &config.in_directory(&config.cluster.config_file))?;
     }
     match config.in_directory(&config.appenddirname) {

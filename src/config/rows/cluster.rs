@@ -34,7 +34,6 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("cluster-compatibility-sample-ratio", Kind::int(0, 100), "0"),
     Row::new("cluster-config-file", Kind::Text, "nodes.conf").immutable().field(field!(cluster.config_file)),
     Row::new("cluster-config-save-behavior", Kind::Enum(&["sync", "best-effort"]), "sync").unlisted(),
-    Row::new("cluster-databases", Kind::int(1, I32_MAX), "1").immutable().unlisted(),
     Row::new("cluster-enabled", Kind::Bool, "no").immutable().field(field!(cluster.enabled)),
     Row::new("cluster-link-sendbuf-limit", Kind::memory(0, u64::MAX), "0")
         .field(field!(cluster.link_sendbuf_limit_bytes)),
@@ -55,9 +54,6 @@ pub(super) const ROWS: &[Row] = &[
         .aliases(&["cluster-slave-validity-factor"])
         .field(field!(cluster.replica_validity_factor)),
     Row::new("cluster-require-full-coverage", Kind::Bool, "yes").field(field!(cluster.require_full_coverage)),
-    Row::new("cluster-slot-migration-log-max-len", Kind::int(0, I64_MAX), "1000").unlisted(),
-    Row::new("cluster-slot-migration-handoff-max-lag-bytes", Kind::memory(0, I64_MAX), "1048576"),
-    Row::new("cluster-slot-migration-write-pause-timeout", Kind::int(0, I64_MAX), "10000"),
     Row::new("cluster-slot-stats-enabled", Kind::Flags(SlotStats::NAMES), "no")
         .field(field!(cluster.slot_stats)),
     Row::new("cluster-message-gossip-perc", Kind::int(1, 100), "10").unlisted(),

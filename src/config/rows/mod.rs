@@ -15,10 +15,11 @@ mod persistence;
 mod replication;
 pub(crate) mod search;
 mod security;
+pub(crate) mod slots;
 
 pub use general::REDIS_VERSION;
 
-const SECTIONS: [&[Row]; 11] = [
+const SECTIONS: [&[Row]; 12] = [
     network::ROWS,
     general::ROWS,
     security::ROWS,
@@ -26,6 +27,7 @@ const SECTIONS: [&[Row]; 11] = [
     persistence::ROWS,
     replication::ROWS,
     cluster::ROWS,
+    slots::ROWS,
     group::ROWS,
     observation::ROWS,
     modules::ROWS,

@@ -62,5 +62,4 @@ pub(super) const ROWS: &[Row] = &[
         .aliases(&["slave-serve-stale-data"])
         .field(field!(replica_serve_stale_data)),
     Row::new("replicaof", Kind::ReplicaOf, "").aliases(&["slaveof"]).immutable().field(field!(replicaof)),
-    Row::new("slot-migration-max-failover-repl-bytes", Kind::memory(-1, I64_MAX), "0").unlisted(),
 ];

@@ -50,8 +50,8 @@ impl Settings {
 const USAGE: &str = "Write: group NAME HOST[:PORT] HOST[:PORT] HOST[:PORT]";
 
 fn check(config: &Config, port: u16) -> Result<(), &'static str> {
-    if config.cluster.enabled || config.sentinel.is_some() {
-        Err("A member of a group cannot be a sentinel, or a node of a cluster.")
+    if config.sentinel.is_some() {
+        Err("A member of a group cannot be a sentinel.")
     } else if !config.appendonly {
         Err("A member of a group keeps its log in the AOF. Set 'appendonly yes'.")
     } else if !config.preload_file.is_empty() {

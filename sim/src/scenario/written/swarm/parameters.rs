@@ -251,6 +251,13 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("cluster-replica-validity-factor", Fixed(&["0", "2"])),
     ("cluster-require-full-coverage", Any(BOOL)),
     ("cluster-slot-stats-enabled", Any(&["yes", "no", "cpu mem"])),
+    ("cluster-accept-internal-secret", Any(BOOL)),
+    ("cluster-databases", Fixed(&["1", "2"])),
+    ("cluster-slot-migration-handoff-max-lag-bytes", Any(&["0", "100", "1mb"])),
+    ("cluster-slot-migration-log-max-len", Any(&["3", "1000"])),
+    ("cluster-slot-migration-write-pause-timeout", Any(&["1000", "10000"])),
+    ("slot-migration-max-bytes-per-second", Any(&["0", "1mb"])),
+    ("slot-migration-max-failover-repl-bytes", Any(&["-1", "0", "100"])),
     // HTTP and traces
     ("http-bind", Fixed(&["0.0.0.0"])),
     ("http-hosts", Any(&["*.example"])),
