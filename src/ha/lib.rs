@@ -6,3 +6,5 @@ pub mod group;
 pub mod overview;
 pub mod replication;
 pub mod sentinel;
+#[doc(hidden)]
+pub mod shard;

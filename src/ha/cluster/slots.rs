@@ -30,7 +30,7 @@ impl OpenSlot {
 }
 
 /// A set of hash slots. All slots given to it must be below [`SLOT_COUNT`].
-#[derive(Clone, PartialEq, Eq, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct SlotSet {
     len: u16,
     /// The place of `words` in the whole bitmap; 0 if there are none.

@@ -1,0 +1,34 @@
+//! A strong cluster: each shard is a group, and slots move between groups without losing a write.
+//!
+//! What must hold:
+//!
+//! - A shard owns a slot if its own log says so. So ownership is committed, rolled back and saved with the keys.
+//! - What a node knows of other shards is a hint. It is made of committed facts only. It can redirect or refuse a
+//!   request, but never lets one run, and never deletes a key.
+//! - The source decides a move, by one record. Before that any failure aborts the move. After it no timer does.
+//! - The source is a client of the target's primary. A group holds each reply until it is committed, so a reply is proof.
+//!
+//! | file | what it has |
+//! |---|---|
+//! | `state` | what a shard keeps in its log, and the records that change it |
+//! | `source`, `target` | what the two primaries of a move decide |
+//! | `map`, `hints` | where slots and shards are, and how a node learns that |
+//! | `repair` | who gets which slots after a shard has lost committed records |
+//! | `slot_map`, `text` | a value for each slot; the formats |
+
+mod hints;
+mod map;
+pub mod repair;
+mod slot_map;
+mod source;
+mod state;
+mod target;
+mod text;
+
+pub use hints::{Hints, Report, Status};
+pub use map::{Claim, ClusterMap, ShardMember};
+pub use slot_map::SlotMap;
+pub use source::{Source, Step};
+pub use state::{Job, Move, Record, ShardState, Stage};
+pub use target::{Request, Target};
+pub use text::{parse_slots, slots_text};
