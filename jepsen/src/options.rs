@@ -304,7 +304,7 @@ impl Options {
                 }
             }
             Arrangement::Group => Box::new(Group::new(nodes, self.group.clone(), self.scenario.own_node)),
-            Arrangement::Cluster => Box::new(Cluster {
+            Arrangement::Cluster | Arrangement::StrongCluster => Box::new(Cluster {
                 primaries: self.scenario.primaries,
                 replicas: self.scenario.replicas,
                 node_timeout_ms: self.scenario.node_timeout_ms,

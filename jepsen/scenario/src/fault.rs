@@ -61,6 +61,9 @@ pub enum Harm {
     Leave,
     /// An operator does something to a deployment with Sentinel, or to a cluster.
     Operator(Procedure),
+    /// Slots move between the shards of a cluster, one job after the other. The victim plays no part.
+    #[doc(hidden)]
+    MoveSlots,
 }
 
 const NAMES: &[(&str, Harm)] = &[
@@ -79,6 +82,7 @@ const NAMES: &[(&str, Harm)] = &[
     ("rot", Harm::Rot),
     ("failover", Harm::Failover),
     ("leave", Harm::Leave),
+    ("move-slots", Harm::MoveSlots),
     ("reset-sentinel", Harm::Operator(Procedure::ResetSentinel)),
     ("reset-server", Harm::Operator(Procedure::ResetServer)),
     ("follow-self", Harm::Operator(Procedure::FollowSelf)),

@@ -66,9 +66,7 @@ impl Scenario {
     fn check_request(&self, request: &Request) -> Result<(), String> {
         match request.node {
             Some(node) if node >= self.node_count() => Err(format!("there is no node {}", node + 1)),
-            _ if request.db != 0 && self.topology == Arrangement::Cluster => {
-                Err("a cluster has only database 0".into())
-            }
+            _ if request.db != 0 && self.topology.has_slots() => Err("a cluster has only database 0".into()),
             _ => Ok(()),
         }
     }

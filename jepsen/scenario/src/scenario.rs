@@ -28,6 +28,22 @@ pub enum Arrangement {
     Cluster,
     /// A group in strong mode. Only Seawall has it.
     Group,
+    /// A cluster whose shards are groups. Only Seawall has it.
+    #[doc(hidden)]
+    StrongCluster,
+}
+
+#[doc(hidden)]
+impl Arrangement {
+    /// Whether its servers are members of groups.
+    pub fn is_strong(self) -> bool {
+        matches!(self, Arrangement::Group | Arrangement::StrongCluster)
+    }
+
+    /// Whether its keys are divided by hash slots.
+    pub fn has_slots(self) -> bool {
+        matches!(self, Arrangement::Cluster | Arrangement::StrongCluster)
+    }
 }
 
 /// What servers persist.
@@ -113,8 +129,8 @@ pub struct Scenario {
     /// Number of primaries of a cluster.
     #[arg(long, default_value_t = 3)]
     pub primaries: usize,
-    /// Number of replicas of each primary of a cluster.
-    #[arg(long, default_value_t = 1)]
+    /// Number of replicas of each primary of a cluster. In a strong cluster the default is 2.
+    #[arg(long, default_value_t = 1, default_value_if("topology", "strong-cluster", "2"))]
     pub replicas: usize,
     /// A line of redis.conf for all servers, such as 'min-replicas-to-write 2', or one of sentinel.conf that
     /// begins with 'sentinel'. Can be repeated.
@@ -202,6 +218,11 @@ impl Scenario {
         if self.second_sentinel && self.topology != Arrangement::Sentinel {
             return Err("--second-sentinel needs --topology sentinel".into());
         }
+        let moves_slots =
+            self.strikes(seed).iter().any(|strike| strike.fault.harm() == Some(Harm::MoveSlots));
+        if moves_slots && (!self.topology.has_slots() || self.primaries < 2) {
+            return Err("move-slots needs a cluster of two shards or more".into());
+        }
         self.check_plan()?;
         self.check_work()?;
         schedule::check(&self.strikes(seed), self.machine_count(seed))
@@ -212,7 +233,7 @@ impl Scenario {
         let [is_sentinel, is_cluster] =
             [Arrangement::Sentinel, Arrangement::Cluster].map(|it| self.topology == it);
         let why = match (fault, fault.procedure()) {
-            (_, Some(_)) if self.topology == Arrangement::Group => {
+            (_, Some(_)) if self.topology.is_strong() => {
                 "is a fault of operators, which a group does not have: use leave, wipe, restart or failover"
             }
             (_, Some(procedure)) if !procedure.is_for_sentinel() && !is_cluster => "needs --topology cluster",
@@ -266,7 +287,7 @@ impl Scenario {
             Arrangement::Single if self.workload == Task::Redlock => self.nodes,
             Arrangement::Single => 1,
             Arrangement::Replicated | Arrangement::Sentinel | Arrangement::Group => self.nodes,
-            Arrangement::Cluster => self.primaries * (1 + self.replicas),
+            Arrangement::Cluster | Arrangement::StrongCluster => self.primaries * (1 + self.replicas),
         }
     }
 
@@ -280,7 +301,7 @@ impl Scenario {
         match self.topology {
             Arrangement::Single => 0,
             Arrangement::Replicated | Arrangement::Sentinel | Arrangement::Group => self.nodes - 1,
-            Arrangement::Cluster => self.replicas,
+            Arrangement::Cluster | Arrangement::StrongCluster => self.replicas,
         }
     }
 
@@ -326,7 +347,7 @@ impl Scenario {
     pub fn kept(&self) -> Kept {
         let enough = self.copies().map(|copies| copies.enough);
         match self.persistence {
-            _ if self.topology == Arrangement::Group => Kept::All,
+            _ if self.topology.is_strong() => Kept::All,
             Persistence::Always => Kept::All,
             Persistence::Everysec => Kept::Synced,
             _ if matches!(enough, Some(Durability::WaitAof { local: 1, .. })) => Kept::Synced,

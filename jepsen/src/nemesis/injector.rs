@@ -151,6 +151,7 @@ impl<'a> Nemesis<'a> {
                 Some(group) => members::leave_group(deployment, group, first, random),
                 None => members::leave(deployment, first),
             },
+            Harm::MoveSlots => Err("this deployment moves no slots".into()),
             Harm::Operator(_) => unreachable!("the operator has carried it out"),
         }
     }

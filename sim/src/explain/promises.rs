@@ -41,7 +41,7 @@ pub fn promises_of_written(scenario: &Scenario) -> &'static [&'static str] {
         Arrangement::Sentinel => &["P4", "P8"],
         Arrangement::Cluster => &["P9"],
         Arrangement::Replicated => &["P4"],
-        Arrangement::Group => &["P14"],
+        Arrangement::Group | Arrangement::StrongCluster => &["P14"],
         Arrangement::Single => &[],
     }
 }

@@ -175,7 +175,7 @@ fn deployment(scenario: &Scenario) -> Vec<String> {
             Some(format!("{replicated}\nquorum {quorum}\nsentinel-count {}", scenario.sentinels()))
         }
         Arrangement::Group => Some(format!("nodes {nodes}")),
-        Arrangement::Cluster => {
+        Arrangement::Cluster | Arrangement::StrongCluster => {
             Some(format!("primaries {primaries}\nreplicas {replicas}\nnode-timeout-ms {node_timeout_ms}"))
         }
     };

@@ -144,7 +144,7 @@ pub(super) fn sizes(draft: &Draft) -> Vec<Draft> {
     let Some(scenario) = draft.deployment() else { return Vec::new() };
     let with = |name: &str, value: usize| edited(draft, |draft| draft.set(name, value));
     let mut smaller = match scenario.topology {
-        Arrangement::Single => Vec::new(),
+        Arrangement::Single | Arrangement::StrongCluster => Vec::new(),
         Arrangement::Cluster => {
             Vec::from_iter(scenario.replicas.checked_sub(1).map(|replicas| with("replicas", replicas)))
         }

@@ -108,6 +108,11 @@ pub(crate) trait Topology {
     /// Asks for an orderly failover to this replica. Returns the new primary, which may be another one.
     fn hand_over(&self, to: Number) -> Pending<'_, Option<Number>>;
 
+    /// Moves slots between its shards for this time, one job after the other. Returns the number of jobs that it began.
+    fn move_slots(&self, _lasting: Duration) -> Pending<'_, usize> {
+        Box::pin(async { 0 })
+    }
+
     /// Describes what the processes know beyond their replication, for a verdict.
     fn describe(&self) -> String {
         String::new()

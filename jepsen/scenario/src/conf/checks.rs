@@ -27,7 +27,11 @@ pub fn check_ranges(scenario: &Scenario) -> Result<(), String> {
     let rules = [
         (!is_group || scenario.nodes != 2, &*format!("--nodes cannot be 2: {GROUP_SIZES}")),
         (
-            !is_group || scenario.persistence != Persistence::None,
+            scenario.topology != Arrangement::StrongCluster || scenario.replicas != 1,
+            &*format!("--replicas cannot be 1: {GROUP_SIZES}"),
+        ),
+        (
+            !scenario.topology.is_strong() || scenario.persistence != Persistence::None,
             "--persistence cannot be none: a group needs its AOF",
         ),
         (is_small(scenario.nodes), "--nodes must be 1 to 200"),
@@ -120,7 +124,7 @@ impl Fold<'_> {
 
     /// Without a line about it, the members of a group get their AOF from the run.
     fn check_aof(&self, settings: &Settings) -> Result<(), String> {
-        let is_lacking = self.setup.scenario.topology == Arrangement::Group && !settings.server.appendonly;
+        let is_lacking = self.setup.scenario.topology.is_strong() && !settings.server.appendonly;
         let line = last(&self.server, "appendonly").filter(|_| is_lacking);
         line.map_or(Ok(()), |line| Err(line.remark("it is off, but a group needs its AOF")))
     }
@@ -156,7 +160,7 @@ impl Fold<'_> {
     fn check_passwords(&mut self) -> Result<(), String> {
         let scenario = &self.setup.scenario;
         let has_sentinels = scenario.topology == Arrangement::Sentinel;
-        let others = if scenario.topology == Arrangement::Group { "members" } else { "replicas" };
+        let others = if scenario.topology.is_strong() { "members" } else { "replicas" };
         let logins = [
             (scenario.replica_count() > 0, &self.server, others, "masterauth", "masteruser"),
             (has_sentinels, &self.sentinel, "sentinels", "sentinel auth-pass", "sentinel auth-user"),

@@ -135,7 +135,7 @@ impl<'a> Fold<'a> {
 
     fn arrange(&mut self, settings: &Settings) -> Result<(), String> {
         Layout { fold: self, settings }.arrange()?;
-        if self.setup.scenario.topology != Arrangement::Group {
+        if !self.setup.scenario.topology.is_strong() {
             let why = Skip::Ignored("the topology is no group".into());
             self.skip(|_, line| line.is_among(&["group*"]).then(|| why.clone()));
         }

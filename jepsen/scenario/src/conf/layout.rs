@@ -28,6 +28,7 @@ impl Layout<'_, '_> {
             Arrangement::Group => self.arrange_group()?,
             Arrangement::Sentinel => self.arrange_sentinels(),
             Arrangement::Cluster => self.arrange_cluster(),
+            Arrangement::StrongCluster => self.arrange_strong_cluster()?,
         }
         Ok(())
     }
@@ -43,6 +44,7 @@ impl Layout<'_, '_> {
         let has_sentinels = !fold.sentinel.is_empty() || self.has("quorum") || self.has("sentinel-count");
         match () {
             () if self.has("topology") => fold.setup.scenario.topology,
+            () if server.group.is_enabled() && server.cluster.enabled => Arrangement::StrongCluster,
             () if server.group.is_enabled() => Arrangement::Group,
             () if fold.files.sentinel.is_some() => Arrangement::Sentinel,
             () if fold.files.nodes.is_some() || server.cluster.enabled => Arrangement::Cluster,
@@ -56,22 +58,40 @@ impl Layout<'_, '_> {
 
     fn check_mode(&self, topology: Arrangement) -> Result<(), String> {
         let Some(line) = last(&self.fold.server, "cluster-enabled") else { return Ok(()) };
-        match (self.settings.server.cluster.enabled, topology == Arrangement::Cluster) {
+        match (self.settings.server.cluster.enabled, topology.has_slots()) {
             (true, false) => Err(line.remark("it is on, but the other files or options describe no cluster")),
             (false, true) => Err(line.remark("it is off, but the other files or options describe a cluster")),
             _ => Ok(()),
         }
     }
 
+    /// The number of servers in the `group` line, if there is one.
+    fn member_count(&self) -> Result<Option<usize>, String> {
+        let line = last(&self.fold.server, "group").filter(|_| self.settings.server.group.is_enabled());
+        line.map(|line| self.settings.member_count().map_err(|why| line.remark(why))).transpose()
+    }
+
     fn arrange_group(&mut self) -> Result<(), String> {
-        let Some(line) = last(&self.fold.server, "group").filter(|_| self.settings.server.group.is_enabled())
-        else {
-            self.assume_nodes(USUAL);
-            return Ok(());
-        };
-        let members = self.settings.member_count().map_err(|why| line.remark(why))?;
-        if !self.has("nodes") {
-            self.fold.setup.scenario.nodes = members;
+        match self.member_count()? {
+            Some(members) if !self.has("nodes") => self.fold.setup.scenario.nodes = members,
+            _ => self.assume_nodes(USUAL),
+        }
+        Ok(())
+    }
+
+    /// A member's file shows the size of its own shard, and nothing of the others.
+    fn arrange_strong_cluster(&mut self) -> Result<(), String> {
+        if let Some(members) = self.member_count()?.filter(|_| !self.has("replicas")) {
+            self.fold.setup.scenario.replicas = members - 1;
+        }
+        if !self.has("primaries") && !self.fold.files.is_empty() {
+            let setup = &mut self.fold.setup;
+            match &self.fold.files.nodes {
+                Some(shards) => setup.scenario.primaries = shards.replicas.len(),
+                None => setup
+                    .assumed
+                    .push(format!("{} shards; --primaries gives their number", setup.scenario.primaries)),
+            }
         }
         Ok(())
     }

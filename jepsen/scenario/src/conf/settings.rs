@@ -50,7 +50,7 @@ impl Settings {
     pub(super) fn persistence(&self, topology: Arrangement) -> Persistence {
         let server = &self.server;
         match (server.appendonly, server.appendfsync) {
-            _ if topology == Arrangement::Group => Persistence::Always,
+            _ if topology.is_strong() => Persistence::Always,
             (true, _) if server.no_appendfsync_on_rewrite => Persistence::Default,
             (true, AppendFsync::Always) => Persistence::Always,
             (true, AppendFsync::EverySecond) => Persistence::Everysec,
@@ -70,11 +70,13 @@ impl Settings {
 
     /// A setting with which correct servers may not fail over in time, or may never come back into order.
     pub fn hindrance(&self, scenario: &Scenario) -> Option<&'static str> {
-        let has_replicas = scenario.replica_count() > 0 && scenario.topology != Arrangement::Group;
+        let has_replicas = scenario.replica_count() > 0 && !scenario.topology.is_strong();
         let of_topology = match scenario.topology {
             Arrangement::Sentinel => self.hindrance_of_sentinels(),
             Arrangement::Cluster => (scenario.node_timeout_ms < 500).then_some(SHORT_NODE_TIMEOUT),
-            Arrangement::Group => (self.server.group.timeout_ms < 500).then_some(SHORT_GROUP_TIMEOUT),
+            Arrangement::Group | Arrangement::StrongCluster => {
+                (self.server.group.timeout_ms < 500).then_some(SHORT_GROUP_TIMEOUT)
+            }
             Arrangement::Single | Arrangement::Replicated => None,
         };
         of_topology.or_else(|| self.hindrance_of_servers(has_replicas))

@@ -142,6 +142,12 @@ fn deployment(scenario: &Scenario, settings: &Settings) -> String {
             counted(*nodes, "member"),
             settings.server.group.timeout_ms
         ),
+        Arrangement::StrongCluster => format!(
+            "a strong cluster of {} with {} each, group-timeout {}",
+            counted(*primaries, "shard"),
+            counted(1 + replicas, "member"),
+            settings.server.group.timeout_ms
+        ),
         Arrangement::Cluster => format!(
             "a cluster of {} with {} each, cluster-node-timeout {node_timeout_ms}",
             counted(*primaries, "shard"),
@@ -154,7 +160,7 @@ fn persistence(scenario: &Scenario, settings: &Settings) -> String {
     let server = &settings.server;
     let fsync = server.get(&[b"appendfsync"]).pop().map(|(_, value)| value).unwrap_or_default();
     match (server.appendonly, server.save.0.is_empty()) {
-        _ if scenario.topology == Arrangement::Group => "AOF; members sync each write".into(),
+        _ if scenario.topology.is_strong() => "AOF; members sync each write".into(),
         (true, _) => format!("AOF, appendfsync {}", String::from_utf8_lossy(&fsync)),
         (false, false) => "snapshots, no AOF".into(),
         (false, true) => "none".into(),

@@ -18,7 +18,7 @@ use clap::{Args, value_parser};
 use seawall_checker::loss;
 use seawall_report::files::Files as Outputs;
 use seawall_scenario::conf::{CommandLine, Files, Paths, Program, Setup};
-use seawall_scenario::{Arrangement, Scenario, Task};
+use seawall_scenario::{Scenario, Task};
 use seawall_sim::explain::promises_of_written;
 use seawall_sim::scenario::Judgement;
 use seawall_sim::scenario::written::{self, Case};
@@ -222,7 +222,7 @@ fn fit_clients(scenario: &mut Scenario, command: &CommandLine) {
     if !command.has("operations") {
         scenario.operations = 0;
     }
-    if scenario.topology == Arrangement::Cluster && scenario.workload == Task::Set {
+    if scenario.topology.has_slots() && scenario.workload == Task::Set {
         scenario.keys.get_or_insert(CLUSTER_KEYS);
     }
 }

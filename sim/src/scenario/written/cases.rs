@@ -108,7 +108,7 @@ fn long_fault(scenario: &Scenario) -> Duration {
         // Nodes may notice a failure a quarter of the timeout late.
         Arrangement::Cluster => Duration::from_millis(scenario.node_timeout_ms) * 5 / 4 + FAILOVER,
         // An election begins after one to two timeouts.
-        Arrangement::Group => 2 * group::timeout(scenario) + FAILOVER,
+        Arrangement::Group | Arrangement::StrongCluster => 2 * group::timeout(scenario) + FAILOVER,
         _ => Duration::from_millis(scenario.down_after_ms) + FAILOVER,
     }
 }
@@ -118,6 +118,9 @@ fn minority(scenario: &Scenario) -> Vec<String> {
     let nodes: Vec<usize> = match scenario.topology {
         // All of its replicas but one.
         Arrangement::Cluster => (0..scenario.replicas).map(|copy| copy * scenario.primaries).collect(),
+        Arrangement::StrongCluster => {
+            (0..scenario.replicas / 2).map(|copy| copy * scenario.primaries).collect()
+        }
         Arrangement::Sentinel => (0..(scenario.nodes.min(scenario.sentinels()) - 1) / 2).collect(),
         _ => (0..(scenario.node_count() - 1) / 2).collect(),
     };

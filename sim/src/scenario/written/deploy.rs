@@ -49,7 +49,7 @@ pub(crate) fn start(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> 
         }
         Arrangement::Single | Arrangement::Replicated => Rc::new(replicated(sim, scenario, bug)),
         Arrangement::Sentinel => sentinel(sim, scenario, bug),
-        Arrangement::Cluster => cluster(sim, scenario, bug),
+        Arrangement::Cluster | Arrangement::StrongCluster => cluster(sim, scenario, bug),
         Arrangement::Group => {
             let nodes = vec![(config(scenario) + &group::lines(scenario), None); scenario.nodes];
             Rc::new(OperatedGroup::new(&Deployment::start(sim, bug, &nodes), group::timeout(scenario)))

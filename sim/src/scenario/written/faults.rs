@@ -57,6 +57,9 @@ impl FaultInjector {
             Fault::To(victim, harm @ (Harm::Operator(_) | Harm::Leave)) => {
                 self.operate(*harm, victim, strike.lasting, random).await
             }
+            Fault::To(_, Harm::MoveSlots) => {
+                format!("{} jobs", self.run.topology.move_slots(strike.lasting).await)
+            }
             Fault::To(victim, harm) => match self.victims(victim, *harm, random) {
                 victims if victims.is_empty() => NO_VICTIM.into(),
                 victims => {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use seawall_checker::loss::{self, Fate, Ledger, Write};
 use seawall_data::keyspace::{SLOT_COUNT, hash_slot};
-use seawall_scenario::{Arrangement, Attempt, Scenario, without_writes};
+use seawall_scenario::{Attempt, Scenario, without_writes};
 
 /// If one of so many writes at the start of a run is lost, earlier ones would be too.
 const FIRST_WRITES: usize = 20;
@@ -44,7 +44,7 @@ pub(super) struct Outage {
 impl Outage {
     /// `None` if the clients have recorded no writes.
     pub fn of(ledger: &Ledger, scenario: &Scenario) -> Option<Outage> {
-        let shards = if scenario.topology == Arrangement::Cluster { scenario.primaries } else { 1 };
+        let shards = if scenario.topology.has_slots() { scenario.primaries } else { 1 };
         let worst = |group: &dyn Fn(&Write) -> usize| {
             without_writes(ledger.writes().iter().map(|write| (group(write), attempt(write))))
         };

@@ -25,7 +25,7 @@ use std::time::Duration;
 
 use seawall_checker::loss;
 use seawall_scenario::conf::{Settings, check_ranges};
-use seawall_scenario::{Arrangement, Scenario, Task};
+use seawall_scenario::{Scenario, Task};
 
 use super::Judgement;
 use super::metered::Seen;
@@ -129,7 +129,7 @@ pub fn play_with_bug(scenario: &Arc<Scenario>, seed: u64, bug: Option<Bug>) -> P
         }
     };
     let outage = Outage::of(&seen.ledger, scenario);
-    let keeps_all = scenario.topology == Arrangement::Group && lost_disks.is_none();
+    let keeps_all = scenario.topology.is_strong() && lost_disks.is_none();
     let judged = group::judge(seen, keeps_all);
     let (judgement, loss) = (
         outcome.map_or_else(|why| leeway.judge(why, primaries.has_begun()), |()| judged.judgement),

@@ -79,7 +79,7 @@ impl<'a> Machines<'a> {
             Arrangement::Sentinel => {
                 [vec!["topology sentinel".into(), nodes], self.sentinel_options()].concat()
             }
-            Arrangement::Cluster => self.cluster_options(orders),
+            Arrangement::Cluster | Arrangement::StrongCluster => self.cluster_options(orders),
             Arrangement::Group => vec!["topology group".into(), nodes],
             Arrangement::Replicated => {
                 let down_after_ms =

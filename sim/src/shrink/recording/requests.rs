@@ -74,7 +74,7 @@ impl Sent {
             let is_local = LOCAL.iter().any(|name| request.commands[0][0] == name.as_bytes());
             let is_routed = match topology {
                 Arrangement::Single => true,
-                Arrangement::Cluster => !is_local,
+                Arrangement::Cluster | Arrangement::StrongCluster => !is_local,
                 Arrangement::Replicated | Arrangement::Sentinel | Arrangement::Group => {
                     finds_primary && *writes && !is_local
                 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use seawall_base::protocol::client::Value;
 use seawall_runtime::Runtime;
-use seawall_scenario::{Arrangement, Request, Seats};
+use seawall_scenario::{Request, Seats};
 
 use super::Shared;
 use super::answer::Answer;
@@ -57,7 +57,7 @@ impl Client {
             shared.scenario.plan.requests.iter().filter(|it| it.client == number).collect();
         own.sort_by_key(|request| request.at);
         // A redirection in a cluster would repeat the whole pipeline.
-        let has_pipelines = shared.scenario.topology != Arrangement::Cluster;
+        let has_pipelines = !shared.scenario.topology.has_slots();
         for pipeline in own.chunk_by(|one, next| has_pipelines && (one.at, one.node) == (next.at, next.node))
         {
             SimRuntime::sleep((shared.began + pipeline[0].at).saturating_sub(shared.run.now())).await;

@@ -94,7 +94,7 @@ impl Order {
 fn has_fresh_reads(scenario: &Scenario) -> bool {
     let mut words = scenario.plan.requests.iter().flat_map(|request| request.commands.iter().flatten());
     match scenario.topology {
-        Arrangement::Group => {
+        Arrangement::Group | Arrangement::StrongCluster => {
             Settings::of(scenario).is_ok_and(|settings| !settings.server.group.replica_reads)
                 && !words.any(|word| word.eq_ignore_ascii_case(b"group-replica-reads"))
         }
