@@ -49,6 +49,8 @@ pub use command::{key_flags, module, secrets, table};
 pub use durability::{aof, backup, effects, persistence, shutdown};
 pub use observability::{big_keys, figures, hot_keys, metrics, observation, stats};
 pub use request::burst;
+#[doc(hidden)]
+pub use roles::routes::Routes;
 pub use roles::{group, imports, replication, shards};
 pub use scripting::lua;
 
@@ -265,7 +267,9 @@ impl Engine {
         }
         let id = ReplicationId::from_random([random.next_u64(), random.next_u64(), random.next_u64()]);
         let hasher = Hasher::new(random.next_u64(), random.next_u64(), config.cluster.enabled);
-        let databases = if config.cluster.enabled { 1 } else { config.databases as usize };
+        // Clients of a strong cluster have one database, but the log of a group from before may use all.
+        let databases =
+            if config.is_strong_cluster() { config.databases as usize } else { config.database_count() };
         let replication = Replication::new(id, configured_primary(&config, identity.started.mono));
         let mut engine = Engine {
             keyspace: Keyspace::new(databases, hasher),

@@ -2,12 +2,18 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_data::keyspace::SLOT_COUNT;
-use seawall_engine::{Call, Failure, Flow, Job};
+use seawall_engine::{Call, Failure, Flow, Job, Routes};
 use seawall_ha::cluster::{Change, Cluster, NO_CHANGE};
 
 /// Clients and tools find out by this error that a server is not in a cluster.
 pub(super) const DISABLED: Failure = Failure::fixed("ERR This instance has cluster support disabled");
 
+/// For subcommands of both kinds of cluster.
+pub(super) fn routes<'a>(call: &'a Call<'_>) -> Result<Routes<'a>, Failure> {
+    call.engine.routes().ok_or(DISABLED)
+}
+
+/// For subcommands that need the bus.
 pub(super) fn enabled<'a>(call: &'a Call<'_>) -> Result<&'a Cluster, Failure> {
     call.engine.cluster.as_deref().ok_or(DISABLED)
 }

@@ -40,7 +40,7 @@ pub(super) fn forget(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) fn replicate(call: &mut Call<'_>) -> Result<(), Failure> {
     at_most(call, 3)?;
     let id = call.arg(2);
-    let has_keys = !call.db().is_empty();
+    let has_keys = !call.engine.keyspace.is_empty();
     change(call, |cluster| cluster.replicate(id, has_keys))
 }
 
@@ -68,12 +68,12 @@ pub(super) fn reset(call: &mut Call<'_>) -> Result<(), Failure> {
         call.engine.forget_all(call.now);
         call.propagate_to_log(&[b"FLUSHALL"]);
         call.propagate_to_log(&[b"FUNCTION", b"FLUSH"]);
-    } else if !call.db().is_empty() {
+    } else if !call.engine.keyspace.is_empty() {
         return Err(Failure::fixed("ERR CLUSTER RESET can't be called with master nodes containing keys"));
     } else if call.engine.state().save().is_some() {
         // Its search indexes, and what it knows of dropped ones, would spread in the next cluster that it joins.
-        call.engine.clear_database(call.db_index(), call.now);
-        call.propagate(&[b"FLUSHDB"]);
+        call.engine.clear_database(0, call.now);
+        call.propagate(&[if call.db_index() == 0 { b"FLUSHDB" } else { b"FLUSHALL" }]);
     }
     change(call, |cluster| {
         cluster.reset(is_hard);

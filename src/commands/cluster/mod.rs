@@ -371,13 +371,13 @@ const SUBCOMMANDS: &[Command] = &[
 ];
 
 fn help(call: &mut Call<'_>) -> Result<(), Failure> {
-    access::enabled(call)?;
+    access::routes(call)?;
     help::of_container(call)
 }
 
 fn set_mode(call: &mut Call<'_>, set: fn(&mut Session)) -> Result<(), Failure> {
     if call.engine.group.is_none() || call.arg_is(0, "asking") {
-        access::enabled(call)?;
+        access::routes(call)?;
     }
     set(call.session());
     call.reply.ok();

@@ -6,7 +6,7 @@ use seawall_config::SlotStats;
 use seawall_data::keyspace::SLOT_COUNT;
 use seawall_engine::{Call, Engine, Failure};
 
-use super::access::enabled;
+use super::access::routes;
 use super::slots::slot;
 
 struct Metric {
@@ -20,12 +20,14 @@ const METRICS: &[Metric] = &[
     Metric {
         name: "key-count",
         is_enabled: |_| true,
-        read: |engine, slot| engine.keyspace.databases[0].slot_len(slot) as u64,
+        read: |engine, slot| engine.keyspace.slot_len(slot) as u64,
     },
     Metric {
         name: "memory-bytes",
         is_enabled: SlotStats::has_memory,
-        read: |engine, slot| engine.keyspace.databases[0].slot_memory_bytes(slot) as u64,
+        read: |engine, slot| {
+            engine.keyspace.databases.iter().map(|it| it.slot_memory_bytes(slot) as u64).sum()
+        },
     },
     Metric {
         name: "cpu-usec",
@@ -45,7 +47,7 @@ const METRICS: &[Metric] = &[
 ];
 
 pub(super) fn slot_stats(call: &mut Call<'_>) -> Result<(), Failure> {
-    let served = enabled(call)?.my_head().slots.iter();
+    let served = routes(call)?.slots().iter();
     let metrics: Vec<_> =
         METRICS.iter().filter(|it| (it.is_enabled)(call.engine.config.cluster.slot_stats)).collect();
     let slots = match call.len() {

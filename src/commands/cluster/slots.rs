@@ -6,19 +6,19 @@ use seawall_data::keyspace::hash_slot;
 use seawall_engine::{Call, Failure};
 use seawall_ha::cluster::{Cluster, SlotChange};
 
-use super::access::{as_slot, change, change_at_once, enabled};
+use super::access::{as_slot, change, change_at_once, enabled, routes};
 
 const BAD_SETSLOT: Failure =
     Failure::fixed("ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
 
 pub(super) fn keyslot(call: &mut Call<'_>) -> Result<(), Failure> {
-    enabled(call)?;
+    routes(call)?;
     call.reply.integer(hash_slot(call.arg(2)).into());
     Ok(())
 }
 
 pub(super) fn countkeysinslot(call: &mut Call<'_>) -> Result<(), Failure> {
-    enabled(call)?;
+    routes(call)?;
     let slot = as_slot(call.integer(2)?).ok_or(Failure::fixed("ERR Invalid slot"))?;
     let count = call.db().slot_len(slot);
     call.reply.integer(count as i64);
@@ -26,10 +26,10 @@ pub(super) fn countkeysinslot(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 pub(super) fn getkeysinslot(call: &mut Call<'_>) -> Result<(), Failure> {
-    enabled(call)?;
+    routes(call)?;
     let wanted = as_slot(call.integer(2)?).zip(usize::try_from(call.integer(3)?).ok());
     let (slot, count) = wanted.ok_or(Failure::fixed("ERR Invalid slot or number of keys"))?;
-    let database = &call.engine.keyspace.databases[0];
+    let database = &call.engine.keyspace.databases[call.db_index()];
     call.reply.array(count.min(database.slot_len(slot)));
     database.slot_keys(slot, count, |entry| call.reply.bulk(entry.key()));
     Ok(())
@@ -70,7 +70,7 @@ pub(crate) fn slot(call: &Call<'_>, at: usize) -> Result<u16, Failure> {
 
 pub(super) fn flushslots(call: &mut Call<'_>) -> Result<(), Failure> {
     let own = enabled(call)?.myself().slots.clone();
-    if !call.db().is_empty() {
+    if !call.engine.keyspace.is_empty() {
         return Err(Failure::fixed("ERR DB must be empty to perform CLUSTER FLUSHSLOTS."));
     }
     change(call, |cluster| cluster.delete_slots(own.iter()))
@@ -95,7 +95,7 @@ pub(super) fn setslot(call: &mut Call<'_>) -> Result<(), Failure> {
     let slot = slot(call, 2)?;
     let (wanted, length) = slot_change(call)?;
     let is_only_news = cluster.is_only_news(slot, wanted);
-    let has_keys = call.db().slot_len(slot) > 0;
+    let has_keys = call.engine.keyspace.slot_len(slot) > 0;
     let set = |cluster: &mut Cluster| cluster.set_slot(slot, wanted, has_keys);
     if is_only_news { change_at_once(call, set) } else { change(call, set) }?;
     if is_replicated {

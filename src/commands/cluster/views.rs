@@ -5,7 +5,7 @@ use seawall_config::EndpointType;
 use seawall_engine::{Call, Failure};
 use seawall_ha::cluster::{Cluster, Link, Member, NodeId};
 
-use super::access::{DISABLED, enabled, show};
+use super::access::{DISABLED, enabled, routes, show};
 
 pub(super) fn myid(call: &mut Call<'_>) -> Result<(), Failure> {
     show(call, |cluster, reply| reply.bulk(cluster.myself().id.as_bytes()))
@@ -75,7 +75,7 @@ fn write_slots(cluster: &Cluster, preferred: EndpointType, uses_tls: bool, reply
 }
 
 pub(super) fn local(call: &mut Call<'_>) -> Result<(), Failure> {
-    enabled(call)?;
+    routes(call)?;
     let slots = call.begin_shard_query()?;
     let ends = slots.ranges().flat_map(|range| [*range.start(), *range.end()]);
     list(&mut call.reply, ends, |reply, slot| reply.integer(slot.into()));

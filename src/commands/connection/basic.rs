@@ -75,7 +75,7 @@ const INDEX_TOO_LONG: Failure =
 fn select(call: &mut Call<'_>) -> Result<(), Failure> {
     let index = i32::try_from(call.integer(1)?).map_err(|_| INDEX_TOO_LONG)?;
     if index != 0 {
-        call.refuse_in_cluster("ERR SELECT is not allowed in cluster mode")?;
+        call.refuse_with_one_database("ERR SELECT is not allowed in cluster mode")?;
     }
     let known = |index: &usize| *index < call.engine.keyspace.databases.len();
     let db = usize::try_from(index).ok().filter(known).ok_or(Failure::DB_INDEX)?;

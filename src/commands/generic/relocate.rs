@@ -147,9 +147,14 @@ fn database(call: &Call<'_>, i: usize) -> Result<usize, Failure> {
     })?;
     let exists = |db: &usize| *db < call.engine.keyspace.databases.len();
     if number != 0 {
-        call.refuse_in_cluster("ERR Copying to another database is not allowed in cluster mode")?;
+        call.refuse_with_one_database("ERR Copying to another database is not allowed in cluster mode")?;
     }
-    usize::try_from(number).ok().filter(exists).ok_or(Failure::DB_INDEX)
+    let db = usize::try_from(number).ok().filter(exists).ok_or(Failure::DB_INDEX)?;
+    // The key of the other database may be at the other node.
+    if db != call.db_index() && call.is_slot_open(call.key(1).slot) && !call.is_applying() {
+        return Err(Failure::fixed("TRYAGAIN Multiple keys request during rehashing of slot"));
+    }
+    Ok(db)
 }
 
 fn copy_entry(call: &mut Call<'_>, from: &Key<'_>, db: usize, to: &Key<'_>) -> bool {
@@ -174,7 +179,7 @@ pub(super) const MOVE: Command = Command {
 };
 
 fn move_to(call: &mut Call<'_>) -> Result<(), Failure> {
-    call.refuse_in_cluster("ERR MOVE is not allowed in cluster mode")?;
+    call.refuse_with_one_database("ERR MOVE is not allowed in cluster mode")?;
     let (key, db) = (call.key(1), database(call, 2)?);
     if db == call.db_index() {
         return Err(SAME_PLACE);

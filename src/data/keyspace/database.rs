@@ -23,7 +23,7 @@ const OVERFLOWED_MAX: usize = 24;
 /// One database. All methods that take a [`Key`] need one made by the hasher that the database was created
 /// with.
 pub struct Database {
-    /// One table, or in a cluster one for each hash slot.
+    /// One table, or in a cluster one for each hash slot. An [unused](Self::unused) database has none.
     tables: Vec<Table>,
     /// Present only if the node is part of a cluster, a snapshot is under way, or values have terms.
     ledger: Option<Box<Ledger>>,
@@ -38,12 +38,26 @@ pub struct Database {
 impl Database {
     /// Creates an empty database for keys made by `hasher`. In a cluster it has a table for each hash slot.
     pub fn new(hasher: Hasher) -> Self {
+        let mut database = Self::unused(hasher);
+        if hasher.is_cluster() {
+            database.make_slot_tables();
+        }
+        database
+    }
+
+    /// An empty database. In a cluster, where tables take megabytes, it gets them with its first [`entry`](Self::entry).
+    pub(super) fn unused(hasher: Hasher) -> Self {
         let slots = hasher.is_cluster().then(Slots::new);
         let ledger = slots.map(|slots| Box::new(Ledger { slots: Some(slots), ..Ledger::default() }));
-        let count = if hasher.is_cluster() { usize::from(SLOT_COUNT) } else { 1 };
+        let count = if hasher.is_cluster() { 0 } else { 1 };
         let (tables, hash_key) = (empty_tables(count, hasher.hash_key()), hasher.hash_key());
         let (fields, producers) = (FieldExpiries::default(), FieldExpiries::default());
         Self { tables, ledger, fields, timed: TimedHashes::default(), producers, hash_key }
+    }
+
+    #[cold]
+    fn make_slot_tables(&mut self) {
+        self.tables.resize_with(SLOT_COUNT.into(), || Table::new(self.hash_key));
     }
 
     #[inline]
@@ -126,7 +140,7 @@ impl Database {
     }
 
     fn next_slot_with_keys(&self, from: usize) -> Option<usize> {
-        self.slots()?.keys.of_rank(from, 0, |slot| self.tables[slot].len())
+        self.slots()?.keys.of_rank(from, 0, |slot| self.tables.get(slot).map_or(0, Table::len))
     }
 
     /// The hash slots that have keys, in rising order. Outside a cluster there are none.
@@ -157,9 +171,8 @@ impl Database {
     }
 
     #[inline]
-    fn table(&self, key: &Key<'_>) -> &Table {
-        // In bounds: the database's hasher only makes keys whose hash slot has a table.
-        &self.tables[usize::from(key.slot)]
+    fn table(&self, key: &Key<'_>) -> Option<&Table> {
+        self.tables.get(usize::from(key.slot))
     }
 
     /// Reserves buckets for `keys` keys, if the database has no buckets yet. Does nothing in a cluster,
@@ -173,19 +186,25 @@ impl Database {
     /// Prefetches the table of a key's hash slot. In a cluster, this comes before the other passes.
     #[inline]
     pub fn prefetch_table(&self, key: &Key<'_>) {
-        self.table(key).prefetch_fields();
+        if let Some(table) = self.table(key) {
+            table.prefetch_fields();
+        }
     }
 
     /// Prefetches the cache line of a key's bucket. For a batch of keys, this is the first pass.
     #[inline]
     pub fn prefetch_bucket(&self, key: &Key<'_>) {
-        self.table(key).prefetch_bucket(key.hash);
+        if let Some(table) = self.table(key) {
+            table.prefetch_bucket(key.hash);
+        }
     }
 
     /// Prefetches the entry that a key probably has. For a batch of keys, this is the second pass.
     #[inline]
     pub fn prefetch_entry(&self, key: &Key<'_>) {
-        self.table(key).prefetch_entry(key.hash);
+        if let Some(table) = self.table(key) {
+            table.prefetch_entry(key.hash);
+        }
     }
 
     /// [`Database::prefetch_entry`] for a batch of keys. Those in overflow buckets get a third pass.
@@ -193,8 +212,9 @@ impl Database {
     pub fn prefetch_entries<'k>(&self, keys: impl Iterator<Item = Key<'k>>) {
         let (mut overflowed, mut count) = ([None; OVERFLOWED_MAX], 0);
         for key in keys {
-            if self.table(&key).prefetch_entry(key.hash) && count < OVERFLOWED_MAX {
-                overflowed[count] = Some((self.table(&key), key.hash));
+            let Some(table) = self.table(&key) else { return };
+            if table.prefetch_entry(key.hash) && count < OVERFLOWED_MAX {
+                overflowed[count] = Some((table, key.hash));
                 count += 1;
             }
         }
@@ -204,12 +224,15 @@ impl Database {
     /// The entry of a key, even if it has expired. To record an access, use [`EntryRef::set_clock`].
     #[inline(always)]
     pub fn get(&self, key: &Key<'_>) -> Option<EntryRef<'_>> {
-        self.table(key).get(key.hash, key.bytes)
+        self.table(key)?.get(key.hash, key.bytes)
     }
 
     /// The entry of a key, or its absence, ready to be changed without a second lookup.
     #[inline(always)]
     pub fn entry<'a>(&'a mut self, key: &Key<'a>) -> Entry<'a> {
+        if usize::from(key.slot) >= self.tables.len() {
+            self.make_slot_tables();
+        }
         Entry::new(&mut self.tables[usize::from(key.slot)], self.ledger.as_deref_mut(), &mut self.timed, *key)
     }
 
@@ -252,7 +275,7 @@ impl Database {
     /// are hidden but never removed. [`insert_removed`](Self::insert_removed) calls it itself.
     pub fn note_fields(&mut self, key: &Key<'_>) {
         let tables = &self.tables;
-        let entry = tables[usize::from(key.slot)].get(key.hash, key.bytes);
+        let entry = tables.get(usize::from(key.slot)).and_then(|table| table.get(key.hash, key.bytes));
         let indexes: [(_, Soonest); 2] =
             [(&mut self.fields, fields_soonest), (&mut self.producers, producers_soonest)];
         for (index, soonest) in indexes {
@@ -275,7 +298,7 @@ impl Database {
 
     /// Takes the terms of a key's value out of the index, before an edit changes them.
     pub fn forget_terms(&mut self, key: &Key<'_>) {
-        let entry = self.tables[usize::from(key.slot)].get(key.hash, key.bytes);
+        let entry = self.tables.get(usize::from(key.slot)).and_then(|table| table.get(key.hash, key.bytes));
         if let (Some(ledger), Some(entry)) = (&mut self.ledger, entry) {
             ledger.before_loss(key.slot, key.hash, entry);
         }
@@ -360,8 +383,8 @@ impl Database {
         if self.slots().is_none() {
             return self.tables[0].scan(cursor, each);
         }
-        let slot = cursor as usize & (self.tables.len() - 1);
-        let next = self.tables[slot].scan(cursor >> SLOT_BITS, each);
+        let slot = cursor as usize % usize::from(SLOT_COUNT);
+        let next = self.tables.get(slot).map_or(0, |table| table.scan(cursor >> SLOT_BITS, each));
         if next != 0 {
             // Nothing is lost by the shift: a table's cursor is below twice its number of buckets, far below
             // 2^50.
@@ -383,7 +406,7 @@ impl Database {
             }
             None => 0,
         };
-        self.tables[slot].random_volatile(&mut random)
+        self.tables.get(slot)?.random_volatile(&mut random)
     }
 
     /// Calls `each` for about `count` entries that are near each other, from a random place on. There are
@@ -447,12 +470,13 @@ impl Database {
     ) -> ExpireStep {
         let mut all = ExpireStep { cursor, ..ExpireStep::default() };
         while all.buckets < limits.buckets && all.volatile < limits.entries {
-            let slot = all.cursor as usize & (self.tables.len() - 1);
+            let slot = all.cursor as usize % usize::from(SLOT_COUNT);
+            let Some(table) = self.tables.get(slot) else { return ExpireStep::default() };
             let left = ExpireLimits {
                 buckets: limits.buckets - all.buckets,
                 entries: limits.entries - all.volatile,
             };
-            let step = self.tables[slot].expire_step(all.cursor >> SLOT_BITS, now_ms, left, &mut each);
+            let step = table.expire_step(all.cursor >> SLOT_BITS, now_ms, left, &mut each);
             all.buckets += step.buckets.max(1);
             all.volatile += step.volatile;
             all.expired += step.expired;

@@ -15,7 +15,8 @@ pub struct Keyspace {
 impl Keyspace {
     /// Creates `databases` empty databases.
     pub fn new(databases: usize, hasher: Hasher) -> Self {
-        Self { databases: (0..databases).map(|_| Database::new(hasher)).collect(), hasher }
+        let new = |number| if number == 0 { Database::new(hasher) } else { Database::unused(hasher) };
+        Self { databases: (0..databases).map(new).collect(), hasher }
     }
 
     /// The hasher that makes the keys for all databases.
@@ -49,6 +50,18 @@ impl Keyspace {
     /// The number of keys in all databases.
     pub fn len(&self) -> usize {
         self.databases.iter().map(Database::len).sum()
+    }
+
+    /// The number of keys of a hash slot in all databases; 0 outside a cluster.
+    #[doc(hidden)]
+    pub fn slot_len(&self, slot: u16) -> usize {
+        self.databases.iter().map(|database| database.slot_len(slot)).sum()
+    }
+
+    /// The hash slots that have keys, once for each database in which they have some.
+    #[doc(hidden)]
+    pub fn slots_with_keys(&self) -> impl Iterator<Item = u16> {
+        self.databases.iter().filter(|database| !database.is_empty()).flat_map(Database::slots_with_keys)
     }
 
     /// Whether no database holds a key.

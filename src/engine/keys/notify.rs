@@ -97,7 +97,7 @@ impl Engine {
     pub fn clear_database(&mut self, db: usize, now: Now) -> Option<(usize, Cleared)> {
         self.big_keys.on_clear(db);
         if db == 0 {
-            let has_slots = self.cluster.as_ref().is_some_and(|cluster| !cluster.myself().slots.is_empty());
+            let has_slots = self.routes().is_some_and(|routes| routes.owns_slots());
             self.states.tell(Change::Flushed { is_of_shard: has_slots && !self.is_applying() });
         }
         let keys = self.keyspace.databases[db].len();

@@ -38,7 +38,7 @@ impl Engine {
         let Some(id) = prepared.command.filter(|_| has_run && !self.scripts.is_calling) else { return };
         let Some(slot) = slot_of(self.table.row(id), request, prepared) else { return };
         let cost = self.cost_of(client, request, elapsed);
-        if self.cluster.is_some() && self.config.cluster.slot_stats.counts_commands() {
+        if self.is_in_cluster() && self.config.cluster.slot_stats.counts_commands() {
             self.stats.slots.add(slot, cost);
         }
         self.hot_keys.stop_if_due(now.mono, self.process_cpu);

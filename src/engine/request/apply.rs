@@ -173,7 +173,8 @@ impl Engine {
         let mut error = one_line(if is_hidden { failure.code().as_bytes() } else { failure.text() });
         if failure.text().ends_with(Failure::DB_INDEX.text()) {
             let databases = self.keyspace.databases.len();
-            error.push_str(&format!(" (databases is set to {databases}, increase it)"));
+            let name = if self.cluster.is_some() { "cluster-databases" } else { "databases" };
+            error.push_str(&format!(" ({name} is set to {databases}, increase it)"));
         }
         let misplaces = request.name().eq_ignore_ascii_case(b"select");
         Unapplied { command: self.shown_in_log(request), error, is_unknown, misplaces }

@@ -19,6 +19,7 @@ use super::running::Source;
 use crate::clients::pending::{Left, Performance, Queued};
 use crate::clients::session::SessionHandle;
 use crate::command::Flag;
+use crate::command::table::Row;
 use crate::roles::cluster::gate::is_redirection;
 use crate::{Call, Engine, Failure, Flow, Prepared};
 
@@ -85,13 +86,19 @@ impl Engine {
     }
 
     fn note_selection(&mut self, client: SessionHandle, request: Request<'_>, prepared: Prepared) {
-        if prepared.command.is_some_and(|id| self.table.row(id).command.name == "select")
+        if let Some(db) = prepared.command.and_then(|id| self.selected_by(self.table.row(id), request))
             && let Some(transaction) = &mut self.sessions[client].transaction
         {
-            let db = parse_i64(request.arg(1)).and_then(|db| usize::try_from(db).ok());
-            transaction.selected =
-                db.filter(|db| *db < self.keyspace.databases.len()).or(transaction.selected);
+            transaction.selected = Some(db);
         }
+    }
+
+    /// The database that a request selects, if it is a SELECT that will succeed.
+    pub(crate) fn selected_by(&self, row: &Row, request: Request<'_>) -> Option<usize> {
+        let db = parse_i64(request.get(1).filter(|_| row.command.name == "select")?)?;
+        let count =
+            if self.is_in_cluster() && self.cluster.is_none() { 1 } else { self.keyspace.databases.len() };
+        usize::try_from(db).ok().filter(|db| *db < count)
     }
 
     /// Called when a request was refused. If the client is in a transaction, EXEC will refuse to run it. If

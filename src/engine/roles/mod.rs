@@ -6,5 +6,6 @@ pub mod group;
 pub mod imports;
 pub(crate) mod migration;
 pub mod replication;
+pub(crate) mod routes;
 pub(crate) mod sentinel;
 pub mod shards;

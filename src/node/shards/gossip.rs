@@ -55,7 +55,7 @@ impl Gossip {
 
 /// A primary without slots only listens: clients that flush a cluster leave it out.
 fn may_talk(engine: &Engine) -> bool {
-    let has_slots = engine.cluster.as_ref().is_some_and(|it| !it.myself().slots.is_empty());
+    let has_slots = engine.routes().is_some_and(|routes| routes.owns_slots());
     engine.has_state() && has_slots && engine.persistence.loading().is_none()
 }
 
@@ -67,10 +67,10 @@ async fn exchange<R: Runtime>(shared: &Shared<R>, shard: &Shard) -> Result<(), F
     };
     loop {
         let Some(words) = shared.engine.borrow().state().gossip(reply.as_ref()) else { return Ok(()) };
-        let (mut connection, mut request) = (open(shared, shard).await?, Vec::new());
+        let (mut connection, mut request) = (open(shared, shard, 0).await?, Vec::new());
         encode(&mut request, &words);
         connection.send(&request).await.map_err(|why| failure(shard, &why))?;
         reply = Some(next(shard, &mut connection, &mut Decoder::default(), &count).await?);
-        keep(shared, shard, connection);
+        keep(shared, shard, 0, connection);
     }
 }

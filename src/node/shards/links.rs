@@ -18,10 +18,11 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) async fn send_all<'a, R: Runtime>(
     shared: &Shared<R>,
     query: &'a ShardQuery,
+    db: usize,
 ) -> Result<Vec<(&'a Shard, Connection<R>)>, Failure> {
     let (requests, mut asked) = (requests(query), Vec::new());
     for shard in &query.shards {
-        let mut connection = open(shared, shard).await.map_err(|why| failure(shard, &why))?;
+        let mut connection = open(shared, shard, db).await.map_err(|why| failure(shard, &why))?;
         connection.send(&requests).await.map_err(|why| failure(shard, &why))?;
         asked.push((shard, connection));
     }
@@ -29,8 +30,8 @@ pub(super) async fn send_all<'a, R: Runtime>(
 }
 
 /// Keeps a connection whose replies have all been read.
-pub(super) fn keep<R: Runtime>(shared: &Shared<R>, shard: &Shard, connection: Connection<R>) {
-    shared.targets.borrow_mut().keep(&target(shared, shard), connection);
+pub(super) fn keep<R: Runtime>(shared: &Shared<R>, shard: &Shard, db: usize, connection: Connection<R>) {
+    shared.targets.borrow_mut().keep(&target(shared, shard, db), connection);
 }
 
 /// The mode that the last request sets ends with the first request of the next query.
@@ -42,8 +43,12 @@ fn requests(query: &ShardQuery) -> Vec<u8> {
     requests
 }
 
-pub(super) async fn open<R: Runtime>(shared: &Shared<R>, shard: &Shard) -> Result<Connection<R>, Failure> {
-    let target = target(shared, shard);
+pub(super) async fn open<R: Runtime>(
+    shared: &Shared<R>,
+    shard: &Shard,
+    db: usize,
+) -> Result<Connection<R>, Failure> {
+    let target = target(shared, shard, db);
     let kept = shared.targets.borrow_mut().take(&target).filter(Connection::is_idle);
     match kept {
         Some(connection) => Ok(connection),
@@ -52,11 +57,17 @@ pub(super) async fn open<R: Runtime>(shared: &Shared<R>, shard: &Shard) -> Resul
 }
 
 /// A shard, with the credentials of replication.
-fn target<R: Runtime>(shared: &Shared<R>, shard: &Shard) -> Migration {
+fn target<R: Runtime>(shared: &Shared<R>, shard: &Shard, db: usize) -> Migration {
     let config = &shared.engine.borrow().config;
     let mut credentials = vec![config.masteruser.clone().into_bytes(), config.masterauth.0.clone()];
     credentials.retain(|word| !word.is_empty() && !config.masterauth.0.is_empty());
-    Migration { target: shard.address.clone(), credentials, timeout: TIMEOUT, ..Migration::default() }
+    Migration {
+        target: shard.address.clone(),
+        target_db: db as i64,
+        credentials,
+        timeout: TIMEOUT,
+        ..Migration::default()
+    }
 }
 
 /// Counts bytes that have arrived, or refuses them.

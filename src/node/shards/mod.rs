@@ -59,13 +59,14 @@ async fn ask_all<R: Runtime>(
     client: SessionHandle,
     Gathered { answers, decoder }: &mut Gathered,
 ) -> Result<(), Failure> {
-    let asked = send_all(shared, query).await?;
+    let db = shared.engine.borrow().sessions[client].db;
+    let asked = send_all(shared, query, db).await?;
     long_read::repeat(shared, client, |engine| engine.step_own_part(client)).await;
     shared.engine.borrow().check_own_part(client)?;
     let count = |part: &[u8]| shared.engine.borrow_mut().count_shard_reply(client, part);
     for (shard, mut connection) in asked {
         let replies = replies(shard, &mut connection, decoder, &count).await?;
-        keep(shared, shard, connection);
+        keep(shared, shard, db, connection);
         answers.push(ShardAnswer::of_replies(shard, replies).map_err(|refusal| refused(shard, refusal))?);
     }
     Ok(())

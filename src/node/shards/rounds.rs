@@ -58,7 +58,7 @@ impl<R: Runtime> Read<'_, R> {
     }
 
     async fn gather(&mut self, query: &ShardQuery) -> Result<Vec<Answer>, Failure> {
-        let (asked, mut answers) = (send_all(self.shared, query).await?, Vec::new());
+        let (asked, mut answers) = (send_all(self.shared, query, 0).await?, Vec::new());
         while !self.is_complete && !self.is_waiting() {
             self.step().await;
         }
@@ -78,7 +78,7 @@ impl<R: Runtime> Read<'_, R> {
             (std::mem::replace(&mut connection.timeout, SILENCE_MAX), Decoder::default());
         let replies = self.while_alive(shard, replies(shard, &mut connection, &mut decoder, &count)).await?;
         connection.timeout = usual;
-        keep(self.shared, shard, connection);
+        keep(self.shared, shard, 0, connection);
         Answer::of_replies(replies).map_err(|refusal| refused(shard, refusal))
     }
 

@@ -9,10 +9,10 @@ use seawall_base::hash_slot::{SLOT_COUNT, hash_slot, hash_tag};
 use seawall_data::keyspace::Database;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::NOT_KEY;
-use seawall_engine::{Call, Failure};
-use seawall_ha::cluster::{Cluster, OpenSlot, Redirect};
+use seawall_engine::{Call, Failure, Routes};
+use seawall_ha::cluster::{OpenSlot, Redirect};
 
-use super::access::enabled;
+use super::access::routes;
 use super::slots;
 use crate::generic::scan::{Filter, Page};
 use cursor::Cursor;
@@ -36,7 +36,7 @@ pub(super) const CLUSTERSCAN: Command = Command {
 };
 
 fn clusterscan(call: &mut Call<'_>) -> Result<(), Failure> {
-    enabled(call)?;
+    routes(call)?;
     let (filter, slot) = options(call)?;
     let (cursor, matching) = (given_cursor(call, slot)?, filter.pattern.and_then(slot_of_pattern));
     let mut page = Page::new(&filter, call);
@@ -94,7 +94,7 @@ fn slot_of_pattern(pattern: &[u8]) -> Option<u16> {
 
 /// This node's part of an iteration.
 struct Walk<'a> {
-    cluster: &'a Cluster,
+    routes: Routes<'a>,
     database: &'a Database,
     fingerprint: u64,
     is_for_one_slot: bool,
@@ -106,7 +106,7 @@ struct Walk<'a> {
 impl<'a> Walk<'a> {
     fn new(call: &'a Call<'_>, is_for_one_slot: bool) -> Result<Walk<'a>, Failure> {
         Ok(Walk {
-            cluster: enabled(call)?,
+            routes: routes(call)?,
             database: &call.engine.keyspace.databases[call.db_index()],
             fingerprint: (call.key_named(b"clusterscan").hash >> 24).max(1),
             is_for_one_slot,
@@ -117,13 +117,15 @@ impl<'a> Walk<'a> {
 
     /// Returns the cursor for the next request, or `None` at the end of the iteration.
     fn fill(&self, page: &mut Page<'_>, given: Cursor) -> Result<Option<Cursor>, Failure> {
-        if let Some(target) =
-            given.target.filter(|target| self.open(given.slot) == Some(OpenSlot::Migrating(*target)))
+        let bus = self.routes.bus();
+        if let Some(cluster) = bus
+            && let Some(target) =
+                given.target.filter(|target| self.open(given.slot) == Some(OpenSlot::Migrating(*target)))
         {
-            return Err(Failure::new(self.cluster.explain(Redirect::Ask(given.slot, target), self.uses_tls)));
+            return Err(Failure::new(cluster.explain(Redirect::Ask(given.slot, target), self.uses_tls)));
         }
         let position = if given.fingerprint == self.fingerprint { given.position } else { 0 };
-        let target = given.target.filter(|target| *target == self.cluster.myself().id);
+        let target = given.target.filter(|target| bus.is_some_and(|it| *target == it.myself().id));
         let mut next = self.step(page, Cursor { position, target, ..given });
         while let Some(at) = next.filter(|at| at.fingerprint == self.fingerprint)
             && !page.is_full()
@@ -153,7 +155,7 @@ impl<'a> Walk<'a> {
 
     /// The next slot with keys here, unless a slot up to that one may have keys elsewhere.
     fn after(&self, done: u16, with_keys: Option<u16>) -> Option<Cursor> {
-        let served = &self.cluster.owner(done)?.slots;
+        let served = self.routes.slots();
         let mut slots = done + 1..=with_keys.unwrap_or(SLOT_COUNT - 1);
         let elsewhere = slots.find(|slot| !served.contains(*slot) || self.open(*slot).is_some());
         let here = with_keys.map(|slot| Cursor { fingerprint: self.fingerprint, ..Cursor::start(slot) });
@@ -161,6 +163,6 @@ impl<'a> Walk<'a> {
     }
 
     fn open(&self, slot: u16) -> Option<OpenSlot> {
-        self.cluster.open.get(&slot).copied()
+        self.routes.bus()?.open.get(&slot).copied()
     }
 }

@@ -66,7 +66,7 @@ fn parse_option(call: &Call<'_>, at: usize, options: &mut Options) -> Result<usi
 
 /// Reads the number of hash slots at `at`, and the hash slots behind it. Returns the place of the next option.
 fn parse_slots(call: &Call<'_>, at: usize, options: &mut Options) -> Result<usize, Failure> {
-    let Some(cluster) = &call.engine.cluster else {
+    let Some(routes) = call.engine.routes() else {
         return Err(Failure::fixed("ERR SLOTS parameter cannot be used in non-cluster mode"));
     };
     if options.slots.is_some() {
@@ -77,8 +77,7 @@ fn parse_slots(call: &Call<'_>, at: usize, options: &mut Options) -> Result<usiz
         return Err(Failure::fixed("ERR not enough slot numbers provided"));
     }
     let slots = options.slots.insert(SlotSet::default());
-    (at + 1..end)
-        .try_for_each(|at| select(slots, crate::cluster::slot(call, at)?, &cluster.my_head().slots))?;
+    (at + 1..end).try_for_each(|at| select(slots, crate::cluster::slot(call, at)?, routes.slots()))?;
     Ok(end)
 }
 

@@ -42,7 +42,7 @@ pub(super) fn write(call: &mut Call<'_>, is_tracking: bool) {
 
 /// Writes ranges of hash slots. A range of one has only one number.
 fn write_slots(reply: &mut Reply<'_>, engine: &Engine, collection: &Collection) {
-    let served = engine.cluster.as_ref().map(|cluster| &cluster.my_head().slots);
+    let served = engine.routes().map(|routes| routes.slots());
     let slots = collection.options.slots.as_ref().or(served);
     let ranges = slots.map_or_else(|| [0..=SLOT_COUNT - 1].into(), |slots| Vec::from_iter(slots.ranges()));
     reply.bulk(b"selected-slots");

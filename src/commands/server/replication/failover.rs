@@ -32,9 +32,11 @@ struct Wish {
 }
 
 fn failover(call: &mut Call<'_>) -> Result<(), Failure> {
-    call.refuse_in_cluster(
-        "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.",
-    )?;
+    if call.engine.group.is_none() {
+        call.refuse_in_cluster(
+            "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.",
+        )?;
+    }
     let wish = parse(call)?;
     if call.engine.group.is_some() && !wish.abort {
         let target = wish.target.map(|(host, port)| Address { host: host.to_ascii_lowercase(), port });

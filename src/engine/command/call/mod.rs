@@ -181,7 +181,18 @@ impl<'a> Call<'a> {
 
     /// Fails with this error if the node is part of a cluster.
     pub fn refuse_in_cluster(&self, error: &'static str) -> Result<(), Failure> {
-        if self.engine.cluster.is_some() { Err(Failure::fixed(error)) } else { Ok(()) }
+        // The log of a group may be older than its part in a cluster.
+        let is_of_log = self.engine.cluster.is_none() && self.engine.is_applying();
+        if self.engine.is_in_cluster() && !is_of_log { Err(Failure::fixed(error)) } else { Ok(()) }
+    }
+
+    /// Fails with this error in a cluster that has only database 0.
+    #[doc(hidden)]
+    pub fn refuse_with_one_database(&self, error: &'static str) -> Result<(), Failure> {
+        match self.engine.cluster {
+            Some(_) if self.engine.keyspace.databases.len() > 1 || self.engine.is_applying() => Ok(()),
+            _ => self.refuse_in_cluster(error),
+        }
     }
 
     /// Asks the node to do something after this command.

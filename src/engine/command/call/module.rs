@@ -60,7 +60,7 @@ impl<'a> Call<'a> {
 
     /// Whether the node is part of a cluster.
     pub fn is_in_cluster(&self) -> bool {
-        self.engine.cluster.is_some()
+        self.engine.is_in_cluster()
     }
 
     /// A random number, for replies only.

@@ -106,7 +106,12 @@ impl Engine {
             return Ok(());
         }
         let missing = match self.cluster {
-            Some(_) => "the file has keys in another database than 0, which cluster mode does not allow",
+            Some(_) if self.keyspace.databases.len() > 1 => {
+                "the file uses more databases than cluster-databases allows"
+            }
+            Some(_) => {
+                "the file has keys in another database than 0, which cluster mode does not allow without cluster-databases"
+            }
             None => "the file uses more databases than are configured",
         };
         let database = self.loading_keyspace().databases.get_mut(db).ok_or(missing)?;

@@ -2,4 +2,4 @@
 
 use super::row::{Row, flag};
 
-pub(super) const ROWS: &[Row] = &[flag("cluster_enabled", |view| view.engine.cluster.is_some().into())];
+pub(super) const ROWS: &[Row] = &[flag("cluster_enabled", |view| view.engine.is_in_cluster().into())];

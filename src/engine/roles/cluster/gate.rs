@@ -64,7 +64,7 @@ impl Engine {
         };
         // A key that is missing from a part of the data may not have been moved. Later gates refuse the request.
         let presence = || match self.has_whole_data() || cluster.faults.asks_while_loading {
-            true => self.presence(first, self.all_keys(session, row, request), now),
+            true => self.presence(self.keys_with_databases(session, row, request), now),
             false => Presence::default(),
         };
         cluster.route(access, presence, now.mono).map(|()| Some(slot))
@@ -88,21 +88,40 @@ impl Engine {
         row.command.keys_of(request).chain(queued)
     }
 
+    /// [`Engine::all_keys`], each with the database that is selected when it is used.
+    fn keys_with_databases<'a>(
+        &self,
+        session: &'a Session,
+        row: &Row,
+        request: Request<'a>,
+    ) -> Vec<(usize, &'a [u8])> {
+        let (mut db, queue) = match &session.transaction {
+            Some(transaction) if row.has(Flag::RunsQueue) => (session.db, Some(&transaction.queue)),
+            transaction => (transaction.as_ref().and_then(|it| it.selected).unwrap_or(session.db), None),
+        };
+        let queued = queue
+            .into_iter()
+            .flatten()
+            .map(|it| (self.table.row(it.prepared.command.unwrap_or_default()), it.request.request()));
+        let mut all = Vec::new();
+        for (row, request) in [(row, request)].into_iter().chain(queued) {
+            db = self.selected_by(row, request).unwrap_or(db);
+            let keys = row.command.keys_of(request).filter(|(_, flags)| !flags.contains(NOT_KEY));
+            all.extend(keys.map(|(key, _)| (db, key)));
+        }
+        all
+    }
+
     /// Looks keys up without touching or removing them. An expired key is missing. One that MIGRATE is sending counts
     /// as being here until the target has its last state.
-    fn presence<'a>(
-        &self,
-        first: &[u8],
-        keys: impl Iterator<Item = (&'a [u8], KeyFlags)>,
-        now: Now,
-    ) -> Presence {
+    fn presence(&self, keys: Vec<(usize, &[u8])>, now: Now) -> Presence {
         let mut presence = Presence::default();
-        for (key, _) in keys.filter(|(_, flags)| !flags.contains(NOT_KEY)) {
+        for &(db, key) in &keys {
             let is_here =
-                self.holds(0, key) && !self.is_expired(0, key, now) || self.migrations.is_sending(0, key);
+                self.holds(db, key) && !self.is_expired(db, key, now) || self.migrations.is_sending(db, key);
             presence.has_some |= is_here;
             presence.lacks_some |= !is_here;
-            presence.is_several |= key != first;
+            presence.is_several |= (db, key) != keys[0];
         }
         presence
     }

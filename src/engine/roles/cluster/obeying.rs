@@ -81,9 +81,9 @@ impl Engine {
 
     /// Ends the subscriptions of shard channels that this shard does not serve.
     fn end_foreign_subscriptions(&mut self) {
-        let Some(cluster) = &self.cluster else { return };
-        let is_served = |slot| cluster.my_head().slots.contains(slot) || cluster.open.contains_key(&slot);
-        let foreign = self.pubsub.all(Space::Shards).filter(|(channel, _)| !is_served(hash_slot(channel)));
+        let Some(routes) = self.routes() else { return };
+        let foreign =
+            self.pubsub.all(Space::Shards).filter(|(channel, _)| !routes.serves(hash_slot(channel)));
         for (channel, client) in foreign.collect::<Vec<_>>() {
             self.end_shard_subscription(client, &channel);
         }
@@ -107,11 +107,12 @@ impl Engine {
         let is_propagated = !self.cluster.as_ref().is_some_and(|cluster| cluster.faults.drops_keys_alone);
         sometimes!("cluster: keys of a lost slot are deleted");
         let mut keys = Vec::new();
-        self.keyspace.databases[0]
+        let db = self.keyspace.databases.iter().position(|it| it.slot_len(slot) > 0).unwrap_or(0);
+        self.keyspace.databases[db]
             .slot_keys(slot, tuned!(DROPPED_KEYS_MAX, 1..=2), |entry| keys.push(entry.key().to_vec()));
         for key in &keys {
-            if self.remove_departed(0, key) && is_propagated {
-                self.propagate_deletion(0, key);
+            if self.remove_departed(db, key) && is_propagated {
+                self.propagate_deletion(db, key);
             }
         }
         true
@@ -122,7 +123,7 @@ impl Engine {
         loop {
             let slot = cluster.lost.iter().next()?;
             let is_back = cluster.myself().slots.contains(slot) || cluster.open.contains_key(&slot);
-            if !is_back && self.keyspace.databases[0].slot_len(slot) > 0 {
+            if !is_back && self.keyspace.slot_len(slot) > 0 {
                 return Some(slot);
             }
             cluster.lost.remove(slot);

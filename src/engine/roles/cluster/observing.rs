@@ -32,7 +32,7 @@ impl Engine {
 
     /// Takes part in the cluster from now on. The data must have been loaded.
     pub fn start_cluster(&mut self, now: Now) {
-        let with_keys: SlotSet = self.keyspace.databases[0].slots_with_keys().collect();
+        let with_keys: SlotSet = self.keyspace.slots_with_keys().collect();
         let has_loaded = self.replication.has_loaded;
         self.with_cluster(now, |cluster| {
             cluster.start(&with_keys);
@@ -82,7 +82,7 @@ impl Engine {
             offset: upstream.is_none_or(|upstream| upstream.has_position).then(|| self.replication_offset()),
             stream: self.replication.stream.id().digest(),
             linked_at: current.filter(|upstream| upstream.is_connected()).map(|upstream| upstream.heard_at),
-            keeps_keys_in: self.keyspace.databases[0].slots_with_keys().next().filter(|_| keeps_keys),
+            keeps_keys_in: self.keyspace.slots_with_keys().next().filter(|_| keeps_keys),
             is_refusing: current.is_some() && self.is_refusing(),
             is_quiet: self.is_quiet() || cluster.faults.writes_in_handover,
             is_loading: self.is_loading_for_clients(),

@@ -57,7 +57,7 @@ impl Engine {
         let is_settled = |slot: &u16| {
             head.slots.contains(*slot)
                 || cluster.open.contains_key(slot)
-                || self.keyspace.databases[0].slot_len(*slot) == 0
+                || self.keyspace.slot_len(*slot) == 0
         };
         imports.forget(&imports.untrimmed.or(&imports.unconfirmed).iter().filter(is_settled).collect());
         if is_primary && self.may_run(Activity::Trimming, now.mono) {

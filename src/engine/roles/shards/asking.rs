@@ -9,7 +9,7 @@ use seawall_ha::cluster::{Access, Cluster, Member, Presence, SlotSet};
 
 use super::{Asking, MALFORMED, Merge, OwnReply, Shard, ShardAnswer, ShardQuery, joined, rows_of};
 use crate::clients::session::SessionHandle;
-use crate::{Call, Engine, Failure, Flow, Job, LongRead, Nested, Source};
+use crate::{Call, Engine, Failure, Flow, Job, LongRead, Nested, Routes, Source};
 
 /// Up to this size, replies are freed on the engine's thread.
 const SMALL_BYTES: usize = 1 << 20;
@@ -22,10 +22,10 @@ impl Call<'_> {
     /// Whether a query has to be answered from this node's keys alone: outside a cluster, if another node asks, and if
     /// this node has all slots. Otherwise the handler calls [`Call::ask_shards`].
     pub fn is_shard_query(&self) -> bool {
-        let Some(cluster) = &self.engine.cluster else { return true };
+        let Some(routes) = self.engine.routes() else { return true };
         self.is_asked_by_shard()
             || self.engine.sessions[self.client].asking.is_some()
-            || cluster.my_head().slots.len() == usize::from(SLOT_COUNT)
+            || routes.slots().len() == usize::from(SLOT_COUNT)
     }
 
     /// Whether the command follows CLUSTER LOCAL. Its user is then not the one who gets the answer.
@@ -36,15 +36,12 @@ impl Call<'_> {
 
     /// Whether a hash slot is being moved from or to this node, so that some of its keys may be elsewhere.
     pub fn is_slot_open(&self, slot: u16) -> bool {
-        self.engine.cluster.as_ref().is_some_and(|cluster| cluster.open.contains_key(&slot))
+        self.engine.routes().is_some_and(|routes| routes.is_open(slot))
     }
 
     /// Whether a key belongs into this node's answer: its slot is the shard's, or is being moved here.
     pub fn serves(&self, key: &[u8]) -> bool {
-        self.engine.cluster.as_ref().is_none_or(|cluster| {
-            let slot = hash_slot(key);
-            cluster.my_head().slots.contains(slot) || cluster.open.contains_key(&slot)
-        })
+        self.engine.routes().is_none_or(|routes| routes.serves(hash_slot(key)))
     }
 
     /// Has all shards run a request, and `merge` write the reply.
@@ -53,7 +50,7 @@ impl Call<'_> {
             return Err(NESTED);
         }
         let slots = self.engine.served_slots(self.now)?;
-        let has_keys = !slots.is_empty() || self.imports_slots();
+        let has_keys = !slots.is_empty() || self.engine.routes().is_some_and(Routes::has_open_slots);
         let gathered = self.engine.new_gathered();
         let asking = Asking { slots, own: OwnReply::default(), gathered, merge: Box::new(merge) };
         self.session().asking = Some(Box::new(asking));
@@ -67,10 +64,6 @@ impl Call<'_> {
         Ok(())
     }
 
-    fn imports_slots(&self) -> bool {
-        self.engine.cluster.as_ref().is_some_and(|cluster| !cluster.open.is_empty())
-    }
-
     /// CLUSTER LOCAL: makes the client's next command a shard's query, and returns the slots that it answers for.
     pub fn begin_shard_query(&mut self) -> Result<SlotSet, Failure> {
         let session = self.session();
@@ -81,7 +74,7 @@ impl Call<'_> {
     /// The reply is empty if the query goes on as a long read.
     fn ask_myself(&mut self, words: &[Vec<u8>]) -> Vec<u8> {
         let request: OwnedRequest = words.iter().map(Vec::as_slice).collect();
-        let prepared = self.engine.prepare_applied(0, request.request());
+        let prepared = self.engine.prepare_applied(self.db_index(), request.request());
         let (mut out, how) = (Vec::new(), Nested { version: Version::Resp2, source: Source::Script });
         self.engine.run_nested(self.client, request.request(), prepared, &mut out, self.now, how);
         out

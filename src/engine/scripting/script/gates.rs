@@ -11,7 +11,7 @@ use crate::command::Flag;
 use crate::command::table::Row;
 use crate::request::gates::checks::{DEBUG_REFUSED, has_outgrown_budget};
 use crate::request::gates::{Admission, Candidate, writes_refused};
-use crate::{Engine, Failure, Prepared};
+use crate::{Engine, Failure, Prepared, Routes};
 
 const STALE: Failure = Failure::fixed("ERR Can not execute the command on a stale replica");
 const READ_ONLY_SCRIPT: Failure =
@@ -111,10 +111,10 @@ pub(crate) fn local(engine: &Engine, running: &mut Running, candidate: Candidate
 
 impl Running {
     /// Notes the keys for which the gate of Cluster has admitted the script.
-    pub(super) fn declare<'a>(&mut self, cluster: &Cluster, keys: impl Iterator<Item = &'a [u8]>) {
+    pub(super) fn declare<'a>(&mut self, routes: Routes<'_>, keys: impl Iterator<Item = &'a [u8]>) {
         let mut keys = keys.peekable();
         self.slot = keys.peek().copied().map(hash_slot);
-        if self.slot.is_some_and(|slot| cluster.open.contains_key(&slot)) {
+        if self.slot.is_some_and(|slot| routes.is_open(slot)) {
             self.admitted = keys.map(<[u8]>::to_vec).collect();
         }
     }
@@ -136,7 +136,7 @@ impl Running {
                 Ok(())
             }
             Err(Redirect::Ask(..) | Redirect::TryAgain)
-                if keys.all(|key| self.admitted.iter().any(|own| own == key)) =>
+                if session.db == self.db && keys.all(|key| self.admitted.iter().any(|own| own == key)) =>
             {
                 Ok(())
             }

@@ -33,8 +33,8 @@ impl Call<'_> {
         read_only: bool,
     ) -> Result<(), Failure> {
         let mut running = self.begin_script(&runnable, read_only)?;
-        if let Some(cluster) = &self.engine.cluster {
-            running.declare(cluster, self.request.iter_from(first).take(keys));
+        if let Some(routes) = self.engine.routes() {
+            running.declare(routes, self.request.iter_from(first).take(keys));
         }
         let mut machine = self.engine.scripts.machine.take().ok_or(NOT_ALLOWED)?;
         let (request, version, time_us) = (self.request, running.version, self.now.wall.0);
@@ -79,7 +79,7 @@ impl Call<'_> {
         let is_applied = engine.is_applying();
         let is_stale = engine.is_master_down() && !is_applied;
         let shebang = runnable.shebang.unwrap_or_default();
-        if shebang.no_cluster && engine.cluster.is_some() && !is_applied {
+        if shebang.no_cluster && engine.is_in_cluster() && !is_applied {
             return Err(Failure::fixed("ERR Can not run script on cluster, 'no-cluster' flag is set."));
         }
         if is_stale && !shebang.allow_stale {
