@@ -14,7 +14,9 @@ use seawall_scenario::{
 };
 
 use crate::client::Passwords;
-use crate::deployment::{Clock, Cluster, Group, Plan, Pods, Replicated, Sentinel, Single, Topology};
+use crate::deployment::{
+    Clock, Cluster, Group, Plan, Pods, Replicated, Sentinel, Single, StrongCluster, Topology,
+};
 use crate::namespaces::program;
 use crate::run::Load;
 use crate::tools::ToolOptions;
@@ -56,8 +58,9 @@ pub struct Options {
     /// The options that the simulator takes too.
     #[command(flatten)]
     pub scenario: Scenario,
-    /// The server to test. For a group the default is seawall.
+    /// The server to test. In strong mode the default is seawall.
     #[arg(long, value_enum, default_value = "redis", default_value_if("topology", "group", "seawall"))]
+    #[arg(default_value_if("topology", "strong-cluster", "seawall"))]
     pub target: Target,
     /// The server program. Default: the one on the PATH, or the Seawall beside this program.
     #[arg(long)]
@@ -184,7 +187,7 @@ impl Options {
         if self.scenario.work.client.is_some() || self.scenario.workload == Task::Redlock {
             return Err("only the simulator runs --client and --workload redlock (seawall-sim play)".into());
         }
-        if self.is_group() {
+        if self.is_strong() {
             self.check_group()?;
         }
         self.tools.check(&self.scenario, &self.passwords())?;
@@ -205,15 +208,21 @@ impl Options {
         self.scenario.check(self.seed)
     }
 
-    fn is_group(&self) -> bool {
-        self.scenario.topology == Arrangement::Group
+    fn is_strong(&self) -> bool {
+        self.scenario.topology.is_strong()
     }
 
     fn check_group(&self) -> Result<(), String> {
         let takes_all = |it: &Strike| matches!(it.fault, Fault::To(Victim::All, harm) if harm.takes_data());
+        let is_cluster = self.scenario.topology.has_slots();
         let why = match &self.scenario {
             _ if self.target != Target::Seawall => "needs --target seawall: no other server has strong mode",
-            Scenario { nodes, .. } if ![3, 5].contains(nodes) => "needs --nodes 3 or --nodes 5",
+            Scenario { replicas, .. } if is_cluster && ![2, 4].contains(replicas) => {
+                "needs --replicas 2 or --replicas 4"
+            }
+            Scenario { nodes, .. } if !is_cluster && ![3, 5].contains(nodes) => {
+                "needs --nodes 3 or --nodes 5"
+            }
             Scenario { persistence: Persistence::None, .. } => "needs an AOF: leave out --persistence none",
             it if it.copies().is_some() => "needs no --wait or --waitaof: each reply waits for a majority",
             it if it.strikes(self.seed).iter().any(takes_all) => {
@@ -221,7 +230,7 @@ impl Options {
             }
             it => return it.check(self.seed),
         };
-        Err(format!("--topology group {why}"))
+        Err(format!("--topology {} {why}", if is_cluster { "strong-cluster" } else { "group" }))
     }
 
     /// Number of nodes, with the spare ones that the faults of any of the runs need.
@@ -304,7 +313,10 @@ impl Options {
                 }
             }
             Arrangement::Group => Box::new(Group::new(nodes, self.group.clone(), self.scenario.own_node)),
-            Arrangement::Cluster | Arrangement::StrongCluster => Box::new(Cluster {
+            Arrangement::StrongCluster => {
+                Box::new(StrongCluster::new(self.scenario.primaries, 1 + self.scenario.replicas))
+            }
+            Arrangement::Cluster => Box::new(Cluster {
                 primaries: self.scenario.primaries,
                 replicas: self.scenario.replicas,
                 node_timeout_ms: self.scenario.node_timeout_ms,
@@ -327,9 +339,9 @@ impl Options {
             Task::Expiry => Box::new(Expiry { keys: self.scenario.keys.unwrap_or(100) }),
             Task::Queue => Box::new(Queue { keys }),
             Task::Lock | Task::Redlock => {
-                Box::new(Lock::new(work::Settings::of(&self.scenario), self.is_group()))
+                Box::new(Lock::new(work::Settings::of(&self.scenario), self.is_strong()))
             }
-            Task::Jobs => Box::new(Jobs::new(work::Settings::of(&self.scenario), self.is_group())),
+            Task::Jobs => Box::new(Jobs::new(work::Settings::of(&self.scenario), self.is_strong())),
             Task::Stream => Box::new(Stream { keys }),
         }
     }
@@ -361,10 +373,10 @@ impl Options {
         let has = |harm| strikes.iter().any(|strike| strike.fault.harm() == Some(harm));
         let is_only_stopped = strikes.iter().all(|strike| strike.fault.harm() == Some(Harm::Restart));
         let promise = match (self.scenario.topology, self.scenario.persistence) {
-            (Arrangement::Group, _) if self.scenario.workload == Task::Lock && has(Harm::Clock) => {
+            _ if self.is_strong() && self.scenario.workload == Task::Lock && has(Harm::Clock) => {
                 promises::GROUP_LOCKS
             }
-            (Arrangement::Group, _) => promises::GROUP,
+            _ if self.is_strong() => promises::GROUP,
             (Arrangement::Single, Persistence::Everysec) if is_only_stopped => promises::STOPPED,
             (Arrangement::Single, _) if has(Harm::Wipe) => promises::NO_DISK,
             (Arrangement::Single, _) if has(Harm::Rot) => promises::SOUND,
@@ -472,6 +484,7 @@ mod tests {
         let group = options("--topology group --workload register");
         assert!(group.program().ends_with("/seawall"));
         assert_eq!(group.promise(&[]), promises::GROUP);
+        assert_eq!(options("strong-cluster").promise(&[]), promises::GROUP);
         let locks = options("group --workload lock --nemesis clock");
         assert_eq!(locks.promise(&locks.scenario.strikes(1)), promises::GROUP_LOCKS);
     }

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::nemesis::Window;
+use crate::nemesis::{Window, completed_moves};
 use crate::record::Record;
 use crate::workload::account::Account;
 
@@ -149,6 +149,9 @@ impl Verdict {
         if needs_fault && !faults.iter().any(|fault| fault.effect.is_ok()) {
             gaps.push("no fault took effect".into());
         }
+        if completed_moves(faults) == Some(0) {
+            gaps.push("no move of slots was completed".into());
+        }
         gaps.extend(account.consistency.iter().flat_map(|consistency| consistency.gaps.iter().cloned()));
         if stalled > STALLED_MAX {
             gaps.push(format!("the harness itself was stopped for {:.0} s", stalled.as_secs_f64()));
@@ -272,6 +275,9 @@ mod tests {
         let of =
             |faults: &[Window], stalled| Verdict::of(&promise, &account(0), faults, stalled).exit_status();
         assert_eq!(of(&[], Duration::ZERO), 3);
+        let with_moves = |effect| [fault(Ok(String::new())), Window { kind: "move-slots", ..fault(effect) }];
+        assert_eq!(of(&with_moves(Err("refused".into())), Duration::ZERO), 3);
+        assert_eq!(of(&with_moves(Ok("1 of 9 moves completed".into())), Duration::ZERO), 0);
         assert_eq!(of(&[fault(Err("no".into()))], Duration::ZERO), 3);
         assert_eq!(of(&[fault(Ok(String::new()))], Duration::from_secs(60)), 3);
         assert_eq!(verdict(Bound::Nothing, &Account { acknowledged: 49, ..account(0) }), 3);

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 use seawall_base::hash_slot::SLOT_COUNT;
 
 use super::nodes::{Nodes, PORT};
-use super::{Belief, Topology, Way};
-use crate::client::{State, refuse};
+use super::{Belief, Migration, Topology, Way};
+use crate::client::State;
 use crate::network::{MachineId, address, at, machine_of};
 
 /// How long nodes may take to get to know each other.
@@ -37,9 +37,7 @@ impl Cluster {
     }
 
     fn id(nodes: &Nodes, node: MachineId) -> Result<String, String> {
-        let id = nodes.look(node, PORT, |connection| refuse(connection.ask(&["CLUSTER", "MYID"])?));
-        let id = id.map_err(|e| format!("node {}, CLUSTER MYID: {e}", node + 1))?;
-        Ok(String::from_utf8_lossy(id.as_bytes().unwrap_or_default()).into_owned())
+        nodes.text(node, &["CLUSTER", "MYID"])
     }
 
     /// Waits until each node knows all others.
@@ -94,6 +92,10 @@ impl Topology for Cluster {
             if info.get("cluster_state") != "ok" || failing > 0 {
                 return Err(format!("node {} finds the cluster broken", node + 1));
             }
+            // Not every server has the command.
+            if Migration::all(nodes, node).is_ok_and(|jobs| jobs.iter().any(Migration::is_running)) {
+                return Err(format!("node {} still moves slots", node + 1));
+            }
         }
         self.in_step(nodes)
     }
@@ -116,9 +118,7 @@ impl Topology for Cluster {
     fn forget(&self, nodes: &Nodes, node: MachineId) -> Result<(), String> {
         let host = format!("{}:", address(node));
         for other in (0..self.len()).filter(|other| *other != node) {
-            let all = nodes.look(other, PORT, |c| refuse(c.ask(&["CLUSTER", "NODES"])?));
-            let all = all.map_err(|e| format!("node {}, CLUSTER NODES: {e}", other + 1))?;
-            let all = String::from_utf8_lossy(all.as_bytes().unwrap_or_default()).into_owned();
+            let all = nodes.text(other, &["CLUSTER", "NODES"])?;
             let mut lines = all.lines().map(|line| line.split(' ').collect::<Vec<_>>());
             let id = lines.find(|words| words.get(1).is_some_and(|place| place.starts_with(&host)));
             // A node that was cut off may not know the one that left.

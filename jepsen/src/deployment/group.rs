@@ -21,9 +21,11 @@ const PERIOD: Duration = Duration::from_millis(100);
 /// A group, and the operator that adds nodes to it.
 #[derive(Debug)]
 pub struct Group {
-    nodes: usize,
+    members: Vec<MachineId>,
     name: String,
     own_node: bool,
+    /// The clients of a shard ask no sentinels.
+    is_shard: bool,
     /// The nodes that were removed and are to be added again. No other node gets GROUP JOIN, since a member that
     /// has lost its disk must return without a command.
     returning: Mutex<BTreeSet<MachineId>>,
@@ -32,12 +34,20 @@ pub struct Group {
 impl Group {
     /// With `own_node` each client talks to one member, whatever its role.
     pub fn new(nodes: usize, name: String, own_node: bool) -> Group {
-        Group { nodes, name, own_node, returning: Mutex::default() }
+        Group { members: (0..nodes).collect(), name, own_node, is_shard: false, returning: Mutex::default() }
+    }
+
+    pub(super) fn shard(members: Vec<MachineId>, name: String) -> Group {
+        Group { members, name, own_node: false, is_shard: true, returning: Mutex::default() }
+    }
+
+    pub(crate) fn has(&self, node: MachineId) -> bool {
+        self.members.contains(&node)
     }
 
     /// Number of members that may be without their data at a time.
     pub fn tolerated(&self) -> usize {
-        (self.nodes - 1) / 2
+        (self.members.len() - 1) / 2
     }
 
     /// The ID of the disk with which a node takes part, if it answers.
@@ -47,18 +57,29 @@ impl Group {
 
     /// Whether a node is a voter that has caught up.
     pub fn votes(&self, nodes: &Nodes, node: MachineId) -> bool {
-        Member::primary(nodes).is_some_and(|primary| check_votes(nodes, node, &primary).is_ok())
+        self.primary(nodes).is_ok_and(|primary| check_votes(nodes, node, &primary).is_ok())
     }
 
     /// Sends GROUP LEAVE to a member, and waits until it is removed.
     pub fn leave(&self, nodes: &Nodes, node: MachineId) -> Result<(), String> {
         nodes.order(node, &["GROUP", "LEAVE"])?;
-        retry(CHANGE_MAX, || check_removed(nodes, node))
+        retry(CHANGE_MAX, || self.check_removed(nodes, node))
     }
 
     /// From now on the node gets GROUP JOIN whenever it is no member, until it has a vote.
     pub fn readmit(&self, node: MachineId) {
         self.returning().insert(node);
+    }
+
+    /// The primary with the highest epoch. One that is cut off may not know yet that it was deposed.
+    pub(super) fn primary(&self, nodes: &Nodes) -> Result<Member, String> {
+        let all = self.members.iter().filter_map(|node| Member::ask(nodes, *node));
+        let primary = all.filter(|member| member.state() == "primary").max_by_key(Member::epoch);
+        primary.ok_or_else(|| "no primary".into())
+    }
+
+    fn check_removed(&self, nodes: &Nodes, node: MachineId) -> Result<(), String> {
+        if self.primary(nodes)?.lists(node) { Err("the primary still lists it".into()) } else { Ok(()) }
     }
 
     fn returning(&self) -> MutexGuard<'_, BTreeSet<MachineId>> {
@@ -76,7 +97,7 @@ impl Group {
 
     fn check_member(&self, nodes: &Nodes, node: MachineId, primary: &Member) -> Result<(), String> {
         check_votes(nodes, node, primary)?;
-        let is_named = named_primary(nodes, node, &self.name) == Some(primary.node);
+        let is_named = self.is_shard || named_primary(nodes, node, &self.name) == Some(primary.node);
         is_named.then_some(()).ok_or_else(|| format!("node {} does not name the primary", node + 1))
     }
 }
@@ -87,7 +108,7 @@ impl Topology for Group {
     }
 
     fn server_lines(&self, _: MachineId) -> Vec<String> {
-        let members: Vec<String> = (0..self.nodes).map(|node| address(node).to_string()).collect();
+        let members: Vec<String> = self.members.iter().map(|node| address(*node).to_string()).collect();
         let group = format!("group {} {}", self.name, members.join(" "));
         vec!["appendonly yes".into(), group, format!("group-sentinel-port {SENTINEL_PORT}")]
     }
@@ -95,24 +116,25 @@ impl Topology for Group {
     /// Scenarios name nodes by their numbers, and count on the first being the primary.
     fn form(&self, nodes: &Nodes) -> Result<(), String> {
         let formed = retry(FORMING_MAX, || match self.whole(nodes)?[..] {
-            [0] => Ok(()),
-            _ => self.hand_over(nodes, 0).map(drop),
+            [primary] if primary == self.members[0] => Ok(()),
+            _ => self.hand_over(nodes, self.members[0]).map(drop),
         });
         formed.map_err(|why| format!("the group is not formed: {why}"))
     }
 
     fn whole(&self, nodes: &Nodes) -> Result<Vec<MachineId>, String> {
-        let primary = primary(nodes)?;
-        (0..self.nodes).try_for_each(|node| self.check_member(nodes, node, &primary))?;
+        let primary = self.primary(nodes)?;
+        self.members.iter().try_for_each(|node| self.check_member(nodes, *node, &primary))?;
         Ok(vec![primary.node])
     }
 
     /// A client asks its own node first. So one that is cut off with a deposed primary keeps trying there.
     fn way(&self, seat: MachineId) -> Way {
         if self.own_node {
-            return Way::Fixed(at(seat % self.nodes, PORT));
+            return Way::Fixed(at(seat % self.members.len(), PORT));
         }
-        let sentinels = (seat..seat + self.nodes).map(|node| at(node % self.nodes, SENTINEL_PORT));
+        let sentinels =
+            (seat..seat + self.members.len()).map(|node| at(node % self.members.len(), SENTINEL_PORT));
         Way::Sentinels(sentinels.collect(), self.name.clone())
     }
 
@@ -122,9 +144,9 @@ impl Topology for Group {
     }
 
     fn hand_over(&self, nodes: &Nodes, to: MachineId) -> Result<(MachineId, MachineId), String> {
-        let from = primary(nodes)?.node;
+        let from = self.primary(nodes)?.node;
         nodes.order(from, &["FAILOVER", "TO", &address(to).to_string(), &PORT.to_string()])?;
-        retry(CHANGE_MAX, || match primary(nodes)?.node {
+        retry(CHANGE_MAX, || match self.primary(nodes)?.node {
             new if new == to => Ok((from, to)),
             other => Err(format!("the primary is n{} after FAILOVER", other + 1)),
         })
@@ -132,8 +154,8 @@ impl Topology for Group {
 
     fn forget(&self, nodes: &Nodes, node: MachineId) -> Result<(), String> {
         let request = ["GROUP", "REMOVE", &at(node, PORT).to_string()];
-        retry(CHANGE_MAX, || nodes.order(primary(nodes)?.node, &request))?;
-        retry(CHANGE_MAX, || check_removed(nodes, node))
+        retry(CHANGE_MAX, || nodes.order(self.primary(nodes)?.node, &request))?;
+        retry(CHANGE_MAX, || self.check_removed(nodes, node))
     }
 
     fn welcome(&self, nodes: &Nodes, node: MachineId) -> Result<(), String> {
@@ -150,20 +172,12 @@ impl Topology for Group {
     }
 }
 
-fn primary(nodes: &Nodes) -> Result<Member, String> {
-    Member::primary(nodes).ok_or_else(|| "no primary".into())
-}
-
 fn check_votes(nodes: &Nodes, node: MachineId, primary: &Member) -> Result<(), String> {
     Member::ask(nodes, node).ok_or_else(|| format!("node {} does not answer", node + 1))?.check_votes(primary)
 }
 
-fn check_removed(nodes: &Nodes, node: MachineId) -> Result<(), String> {
-    if primary(nodes)?.lists(node) { Err("the primary still lists it".into()) } else { Ok(()) }
-}
-
 /// Repeats `attempt` until it succeeds. After `patience` it returns the last error.
-fn retry<T>(patience: Duration, attempt: impl Fn() -> Result<T, String>) -> Result<T, String> {
+pub(super) fn retry<T>(patience: Duration, attempt: impl Fn() -> Result<T, String>) -> Result<T, String> {
     let deadline = Instant::now() + patience;
     loop {
         match attempt() {

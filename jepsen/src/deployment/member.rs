@@ -18,12 +18,6 @@ impl Member {
         Some(Member { node, info })
     }
 
-    /// The primary with the highest epoch. One that is cut off may not know yet that it was deposed.
-    pub fn primary(nodes: &Nodes) -> Option<Member> {
-        let all = (0..nodes.len()).filter_map(|node| Member::ask(nodes, node));
-        all.filter(|member| member.state() == "primary").max_by_key(Member::epoch)
-    }
-
     pub fn state(&self) -> &str {
         self.info.get("group_state")
     }

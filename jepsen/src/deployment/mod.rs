@@ -15,6 +15,8 @@ mod process;
 mod replicated;
 mod sentinel;
 mod single;
+mod slot_map;
+mod strong_cluster;
 mod watch;
 
 use std::path::PathBuf;
@@ -31,6 +33,8 @@ pub(crate) use process::Program;
 pub use replicated::Replicated;
 pub use sentinel::Sentinel;
 pub use single::Single;
+pub(crate) use slot_map::{Migration, SlotMap};
+pub(crate) use strong_cluster::StrongCluster;
 pub use watch::{Belief, Change, Role, Turn, watch, watch_beliefs};
 
 use crate::client::Way;
@@ -50,6 +54,12 @@ pub trait Topology: Send + Sync {
     /// The group, if the deployment is one.
     fn group(&self) -> Option<&Group> {
         None
+    }
+
+    /// The shards of a strong cluster, or the one group.
+    #[doc(hidden)]
+    fn groups(&self) -> &[Group] {
+        self.group().map_or(&[], std::slice::from_ref)
     }
 
     /// Whether this node's server belongs to the deployment now.
@@ -220,6 +230,11 @@ impl Deployment {
             }
             std::thread::sleep(Duration::from_secs(1));
         }
+    }
+
+    /// The group to which a node belongs, in strong mode.
+    pub(crate) fn group_of(&self, node: MachineId) -> Option<&Group> {
+        self.topology.groups().iter().find(|group| group.has(node))
     }
 
     /// The nodes that currently claim to be a primary.

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
+use seawall_base::protocol::client::Value;
 use seawall_disk::{Disk, Settings};
 
 use super::clock::Clock;
@@ -273,8 +274,17 @@ impl Nodes {
 
     /// Sends one request to a server. An error reply is returned as an error.
     pub fn order(&self, node: MachineId, request: &[&str]) -> Result<(), String> {
+        self.reply(node, request).map(drop)
+    }
+
+    /// The reply to a request that returns a string.
+    pub(super) fn text(&self, node: MachineId, request: &[&str]) -> Result<String, String> {
+        Ok(String::from_utf8_lossy(self.reply(node, request)?.as_bytes().unwrap_or_default()).into_owned())
+    }
+
+    pub(super) fn reply(&self, node: MachineId, request: &[&str]) -> Result<Value, String> {
         let asked = self.look(node, PORT, |connection| refuse(connection.ask(request)?));
-        asked.map(drop).map_err(|e| format!("node {}, {:.100}: {e}", node + 1, request.join(" ")))
+        asked.map_err(|e| format!("node {}, {:.100}: {e}", node + 1, request.join(" ")))
     }
 
     /// The replication state of each server; `None` for those that do not answer.

@@ -78,7 +78,7 @@ pub fn worsen(
         disks.iter().for_each(|disk| set(disk, false));
         let mut ends = String::new();
         let is_fatal =
-            deployment.topology.group().is_some() && harm != Harm::SlowDisk && total(&disks) > before;
+            !deployment.topology.groups().is_empty() && harm != Harm::SlowDisk && total(&disks) > before;
         for node in &struck {
             // A member that ends just after the fault must not count as a crash.
             if is_fatal {
@@ -102,7 +102,7 @@ pub fn rot<'a>(
     random: &mut Random,
 ) -> Result<AppliedFault<'a>, String> {
     let disk = disk_of(deployment, node)?;
-    let disk_id = move || deployment.topology.group()?.disk(&deployment.nodes, node);
+    let disk_id = move || deployment.group_of(node)?.disk(&deployment.nodes, node);
     let old_id = disk_id();
     deployment.nodes.end(node, Process::kill)?;
     let home = data(&deployment.nodes.all[node].home);
@@ -125,7 +125,7 @@ pub fn rot<'a>(
         if deployment.nodes.start(node, server).is_ok() {
             let fate = match (&old_id, disk_id()) {
                 (Some(old), Some(new)) if *old != new => "the member took a new disk ID",
-                _ if deployment.topology.group().is_some() => "the member started",
+                _ if deployment.group_of(node).is_some() => "the member started",
                 _ => "was loaded",
             };
             return Ok(format!("{place} was another, and {fate}"));

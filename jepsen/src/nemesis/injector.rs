@@ -11,7 +11,7 @@ use seawall_scenario::{Fault, Harm, Procedure, Strike, Victim};
 use super::applied::AppliedFault;
 use super::procedures::Operator;
 use super::replacements::{Replacements, await_vote};
-use super::{clocks, disks, links, members, processes};
+use super::{clocks, disks, links, members, moves, processes};
 use crate::deployment::{Deployment, Group, Process};
 use crate::network::MachineId;
 
@@ -42,19 +42,28 @@ impl Window {
     }
 }
 
+/// Number of moves of slots that were completed; `None` if no fault was to move any.
+pub(crate) fn completed_moves(faults: &[Window]) -> Option<u64> {
+    let count = |fault: &Window| fault.effect.as_ref().ok()?.split(' ').next()?.parse::<u64>().ok();
+    let moves = faults.iter().filter(|fault| fault.kind == Harm::MoveSlots.name());
+    moves.map(|fault| count(fault).unwrap_or_default()).reduce(|sum, count| sum + count)
+}
+
 /// Applies faults to a deployment.
 pub struct Nemesis<'a> {
     deployment: &'a Deployment,
     began: Instant,
     seed: u64,
     windows: Mutex<Vec<Window>>,
-    replacements: Replacements,
+    /// One for each group.
+    replacements: Vec<Replacements>,
 }
 
 impl<'a> Nemesis<'a> {
     /// `began` is the moment from which times in schedules count.
     pub fn new(deployment: &'a Deployment, began: Instant, seed: u64) -> Nemesis<'a> {
-        Nemesis { deployment, began, seed, windows: Mutex::default(), replacements: Replacements::default() }
+        let replacements = deployment.topology.groups().iter().map(|_| Replacements::default()).collect();
+        Nemesis { deployment, began, seed, windows: Mutex::default(), replacements }
     }
 
     /// Applies a schedule. Each fault has its own thread, because some take long to apply. Once `is_over` is
@@ -86,17 +95,33 @@ impl<'a> Nemesis<'a> {
     }
 
     fn apply(&self, strike: &Strike, random: Random, is_over: &AtomicBool) {
-        let takes_data = strike.fault.harm().is_some_and(Harm::takes_data);
-        let window = match self.deployment.topology.group().filter(|_| takes_data) {
-            Some(group) => self.replace_member(group, strike, random, is_over),
-            None => self.inflict_and_revert(strike, random, is_over),
+        let window = match strike.fault.harm() {
+            Some(Harm::MoveSlots) => self.move_slots(strike, random, is_over),
+            Some(harm) if harm.takes_data() && !self.replacements.is_empty() => {
+                self.replace_member(strike, random, is_over)
+            }
+            _ => self.inflict_and_revert(strike, None, random, is_over),
         };
         self.windows.lock().expect("no thread panics while it holds the windows").push(window);
     }
 
-    fn inflict_and_revert(&self, strike: &Strike, mut random: Random, is_over: &AtomicBool) -> Window {
+    fn move_slots(&self, strike: &Strike, mut random: Random, is_over: &AtomicBool) -> Window {
+        let (from, kind) = (self.began.elapsed(), strike.fault.kind());
+        let ends = || self.began.elapsed() > strike.at + strike.lasting || is_over.load(Ordering::Relaxed);
+        let effect = moves::move_slots(&self.deployment.nodes, Seeds(random.bits()), &ends);
+        Window { name: kind.into(), kind, nodes: Vec::new(), from, until: self.began.elapsed(), effect }
+    }
+
+    /// With `among`, the victim is a member of that group.
+    fn inflict_and_revert(
+        &self,
+        strike: &Strike,
+        among: Option<&Group>,
+        mut random: Random,
+        is_over: &AtomicBool,
+    ) -> Window {
         let from = self.began.elapsed();
-        let done = self.inflict(strike, &mut random);
+        let done = self.inflict(strike, among, &mut random);
         if done.is_ok() {
             self.rest(strike.at + strike.lasting, is_over);
         }
@@ -110,13 +135,14 @@ impl<'a> Nemesis<'a> {
     }
 
     /// Applies a fault that takes a member's data once the group can bear that, and waits for the member's vote.
-    fn replace_member(&self, group: &Group, strike: &Strike, random: Random, is_over: &AtomicBool) -> Window {
+    fn replace_member(&self, strike: &Strike, mut random: Random, is_over: &AtomicBool) -> Window {
+        let (group, replacements) = self.choose_group(strike, &mut random);
         let end = strike.at + strike.lasting;
         let gives_up = || self.began.elapsed() > end || is_over.load(Ordering::Relaxed);
-        let Some(_permit) = self.replacements.acquire(group.tolerated(), gives_up) else {
+        let Some(_permit) = replacements.acquire(group.tolerated(), gives_up) else {
             return Window::without_effect(strike, strike.at, end, "another member has no vote yet".into());
         };
-        let mut window = self.inflict_and_revert(strike, random, is_over);
+        let mut window = self.inflict_and_revert(strike, Some(group), random, is_over);
         let votes = window.nodes.iter().all(|node| await_vote(group, &self.deployment.nodes, *node, is_over));
         if let (Ok(effect), true) = (&mut window.effect, votes) {
             effect.push_str(&format!("; it had a vote at {:.1} s", self.began.elapsed().as_secs_f64()));
@@ -124,17 +150,32 @@ impl<'a> Nemesis<'a> {
         window
     }
 
-    fn inflict(&self, strike: &Strike, random: &mut Random) -> Result<AppliedFault<'a>, String> {
+    fn choose_group(&self, strike: &Strike, random: &mut Random) -> (&Group, &Replacements) {
+        let groups = self.deployment.topology.groups();
+        let number = match strike.fault {
+            Fault::To(Victim::Node(node), _) => groups.iter().position(|it| it.has(node)).unwrap_or_default(),
+            _ if groups.len() == 1 => 0,
+            _ => random.below(groups.len() as u64) as usize,
+        };
+        (&groups[number], &self.replacements[number])
+    }
+
+    fn inflict(
+        &self,
+        strike: &Strike,
+        among: Option<&Group>,
+        random: &mut Random,
+    ) -> Result<AppliedFault<'a>, String> {
         let deployment = self.deployment;
         let (victim, harm) = match &strike.fault {
             Fault::Partition(shape) => return Ok(links::part(deployment, shape, random)),
             Fault::To(victim, harm) => (victim, *harm),
         };
         if let Harm::Operator(procedure) = harm {
-            let choose = || self.victims(victim, harm, random);
+            let choose = || self.victims(victim, harm, among, random);
             return Operator::of(deployment)?.carry_out(procedure, strike.lasting, choose);
         }
-        let victims = self.victims(victim, harm, random);
+        let victims = self.victims(victim, harm, among, random);
         let Some(first) = victims.first().copied() else { return Err("there is nobody to strike".into()) };
         match harm {
             Harm::Slow | Harm::Lossy | Harm::Thin => Ok(links::worsen(deployment, harm, first, random)),
@@ -147,23 +188,30 @@ impl<'a> Nemesis<'a> {
             Harm::SlowDisk | Harm::FullDisk | Harm::SyncErrors => disks::worsen(deployment, harm, victims),
             Harm::Clock => clocks::shift(deployment, first, random),
             Harm::Failover => members::fail_over(deployment, first),
-            Harm::Leave => match deployment.topology.group() {
+            Harm::Leave => match deployment.group_of(first) {
                 Some(group) => members::leave_group(deployment, group, first, random),
                 None => members::leave(deployment, first),
             },
-            Harm::MoveSlots => Err("this deployment moves no slots".into()),
-            Harm::Operator(_) => unreachable!("the operator has carried it out"),
+
+            Harm::Operator(_) | Harm::MoveSlots => unreachable!("they were carried out before"),
         }
     }
 
     /// Chooses the nodes that a fault affects. If there is a choice, only running nodes are considered.
-    fn victims(&self, victim: &Victim, harm: Harm, random: &mut Random) -> Vec<MachineId> {
+    fn victims(
+        &self,
+        victim: &Victim,
+        harm: Harm,
+        among: Option<&Group>,
+        random: &mut Random,
+    ) -> Vec<MachineId> {
         let mut all: Vec<MachineId> = (0..self.deployment.nodes.len())
             .filter(|node| self.deployment.topology.runs_server(*node))
+            .filter(|node| among.is_none_or(|group| group.has(*node)))
             .collect();
         // Only a replica can take over. Only a group lets its primary leave.
         let is_for_replicas = matches!(harm, Harm::Failover | Harm::Operator(Procedure::SwapRoles))
-            || harm == Harm::Leave && self.deployment.topology.group().is_none();
+            || harm == Harm::Leave && self.deployment.topology.groups().is_empty();
         match victim {
             Victim::All => return all,
             Victim::Node(node) => return all.into_iter().filter(|member| member == node).collect(),

@@ -10,8 +10,10 @@ mod disks;
 mod injector;
 mod links;
 mod members;
+mod moves;
 mod procedures;
 mod processes;
 mod replacements;
 
+pub(crate) use injector::completed_moves;
 pub use injector::{Nemesis, Window};

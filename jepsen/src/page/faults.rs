@@ -7,7 +7,8 @@ use crate::nemesis::Window;
 
 /// Grey boxes behind a row, for the times when faults were in effect.
 pub fn shades(faults: &[Window], span: &Span, height: u32) -> String {
-    let struck = faults.iter().filter(|fault| fault.effect.is_ok());
+    // Moves may last for the whole run, and would shade all of it.
+    let struck = faults.iter().filter(|fault| fault.effect.is_ok() && fault.kind != "move-slots");
     struck.map(|fault| bar("shade", (span.x(fault.from), span.x(fault.until)), (0, height), "")).collect()
 }
 

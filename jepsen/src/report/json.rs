@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::s;
 use crate::deployment::{Change, Role, Turn};
-use crate::nemesis::Window;
+use crate::nemesis::{Window, completed_moves};
 use crate::run::Outcomes;
 use crate::tally::{Counts, Row, by_kind};
 use crate::verdict::{Promise, Verdict};
@@ -42,6 +42,8 @@ struct RunEntry<'a> {
     roles: Vec<RoleEntry>,
     beliefs: Vec<BeliefEntry>,
     faults_without_effect: usize,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    moves: Option<u64>,
     without_writes_s: f64,
     worked_s: f64,
     healed_s: f64,
@@ -77,6 +79,7 @@ impl<'a> RunEntry<'a> {
             roles: record.roles.iter().map(RoleEntry::new).collect(),
             beliefs: outcomes.beliefs.iter().map(BeliefEntry::new).collect(),
             faults_without_effect: record.faults.iter().filter(|fault| fault.effect.is_err()).count(),
+            moves: completed_moves(&record.faults),
             without_writes_s: s(record.without_writes()),
             worked_s: s(outcomes.worked),
             healed_s: s(outcomes.healed),

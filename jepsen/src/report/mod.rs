@@ -5,7 +5,7 @@ mod json;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use crate::nemesis::Window;
+use crate::nemesis::{Window, completed_moves};
 use crate::record::Operation;
 use crate::run::Outcomes;
 use crate::tally::{Counts, Row, by_kind, millis};
@@ -39,6 +39,9 @@ pub fn text(promise: &Promise, outcomes: &Outcomes, verdict: &Verdict) -> String
     after.extend(faults(&outcomes.record.faults));
     let primaries: Vec<String> = outcomes.primaries.iter().map(|node| format!("n{}", node + 1)).collect();
     after.push(("healed", format!("after {:.0} s, primary {}", s(outcomes.healed), primaries.join(", "))));
+    after.extend(
+        completed_moves(&outcomes.record.faults).map(|count| ("moves", format!("{count} completed"))),
+    );
     after.extend(judgement(verdict));
     let did = kinds(&outcomes.record.operations) + &written(&reasons(outcomes));
     let warning = missing_failover(&outcomes.record).map(|text| ("NO FAILOVER", text.to_owned()));

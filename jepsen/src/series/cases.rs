@@ -1,4 +1,4 @@
-//! The runs of the series. Each changes the built-in scenario `group`.
+//! The runs of the series. Each changes the built-in scenario `group` or `strong-cluster`.
 
 /// The workloads that check the order of operations. Each meets every mix of faults.
 pub const ORDERED: [&str; 3] = ["append", "register", "counter"];
@@ -27,6 +27,9 @@ const REPLICATION: &[&str] = &[
     "--nemesis",
     "partition primary",
 ];
+
+const BUS: &[&str] =
+    &["--topology", "cluster", "--lose-nothing", "--nemesis", "partition primary", "--every", "8"];
 
 /// Names, workloads and options of the runs that must break the promise.
 const CONTROLS: [(&str, &str, &[&str]); 3] = [
@@ -69,6 +72,17 @@ pub fn all() -> Vec<Case> {
     ordered.chain(others).chain(controls).collect()
 }
 
+/// The runs of a strong cluster. Slots move all the time in each.
+pub fn of_cluster() -> Vec<Case> {
+    let case = |workload, faults, options: &[_]| {
+        let arguments = [&["strong-cluster", "--workload", workload], options].concat();
+        Case { name: format!("{workload}-cluster-{faults}"), workload, arguments }
+    };
+    let mixes = MIXES.map(|(name, kinds)| case("append", name, &["--nemesis", kinds]));
+    let workloads = ORDERED.into_iter().chain(OTHERS).map(|workload| case(workload, "mixed", &[]));
+    mixes.into_iter().chain(workloads).chain([case("append", "control-bus", BUS)]).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -81,6 +95,7 @@ mod tests {
 
     #[test]
     fn each_run_has_its_own_name_and_valid_options() {
+        let all = || [all(), of_cluster()].concat();
         for Case { name, arguments, .. } in all() {
             let words = expand(arguments.into_iter().map(str::to_owned).collect(), |_| None);
             assert_eq!(

@@ -27,6 +27,9 @@ pub struct Series {
     /// Only the runs whose names contain this text, such as append-5, members or control.
     #[arg(default_value = "", hide_default_value = true)]
     only: String,
+    /// Test a strong cluster instead: three shards of three, whose slots move all the time.
+    #[arg(long)]
+    cluster: bool,
     /// The path of Seawall's program. Default: the one beside this program.
     #[arg(long, default_value = "seawall", hide_default_value = true)]
     server: String,
@@ -66,7 +69,8 @@ impl Series {
 
     /// The chosen runs with their seeds. A run has the same seed whichever others are chosen.
     fn cases(&self) -> impl Iterator<Item = (Case, u64)> {
-        cases::all().into_iter().zip(self.seed..).filter(|(case, _)| case.name.contains(&self.only))
+        let all = if self.cluster { cases::of_cluster() } else { cases::all() };
+        all.into_iter().zip(self.seed..).filter(|(case, _)| case.name.contains(&self.only))
     }
 
     fn play(&self, case: Case, seed: u64) -> Played {

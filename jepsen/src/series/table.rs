@@ -7,6 +7,8 @@ use serde_json::Value;
 use super::Played;
 use super::cases::{ORDERED, OTHERS};
 
+/// In the scenario `strong-cluster`.
+const SHARDS: usize = 3;
 const HEADINGS: [&str; 7] = ["runs", "kept", "broken", "faults", "elections", "acknowledged", "lost"];
 
 /// A row for each workload and one for all, followed by the faults that took effect.
@@ -14,7 +16,14 @@ pub fn text(all: &[Played]) -> String {
     let runs: Vec<&Played> = all.iter().filter(|run| !run.case.is_control()).collect();
     let of = |workload| runs.iter().copied().filter(|run| run.case.workload == workload).collect::<Vec<_>>();
     let rows: String = ORDERED.into_iter().chain(OTHERS).map(|name| row(name, &of(name))).collect();
-    [line("workload", HEADINGS.map(str::to_owned)), rows, row("all", &runs), faults_by_kind(&runs)].concat()
+    [
+        line("workload", HEADINGS.map(str::to_owned)),
+        rows,
+        row("all", &runs),
+        faults_by_kind(&runs),
+        moves(&runs),
+    ]
+    .concat()
 }
 
 fn row(name: &str, runs: &[&Played]) -> String {
@@ -38,6 +47,12 @@ fn faults_by_kind(runs: &[&Played]) -> String {
     format!("\nfaults that took effect: {}", counts.join(", "))
 }
 
+fn moves(runs: &[&Played]) -> String {
+    let counts = runs.iter().filter_map(|run| run.result["moves"].as_u64());
+    let sum = counts.reduce(|sum, count| sum + count);
+    sum.map(|sum| format!("\nmoves of slots that were completed: {sum}")).unwrap_or_default()
+}
+
 fn entries<'a>(result: &'a Value, name: &str) -> impl Iterator<Item = &'a Value> + use<'a> {
     result[name].as_array().into_iter().flatten()
 }
@@ -48,8 +63,10 @@ fn effective(result: &Value) -> impl Iterator<Item = &str> {
     faults.filter_map(|fault| fault["kind"].as_str())
 }
 
-/// Number of epochs after the first in which a member named a primary.
+/// Number of epochs after each group's first in which a member named a primary.
 fn elections(result: &Value) -> usize {
+    let groups = if result["moves"].is_null() { 1 } else { SHARDS };
     let named = entries(result, "beliefs").filter(|belief| !belief["primary"].is_null());
-    named.filter_map(|belief| belief["epoch"].as_u64()).collect::<BTreeSet<_>>().len().saturating_sub(1)
+    let epoch = |belief: &Value| Some((belief["node"].as_u64()? % groups as u64, belief["epoch"].as_u64()?));
+    named.filter_map(epoch).collect::<BTreeSet<_>>().len().saturating_sub(groups)
 }
