@@ -1,5 +1,5 @@
 # group: strong mode, which loses no acknowledged write. sentinel: a primary, replicas and sentinels. cluster: shards.
-# A release keeps its mode.
+# strong-cluster: shards that are groups. A release keeps its mode.
 mode: group
 # The name by which clients ask for the primary, in the modes group and sentinel.
 primaryName: main
@@ -55,6 +55,7 @@ backup:
     requests: {cpu: 100m, memory: 128Mi}
 
 group:
+  # In the mode strong-cluster, of each shard.
   members: 3
 
 sentinel:
@@ -69,12 +70,14 @@ sentinel:
     requests: {cpu: 50m, memory: 64Mi}
 
 cluster:
+  # An upgrade that changes it moves the slots, so give helm a --timeout that allows for that. The mode cluster needs 3.
   shards: 3
+  # The rest is only for the mode cluster.
   replicasPerShard: 1
   # The bus has no password. This NetworkPolicy admits only the release's own pods to it.
   networkPolicy: true
 
-# Fewer members, sentinels, shards or replicas of a shard are refused without this. They must be taken out first.
+# Fewer members, sentinels or replicas of a shard are refused without this. They must be taken out first.
 allowScaleDown: false
 # An upgrade that would stop a pod while another is not ready is refused without this.
 allowUnreadyPods: false

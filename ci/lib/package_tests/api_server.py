@@ -1,4 +1,4 @@
-"""A real kube-apiserver with etcd, and helm as its client. No controller runs, so it only checks and stores objects."""
+"""A real kube-apiserver with etcd, and helm as its client. No controller runs: it stores objects, and a test runs the hooks."""
 
 import json
 import secrets
@@ -6,6 +6,8 @@ import ssl
 import subprocess
 import urllib.error
 import urllib.request
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -26,6 +28,8 @@ class ApiServer:
     def __init__(self, case: Case) -> None:
         self.case, self.home, self.token = case, case.folder("kubernetes"), secrets.token_hex()
         self.authority = self.home / "apiserver.crt"
+        # Stands in for the controller of Jobs. Returns whether the Job has succeeded.
+        self.run_job: Callable[[Any], bool] = lambda _: True
         self.start("etcd", f"--data-dir={self.home}/etcd")
         self.start("kube-apiserver", *self.options())
         eventually("the API server is ready", lambda: self.send("GET", "/readyz") == b"ok")
@@ -86,14 +90,32 @@ class ApiServer:
         access = {"APISERVER": URL, "TOKEN": self.token, "CAFILE": str(self.authority)}
         folders = {f"HELM_{kind}_HOME": str(self.home / "helm") for kind in ["CACHE", "CONFIG", "DATA"]}
         env = {**{f"HELM_KUBE{name}": value for name, value in access.items()}, **folders, "KUBECONFIG": "/dev/null"}
-        return attempt("helm", "--namespace", NAMESPACE, *words, env=env)
+        with ThreadPoolExecutor() as pool:
+            helm = pool.submit(attempt, "helm", "--namespace", NAMESPACE, *words, env=env)
+            while wait([helm], 0.5).not_done:
+                self.run_hooks()
+            return helm.result()
+
+    def run_hooks(self) -> None:
+        for job in [it for it in self.get(f"{BATCH}/jobs")["items"] if not it["status"]]:
+            has_succeeded = False
+            try:
+                has_succeeded = self.run_job(job)
+            finally:
+                self.set_status(f"{BATCH}/jobs/{job['metadata']['name']}", final_status(job, has_succeeded))
 
     def refusal(self, release: str, values: dict[str, Any], chart: Path | None = None) -> str:
         """Installs or upgrades a release. Returns helm's error, which is empty after a success."""
         (file := self.home / "values.json").write_text(json.dumps(values))
-        done = self.helm("upgrade", "--install", release, chart or self.case.package("*.tgz"), "--values", file)
+        done = self.helm("upgrade", "--install", release, chart or self.case.package("*.tgz"), "--values", file, "--timeout=20m")
         return done.stderr if done.returncode else ""
 
     def install(self, release: str, values: dict[str, Any], chart: Path | None = None) -> None:
         if error := self.refusal(release, values, chart):
             raise Failed(f"{release} is not installed with {values}: {error}")
+
+
+def final_status(job: Any, has_succeeded: bool) -> dict[str, Any]:
+    kinds = ["SuccessCriteriaMet", "Complete"] if has_succeeded else ["FailureTarget", "Failed"]
+    times = dict.fromkeys(["startTime", "completionTime"] if has_succeeded else ["startTime"], job["metadata"]["creationTimestamp"])
+    return {**times, "conditions": [{"type": kind, "status": "True"} for kind in kinds]}

@@ -38,7 +38,8 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("new", {"tls": {"authClients": True}}, "needs tls.existingSecret"),
     ("group", {"group": {"members": 5}, "tls": {"existingSecret": "certificate"}}, "turn TLS on or off"),
     ("cluster", {"mode": "group"}, "has the mode cluster"),
-    ("cluster", {"mode": "cluster"}, "shrink cluster-seawall-shard-3"),
+    ("cluster", {"mode": "cluster", "cluster": {"shards": 2}}, "at least 3"),
+    ("strong-cluster", {"mode": "strong-cluster"}, "shrink strong-cluster-seawall-shard-0 from 5 pods to 3"),
     ("group", {"mode": "group"}, "shrink group-seawall from 5 pods to 3"),
     ("sentinel", {"mode": "sentinel"}, "shrink sentinel-seawall-sentinel"),
 ]
@@ -54,18 +55,19 @@ def chart(case: Case) -> str:
     api = ApiServer(case)
     define_monitoring(api)
     expect("what helm lint finds", api.helm("lint", "--strict", case.package("*.tgz")).returncode, 0)
-    for mode, larger in LARGER.items():
+    api.run_job = lambda job: admit_template(api, job)
+    for mode in [*LARGER, "strong-cluster"]:
         api.install(mode, {"mode": mode})
         admit_pods(api, mode)
         before = password(api, mode)
-        api.install(mode, {"mode": mode, mode: larger})
+        api.install(mode, {"mode": mode, **LARGER})
         expect("the password after an upgrade", password(api, mode), before)
     for release, values, part in REFUSED:
         expect_in(f"the error for {values}", api.refusal(release, values), part)
     api.install("group", {"allowScaleDown": True})
     with_unready_pods(api)
     with_all_options(api)
-    return f"three modes are installed and upgraded, their pods count as restricted, {len(REFUSED)} mistakes are refused"
+    return f"four modes are installed and upgraded, their pods count as restricted, {len(REFUSED)} mistakes are refused"
 
 
 def with_unready_pods(api: ApiServer) -> None:
@@ -98,7 +100,7 @@ def with_all_options(api: ApiServer) -> None:
     admit_pods(api, release)
     (proxy,), (backup,) = api.get(f"{APPS}/deployments")["items"], api.get(f"{BATCH}/cronjobs")["items"]
     for owner in [proxy, backup["spec"]["jobTemplate"]]:
-        api.create(f"{CORE}/pods?dryRun=All", {"metadata": {"name": "pod"}, "spec": owner["spec"]["template"]["spec"]})
+        admit_template(api, owner)
     (rule,) = api.get(f"/apis/{MONITORING}/v1/namespaces/{NAMESPACE}/prometheusrules")["items"]
     expect_in("the PrometheusRule", str(rule["spec"]["groups"]), "{{ $labels.instance }}")
     expect("the status of helm uninstall", api.helm("uninstall", release).returncode, 0)
@@ -107,6 +109,11 @@ def with_all_options(api: ApiServer) -> None:
 
 def password(api: ApiServer, release: str) -> str:
     return str(api.get(f"{CORE}/secrets/{release}-seawall-login")["data"]["password"])
+
+
+def admit_template(api: ApiServer, owner: Any) -> bool:
+    api.create(f"{CORE}/pods?dryRun=All", {"metadata": {"name": "pod"}, "spec": owner["spec"]["template"]["spec"]})
+    return True
 
 
 def admit_pods(api: ApiServer, release: str) -> None:

@@ -157,6 +157,11 @@ class Kubelet:
         pod.start(image or self.image)
         return pod
 
+    def run_hook(self, job: Any) -> bool:
+        """As with `helm --wait`, all pods are ready before. There is only one attempt."""
+        self.reconcile()
+        return self.run(job["metadata"]["name"], job["spec"]["template"]).containers[0].process.wait(3 * PATIENCE_S) == 0
+
     def wait_until_ready(self) -> None:
         for pod in self.pods.values():
             wait_for(f"{pod.name} is ready", pod.readiness, PATIENCE_S, 0.5)

@@ -13,9 +13,11 @@
   lintian    no error in the deb
   deb        install, upgrade and purge in a fresh Debian
   image      the default image under runc, started as Docker and as charts do it
-  group, sentinel, cluster
+  group, sentinel, cluster, strong-cluster
              the chart's pods under runc: first start, failovers, new addresses, lost volumes, deletion of all, an update, scaling
-  group-options, sentinel-options, cluster-options
+  cluster-shards, strong-cluster-shards
+             more shards, a drain that fails, fewer shards, volumes that return, a rollback
+  group-options, sentinel-options, cluster-options, strong-cluster-options
              an upgrade from an earlier chart, the proxy, TLS, backups to a volume and to S3
 
 `ci/install packages` installs the tools from Debian. Those of Kubernetes come by micromamba. A failed test keeps its folder.
@@ -36,8 +38,8 @@ from pathlib import Path
 from lib.package_tests import chart, images, installing, units
 from lib.package_tests.case import Case
 from lib.package_tests.network import enter_new_network
-from lib.package_tests.options import options_of
-from lib.package_tests.pods import pods_of
+from lib.package_tests.options import options_of, options_of_strong_cluster
+from lib.package_tests.pods import pods_of, shards_of
 from lib.package_tests.tools import install_from_conda
 from lib.packages.commands import run
 from lib.packages.debian import base_layer
@@ -70,7 +72,9 @@ TESTS = {
     "lintian": Test(installing.lintian, ["deb"], ["lintian"]),
     "deb": Test(installing.deb, ["deb"], ["runc", "debootstrap"]),
     "image": Test(images.default, ["image"], RUNC),
-    **{mode: Test(pods_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in MODES},
+    **{mode: Test(pods_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in [*MODES, "strong-cluster"]},
+    **{f"{mode}-shards": Test(shards_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in ["cluster", "strong-cluster"]},
+    "strong-cluster-options": Test(options_of_strong_cluster, ["image", "chart"], RUNC + KUBERNETES),
     **{f"{mode}-options": Test(options_of(mode), ["image", "chart"], [*RUNC, *KUBERNETES, "haproxy", "weed"]) for mode in MODES},
 }
 

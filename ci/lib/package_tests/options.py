@@ -15,6 +15,7 @@ from lib.package_tests.pods import (
     primary_is_deleted,
     primary_loses_its_volume,
     run_steps,
+    shard_is_added,
 )
 from lib.package_tests.release import Release
 from lib.packages.commands import run
@@ -85,7 +86,7 @@ def tls_is_turned_on(release: Release) -> None:
     renewed = issue_certificate(release, pki)
     for pod in release.kubelet.pods.values():
         wait_for_certificate(release, pod, renewed)
-    if release.mode != "cluster":
+    if not release.has_shards:
         start_proxy(release)
 
 
@@ -124,3 +125,9 @@ def options_of(mode: str) -> Callable[[Case], str]:
         return run_steps(Release(case, mode, earlier), steps)
 
     return test
+
+
+def options_of_strong_cluster(case: Case) -> str:
+    """The earlier chart lacks this mode."""
+    steps = [first_start, tls_is_turned_on, primary_crashes, shard_is_added, backups.backups_to_a_volume]
+    return run_steps(Release(case, "strong-cluster"), steps)

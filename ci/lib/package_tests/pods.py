@@ -5,6 +5,7 @@ Only strong mode promises that after a crash. In the other modes, the replicas h
 
 import itertools
 import time
+from collections import Counter
 from collections.abc import Callable, Sequence
 
 from lib.package_tests.case import Case, eventually, expect, expect_in
@@ -20,7 +21,7 @@ LATE_S = 25
 
 def first_start(release: Release) -> None:
     with release.load:
-        expect("the primaries", sum(release.ask(pod, "ROLE")[0] == b"master" for pod in release.pods()), 3 if release.mode == "cluster" else 1)
+        expect("the primaries", sum(release.ask(pod, "ROLE")[0] == b"master" for pod in release.pods()), 3 if release.has_shards else 1)
 
 
 def primary_crashes(release: Release) -> None:
@@ -75,7 +76,7 @@ def leave_primaries_alone(release: Release) -> list[Pod]:
     """Deletes the other pods. Except in strong mode, the primaries then get writes that no replica has."""
     primaries = [pod for pod in release.pods() if release.ask(pod, "ROLE")[0] == b"master"]
     release.kubelet.delete(*(pod for pod in release.kubelet.pods.values() if pod not in primaries))
-    if release.mode != "group":
+    if not release.is_strong:
         release.load.advance()
     return primaries
 
@@ -167,28 +168,59 @@ def scale_sentinel(release: Release) -> None:
             release.ask(pod, "SENTINEL", "FORGET", "main", other.host, 26379, port=26379)
 
 
-def scale_cluster(release: Release) -> None:
-    """The new shard gets a small weight, because each slot that moves costs several syncs."""
+def shard_is_added(release: Release) -> None:
     before = release.pods()
     with release.load:
         release.upgrade(cluster={"shards": 4})
-        expect("whether the other pods were left alone", release.pods()[:6] == before, True)
-        added = [release.ask(pod, "CLUSTER", "MYID").decode() for pod in release.pods()[6:]]
-        rebalance(release, f"--cluster-use-empty-masters --cluster-weight {added[0]}=0.005", shards=4)
-        rebalance(release, f"--cluster-weight {added[0]}=0", shards=3)
-        release.upgrade(cluster={"shards": 3}, allowScaleDown=True)
-        for node in added:
-            release.ask(before[0], "CLUSTER", "FORGET", node)
-        wait_for_nodes(release)
+    expect("whether the other pods were left alone", release.pods()[: len(before)] == before, True)
+    expect_shards(release, 4)
 
 
-def rebalance(release: Release, options: str, shards: int) -> None:
+def drain_fails(release: Release) -> None:
+    """The targets have no room. The pods must stay."""
+    before = release.pods()
+    set_maxmemory(release, 1)
+    expect_in("the error of helm", release.api.refusal("seawall", {**release.values, "cluster": {"shards": 3}}), "pre-upgrade")
+    set_maxmemory(release, 0)
+    release.kubelet.reconcile()
+    expect("whether the pods were left alone", release.pods() == before, True)
+
+
+def set_maxmemory(release: Release, size_bytes: int) -> None:
+    for pod in release.pods():
+        release.ask(pod, "CONFIG", "SET", "maxmemory", size_bytes)
+
+
+def shards_are_removed(release: Release) -> None:
+    fewest = 1 if release.is_strong else 3
+    with release.load:
+        release.upgrade(cluster={"shards": fewest})
+    expect_shards(release, fewest)
+
+
+def old_volumes_return_during_an_update(release: Release) -> None:
+    with release.load:
+        release.upgrade(cluster={"shards": 4}, podAnnotations={"restart": "2"})
+    expect_shards(release, 4)
+
+
+def growth_is_rolled_back(release: Release) -> None:
+    with release.load:
+        done = release.api.helm("rollback", "seawall", "--timeout=20m")
+        expect(f"the status of helm rollback ({done.stderr})", done.returncode, 0)
+    expect_shards(release, 1 if release.is_strong else 3)
+
+
+def expect_shards(release: Release, count: int) -> None:
+    def are_even() -> bool | str:
+        slots = Counter[bytes]()
+        for first, last, (host, *_), *_ in release.ask(release.pods()[0], "CLUSTER", "SLOTS"):
+            slots[host] += last - first + 1
+        return (len(slots) == count and min(slots.values()) > 16000 / count) or str(slots)
+
+    expect("the number of StatefulSets", len(release.api.stateful_sets("seawall")), count)
+    eventually(f"{count} shards have equal shares of the slots", are_even)
     wait_for_nodes(release)
-    pod = release.pods()[0]
-    tool = pod.containers[0]
-    eventually("the nodes agree", lambda: tool.attempt("redis-cli", "--cluster", "check", "localhost:6379").returncode == 0)
-    tool.shell(f"redis-cli --cluster rebalance localhost:6379 {options}")
-    eventually(f"{shards} shards have slots", lambda: b"cluster_size:%d" % shards in release.ask(pod, "CLUSTER", "INFO"))
 
 
 def wait_for_nodes(release: Release) -> None:
@@ -217,7 +249,9 @@ STEPS = [
 ]
 # The clients write from the beginning of these to their end.
 TIMED = [primary_is_deleted, all_pods_are_deleted, password_is_changed, primary_stops_last_and_is_found_last, rolling_update]
-STEPS_OF_MODE = {"group": [follower_and_primary_miss_each_other, scale_group], "sentinel": [scale_sentinel], "cluster": [scale_cluster]}
+TIMED += [shard_is_added, shards_are_removed]
+RESHARDING = [first_start, shard_is_added, drain_fails, shards_are_removed, old_volumes_return_during_an_update, growth_is_rolled_back]
+STEPS_OF_MODE = {"group": [follower_and_primary_miss_each_other, scale_group], "sentinel": [scale_sentinel]}
 
 
 def run_steps(release: Release, steps: Sequence[Callable[[Release], None]]) -> str:
@@ -233,4 +267,8 @@ def run_steps(release: Release, steps: Sequence[Callable[[Release], None]]) -> s
 
 
 def pods_of(mode: str) -> Callable[[Case], str]:
-    return lambda case: run_steps(Release(case, mode), [*STEPS, *STEPS_OF_MODE[mode]])
+    return lambda case: run_steps(Release(case, mode), [*STEPS, *STEPS_OF_MODE.get(mode, [shard_is_added])])
+
+
+def shards_of(mode: str) -> Callable[[Case], str]:
+    return lambda case: run_steps(Release(case, mode), RESHARDING)

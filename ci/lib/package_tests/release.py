@@ -23,14 +23,16 @@ class Release:
 
     def __init__(self, case: Case, mode: str, chart: Path | None = None) -> None:
         self.case, self.mode, self.api = case, mode, ApiServer(case)
+        self.has_shards, self.is_strong = mode.endswith("cluster"), mode in ("group", "strong-cluster")
         self.password = PASSWORD
         self.tls: ssl.SSLContext | None = None
         self.values: dict[str, Any] = {"mode": mode, "auth": {"existingSecret": "own"}}
         self.kubelet = Kubelet(case, self.api, unpack(case, "*-image.tar"), "seawall")
+        self.api.run_job = self.kubelet.run_hook
         self.api.set_secret("own", {"password": self.password})
         self.api.install("seawall", self.values, chart)
         self.kubelet.reconcile()
-        self.find = (by_slots if mode == "cluster" else by_sentinels)(self.endpoints, self.connect)
+        self.find = (by_slots if self.has_shards else by_sentinels)(self.endpoints, self.connect)
         self.load = Load(self.find, WRITE_PAUSE_S)
         self.service = self.api.get(f"{CORE}/services/seawall")["spec"]
 
@@ -84,7 +86,7 @@ class Release:
 
     def wait_for_replicas(self) -> None:
         """Waits until the replicas have all writes, and the sentinels know them. No client may write meanwhile."""
-        if self.mode != "group":
+        if not self.is_strong:
             eventually("each shard has one primary, and its replicas have all writes", self.are_in_step)
         for pod in self.pods("sentinel"):
             self.wait_for_sentinel(pod)

@@ -29,6 +29,16 @@ other_servers() {
     grep -vxF "$self" /etc/seawall/servers
 }
 
+# The pods of this pod's StatefulSet: its group, or its shard.
+own_set() {
+    grep -E "^${POD_NAME%-*}-[0-9]+\\." /etc/seawall/servers
+}
+
+# nodes HOST: its CLUSTER NODES, with a host name in place of each address. Slots begin at the ninth field.
+nodes() {
+    ask "$1" 6379 CLUSTER NODES | awk 'NF { split($2, parts, ","); $2 = parts[2] == "" ? "-" : parts[2]; print }'
+}
+
 # Prints the epoch, the primary, its flags and the number of replicas for each sentinel that answers, the latest epoch first.
 sentinel_views() {
     local host

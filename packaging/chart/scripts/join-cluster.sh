@@ -10,11 +10,6 @@ shard_name=${POD_NAME%-*}
 shard=${shard_name##*-}
 first=$shard_name-0.$POD_DOMAIN
 
-# nodes HOST: its CLUSTER NODES, with a host name in place of each address. Slots begin at the ninth field.
-nodes() {
-    ask "$1" 6379 CLUSTER NODES | awk 'NF { split($2, parts, ","); $2 = parts[2] == "" ? "-" : parts[2]; print }'
-}
-
 own_line() {
     nodes "$1" | awk '$3 ~ /myself/'
 }
@@ -39,13 +34,14 @@ meet_missing() {
     done
 }
 
-# A pod that has lost its volume is a new node. The former one is forgotten when it has failed and has no slots.
+# Forgets a node that has failed and has no slots, if its pod was removed, or has lost its volume and is another node now.
 forget_replaced() {
     local id
-    for id in $(nodes 127.0.0.1 | awk '
+    for id in $(nodes 127.0.0.1 | awk -v domain=".$POD_DOMAIN" '
+        NF == 1 { is_listed[$1] = 1; next }
         $3 !~ /fail|noaddr|handshake/ { is_alive[$2] = 1 }
-        $3 ~ /fail(,|$)/ && NF == 8 && $2 != "-" { host[$1] = $2 }
-        END { for (id in host) if (host[id] in is_alive) print id }'); do
+        $3 ~ /fail(,|$)/ && NF == 8 && index($2, domain) { host[$1] = $2 }
+        END { for (id in host) if (host[id] in is_alive || !(host[id] in is_listed)) print id }' /etc/seawall/servers -); do
         tell FORGET "$id" || true
     done
 }
@@ -53,9 +49,9 @@ forget_replaced() {
 # What each pod of this shard says of itself. Fails if one does not answer.
 shard_lines() {
     local host status=0
-    while read -r host; do
-        [[ $host != "$shard_name"-* ]] || own_line "$host" || status=1
-    done </etc/seawall/servers
+    for host in $(own_set); do
+        own_line "$host" || status=1
+    done
     return "$status"
 }
 
@@ -79,7 +75,7 @@ take_slots() {
     for host in $(other_servers); do
         view=$(nodes "$host") || is_complete=false
         if has_owner "$from" "$to" <<<"$view"; then
-            note 'This shard has no slots. redis-cli --cluster rebalance --cluster-use-empty-masters gives it some.'
+            note 'This shard has no slots. The Job of the upgrade gives it some.'
             return 0
         fi
     done

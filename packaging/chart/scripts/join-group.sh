@@ -10,7 +10,7 @@ PRIMARY_TIMEOUT_S=60
 
 group_has_primary() {
     local host
-    for host in $(other_servers); do
+    for host in $(own_set | grep -vxF "$self"); do
         ! has_info "$host" '^group_state:primary' || return 0
     done
     return 1

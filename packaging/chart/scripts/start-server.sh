@@ -59,6 +59,10 @@ find_primary() {
 lines_of_mode() {
     case $MODE in
     group) with_password group-sentinel-pass ;;
+    strong-cluster)
+        echo "group ${POD_NAME%-*} $(own_set | paste -sd ' ')"
+        with_password group-sentinel-pass
+        ;;
     cluster) printf '%s\n' "cluster-announce-ip $POD_IP" "cluster-announce-hostname $self" ;;
     sentinel)
         echo "replica-announce-ip $self"

@@ -44,12 +44,23 @@ key: password
 {{- end -}}
 {{- end }}
 
+{{/* Empty unless the mode is one of the two kinds of cluster. */}}
+{{- define "seawall.hasShards" -}}
+{{ if has .Values.mode (list "cluster" "strong-cluster") }}true{{ end }}
+{{- end }}
+
+{{/* Tells a hook whether its own values have been applied yet. */}}
+{{- define "seawall.checksum" -}}
+{{ list .Chart.Version .Release.Revision .Values | toJson | sha256sum | quote }}
+{{- end }}
+
 {{/* The StatefulSets of the mode. A shard has its own, so that its pods can be kept on different nodes. */}}
 {{- define "seawall.sets" -}}
 {{- $name := include "seawall.name" . -}}
-{{- if eq .Values.mode "cluster" }}
+{{- if include "seawall.hasShards" . }}
+{{- $count := eq .Values.mode "cluster" | ternary (add1 .Values.cluster.replicasPerShard) .Values.group.members }}
 {{- range until (int .Values.cluster.shards) }}
-- {name: {{ $name }}-shard-{{ . }}, component: server, count: {{ add1 $.Values.cluster.replicasPerShard }}}
+- {name: {{ $name }}-shard-{{ . }}, component: server, count: {{ $count }}}
 {{- end }}
 {{- else if eq .Values.mode "sentinel" }}
 - {name: {{ $name }}, component: server, count: {{ .Values.sentinel.servers }}}
@@ -107,6 +118,9 @@ shutdown-on-sigterm failover
 {{- include "seawall.tls.conf" (list . 6379) }}
 {{- if eq .Values.mode "group" }}
 group {{ .Values.primaryName }} {{ include "seawall.hosts" (list . "server") | trim | replace "\n" " " }}
+{{- else if eq .Values.mode "strong-cluster" }}
+# Each pod adds the line `group`, with the {{ .Values.group.members }} members of its shard.
+cluster-enabled yes
 {{- else if eq .Values.mode "cluster" }}
 cluster-enabled yes
 cluster-preferred-endpoint-type hostname
@@ -130,12 +144,19 @@ sentinel failover-timeout {{ .Values.primaryName }} {{ int .Values.sentinel.fail
 {{ .Values.sentinel.config }}
 {{- end }}
 
-{{/* What all containers have. Takes a list of the root and the script to run. */}}
+{{/*
+What all containers have. Takes a list of the root and the script to run.
+With "optional" between them it does nothing while the release has no such script: Argo CD runs hooks before the first install, too.
+*/}}
 {{- define "seawall.container" -}}
 {{- $root := first . -}}
 image: {{ printf "%s:%s" $root.Values.image.repository ($root.Values.image.tag | default $root.Chart.AppVersion) | quote }}
 imagePullPolicy: {{ $root.Values.image.pullPolicy }}
+{{- if has "optional" (rest .) }}
+command: [bash, -c, '[ ! -e "$0" ] || exec bash "$0"', /etc/seawall/{{ last . }}]
+{{- else }}
 command: [bash, /etc/seawall/{{ last . }}]
+{{- end }}
 {{ include "seawall.containerSecurity" $root }}
 env:
   - {name: MODE, value: {{ $root.Values.mode }}}
@@ -150,5 +171,8 @@ env:
   - name: REDISCLI_AUTH
     valueFrom:
       secretKeyRef: {{- include "seawall.password" $root | nindent 8 }}
+        {{- if has "optional" (rest .) }}
+        optional: true
+        {{- end }}
   {{- end }}
 {{- end }}

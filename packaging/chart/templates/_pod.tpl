@@ -77,7 +77,7 @@ spec:
         {{- include "seawall.mounts" $root | nindent 8 }}
     {{- if ne $root.Values.mode "sentinel" }}
     - name: join
-      {{- include "seawall.container" (list $root (printf "join-%s.sh" $root.Values.mode)) | nindent 6 }}
+      {{- include "seawall.container" (list $root (eq $root.Values.mode "cluster" | ternary "join-cluster.sh" "join-group.sh")) | nindent 6 }}
       readinessProbe:
         exec: {command: [test, -e, /run/seawall/joined]}
         periodSeconds: 5

@@ -1,12 +1,18 @@
 {{- /* Refuses upgrades that would drop data or votes, or cause an outage. `lookup` finds nothing in `helm template`. */ -}}
 {{- $name := include "seawall.name" . }}
-{{- $mode := dig "data" "mode" .Values.mode (lookup "v1" "ConfigMap" .Release.Namespace $name) }}
+{{- $files := dig "data" dict (lookup "v1" "ConfigMap" .Release.Namespace $name) }}
+{{- $mode := $files.mode | default .Values.mode }}
 {{- if ne $mode .Values.mode }}
 {{- fail (printf "This release has the mode %s, and cannot change to %s. Repeat the values that you installed it with, or install another release and move the data." $mode .Values.mode) }}
 {{- end }}
 
+{{- if and (eq .Values.mode "cluster") (lt (int .Values.cluster.shards) 3) }}
+{{- fail "cluster.shards must be at least 3 in the mode cluster, since the primaries vote on failovers." }}
+{{- end }}
+
 {{- $sets := include "seawall.sets" . | fromYamlArray }}
-{{- if eq .Values.mode "cluster" }}
+{{- if and (eq .Values.mode "cluster") (not (hasKey $files "change-shards.sh")) }}
+{{- /* The release has an earlier chart, which cannot drain a shard. */ -}}
 {{- $sets = append $sets (dict "name" (printf "%s-shard-%d" $name (int .Values.cluster.shards)) "count" 0) }}
 {{- else if eq .Values.mode "sentinel" }}
 {{- /* A primary that is removed hands its role over, and replicas have no vote. */ -}}

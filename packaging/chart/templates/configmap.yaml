@@ -5,6 +5,7 @@ metadata:
   labels: {{- include "seawall.labels" . | nindent 4 }}
 data:
   mode: {{ .Values.mode }}
+  checksum: {{ include "seawall.checksum" . }}
   servers: {{ include "seawall.hosts" (list . "server") | toJson }}
   server.conf: {{ printf "%s\n" (include "seawall.server.conf" .) | toJson }}
   {{- if eq .Values.mode "sentinel" }}

@@ -57,7 +57,7 @@ backend primary
 
 {{- $proxy := .Values.proxy | default dict }}
 {{- if $proxy.enabled }}
-{{- if eq .Values.mode "cluster" }}
+{{- if include "seawall.hasShards" . }}
 {{- fail "proxy.enabled is for the modes group and sentinel. A cluster has several primaries, and needs a cluster client." }}
 {{- end }}
 {{- $name := printf "%s-proxy" (include "seawall.name" .) }}

@@ -20,8 +20,12 @@ metadata:
 spec:
   selector: {{- include "seawall.selector" . | nindent 4 }}
     app.kubernetes.io/component: {{ ternary "sentinel" "server" (eq .Values.mode "sentinel") }}
+    {{- if eq .Values.mode "strong-cluster" }}
+    # The pods of another shard are ready before it has joined, and know no slots then.
+    seawall/set: {{ include "seawall.name" . }}-shard-0
+    {{- end }}
   ports:
-    {{- if eq .Values.mode "cluster" }}
+    {{- if include "seawall.hasShards" . }}
     - {name: redis, port: 6379, targetPort: redis}
     {{- else }}
     - {name: sentinel, port: 26379, targetPort: sentinel}
