@@ -15,6 +15,7 @@ HOME = CACHE / "group-clients"
 SOURCES = ROOT / "tests/clients/recovery"
 REDIS_PY = "8.2.1"
 IOREDIS = "6.2.0"
+NODE_REDIS = "6.4.0"
 GO = "go-nocgo=1.26.3"
 GO_PACKAGES = [f"golang-github-{name}-dev" for name in ("redis-go-redis", "cespare-xxhash-v2", "dgryski-go-rendezvous")]
 # Neither Debian nor conda-forge has a package of Jedis alone. Trino's connector for Redis includes it.
@@ -27,40 +28,45 @@ JARS = [f"jedis-{JEDIS}", "commons-pool2-2.12.0", "gson-2.10.1", "json-20231013"
 class Library:
     name: str
     version: str
-    # Starts its writer. The key and the ports of the sentinels are appended.
+    # Starts its writer. The key and the ports of the sentinels or nodes are appended.
     command: list[str]
 
 
-def redis_py() -> Library:
+def redis_py(sources: Path = SOURCES) -> Library:
     home = install("python_with", "python", f"redis=={REDIS_PY}")
-    return Library("redis-py", REDIS_PY, [str(home / "bin/python"), str(SOURCES / "writer.py")])
+    return Library("redis-py", REDIS_PY, [str(home / "bin/python"), str(sources / "writer.py")])
 
 
-def ioredis() -> Library:
+def ioredis(sources: Path = SOURCES) -> Library:
     home = install("node_with", "node", f"ioredis@{IOREDIS}")
-    return Library("ioredis", IOREDIS, ["node", str(SOURCES / "writer.mjs"), str(home)])
+    return Library("ioredis", IOREDIS, ["node", str(sources / "writer.mjs"), str(home)])
 
 
-def jedis() -> Library:
+def node_redis(sources: Path) -> Library:
+    home = install("node_with", "node-redis", f"redis@{NODE_REDIS}")
+    return Library("node-redis", NODE_REDIS, ["node", str(sources / "writer.mjs"), str(home)])
+
+
+def jedis(sources: Path = SOURCES) -> Library:
     home = cached("jedis", [TRINO, *JARS], fetch_jedis)
-    path = f"{home}:{home}/*"
-    run("javac", "-cp", path, "-d", home, SOURCES / "JedisWriter.java")
+    path = f"{home / sources.name}:{home}/*"
+    run("javac", "-cp", path, "-d", home / sources.name, sources / "JedisWriter.java")
     # These options only save CPU time.
     return Library("jedis", JEDIS, ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", path, "JedisWriter"])
 
 
-def go_redis() -> Library:
+def go_redis(sources: Path = SOURCES) -> Library:
     compiler = cached("go", [GO], lambda home: from_conda(home, GO)) / "bin/go"
     home = cached("go-redis", GO_PACKAGES, lambda home: from_sid(home, GO_PACKAGES))
     path = home / "usr/share/gocode"
     environment = {"GO111MODULE": "off", "CGO_ENABLED": "0", "GOPATH": str(path), "GOCACHE": str(home / "cache")}
     # Go finds a path that ends in a version, such as /v9, only for a package in GOPATH that has a go.mod.
-    (package := path / "src/writer").mkdir(exist_ok=True)
-    (package / "go.mod").write_text("module writer\n")
-    shutil.copy(SOURCES / "writer.go", package)
-    run(compiler, "build", "-o", home / "writer", "writer", env=environment)
+    (package := path / "src" / sources.name).mkdir(exist_ok=True)
+    (package / "go.mod").write_text(f"module {sources.name}\n")
+    shutil.copy(sources / "writer.go", package)
+    run(compiler, "build", "-o", home / sources.name, sources.name, env=environment)
     version = re.findall(r'return "(.*)"', (path / "src/github.com/redis/go-redis/version.go").read_text())[0]
-    return Library("go-redis", version, [str(home / "writer")])
+    return Library("go-redis", version, [str(home / sources.name)])
 
 
 LIBRARIES = {"jedis": jedis, "go-redis": go_redis, "redis-py": redis_py, "ioredis": ioredis}

@@ -1,12 +1,11 @@
 """What all deployments have in common: the load, and how its cost is measured."""
 
-import os
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Protocol
 
+from lib import usage
 from lib.servers import Server
 
 CLIENTS = 50
@@ -33,9 +32,7 @@ class Deployment(Protocol):
 
 
 def cpu_s(server: Server) -> float:
-    """User and system time of all threads."""
-    fields = Path(f"/proc/{server.process.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    return usage.cpu_s(server.process.pid)
 
 
 def measure(servers: Sequence[Server], count: int, send: Callable[[], None], catch_up: Callable[[], None]) -> Cost:

@@ -1,11 +1,14 @@
 """Measures what strong mode costs, against ordinary replication and against etcd.
 
-  ci/group-costs [--ours PROGRAM] [--etcd PROGRAM] [--rounds N] [--requests N]
+  ci/group-costs [--ours PROGRAM] [--etcd PROGRAM | --cluster] [--rounds N] [--requests N]
 
 Three deployments run on loopback, and take turns in each round:
   - a group of three members
   - a Seawall primary with two replicas, all with appendfsync always. The primary does not wait for the replicas
   - three members of etcd with default settings. They are left out if there is no etcd
+
+With --cluster the group takes turns with a shard of a strong cluster instead. That shard has all slots. Two further shards
+watch it, and their own CPU time is not counted.
 
 Each has 10,000 keys of 16 bytes with values of 32 bytes. 50 clients send one request at a time to its primary or leader:
 redis-benchmark for Seawall, and a small client of gRPC for etcd. Reads at the group and at etcd are linearizable.
@@ -32,14 +35,15 @@ from pathlib import Path
 from lib import programs
 from lib.group_costs.etcd import Etcd
 from lib.group_costs.load import CLIENTS, Cost, Deployment
-from lib.group_costs.seawall import BENCHMARK, start_group, start_replicated
+from lib.group_costs.seawall import BENCHMARK, start_group, start_replicated, start_shard
 from lib.resp import Refused
 from lib.servers import exit_on_signals
 from lib.waiting import Failed
 
 LEAST_RATE_OF_REPLICATION = 0.8
 MOST_CPU_OF_ETCD = 0.2
-# With fewer, the ticks in which the kernel reports CPU time are too coarse.
+MOST_CLUSTER_CPU_OF_GROUP = 1.1
+# With fewer, connecting takes too much of a turn.
 FEWEST_REQUESTS = 5000
 MOST_REQUESTS = 1_000_000
 ROW = "  {:<24}{:>10}   {:<20}{}"
@@ -95,6 +99,17 @@ def report_etcd(what: str, ours: list[Cost], title: str, theirs: list[Cost]) -> 
     return is_met
 
 
+def report_cluster(what: str, group: list[Cost], title: str, shard: list[Cost]) -> bool:
+    ratios = [1 / ratio for ratio in cpu_ratios(what, group, title, shard)]
+    is_met = statistics.median(ratios) <= MOST_CLUSTER_CPU_OF_GROUP
+    print_verdict(ratios, f"at most {MOST_CLUSTER_CPU_OF_GROUP} of the group's", is_met)
+    return is_met
+
+
+def print_heading(options: argparse.Namespace) -> None:
+    print(f"\nMedian and range of {options.rounds} rounds, each of {options.requests:,} requests from {CLIENTS} clients")
+
+
 def built() -> str:
     programs.build("seawall", default_profile="release")
     return programs.path_of(default_profile="release")
@@ -104,16 +119,31 @@ def run(options: argparse.Namespace, home: Path) -> bool:
     """Returns whether all targets are met."""
     if not shutil.which(BENCHMARK):
         raise Failed(f"{BENCHMARK} is not installed")
+    program = options.ours or os.environ.get("SERVER") or built()
+    return (run_cluster if options.cluster else run_group)(options, program, home)
+
+
+def run_cluster(options: argparse.Namespace, program: str, home: Path) -> bool:
+    with ExitStack() as stack:
+        group, shard = start_group(stack, program, home), start_shard(stack, program, home)
+        writes = take_turns("writes", {it.title: it.write for it in (group, shard)}, options)
+        reads = take_turns("reads", {it.title: it.read for it in (group, shard)}, options)
+    print_heading(options)
+    kinds = {"a write": writes, "a linearizable read": reads}
+    verdicts = [report_cluster(what, costs[group.title], shard.title, costs[shard.title]) for what, costs in kinds.items()]
+    return all(verdicts)
+
+
+def run_group(options: argparse.Namespace, program: str, home: Path) -> bool:
     if not options.etcd:
         print("etcd: left out, it is not on PATH and --etcd names none", flush=True)
-    program = options.ours or os.environ.get("SERVER") or built()
     with ExitStack() as stack:
         group, replicated = start_group(stack, program, home), start_replicated(stack, program, home)
         etcd = Etcd(stack, options.etcd, home, options.etcd_connections) if options.etcd else None
         deployments: list[Deployment] = [group, replicated, *filter(None, [etcd])]
         writes = take_turns("writes", {it.title: it.write for it in deployments}, options)
         reads = take_turns("reads", {group.title: group.read, etcd.title: etcd.read}, options) if etcd else {}
-    print(f"\nMedian and range of {options.rounds} rounds, each of {options.requests:,} requests from {CLIENTS} clients")
+    print_heading(options)
     verdicts = [report_replication(writes[group.title], replicated.title, writes[replicated.title])]
     if etcd:
         for what, costs in (("a write", writes), ("a linearizable read", reads)):
@@ -126,6 +156,7 @@ def parsed() -> argparse.Namespace:
     add = parser.add_argument
     add("--ours", metavar="PROGRAM", help="Seawall (default: SERVER, or else a release is built)")
     add("--etcd", metavar="PROGRAM", default=shutil.which("etcd"), help="etcd (default: the one on PATH)")
+    add("--cluster", action="store_true", help="compares the CPU time of a strong cluster with that of a group")
     add("--rounds", metavar="N", type=int, default=6, help="turns of each deployment (default: 6)")
     add("--requests", metavar="N", type=int, default=20_000, help="requests in each turn (default: 20000)")
     add("--etcd-connections", metavar="N", type=int, default=CLIENTS, help="how many etcd's clients share (default: one each)")

@@ -1,11 +1,13 @@
-"""Three Seawall servers under load from redis-benchmark: a group, or a primary with two replicas."""
+"""Three Seawall servers under load from redis-benchmark: a group, a shard, or a primary with two replicas."""
 
+import shlex
 import subprocess
 from contextlib import ExitStack
 from pathlib import Path
 
 from lib.demo.deployments import PORTS, StrongMode
 from lib.group_costs.load import CLIENTS, KEYS, VALUE, Cost, measure
+from lib.packages.commands import run
 from lib.ports import consecutive_ports
 from lib.servers import Server, all_up
 from lib.waiting import Failed, wait_for
@@ -23,7 +25,7 @@ class Seawall:
             # The CPU time of a rewrite would fall into one round, and etcd does not compact either.
             server.set("auto-aof-rewrite-percentage", 0)
         wait_for(f"{title}: no files are being saved", lambda: not any(it.number(f) for it in servers for f in BUSY_FIELDS))
-        primary.call("MSET", *(word for key in KEYS for word in (key, VALUE)))
+        primary.connect().pipeline([("SET", key, VALUE) for key in KEYS])
         wait_for(f"{title}: all servers have the keys", lambda: all(keys(it) == len(KEYS) for it in servers))
 
     def write(self, count: int) -> Cost:
@@ -67,6 +69,16 @@ def start_group(stack: ExitStack, program: str, home: Path) -> Seawall:
     group = StrongMode(stack, program, home, consecutive_ports(PORTS))
     group.settle()
     return Seawall("group", group.primary(), group.members)
+
+
+def start_shard(stack: ExitStack, program: str, home: Path) -> Seawall:
+    """One of three shards of a strong cluster. It has all keys, so that its batches are as large as those of the group."""
+    groups = [StrongMode(stack, program, home, consecutive_ports(PORTS), lambda: ["--cluster-enabled", "yes"]) for _ in range(3)]
+    first, *others = (f"127.0.0.1:{group.primary().port}" for group in groups)
+    run(*shlex.split(program), "cluster", "create", first)
+    run(*shlex.split(program), "cluster", "add", first, *others)
+    groups[0].settle()
+    return Seawall("strong cluster", groups[0].primary(), groups[0].members)
 
 
 def start_replicated(stack: ExitStack, program: str, home: Path) -> Seawall:

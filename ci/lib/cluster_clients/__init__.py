@@ -1,0 +1,1 @@
+"""ci/cluster-clients: client libraries while a strong cluster grows and shrinks."""
