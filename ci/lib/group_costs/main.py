@@ -35,7 +35,12 @@ from pathlib import Path
 from lib import programs
 from lib.group_costs.etcd import Etcd
 from lib.group_costs.load import CLIENTS, Cost, Deployment
-from lib.group_costs.seawall import BENCHMARK, start_group, start_replicated, start_shard
+from lib.group_costs.seawall import (
+    BENCHMARK,
+    start_group,
+    start_replicated,
+    start_shard,
+)
 from lib.resp import Refused
 from lib.servers import exit_on_signals
 from lib.waiting import Failed
