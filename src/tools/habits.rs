@@ -1,4 +1,4 @@
-//! Lets `doctor`, `backup` and `restore` take a server as redis-cli does: by `-h`, `-p`, `-s` and `-u`, or by a URL.
+//! Lets the tools but `cli` and `copy` take a server as redis-cli does: by `-h`, `-p`, `-s` and `-u`, or by a URL.
 //!
 //! The command line is rewritten before clap reads it, since those options replace a positional argument, and `-h`
 //! alone asks for help. So a tool sees only a plain address, which it may print, and the options of `Login`.
@@ -29,7 +29,9 @@ pub enum Place {
 impl Place {
     pub fn of(tool: &clap::Command) -> Option<Place> {
         match tool.get_name() {
-            "doctor" | "backup" => Some(Place::FirstArgument),
+            "doctor" | "backup" | "rebalance" | "create" | "add" | "remove" | "repair" => {
+                Some(Place::FirstArgument)
+            }
             "restore" => Some(Place::Into),
             _ => None,
         }
@@ -103,9 +105,7 @@ impl Line {
             return Ok(self.take_address(place));
         }
         match place {
-            Place::FirstArgument if self.positionals.len() >= tool.get_positionals().count() => {
-                Err(TWICE.into())
-            }
+            Place::FirstArgument if self.positionals.len() >= positionals_max(tool) => Err(TWICE.into()),
             Place::Into if self.take("--into").is_some() => Err(TWICE.into()),
             _ => address::of_options(url.as_deref(), host.as_deref(), port.as_deref(), socket.as_deref())
                 .map(Some),
@@ -162,6 +162,11 @@ impl Line {
             false => [self.positionals, options].concat(),
         }
     }
+}
+
+fn positionals_max(tool: &clap::Command) -> usize {
+    let is_list = |it: &clap::Arg| matches!(it.get_action(), clap::ArgAction::Append);
+    if tool.get_positionals().any(is_list) { usize::MAX } else { tool.get_positionals().count() }
 }
 
 fn is_option(word: &OsStr) -> bool {

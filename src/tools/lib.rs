@@ -1,5 +1,5 @@
-//! The tools that are subcommands of the program: `seawall cli`, `playground`, `doctor`, `backup`, `restore` and
-//! `copy`.
+//! The tools that are subcommands of the program: `seawall cli`, `playground`, `doctor`, `backup`, `restore`,
+//! `copy`, `cluster` and `rebalance`.
 //!
 //! They are clients and work on files. They never run in the simulator, so they use threads, sockets and
 //! files directly.
@@ -8,6 +8,7 @@
 mod address;
 mod backup;
 mod cli;
+mod cluster;
 mod connection;
 mod copy;
 mod deployment;
@@ -37,14 +38,20 @@ enum Tool {
     Backup(backup::Arguments),
     Restore(restore::Arguments),
     Copy(Box<copy::Arguments>),
+    Cluster(cluster::Arguments),
+    Rebalance(cluster::Rebalance),
 }
 
 /// The command lines of all tools, from which help, completions and the man page are made.
 pub fn command() -> clap::Command {
-    Tool::command().mut_subcommands(|tool| match habits::Place::of(&tool) {
-        Some(_) => tool.after_help(habits::HELP),
-        None => tool,
-    })
+    with_help_on_addresses(Tool::command())
+}
+
+fn with_help_on_addresses(command: clap::Command) -> clap::Command {
+    match habits::Place::of(&command) {
+        Some(_) => command.after_help(habits::HELP),
+        None => command.mut_subcommands(with_help_on_addresses),
+    }
 }
 
 /// Whether a tool has this name.
@@ -62,6 +69,8 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Tool::Backup(arguments) => backup::run(arguments),
         Tool::Restore(arguments) => restore::run(arguments),
         Tool::Copy(arguments) => copy::run(*arguments),
+        Tool::Cluster(arguments) => Ok(cluster::run(arguments)),
+        Tool::Rebalance(arguments) => Ok(cluster::run_rebalance(arguments)),
     };
     ended.unwrap_or_else(|message| {
         eprintln!("{}", habits::without_passwords(&message, &arguments));
@@ -72,7 +81,8 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 fn parse(arguments: &[OsString]) -> Result<Tool, clap::Error> {
     let (command, mut words) = (command(), arguments.to_vec());
     if let Some(tool) = arguments.get(1).and_then(|name| command.find_subcommand(name)) {
-        let rest = habits::rewritten(tool, &words.split_off(2));
+        let task = arguments.get(2).and_then(|name| tool.find_subcommand(name));
+        let rest = habits::rewritten(task.unwrap_or(tool), &words.split_off(2 + usize::from(task.is_some())));
         words.extend(rest.map_err(|why| clap::Error::raw(ErrorKind::InvalidValue, why + "\n"))?);
     }
     Tool::from_arg_matches(&command.try_get_matches_from(words)?)

@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use seawall_base::protocol::client::Value;
+use seawall_ha::cluster::SlotSet;
 
 use crate::replies::{join_address, lines};
 
@@ -74,6 +75,11 @@ pub fn slots_text(slots: &[RangeInclusive<u16>]) -> String {
         false => format!("{}-{}", range.start(), range.end()),
     };
     slots.iter().map(text).collect::<Vec<_>>().join(" ")
+}
+
+/// [`slots_text`] for a set.
+pub fn set_text(slots: &SlotSet) -> String {
+    slots_text(&Vec::from_iter(slots.ranges()))
 }
 
 /// The slots that none of these has.

@@ -28,7 +28,7 @@ pub fn find(address: &str, search: &Search, timeout: Duration) -> Result<Deploym
         let next = finder.new_addresses(visited)?;
         visited = finder.nodes.len();
         if search.has_password() {
-            announce(&next);
+            announce(next.iter().map(|it| &*it.address));
         }
         in_parallel(&next, |it| finder.visit(it)).into_iter().for_each(|node| finder.add(node));
     }
@@ -86,12 +86,7 @@ impl<'a> Finder<'a> {
     }
 
     fn visit(&self, named: &Named) -> Node {
-        // A server must not direct the tool to a socket of the operator's machine.
-        let opened = match is_unix_socket(&named.address) {
-            true => Err(Failure::Silent("its address is not HOST:PORT".into())),
-            false => Session::open(&named.address, named.is_sentinel, self.search, self.timeout),
-        };
-        let node = match opened {
+        let node = match open_reported(&named.address, named.is_sentinel, self.search, self.timeout) {
             Ok(session) => session.visit(&self.names),
             Err(why) => Node { address: named.address.clone(), failure: Some(why), ..Node::default() },
         };
@@ -110,12 +105,27 @@ impl<'a> Finder<'a> {
     }
 }
 
+/// Connects to an address that a server has named, which must not be a socket of the operator's machine.
+pub fn open_reported(
+    address: &str,
+    is_sentinel: bool,
+    search: &Search,
+    timeout: Duration,
+) -> Result<Session, Failure> {
+    if is_unix_socket(address) {
+        return Err(Failure::Silent("its address is not HOST:PORT".into()));
+    }
+    announce(search.has_password().then_some(address));
+    Session::open(address, is_sentinel, search, timeout)
+}
+
 fn names_sentinel(node: &Node, address: &str) -> bool {
     let listed = node.monitored.iter().flat_map(|it| &it.sentinels).filter_map(|it| it.address("ip", "port"));
     listed.chain(node.hellos.iter().map(|(sentinel, _)| sentinel.clone())).any(|it| it == address)
 }
 
-fn with_hint(failure: &Failure, search: &Search) -> String {
+/// The failure as a sentence, with the option that may mend it.
+pub fn with_hint(failure: &Failure, search: &Search) -> String {
     let why = failure.to_string();
     let has_broken_off = [CLOSED, "reset by peer"].iter().any(|words| why.contains(words));
     let lacks_password = why.starts_with("NOAUTH") || why.starts_with("WRONGPASS") && !search.has_password();
@@ -130,10 +140,10 @@ fn with_hint(failure: &Failure, search: &Search) -> String {
 }
 
 /// A tool that waits searches again and again, and names each address once.
-fn announce(next: &[Named]) {
+fn announce<'a>(next: impl IntoIterator<Item = &'a str>) {
     static NAMED: std::sync::Mutex<Vec<String>> = std::sync::Mutex::new(Vec::new());
     let Ok(mut named) = NAMED.lock() else { return };
-    let addresses = Vec::from_iter(next.iter().map(|it| it.address.clone()).filter(|it| !named.contains(it)));
+    let addresses = Vec::from_iter(next.into_iter().map(String::from).filter(|it| !named.contains(it)));
     named.extend_from_slice(&addresses);
     if !addresses.is_empty() {
         // A reader that has gone away needs no text.

@@ -26,6 +26,7 @@ pub struct Argument {
 }
 
 pub struct Tool {
+    /// Two words for a task of a tool, as in `cluster add`.
     pub name: String,
     pub about: String,
     pub long_about: String,
@@ -91,16 +92,32 @@ fn offer_of_row(row: &Row) -> Offer {
     }
 }
 
+/// The tasks of a tool follow it.
 pub fn tools() -> Vec<Tool> {
     let mut all = seawall_tools::command().disable_help_subcommand(true);
     all.build();
-    all.get_subcommands().map(tool).collect()
+    all.get_subcommands().flat_map(|it| [tool(it)].into_iter().chain(tasks(it))).collect()
+}
+
+fn tasks(command: &clap::Command) -> impl Iterator<Item = Tool> {
+    command.get_subcommands().map(move |task| Tool { name: format!("{command} {task}"), ..tool(task) })
+}
+
+fn choice_of_task(command: &clap::Command) -> Option<Argument> {
+    let names = command.get_subcommands().map(|it| it.get_name().into()).collect();
+    let (value, help) = (Some(("COMMAND".into(), Offer::Words(names))), String::new());
+    command.has_subcommands().then_some(Argument {
+        names: Vec::new(),
+        value,
+        help,
+        default: None,
+        is_required: true,
+    })
 }
 
 fn tool(command: &clap::Command) -> Tool {
-    assert!(!command.has_subcommands(), "the completions know no subcommands of {command}");
     let shown = command.get_arguments().filter(|it| !it.is_hide_set()).map(argument);
-    let (arguments, options) = shown.partition(|it| it.names.is_empty());
+    let (arguments, options) = shown.chain(choice_of_task(command)).partition(|it| it.names.is_empty());
     let about = command.get_about().map(ToString::to_string).unwrap_or_default();
     let long_about = command.get_long_about().map_or(about.clone(), ToString::to_string);
     Tool { name: command.get_name().into(), about, long_about, options, arguments }
@@ -131,6 +148,10 @@ fn offer_of_argument(given: &clap::Arg) -> Offer {
 }
 
 impl Tool {
+    pub fn is_task(&self) -> bool {
+        self.name.contains(' ')
+    }
+
     /// What is offered where no option begins.
     pub fn offer(&self) -> Offer {
         let all = self.arguments.iter().filter_map(|it| it.value.as_ref()).map(|(_, offer)| offer.clone());

@@ -1,0 +1,68 @@
+//! Functions belong to no slot, so they do not move with the keys.
+
+use std::collections::BTreeMap;
+
+use seawall_base::protocol::client::Value;
+
+use super::access::Cluster;
+use super::servers::{Final, Result, Servers};
+use super::steps::Step;
+use super::topology::Shard;
+use crate::replies::printable;
+use crate::restore::to_servers::field;
+
+/// The code, by name.
+type Libraries = BTreeMap<Vec<u8>, Vec<u8>>;
+
+fn list(servers: &Servers, address: &str) -> Result<Libraries> {
+    let reply = servers.ask_if_known(address, &["FUNCTION", "LIST", "WITHCODE"])?.unwrap_or(Value::Null);
+    let library = |it: &Value| (field(it, "library_name").to_vec(), field(it, "library_code").to_vec());
+    Ok(reply.as_values().unwrap_or_default().iter().map(library).collect())
+}
+
+/// Gives each of `targets` the libraries of all shards with slots. None is replaced or deleted.
+pub fn plan(servers: &Servers, shards: &[Shard], targets: &[&Shard]) -> Result<Vec<Step>> {
+    let owners = shards.iter().filter(|it| !it.slots.is_empty());
+    let (all, mut steps) = (of_all(servers, owners)?, Vec::new());
+    for target in targets {
+        let own = list(servers, &target.address)?;
+        if let Some((name, _)) = own.iter().find(|(name, code)| all.get(*name) != Some(code)) {
+            return Err(Final(format!(
+                "{} has a function library '{}' that is not the cluster's. Delete it there, or load it at all shards.",
+                target.address,
+                printable(name)
+            )));
+        }
+        steps.extend(
+            all.iter().filter(|(name, _)| !own.contains_key(*name)).map(|it| load(target, it.0, it.1)),
+        );
+    }
+    Ok(steps)
+}
+
+fn of_all<'a>(servers: &Servers, shards: impl Iterator<Item = &'a Shard>) -> Result<Libraries> {
+    let mut all = Libraries::new();
+    for Shard { address, .. } in shards {
+        for (name, code) in list(servers, address)? {
+            if *all.entry(name.clone()).or_insert_with(|| code.clone()) != code {
+                return Err(Final(format!(
+                    "{address} has another version of the function library '{}' than other shards. Load one version at all.",
+                    printable(&name)
+                )));
+            }
+        }
+    }
+    Ok(all)
+}
+
+fn load(target: &Shard, name: &[u8], code: &[u8]) -> Step {
+    let text = format!("Copy the function library '{}' to {}", printable(name), target.address);
+    let (target, name, code) = (target.clone(), name.to_vec(), code.to_vec());
+    Step::retried(text, move |cluster: &Cluster| {
+        let address = cluster.read()?.current(&target)?.address.clone();
+        match list(&cluster.servers, &address)?.contains_key(&name) {
+            true => Ok(()),
+            false => cluster.servers.tell(&address, &[&b"FUNCTION"[..], b"LOAD", &code]),
+        }
+    })
+}

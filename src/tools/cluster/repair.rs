@@ -1,0 +1,164 @@
+//! Gives each slot one owner again. No timer gives a shard up: only the operator knows that it will not return.
+
+use seawall_ha::cluster::{NodeId, SlotSet};
+use seawall_ha::shard::repair::{self, Plan};
+
+use super::access::Cluster;
+use super::bus::{self, View};
+use super::options::Repair;
+use super::servers::{Final, Result, Servers, Transient};
+use super::steps::Step;
+use super::topology::{Kind, Member, Shard, Topology};
+use super::{jobs, key_by_key, naming, strong};
+use crate::deployment::set_text;
+use crate::storage::terminal::note;
+
+pub fn plan(cluster: &Cluster, wanted: &Repair) -> Result<Vec<Step>> {
+    let (topology, mut lost) = (cluster.read()?, Vec::new());
+    for name in &wanted.lost {
+        match naming::find(&cluster.servers, &topology, name)? {
+            Some((shard, _)) => {
+                lost.push(check_lost(&cluster.servers, topology.kind, shard).map(|()| shard.clone())?)
+            }
+            None => note(&format!("{name} is not in this cluster.")),
+        }
+    }
+    let (slots, steps) =
+        if topology.kind == Kind::Strong { plan_strong(cluster, &lost)? } else { plan_bus(cluster, &lost)? };
+    check_accepted(&slots, &lost, wanted).map(|()| steps)
+}
+
+/// A member that still runs may have all keys.
+fn check_lost(servers: &Servers, kind: Kind, shard: &Shard) -> Result<()> {
+    let runs = |it: &&Member| match kind {
+        Kind::Strong => {
+            servers.fields(&it.address, &["SHARD", "INFO"]).is_ok_and(|it| it.is("shard_id", &shard.id))
+        }
+        Kind::Bus => View::of_member(servers, it).is_ok(),
+    };
+    let remedy = if kind == Kind::Strong { "GROUP FORCE" } else { "CLUSTER FAILOVER TAKEOVER" };
+    shard.members.iter().find(runs).map_or(Ok(()), |Member { address, .. }| {
+        Err(Final(format!(
+            "The shard {} is not lost: {address} answers. If it has no primary, see {remedy}.",
+            shard.id
+        )))
+    })
+}
+
+fn check_accepted(slots: &SlotSet, lost: &[Shard], wanted: &Repair) -> Result<()> {
+    let loss = match lost {
+        _ if !slots.is_empty() => format!("No shard has the latest keys of the slots {}.", set_text(slots)),
+        [shard, ..] => format!("What only the shard {} has is lost if it is given up.", shard.id),
+        [] => return Ok(()),
+    };
+    if !wanted.accept_loss {
+        return Err(Final(format!("{loss} --accept-loss goes on without that.")));
+    }
+    note(&loss);
+    Ok(())
+}
+
+/// The cluster without the lost shards. All others must answer.
+fn read_rest(cluster: &Cluster, lost: &[Shard]) -> Result<Topology> {
+    let mut topology = cluster.read()?;
+    let mut given_up = topology.shards.extract_if(.., |shard| lost.iter().any(|it| it.id == shard.id));
+    if let Some(it) = given_up.find(|it| it.silence.is_none()) {
+        return Err(Final(format!("The shard at {} has come back.", it.address)));
+    }
+    drop(given_up);
+    let hint = |why| {
+        Transient(format!(
+            "{}\nIf it is lost for good, name it with --lost, and add --accept-loss.",
+            String::from(why)
+        ))
+    };
+    topology.check_answering().map_err(hint).map(|()| topology)
+}
+
+/// Two equal readings show the states of one moment.
+fn decide(cluster: &Cluster, lost: &[Shard]) -> Result<(Topology, Plan)> {
+    let states = |it: &Topology| Vec::from_iter(it.shards.iter().filter_map(|it| it.state.clone()));
+    let revisions = |it: &Topology| Vec::from_iter(states(it).iter().map(|it| (it.id, it.revision)));
+    let (before, now) = (read_rest(cluster, lost)?, read_rest(cluster, lost)?);
+    if revisions(&before) != revisions(&now) {
+        return Err(Transient("Slots are moving.".into()));
+    }
+    let given_up = lost.iter().chain(&now.departed).filter_map(|it| NodeId::parse(it.id.as_bytes()));
+    repair::plan(&states(&now), &Vec::from_iter(given_up)).map(|plan| (now, plan)).map_err(Transient)
+}
+
+fn address_of(topology: &Topology, id: NodeId) -> &str {
+    topology.shards.iter().find(|it| it.id.as_bytes() == id.as_bytes()).map_or("", |it| &it.address)
+}
+
+/// Returns the slots that lose keys, too.
+fn plan_strong(cluster: &Cluster, lost: &[Shard]) -> Result<(SlotSet, Vec<Step>)> {
+    let (topology, plan) = decide(cluster, lost)?;
+    let mut steps = Vec::from_iter(lost.iter().map(|it| giving_up(it, lost)));
+    let text = |slots: &SlotSet| if slots.is_empty() { "no slots".into() } else { set_text(slots) };
+    let owners = Vec::from_iter(
+        plan.steps.iter().map(|it| format!("{} has {}", address_of(&topology, it.shard), text(&it.slots))),
+    );
+    let (lost, accepted) = (lost.to_vec(), plan.lost.clone());
+    let step = Step::retried(format!("Record that {}", owners.join(", and ")), move |it| {
+        assign(it, &lost, &accepted)
+    });
+    steps.extend((!owners.is_empty()).then_some(step));
+    Ok((plan.lost, steps))
+}
+
+/// A plan holds only for the states that it has seen, so each attempt makes its own.
+fn assign(cluster: &Cluster, lost: &[Shard], accepted: &SlotSet) -> Result<()> {
+    let (topology, plan) = decide(cluster, lost)?;
+    match plan.lost.without(accepted) {
+        more if !more.is_empty() => {
+            Err(Final(format!("The slots {} would lose keys, too.", set_text(&more))))
+        }
+        _ => plan
+            .steps
+            .iter()
+            .try_for_each(|it| cluster.servers.tell(address_of(&topology, it.shard), &it.request())),
+    }
+}
+
+fn giving_up(shard: &Shard, lost: &[Shard]) -> Step {
+    let (shard, lost) = (shard.clone(), lost.to_vec());
+    Step::retried(format!("Give up the shard {} at {}", shard.id, shard.address), move |cluster| {
+        let rest = read_rest(cluster, &lost)?;
+        match rest.kind {
+            Kind::Strong => strong::forget(&cluster.servers, &rest, &shard.id),
+            Kind::Bus => {
+                shard.members.iter().rev().try_for_each(|it| bus::forget(&cluster.servers, &rest, &it.id))
+            }
+        }
+    })
+}
+
+/// Slots without an owner go to the shard with the fewest.
+fn plan_bus(cluster: &Cluster, lost: &[Shard]) -> Result<(SlotSet, Vec<Step>)> {
+    let mut rest = read_rest(cluster, lost)?;
+    if lost.is_empty() && jobs::is_any_copying(&cluster.servers, &rest.shards)? {
+        return Err(Transient("Slots are moving.".into()));
+    }
+    let (mut steps, unowned) = (Vec::from_iter(lost.iter().map(|it| giving_up(it, lost))), rest.unowned());
+    if let Some(smallest) = rest.shards.iter().min_by_key(|it| it.slots.len()).filter(|_| !unowned.is_empty())
+    {
+        steps.push(covering(smallest.clone(), unowned.clone()));
+    }
+    // A node closes the slots whose other end it forgets.
+    rest.shards
+        .iter_mut()
+        .for_each(|it| it.open.retain(|(_, target)| !lost.iter().any(|it| it.has_member(target))));
+    steps.extend(key_by_key::plan_open_slots(&mut rest)?);
+    Ok((unowned, steps))
+}
+
+fn covering(shard: Shard, slots: SlotSet) -> Step {
+    Step::retried(format!("Give the slots {} to {}", set_text(&slots), shard.address), move |cluster| {
+        let topology = cluster.read()?;
+        topology.check_answering()?;
+        let address = &topology.current(&shard)?.address;
+        bus::add_slots(&cluster.servers, address, &slots.and(&topology.unowned()))?;
+        cluster.servers.tell(address, &["CLUSTER", "BUMPEPOCH"])
+    })
+}
