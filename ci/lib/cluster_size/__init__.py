@@ -1,1 +1,1 @@
-"""ci/cluster-size."""
+"""ci/cluster-size and ci/cluster-forming."""

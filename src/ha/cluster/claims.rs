@@ -20,7 +20,7 @@ impl Cluster {
     pub(super) fn note_epoch(&mut self, epoch: u64) {
         if epoch > self.current_epoch {
             self.current_epoch = epoch;
-            self.saves.note();
+            self.save_soon();
         }
     }
 

@@ -197,7 +197,9 @@ impl Cluster {
         if !self.members.contains(*id) {
             let role = if flags & node_flag::REPLICA == 0 { Role::Primary } else { Role::Replica(None) };
             self.add(Member { role, is_unheard: true, ..Member::new(*id, address.read(), self.now.mono) });
-            self.note_news();
+            if !self.is_large() || self.myself().is_voter() {
+                self.note_news();
+            }
             self.changed();
         }
     }
@@ -224,6 +226,7 @@ impl Cluster {
     pub(super) fn note_names(&mut self, sender: NodeId, gossip: &Gossip) {
         let Some(member) = self.members.get_mut(sender) else { return };
         let shard = gossip.shard.unwrap_or(member.shard);
+        member.secret = gossip.secret.or(member.secret).filter(|_| !member.replicates_slots);
         member.knows_shards = gossip.shard.is_some() || member.status.is_some();
         if (&member.hostname, &member.nodename, member.shard) != (&gossip.hostname, &gossip.nodename, shard) {
             self.members.edit(sender, |member| {

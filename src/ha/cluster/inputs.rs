@@ -47,6 +47,7 @@ impl Cluster {
         self.use_tls(config.cluster.tls);
         self.settings = config.cluster.clone();
         self.due.announcement = true;
+        self.due.has_new_settings = true;
         self.due.save = true;
         let settings = &config.cluster;
         let host = self.announced_host().map(str::to_owned);
@@ -102,10 +103,10 @@ impl Cluster {
         if self.ticks.is_multiple_of(TICKS_PER_SECOND) {
             self.each_second();
         }
-        // Voters compare the streams of replicas, and in a large cluster hear rarely from them otherwise.
-        let has_new_stream = self.is_large() && self.due.announced_stream != self.local.stream;
-        if self.due.announcement || has_new_stream || self.due.announced_flags != self.status().flags {
+        if self.due.announcement || !self.is_large() && self.due.announced_flags != self.status().flags {
             self.announce();
+        } else if self.is_large() {
+            self.tell_status();
         }
     }
 
@@ -180,6 +181,10 @@ impl Cluster {
         if is_promoted {
             self.service.lease_from = self.now.mono;
             sometimes!("cluster: promotion is on disk");
+        }
+        // A replica has told its claim without waiting for the disk.
+        if self.is_large() && self.saved_claim.primary.is_some() {
+            return;
         }
         self.due.announcement = true;
         if is_urgent {

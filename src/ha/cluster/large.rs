@@ -7,6 +7,9 @@
 //! | a node that does not answer is dialled | at each tick, until it is suspected | within a budget |
 //! | outside the shard and the lease, a node is pinged | twice or four times in a node timeout | when gossip no longer vouches for it |
 //! | a new node or suspicion is told to | all nodes, at the next tick | the voters, once a second |
+//! | a node's new status is told to | all nodes | its shard, and the voters if votes depend on it |
+//! | a node tells of itself by | PING | PONG, which gets no answer, unless it needs one for its lease |
+//! | what heartbeats of other shards change is saved | at once | within a second |
 //! | FAIL is sent to all by | each node that counts a majority | the failed node's collectors, or later another voter |
 //! | failed shards stand for election | at fixed distances | each when the one before has won |
 //!
@@ -21,6 +24,7 @@ use seawall_base::time::Monotonic;
 use super::id::NodeId;
 use super::inputs::TICK;
 use super::member::{Health, Member};
+use super::message::{Body, Header, Status};
 use super::state::Cluster;
 
 /// A cluster with more nodes is large.
@@ -102,6 +106,42 @@ impl Cluster {
         if std::mem::take(&mut self.due.news) {
             self.others(Member::is_voter).into_iter().for_each(|id| self.ping(id));
         }
+    }
+
+    /// Sends this node's status to those that act on what has changed in it.
+    ///
+    /// Under overload many leases end. Messages about that to all nodes would end the others too.
+    pub(super) fn tell_status(&mut self) {
+        let Status { flags, stream } = self.status();
+        let changed = flags ^ std::mem::replace(&mut self.due.announced_flags, flags);
+        // Voters compare the streams within a shard, and hear rarely from its replicas otherwise.
+        let has_new_stream = stream != std::mem::replace(&mut self.due.announced_stream, stream);
+        let receivers = if has_new_stream || changed & (Status::UNREPLICATED | Status::EMPTY) != 0 {
+            self.others(|member| member.is_voter() || self.is_in_my_shard(member))
+        } else if changed != 0 {
+            self.shard_mates()
+        } else {
+            return;
+        };
+        receivers.into_iter().for_each(|id| self.tell(id));
+    }
+
+    /// Whether what a message changes may wait for the next second's save. While a cluster forms, almost each
+    /// heartbeat brings a node, a role or an epoch. A node that restarts without them hears them again.
+    pub(super) fn may_defer_saves(&self, header: &Header, body: &Body<'_>) -> bool {
+        let is_mate = || header.claim.primary.unwrap_or(header.sender) == self.my_head().id;
+        self.is_large() && body.gossip().is_some() && !is_mate()
+    }
+
+    /// This node's own claim does not wait, since it is not told before it is on disk.
+    pub(super) fn stop_deferring_saves(&mut self) {
+        if std::mem::take(&mut self.due.defers_saves) && self.due.save && self.claim() != self.saving_claim {
+            self.saves.note();
+        }
+    }
+
+    pub(super) fn save_soon(&mut self) {
+        if self.due.defers_saves { self.due.save = true } else { _ = self.saves.note() }
     }
 
     /// The nodes that are suspected or have failed, and for which a voter collects.

@@ -7,7 +7,7 @@ use seawall_base::time::Monotonic;
 use super::address::Address;
 use super::id::NodeId;
 use super::link::LinkId;
-use super::message::{Status, node_flag};
+use super::message::{Secret, Status, node_flag};
 use super::slots::SlotSet;
 
 /// The place of a member among all. It changes only when another member is removed.
@@ -82,6 +82,8 @@ pub struct Member {
     pub(super) knows_shards: bool,
     /// Whether it reads CLUSTER SETSLOT in the replication stream, as Valkey does.
     pub(super) replicates_slots: bool,
+    /// The internal secret that it has last sent, if it runs Redis 8.
+    pub(super) secret: Option<Secret>,
     /// The voters that suspect it, and when they last said so.
     pub(super) reports: BTreeMap<Number, Monotonic>,
     /// The last vote of this node to replace it.
@@ -144,6 +146,7 @@ impl Member {
             status: None,
             knows_shards: false,
             replicates_slots: false,
+            secret: None,
             reports: BTreeMap::new(),
             voted_out: None,
             contact: Contact { heard_at: now, ..Contact::default() },
@@ -173,6 +176,18 @@ impl Member {
     /// Whether it runs Valkey 8 or later.
     pub fn is_valkey(&self) -> bool {
         self.replicates_slots && self.status.is_none()
+    }
+
+    /// Whether it runs Redis 8 or later.
+    #[doc(hidden)]
+    pub fn is_redis(&self) -> bool {
+        self.secret.is_some()
+    }
+
+    /// The password of its `AUTH "internal connection"`, if it runs Redis 8 or later.
+    #[doc(hidden)]
+    pub fn internal_secret(&self) -> Option<&[u8]> {
+        self.secret.as_ref().map(|secret| &secret[..])
     }
 
     pub(super) fn has_joined(&self) -> bool {

@@ -26,8 +26,10 @@ impl Cluster {
             self.members.get_mut(header.sender)?.contact.heard_at = self.now.mono;
             return is_known.then_some(*published);
         } else if is_known {
+            self.due.defers_saves = self.may_defer_saves(header, body);
             self.note_sender(link, header);
             self.on_message_of_member(link, header, body, asked_at);
+            self.stop_deferring_saves();
         } else if let Body::Meet(_) = body {
             self.admit_meet(link).then_some(())?;
             self.on_meet_of_stranger(link, header);

@@ -158,7 +158,18 @@ impl Cluster {
         self.due.announcement = false;
         self.due.announced_flags = self.status().flags;
         self.due.announced_stream = self.local.stream;
-        self.others(Member::has_joined).into_iter().for_each(|id| self.ping(id));
+        let tell = if std::mem::take(&mut self.due.has_new_settings) { Cluster::ping } else { Cluster::tell };
+        self.others(Member::has_joined).into_iter().for_each(|id| tell(self, id));
+    }
+
+    /// Tells one node of this one's state. It is asked for an answer only if it is one of those that are pinged often.
+    pub(super) fn tell(&mut self, id: NodeId) {
+        if !self.member(id).is_some_and(|member| self.trusts_gossip_about(member)) {
+            self.ping(id);
+        } else if let Some(link) = self.link_to(id) {
+            let gossip = self.gossip_for(id);
+            self.send_on(link, &self.message(Body::Pong(gossip)));
+        }
     }
 
     /// Passes a client's message on to all nodes, or to those of this shard.

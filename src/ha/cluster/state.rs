@@ -6,7 +6,7 @@ use std::time::Duration;
 use foldhash::fast::FixedState;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
-use seawall_base::saves::{Change, Saves};
+use seawall_base::saves::Saves;
 use seawall_base::time::{Monotonic, Now};
 use seawall_config::ClusterSettings;
 
@@ -170,6 +170,8 @@ pub(super) struct KeptReplies {
 pub(super) struct Due {
     /// All nodes get a message at the next tick.
     pub announcement: bool,
+    /// That message is a PING, since no server takes a new address from a PONG.
+    pub has_new_settings: bool,
     /// The status flags in the last announcement.
     pub announced_flags: u8,
     /// The replication stream in the last announcement.
@@ -182,6 +184,8 @@ pub(super) struct Due {
     pub is_tick: bool,
     /// nodes.conf is saved within a second.
     pub save: bool,
+    /// What changes now is saved within a second, not at once.
+    pub defers_saves: bool,
     /// Requests may now be served elsewhere than before.
     pub rerouting: bool,
 }
@@ -349,9 +353,9 @@ impl Cluster {
             <= self.current_epoch
     }
 
-    /// Notes a change of roles, slots or epochs. It is saved at once.
-    pub(super) fn changed(&mut self) -> Change {
+    /// Notes a change of roles, slots or epochs.
+    pub(super) fn changed(&mut self) {
         self.due.rerouting = true;
-        self.saves.note()
+        self.save_soon();
     }
 }

@@ -131,7 +131,12 @@ pub(in crate::cluster) struct Gossip {
     pub nodename: String,
     pub forgotten: Vec<Ban>,
     pub shard: Option<NodeId>,
+    /// The internal secret of Redis. This node never passes it on: the bus has no password.
+    pub secret: Option<Secret>,
 }
+
+/// The password with which nodes of Redis 8 authenticate to each other.
+pub(in crate::cluster) type Secret = [u8; 40];
 
 /// A message of PUBLISH or SPUBLISH.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

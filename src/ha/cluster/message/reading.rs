@@ -139,7 +139,7 @@ impl<'a> Input<'a> {
         Some(GossipEntry { id, ping_sent_seconds, pong_received_seconds, address, flags })
     }
 
-    /// Types from 4 on are skipped: Redis 8 sends a secret as type 4, and Valkey an address.
+    /// Redis 8 sends its secret as type 4, and Valkey an IPv4 address, which is shorter. Later types are skipped.
     fn extension(&mut self, gossip: &mut Gossip) -> Option<()> {
         let length = self.u32()? as usize;
         let kind = self.u16()?;
@@ -150,6 +150,7 @@ impl<'a> Input<'a> {
             1 => gossip.nodename = text(data.0, is_name),
             2 => gossip.forgotten.extend(data.ban()),
             3 => gossip.shard = data.id(),
+            4 => gossip.secret = data.array().copied(),
             _ => {}
         }
         Some(())

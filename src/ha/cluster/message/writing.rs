@@ -92,7 +92,8 @@ fn extensions(gossip: &Gossip) -> Vec<(u16, Vec<u8>)> {
         .forgotten
         .iter()
         .map(|Ban { id, seconds }| (2, [id.as_bytes(), &seconds.to_be_bytes()].concat()));
-    names.chain(forgotten).chain(gossip.shard.map(|shard| (3, shard.as_bytes().to_vec()))).collect()
+    let shard = gossip.shard.map(|shard| (3, shard.as_bytes().to_vec()));
+    names.chain(forgotten).chain(shard).chain(gossip.secret.map(|secret| (4, secret.to_vec()))).collect()
 }
 
 fn write_extension(out: &mut Vec<u8>, kind: u16, data: &[u8]) {

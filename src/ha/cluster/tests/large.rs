@@ -6,8 +6,8 @@ use std::time::Duration;
 use seawall_base::time::Now;
 use seawall_config::Config;
 
-use crate::cluster::message::{Body, Gossip, GossipEntry, RawAddress, node_flag};
-use crate::cluster::{Address, Cluster, Health, Local, Member, NodeId, Role, TICK};
+use crate::cluster::message::{Body, Gossip, GossipEntry, RawAddress, Status, node_flag};
+use crate::cluster::{Address, Cluster, Effect, Health, Local, Member, NodeId, Role, TICK};
 
 const SHARDS: usize = 20;
 const HOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
@@ -149,4 +149,76 @@ fn a_node_has_collectors_however_many_replicas_come_between() {
     }
     cluster.members.edit(id(SHARDS - 1), |it| it.health = Health::Suspected);
     assert!(cluster.collects_for(id(SHARDS - 1)));
+}
+
+/// Opens the links and ends the saves that a node has asked for. Returns the number of saves.
+fn carry_out(cluster: &mut Cluster) -> usize {
+    let mut saves = 0;
+    for effect in cluster.take_effects() {
+        match effect {
+            Effect::Open(link, ..) => cluster.opened(link, HOST, HOST),
+            Effect::Save(_) => {
+                cluster.saved(Ok(()));
+                saves += 1;
+            }
+            Effect::Attend(_) => {}
+        }
+    }
+    saves
+}
+
+/// It has pinged all nodes, and has nothing to tell. Its clock stands still from then on.
+fn linked(node: usize) -> Cluster {
+    let mut cluster = load(node);
+    run(&mut cluster, 1);
+    work_of_a_second(&mut cluster);
+    cluster
+}
+
+/// The PINGs, PONGs and saves of ten ticks.
+fn work_of_a_second(cluster: &mut Cluster) -> (u64, u64, usize) {
+    cluster.report.sent.fill(0);
+    let tick = |_| {
+        cluster.tick();
+        carry_out(cluster)
+    };
+    let saves = (0..10).map(tick).sum();
+    (cluster.report.sent[0], cluster.report.sent[1], saves)
+}
+
+fn hear_of_epoch(cluster: &mut Cluster, sender: usize, epoch: u64) {
+    let mut message = load(sender).message(Body::Pong(Gossip::default()));
+    message.header.claim.epoch = epoch;
+    let link = cluster.accepted(HOST, HOST);
+    cluster.received(link, &message.to_bytes());
+}
+
+#[test]
+fn only_the_shard_is_told_of_the_lease() {
+    let mut voter = linked(0);
+    let lacks_lease = voter.status().flags & Status::LACKS_LEASE != 0;
+    voter.service.lease_until = (!lacks_lease).then_some(voter.now.mono);
+    assert_eq!(work_of_a_second(&mut voter), (1, 0, 0));
+}
+
+#[test]
+fn a_new_replica_tells_each_node_once_and_only_its_shard_answers() {
+    let mut replica = linked(SHARDS);
+    replica.follow(id(1), false);
+    assert_eq!(work_of_a_second(&mut replica), (2, 37, 1));
+}
+
+#[test]
+fn changes_of_other_shards_share_a_save_but_the_own_claim_does_not_wait() {
+    let mut voter = linked(1);
+    for sender in 2..SHARDS {
+        hear_of_epoch(&mut voter, sender, 100 + sender as u64);
+        assert_eq!(carry_out(&mut voter), 0);
+    }
+    assert_eq!(work_of_a_second(&mut voter).2, 1);
+    let mut taker = load(2).message(Body::Pong(Gossip::default()));
+    (taker.header.claim.epoch, taker.header.claim.slots) = (200, [1, 2].into_iter().collect());
+    let link = voter.accepted(HOST, HOST);
+    voter.received(link, &taker.to_bytes());
+    assert_eq!(carry_out(&mut voter), 1);
 }
