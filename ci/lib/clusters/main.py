@@ -1,6 +1,6 @@
 """Runs clusters of real processes on this machine: of Seawall alone, and mixed with Redis and Valkey.
 
-  ci/clusters [--quick] [--ours PROGRAM] [--with KIND] [--jobs N] [CASE...]
+  ci/clusters [--quick] [--ours PROGRAM] [--with KIND] [--only TEXT] [--jobs N] [CASE...]
 
   mixed      Each shard has a node of Seawall and one of another server. The cluster is resharded, failed over by command and
              by kill in both directions, and restarted as a whole. Runs once without host names and once with them.
@@ -8,6 +8,10 @@
   handover   Repeated CLUSTER FAILOVER under commands, transactions, scripts, functions, blocking pops and expiring keys.
   migration  Atomic slot migrations between primaries of Valkey 9, or of Redis 8.6 and later, whose replicas are Seawall: finished,
              cancelled, with a full resync in the middle, and with a promotion in the middle and afterwards.
+  slots      Slots move under load from Valkey 9 (with several databases) or Redis 8.8 to Seawall and back, by both sets of commands.
+             A job is cancelled, and others fail for a type that the target lacks. Then again with replicas of the other kind.
+  losses     Counts the acknowledged writes that an atomic migration loses: if its last message is late, and if the target dies
+             while its replicas lag. For Redis 8.8, Valkey 9, and Seawall with the bus and as a strong cluster.
   shutdown   SIGTERM with shutdown-on-sigterm failover, under load: from Seawall to each server, and from Valkey to Seawall.
   sentinels  The same signal to a primary outside a cluster, which three sentinels of Seawall watch.
   upgrade    A rolling upgrade from Redis 7.0 and back, with RDB files and with AOFs. redis-py must show its user no error.
@@ -21,7 +25,7 @@ fail on a busy machine.
 import argparse, concurrent.futures, os, shutil, signal, subprocess, sys, tempfile, time, traceback
 
 from lib import programs
-from lib.clusters import handover, migration, mixed, nodes, shutdown, tools, upgrade
+from lib.clusters import handover, losses, migration, mixed, nodes, shutdown, slots, tools, upgrade
 from lib.programs import ROOT
 
 
@@ -57,6 +61,22 @@ def migration_variants(options):
             yield f"migration {kind}", cli_for(kind, program), migration.run, [program, kind == "valkey9"]
 
 
+def with_atomic_migration(options):
+    return {kind: program for kind, program in options.others.items() if kind in ("redis88", "valkey9")}
+
+
+def slots_variants(options):
+    for kind, program in with_atomic_migration(options).items():
+        for title, is_crossed in ((f"slots {kind}", False), (f"slots {kind} crossed", True)):
+            yield title, cli_for(kind, program), slots.run, [program, kind == "valkey9", is_crossed]
+
+
+def losses_variants(options):
+    for name, schedule in losses.SCHEDULES.items():
+        for kind, program in {**with_atomic_migration(options), "bus": None, "strong": None}.items():
+            yield f"losses {name} {kind}", "redis-cli", losses.run, [kind, program, schedule]
+
+
 def shutdown_variants(options):
     for kind, program in options.others.items():
         yield f"shutdown {kind}", cli_for(kind, program), shutdown.in_cluster, [program, kind == "valkey9"]
@@ -76,7 +96,8 @@ def upgrade_variants(options):
 
 
 CASES = {"mixed": mixed_variants, "tools": tools_variants, "handover": handover_variants, "migration": migration_variants,
-    "shutdown": shutdown_variants, "sentinels": sentinels_variants, "upgrade": upgrade_variants}
+    "slots": slots_variants, "losses": losses_variants, "shutdown": shutdown_variants, "sentinels": sentinels_variants,
+    "upgrade": upgrade_variants}
 
 
 def parsed():
@@ -85,6 +106,7 @@ def parsed():
     parser.add_argument("--quick", action="store_true", help="the short run for CI")
     parser.add_argument("--ours", metavar="PROGRAM", help="by default $SERVER, or else Seawall is built")
     parser.add_argument("--with", dest="kinds", action="append", choices=programs.PROGRAMS, help="only this other server; repeatable")
+    parser.add_argument("--only", metavar="TEXT", default="", help="only the variants whose title contains this text")
     parser.add_argument("--jobs", type=int, default=3, help="clusters at the same time")
     options = parser.parse_args()
     if unknown := set(options.cases) - set(CASES):
@@ -137,7 +159,7 @@ def end_on_signals(clusters):
 
 def main():
     options, clusters, attempts = parsed(), [], []
-    variants = [variant for case in options.cases for variant in CASES[case](options)]
+    variants = [variant for case in options.cases for variant in CASES[case](options) if options.only in variant[0]]
     folder = tempfile.mkdtemp(prefix="clusters-")
     end_on_signals(clusters)
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:

@@ -5,6 +5,7 @@
 Each output line is a case: primary <- replica, what happens, and whether it passed, with the reason if not. A case passes
 if everything that it waits for happens in time, and all servers have the same data at the end: the type, expiry and value
 of every key in every database, and all functions. The cases are in ci/lib/replication/cases.py.
+Slots are moved to and from these servers by `ci/clusters slots`.
 
 The default servers are redis-server (redis7), which ci/install installs, redis8-server, redis86-server,
 redis88-server and valkey9-server, from the PATH or ~/.cache/seawall-peers/bin. Missing ones are reported and skipped. The default for
