@@ -51,6 +51,8 @@ pub use observability::{big_keys, figures, hot_keys, metrics, observation, stats
 pub use request::burst;
 #[doc(hidden)]
 pub use roles::routes::Routes;
+#[doc(hidden)]
+pub use roles::slot_jobs;
 pub use roles::{group, imports, replication, shards};
 pub use scripting::lua;
 
@@ -156,6 +158,9 @@ pub struct Engine {
     pub shutdown: shutdown::ShutdownState,
     /// The atomic slot migrations of this node's primary.
     pub imports: imports::Imports,
+    /// The atomic slot migrations that run, wait or have ended.
+    #[doc(hidden)]
+    pub slot_jobs: slot_jobs::SlotJobs,
     /// Which clients have subscribed to which channels and patterns.
     pub pubsub: PubSub,
     /// Which clients are told of which changes (CLIENT TRACKING).
@@ -289,6 +294,7 @@ impl Engine {
             pause: Pause::default(),
             shutdown: shutdown::ShutdownState::default(),
             imports: imports::Imports::default(),
+            slot_jobs: slot_jobs::SlotJobs::default(),
             pubsub: PubSub::default(),
             tracking: Tracking::new(&mut random),
             persistence: Persistence::default(),

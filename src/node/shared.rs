@@ -69,6 +69,8 @@ pub(super) struct Shared<R: Runtime> {
     pub unblocked: Notify,
     /// The state of a module may have work.
     pub state_work: Notify,
+    /// An atomic slot migration was added or cancelled. All waiting tasks are woken.
+    pub slot_job_news: Notify,
     /// Idle connections of MIGRATE.
     pub targets: RefCell<Pool<R>>,
     /// The I/O threads, and the connections that are lent to them.
@@ -126,6 +128,7 @@ impl<R: Runtime> Shared<R> {
             state_saved: Notify::new(),
             unblocked: Notify::new(),
             state_work: Notify::new(),
+            slot_job_news: Notify::new(),
             targets: RefCell::default(),
             loans: RefCell::default(),
             balancer: RefCell::default(),
@@ -198,6 +201,9 @@ impl<R: Runtime> Shared<R> {
             self.bus.work.notify_one();
         }
         self.wake_group(&mut engine);
+        if std::mem::take(&mut engine.slot_jobs.has_news) {
+            self.slot_job_news.notify_waiters();
+        }
         if engine.take_state_turn() {
             self.state_work.notify_one();
         }

@@ -33,9 +33,6 @@ const NOT_YET: &[&str] = &[
     "module|loadex",
     "module|unload",
     // Atomic migration of hash slots between nodes.
-    "cluster|cancelslotmigrations",
-    "cluster|getslotmigrations",
-    "cluster|migrateslots",
     "cluster|migration",
     // Valkey: redirection within a cluster, and import from another server.
     "client|capa",

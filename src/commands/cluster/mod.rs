@@ -5,6 +5,7 @@ mod imports;
 mod info;
 mod members;
 mod scan;
+mod slot_jobs;
 mod slot_stats;
 mod slots;
 mod views;
@@ -113,6 +114,14 @@ const SUBCOMMANDS: &[Command] = &[
         ..CHANGE
     },
     Command {
+        name: "cluster|cancelslotmigrations",
+        arity: 2,
+        since: "9.0.0",
+        summary: "Cancels the atomic slot migrations of which this node is the source.",
+        handler: slot_jobs::cancelslotmigrations,
+        ..CHANGE
+    },
+    Command {
         name: "cluster|count-failure-reports",
         arity: 3,
         flags: &[Flag::Admin, Flag::Stale],
@@ -194,6 +203,14 @@ const SUBCOMMANDS: &[Command] = &[
         ..VIEW
     },
     Command {
+        name: "cluster|getslotmigrations",
+        arity: 2,
+        since: "9.0.0",
+        summary: "Lists the current and recent atomic slot migrations of this node.",
+        handler: slot_jobs::getslotmigrations,
+        ..CHANGE
+    },
+    Command {
         name: "cluster|help",
         arity: 2,
         since: "5.0.0",
@@ -243,6 +260,15 @@ const SUBCOMMANDS: &[Command] = &[
         summary: "Connects this node to another node, so that both are in the same cluster.",
         syntax: "ip port [cluster-bus-port]",
         handler: members::meet,
+        ..CHANGE
+    },
+    Command {
+        name: "cluster|migrateslots",
+        arity: -4,
+        since: "9.0.0",
+        summary: "Moves hash slots with their keys to other nodes, atomically.",
+        syntax: "SLOTSRANGE start-slot end-slot [start-slot end-slot ...] NODE node-id [SLOTSRANGE ...]",
+        handler: slot_jobs::migrateslots,
         ..CHANGE
     },
     Command {

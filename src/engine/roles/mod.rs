@@ -9,3 +9,4 @@ pub mod replication;
 pub(crate) mod routes;
 pub(crate) mod sentinel;
 pub mod shards;
+pub mod slot_jobs;

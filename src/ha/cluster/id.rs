@@ -23,7 +23,13 @@ impl NodeId {
     }
 
     pub(super) fn random(random: &mut impl Rng) -> NodeId {
-        NodeId(std::array::from_fn(|_| b"0123456789abcdef"[random.next_u32() as usize % 16]))
+        NodeId::draw(|| random.next_u32().into())
+    }
+
+    /// An ID made of these random numbers.
+    #[doc(hidden)]
+    pub fn draw(mut random: impl FnMut() -> u64) -> NodeId {
+        NodeId(std::array::from_fn(|_| b"0123456789abcdef"[random() as usize % 16]))
     }
 
     /// The ID as text.
