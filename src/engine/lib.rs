@@ -53,6 +53,7 @@ pub use request::burst;
 pub use roles::routes::Routes;
 #[doc(hidden)]
 pub use roles::slot_jobs;
+pub use roles::transfer;
 pub use roles::{group, imports, replication, shards};
 pub use scripting::lua;
 
@@ -186,6 +187,7 @@ pub struct Engine {
     pub directory: Option<Directory>,
     /// The keys that MIGRATE is sending.
     pub migrations: Migrations,
+    transfer: roles::transfer::state::Transfer,
     /// What the replies of shards take, for all queries that still wait for some.
     gathered_bytes: std::rc::Rc<std::cell::Cell<usize>>,
     /// Whether the expiry cycle runs (DEBUG SET-ACTIVE-EXPIRE).
@@ -308,6 +310,7 @@ impl Engine {
             group: None,
             directory: None,
             migrations: Migrations::default(),
+            transfer: Default::default(),
             gathered_bytes: Default::default(),
             active_expire: true,
             debug: DebugSwitches::default(),

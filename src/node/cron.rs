@@ -61,6 +61,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         shared.engine.borrow_mut().tend_replicas(R::now());
         persistence::tick(&shared);
         link::step_failover(&shared);
+        shared.engine.borrow_mut().tick_export(R::now());
         free_garbage(&shared);
         if shared.engine.borrow().has_state() {
             shared.state_work.notify_one();
@@ -127,7 +128,7 @@ fn evict<R: Runtime>(shared: &Shared<R>, tick: Duration) {
 
 /// Frees discarded data that commands have left, in steps between which other tasks run.
 fn free_garbage<R: Runtime>(shared: &Rc<Shared<R>>) {
-    if shared.engine.borrow().garbage_bytes() == 0 || shared.freeing.replace(true) {
+    if !shared.engine.borrow().has_garbage() || shared.freeing.replace(true) {
         return;
     }
     let shared = shared.clone();
@@ -136,6 +137,7 @@ fn free_garbage<R: Runtime>(shared: &Rc<Shared<R>>) {
             R::yield_between_slices().await;
         }
         shared.freeing.set(false);
+        shared.wake_waiters(&shared.engine.borrow());
     });
 }
 

@@ -78,7 +78,12 @@ pub(super) fn trimslots(call: &mut Call<'_>) -> Result<(), Failure> {
     if let Some(slot) = slots.and(&served).iter().next() {
         return Err(Failure::new(format!("ERR the slot {slot} is served by this node")));
     }
-    delete(call, &slots);
+    if call.engine.is_applying() && call.engine.config.cluster.enabled {
+        call.engine.detach_slots(&slots);
+        call.reply.ok();
+    } else {
+        delete(call, &slots);
+    }
     Ok(())
 }
 

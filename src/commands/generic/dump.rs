@@ -179,7 +179,10 @@ fn store(call: &mut Call<'_>, key: &Key<'_>, loaded: Loaded<'_>, expiry_ms: Opti
 fn tell(call: &mut Call<'_>, key: &Key<'_>, expiry_ms: Option<i64>, absolute: bool) {
     // The old key was removed before, so the key always counts as new.
     call.written(true, Class::Generic, "restore", key);
-    let is_for_all = footer::is_for_all(call.arg(PAYLOAD)) || !call.engine.effects.readers().replicas;
+    // Replicas have a staged payload, too.
+    let is_for_all = call.arg(PAYLOAD).is_empty()
+        || footer::is_for_all(call.arg(PAYLOAD))
+        || !call.engine.effects.readers().replicas;
     if is_for_all && (absolute || expiry_ms.is_none()) {
         return;
     }

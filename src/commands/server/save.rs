@@ -72,7 +72,7 @@ fn bgsave(call: &mut Call<'_>) -> Result<(), Failure> {
     match under_way {
         Some(Purpose::Dump | Purpose::Sync) => return Err(IN_PROGRESS),
         Some(Purpose::Base | Purpose::Backup) if call.len() == 1 => return Err(REWRITING),
-        None if call.may_block() => return begin(call, false),
+        None if call.may_block() && !call.engine.has_export_snapshot() => return begin(call, false),
         // In a transaction or script the save is only scheduled, because a snapshot must not contain half of
         // it.
         None | Some(Purpose::Base | Purpose::Backup) => {}
@@ -87,7 +87,8 @@ fn rewrite(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::fixed("ERR Background append only file rewriting already in progress"));
     }
     // In a transaction or script the rewrite starts later, because the new AOF must not contain half of it.
-    let begins = call.may_block() && !call.engine.persistence.is_saving();
+    let begins =
+        call.may_block() && !call.engine.persistence.is_saving() && !call.engine.has_export_snapshot();
     call.engine.aof.scheduled = true;
     call.reply.simple(if begins {
         "Background append only file rewriting started"

@@ -7,7 +7,7 @@
 
 use super::access::Access;
 use super::database::Database;
-use super::key::Hasher;
+use super::key::{Hasher, hash_slot};
 use crate::types::EntryRef;
 
 /// How many candidates are remembered between rounds.
@@ -200,6 +200,43 @@ impl Pool {
             slot.victim.key.extend_from_slice(key);
         }
     }
+}
+
+/// [`Pool::choose`] while the keys of some hash slots must stay. It takes the best of one round.
+#[doc(hidden)]
+pub fn choose_outside(
+    databases: &[Database],
+    (rules, now_ms): (Rules, i64),
+    is_spared: impl Fn(u16) -> bool,
+    mut random: impl FnMut() -> u64,
+) -> Option<Victim> {
+    let mut drawn = Vec::new();
+    let giving = databases
+        .iter()
+        .enumerate()
+        .filter(|(_, it)| rules.policy != Policy::NoEviction && may_give(it, rules));
+    for (number, database) in giving {
+        let entries =
+            (0..rules.samples).map_while(|_| draw_outside(database, rules, &is_spared, &mut random));
+        drawn.extend(entries.map(|entry| (number, entry)));
+    }
+    let mut score = |entry| {
+        if rules.policy.is_random() { random() } else { rules.policy.score(entry, rules.access, now_ms) }
+    };
+    let (database, entry) = drawn.into_iter().max_by_key(|(_, entry)| score(*entry))?;
+    Some(Victim { database, key: entry.key().to_vec() })
+}
+
+fn draw_outside<'a>(
+    database: &'a Database,
+    rules: Rules,
+    is_spared: &impl Fn(u16) -> bool,
+    random: &mut impl FnMut() -> u64,
+) -> Option<EntryRef<'a>> {
+    let drawn = (0..POOL_LEN)
+        .filter_map(|_| draw(database, rules, random))
+        .find(|it| !is_spared(hash_slot(it.key())));
+    drawn.or_else(|| database.any_outside(rules.policy.is_volatile(), is_spared, random))
 }
 
 fn may_give(database: &Database, rules: Rules) -> bool {

@@ -26,11 +26,13 @@ pub(super) struct FieldExpiries {
     soonest: i64,
     /// The element that was checked last, in the search for outdated ones.
     checked: Element,
+    /// The last element that the search for due ones has passed over.
+    spared: Option<Element>,
 }
 
 impl Default for FieldExpiries {
     fn default() -> Self {
-        Self { elements: BTreeSet::new(), soonest: i64::MAX, checked: (i64::MIN, 0, 0) }
+        Self { elements: BTreeSet::new(), soonest: i64::MAX, checked: (i64::MIN, 0, 0), spared: None }
     }
 }
 
@@ -48,6 +50,16 @@ impl FieldExpiries {
 
     pub(super) fn first(&self) -> Option<Element> {
         self.elements.first().copied()
+    }
+
+    /// The first element that is due. One of a spared hash slot does not come again until the others have had their turn.
+    pub(super) fn next_due(&mut self, now_ms: i64, is_spared: impl Fn(u16) -> bool) -> Option<Element> {
+        let passed = self.spared.take().filter(|element| is_spared(element.1));
+        let mut later =
+            self.elements.range((passed.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded));
+        let element = *later.next().filter(|element| element.0 < now_ms)?;
+        self.spared = if is_spared(element.1) { Some(element) } else { passed };
+        Some(element)
     }
 
     pub(super) fn add(&mut self, element: Element) {

@@ -4,6 +4,7 @@
 use super::slots::Slots;
 use super::snapshot::Snapshot;
 use super::terms::Terms;
+use super::trimmed::Trimmed;
 use crate::types::{EntryRef, Table};
 
 /// The parts that every change to a database must be reported to.
@@ -12,6 +13,8 @@ pub(super) struct Ledger {
     pub snapshot: Option<Snapshot>,
     pub slots: Option<Slots>,
     pub terms: Option<Terms>,
+    /// Trimmed tables whose terms and hashes with TTLs still count, each from a cursor on.
+    pub trimmed: Vec<(Trimmed, u64)>,
 }
 
 /// The counts of a table, taken before a change to compute the difference.

@@ -29,6 +29,7 @@ mod terms;
 #[cfg(test)]
 mod tests;
 mod timed_hashes;
+mod trimmed;
 
 pub use crate::types::table::{ExpireLimits, ExpireStep};
 pub use crate::types::{
@@ -45,3 +46,4 @@ pub use entry::{Entry, Occupied, Vacant};
 pub use eviction::{Policy, Victim};
 pub use key::{Hasher, Key, Place, SLOT_COUNT, Unhashed, hash_slot};
 pub use snapshot::{Begun, Shown, SnapshotStep};
+pub use trimmed::Trimmed;

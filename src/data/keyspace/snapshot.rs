@@ -20,14 +20,17 @@
 //! may the next iteration begin.
 //!
 //! If the database is cleared during a walk, the iteration takes over the old tables (`detached`). Later
-//! changes to the database no longer concern it. It frees the tables when it has shown them.
+//! changes to the database no longer concern it. It frees the tables when it has shown them. In the same way it
+//! keeps the table of a hash slot that is trimmed ahead of the walk.
 
 use std::cell::Cell;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
 
-use seawall_base::tuned;
+use seawall_base::{injected, tuned};
 
 use super::cleared::Cleared;
+use super::trimmed::Trimmed;
 use crate::types::{EntryRef, Frozen, Head, OwnedEntry, Part, Table, size_class};
 
 /// How many copies, or elements of a frozen value, a step may show for each bucket that it may visit.
@@ -142,6 +145,10 @@ pub(super) struct Snapshot {
     detached: Option<Vec<Table>>,
     /// What is left of the detached tables after everything has been shown.
     freeing: Cleared,
+    /// For each hash slot, whether it is shown. `None` for all.
+    pub(super) only: Option<Rc<[bool]>>,
+    /// The walk takes these tables in place of the database's.
+    trimmed: BTreeMap<usize, Trimmed>,
 }
 
 impl Snapshot {
@@ -159,6 +166,8 @@ impl Snapshot {
             compresses: false,
             detached: None,
             freeing: Cleared::default(),
+            only: None,
+            trimmed: BTreeMap::new(),
         }
     }
 
@@ -192,6 +201,19 @@ impl Snapshot {
         self.phase == Phase::Walking
             && self.detached.is_none()
             && (usize::from(slot), hash.reverse_bits()) >= (self.slot, self.position)
+            && self.only.as_ref().is_none_or(|slots| slots[usize::from(slot)])
+            && !self.trimmed.contains_key(&slot.into())
+    }
+
+    pub(super) fn copies_bytes(&self) -> usize {
+        self.copies_bytes
+    }
+
+    /// Keeps the table of a trimmed hash slot, if the walk still needs it.
+    pub(super) fn on_trim(&mut self, trimmed: &Trimmed) {
+        if self.is_ahead(trimmed.slot, u64::MAX) && !injected!("trim-forgets-snapshot") {
+            self.trimmed.insert(trimmed.slot.into(), trimmed.clone());
+        }
     }
 
     /// Copies or freezes an entry that is about to change, if the walk has not passed it. Returns true if it
@@ -240,7 +262,7 @@ impl Snapshot {
     /// Continues for up to `buckets` buckets.
     pub(super) fn step(
         &mut self,
-        tables: &mut [Table],
+        tables: &[Table],
         buckets: usize,
         mut sink: impl FnMut(Shown<'_>),
     ) -> SnapshotStep {
@@ -305,7 +327,7 @@ impl Snapshot {
         }
     }
 
-    fn walk(&mut self, tables: &mut [Table], buckets: usize, sink: &mut impl FnMut(Shown<'_>)) {
+    fn walk(&mut self, tables: &[Table], buckets: usize, sink: &mut impl FnMut(Shown<'_>)) {
         let (frozen, showing, max) = (&mut self.frozen, self.phase == Phase::Walking, self.whole_bytes_max);
         let bytes = Cell::new(0);
         let mut each = |entry: EntryRef<'_>| match showing.then(|| FrozenEntry::of(entry, max)).flatten() {
@@ -318,13 +340,14 @@ impl Snapshot {
                 sink(Shown::Whole(entry));
             }
         };
-        let mut detached = self.detached.take();
-        let tables = detached.as_deref_mut().unwrap_or(tables);
+        let tables = self.detached.as_deref().unwrap_or(tables);
+        let table_of = |slot| self.trimmed.get(&slot).map(|it| &*it.table).or(tables.get(slot));
+        let is_left_out = |slot| self.only.as_ref().is_some_and(|slots| slots.get(slot) == Some(&false));
         for _ in 0..buckets {
-            while tables.get(self.slot).is_some_and(Table::is_empty) {
+            while is_left_out(self.slot) || table_of(self.slot).is_some_and(Table::is_empty) {
                 (self.slot, self.position) = (self.slot + 1, 0);
             }
-            let Some(table) = tables.get_mut(self.slot) else { break };
+            let Some(table) = table_of(self.slot) else { break };
             match table.sweep(self.position, &mut each) {
                 Some(next) => self.position = next,
                 None => (self.slot, self.position) = (self.slot + 1, 0),
@@ -333,9 +356,7 @@ impl Snapshot {
                 break;
             }
         }
-        let over = self.slot >= tables.len();
-        self.detached = detached;
-        if over {
+        if self.slot >= tables.len() {
             self.on_walk_over();
         }
     }

@@ -33,7 +33,7 @@ impl Engine {
         match blocker {
             Blocker::Script => self.is_script_suspended(),
             Blocker::Load => self.persistence.loading().is_some(),
-            Blocker::Snapshot => self.persistence.is_saving(),
+            Blocker::Snapshot => self.persistence.is_saving() || self.transfer.has_snapshot,
             Blocker::ClientPause => {
                 self.pause.is_on(PausePurpose::Client, now)
                     && !self.pause.is_on(PausePurpose::Failover, now)

@@ -118,6 +118,10 @@ named! {
         ApplyingStream = "applying_stream",
         /// Applies a group's log, or loads its base.
         ApplyingLog = "applying_log",
+        /// Begins the snapshot of slots that move to another shard.
+        Export = "export",
+        /// Applies what the source of such slots has sent.
+        Import = "import",
     }
 }
 
@@ -161,6 +165,8 @@ impl Activity {
             FullResync      => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN,    RUN],
             ApplyingStream  => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   WAIT,   RUN],
             ApplyingLog     => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    RUN],
+            Export          => [WAIT,  WAIT, WAIT, RUN,   RUN,  WAIT, WAIT,  WAIT,   WAIT, RUN,   RUN,   RUN,    RUN],
+            Import          => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    WAIT, WAIT,  RUN,   WAIT,   WAIT],
         }
     }
 }

@@ -21,6 +21,7 @@ use seawall_data::keyspace::{DueFields, Entry, Hash, Key, Kind, ObjectRef, Value
 use super::notify::Class;
 use crate::Engine;
 use crate::activity::Activity;
+use crate::roles::transfer::state::hidden;
 
 /// How many fields of a large hash a lookup of its key removes at most.
 pub(crate) const FIELDS_AT_ACCESS_MAX: usize = 128;
@@ -38,7 +39,10 @@ impl Engine {
     /// many. On a replica, and while writes are delayed, it removes none.
     #[cold]
     pub(crate) fn expire_fields(&mut self, db: usize, key: &Key<'_>, now: Now, count: usize) -> usize {
-        if !self.may_run(Activity::LazyExpiry, now.mono) || self.hides_expired() {
+        if !self.may_run(Activity::LazyExpiry, now.mono)
+            || self.hides_expired()
+            || hidden!(self).spares(key.slot)
+        {
             return 0;
         }
         let now_ms = now.wall.millis();
@@ -118,7 +122,8 @@ impl Engine {
     pub(crate) fn expire_fields_step(&mut self, db: usize, now: Now) -> usize {
         let mut taken = 0;
         for _ in 0..tuned!(STEP_KEYS_MAX, 1..=2) {
-            match self.keyspace.databases[db].next_due_fields(now.wall.millis()) {
+            let is_spared = |slot| hidden!(self).spares(slot);
+            match self.keyspace.databases[db].next_due_fields_outside(now.wall.millis(), is_spared) {
                 DueFields::None => break,
                 DueFields::Stale => continue,
                 DueFields::Of(key) => {

@@ -7,7 +7,7 @@
 use rand_core::Rng;
 use seawall_base::time::Now;
 use seawall_config::MaxmemoryPolicy;
-use seawall_data::keyspace::eviction::Rules;
+use seawall_data::keyspace::eviction::{Rules, choose_outside};
 use seawall_data::keyspace::{Access, Key, Victim};
 use seawall_ha::replication::Backlog;
 use tracing::warn;
@@ -15,6 +15,7 @@ use tracing::warn;
 use super::eviction_policy::{access, policy};
 use crate::activity::{Activity, Blocker};
 use crate::observability::stats::CommandLog;
+use crate::roles::transfer::state::hidden;
 use crate::state::Change;
 use crate::{Class, Engine, Failure};
 
@@ -49,6 +50,8 @@ impl Engine {
             + self.keyspace.memory_bytes()
             + self.incoming_bytes()
             + self.garbage.bytes()
+            + self.transfer.trimmed_bytes
+            + self.export_buffered_bytes()
             + self.states.status().memory_bytes
             + self.clients_memory()
             + self.scripts.memory_bytes()
@@ -70,6 +73,7 @@ impl Engine {
     pub fn memory_not_evictable(&self) -> usize {
         self.replication_memory().replicas
             + self.aof_memory()
+            + self.export_buffered_bytes()
             + self.given.copied_bytes()
             + self.sessions.room.held().unfinished
     }
@@ -153,7 +157,12 @@ impl Engine {
     /// Whether keys have to be evicted: `maxmemory` is exceeded even without the memory that waits to be
     /// freed.
     pub(crate) fn is_memory_full(&self) -> bool {
-        self.exceeds_limit(self.garbage.bytes() + self.states.status().garbage_bytes)
+        self.exceeds_limit(self.unfreed_bytes())
+    }
+
+    /// The memory that waits to be freed.
+    pub(crate) fn unfreed_bytes(&self) -> usize {
+        self.garbage.bytes() + self.transfer.trimmed_bytes + self.states.status().garbage_bytes
     }
 
     /// Whether `maxmemory` is exceeded, and the policy finds no key to evict.
@@ -217,14 +226,12 @@ impl Engine {
             samples: (self.config.maxmemory_samples as usize).min(SAMPLES_MAX),
             access: self.access,
         };
-        let random = &mut self.random;
-        let victim = self.eviction.choose(
-            &self.keyspace.databases,
-            self.keyspace.hasher(),
-            rules,
-            now.wall.millis(),
-            || random.next_u64(),
-        );
+        let (databases, hidden, now_ms) = (&self.keyspace.databases, hidden!(self), now.wall.millis());
+        let random = || self.random.next_u64();
+        let victim = match hidden.spares_any() {
+            true => choose_outside(databases, (rules, now_ms), |slot| hidden.spares(slot), random),
+            false => self.eviction.choose(databases, self.keyspace.hasher(), rules, now_ms, random),
+        };
         let Some(Victim { database, key }) = victim else { return false };
         self.evict(database, &key, now);
         true

@@ -79,7 +79,7 @@ impl Engine {
     /// The part of [`Engine::key_changed`] for clients that track, await or watch the key, and for a module's state.
     #[inline(always)]
     pub(crate) fn tell_clients_of_change(&mut self, db: usize, key: &Key<'_>, by: Option<SessionHandle>) {
-        if self.tracking.is_on() {
+        if self.tracking.is_on() && !self.is_slot_hidden(key.slot) {
             self.tracked_key_changed(key.bytes, by);
         }
         if !self.waiting.is_empty() {
@@ -95,6 +95,7 @@ impl Engine {
 
     /// Empties a database. Returns its number of keys and its contents, or `None` if it was empty.
     pub fn clear_database(&mut self, db: usize, now: Now) -> Option<(usize, Cleared)> {
+        self.fail_export("Data was flushed");
         self.big_keys.on_clear(db);
         if db == 0 {
             let has_slots = self.routes().is_some_and(|routes| routes.owns_slots());
@@ -142,6 +143,9 @@ impl Engine {
 
     #[cold]
     pub(super) fn publish_event(&mut self, db: usize, event: &'static str, key: &[u8]) {
+        if self.is_key_hidden(key) {
+            return;
+        }
         let events = self.config.notify_keyspace_events;
         if events.by_key() {
             self.publish(Space::Channels, &channel("__keyspace@", db, key), event.as_bytes());

@@ -44,7 +44,7 @@ impl Engine {
     ) {
         if self.config.notify_keyspace_events.is_set(Class::Hash as u8) {
             self.publish_event(db, event, key.bytes);
-            if self.publishes_fields() {
+            if self.publishes_fields() && !self.is_slot_hidden(key.slot) {
                 self.publish_fields(db, event.as_bytes(), key.bytes, &fields());
             }
         }

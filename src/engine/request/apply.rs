@@ -91,7 +91,7 @@ impl Engine {
     }
 
     #[inline]
-    fn check_known(&self, request: Request<'_>, prepared: Prepared) -> Result<(), Unapplied> {
+    pub(crate) fn check_known(&self, request: Request<'_>, prepared: Prepared) -> Result<(), Unapplied> {
         let refused = match gates::resolve(&self.table, prepared, request) {
             Ok(row) if row.has(Flag::Admin) && !row.has(Flag::Write) && !is_for_cluster(row) => NOT_REPEATED,
             Ok(_) => return Ok(()),

@@ -31,6 +31,7 @@ impl Engine {
             Role::GroupPrimary => None,
             Role::GroupFollower => Some(self.upstream_in_group(now)),
         };
+        self.fail_export("The source has changed its role");
         self.update_readers();
         self.states.tell(Change::Role);
         if !self.replication.is_replica() {

@@ -10,3 +10,4 @@ pub(crate) mod routes;
 pub(crate) mod sentinel;
 pub mod shards;
 pub mod slot_jobs;
+pub mod transfer;

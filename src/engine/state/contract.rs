@@ -7,6 +7,7 @@ use seawall_base::protocol::client::Value;
 use seawall_base::protocol::reply::Reply;
 use seawall_base::protocol::request::Request;
 use seawall_data::dump::module::ModuleAux;
+use seawall_data::keyspace::Trimmed;
 use seawall_data::persistence::aof::BaseForm;
 
 use super::data::Data;
@@ -116,6 +117,8 @@ pub enum Change<'a> {
         /// Whether a client has sent it to a primary that has hash slots.
         is_of_shard: bool,
     },
+    /// The keys of hash slots were removed. They are freed when no clone of their tables is left.
+    Trimmed(&'a [Trimmed]),
     /// SWAPDB has put other keys there.
     Swapped,
     /// The node has another role, or another primary.

@@ -5,14 +5,14 @@ use seawall_config::Config;
 use seawall_data::keyspace::{EntryRef, HashKey, Keyspace, hash_slot};
 use seawall_ha::cluster::Cluster;
 
-use crate::roles::imports::Imports;
+use crate::roles::transfer::state::Hidden;
 
 /// Database 0, the time and the parameters. Nothing counts as an access, and expired keys are still there.
 #[derive(Clone, Copy)]
 pub struct Data<'a> {
     pub(super) keyspace: &'a Keyspace,
     pub(super) config: &'a Config,
-    pub(super) imports: &'a Imports,
+    pub(super) hidden: Hidden<'a>,
     pub(super) cluster: Option<&'a Cluster>,
     pub(super) now_ms: i64,
     pub(super) monotonic: Monotonic,
@@ -48,18 +48,22 @@ impl<'a> Data<'a> {
 
     /// Whether any key may be [hidden](Data::is_hidden).
     pub fn hides_keys(&self) -> bool {
-        self.cluster.is_some() && self.imports.has_jobs()
+        self.hidden.is_any()
     }
 
-    /// Whether a key belongs to an import of hash slots that has not ended.
+    /// Whether a key is in a hash slot that is being imported, or has been handed off.
     pub fn is_hidden(&self, key: &[u8]) -> bool {
-        self.hides_keys() && self.imports.has_job_for(hash_slot(key)) && !self.serves(key)
+        self.hides_keys() && self.hidden.contains(hash_slot(key))
     }
 
     /// The slots whose keys are hidden.
     pub fn hidden_slots(&self) -> Vec<u16> {
-        let is_hidden = |slot: &u16| self.cluster.is_some_and(|cluster| !serves_slot(cluster, *slot));
-        self.imports.slots_of_jobs().filter(is_hidden).collect()
+        self.hidden.slots().iter().flat_map(|slots| slots.iter()).collect()
+    }
+
+    /// [`Data::scan`] for one hash slot.
+    pub fn scan_slot(&self, slot: u16, cursor: u64, each: impl FnMut(EntryRef<'_>)) -> u64 {
+        self.keyspace.databases[0].scan_slot(slot, cursor, each)
     }
 
     /// Whether a key belongs into this node's answer: its slot is the shard's, or is being moved here.

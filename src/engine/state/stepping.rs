@@ -9,6 +9,7 @@ use super::holder::States;
 use crate::activity::Activity;
 use crate::clients::session::{SessionHandle, Sessions};
 use crate::roles::replication::following::Writer;
+use crate::roles::transfer::state::hidden;
 use crate::{Class, Engine};
 
 /// The parts of the engine that a step borrows.
@@ -52,8 +53,7 @@ impl Engine {
     pub(crate) fn borrow_for_state(&mut self, is_load: bool) -> Borrowed<'_> {
         let keyspace = self.following.incoming.as_ref().filter(|_| is_load).unwrap_or(&self.keyspace);
         let ((now_ms, monotonic), cluster) = (self.states.time, self.cluster.as_deref());
-        let data =
-            Data { keyspace, config: &self.config, imports: &self.imports, cluster, now_ms, monotonic };
+        let data = Data { keyspace, config: &self.config, hidden: hidden!(self), cluster, now_ms, monotonic };
         Borrowed { states: &mut self.states, data, sessions: &mut self.sessions }
     }
 
@@ -86,7 +86,7 @@ impl Engine {
             _ if !self.may_run(Activity::ActiveExpiry, now.mono) => Authority::Held,
             Writer::Redis(_) | Writer::Valkey => Authority::ForeignReplica,
             _ if self.replication.is_replica() => Authority::Replica,
-            _ if self.replication.holds_writers() => Authority::Held,
+            _ if self.replication.holds_writers() || self.transfer.frozen().is_some() => Authority::Held,
             _ => Authority::Primary,
         }
     }

@@ -125,7 +125,7 @@ impl Replay {
             self.note_if_skipped(command, input);
         }
         // No periodic work frees what the commands have deleted.
-        while self.engine.garbage_bytes() > 0 && self.engine.free_garbage() {}
+        while self.engine.has_garbage() && self.engine.free_garbage() {}
         Ok(())
     }
 }

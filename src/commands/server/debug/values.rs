@@ -98,6 +98,7 @@ pub(super) fn populate(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::NO_MEMORY);
     }
     call.engine.lose_exactness();
+    call.engine.fail_export("DEBUG has changed the data");
     call.engine.note_unlogged_change();
     for number in 0..count {
         add_sample(call, prefix, number, size);

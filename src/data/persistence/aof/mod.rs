@@ -27,7 +27,7 @@ pub mod policy;
 mod policy_tests;
 pub mod sealed;
 
-pub use base::LogBase;
+pub use base::{LogBase, SlotCommands};
 pub use change::{Change, Step};
 pub use check::{DumpCheck, FileCheck, FileReport, Repair, Verdict, Wish};
 pub use kept::{Kept, Replacement};

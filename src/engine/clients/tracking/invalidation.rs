@@ -142,6 +142,17 @@ impl Engine {
         self.tracking.forget_all();
     }
 
+    /// Invalidates these keys. If finding them would take long, or clients listen to prefixes, it invalidates all.
+    pub(crate) fn invalidate_tracked(&mut self, is_meant: impl Fn(&[u8]) -> bool) {
+        if self.tracking.readers.len() > seawall_base::tuned!(SEARCHED_KEYS_MAX, 0..=4)
+            || !self.tracking.prefixes.is_empty()
+        {
+            return self.tracked_keys_flushed();
+        }
+        let keys = self.tracking.readers.keys().filter(|key| is_meant(key)).map(|key| key.to_vec());
+        Vec::from_iter(keys).iter().for_each(|key| self.invalidate(key, None));
+    }
+
     /// Tells BCAST clients which keys have changed since the last call.
     #[inline]
     pub(crate) fn broadcast_invalidations(&mut self) {
@@ -226,3 +237,5 @@ impl Engine {
 
 /// How many remembered keys one command may drop at most when there are too many.
 const EVICTIONS_MAX: usize = 100;
+/// How many remembered keys are searched in one step.
+const SEARCHED_KEYS_MAX: usize = 10_000;

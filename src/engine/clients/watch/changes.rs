@@ -94,6 +94,15 @@ impl Engine {
         found.into_iter().for_each(|client| self.release_watch(client));
     }
 
+    /// Lets EXEC fail for the clients that watch one of these keys, whether or not it exists.
+    pub(crate) fn break_watches(&mut self, is_meant: impl Fn(&[u8]) -> bool) {
+        let watched = self.watchers.databases.iter().flatten().filter(|(key, _)| is_meant(key));
+        for client in Vec::from_iter(watched.flat_map(|(_, watchers)| watchers).map(|it| it.client)) {
+            self.sessions[client].watch.changed = true;
+            self.release_watch(client);
+        }
+    }
+
     pub(crate) fn holds(&self, db: usize, key: &[u8]) -> bool {
         let database: &Database = &self.keyspace.databases[db];
         database.get(&self.keyspace.hasher().key(key)).is_some()

@@ -133,13 +133,15 @@ impl<'a> Call<'a> {
     }
 
     /// Calls `each` for the keys of the selected database that may have a term, in no order, until it returns false.
-    /// Expired keys are left out. It counts as no read.
+    /// Expired and hidden keys are left out. It counts as no read.
     pub fn each_with_term<T: ModuleValue>(&self, term: &[u8], mut each: impl FnMut(&[u8], &T) -> bool) {
         let now_ms = self.now.wall.millis();
         self.engine.keyspace.databases[self.db].each_with_term(term, |entry| {
             let is_expired = entry.expiry().is_some_and(|at_ms| at_ms < now_ms);
             let value = module_of(Some(entry.value())).ok().flatten().and_then(ModuleRef::whole);
-            is_expired || value.is_none_or(|value| each(entry.key(), value))
+            is_expired
+                || self.engine.is_key_hidden(entry.key())
+                || value.is_none_or(|value| each(entry.key(), value))
         });
     }
 

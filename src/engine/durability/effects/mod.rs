@@ -18,14 +18,18 @@
 //! **The copy.** While a backup is made, it gets a copy of what the AOF gets, or would get. It is no reader, so
 //! it changes nothing for the AOF, the replicas or a group's log.
 //!
-//! While there is neither a reader nor a copy, nothing is collected.
+//! **An export** gets the commands for its slots in a buffer of its own.
+//!
+//! While there is no reader, copy or export, nothing is collected.
 
+mod exported;
 mod stream;
 
 use seawall_base::protocol::client::{encode, encode_argument, encode_count};
 use seawall_base::protocol::request::Arguments;
 use seawall_ha::replication::Blocks;
 
+pub(crate) use exported::ExportedChanges;
 use stream::Copied;
 pub use stream::{Piece, Stream};
 
@@ -94,6 +98,9 @@ pub struct Effects {
     /// A copy of a large argument of the request that is running.
     copied: Option<Copied>,
     writes: u64,
+    exported: Option<Box<ExportedChanges>>,
+    /// Whether there is a reader, a copy or an export.
+    is_wanted: bool,
 }
 
 impl Default for Effects {
@@ -110,6 +117,8 @@ impl Default for Effects {
             batch_commands: 0,
             copied: None,
             writes: 0,
+            exported: None,
+            is_wanted: false,
         }
     }
 }
@@ -132,10 +141,25 @@ impl Effects {
 
     fn update_collected(&mut self) {
         self.collected = Audience { log: self.readers.log || self.copy.is_some(), ..self.readers };
+        self.is_wanted = self.collected != Audience::NONE || self.exported.is_some();
         if self.collected == Audience::NONE {
             self.stream = Stream::default();
             self.batch_start = 0;
         }
+    }
+
+    /// Begins or ends collecting for an export.
+    pub(crate) fn set_exported(&mut self, changes: Option<ExportedChanges>) {
+        self.exported = changes.map(Box::new);
+        self.update_collected();
+    }
+
+    pub(crate) fn exported(&self) -> Option<&ExportedChanges> {
+        self.exported.as_deref()
+    }
+
+    pub(crate) fn exported_mut(&mut self) -> Option<&mut ExportedChanges> {
+        self.exported.as_deref_mut()
     }
 
     /// Begins the copy. Earlier effects must have been taken.
@@ -193,7 +217,7 @@ impl Effects {
     /// Whether effects are collected at all.
     #[inline]
     pub fn wanted(&self) -> bool {
-        self.collected != Audience::NONE
+        self.is_wanted
     }
 
     /// Limits the readers of the commands that follow.
@@ -269,16 +293,32 @@ impl Effects {
         audience: Audience,
         db: usize,
         count: usize,
-        arguments: impl Iterator<Item = &'a [u8]>,
+        arguments: impl Iterator<Item = &'a [u8]> + Clone,
     ) {
         self.writes += u64::from(audience.log);
+        if self.is_wanted {
+            self.collect(audience, db, count, arguments);
+        }
+    }
+
+    #[inline(never)]
+    fn collect<'a>(
+        &mut self,
+        audience: Audience,
+        db: usize,
+        count: usize,
+        arguments: impl Iterator<Item = &'a [u8]> + Clone,
+    ) {
+        if let Some(exported) = self.exported.as_mut().filter(|_| audience.log) {
+            exported.offer(db, &arguments.clone().collect::<Vec<_>>(), self.batch_commands == 0);
+        }
         let audience = audience.and(self.audience);
         if audience.and(self.collected) != Audience::NONE {
             self.encode(audience, db, count, arguments);
         }
     }
 
-    #[inline(never)]
+    #[inline(always)]
     fn encode<'a>(
         &mut self,
         audience: Audience,

@@ -26,6 +26,7 @@ impl Engine {
     pub fn begin_load(&mut self, total_bytes: u64, now: Now) {
         self.persistence.loading = Some(Loading { since: now, total_bytes, loaded_bytes: 0 });
         self.persistence.loaded = LoadFigures::default();
+        self.fail_export("The source loads its data again");
         self.big_keys.on_load();
         self.following.writers.on_load();
     }

@@ -89,6 +89,10 @@ impl Engine {
     /// Aborts the save under way, if there is one. Nothing more is shown, but the save must still be stepped
     /// to its end.
     pub fn abort_save(&mut self) {
+        if self.transfer.has_snapshot && self.shutdown.is_under_way() {
+            self.fail_export("The source shuts down");
+            while self.clean_export() {}
+        }
         if let Some(saving) = &mut self.persistence.saving {
             saving.aborted = true;
             self.states.unsaved = None;

@@ -140,7 +140,7 @@ impl Engine {
             // A member without data must save nothing, like a server that has only a part of them.
             is_loading: self.persistence.loading().is_some()
                 || self.group.as_ref().is_some_and(|state| state.is_without_data()),
-            is_saving: self.persistence.is_saving(),
+            is_saving: self.persistence.is_saving() || self.transfer.has_snapshot,
             saves_by_itself: !self.config.save.0.is_empty(),
             is_aof_incomplete: self.is_aof_incomplete(),
         };

@@ -7,6 +7,7 @@ use seawall_data::keyspace::{EntryRef, ExpireLimits, Key};
 use super::ExpiryProgress;
 use crate::activity::Activity;
 use crate::keys::fields::FIELDS_AT_ACCESS_MAX;
+use crate::roles::transfer::state::hidden;
 use crate::{Class, Engine};
 
 /// The limits of one step. It costs about as much as one command.
@@ -30,7 +31,11 @@ impl Engine {
         let database = &self.keyspace.databases[db];
         let is_due =
             database.volatile_len() > 0 && database.get(key).is_some_and(|it| is_due(it, now.wall.millis()));
-        if is_due && self.may_run(Activity::LazyExpiry, now.mono) && !self.hides_expired() {
+        if is_due
+            && self.may_run(Activity::LazyExpiry, now.mono)
+            && !self.hides_expired()
+            && !hidden!(self).spares(key.slot)
+        {
             self.remove_expired(db, key);
         }
         is_due
@@ -84,9 +89,15 @@ impl Engine {
         let mut due: Vec<Vec<u8>> = Vec::new();
         let limits =
             ExpireLimits { buckets: tuned!(STEP_BUCKETS_MAX, 4..=16), entries: tuned!(STEP_KEYS_MAX, 1..=3) };
-        let step = database.expire_step(self.expiry.cursor, now.wall.millis(), limits, |entry| {
-            due.push(entry.key().to_vec());
-        });
+        let is_spared = |slot| hidden!(self).spares(slot);
+        let step = database.expire_step_outside(
+            (self.expiry.cursor, now.wall.millis()),
+            limits,
+            is_spared,
+            |entry| {
+                due.push(entry.key().to_vec());
+            },
+        );
         self.expiry.note_ttl(db, &step);
         let fields_expired = self.expire_fields_step(db, now);
         self.effects.begin();

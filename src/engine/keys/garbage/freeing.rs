@@ -41,8 +41,15 @@ impl Engine {
 
     /// Frees one step. True while something is left.
     pub fn free_garbage(&mut self) -> bool {
+        let has_more = self.clean_export() || self.clean_trimmed();
         self.garbage.free(STEP_BYTES);
-        !self.garbage.is_empty()
+        has_more || !self.garbage.is_empty()
+    }
+
+    /// Whether [`Engine::free_garbage`] may have work.
+    #[doc(hidden)]
+    pub fn has_garbage(&self) -> bool {
+        self.garbage.bytes + self.transfer.trimmed_bytes > 0 || self.transfer.has_snapshot
     }
 
     /// Takes over how many bytes the last commands have left to their client's connection to free. It is at least 1 if

@@ -17,6 +17,7 @@ use crate::clients::session::SessionHandle;
 use crate::request::budget::waiting::{has_shortage, is_short, wait_for_budget};
 use crate::roles::cluster::gate::served_here;
 use crate::roles::group::gate::{has_disk_space, is_member, served_in_group};
+use crate::roles::transfer::gate::{is_exporting, wait_for_export};
 use crate::scripting::script::gates as script;
 use crate::scripting::script::running::Running;
 use crate::{Engine, Failure};
@@ -102,6 +103,7 @@ gates! {
     [served_here]                              [each if in_cluster]   false true      [6 script::local];
     [if is_member => served_in_group]          [each if in_group]     false false     [7 has_disk_space];
     [unlocked]                                 [each if is_migrating] false false     [];
+    [if is_exporting => wait_for_export]       [each if has_export]   false true      [];
     [after_script]                             [once]                 false false     [];
     [if has_memory_limit => make_room]         [each if is_limited]   true  true      [5 script::has_memory];
     [writable]                                 [once]                 false true      [4 script::writable];
@@ -130,6 +132,10 @@ fn in_group(engine: &Engine, _: SessionHandle) -> bool {
 
 fn is_migrating(engine: &Engine, _: SessionHandle) -> bool {
     !engine.migrations.is_empty()
+}
+
+fn has_export(engine: &Engine, _: SessionHandle) -> bool {
+    engine.transfer.is_exporting()
 }
 
 fn is_limited(engine: &Engine, _: SessionHandle) -> bool {

@@ -1,4 +1,4 @@
-//! Hides the keys of imports, and deletes the keys of slots.
+//! Ends inherited imports, and deletes the keys of slots.
 
 use seawall_base::time::Now;
 use seawall_data::keyspace::{EntryRef, hash_slot};
@@ -10,14 +10,9 @@ use crate::activity::Activity;
 use crate::durability::effects::Audience;
 
 impl Engine {
-    /// The slots whose keys clients must not see, because they are being imported. `None` without an import.
-    pub fn hidden_slots(&self) -> Option<SlotSet> {
-        let imported = self.imports.jobs.values().cloned().reduce(|all, slots| all.or(&slots))?;
-        Some(imported.without(&self.cluster.as_ref()?.my_head().slots))
-    }
-
     /// Deletes the keys of slots. That is propagated key by key, which all servers understand.
     pub fn delete_slots(&mut self, slots: &SlotSet) {
+        self.fail_export_of(slots);
         for db in 0..self.keyspace.databases.len() {
             for key in self.keys_in_slots(db, slots) {
                 if self.remove_departed(db, &key) {
@@ -28,7 +23,7 @@ impl Engine {
         self.imports.forget(slots);
     }
 
-    fn keys_in_slots(&self, db: usize, slots: &SlotSet) -> Vec<Vec<u8>> {
+    pub(crate) fn keys_in_slots(&self, db: usize, slots: &SlotSet) -> Vec<Vec<u8>> {
         let (database, mut keys) = (&self.keyspace.databases[db], Vec::new());
         let mut add = |entry: EntryRef<'_>| {
             keys.extend(slots.contains(hash_slot(entry.key())).then(|| entry.key().to_vec()));

@@ -17,6 +17,10 @@ pub(crate) struct Receiving {
     own_bytes: usize,
 }
 
+/// The payload of the next command of a stream, as far as it is decoded.
+#[derive(Debug, Default)]
+pub struct Decoding(pub(super) Option<Box<Receiving>>);
+
 impl Receiving {
     pub(super) fn new(all_bytes: Rc<Cell<usize>>) -> Receiving {
         Receiving { restoring: Restoring::default(), all_bytes, own_bytes: 0 }

@@ -11,6 +11,7 @@ mod sending;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+pub use decoding::Decoding;
 pub(crate) use decoding::Receiving;
 pub use sending::Cargo;
 

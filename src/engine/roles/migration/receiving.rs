@@ -6,10 +6,12 @@
 use seawall_base::protocol::request::Request;
 use seawall_base::tuned;
 use seawall_data::dump::{self, Excess, Expansion, Form, Loaded, Restoring, footer};
+use seawall_data::keyspace::Value;
 
-use super::decoding::{FREE_EXPANSION_BYTES, Receiving};
+use super::decoding::{Decoding, FREE_EXPANSION_BYTES, Receiving};
 use crate::clients::session::SessionHandle;
-use crate::{Call, Engine, Failure};
+use crate::command::Flag;
+use crate::{Call, Engine, Failure, Prepared};
 
 /// Larger payloads are decoded in slices.
 const WHOLE_BYTES_MAX: usize = 256 << 10;
@@ -39,6 +41,41 @@ impl Engine {
             (self.load_limits(), self.expansion_max(payload), self.sessions.expanded_bytes.clone());
         let begin = || Box::new(Receiving::new(all_bytes));
         self.sessions[client].restoring.get_or_insert_with(begin).step(payload, &limits, most)
+    }
+
+    /// Decodes a slice if a command that has already happened is a large RESTORE. True if it is to be applied now.
+    #[doc(hidden)]
+    #[inline]
+    pub fn decode_for(
+        &mut self,
+        decoding: &mut Decoding,
+        client: SessionHandle,
+        (request, prepared): (Request<'_>, Prepared),
+    ) -> bool {
+        let is_restore = prepared.command.is_some_and(|id| self.table.row(id).has(Flag::Restores));
+        !is_restore || request.len() <= PAYLOAD || self.decode_slice(decoding, client, request)
+    }
+
+    fn decode_slice(&mut self, decoding: &mut Decoding, client: SessionHandle, request: Request<'_>) -> bool {
+        let payload = self.staged_payload(self.sessions[client].db, request).unwrap_or(request.arg(PAYLOAD));
+        if is_decoded_at_once(payload) {
+            decoding.0 = None;
+            return true;
+        }
+        let receiving = decoding.0.get_or_insert_with(|| Box::new(Receiving::new(Default::default())));
+        let is_done = receiving.restoring.step(payload, &self.load_limits());
+        self.sessions[client].restoring = decoding.0.take_if(|_| is_done);
+        is_done
+    }
+
+    /// An import may have built the payload as a string under the key, in parts. RESTORE has an empty one then.
+    fn staged_payload(&self, db: usize, request: Request<'_>) -> Option<&[u8]> {
+        let key = request.arg(PAYLOAD).is_empty().then(|| self.keyspace.hasher().key(request.arg(1)))?;
+        if let Value::Bytes(payload) = self.keyspace.databases[db].get(&key)?.value() {
+            Some(payload)
+        } else {
+            None
+        }
     }
 
     /// By how much a payload may grow in an empty server.
@@ -92,6 +129,12 @@ impl<'a> Call<'a> {
     }
 
     fn decode_at_once(&self, allowed: Expansion) -> Result<Loaded<'a>, Failure> {
+        let staged = self.engine.staged_payload(self.db, self.request).filter(|_| self.is_applying());
+        if let Some(Loaded::Object(object)) =
+            staged.and_then(|it| dump::value(footer::open(it)?, &self.engine.load_limits()))
+        {
+            return Ok(Loaded::Object(object));
+        }
         let open = if self.engine.debug.skips_checksums { footer::open_unverified } else { footer::open };
         let body = open(self.arg(PAYLOAD))
             .ok_or(Failure::fixed("ERR DUMP payload version or checksum are wrong"))?;

@@ -91,7 +91,7 @@ pub fn keys_to_delete(call: &mut Call<'_>, name: &[u8]) -> Result<Option<Vec<Vec
     check_rights_to_delete(call, &definition)?;
     loop {
         let (is_applying, (catalog, data, _)) = (call.is_applying(), call.state::<Catalog>());
-        if data.is_moving_slots() && !is_applying {
+        if (data.is_moving_slots() || data.hides_keys()) && !is_applying {
             return Err(Failure::fixed("TRYAGAIN Documents cannot be deleted while hash slots are moving"));
         }
         let keys = catalog.find(name).map_err(failure)?.document_keys(data, &mut Work::slice());

@@ -12,6 +12,7 @@ mod failures;
 mod graphs;
 mod key_set;
 mod parts;
+mod slots;
 mod upkeep;
 
 pub use failures::Failed;

@@ -16,6 +16,7 @@ use super::backfill::Backfill;
 use super::expiries::Expiries;
 use super::failures::Failures;
 use super::key_set::KeySet;
+use super::slots::MovedSlots;
 use crate::definition::{self, SavedIndex};
 use crate::source::Extractor;
 
@@ -38,8 +39,7 @@ pub struct Index {
     pub(super) owed_differences: usize,
     /// Evicted documents whose memory is about to be freed.
     pub(super) evicted: usize,
-    /// One key of each hash slot whose keys were hidden when they were indexed.
-    pub(super) hidden: BTreeMap<u16, Vec<u8>>,
+    pub slots: MovedSlots,
     lacks_old_keys: bool,
     definition_bytes: usize,
     pub(super) dirty: KeySet,
@@ -98,7 +98,7 @@ impl Index {
 
             owed_differences: 0,
             evicted: 0,
-            hidden: BTreeMap::new(),
+            slots: MovedSlots::default(),
             dirty: KeySet::default(),
             expiries: Expiries::default(),
             backfill: Some(backfill),

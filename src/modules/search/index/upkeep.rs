@@ -2,7 +2,6 @@
 
 use seawall_base::injected;
 use seawall_data::keyspace::EntryRef;
-use seawall_data::keyspace::hash_slot;
 use seawall_engine::state::{Data, Status};
 use seawall_search_query::document::{DocId, Values};
 use seawall_search_query::schema::{FieldId, Rule};
@@ -50,7 +49,7 @@ impl Index {
 
     /// Whether the vector fields have all that is in the keyspace.
     pub fn is_current(&self) -> bool {
-        self.dirty.is_empty() && self.backfill.is_none()
+        self.dirty.is_empty() && self.backfill.is_none() && !self.slots.has_scans()
     }
 
     pub fn dirty_len(&self) -> usize {
@@ -95,10 +94,7 @@ impl Index {
 
     /// Does what has to come before a query. True if nothing of that is left.
     pub fn catch_up(&mut self, data: Data<'_>, work: &mut Work) -> bool {
-        if self.hidden.values().any(|key| !data.is_hidden(key)) {
-            self.hidden.clear();
-            self.rescan();
-        }
+        self.slots.compare(data);
         while !self.is_ready(data) {
             if !self.step_of_writer(data, work) && !self.follow_clock(data, work) {
                 self.scan(data, work);
@@ -112,6 +108,7 @@ impl Index {
 
     fn is_ready(&self, data: Data<'_>) -> bool {
         self.dirty.is_empty()
+            && !self.slots.has_scans()
             && self.expiries.outdated(data.now_ms()).is_none()
             && !self.backfill.as_ref().is_some_and(Backfill::is_awaited)
     }
@@ -130,13 +127,17 @@ impl Index {
     }
 
     fn scan(&mut self, data: Data<'_>, work: &mut Work) -> bool {
-        let Some(mut backfill) = self.backfill.take() else { return false };
-        let is_done = backfill.step(data, work, |key| {
-            if has_prefix(&self.definition().rule, key) {
+        let each = |key: &[u8]| {
+            if has_prefix(&self.extractor.definition.rule, key) {
                 self.dirty.insert(key);
             }
-        });
-        self.backfill = (!is_done).then_some(backfill);
+        };
+        let Some(backfill) = self.backfill.as_mut().filter(|_| !self.slots.has_scans()) else {
+            return self.slots.step(data, work, each);
+        };
+        if backfill.step(data, work, each) {
+            self.backfill = None;
+        }
         true
     }
 
@@ -160,7 +161,7 @@ impl Index {
         }
         self.expiries.set(key, self.validity(stored, expiry_ms, data.now_ms()));
         let is_hidden = data.is_hidden(key);
-        self.hidden.extend(is_hidden.then(|| (hash_slot(key), key.into())));
+        self.slots.on_indexed(key, is_hidden);
         self.index_value(key, stored, !is_due && !is_hidden, work);
     }
 

@@ -52,6 +52,11 @@ impl ModuleState for Catalog {
                 self.clear();
                 is_of_shard.then(|| self.versions.on_flush_of_shard());
             }
+            Change::Trimmed(_) if injected!("index-keeps-trimmed") => return false,
+            Change::Trimmed(tables) => {
+                self.indexes.for_each(|_| true, |index| index.slots.on_trim(tables));
+                return true;
+            }
             Change::Swapped => self.indexes.rebuild(),
             Change::Role => self.indexes.for_each(|it| it.lifetime().is_some(), Index::note_use),
         }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use seawall_base::protocol::request::Request;
 use seawall_base::{sometimes, tuned};
 use seawall_engine::session::SessionHandle;
+use seawall_engine::transfer::Decoding;
 use seawall_engine::{Engine, Laps, Prepared, Unapplied};
 use seawall_ha::replication::{Batches, Malformed};
 use seawall_runtime::Runtime;
@@ -25,7 +26,8 @@ pub(crate) struct Applier {
     batches: Batches,
     prepared: Vec<Prepared>,
     replies: Vec<u8>,
-    /// The last call has ended before a batch, because the state of a module needs more steps.
+    decoding: Decoding,
+    /// The last call has ended before a batch, because a large payload or the state of a module needs more steps.
     pub is_held: bool,
 }
 
@@ -49,7 +51,7 @@ impl Applier {
         input: &[u8],
     ) -> (usize, Result<bool, Unapplied>) {
         self.prepare(engine, client, input);
-        let Applier { batches, prepared, replies, is_held } = self;
+        let Applier { batches, prepared, replies, decoding, is_held } = self;
         *is_held = false;
         let mut laps = laps::<R>();
         let (begun, mut done, mut end, mut outcome) = (laps.now(), 0, 0, Ok(false));
@@ -61,6 +63,11 @@ impl Applier {
                 if *is_held {
                     break;
                 }
+            }
+            *is_held =
+                requests.clone().next().is_some_and(|first| !engine.decode_for(decoding, client, first));
+            if *is_held {
+                break;
             }
             engine.begin_batch(laps.now());
             let is_transaction = span.requests.len() > 1;

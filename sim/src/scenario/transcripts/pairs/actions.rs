@@ -52,7 +52,7 @@ const fn action_of(activity: Activity) -> Action {
         Activity::Unblocking | Activity::WaitReply => Action::BlockedClient,
         Activity::KeyWalk => Action::BigKeys,
         Activity::MigrationStart | Activity::MigrationStep | Activity::SlotMigration => Action::Migrate,
-        Activity::Trimming => Action::LostSlot,
+        Activity::Trimming | Activity::Export | Activity::Import => Action::LostSlot,
         Activity::Connecting | Activity::ApplyingStream | Activity::ReplicaProbe => Action::PartialResync,
         Activity::ReplicaSnapshot | Activity::FullResync => Action::FullResync,
         Activity::Handover | Activity::SlotHandover | Activity::RoleChange | Activity::NewStreamId => {

@@ -75,6 +75,10 @@ impl Row {
         Row { name, words, here: 0, later: elements }
     }
 
+    pub fn is_within_command(&self) -> bool {
+        self.here > 0
+    }
+
     /// Returns the buffer to which the next element's arguments must be added. Begins a new command if
     /// necessary.
     pub fn element<'c>(&mut self, commands: &'c mut Commands, key: &[u8]) -> &'c mut Commands {

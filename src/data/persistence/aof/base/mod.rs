@@ -9,12 +9,14 @@
 //! - What no command can set is lost, as in Redis: when a consumer was last seen, and how a value is encoded.
 
 mod commands;
+mod export;
 mod parts;
 mod stream;
 #[cfg(test)]
 mod tests;
 
 use commands::{Commands, Row, expire, expire_field};
+pub use export::SlotCommands;
 use parts::Open;
 use seawall_base::text::DoubleText;
 

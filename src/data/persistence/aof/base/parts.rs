@@ -63,6 +63,11 @@ impl Open {
         Open { key: key.to_vec(), expiry_ms, left, way }
     }
 
+    /// Whether the last command still lacks elements.
+    pub fn is_within_command(&self) -> bool {
+        matches!(&self.way, Way::Row(row) if row.is_within_command())
+    }
+
     /// Adds a part. Returns true if it was the last one.
     pub fn part(&mut self, commands: &mut Commands, part: Part<'_>) -> bool {
         let (key, mut weight) = (&self.key, 1);

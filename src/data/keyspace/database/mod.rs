@@ -1,5 +1,7 @@
 //! One database: its tables, and the operations on them.
 
+mod moving;
+
 use seawall_base::tuned;
 
 use super::cleared::Cleared;
@@ -334,12 +336,18 @@ impl Database {
 
     /// One step of the search for hashes with expired fields.
     pub fn next_due_fields(&mut self, now_ms: i64) -> DueFields {
-        next_due(&self.tables, &mut self.fields, fields_soonest, now_ms)
+        self.next_due_fields_outside(now_ms, |_| false)
+    }
+
+    /// [`Database::next_due_fields`] that passes over some hash slots.
+    #[doc(hidden)]
+    pub fn next_due_fields_outside(&mut self, now_ms: i64, is_spared: impl Fn(u16) -> bool) -> DueFields {
+        next_due(&self.tables, &mut self.fields, fields_soonest, now_ms, is_spared)
     }
 
     /// One step of the search for streams that remember expired idempotent IDs.
     pub fn next_due_producers(&mut self, now_ms: i64) -> DueFields {
-        next_due(&self.tables, &mut self.producers, producers_soonest, now_ms)
+        next_due(&self.tables, &mut self.producers, producers_soonest, now_ms, |_| false)
     }
 
     /// Empties the database, and returns what was in it, to be freed in slices. If a snapshot under way still
@@ -352,6 +360,7 @@ impl Database {
         let terms = self.ledger.as_mut().and_then(|ledger| ledger.terms.take());
         if let Some(ledger) = &mut self.ledger {
             ledger.slots = ledger.slots.as_ref().map(|_| Slots::new());
+            ledger.trimmed.clear();
             if let Some(snapshot) = &mut ledger.snapshot {
                 tables = tables.and_then(|tables| snapshot.on_clear(tables));
             }
@@ -367,7 +376,7 @@ impl Database {
         self.timed = other.timed;
         if let Some(ledger) = &mut self.ledger {
             let other = other.ledger.unwrap_or_default();
-            (ledger.slots, ledger.terms) = (other.slots, other.terms);
+            (ledger.slots, ledger.terms, ledger.trimmed) = (other.slots, other.terms, other.trimmed);
         } else {
             self.ledger = other.ledger;
         }
@@ -453,10 +462,22 @@ impl Database {
         limits: ExpireLimits,
         each: impl FnMut(EntryRef<'_>),
     ) -> ExpireStep {
+        self.expire_step_outside((cursor, now_ms), limits, |_| false, each)
+    }
+
+    /// [`Database::expire_step`] that passes over some hash slots.
+    #[doc(hidden)]
+    pub fn expire_step_outside(
+        &self,
+        (cursor, now_ms): (u64, i64),
+        limits: ExpireLimits,
+        is_spared: impl Fn(u16) -> bool,
+        each: impl FnMut(EntryRef<'_>),
+    ) -> ExpireStep {
         if self.slots().is_none() {
             return self.tables[0].expire_step(cursor, now_ms, limits, each);
         }
-        self.expire_slots(cursor, now_ms, limits, each)
+        self.expire_slots(cursor, now_ms, limits, is_spared, each)
     }
 
     /// Does the work of [`expire_step`](Self::expire_step) in a cluster, over the tables of the hash slots.
@@ -466,6 +487,7 @@ impl Database {
         cursor: u64,
         now_ms: i64,
         limits: ExpireLimits,
+        is_spared: impl Fn(u16) -> bool,
         mut each: impl FnMut(EntryRef<'_>),
     ) -> ExpireStep {
         let mut all = ExpireStep { cursor, ..ExpireStep::default() };
@@ -476,7 +498,10 @@ impl Database {
                 buckets: limits.buckets - all.buckets,
                 entries: limits.entries - all.volatile,
             };
-            let step = table.expire_step(all.cursor >> SLOT_BITS, now_ms, left, &mut each);
+            let step = match is_spared(slot as u16) {
+                true => ExpireStep::default(),
+                false => table.expire_step(all.cursor >> SLOT_BITS, now_ms, left, &mut each),
+            };
             all.buckets += step.buckets.max(1);
             all.volatile += step.volatile;
             all.expired += step.expired;
@@ -516,7 +541,7 @@ impl Database {
     pub fn snapshot_step(&mut self, buckets: usize, sink: impl FnMut(Shown<'_>)) -> SnapshotStep {
         let Some(ledger) = &mut self.ledger else { return SnapshotStep::Done };
         let Some(snapshot) = &mut ledger.snapshot else { return SnapshotStep::Done };
-        let step = snapshot.step(&mut self.tables, buckets, sink);
+        let step = snapshot.step(&self.tables, buckets, sink);
         if step == SnapshotStep::Done {
             ledger.snapshot = None;
             if ledger.slots.is_none() && ledger.terms.as_ref().is_none_or(Terms::is_empty) {
@@ -587,8 +612,17 @@ pub enum DueFields {
 type Soonest = fn(EntryRef<'_>) -> Option<i64>;
 
 /// Checks the first element of an index, and returns its key if something in it has expired.
-fn next_due(tables: &[Table], index: &mut FieldExpiries, soonest: Soonest, now_ms: i64) -> DueFields {
-    let Some(element) = index.first().filter(|first| first.0 < now_ms) else { return DueFields::None };
+fn next_due(
+    tables: &[Table],
+    index: &mut FieldExpiries,
+    soonest: Soonest,
+    now_ms: i64,
+    is_spared: impl Fn(u16) -> bool,
+) -> DueFields {
+    let Some(element) = index.next_due(now_ms, &is_spared) else { return DueFields::None };
+    if is_spared(element.1) {
+        return DueFields::Stale;
+    }
     match check(tables, index, soonest, element) {
         Some((soonest_ms, key)) if soonest_ms < now_ms => DueFields::Of(key),
         _ => DueFields::Stale,

@@ -1,0 +1,194 @@
+//! The snapshot of hash slots as commands for another server.
+//!
+//! It differs from a base in three ways. Bytes are taken only up to the end of a command. Small values are written as
+//! RESTORE, which is faster and keeps their encoding. Long strings are written in parts.
+//!
+//! No commands can make a large stream or a module's value in parts. Such a payload may be *staged*: it is appended to a
+//! string under its key, and a RESTORE with an empty payload then turns that string into the value.
+
+use seawall_base::tuned;
+
+use super::commands::{Commands, expire};
+use super::parts::Open;
+use crate::dump::{Parts, VERSION_MIN, Version, Writer, payload, sealed};
+use crate::keyspace::{Begun, Shown};
+use crate::types::module::Piece;
+use crate::types::{EntryRef, Head, ObjectRef, Part, Value};
+
+/// A staged payload is appended in parts of about this size.
+const STAGED_BYTES: usize = 64 << 10;
+
+/// Builds the commands in a buffer.
+#[doc(hidden)]
+pub struct SlotCommands {
+    commands: Commands,
+    /// Where the last complete command ends.
+    whole_bytes: usize,
+    database: Option<usize>,
+    open: Option<InParts>,
+    /// The RDB version in which streams are written.
+    stream_version: Version,
+    may_stage: bool,
+}
+
+enum InParts {
+    Elements(Open),
+    Text(Target),
+    Payload(Target, Payload),
+}
+
+struct Target {
+    key: Vec<u8>,
+    expiry_ms: Option<i64>,
+    /// The number of parts to come; for a string, of bytes.
+    left: usize,
+}
+
+struct Payload {
+    parts: Parts,
+    writer: Writer,
+    is_staged: bool,
+}
+
+impl SlotCommands {
+    /// An empty buffer. Only Seawall understands staged payloads.
+    pub fn new(stream_version: Version, may_stage: bool) -> SlotCommands {
+        let commands = Commands::default();
+        SlotCommands { commands, whole_bytes: 0, database: None, open: None, stream_version, may_stage }
+    }
+
+    /// Adds what a snapshot shows of a database.
+    pub fn show(&mut self, db: usize, shown: Shown<'_>) {
+        if self.database.replace(db) != Some(db) {
+            self.commands.begin(b"SELECT", 1).number(db);
+        }
+        match shown {
+            Shown::Whole(entry) => self.entry(entry),
+            Shown::Begin(begun) => self.open = Some(self.begin(begun)),
+            Shown::Part(part) => self.part(part),
+        }
+        if !matches!(&self.open, Some(InParts::Elements(open)) if open.is_within_command()) {
+            self.whole_bytes = self.commands.out.len();
+        }
+    }
+
+    /// Makes room, so that the buffer is not copied while it grows.
+    pub fn reserve(&mut self, bytes: usize) {
+        self.commands.out.reserve(bytes);
+    }
+
+    /// The bytes that have been made and not taken, including those of an incomplete command.
+    pub fn buffered(&self) -> usize {
+        let payload = if let Some(InParts::Payload(_, it)) = &self.open { it.writer.out.len() } else { 0 };
+        self.commands.out.len() + payload
+    }
+
+    /// Takes the complete commands.
+    pub fn take(&mut self) -> Vec<u8> {
+        if self.whole_bytes == 0 {
+            return Vec::new();
+        }
+        let incomplete = self.commands.out.split_off(std::mem::take(&mut self.whole_bytes));
+        std::mem::replace(&mut self.commands.out, incomplete)
+    }
+
+    fn entry(&mut self, entry: EntryRef<'_>) {
+        let (commands, key, value, expiry_ms) =
+            (&mut self.commands, entry.key(), entry.value(), entry.expiry());
+        match value {
+            Value::Int(number) => _ = commands.begin(b"SET", 2).word(key).number(number),
+            Value::Bytes(text) => commands.whole(&[b"SET", key, text]),
+            // Redis and Valkey have different payloads for it, but the same commands.
+            Value::Object(ObjectRef::Hash(hash)) if hash.soonest().is_some() => {
+                super::hash(commands, key, hash)
+            }
+            Value::Object(ObjectRef::Stream(_)) => {
+                restore(commands, key, &payload(value, self.stream_version, false))
+            }
+            Value::Object(_) => restore(commands, key, &payload(value, VERSION_MIN, false)),
+        }
+        expire(commands, key, expiry_ms);
+    }
+
+    fn begin(&mut self, Begun { key, expiry: expiry_ms, head, .. }: Begun<'_>) -> InParts {
+        let target = |left| Target { key: key.to_vec(), expiry_ms, left };
+        match head {
+            Head::Text { len } => InParts::Text(target(len)),
+            Head::Stream { counts, .. } => {
+                InParts::Payload(target(counts.total()), Payload::new(head, self.stream_version))
+            }
+            Head::Module { .. } => InParts::Payload(target(usize::MAX), Payload::new(head, VERSION_MIN)),
+            _ => InParts::Elements(Open::begin(&mut self.commands, key, head, expiry_ms, false)),
+        }
+    }
+
+    fn part(&mut self, part: Part<'_>) {
+        let commands = &mut self.commands;
+        self.open.take_if(|open| match (open, part) {
+            (InParts::Elements(open), _) => open.part(commands, part),
+            (InParts::Text(target), Part::Text(text)) => {
+                commands.whole(&[b"APPEND", &target.key, text]);
+                target.count(commands, text.len())
+            }
+            (InParts::Payload(target, payload), _) => payload.part(commands, target, part, self.may_stage),
+            // Does not occur: the head has fixed the type of the parts.
+            (InParts::Text(_), _) => false,
+        });
+    }
+}
+
+impl Target {
+    /// Counts parts that have been written. True if they were the last.
+    fn count(&mut self, commands: &mut Commands, parts: usize) -> bool {
+        self.left = self.left.saturating_sub(parts);
+        expire(commands, &self.key, self.expiry_ms.filter(|_| self.left == 0));
+        self.left == 0
+    }
+}
+
+impl Payload {
+    fn new(head: Head, version: Version) -> Payload {
+        let parts = Parts::new(head, version);
+        let mut writer = Writer::new(vec![parts.form().code()], false);
+        parts.head(&mut writer, head);
+        Payload { parts, writer, is_staged: false }
+    }
+
+    fn part(
+        &mut self,
+        commands: &mut Commands,
+        target: &mut Target,
+        part: Part<'_>,
+        may_stage: bool,
+    ) -> bool {
+        self.parts.part(&mut self.writer, part);
+        let is_last = target.left == 1 || matches!(part, Part::Module(Piece::End));
+        if is_last {
+            self.end(commands, &target.key);
+        } else if may_stage && self.writer.out.len() >= tuned!(STAGED_BYTES, 16..=256) {
+            self.stage(commands, &target.key);
+        }
+        target.count(commands, if is_last { usize::MAX } else { 1 })
+    }
+
+    fn stage(&mut self, commands: &mut Commands, key: &[u8]) {
+        commands.whole(&[b"APPEND", key, &self.writer.out]);
+        self.writer.out.clear();
+        self.is_staged = true;
+    }
+
+    fn end(&mut self, commands: &mut Commands, key: &[u8]) {
+        if !self.is_staged {
+            let writer = std::mem::replace(&mut self.writer, Writer::new(Vec::new(), false));
+            return restore(commands, key, &sealed(writer, self.parts.form()));
+        }
+        // A checksum of zero stands for none.
+        self.writer.out.extend(self.parts.form().version().to_le_bytes().into_iter().chain([0; 8]));
+        self.stage(commands, key);
+        commands.whole(&[b"RESTORE", key, b"0", b"", b"REPLACE"]);
+    }
+}
+
+fn restore(commands: &mut Commands, key: &[u8], payload: &[u8]) {
+    commands.whole(&[b"RESTORE", key, b"0", payload]);
+}

@@ -1,0 +1,90 @@
+//! Decides which effects the target gets, and whether it can take them.
+//!
+//! Each effect is judged by its own keys, since a script or a transaction may write to several slots. Effects without
+//! keys stay here. Those that delete keys, such as FLUSHALL, end the export where they are executed.
+
+use seawall_base::protocol::request::OwnedRequest;
+use seawall_data::dump::Form;
+use seawall_data::keyspace::{Head, ObjectRef, Shown, Value, hash_slot};
+
+use super::state::{Peer, Scope};
+use crate::command::Flag;
+use crate::command::module::Module;
+use crate::command::table::{CommandTable, Row};
+
+const LACKS_MODULE: &str = "The slots have a value of a module that the target is not known to have";
+/// The only script among the effects runs the command that begins at this word, if the server knows it.
+const WRAPPED: usize = 4;
+
+type Checked<T = ()> = Result<T, &'static str>;
+
+impl Scope {
+    /// If the target needs an effect, returns the first of the words that it gets.
+    pub fn filter(&self, table: &CommandTable, db: usize, words: &[&[u8]]) -> Checked<Option<usize>> {
+        let row = row_of(table, words).ok_or("A change has an unknown command")?;
+        if !self.has_keys_of(row, words)? {
+            return Ok(None);
+        }
+        self.check_effect(db, row, words)?;
+        match row.has(Flag::RunsScript) {
+            // These commands are about idempotent producers, which Valkey lacks.
+            true => Ok((self.target != Peer::Valkey).then_some(WRAPPED)),
+            false => Ok(Some(0)),
+        }
+    }
+
+    fn has_keys_of(&self, row: &Row, words: &[&[u8]]) -> Checked<bool> {
+        let has = |key: &[u8]| self.slots.contains(hash_slot(key));
+        if row.command.keys.is_empty() || row.has_one_key && row.first_key != 0 {
+            return Ok(row.has_one_key && words.get(row.first_key).is_some_and(|key| has(key)));
+        }
+        let request: OwnedRequest = words.iter().copied().collect();
+        let mut keys = row.command.keys_of(request.request()).map(|(key, _)| has(key));
+        let first = keys.next().unwrap_or(false);
+        if keys.all(|other| other == first) {
+            Ok(first)
+        } else {
+            Err("A change has keys in and outside the slots")
+        }
+    }
+
+    fn check_effect(&self, db: usize, row: &Row, words: &[&[u8]]) -> Checked {
+        let form =
+            words.get(3).filter(|_| row.has(Flag::Restores)).and_then(|it| Form::of_code(*it.first()?));
+        if self.target == Peer::Redis && matches!(form, Some(Form::Module | Form::Array)) {
+            return Err(LACKS_MODULE);
+        }
+        self.check(db, || row.command.module)
+    }
+
+    /// Checks that the target can take a value of the snapshot.
+    pub fn check_shown(&self, table: &CommandTable, db: usize, shown: Shown<'_>) -> Checked {
+        self.check(db, || match shown {
+            Shown::Whole(entry) => match entry.value() {
+                Value::Object(ObjectRef::Module(value)) => table.module_of(value.value_type()),
+                _ => None,
+            },
+            Shown::Begin(begun) => match begun.head {
+                Head::Module { value_type, .. } => table.module_of(value_type),
+                _ => None,
+            },
+            Shown::Part(_) => None,
+        })
+    }
+
+    /// Redis ignores errors in what it imports. Other servers end the job themselves.
+    fn check(&self, db: usize, module: impl FnOnce() -> Option<&'static Module>) -> Checked {
+        let is_known =
+            |module: &Module| self.modules.iter().any(|name| name == module.name.unwrap_or("array"));
+        match self.target {
+            Peer::Redis if db != 0 => Err("The slots have keys outside database 0, which Redis cannot take"),
+            Peer::Redis if !module().is_none_or(is_known) => Err(LACKS_MODULE),
+            _ => Ok(()),
+        }
+    }
+}
+
+fn row_of<'t>(table: &'t CommandTable, words: &[&[u8]]) -> Option<&'t Row> {
+    let id = table.find_original(words.first()?)?;
+    Some(table.row(words.get(1).and_then(|word| table.find_subcommand(id, word)).unwrap_or(id)))
+}

@@ -1,0 +1,254 @@
+//! Applies what a source exports.
+//!
+//! The commands run like those of a primary at its replica: nothing expires, and no limit for clients holds. But this
+//! node is a primary, so their effects go to its own AOF and replicas. A source can only write keys of the job's slots.
+
+use seawall_base::protocol::request::{OwnedRequest, Request};
+use seawall_base::time::Now;
+use seawall_base::{sometimes, tuned};
+use seawall_data::keyspace::hash_slot;
+use seawall_ha::cluster::SlotSet;
+use seawall_ha::replication::{Batches, Span};
+
+use super::state::Peer;
+use crate::clients::session::SessionHandle;
+use crate::command::Flag;
+use crate::command::command_flags::Intent;
+use crate::command::table::Row;
+use crate::request::gates::writes_refused;
+use crate::roles::migration::Decoding;
+use crate::roles::replication::following::Writer;
+use crate::{Engine, Prepared};
+
+/// The number of requests whose keys are looked up together.
+const BATCH_MAX: usize = 64;
+/// An import leaves this part of `maxmemory` free, but no more bytes than these, so that its buffers evict no key.
+const MARGIN_DIVISOR: usize = 32;
+const MARGIN_BYTES_MAX: usize = 4 << 20;
+
+const NO_ROOM: &str = "OOM the slots do not fit below 'maxmemory' at the target";
+
+/// The target's side of a job.
+#[derive(Debug)]
+pub struct Importer {
+    slots: SlotSet,
+    source: Peer,
+    db: usize,
+    /// Bytes that have not been applied. `batches` has read some of them.
+    pending: Vec<u8>,
+    batches: Batches,
+    decoding: Decoding,
+    has_more: bool,
+}
+
+/// Where [`Engine::import_bytes`] has stopped.
+#[derive(Debug)]
+pub enum Imported {
+    /// All complete commands are applied.
+    All,
+    /// A large value is being decoded. Let other tasks run, and call again without input.
+    More,
+    /// A command without keys, which the caller has to handle. Then call again without input.
+    Other(OwnedRequest),
+}
+
+/// What an import does with a command.
+#[derive(PartialEq, Eq)]
+enum Kind {
+    Applied,
+    Skipped,
+    Other,
+}
+
+/// What applying a command needs.
+struct Applying<'a> {
+    engine: &'a mut Engine,
+    slots: &'a SlotSet,
+    decoding: &'a mut Decoding,
+    client: SessionHandle,
+    reply: Vec<u8>,
+    now: Now,
+}
+
+impl Importer {
+    /// The slots must be empty and hidden.
+    pub fn new(slots: SlotSet, source: Peer) -> Importer {
+        let (pending, batches, decoding) = Default::default();
+        Importer { slots, source, db: 0, pending, batches, decoding, has_more: false }
+    }
+
+    /// The slots of the job.
+    pub fn slots(&self) -> &SlotSet {
+        &self.slots
+    }
+
+    /// Selects a database that exists.
+    pub fn select(&mut self, db: usize) {
+        self.db = db;
+    }
+
+    /// Whether the last call has stopped before the end of its input.
+    pub fn has_more(&self) -> bool {
+        self.has_more
+    }
+
+    /// The bytes that have come and are not applied.
+    pub fn pending_bytes(&self) -> usize {
+        self.pending.len()
+    }
+}
+
+#[doc(hidden)]
+impl Engine {
+    /// Whether this many more bytes fit below `maxmemory` without evicting keys.
+    pub fn has_room_for_import(&self, bytes: usize) -> bool {
+        let limit = self.config.maxmemory_bytes as usize;
+        let used = || self.used_memory().saturating_sub(self.memory_not_evictable() + self.unfreed_bytes());
+        limit == 0 || used().saturating_add(bytes) <= limit - (limit / MARGIN_DIVISOR).min(MARGIN_BYTES_MAX)
+    }
+
+    /// Applies a command of the source. After an error the job must end.
+    pub fn import_request(
+        &mut self,
+        importer: &mut Importer,
+        client: SessionHandle,
+        request: Request<'_>,
+        now: Now,
+    ) -> Result<(), String> {
+        let prepared = self.prepare_applied(importer.db, request);
+        self.with_import(importer, client, now, |applying, _| applying.command(request, prepared))
+    }
+
+    /// Applies bytes of the source, which may be cut anywhere. After an error the job must end.
+    pub fn import_bytes(
+        &mut self,
+        importer: &mut Importer,
+        client: SessionHandle,
+        input: &[u8],
+        now: Now,
+    ) -> Result<Imported, String> {
+        let mut pending = std::mem::take(&mut importer.pending);
+        let is_direct = pending.is_empty();
+        pending.extend_from_slice(if is_direct { &[] } else { input });
+        let all = if is_direct { input } else { &pending };
+        let (used, stop) =
+            self.with_import(importer, client, now, |applying, batches| applying.bytes(batches, all))?;
+        importer.pending = if is_direct || used > 0 { all[used..].to_vec() } else { pending };
+        importer.has_more = !matches!(stop, Imported::All);
+        if self.has_room_for_import(importer.pending.len()) { Ok(stop) } else { Err(NO_ROOM.into()) }
+    }
+
+    fn with_import<T>(
+        &mut self,
+        Importer { slots, source, db, batches, decoding, .. }: &mut Importer,
+        client: SessionHandle,
+        now: Now,
+        work: impl FnOnce(&mut Applying<'_>, &mut Batches) -> Result<T, String>,
+    ) -> Result<T, String> {
+        self.check_import(now)?;
+        let writer = std::mem::replace(&mut self.following.writers.file, writer_of(*source));
+        std::mem::swap(&mut self.sessions[client].db, db);
+        self.note_replay(Some(now.wall.millis()));
+        let result =
+            work(&mut Applying { engine: self, slots, decoding, client, reply: Vec::new(), now }, batches);
+        self.note_replay(None);
+        std::mem::swap(&mut self.sessions[client].db, db);
+        (self.following.writers.file, self.sessions[client].restoring) = (writer, None);
+        sometimes!("transfer: data are imported", result.is_ok());
+        result
+    }
+
+    fn check_import(&self, now: Now) -> Result<(), String> {
+        if self.replication.is_replica() || self.is_applying() {
+            return Err("The target is not a primary".into());
+        }
+        writes_refused(self, now.mono)
+            .map_or(Ok(()), |it| Err(String::from_utf8_lossy(it.text()).into_owned()))
+    }
+}
+
+fn writer_of(source: Peer) -> Writer {
+    match source {
+        Peer::Seawall => Writer::Seawall,
+        Peer::Valkey => Writer::Valkey,
+        // It is 8.4 or later. With this version a command is refused if those before and after it disagree.
+        Peer::Redis => Writer::Redis([8, 7, 0]),
+    }
+}
+
+fn kind_of(row: &Row) -> Kind {
+    let writes_keys = !row.command.keys.is_empty() && Intent::of(row.flags).may_replicate();
+    match row.command.name {
+        "ping" | "multi" | "exec" | "publish" | "spublish" => Kind::Skipped,
+        _ if writes_keys && !row.has(Flag::RunsScript) && !row.has(Flag::Migrates) => Kind::Applied,
+        name if name == "select" || name.eq_ignore_ascii_case("ft._sync") => Kind::Applied,
+        _ => Kind::Other,
+    }
+}
+
+impl Applying<'_> {
+    /// Also returns the number of bytes that are done with.
+    fn bytes(&mut self, batches: &mut Batches, input: &[u8]) -> Result<(usize, Imported), String> {
+        let (mut used, mut prepared) = (0, Vec::new());
+        loop {
+            let rest = &input[used..];
+            batches.read(rest, tuned!(BATCH_MAX, 1..=4)).map_err(|it| format!("The source has sent {it}"))?;
+            let Some(last) = batches.whole().last() else { return Ok((used, Imported::All)) };
+            let db = self.engine.sessions[self.client].db;
+            self.engine.prepare_all_applied(db, (batches.requests(), last.requests.end, rest), &mut prepared);
+            let (count, stop) =
+                self.spans(batches.whole(), |at| (batches.request(at, rest), prepared[at]))?;
+            used += batches.pass(count);
+            if !matches!(stop, Imported::All) {
+                return Ok((used, stop));
+            }
+        }
+    }
+
+    /// Also returns the number of spans that are done with.
+    fn spans<'r>(
+        &mut self,
+        spans: &[Span],
+        request_at: impl Fn(usize) -> (Request<'r>, Prepared),
+    ) -> Result<(usize, Imported), String> {
+        for (count, span) in spans.iter().enumerate() {
+            let (first, prepared) = request_at(span.requests.start);
+            if prepared.command.is_some_and(|id| kind_of(self.engine.table.row(id)) == Kind::Other) {
+                return Ok((count + 1, Imported::Other(first.to_owned())));
+            }
+            if !self.engine.decode_for(self.decoding, self.client, (first, prepared)) {
+                return Ok((count, Imported::More));
+            }
+            span.commands()
+                .map(&request_at)
+                .try_for_each(|(request, prepared)| self.command(request, prepared))?;
+        }
+        Ok((spans.len(), Imported::All))
+    }
+
+    fn command(&mut self, request: Request<'_>, prepared: Prepared) -> Result<(), String> {
+        self.engine.check_known(request, prepared).map_err(|it| it.to_string())?;
+        let row = self.engine.table.row(prepared.command.unwrap_or_default());
+        match kind_of(row) {
+            Kind::Skipped => return Ok(()),
+            Kind::Other => return Err(format!("'{}' is not allowed in an import", row.command.name)),
+            Kind::Applied => self.check_keys(row, request, prepared)?,
+        }
+        self.reply.clear();
+        self.engine
+            .apply(self.client, request, prepared, &mut self.reply, self.now)
+            .map_err(|it| it.to_string())?;
+        if self.engine.has_room_for_import(0) { Ok(()) } else { Err(NO_ROOM.into()) }
+    }
+
+    fn check_keys(&self, row: &Row, request: Request<'_>, prepared: Prepared) -> Result<(), String> {
+        let is_foreign = |slot: &u16| !self.slots.contains(*slot);
+        let foreign = match prepared.key.filter(|_| row.has_one_key) {
+            Some((_, slot)) => Some(slot).filter(is_foreign),
+            None => row.command.keys_of(request).map(|(key, _)| hash_slot(key)).find(is_foreign),
+        };
+        foreign.map_or(Ok(()), |slot| {
+            Err(format!("The source has sent a key of slot {slot}, which is not in the job"))
+        })
+    }
+}

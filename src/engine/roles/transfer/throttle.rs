@@ -1,0 +1,79 @@
+//! Decides when writers to exported slots wait, so that memory stays bounded and the target catches up.
+//!
+//! During the snapshot, changes may fill half of the buffer at once. The other half opens as the snapshot advances, so
+//! writers slow down and do not stop. After the snapshot, writers get half of the bytes that the target takes.
+
+use seawall_base::tuned;
+
+/// Writers wait while the unsent changes take more.
+const BUFFER_BYTES_MAX: usize = 64 << 20;
+/// The part of that which the snapshot's copies of changed entries may take in addition.
+const COPIES_DIVISOR: usize = 8;
+/// The part of the buffer that writers may add after the snapshot before they have to pay for it.
+const CREDIT_DIVISOR: usize = 16;
+
+fn buffer_bytes_max() -> usize {
+    tuned!(BUFFER_BYTES_MAX, 1024..=8192)
+}
+
+/// What writers have caused.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Written {
+    pub total_bytes: usize,
+    pub buffered_bytes: usize,
+    pub copies_bytes: usize,
+}
+
+impl Written {
+    pub fn is_at_bound(self) -> bool {
+        self.buffered_bytes > buffer_bytes_max() || self.copies_bytes > buffer_bytes_max() / COPIES_DIVISOR
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Throttle {
+    /// An estimate of the snapshot's size.
+    pub expected_bytes: usize,
+    /// What has been taken of the snapshot.
+    pub snapshot_bytes: usize,
+    pub unacknowledged_bytes: usize,
+    /// The target is near if it lacks no more.
+    pub near_bytes: usize,
+    /// The lag plus the total of changes when the snapshot ended.
+    at_end_bytes: Option<usize>,
+}
+
+impl Throttle {
+    fn lag_bytes(&self, written: Written) -> usize {
+        written.buffered_bytes.saturating_add(self.unacknowledged_bytes)
+    }
+
+    pub fn on_snapshot_end(&mut self, written: Written) {
+        self.at_end_bytes = Some(self.lag_bytes(written).saturating_add(written.total_bytes));
+    }
+
+    pub fn is_near(&self, written: Written) -> bool {
+        self.at_end_bytes.is_some() && self.lag_bytes(written) <= self.near_bytes
+    }
+
+    pub fn holds_writers(&self, written: Written) -> bool {
+        written.is_at_bound()
+            || match self.at_end_bytes {
+                None => written.buffered_bytes > self.open_bytes(),
+                Some(at_end_bytes) => self.gains_too_little(written, at_end_bytes),
+            }
+    }
+
+    fn open_bytes(&self) -> usize {
+        let progress = (self.snapshot_bytes as f64 / self.expected_bytes.max(1) as f64).min(1.0);
+        ((1.0 + progress) / 2.0 * buffer_bytes_max() as f64) as usize
+    }
+
+    /// The lag has to fall by a byte for each byte that is written.
+    fn gains_too_little(&self, written: Written, at_end_bytes: usize) -> bool {
+        let allowed = at_end_bytes
+            .saturating_add(buffer_bytes_max() / CREDIT_DIVISOR)
+            .saturating_sub(written.total_bytes);
+        self.lag_bytes(written) > allowed.max(self.near_bytes / 2)
+    }
+}
