@@ -23,6 +23,8 @@ pub mod scripting;
 pub mod sentinel;
 pub mod server;
 pub mod set;
+#[doc(hidden)]
+pub mod shard;
 pub mod sorted_set;
 pub mod stream;
 pub mod string;
@@ -49,6 +51,7 @@ pub const GROUPS: &[&[Command]] = &[
     scripting::COMMANDS,
     connection::COMMANDS,
     cluster::COMMANDS,
+    shard::COMMANDS,
     server::COMMANDS,
     seawall_json::COMMANDS,
     seawall_search::COMMANDS,

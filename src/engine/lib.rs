@@ -52,8 +52,7 @@ pub use request::burst;
 #[doc(hidden)]
 pub use roles::routes::Routes;
 #[doc(hidden)]
-pub use roles::slot_jobs;
-pub use roles::transfer;
+pub use roles::{slot_jobs, strong, transfer};
 pub use roles::{group, imports, replication, shards};
 pub use scripting::lua;
 
@@ -183,6 +182,9 @@ pub struct Engine {
     shard: roles::cluster::Shard,
     /// This node's part in a group, if it has the parameter `group`.
     pub group: Option<Box<group::GroupState>>,
+    /// This node's part in a strong cluster.
+    #[doc(hidden)]
+    pub strong: strong::Strong,
     /// What a member answers as a sentinel.
     pub directory: Option<Directory>,
     /// The keys that MIGRATE is sending.
@@ -308,6 +310,7 @@ impl Engine {
             cluster: None,
             shard: roles::cluster::Shard::default(),
             group: None,
+            strong: strong::Strong::default(),
             directory: None,
             migrations: Migrations::default(),
             transfer: Default::default(),

@@ -64,6 +64,7 @@ mod shared;
 mod shutdown;
 mod start;
 mod state;
+mod strong;
 mod switch;
 mod traces;
 mod waiting;

@@ -66,6 +66,7 @@ impl<R: Runtime> Node<R> {
             R::spawn(replication::following::link::run(shared.clone()));
         }
         member.into_iter().for_each(|member| group::start(&shared, member, accept_from));
+        super::strong::start(&shared);
         http::start(&shared, http_listeners);
         R::spawn(cron::run(shared.clone()));
         R::spawn(super::state::run(shared.clone()));

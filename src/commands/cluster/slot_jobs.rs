@@ -2,6 +2,7 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_engine::slot_jobs::{Direction, JobState, SlotJob};
+use seawall_engine::strong::Strong;
 use seawall_engine::{Call, Failure};
 use seawall_ha::cluster::{Cluster, NodeId, OpenSlot, SlotSet};
 
@@ -19,6 +20,18 @@ pub(super) trait Topology {
     fn owner_id(&self, slot: u16) -> Option<NodeId>;
     /// The ID by which the named target would own slots. `None` if it is unknown.
     fn target_id(&self, named: NodeId) -> Option<NodeId>;
+}
+
+impl Topology for Strong {
+fn own_id(&self) -> Result<NodeId, Failure> {
+self.epoch().ok_or(NOT_PRIMARY)?;
+let state = self.state().ok_or(Failure::fixed("ERR This group is in no cluster."))?;
+state.obstacle().map_or(Ok(state.id), |why| Err(Failure::new(format!("ERR {why}"))))
+}
+
+fn owner_id(&self, slot: u16) -> Option<NodeId> { self.owner(slot) }
+
+fn target_id(&self, named: NodeId) -> Option<NodeId> { self.hints()?.map().shard_named(named) }
 }
 
 impl Topology for Cluster {
@@ -44,7 +57,7 @@ impl Topology for Cluster {
 }
 
 fn topology<'a>(call: &'a Call<'_>) -> Result<&'a dyn Topology, Failure> {
-    Ok(enabled(call)?)
+    if call.engine.strong.is_enabled { Ok(&call.engine.strong) } else { Ok(enabled(call)?) }
 }
 
 /// Queues all jobs of the request, or none.

@@ -61,6 +61,7 @@ fn flushall(call: &mut Call<'_>) -> Result<(), Failure> {
 
 fn flush(call: &mut Call<'_>, databases: std::ops::Range<usize>) -> Result<(), Failure> {
     let later = frees_later(call)?;
+    call.engine.check_shard_flush()?;
     for db in databases {
         let Some((keys, cleared)) = call.engine.clear_database(db, call.now) else { continue };
         if later {

@@ -31,6 +31,7 @@ const WITHOUT_DATA: &[&str] = &[
     "role",
     "script",
     "sentinel",
+    "shard",
     "slowlog",
     "time",
 ];

@@ -11,3 +11,5 @@ pub(crate) mod sentinel;
 pub mod shards;
 pub mod slot_jobs;
 pub mod transfer;
+#[doc(hidden)]
+pub mod strong;

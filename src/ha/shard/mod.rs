@@ -30,5 +30,5 @@ pub use map::{Claim, ClusterMap, ShardMember};
 pub use slot_map::SlotMap;
 pub use source::{Source, Step};
 pub use state::{Job, Move, Record, ShardState, Stage};
-pub use target::{Request, Target};
+pub use target::{Checksum, Request, Target};
 pub use text::{parse_slots, slots_text};

@@ -24,6 +24,17 @@ impl Request {
     }
 }
 
+/// The checksum of the keys that a move has sent, in the parts in which it has sent them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Checksum(pub u64);
+
+impl Checksum {
+    /// The checksum after one more part.
+    pub fn with(self, part: &[u8]) -> Checksum {
+        if part.is_empty() { self } else { Checksum(xxhash_rust::xxh3::xxh3_64_with_seed(part, self.0)) }
+    }
+}
+
 /// What a primary knows of its import beside the log. Each epoch begins with a new one.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Target {

@@ -29,6 +29,8 @@ pub(crate) struct Connection<R: Runtime> {
     stream: Wire<R::Stream>,
     /// The limit on each wait for the other server.
     pub timeout: Duration,
+    /// Minimum size of one read.
+    read_bytes: usize,
     buffer: Vec<u8>,
     /// The unused bytes are `buffer[start..end]`.
     start: usize,
@@ -38,7 +40,20 @@ pub(crate) struct Connection<R: Runtime> {
 
 impl<R: Runtime> Connection<R> {
     pub(super) fn new(stream: Wire<R::Stream>, timeout: Duration) -> Connection<R> {
-        Connection { stream, timeout, buffer: Vec::new(), start: 0, end: 0, unsent: BytesMut::new() }
+        Connection {
+            stream,
+            timeout,
+            read_bytes: READ_BYTES,
+            buffer: Vec::new(),
+            start: 0,
+            end: 0,
+            unsent: BytesMut::new(),
+        }
+    }
+
+    /// For one of many connections that get little.
+    pub fn with_small_reads(self) -> Connection<R> {
+        Connection { read_bytes: LINE_BYTES_MAX, ..self }
     }
 
     /// The address of the other server, and that of this end.
@@ -96,7 +111,7 @@ impl<R: Runtime> Connection<R> {
             self.end -= self.start;
             self.start = 0;
         }
-        let wanted = self.end + needs.clamp(READ_BYTES, ROOM_BYTES_MAX);
+        let wanted = self.end + needs.clamp(self.read_bytes, ROOM_BYTES_MAX);
         if self.buffer.len() < wanted {
             let doubled = if self.end >= READ_BYTES { 2 * self.end } else { 0 };
             self.buffer.resize(wanted.max(doubled.min(wanted + ROOM_BYTES_MAX)), 0);

@@ -10,6 +10,7 @@ use seawall_engine::replication::following::Writer;
 use seawall_engine::state::{NOTE_AUX, Record};
 use seawall_engine::{Engine, REDIS_VERSION};
 use seawall_ha::replication::Needs;
+use seawall_ha::shard::ShardState;
 use seawall_runtime::Now;
 
 /// A file that is being built. It collects bytes, which the caller takes and writes.
@@ -39,6 +40,7 @@ impl Form {
                 };
                 let mut saver = Saver::new(Options { compress, checksum, readers, header });
                 write_header(&mut saver, head);
+                engine.strong.saved_state().iter().for_each(|it| saver.aux(ShardState::AUX, it.as_bytes()));
                 engine.stream_writer_field().iter().for_each(|it| saver.aux(Writer::AUX, it.as_bytes()));
                 head.libraries.iter().for_each(|library| saver.library(library));
                 Form::Dump(Box::new(saver))

@@ -11,6 +11,7 @@ use seawall_data::persistence::rdb::{ACTIVITY, Activity, Broken, Loader, Part, U
 use seawall_engine::imports::Imports;
 use seawall_engine::state::Urgency;
 use seawall_engine::{Engine, Existing};
+use seawall_ha::shard::ShardState;
 use seawall_runtime::{File, Now, OpenMode, Runtime};
 use tracing::{info, warn};
 
@@ -264,6 +265,9 @@ impl Taking {
                 if let Some(activity) = Activity::parse(&value) {
                     engine.load_activity(self.db, &activity);
                 }
+            }
+            Part::Aux { name, value } if *name == *ShardState::AUX.as_bytes() => {
+                engine.load_shard_state(&value)?
             }
             Part::Aux { name, value } if engine.load_state_aux(&name, &value, at) => {}
             Part::Aux { name, value } => note(engine, &name, &value, &mut self.lines),

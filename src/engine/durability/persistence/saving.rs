@@ -45,6 +45,7 @@ impl Engine {
         }
         head.libraries = self.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
         self.states.unsaved = self.state().save();
+        self.begin_saving_shard_state();
         let keys = self.keyspace.len() as u64;
         if purpose == Purpose::Dump {
             self.persistence.scheduled = false;

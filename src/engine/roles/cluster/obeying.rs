@@ -80,7 +80,7 @@ impl Engine {
     }
 
     /// Ends the subscriptions of shard channels that this shard does not serve.
-    fn end_foreign_subscriptions(&mut self) {
+    pub(in crate::roles) fn end_foreign_subscriptions(&mut self) {
         let Some(routes) = self.routes() else { return };
         let foreign =
             self.pubsub.all(Space::Shards).filter(|(channel, _)| !routes.serves(hash_slot(channel)));

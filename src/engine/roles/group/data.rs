@@ -132,6 +132,10 @@ impl Engine {
 
     /// The data are those at the beginning of this increment.
     pub fn adopt_header(&mut self, header: &Header) {
+        if !self.has_group_log() {
+            // A new group is no shard, wherever its data come from.
+            self.replace_shard_state();
+        }
         let (offset, replication) = (header.base.position.offset, &mut self.replication);
         replication.stream.follow(header.id, offset);
         (replication.backlog, replication.origin, replication.has_loaded) =

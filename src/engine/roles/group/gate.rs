@@ -39,6 +39,11 @@ pub(crate) fn is_member(admission: &Admission<'_>) -> bool {
 pub(crate) fn served_in_group(engine: &mut Engine, candidate: Candidate<'_>, _: Place) -> Verdict {
     let Admission { session, row, request, intent, now, .. } = candidate.at(engine);
     let Some(state) = &engine.group else { return Pass };
+    if engine.strong.is_enabled
+        && let verdict @ (Refuse(_) | Verdict::Wait(_)) = engine.admit_in_shard(&candidate.at(engine))
+    {
+        return verdict;
+    }
     let verdict = engine.admit_in_group(state, session, (row, request), intent, now);
     if session.inspections + 1 == session.commands && is_inspection(row) {
         engine.sessions[candidate.client].inspections += 1;
@@ -132,7 +137,7 @@ impl Engine {
         }
     }
 
-    fn is_for_any_member(&self, session: &Session, intent: Intent) -> bool {
+    pub(in crate::roles) fn is_for_any_member(&self, session: &Session, intent: Intent) -> bool {
         !intent.uses_data()
             || (session.accepts_replica || self.config.group.replica_reads) && !changes(intent)
     }
@@ -171,7 +176,7 @@ impl Engine {
         })
     }
 
-    pub(super) fn has_committed_data(&self, state: &GroupState) -> bool {
+    pub(in crate::roles) fn has_committed_data(&self, state: &GroupState) -> bool {
         state.data == Data::Current
             && self.replication.stream.offset() <= state.committed()
             && !state.group.is_set_aside()

@@ -27,6 +27,7 @@ impl Engine {
             self.change_role(Role::GroupFollower, now);
         }
         self.group = Some(Box::new(GroupState::new(group)));
+        self.strong.is_enabled = self.config.cluster.enabled;
         self.with_group(now, |_| ());
     }
 
@@ -89,6 +90,9 @@ impl Engine {
         }
         self.advance_handover(now);
         self.note_commit();
+        if self.strong.is_enabled {
+            self.update_shard(now);
+        }
     }
 
     /// Whether this server is the primary of a group, and executes requests.
@@ -204,6 +208,8 @@ impl Engine {
                 self.send_clients_to_primary(&directory, now);
             }
             self.wake_held_back();
+            // Other shards watch who the primary is.
+            self.slot_jobs.has_news |= self.strong.is_enabled;
             directory
         })
     }

@@ -80,7 +80,7 @@ pub(crate) fn greeting<R: Runtime>(shared: &Shared<R>, subcommand: &[u8]) -> Gre
 }
 
 /// Another member, for a connection that is no link.
-fn peer<R: Runtime>(shared: &Shared<R>, Address { host, port }: Address) -> Peer {
+pub(crate) fn peer<R: Runtime>(shared: &Shared<R>, Address { host, port }: Address) -> Peer {
     let config = &shared.engine.borrow().config;
     let timeout = Duration::from_millis(2 * config.group.timeout_ms);
     let (source, dialler) = (config.bind_source_addr.clone(), shared.tls.dialler(config.tls.replication));

@@ -37,6 +37,7 @@ impl Engine {
     /// complete.
     pub fn begin_full_sync(&mut self, total_bytes: u64, instead: Instead, now: Now) {
         self.forget_loaded_position();
+        self.forget_incoming_shard_state();
         if instead != Instead::OfAll {
             self.following.serves_meanwhile = instead == Instead::Shown;
             sometimes!("replica: serves old data while it loads", instead == Instead::Shown);
@@ -73,6 +74,7 @@ impl Engine {
             }
         }
         self.flush_libraries();
+        self.replace_shard_state();
         self.tracked_keys_flushed();
         self.forget_position();
     }
@@ -147,6 +149,7 @@ impl Engine {
     pub fn fail_full_sync(&mut self, now: Now) {
         if let Some(incoming) = self.following.incoming.take() {
             self.states.set_incoming(None);
+            self.forget_incoming_shard_state();
             for mut database in incoming.databases {
                 sometimes!("replica: keeps old data after a failed load");
                 let cleared = database.clear();

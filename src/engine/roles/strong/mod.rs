@@ -1,0 +1,21 @@
+//! The engine's part of a strong cluster: it connects requests, the group's log and the keys with [`seawall_ha::shard`].
+//!
+//! | file | what it does |
+//! |---|---|
+//! | `state` | what the engine keeps |
+//! | `records` | how the shard's state follows the log and the files |
+//! | `gate` | redirects requests |
+//! | `reports` | hints from and for other shards |
+//! | `exporting`, `importing` | the two sides of a move |
+//! | `admin` | the operator's commands |
+
+mod admin;
+mod exporting;
+mod gate;
+mod importing;
+mod records;
+mod reports;
+mod state;
+
+pub use importing::ImportTerms;
+pub use state::Strong;

@@ -1,0 +1,160 @@
+//! Hints from and for other shards.
+//!
+//! After SHARD WATCH a connection gets frames: arrays that begin with their kind. A `report` comes at each change of the
+//! shard, and as a heartbeat. A watcher skips kinds that it does not know.
+
+use seawall_base::protocol::client::encode;
+use seawall_base::time::{Monotonic, Now};
+use seawall_ha::cluster::NodeId;
+use seawall_ha::shard::{Record, Report};
+use tracing::warn;
+
+use crate::session::{Closing, SessionHandle};
+use crate::{Engine, Failure};
+
+/// How many watchers get the whole map in one round of reports. They take turns, since it grows with the cluster.
+const FULL_REPORTS: usize = 8;
+
+/// The members of other shards that watch this one.
+#[derive(Default)]
+pub(super) struct Watchers {
+    /// Their sessions, each with its ID.
+    sessions: Vec<(SessionHandle, u64)>,
+    /// What they were told last.
+    told: Option<Report>,
+    heartbeat_at: Monotonic,
+    /// The place of the next one that gets the whole map.
+    turn: usize,
+}
+
+#[doc(hidden)]
+impl Engine {
+    /// What this node tells of its shard.
+    pub fn shard_report(&self) -> Option<Report> {
+        Some(self.strong.hints()?.report(self.knows_shard_primary()))
+    }
+
+    /// A member whose data are behind would tell of old slots.
+    fn knows_shard_primary(&self) -> bool {
+        let is_current = self.group.as_ref().is_some_and(|it| it.is_serving() || self.has_committed_data(it));
+        is_current && self.directory.as_ref().is_some_and(|it| it.primary.is_some())
+    }
+
+    /// SHARD WATCH, from a member that takes this one for a member of `shard`. Returns the first frame.
+    pub fn add_shard_watcher(
+        &mut self,
+        client: SessionHandle,
+        shard: NodeId,
+        theirs: &Report,
+        now: Now,
+    ) -> Result<Vec<u8>, Failure> {
+        let own = self
+            .shard_report()
+            .filter(|it| (it.cluster, it.shard) == (theirs.cluster, shard) && theirs.shard != shard);
+        let own = own.ok_or(Failure::fixed("ERR This server has not the data of that shard."))?;
+        // A copy of a shard's files that runs elsewhere must not draw the shard's clients away.
+        let is_heard = self.strong.hints().is_some_and(|hints| hints.status(theirs.shard).is_some());
+        if !is_heard && theirs.status.as_ref().is_none_or(|status| !status.needs_repair) {
+            self.on_shard_report(theirs, false, now);
+        }
+        self.strong.watchers.sessions.retain(|(known, _)| *known != client);
+        self.strong.watchers.sessions.push((client, self.sessions[client].id));
+        Ok(frame(&own))
+    }
+
+    /// Takes a report of another shard. Returns whether it names that shard's present primary.
+    pub fn on_shard_report(&mut self, report: &Report, is_repeated: bool, now: Now) -> bool {
+        let Some(hints) = self.strong.hints.as_mut().filter(|hints| hints.cluster == report.cluster) else {
+            return false;
+        };
+        let changes = hints.changes();
+        let is_present =
+            if is_repeated { hints.on_repeated(report, now.mono) } else { hints.on_report(report, now.mono) };
+        if hints.changes() != changes {
+            self.check_shard();
+        }
+        is_present
+    }
+
+    /// Brings the hints up to date, tells the watchers, and lets the primary record what has changed.
+    pub fn update_hints(&mut self, now: Now) {
+        let needs_repair =
+            self.is_forced() || self.strong.committed.as_ref().is_some_and(|it| it.needs_repair);
+        let timeout = self.shard_timeout();
+        let (Some(hints), Some(member)) = (&mut self.strong.hints, &self.group) else { return };
+        hints.on_directory(&member.group.directory(), needs_repair, now.mono);
+        hints.expire(timeout, now.mono);
+        self.tell_watchers(now);
+        if self.may_add_record(now) {
+            self.record_hints(now);
+        }
+    }
+
+    fn tell_watchers(&mut self, now: Now) {
+        let (Some(hints), Some(report)) = (self.strong.hints(), self.shard_report()) else { return };
+        if now.mono < self.strong.watchers.heartbeat_at && self.strong.watchers.told.as_ref() == Some(&report)
+        {
+            return;
+        }
+        let (full, short) = (frame(&hints.full_report(self.knows_shard_primary())), frame(&report));
+        self.strong.watchers.heartbeat_at = now.mono + hints.heartbeat_interval(self.shard_timeout());
+        let mut clients = self.shard_watchers();
+        let first = self.strong.watchers.turn % clients.len().max(1);
+        (self.strong.watchers.told, self.strong.watchers.turn) = (Some(report), first + FULL_REPORTS);
+        clients.rotate_left(first);
+        for (place, client) in clients.into_iter().enumerate() {
+            self.send_to_watcher(client, if place < FULL_REPORTS { &full } else { &short }, now);
+        }
+    }
+
+    pub(super) fn shard_watchers(&mut self) -> Vec<SessionHandle> {
+        let watchers = &mut self.strong.watchers.sessions;
+        watchers.retain(|(client, id)| self.sessions.get(*client).is_some_and(|session| session.id == *id));
+        watchers.iter().map(|(client, _)| *client).collect()
+    }
+
+    /// A watcher is like a subscriber: `timeout` does not close it, and it has the same limit on unread output.
+    pub(super) fn send_to_watcher(&mut self, client: SessionHandle, frame: &[u8], now: Now) {
+        let limit =
+            self.config.client_output_buffer_limits.of(seawall_config::ClientClass::PubSub).hard_bytes;
+        let session = &mut self.sessions[client];
+        session.active = now;
+        match limit != 0 && (session.outbox.len() + session.traffic.output_bytes) as u64 > limit {
+            true => self.close_session(client, Closing::Now),
+            false => self.send(client, frame),
+        }
+    }
+
+    fn record_hints(&mut self, now: Now) {
+        let was_suspect = self.strong.primary.is_suspect;
+        if was_suspect && self.is_forced() {
+            self.add_record(&Record::Forced, now);
+        }
+        let has_room = self.group.as_ref().is_some_and(|state| !state.group.has_no_room());
+        if let Some(record) = (was_suspect || has_room && now.mono >= self.strong.primary.learns_from)
+            .then(|| self.unrecorded_hints())
+            .flatten()
+        {
+            self.strong.primary.learns_from = now.mono + self.shard_timeout();
+            self.add_record(&record, now);
+        }
+        if let Some(obstacle) = self.strong.state().and_then(|state| state.obstacle()).filter(|_| was_suspect)
+        {
+            warn!("No slot is served. {obstacle}");
+        }
+    }
+
+    /// The record for what the hints have and the state lacks.
+    pub(super) fn unrecorded_hints(&self) -> Option<Record> {
+        let (state, hints) = self.strong.state().zip(self.strong.hints())?;
+        let mut map = (state.id == hints.shard && state.map != *hints.map()).then(|| hints.map().clone())?;
+        map.merge(&state.map);
+        (map != state.map).then_some(Record::Learn(map))
+    }
+}
+
+fn frame(report: &Report) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    encode(&mut bytes, &["report", &report.to_string()]);
+    bytes
+}

@@ -1,0 +1,109 @@
+//! What the engine keeps about its shard.
+
+use std::rc::Rc;
+
+use seawall_base::time::Monotonic;
+use seawall_ha::cluster::{NodeId, SlotSet};
+use seawall_ha::group::Epoch;
+use seawall_ha::shard::{Hints, ShardMember, ShardState, Source, Target};
+
+use super::importing::Import;
+use super::reports::Watchers;
+
+/// A server's part in a strong cluster. Other servers have a shard's state too if they follow a member, or load its files.
+#[derive(Default)]
+pub struct Strong {
+    /// This server has both `cluster-enabled yes` and a group.
+    pub is_enabled: bool,
+
+    /// The state that belongs to the data. At a primary it may be ahead of what is committed.
+    pub(super) state: Option<Rc<ShardState>>,
+    /// The state of the snapshot that is being made.
+    pub(super) saving: Option<Rc<ShardState>>,
+    /// The state of a snapshot that is loaded beside the data.
+    pub(super) incoming: Option<Rc<ShardState>>,
+    /// The latest state that is known to be committed.
+    pub(super) committed: Option<Rc<ShardState>>,
+    pub(super) commit: Commit,
+    pub(super) hints: Option<Hints>,
+    pub(super) owned: SlotSet,
+    pub(super) watchers: Watchers,
+    pub(super) primary: Primary,
+}
+
+/// Whether the state of the data is committed.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(super) enum Commit {
+    #[default]
+    Reached,
+    /// Its last record may still be among the effects.
+    Unplaced,
+    /// It is when this offset of the log is.
+    At(u64),
+}
+
+/// What is valid only in the epoch in which this member is the primary.
+#[derive(Default)]
+pub(super) struct Primary {
+    /// `None` at other members.
+    pub epoch: Option<Epoch>,
+    /// It runs the requests for the slots that it owns.
+    pub serves: bool,
+    /// The shard needs a repair, and its log does not say so yet.
+    pub is_suspect: bool,
+    pub source: Source,
+    pub target: Target,
+    pub import: Option<Import>,
+    /// The name of the shard's job in the list of jobs.
+    pub job_name: Option<NodeId>,
+    /// When that job reached its stage, as far as this primary knows.
+    pub stage_since: Monotonic,
+    /// Since when the next export has had to wait for other shards.
+    pub delayed_since: Option<Monotonic>,
+    /// The hints are not recorded again before this time.
+    pub learns_from: Monotonic,
+}
+
+impl Strong {
+    /// `None` before SHARD CREATE or SHARD JOIN, and at a member without data.
+    pub fn state(&self) -> Option<&ShardState> {
+        self.state.as_deref()
+    }
+
+    /// What this node knows of all shards. It stays while the data are loaded again.
+    pub fn hints(&self) -> Option<&Hints> {
+        self.hints.as_ref()
+    }
+
+    /// The slots of this node's shard.
+    pub fn owned(&self) -> &SlotSet {
+        &self.owned
+    }
+
+    /// Whether this node runs all requests for a slot.
+    #[inline]
+    pub fn serves(&self, slot: u16) -> bool {
+        self.primary.serves && self.owned.contains(slot)
+    }
+
+    /// The epoch in which this node is the primary, if it is.
+    pub fn epoch(&self) -> Option<Epoch> {
+        self.primary.epoch
+    }
+
+    /// The shard that has a slot, as far as this node knows.
+    pub fn owner(&self, slot: u16) -> Option<NodeId> {
+        let maps = [self.state().map(|state| &state.map), self.hints().map(Hints::map)];
+        maps.into_iter().flatten().filter_map(|map| map.claims.get(slot)).max().map(|claim| claim.owner)
+    }
+
+    /// The members of a shard, with the last known primary first.
+    pub fn members(&self, shard: NodeId) -> &[ShardMember] {
+        self.hints().and_then(|hints| hints.map().shards.get(&shard)).map_or(&[], Vec::as_slice)
+    }
+
+    /// The value of the AUX field for the snapshot that has begun last.
+    pub fn saved_state(&self) -> Option<String> {
+        self.saving.as_ref().map(ToString::to_string)
+    }
+}

@@ -1,0 +1,121 @@
+//! Gets the reports of another shard from one of its members. If that falls silent or names no primary, the next is asked.
+
+use std::convert::Infallible;
+use std::io;
+use std::rc::Rc;
+use std::time::Duration;
+
+use seawall_base::protocol::client::{Decoder, Value, encode};
+use seawall_engine::Engine;
+use seawall_ha::cluster::NodeId;
+use seawall_ha::group::Address;
+use seawall_ha::shard::Report;
+use seawall_runtime::Runtime;
+use tracing::warn;
+
+use super::connecting::{connect, refusal};
+use crate::clock::now;
+use crate::peer::Connection;
+use crate::shared::Shared;
+
+/// The shards that this node watches.
+pub(super) fn shards(engine: &Engine) -> impl Iterator<Item = NodeId> {
+    let known = engine.strong.hints().into_iter().flat_map(|hints| hints.map().shards.keys().copied());
+    known.filter(|shard| silence_max(engine, *shard).is_some())
+}
+
+/// How long a member may be without naming its primary. `None` if this node does not watch that shard.
+fn silence_max(engine: &Engine, shard: NodeId) -> Option<Duration> {
+    let hints = engine.strong.hints().filter(|hints| hints.shard != shard)?;
+    let are_known = [shard, hints.shard].iter().all(|id| hints.map().shards.contains_key(id));
+    are_known.then(|| hints.heartbeat_interval(engine.shard_timeout()) * 3)
+}
+
+/// Runs as long as the shard is watched.
+pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>, shard: NodeId) {
+    // The watchers of a shard begin at different members.
+    let (mut turn, mut has_warned) = (R::random() as u16, false);
+    while let Some(address) = member(&shared, shard, turn) {
+        let Err(why) = watch(&shared, shard, &address).await;
+        let is_heard =
+            shared.engine.borrow().strong.hints().is_some_and(|hints| hints.status(shard).is_some());
+        if !std::mem::replace(&mut has_warned, !is_heard) && !is_heard {
+            warn!("The shard {shard} is not heard. {address}: {why}");
+        }
+        let wait = shared.engine.borrow().shard_timeout() / if is_heard { 40 } else { 8 };
+        turn = turn.wrapping_add(1);
+        R::sleep(wait).await;
+    }
+}
+
+fn member<R: Runtime>(shared: &Shared<R>, shard: NodeId, turn: u16) -> Option<Address> {
+    let engine = shared.engine.borrow();
+    let members = silence_max(&engine, shard).map(|_| engine.strong.members(shard))?;
+    Some(members[usize::from(turn).checked_rem(members.len())?].address.clone())
+}
+
+async fn watch<R: Runtime>(shared: &Shared<R>, shard: NodeId, address: &Address) -> io::Result<Infallible> {
+    let longest = || silence_max(&shared.engine.borrow(), shard).ok_or(io::ErrorKind::NotFound);
+    let mut watch = R::timeout(longest()?, Box::pin(Watch::open(shared, shard, address))).await??;
+    loop {
+        R::timeout(longest()?, watch.hear_of_primary())
+            .await
+            .map_err(|_| io::Error::other("it names no primary"))??;
+    }
+}
+
+struct Watch<'a, R: Runtime> {
+    shared: &'a Shared<R>,
+    shard: NodeId,
+    connection: Connection<R>,
+    decoder: Decoder,
+    /// The last report and its text. Most reports repeat it.
+    last: Option<(Vec<u8>, Report)>,
+}
+
+impl<'a, R: Runtime> Watch<'a, R> {
+    async fn open(shared: &'a Shared<R>, shard: NodeId, address: &Address) -> io::Result<Self> {
+        let (mut connection, mut request) = (connect(shared, address).await?, Vec::new());
+        let own = shared.engine.borrow().shard_report().ok_or(io::ErrorKind::NotFound)?;
+        encode(&mut request, &["SHARD", "WATCH", &shard.to_string(), &own.to_string()]);
+        connection.send(&request).await?;
+        Ok(Watch { shared, shard, connection, decoder: Decoder::default(), last: None })
+    }
+
+    async fn hear_of_primary(&mut self) -> io::Result<()> {
+        loop {
+            let frame = self.next_frame().await?;
+            if let Some(error) = frame.as_error() {
+                return Err(refusal(error));
+            } else if let Some([Value::Bulk(kind), Value::Bulk(text)]) = frame.as_values()
+                && kind == b"report"
+                && self.on_report(text)?
+            {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn next_frame(&mut self) -> io::Result<Value> {
+        loop {
+            self.decoder.feed(self.connection.bytes());
+            self.connection.pass(self.connection.bytes().len());
+            if let Some(frame) = self.decoder.next().map_err(|why| io::Error::other(why.to_string()))? {
+                return Ok(frame);
+            }
+            std::future::poll_fn(|cx| self.connection.poll_fill(0, cx)).await?;
+        }
+    }
+
+    fn on_report(&mut self, text: &[u8]) -> io::Result<bool> {
+        let is_repeated = self.last.as_ref().is_some_and(|(last, _)| last == text);
+        if !is_repeated {
+            self.last = String::from_utf8_lossy(text).parse().ok().map(|report| (text.to_vec(), report));
+        }
+        let report = self.last.as_ref().map(|(_, report)| report).filter(|report| report.shard == self.shard);
+        let report = report.ok_or_else(|| io::Error::other("it sends no report of that shard"))?;
+        let names_primary = self.shared.engine.borrow_mut().on_shard_report(report, is_repeated, now::<R>());
+        self.shared.deliver();
+        Ok(names_primary)
+    }
+}
