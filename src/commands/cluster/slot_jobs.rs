@@ -23,15 +23,19 @@ pub(super) trait Topology {
 }
 
 impl Topology for Strong {
-fn own_id(&self) -> Result<NodeId, Failure> {
-self.epoch().ok_or(NOT_PRIMARY)?;
-let state = self.state().ok_or(Failure::fixed("ERR This group is in no cluster."))?;
-state.obstacle().map_or(Ok(state.id), |why| Err(Failure::new(format!("ERR {why}"))))
-}
+    fn own_id(&self) -> Result<NodeId, Failure> {
+        self.epoch().ok_or(NOT_PRIMARY)?;
+        let state = self.state().ok_or(Failure::fixed("ERR This group is in no cluster."))?;
+        state.obstacle().map_or(Ok(state.id), |why| Err(Failure::new(format!("ERR {why}"))))
+    }
 
-fn owner_id(&self, slot: u16) -> Option<NodeId> { self.owner(slot) }
+    fn owner_id(&self, slot: u16) -> Option<NodeId> {
+        self.owner(slot)
+    }
 
-fn target_id(&self, named: NodeId) -> Option<NodeId> { self.hints()?.map().shard_named(named) }
+    fn target_id(&self, named: NodeId) -> Option<NodeId> {
+        self.hints()?.map().shard_named(named)
+    }
 }
 
 impl Topology for Cluster {

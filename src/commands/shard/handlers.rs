@@ -92,7 +92,7 @@ pub(super) fn data(call: &mut Call<'_>) -> Result<(), Failure> {
     call.propagate_nothing();
     match call.engine.import_shard_data(call.client, call.request.arg(2), call.now)? {
         true => call.reply.ok(),
-        false => call.run_again(),
+        false => _ = call.run_again(),
     }
     Ok(())
 }

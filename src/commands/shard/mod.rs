@@ -44,7 +44,7 @@ const SUBCOMMANDS: &[Command] = &[
     },
     Command {
         name: "shard|data",
-        flags: &[Flag::Write, Flag::Admin, Flag::NoScript, Flag::NoMulti, Flag::SkipSlowlog],
+        flags: &[Flag::Write, Flag::Admin, Flag::NoScript, Flag::NoMulti, Flag::SkipCommandLog],
         summary: "Adds keys to the import of this connection (internal command).",
         syntax: "commands",
         handler: handlers::data,
