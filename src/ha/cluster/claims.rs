@@ -158,7 +158,9 @@ impl Cluster {
     }
 
     fn note_primary(&mut self, id: NodeId, epoch: u64, slots: &SlotSet) {
-        let Some(former) = self.member(id).map(Member::primary) else { return };
+        let Some((former, known_epoch)) = self.member(id).map(|it| (it.primary(), it.config_epoch)) else {
+            return;
+        };
         self.set_role(id, Role::Primary);
         self.set_config_epoch(id, epoch);
         former.into_iter().for_each(|former| self.pass_migrations(former, id));
@@ -175,7 +177,16 @@ impl Cluster {
                 .into_iter()
                 .for_each(|former| self.note_failover((former, id), epoch, None));
             self.assign(&won, Some(id));
-            self.give_up(&lost, id, is_successor);
+            // Only the end of a handoff lets its keys go.
+            let is_mate = self.members[&id].shard == self.my_head().shard;
+            self.give_up(
+                &if is_mate { lost } else { lost.without(&self.handoffs.slots()) },
+                id,
+                is_successor,
+            );
+        }
+        if epoch > known_epoch {
+            self.follow_if_successor(id, former);
         }
     }
 
@@ -252,7 +263,7 @@ impl Cluster {
         }
         self.open.retain(|slot, _| !lost.contains(*slot));
         if self.myself().is_primary() {
-            self.lost = self.lost.or(lost);
+            self.lost = self.lost.or(&lost.without(&self.handoffs.slots()));
             sometimes!("cluster: primary loses some slots");
         }
     }
@@ -333,7 +344,7 @@ impl Cluster {
             }
             is_contested => (has_lease || is_contested) && self.id < id,
         };
-        if prevails {
+        if prevails && !self.must_keep_epoch() {
             sometimes!("cluster: epoch collision is resolved");
             self.raise_config_epoch();
             info!("configEpoch collision with node {id}. configEpoch set to {}", self.current_epoch);

@@ -84,7 +84,8 @@ impl Cluster {
     }
 
     fn cause(&self) -> Option<Cause> {
-        let primary = self.my_primary().filter(|primary| primary.is_voter())?;
+        let primary =
+            self.my_primary().filter(|primary| primary.is_voter() || !self.handoffs.open.is_empty())?;
         if self.request.is_some_and(|request| request.is_ready) {
             Some(Cause::Request)
         } else if (self.local.is_refusing || primary.says(Status::EMPTY)) && self.has_keys_of_primary() {
@@ -96,8 +97,7 @@ impl Cluster {
 
     fn disqualification(&self, cause: Cause) -> Option<&'static str> {
         let factor = self.settings.replica_validity_factor;
-        // One node timeout passes before any failure is noticed.
-        let age_max = self.repl_ping_period + self.timeout() * (factor + 1);
+
         match self.in_step_at.filter(|_| self.local.offset.is_some()) {
             _ if self.local.is_shutting_down => Some("this replica is shutting down"),
             _ if cause == Cause::Request => None,
@@ -106,9 +106,14 @@ impl Cluster {
             None => Some(
                 "this replica has not synchronized with its primary (see cluster-replica-validity-factor)",
             ),
-            Some(at) => (self.age(at) > age_max)
+            Some(at) => (self.age(at) > self.data_age_max())
                 .then_some("its data are older than cluster-replica-validity-factor allows"),
         }
+    }
+
+    /// A replica with older data does not stand. One node timeout passes before any failure is noticed.
+    pub(super) fn data_age_max(&self) -> Duration {
+        self.repl_ping_period + self.timeout() * (self.settings.replica_validity_factor + 1)
     }
 
     fn note_obstacle(&mut self, reason: String) {

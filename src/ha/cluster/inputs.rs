@@ -178,6 +178,9 @@ impl Cluster {
         let is_promoted = self.saved_claim.primary.is_some() && self.saving_claim.primary.is_none();
         let is_urgent = is_promoted || self.saved_claim.epoch != self.saving_claim.epoch;
         self.saved_claim = self.saving_claim.clone();
+        if is_urgent {
+            self.handoffs.claimed_at = self.now.mono;
+        }
         if is_promoted {
             self.service.lease_from = self.now.mono;
             sometimes!("cluster: promotion is on disk");

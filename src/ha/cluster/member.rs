@@ -190,6 +190,12 @@ impl Member {
         self.secret.as_ref().map(|secret| &secret[..])
     }
 
+    /// Whether it has been heard, and runs Seawall.
+    #[doc(hidden)]
+    pub fn is_seawall(&self) -> bool {
+        self.status.is_some()
+    }
+
     pub(super) fn has_joined(&self) -> bool {
         self.handshake_since.is_none()
     }

@@ -25,6 +25,7 @@
 //! | `orphans` | replicas move to primaries that have none |
 //! | `large` | the rules of clusters with many nodes |
 //! | `admin`, `resharding` | what operators ask for |
+//! | `handoff` | the end of an atomic slot migration |
 //! | `overview` | shards and failovers, for the status page and traces |
 //! | `views` | the kept reply to CLUSTER SLOTS |
 //! | `redirect` | where a request is served |
@@ -39,6 +40,8 @@ mod election;
 mod failure;
 mod faults;
 mod gossip;
+#[doc(hidden)]
+pub mod handoff;
 mod handover;
 mod id;
 mod inputs;

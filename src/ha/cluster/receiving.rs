@@ -35,9 +35,9 @@ impl Cluster {
             self.on_meet_of_stranger(link, header);
         }
         // The answer comes last, so that a replaced primary gets its UPDATE before it.
-        if let Body::Ping(_) | Body::Meet(_) = body {
+        if let Body::Ping(gossip) | Body::Meet(gossip) = body {
             self.learn_own_host(link, is_known || matches!(body, Body::Meet(_)));
-            self.pong(link, header);
+            self.pong(link, header, &gossip.handoffs);
         }
         None
     }
@@ -106,7 +106,8 @@ impl Cluster {
         self.note_names(header.sender, gossip);
         self.correct(link, header);
         self.note_final_offset(header, asked_at);
-        if asked_at.is_some() {
+        if let Some(asked_at) = asked_at {
+            self.on_handoff_reports(header, &gossip.handoffs, asked_at);
             self.note_recovery(header.sender);
         }
     }

@@ -33,7 +33,7 @@ impl Cluster {
         let is_empty = with_keys.is_empty() && self.myself().offset == 0 && self.myself().is_voter();
         self.service.empty_since = is_empty.then_some(now);
         sometimes!("cluster: primary starts without data", is_empty);
-        self.keep_strays(&with_keys.without(&self.myself().slots));
+        self.keep_strays(&with_keys.without(&self.myself().slots).without(&self.handoffs.slots()));
     }
 
     /// The data come from this node's AOF. If they are empty, their keys were deleted, and nothing is lost.
@@ -71,9 +71,9 @@ impl Cluster {
     }
 
     pub(super) fn has_keys_of_primary(&self) -> bool {
-        self.my_primary()
-            .zip(self.local.keeps_keys_in)
-            .is_some_and(|(primary, slot)| primary.slots.contains(slot))
+        self.my_primary().zip(self.local.keeps_keys_in).is_some_and(|(primary, slot)| {
+            primary.slots.contains(slot) || self.handoffs.slots().contains(slot)
+        })
     }
 
     pub(super) fn continue_restart(&mut self) {

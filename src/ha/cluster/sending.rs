@@ -13,7 +13,7 @@ use super::effect::Effect;
 use super::id::NodeId;
 use super::link::LinkId;
 use super::member::Member;
-use super::message::{Body, Claim, Header, Message, Published, Status, flag, node_flag};
+use super::message::{Body, Claim, Gossip, HandoffNote, Header, Message, Published, Status, flag, node_flag};
 use super::state::Cluster;
 use super::strangers::UNKNOWN_ANSWER_BYTES_MAX;
 
@@ -49,6 +49,7 @@ impl Cluster {
             (self.local.best_replica_lag >= UNREPLICATED_AFTER, Status::UNREPLICATED),
             (self.service.empty_since.is_some(), Status::EMPTY),
             (self.has_keys_of_primary(), Status::HAS_KEYS),
+            (true, Status::MIGRATES),
         ];
         let flags = flags.iter().filter(|(is_set, _)| *is_set).map(|(_, flag)| flag).sum();
         Status { flags, stream: self.local.stream }
@@ -128,7 +129,7 @@ impl Cluster {
 
     pub(super) fn ping(&mut self, id: NodeId) {
         let Some(link) = self.link_to(id) else { return };
-        let gossip = self.gossip_for(id);
+        let gossip = Gossip { handoffs: self.handoff_questions(id), ..self.gossip_for(id) };
         let now = self.now.mono;
         let Some((member, line)) = self.members.get_mut(id).zip(self.links.get_mut(&link)) else { return };
         // After the handshake, only an answer on this link shows that the address is still that node's.
@@ -143,8 +144,11 @@ impl Cluster {
     }
 
     /// Answers a PING or MEET.
-    pub(super) fn pong(&mut self, link: LinkId, asker: &Header) {
-        let gossip = self.gossip_for(asker.sender);
+    pub(super) fn pong(&mut self, link: LinkId, asker: &Header, questions: &[HandoffNote]) {
+        let gossip = Gossip {
+            handoffs: self.handoff_reports(asker.sender, questions),
+            ..self.gossip_for(asker.sender)
+        };
         let mut message = self.message(Body::Pong(gossip));
         message.header.flags |= self.pause_flag(asker.sender);
         if let Some(status) = message.header.status.as_mut().filter(|_| self.withholds_lease(asker)) {

@@ -75,7 +75,9 @@ impl Cluster {
         self.update_fence();
         self.due.rerouting |= delayed != self.delays_writes();
         if self.due.rerouting {
-            self.service.plain_slots = self.myself().slots.without(&self.open.keys().copied().collect());
+            self.update_handoffs();
+            let moving = self.handoffs.held.or(&self.open.keys().copied().collect());
+            self.service.plain_slots = self.myself().slots.without(&moving);
         }
         let is_plain = self.service.down.is_none() && !self.delays_writes();
         let until = self.service.lease_until.unwrap_or(Monotonic(u64::MAX));
@@ -87,7 +89,7 @@ impl Cluster {
     }
 
     /// The margin allows for clocks that run at different speeds.
-    fn lease_time(&self) -> Duration {
+    pub(super) fn lease_time(&self) -> Duration {
         self.timeout().saturating_sub(TICK.max(self.timeout() / 20)).max(LEASE_MIN)
     }
 

@@ -14,6 +14,7 @@ use super::address::Address;
 use super::attempt::{Candidacy, ExpiredHandover, Handover, Request, Vote};
 use super::effect::Effect;
 use super::faults::ClusterFaults;
+use super::handoff::progress::Handoffs;
 use super::id::NodeId;
 use super::link::{Link, LinkId};
 use super::local::Local;
@@ -64,6 +65,7 @@ pub struct Cluster {
     /// The claim in the save that is under way.
     pub(super) saving_claim: Claim,
     pub(super) service: Service,
+    pub(super) handoffs: Handoffs,
     /// The last primary that has been replaced, and when this node learnt of that.
     pub(super) last_replaced: Option<(NodeId, Monotonic)>,
     pub(super) candidacy: Option<Candidacy>,
@@ -218,6 +220,7 @@ impl Cluster {
                 down: Some(Outage { reason: STARTING, since: now.mono }),
                 ..Service::default()
             },
+            handoffs: Handoffs::default(),
             last_replaced: None,
             candidacy: None,
             vote: None,

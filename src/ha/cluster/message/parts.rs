@@ -1,6 +1,7 @@
 //! What a message consists of.
 
 use crate::cluster::address::{Address, HOST_BYTES};
+use crate::cluster::handoff::rules::{Report, Stage};
 use crate::cluster::id::NodeId;
 use crate::cluster::slots::SlotSet;
 
@@ -72,6 +73,8 @@ impl Status {
     pub const EMPTY: u8 = 8;
     /// The sender is a replica with keys of its shard.
     pub const HAS_KEYS: u8 = 16;
+    /// The sender keeps the records of handoffs, and answers questions about them.
+    pub const MIGRATES: u8 = 32;
 }
 
 /// What a node says about its role and slots. A replica sends the epoch and slots of its primary.
@@ -131,12 +134,32 @@ pub(in crate::cluster) struct Gossip {
     pub nodename: String,
     pub forgotten: Vec<Ban>,
     pub shard: Option<NodeId>,
+    /// Only for nodes with [`Status::MIGRATES`].
+    pub handoffs: Vec<HandoffNote>,
     /// The internal secret of Redis. This node never passes it on: the bus has no password.
     pub secret: Option<Secret>,
 }
 
 /// The password with which nodes of Redis 8 authenticate to each other.
 pub(in crate::cluster) type Secret = [u8; 40];
+
+/// A question about a handoff in a PING, or its answer in a PONG.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::cluster) struct HandoffNote {
+    pub name: NodeId,
+    pub asker: Stage,
+    pub report: Report,
+}
+
+impl HandoffNote {
+    /// The type of its extension, far from those of other servers.
+    pub(super) const KIND: u16 = 0x5357;
+    /// By their numbers on the bus.
+    pub(super) const STAGES: [Stage; 2] = [Stage::Ready, Stage::Given];
+    /// By their numbers on the bus.
+    pub(super) const REPORTS: [Report; 5] =
+        [Report::Pending, Report::Given, Report::Withdrawn, Report::Owned, Report::Ended];
+}
 
 /// A message of PUBLISH or SPUBLISH.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

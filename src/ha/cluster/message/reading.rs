@@ -150,10 +150,20 @@ impl<'a> Input<'a> {
             1 => gossip.nodename = text(data.0, is_name),
             2 => gossip.forgotten.extend(data.ban()),
             3 => gossip.shard = data.id(),
+            HandoffNote::KIND => gossip.handoffs.extend(data.handoff_note()),
             4 => gossip.secret = data.array().copied(),
             _ => {}
         }
         Some(())
+    }
+
+    fn handoff_note(&mut self) -> Option<HandoffNote> {
+        let (name, [asker, report]) = (self.id()?, self.array()?.map(usize::from));
+        Some(HandoffNote {
+            name,
+            asker: *HandoffNote::STAGES.get(asker)?,
+            report: *HandoffNote::REPORTS.get(report)?,
+        })
     }
 
     fn ban(&mut self) -> Option<Ban> {

@@ -93,7 +93,14 @@ fn extensions(gossip: &Gossip) -> Vec<(u16, Vec<u8>)> {
         .iter()
         .map(|Ban { id, seconds }| (2, [id.as_bytes(), &seconds.to_be_bytes()].concat()));
     let shard = gossip.shard.map(|shard| (3, shard.as_bytes().to_vec()));
-    names.chain(forgotten).chain(shard).chain(gossip.secret.map(|secret| (4, secret.to_vec()))).collect()
+    let note = |it: &HandoffNote| [it.name.as_bytes(), &[it.asker as u8, it.report as u8]].concat();
+    let handoffs = gossip.handoffs.iter().map(|it| (HandoffNote::KIND, note(it)));
+    names
+        .chain(forgotten)
+        .chain(handoffs)
+        .chain(shard)
+        .chain(gossip.secret.map(|secret| (4, secret.to_vec())))
+        .collect()
 }
 
 fn write_extension(out: &mut Vec<u8>, kind: u16, data: &[u8]) {

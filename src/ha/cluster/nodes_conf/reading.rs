@@ -10,6 +10,7 @@ use tracing::warn;
 use super::FLAG_NAMES;
 use crate::cluster::address::{Address, BUS_PORT_OFFSET, is_host, is_name};
 use crate::cluster::gossip::MEMBERS_MAX;
+use crate::cluster::handoff::Handoff;
 use crate::cluster::id::NodeId;
 use crate::cluster::member::{Health, Member, Role};
 use crate::cluster::message::node_flag;
@@ -25,6 +26,7 @@ struct File {
     open: BTreeMap<u16, OpenSlot>,
     current_epoch: u64,
     vote_epoch: u64,
+    handoffs: Vec<Handoff>,
     has_variables: bool,
 }
 
@@ -46,6 +48,7 @@ impl Cluster {
         self.members.restart_as(Member { health: Health::Up, ..myself });
         file.members.into_values().for_each(|member| self.members.insert(member));
         self.open = file.open;
+        self.handoffs.loaded = file.handoffs;
         self.vote_epoch = file.vote_epoch;
         let epochs = self.members().map(|member| member.config_epoch);
         self.current_epoch = epochs.fold(file.current_epoch.max(file.vote_epoch), u64::max);
@@ -88,6 +91,9 @@ impl File {
             match pair {
                 ["currentEpoch", value] => self.current_epoch = field("currentEpoch", value, number)?,
                 ["lastVoteEpoch", value] => self.vote_epoch = field("lastVoteEpoch", value, number)?,
+                ["slotHandoff", value] => {
+                    self.handoffs.push(field("slotHandoff", value, |it| Handoff::parse(it.as_bytes()))?)
+                }
                 [_, _] => {}
                 _ => return Err("a variable has no value".into()),
             }

@@ -25,7 +25,12 @@ impl Cluster {
                 text += line;
             }
         }
-        text + &format!("vars currentEpoch {} lastVoteEpoch {}\n", self.current_epoch, self.vote_epoch)
+        text + &format!(
+            "vars currentEpoch {} lastVoteEpoch {}{}\n",
+            self.current_epoch,
+            self.vote_epoch,
+            self.handoffs.variables()
+        )
     }
 
     /// A node's line in CLUSTER NODES.

@@ -1,0 +1,154 @@
+//! What the rules of a handoff need to know of the cluster.
+
+use seawall_base::injected;
+use seawall_base::time::Monotonic;
+
+use super::progress::Progress;
+use super::record::Handoff;
+use super::rules::{Owner, Party, Stage};
+use crate::cluster::id::NodeId;
+use crate::cluster::member::{Health, Member};
+use crate::cluster::message::Status;
+use crate::cluster::state::Cluster;
+
+#[doc(hidden)]
+impl Cluster {
+    /// Checks whether a job with this node could be completed safely. The error is for the operator.
+    pub fn check_partner(&self, partner: NodeId) -> Result<&Member, String> {
+        let partner = self.member(partner).ok_or_else(|| format!("Node {partner} is not known"))?;
+        if !partner.is_primary() {
+            return Err(format!("Node {} is not a primary", partner.id));
+        } else if !partner.knows_shards {
+            return Err(format!(
+                "Node {} has not named its shard: it is too old, or not connected yet",
+                partner.id
+            ));
+        }
+        [self.myself(), partner].into_iter().try_for_each(|primary| self.check_shard(primary))?;
+        Ok(partner)
+    }
+
+    fn check_shard(&self, primary: &Member) -> Result<(), String> {
+        let objection = |member: &Member| match member.health {
+            Health::Up if member.is_primary() && member.id != primary.id => {
+                Some("is a second primary of its shard")
+            }
+            Health::Up if member.status.is_none() || member.says(Status::MIGRATES) => None,
+            Health::Up => Some("runs a version of Seawall without atomic slot migration"),
+            _ if member.id == primary.id => Some("is down"),
+            _ => Some(
+                "is down, and could be elected without knowing of the job. Start it, or use CLUSTER FORGET",
+            ),
+        };
+        let mut members = self.shard_members(primary.shard).filter(|member| self.may_be_elected(member));
+        members
+            .find_map(|member| Some(format!("Node {} {}", member.id, objection(member)?)))
+            .map_or(Ok(()), Err)
+    }
+
+    pub(super) fn shard_members(&self, shard: NodeId) -> impl Iterator<Item = &Member> {
+        self.members().filter(move |member| member.has_joined() && self.head_of(member).shard == shard)
+    }
+
+    /// The primary of another shard. One that has been replaced may not know that yet.
+    pub(super) fn primary_of_shard(&self, shard: NodeId) -> Option<&Member> {
+        let primaries = self.shard_members(shard).filter(|member| member.is_primary());
+        primaries.max_by_key(|member| (member.is_voter(), member.config_epoch))
+    }
+
+    /// A node that has failed long ago has to resync before it stands.
+    pub(super) fn may_be_elected(&self, member: &Member) -> bool {
+        let Health::Failed(since) = member.health else { return true };
+        self.settings.replica_validity_factor == 0 || self.age(since) <= self.data_age_max()
+    }
+
+    /// The replicas that could replace this node, also those that still follow its predecessor.
+    pub(super) fn successors(&self) -> impl Iterator<Item = &Member> {
+        self.shard_members(self.myself().shard)
+            .filter(|member| !member.is_primary() && self.may_be_elected(member))
+    }
+
+    /// A replica that lacks some of the replication stream before the last [mark](Cluster::mark_position).
+    pub fn lagging_replica(&self) -> Option<NodeId> {
+        let (stream, offset) = self.handoffs.position;
+        let has_all = |replica: &Member| {
+            replica.primary() == Some(self.id)
+                && replica.offset >= offset
+                && replica.status.map_or(replica.offset > 0, |status| status.stream == stream)
+        };
+        self.successors().find(|replica| !has_all(replica)).map(|replica| replica.id)
+    }
+
+    /// Whether no restart and no election can undo what came before the last [mark](Cluster::mark_position).
+    pub fn is_position_safe(&self) -> bool {
+        let skips_replicas = injected!("migration-ready-without-waiting");
+        self.handoffs.is_synced
+            && self.saves.has(self.handoffs.change)
+            && (skips_replicas || self.lagging_replica().is_none())
+    }
+
+    /// Whether this node is a primary that cannot have been replaced. Without slots it has no lease, and only its
+    /// replicas can tell it of a past election.
+    pub fn is_confirmed_primary(&self) -> bool {
+        let is_recent = |at| self.age(at) < self.lease_time();
+        let follows = |replica: &Member| {
+            replica.has_failed()
+                || replica.primary() == Some(self.id) && replica.contact.granted_at.is_some_and(is_recent)
+        };
+        let is_in_office =
+            self.myself().is_primary() && self.saved_claim.primary.is_none() && self.handoffs.has_data;
+        let is_leaving =
+            self.is_handing_over() || self.service.expired_handover.is_some() || self.awaits_successor();
+        is_in_office
+            && !is_leaving
+            && self.has_majority(|at| is_recent(at) && at >= self.service.lease_from)
+            && (self.myself().is_voter() || self.successors().all(follows))
+    }
+
+    /// Whether a majority has answered PINGs that were sent at such times.
+    fn has_majority(&self, counts: impl Fn(Monotonic) -> bool) -> bool {
+        let has_answered =
+            |voter: &&Member| voter.id == self.id || voter.contact.granted_at.is_some_and(&counts);
+        self.voters().filter(has_answered).count() >= self.quorum().min(self.members.census().voters)
+    }
+
+    pub(super) fn owner_in(&self, record: &Handoff) -> Owner {
+        let Some(slot) = record.slots.without(&self.myself().slots).iter().next() else { return Owner::Me };
+        match self.owner(slot) {
+            None => Owner::Nobody,
+            Some(owner) if owner.shard == record.shard => Owner::Partner,
+            Some(owner) if owner.shard == self.myself().shard => Owner::Mate,
+            Some(_) => Owner::Third,
+        }
+    }
+
+    fn is_owner_known(&self, Progress { record, is_served, .. }: &Progress) -> bool {
+        let own = self.myself().slots.and(&record.slots);
+        let agrees = |replica: &Member| {
+            replica.has_failed()
+                || self.handoffs.views.get(&replica.id).is_some_and(|view| view.and(&record.slots) == own)
+        };
+        let is_heard = || {
+            self.saved_claim.epoch == self.myself().config_epoch
+                && self.has_majority(|at| at >= self.handoffs.claimed_at)
+        };
+        *is_served
+            || self.saved_claim.slots.and(&record.slots) == own
+                && self.successors().all(agrees)
+                && (record.stage == Stage::Given || is_heard())
+    }
+
+    /// This node's part in the job with this name.
+    pub(super) fn party(&self, name: NodeId) -> Party {
+        let progress = self.handoffs.open.get(&name);
+        Party {
+            stage: progress.map(|progress| progress.record.stage),
+            is_linked: self.is_linked(name),
+            is_withdrawn: progress.is_some_and(|progress| progress.is_withdrawn),
+            is_confirmed: self.is_confirmed_primary(),
+            is_safe: self.is_position_safe(),
+            owner: progress.map_or(Owner::Nobody, |progress| self.owner_in(&progress.record)),
+            is_known: progress.is_some_and(|progress| self.is_owner_known(progress)),
+        }
+    }
+}
