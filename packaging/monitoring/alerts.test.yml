@@ -499,3 +499,63 @@ tests:
             exp_annotations:
               summary: 'a does not reach 1 of the voters of its group'
               runbook: docs/alerts.md#seawallgroupvoterdown
+
+  - name: SeawallSlotsUnserved
+    interval: 15s
+    input_series:
+      - {series: 'seawall_slots_unserved{job="seawall", instance="a"}', values: 0 5461x60}
+      - {series: 'seawall_slots_unserved{job="seawall", instance="b"}', values: 0 5461 0x60}
+    alert_rule_test:
+      - {alertname: SeawallSlotsUnserved, eval_time: 30s, exp_alerts: []}
+      - alertname: SeawallSlotsUnserved
+        eval_time: 45s
+        exp_alerts:
+          - exp_labels: {severity: critical, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'a knows no shard that serves some slots'
+              runbook: docs/alerts.md#seawallslotsunserved
+
+  - name: SeawallShardNeedsRepair
+    interval: 15s
+    input_series:
+      - {series: 'seawall_shard_needs_repair{job="seawall", instance="a"}', values: 0 1x60}
+      - {series: 'seawall_shard_needs_repair{job="seawall", instance="b"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: SeawallShardNeedsRepair, eval_time: 30s, exp_alerts: []}
+      - alertname: SeawallShardNeedsRepair
+        eval_time: 45s
+        exp_alerts:
+          - exp_labels: {severity: critical, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'a serves no slot until a repair'
+              runbook: docs/alerts.md#seawallshardneedsrepair
+
+  - name: SeawallSlotHandoffStuck
+    interval: 15s
+    input_series:
+      - {series: 'seawall_slot_handoff_seconds{job="seawall", instance="a"}', values: 0+15x20}
+      - {series: 'seawall_slot_handoff_seconds{job="seawall", instance="b"}', values: 0 0.01x20}
+    alert_rule_test:
+      - {alertname: SeawallSlotHandoffStuck, eval_time: 30s, exp_alerts: []}
+      - alertname: SeawallSlotHandoffStuck
+        eval_time: 45s
+        exp_alerts:
+          - exp_labels: {severity: critical, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'a cannot finish the handoff of slots'
+              runbook: docs/alerts.md#seawallslothandoffstuck
+
+  - name: SeawallSlotMigrationsFail
+    interval: 15s
+    input_series:
+      - {series: 'seawall_slot_migrations_failed_total{job="seawall", instance="a"}', values: 0x20 1x4 2x4 3x40}
+      - {series: 'seawall_slot_migrations_failed_total{job="seawall", instance="b"}', values: 0x20 1x50}
+    alert_rule_test:
+      - {alertname: SeawallSlotMigrationsFail, eval_time: 7m, exp_alerts: []}
+      - alertname: SeawallSlotMigrationsFail
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'a gives up one slot migration after another'
+              runbook: docs/alerts.md#seawallslotmigrationsfail

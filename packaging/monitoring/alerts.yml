@@ -294,3 +294,37 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} does not reach {{ $value }} of the voters of its group'
           runbook: docs/alerts.md#seawallgroupvoterdown
+
+      - alert: SeawallSlotsUnserved
+        expr: seawall_slots_unserved{job="seawall"} > 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} knows no shard that serves some slots'
+          runbook: docs/alerts.md#seawallslotsunserved
+
+      - alert: SeawallShardNeedsRepair
+        expr: seawall_shard_needs_repair{job="seawall"} == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} serves no slot until a repair'
+          runbook: docs/alerts.md#seawallshardneedsrepair
+
+      - alert: SeawallSlotHandoffStuck
+        expr: seawall_slot_handoff_seconds{job="seawall"} > 30
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} cannot finish the handoff of slots'
+          runbook: docs/alerts.md#seawallslothandoffstuck
+
+      - alert: SeawallSlotMigrationsFail
+        expr: increase(seawall_slot_migrations_failed_total{job="seawall"}[15m]) > 2.5
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} gives up one slot migration after another'
+          runbook: docs/alerts.md#seawallslotmigrationsfail

@@ -50,7 +50,7 @@ pub use durability::{aof, backup, effects, persistence, shutdown};
 pub use observability::{big_keys, figures, hot_keys, metrics, observation, stats};
 pub use request::burst;
 #[doc(hidden)]
-pub use roles::routes::Routes;
+pub use roles::routes::{self, Routes};
 #[doc(hidden)]
 pub use roles::{slot_jobs, strong, transfer};
 pub use roles::{group, imports, replication, shards};

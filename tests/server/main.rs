@@ -34,6 +34,7 @@ mod sample;
 mod saving;
 mod scripts;
 mod shutdown;
+mod strong;
 #[path = "../support/engine.rs"]
 #[allow(dead_code, reason = "the tests of the engine use the rest")]
 mod test_engine;

@@ -2,7 +2,7 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_data::keyspace::SLOT_COUNT;
-use seawall_engine::{Call, Failure, Flow, Job, Routes};
+use seawall_engine::{Call, Engine, Failure, Flow, Job, Routes};
 use seawall_ha::cluster::{Change, Cluster, NO_CHANGE};
 
 /// Clients and tools find out by this error that a server is not in a cluster.
@@ -15,13 +15,25 @@ pub(super) fn routes<'a>(call: &'a Call<'_>) -> Result<Routes<'a>, Failure> {
 
 /// For subcommands that need the bus.
 pub(super) fn enabled<'a>(call: &'a Call<'_>) -> Result<&'a Cluster, Failure> {
-    call.engine.cluster.as_deref().ok_or(DISABLED)
+    routes(call)?.bus().ok_or_else(|| without_bus(call.request.get(1).unwrap_or_default())) }
+
+/// The error of a strong cluster for a subcommand that needs the bus.
+fn without_bus(subcommand: &[u8]) -> Failure {
+let advice = match subcommand.to_ascii_lowercase().as_slice() {
+b"meet" => "Use 'seawall cluster add'.",
+b"addslots" | b"addslotsrange" | b"set-config-epoch" => "Use 'seawall cluster create'.",
+b"setslot" | b"delslots" | b"delslotsrange" | b"flushslots" | b"migration" => "Use CLUSTER MIGRATESLOTS, or 'seawall rebalance'.",
+b"replicate" => "Start the server with the 'group' line of the shard, and use GROUP JOIN.",
+b"forget" | b"reset" => "Use 'seawall cluster remove' for a shard, or GROUP REMOVE for a member.",
+b"failover" => "Use FAILOVER at the primary of the shard.",
+_ => "It has no bus and no nodes.conf.",
+};
+Failure::new(format!("ERR This command is not allowed in a strong cluster. {advice}"))
 }
 
 /// Replies with something that is known about the cluster.
-pub(super) fn show(call: &mut Call<'_>, write: impl FnOnce(&Cluster, &mut Reply<'_>)) -> Result<(), Failure> {
-    call.engine.refresh_cluster(call.now);
-    write(call.engine.cluster.as_deref().ok_or(DISABLED)?, &mut call.reply);
+pub(super) fn show(call: &mut Call<'_>, write: impl FnOnce(&Engine, &mut Reply<'_>)) -> Result<(), Failure> {
+    routes(call)?;call.engine.refresh_cluster(call.now); write(call.engine, &mut call.reply);
     Ok(())
 }
 

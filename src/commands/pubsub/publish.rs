@@ -31,12 +31,16 @@ pub(super) const SPUBLISH: Command = Command {
 };
 
 /// Publishes a message here and on the replicas, which have subscribers of their own. In a cluster it goes over
-/// the bus instead.
+/// the bus instead. A strong cluster sends it to the members that the log does not reach.
 fn publish(call: &mut Call<'_>, space: Space) -> Result<(), Failure> {
     let (channel, message) = (call.arg(1), call.arg(2));
     let received = call.engine.publish(space, channel, message);
     let is_new = !call.engine.is_applying();
-    match &mut call.engine.cluster {
+    let is_passed_on = is_new && call.engine.strong.is_enabled && space == Space::Channels;
+if is_passed_on { call.engine.pass_message_on(channel, message); }
+let is_outside_log = is_passed_on && !call.engine.is_serving_group();
+match &mut call.engine.cluster {
+_ if is_outside_log => {}
         Some(cluster) if is_new => {
             cluster.publish(Published { is_sharded: space == Space::Shards, channel, text: message })
         }

@@ -97,7 +97,7 @@ impl Engine {
     pub(crate) fn selected_by(&self, row: &Row, request: Request<'_>) -> Option<usize> {
         let db = parse_i64(request.get(1).filter(|_| row.command.name == "select")?)?;
         let count =
-            if self.is_in_cluster() && self.cluster.is_none() { 1 } else { self.keyspace.databases.len() };
+            if self.strong.is_enabled { 1 } else { self.keyspace.databases.len() };
         usize::try_from(db).ok().filter(|db| *db < count)
     }
 

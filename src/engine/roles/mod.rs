@@ -6,7 +6,7 @@ pub mod group;
 pub mod imports;
 pub(crate) mod migration;
 pub mod replication;
-pub(crate) mod routes;
+pub mod routes;
 pub(crate) mod sentinel;
 pub mod shards;
 pub mod slot_jobs;

@@ -76,7 +76,7 @@ pub(crate) async fn connect<R: Runtime>(
     let (host, port) = migration.target.clone();
     let timeout = migration.timeout;
     let source = shared.engine.borrow().config.bind_source_addr.clone();
-    let dialler = shared.tls.dialler(shared.engine.borrow().config.cluster.tls);
+    let dialler = shared.tls.dialler(shared.engine.borrow().uses_tls_to_shards());
     let peer = Peer { host, port, source, known: None, timeout, dialler };
     let opened = R::timeout(timeout, peer.connect::<R>()).await;
     let mut connection = opened.flatten().map_err(|_| CONNECTING)?;

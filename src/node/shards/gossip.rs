@@ -10,7 +10,7 @@ use seawall_engine::{Engine, Failure};
 use seawall_runtime::{Monotonic, Runtime};
 use tracing::debug;
 
-use super::links::{failure, keep, next, open};
+use super::links::{failure, keep, next, open, wait_for_commit};
 use crate::shared::Shared;
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -59,14 +59,16 @@ fn may_talk(engine: &Engine) -> bool {
     engine.has_state() && has_slots && engine.persistence.loading().is_none()
 }
 
-async fn exchange<R: Runtime>(shared: &Shared<R>, shard: &Shard) -> Result<(), Failure> {
+async fn exchange<R: Runtime>(shared: &Rc<Shared<R>>, shard: &Shard) -> Result<(), Failure> {
     let (mut reply, bytes) = (None, std::cell::Cell::new(0));
     let count = |part: &[u8]| {
         bytes.update(|bytes| bytes + part.len());
         if bytes.get() > REPLY_BYTES_MAX { Err(Failure::OVER_BUDGET) } else { Ok(()) }
     };
     loop {
-        let Some(words) = shared.engine.borrow().state().gossip(reply.as_ref()) else { return Ok(()) };
+        let words = Some(shared.engine.borrow()).filter(|it| !it.holds_messages()).and_then(|it| it.state().gossip(reply.as_ref()));
+let Some(words) = words else { return Ok(()) };
+wait_for_commit(shared).await?;
         let (mut connection, mut request) = (open(shared, shard, 0).await?, Vec::new());
         encode(&mut request, &words);
         connection.send(&request).await.map_err(|why| failure(shard, &why))?;

@@ -1,5 +1,6 @@
 //! Requests to other shards, over the connections that MIGRATE keeps.
 
+use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::protocol::client::{Decoder, Value, encode};
@@ -7,6 +8,7 @@ use seawall_engine::shards::{Shard, ShardQuery};
 use seawall_engine::{Failure, Migration};
 use seawall_runtime::Runtime;
 
+use crate::gate::wait_for_group;
 use crate::migrate::connect;
 use crate::peer::Connection;
 use crate::shared::Shared;
@@ -27,6 +29,11 @@ pub(super) async fn send_all<'a, R: Runtime>(
         asked.push((shard, connection));
     }
     Ok(asked)
+}
+
+/// A request that changes another shard waits until what it tells is committed here. A failover could undo it otherwise.
+pub(super) async fn wait_for_commit<R: Runtime>(shared: &Rc<Shared<R>>) -> Result<(), Failure> {
+wait_for_group(shared).await.then_some(()).ok_or(Failure::fixed("ERR This member is no longer the primary"))
 }
 
 /// Keeps a connection whose replies have all been read.

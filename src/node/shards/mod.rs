@@ -7,6 +7,8 @@ mod rounds;
 pub(super) use gossip::Gossip;
 pub(super) use rounds::finish;
 
+use std::rc::Rc;
+
 use seawall_base::protocol::client::Decoder;
 use seawall_engine::Failure;
 use seawall_engine::session::SessionHandle;
@@ -25,8 +27,7 @@ struct Gathered {
 }
 
 /// Runs a client's query, and adds its reply. Other clients are served between the steps.
-pub(super) async fn run<R: Runtime>(
-    shared: &Shared<R>,
+pub(super) async fn run<R: Runtime>( shared: &Rc<Shared<R>>,
     query: &ShardQuery,
     client: SessionHandle,
     output: &mut Vec<u8>,

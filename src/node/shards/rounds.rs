@@ -1,5 +1,6 @@
 //! Finishes a long read, and asks the other shards whenever it has a question.
 
+use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::protocol::client::Decoder;
@@ -9,7 +10,7 @@ use seawall_engine::shards::{Shard, ShardQuery};
 use seawall_engine::state::Answer;
 use seawall_runtime::Runtime;
 
-use super::links::{failure, keep, refused, replies, send_all};
+use super::links::{failure, keep, refused, replies, send_all, wait_for_commit};
 use crate::clock::now;
 use crate::long_read::repeat;
 use crate::peer::Connection;
@@ -22,7 +23,7 @@ const RECHECK: Duration = Duration::from_millis(500);
 const SILENCE_MAX: Duration = Duration::from_secs(120);
 
 /// Finishes the read, and adds its reply.
-pub(crate) async fn finish<R: Runtime>(shared: &Shared<R>, client: SessionHandle, output: &mut Vec<u8>) {
+pub(crate) async fn finish<R: Runtime>(shared: &Rc<Shared<R>>, client: SessionHandle, output: &mut Vec<u8>) {
     let mut read = Read { shared, client, output, is_complete: false };
     while !read.is_complete {
         let query = shared.engine.borrow_mut().begin_round(client, now::<R>());
@@ -34,7 +35,7 @@ pub(crate) async fn finish<R: Runtime>(shared: &Shared<R>, client: SessionHandle
 }
 
 struct Read<'a, R: Runtime> {
-    shared: &'a Shared<R>,
+    shared: &'a Rc<Shared<R>>,
     client: SessionHandle,
     output: &'a mut Vec<u8>,
     is_complete: bool,
@@ -58,7 +59,8 @@ impl<R: Runtime> Read<'_, R> {
     }
 
     async fn gather(&mut self, query: &ShardQuery) -> Result<Vec<Answer>, Failure> {
-        let (asked, mut answers) = (send_all(self.shared, query, 0).await?, Vec::new());
+        if self.shared.engine.borrow().is_write(query) { wait_for_commit(self.shared).await?; }
+let (asked, mut answers) = (send_all(self.shared, query, 0).await?, Vec::new());
         while !self.is_complete && !self.is_waiting() {
             self.step().await;
         }
@@ -82,7 +84,7 @@ impl<R: Runtime> Read<'_, R> {
         Answer::of_replies(replies).map_err(|refusal| refused(shard, refusal))
     }
 
-    /// A shard may work for long without a word. The cluster bus tells whether it is still there.
+    /// A shard may work for long without a word. The bus or the hints tell whether it is still there.
     async fn while_alive<T>(
         &self,
         shard: &Shard,

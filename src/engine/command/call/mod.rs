@@ -182,7 +182,7 @@ impl<'a> Call<'a> {
     /// Fails with this error if the node is part of a cluster.
     pub fn refuse_in_cluster(&self, error: &'static str) -> Result<(), Failure> {
         // The log of a group may be older than its part in a cluster.
-        let is_of_log = self.engine.cluster.is_none() && self.engine.is_applying();
+        let is_of_log = self.engine.strong.is_enabled && self.engine.is_applying();
         if self.engine.is_in_cluster() && !is_of_log { Err(Failure::fixed(error)) } else { Ok(()) }
     }
 

@@ -1,7 +1,7 @@
 //! The metrics that are no single field of INFO: those of each command, database, replica and monitored group, and
 //! those for which redis_exporter sends other commands.
 
-use seawall_ha::cluster::{Cluster, Health, Member};
+use seawall_ha::cluster::Cluster;
 use seawall_ha::sentinel::{Group, Sentinel};
 
 use super::text::Page;
@@ -23,18 +23,7 @@ const OF_COMMAND: [Reading<CommandStats>; 4] = [
     ("commands_failed_calls_total", "Its calls that ended with an error.", |it| it.failed.into()),
 ];
 
-const OF_CLUSTER: [Reading<Cluster>; 11] = [
-    ("cluster_state", "1 if the state is ok.", |it| it.down().is_none().into()),
-    ("cluster_slots_assigned", "Slots with an owner.", |it| slots(it, |_| true)),
-    ("cluster_slots_ok", "Slots whose owner answers.", |it| slots(it, |owner| owner.health == Health::Up)),
-    ("cluster_slots_pfail", "Slots of a suspected owner.", |it| {
-        slots(it, |it| it.health == Health::Suspected)
-    }),
-    ("cluster_slots_fail", "Slots of a failed owner.", |it| slots(it, Member::has_failed)),
-    ("cluster_known_nodes", "All nodes.", |it| it.members().count().into()),
-    ("cluster_size", "Primaries with slots.", |it| it.voters().count().into()),
-    ("cluster_current_epoch", "The highest epoch.", |it| it.current_epoch.into()),
-    ("cluster_my_epoch", "The epoch of this shard.", |it| it.my_head().config_epoch.into()),
+const OF_BUS: [Reading<Cluster>; 2] = [
     ("cluster_messages_sent_total", "Messages sent on the bus.", |it| {
         it.report.sent.iter().sum::<u64>().into()
     }),
@@ -59,7 +48,7 @@ pub(super) fn write_all(page: &mut Page, view: &View<'_>) {
             [commands, latencies, errors, databases, replicas, slow_log].iter().for_each(|it| it(page, view))
         }
     }
-    view.engine.cluster.iter().for_each(|it| cluster(page, it, view));
+    cluster(page, view);
     certificates(page, view);
 }
 
@@ -145,14 +134,13 @@ fn slow_log(page: &mut Page, view: &View<'_>) {
     begin(page, "config_io_threads", "The parameter io-threads.").sample(&[], view.config.io_threads);
 }
 
-fn slots(cluster: &Cluster, counts: fn(&Member) -> bool) -> Value<'static> {
-    cluster.members().filter(|owner| counts(owner)).map(|owner| owner.slots.len()).sum::<usize>().into()
-}
-
-fn cluster(page: &mut Page, cluster: &Cluster, view: &View<'_>) {
-    OF_CLUSTER.iter().for_each(|(name, help, read)| begin(page, name, help).sample(&[], read(cluster)));
+fn cluster(page: &mut Page, view: &View<'_>) {
+let Some(summary) = view.engine.cluster_summary() else { return };
+begin(page, "cluster_state", "1 if the state is ok.").sample(&[], summary.is_ok);
+summary.figures().into_iter().for_each(|(name, help, value)| begin(page, name, help).sample(&[], value));
+if let Some(cluster) = &view.engine.cluster { OF_BUS.iter().for_each(|(name, help, read)| begin(page, name, help).sample(&[], read(cluster))); }
     page.metric(["seawall_", "cluster_down"], "gauge", &["1 while this node answers CLUSTERDOWN."]);
-    cluster.outage(view.now.mono).into_iter().for_each(|reason| page.sample(&[("reason", reason)], 1));
+    view.engine.cluster_outage(view.now.mono).into_iter().for_each(|reason| page.sample(&[("reason", reason)], 1));
 }
 
 fn groups(page: &mut Page, sentinel: &Sentinel) {

@@ -32,8 +32,9 @@ pub(crate) struct Reading<R: ?Sized = dyn Steps> {
     pub(super) waits_since: Option<Monotonic>,
     /// Since when it has been above the soft limit on output.
     pub(super) over_since: Option<Monotonic>,
-    read: R,
-}
+    /// It began in a cluster whose slots were all here, so it asks no other shard.
+pub(super) needs_all_slots: bool,
+read: R, }
 
 impl<R: Steps> Reading<R> {
     pub(super) fn of(read: R) -> Self {
@@ -44,7 +45,7 @@ impl<R: Steps> Reading<R> {
             slices: 0,
             has_ended: false,
             waits_since: None,
-            over_since: None,
+            over_since: None, needs_all_slots: false,
             read,
         }
     }

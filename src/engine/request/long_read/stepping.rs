@@ -9,6 +9,7 @@ use super::LongRead;
 use super::reading::{Limits, Reading, failure_in};
 use crate::clients::session::{Closing, SessionHandle};
 use crate::request::budget::room::SMALL_BYTES;
+use crate::roles::shards::UNCOVERED;
 use crate::{Engine, Failure};
 
 const CLIENT_GONE: Failure =
@@ -44,7 +45,8 @@ impl Engine {
         self.keep_reading(client, Box::new(Reading::of(read)));
     }
 
-    pub(super) fn keep_reading(&mut self, client: SessionHandle, reading: Box<Reading>) {
+    pub(super) fn keep_reading(&mut self, client: SessionHandle, mut reading: Box<Reading>) {
+reading.needs_all_slots = self.has_all_slots();
         self.drop_reading(client);
         self.sessions[client].reading = Some(reading);
         self.budget.readers.push(client);
@@ -99,13 +101,13 @@ impl Engine {
         reply
     }
 
-    /// Ends a read of a module's state if a load replaces that.
+    /// Ends a read of a module's state if a load replaces that, or if keys that it needs have gone to another shard.
     fn fail_if_replaced(&mut self, client: SessionHandle) {
         let is_loading = self.persistence.loading().is_some() && !self.is_loading_beside();
+let has_all_slots = self.has_all_slots();
         let Some(reading) = &mut self.sessions[client].reading else { return };
         if reading.generation().is_some_and(|it| is_loading || it != self.states.generation) {
-            reading.fail(&Failure::LOADING);
-        }
+            reading.fail(&Failure::LOADING); } else if reading.generation().is_some() && reading.needs_all_slots && !has_all_slots { reading.fail(&UNCOVERED); }
     }
 
     /// A read of the present data must not see half of a script's writes.

@@ -5,10 +5,11 @@ use seawall_base::protocol::request::OwnedRequest;
 use seawall_base::time::Now;
 use seawall_config::acl;
 use seawall_data::keyspace::{SLOT_COUNT, hash_slot};
-use seawall_ha::cluster::{Access, Cluster, Member, Presence, SlotSet};
+use seawall_ha::cluster::{Access,  Presence, SlotSet};
 
 use super::{Asking, MALFORMED, Merge, OwnReply, Shard, ShardAnswer, ShardQuery, joined, rows_of};
 use crate::clients::session::SessionHandle;
+use crate::roles::routes::ShardView;
 use crate::{Call, Engine, Failure, Flow, Job, LongRead, Nested, Routes, Source};
 
 /// Up to this size, replies are freed on the engine's thread.
@@ -22,11 +23,7 @@ impl Call<'_> {
     /// Whether a query has to be answered from this node's keys alone: outside a cluster, if another node asks, and if
     /// this node has all slots. Otherwise the handler calls [`Call::ask_shards`].
     pub fn is_shard_query(&self) -> bool {
-        let Some(routes) = self.engine.routes() else { return true };
-        self.is_asked_by_shard()
-            || self.engine.sessions[self.client].asking.is_some()
-            || routes.slots().len() == usize::from(SLOT_COUNT)
-    }
+!self.engine.is_in_cluster() || self.is_asked_by_shard() || self.engine.sessions[self.client].asking.is_some() || self.engine.has_all_slots() }
 
     /// Whether the command follows CLUSTER LOCAL. Its user is then not the one who gets the answer.
     pub fn is_asked_by_shard(&self) -> bool {
@@ -82,9 +79,12 @@ impl Call<'_> {
 }
 
 impl Engine {
-    /// The slots that this node owns. Fails if it may not serve reads of them now.
+    pub(crate) fn has_all_slots(&self) -> bool {
+self.routes().is_some_and(|routes| routes.slots().len() == usize::from(SLOT_COUNT)) && self.strong.state().is_none_or(|state| state.obstacle().is_none()) }
+
+/// The slots that this node owns. Fails if it may not serve reads of them now.
     pub(super) fn served_slots(&self, now: Now) -> Result<SlotSet, Failure> {
-        let Some(cluster) = &self.cluster else { return Ok(SlotSet::default()) };
+        let Some(cluster) = &self.cluster else { return self.slots_served_by_member() };
         let slots = &cluster.myself().slots;
         if let Some(slot) = slots.iter().next() {
             let routed = cluster.route(Access { slot, ..Access::default() }, Presence::default, now.mono);
@@ -93,16 +93,21 @@ impl Engine {
         Ok(SlotSet::clone(slots))
     }
 
-    pub(super) fn other_shards(&self) -> Vec<Shard> {
-        let Some(cluster) = &self.cluster else { return Vec::new() };
-        let others = cluster.voters().filter(|member| member.id != cluster.myself().id);
-        others.map(|member| self.shard_of(cluster, member)).collect()
-    }
+fn slots_served_by_member(&self) -> Result<SlotSet, Failure> {
+match self.strong.state().and_then(|state| state.obstacle()) {
+Some(obstacle) => Err(Failure::new(format!("CLUSTERDOWN {obstacle}"))),
+None => Ok(self.routes().filter(|it| it.is_primary()).map(|it| it.slots().clone()).unwrap_or_default()),
+} }
 
-    pub(super) fn shard_of(&self, cluster: &Cluster, member: &Member) -> Shard {
-        let port = cluster.port_for(member, self.config.cluster.tls);
-        Shard { address: (member.address.host.clone(), port), slots: SlotSet::clone(&member.slots) }
-    }
+pub(super) fn other_shards(&self) -> Vec<Shard> { self.other_primaries(|shard| !shard.ranges.is_empty()) }
+
+pub(super) fn other_primaries(&self, is_wanted: fn(&ShardView<'_>) -> bool) -> Vec<Shard> {
+let shard = |ShardView { primary, ranges, .. }| Shard {
+address: (primary.host.into(), primary.port_for(self.uses_tls_to_shards())),
+slots: ranges.into_iter().flatten().collect(),
+};
+self.shard_views().into_iter().filter(|it| !it.primary.is_self && is_wanted(it)).map(shard).collect()
+}
 
     /// Takes a step of this node's own part of a client's query. True if that is complete.
     pub fn step_own_part(&mut self, client: SessionHandle) -> bool {

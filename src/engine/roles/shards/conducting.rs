@@ -3,13 +3,15 @@
 use seawall_base::protocol::client::Value;
 use seawall_base::time::Now;
 use seawall_data::keyspace::SLOT_COUNT;
-use seawall_ha::cluster::{Health, SlotSet};
+use seawall_ha::cluster::SlotSet;
 
 use super::asking::NESTED;
 use super::memory::GatheredBytes;
 use super::rounds::{Answer, Answers, Rounds};
 use super::{Shard, ShardQuery, UNCOVERED, slots_of};
 use crate::clients::session::SessionHandle;
+use crate::roles::routes::NodeHealth;
+use crate::command::Flag;
 use crate::{Call, Engine, Failure};
 
 /// How often a read starts again before its client gets the error.
@@ -68,7 +70,13 @@ impl Engine {
         Some(ShardQuery { words, shards })
     }
 
-    /// Whether a client's long read needs the answers to go on.
+    /// Whether a request changes the shards that get it.
+pub fn is_write(&self, query: &ShardQuery) -> bool {
+let command = query.words.first().and_then(|name| self.table.find_original(name));
+command.is_some_and(|id| self.table.row(id).has(Flag::Write))
+}
+
+/// Whether a client's long read needs the answers to go on.
     pub fn awaits_round(&mut self, client: SessionHandle) -> bool {
         self.rounds_of(client).is_some_and(|rounds| rounds.is_waiting)
     }
@@ -100,14 +108,7 @@ impl Engine {
 
     /// The other primaries that seem to be up, also those without slots.
     pub fn live_primaries(&self) -> Vec<Shard> {
-        let Some(cluster) = &self.cluster else { return Vec::new() };
-        let others = cluster.members().filter(|it| it.id != cluster.myself().id);
-        others
-            .filter(|it| it.is_primary() && it.health == Health::Up)
-            .map(|it| self.shard_of(cluster, it))
-            .collect()
-    }
-}
+self.other_primaries(|shard| shard.primary.health == NodeHealth::Online) } }
 
 fn checked(answers: Vec<Answer>, own: &SlotSet, owners: &[SlotSet]) -> Result<Vec<Answer>, Failure> {
     let is_same = answers.iter().map(|answer| &answer.slots).chain([own]).eq(owners);

@@ -27,7 +27,7 @@ use crate::LongRead;
 use crate::command::failure::Failure;
 use memory::GatheredBytes;
 
-const UNCOVERED: Failure = Failure::fixed("TRYAGAIN Hash slots have changed their owner during the query");
+pub(crate) const UNCOVERED: Failure = Failure::fixed("TRYAGAIN Hash slots have changed their owner during the query");
 const MALFORMED: Failure = Failure::fixed("ERR A shard has sent a reply that is not understood");
 /// How much of its own reply the asking node decodes in one step.
 const DECODED_BYTES: usize = 32 << 10;
@@ -116,8 +116,8 @@ impl ShardAnswer {
             return Ok(ShardAnswer { rows, slots: shard.slots.clone() });
         }
         let slots = slots_of(before)?;
-        let rows = rows_of(rows)?;
-        if slots_of(after)? == slots { Ok(ShardAnswer { rows, slots }) } else { Err(UNCOVERED) }
+        // A former primary of a group refuses the query.
+let rows = rows_of(rows).map_err(|it| if it.code() == "READONLY" { UNCOVERED } else { it })?; if slots_of(after)? == slots { Ok(ShardAnswer { rows, slots }) } else { Err(UNCOVERED) }
     }
 }
 

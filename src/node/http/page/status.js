@@ -95,7 +95,8 @@ const ago = (ms, now) => `${duration(Math.floor((now - ms) / 1000))} ago`;
 
 // ---- What a status means
 
-const MODES = { standalone: "Server", sentinel: "Sentinel", cluster: "Cluster", group: "Strong mode" };
+const MODES = { standalone: "Server", sentinel: "Sentinel", cluster: "Cluster", group: "Strong mode", "strong-cluster": "Strong cluster" };
+const hasSlots = (node) => node.mode.endsWith("cluster");
 const TONES = { up: "good", syncing: "busy", suspected: "warn", down: "bad", done: "good", running: "busy", aborted: "warn" };
 const toneOf = (word) => (Object.hasOwn(TONES, word) ? TONES[word] : "plain");
 const isMissing = (member) => member.state === "down" || member.state === "suspected";
@@ -370,7 +371,7 @@ function topology({ node, shards }) {
   const found = shards.filter((shard) => !word || matches(shard, word));
   const drawn = drawnOf(found);
   const cells = isLarge && found.length > 0 && div("cells", found.map((shard) => shardCell(shard, drawn.includes(shard))));
-  const overview = present([node.mode === "cluster" && slotMap(shards), cells]);
+  const overview = present([hasSlots(node) && slotMap(shards), cells]);
   return [
     overview.length > 0 && html("div", { class: "card overview", "data-key": "overview" }, overview),
     drawn.map(shardCard),
@@ -379,7 +380,7 @@ function topology({ node, shards }) {
 }
 
 function census(status) {
-  const shards = status.shards.length > 1 && plural(status.shards.length, status.node.mode === "cluster" ? "shard" : "group");
+  const shards = status.shards.length > 1 && plural(status.shards.length, hasSlots(status.node) ? "shard" : "group");
   return present([shards, plural(nodesOf(status).length, "node")]).join(", ");
 }
 
@@ -406,13 +407,13 @@ function migrationRanges(migrations) {
 }
 
 function migrations(status) {
-  const ranges = migrationRanges(status.migrations);
-  const row = ({ first, last, direction, peer }) => html("li", {},
+  const ranges = [...status.moves, ...migrationRanges(status.migrations)];
+  const row = ({ first, last, direction, peer, state: stage }) => html("li", {},
     span("", first === last ? `Slot ${first}` : `Slots ${first}–${last}`),
-    span("note", direction === "importing" ? "importing from " : "migrating to ", span("address", peer)));
+    span("note", direction === "importing" ? "importing from " : "migrating to ", span("address", peer), stage && `, ${stage}`));
   const more = ranges.length > LISTED_MIGRATIONS && html("li", { class: "note" }, `and ${ranges.length - LISTED_MIGRATIONS} more`);
   return ranges.length > 0 && [
-    heading("Migrations", plural(status.migrations.length, "slot")),
+    heading("Migrations", plural(ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0), "slot")),
     html("ul", { class: "card rows" }, ranges.slice(0, LISTED_MIGRATIONS).map(row), more),
   ];
 }
