@@ -51,9 +51,9 @@ pub use observability::{big_keys, figures, hot_keys, metrics, observation, stats
 pub use request::burst;
 #[doc(hidden)]
 pub use roles::routes::{self, Routes};
+pub use roles::{group, imports, replication, shards};
 #[doc(hidden)]
 pub use roles::{slot_jobs, strong, transfer};
-pub use roles::{group, imports, replication, shards};
 pub use scripting::lua;
 
 pub use clients::blocking::{Goal, Unblocked, WaitFigures};
@@ -187,6 +187,9 @@ pub struct Engine {
     pub strong: strong::Strong,
     /// What a member answers as a sentinel.
     pub directory: Option<Directory>,
+    /// What was published here, for the other members of a strong cluster.
+    #[doc(hidden)]
+    pub messages: routes::Messages,
     /// The keys that MIGRATE is sending.
     pub migrations: Migrations,
     transfer: roles::transfer::state::Transfer,
@@ -312,6 +315,7 @@ impl Engine {
             group: None,
             strong: strong::Strong::default(),
             directory: None,
+            messages: routes::Messages::default(),
             migrations: Migrations::default(),
             transfer: Default::default(),
             gathered_bytes: Default::default(),

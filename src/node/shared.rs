@@ -69,6 +69,8 @@ pub(super) struct Shared<R: Runtime> {
     pub unblocked: Notify,
     /// The state of a module may have work.
     pub state_work: Notify,
+    /// The engine has messages for other members of a strong cluster.
+    pub published: Notify,
     /// An atomic slot migration was added or cancelled. All waiting tasks are woken.
     pub slot_job_news: Notify,
     /// Idle connections of MIGRATE.
@@ -128,6 +130,7 @@ impl<R: Runtime> Shared<R> {
             state_saved: Notify::new(),
             unblocked: Notify::new(),
             state_work: Notify::new(),
+            published: Notify::new(),
             slot_job_news: Notify::new(),
             targets: RefCell::default(),
             loans: RefCell::default(),
@@ -203,6 +206,9 @@ impl<R: Runtime> Shared<R> {
         self.wake_group(&mut engine);
         if std::mem::take(&mut engine.slot_jobs.has_news) {
             self.slot_job_news.notify_waiters();
+        }
+        if !engine.messages.is_empty() {
+            self.published.notify_one();
         }
         if engine.take_state_turn() {
             self.state_work.notify_one();

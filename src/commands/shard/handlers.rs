@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use seawall_base::time::Now;
+use seawall_engine::pubsub::Space;
 use seawall_engine::strong::ImportTerms;
 use seawall_engine::{Call, Engine, Failure};
 use seawall_ha::cluster::NodeId;
@@ -63,6 +64,16 @@ pub(super) fn state(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) fn watch(call: &mut Call<'_>) -> Result<(), Failure> {
     let (shard, report) = (id(call, 2)?, parsed(call, 3)?);
     call.engine.add_shard_watcher(call.client, shard, &report, call.now).map(|frame| call.reply.raw(&frame))
+}
+
+pub(super) fn publish(call: &mut Call<'_>) -> Result<(), Failure> {
+    if call.engine.strong.hints().is_none_or(|hints| hints.cluster.as_bytes() != call.arg(2)) {
+        return Err(Failure::fixed("ERR This server is no member of that cluster."));
+    }
+    let (channel, message) = (call.arg(3), call.arg(4));
+    call.engine.publish(Space::Channels, channel, message);
+    call.reply.ok();
+    Ok(())
 }
 
 pub(super) fn record(call: &mut Call<'_>) -> Result<(), Failure> {

@@ -95,6 +95,15 @@ const SUBCOMMANDS: &[Command] = &[
         ..CHANGE
     },
     Command {
+        name: "shard|publish",
+        arity: 5,
+        flags: &[Flag::Admin, Flag::NoScript, Flag::NoMulti, Flag::Loading, Flag::Stale, Flag::AllowBusy],
+        summary: "Delivers a message that was published at another member (internal command).",
+        syntax: "cluster-id channel message",
+        handler: handlers::publish,
+        ..VIEW
+    },
+    Command {
         name: "shard|record",
         summary: "Changes the state of a shard as its log says (internal command).",
         syntax: "record",

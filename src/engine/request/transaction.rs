@@ -96,8 +96,7 @@ impl Engine {
     /// The database that a request selects, if it is a SELECT that will succeed.
     pub(crate) fn selected_by(&self, row: &Row, request: Request<'_>) -> Option<usize> {
         let db = parse_i64(request.get(1).filter(|_| row.command.name == "select")?)?;
-        let count =
-            if self.strong.is_enabled { 1 } else { self.keyspace.databases.len() };
+        let count = if self.strong.is_enabled { 1 } else { self.keyspace.databases.len() };
         usize::try_from(db).ok().filter(|db| *db < count)
     }
 

@@ -10,6 +10,6 @@ pub mod routes;
 pub(crate) mod sentinel;
 pub mod shards;
 pub mod slot_jobs;
-pub mod transfer;
 #[doc(hidden)]
 pub mod strong;
+pub mod transfer;

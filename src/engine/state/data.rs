@@ -3,8 +3,8 @@
 use seawall_base::time::Monotonic;
 use seawall_config::Config;
 use seawall_data::keyspace::{EntryRef, HashKey, Keyspace, hash_slot};
-use seawall_ha::cluster::Cluster;
 
+use crate::roles::routes::Routes;
 use crate::roles::transfer::state::Hidden;
 
 /// Database 0, the time and the parameters. Nothing counts as an access, and expired keys are still there.
@@ -13,7 +13,7 @@ pub struct Data<'a> {
     pub(super) keyspace: &'a Keyspace,
     pub(super) config: &'a Config,
     pub(super) hidden: Hidden<'a>,
-    pub(super) cluster: Option<&'a Cluster>,
+    pub(super) routes: Option<Routes<'a>>,
     pub(super) now_ms: i64,
     pub(super) monotonic: Monotonic,
 }
@@ -68,29 +68,31 @@ impl<'a> Data<'a> {
 
     /// Whether a key belongs into this node's answer: its slot is the shard's, or is being moved here.
     pub fn serves(&self, key: &[u8]) -> bool {
-        self.cluster.is_none_or(|cluster| serves_slot(cluster, hash_slot(key)))
+        self.routes.is_none_or(|routes| routes.serves(hash_slot(key)))
     }
 
     /// Whether this node still has keys of hash slots that another node has taken.
     pub fn has_foreign_keys(&self) -> bool {
         let has_keys = |slot| self.keyspace.databases[0].slot_len(slot) > 0;
-        let cluster = self.cluster.filter(|it| !it.lost.is_empty());
-        cluster.is_some_and(|it| it.lost.iter().any(|slot| has_keys(slot) && !serves_slot(it, slot)))
+        let Some((routes, cluster)) = self.routes.zip(self.routes.and_then(Routes::bus)) else {
+            return false;
+        };
+        cluster.lost.iter().any(|slot| has_keys(slot) && !routes.serves(slot))
     }
 
     /// Whether MIGRATE may be moving keys to or from this node.
     pub fn is_moving_slots(&self) -> bool {
-        self.cluster.is_some_and(|cluster| !cluster.open.is_empty())
+        self.routes.is_some_and(Routes::has_open_slots)
     }
 
     /// Whether this node's keys are part of an answer for all shards. Those of a replica are not: its primary is asked.
     pub fn has_own_part(&self) -> bool {
-        self.cluster.is_none_or(|cluster| cluster.myself().is_primary())
+        self.routes.is_none_or(Routes::is_primary)
     }
 
     /// Whether the node is part of a cluster.
     pub fn is_in_cluster(&self) -> bool {
-        self.cluster.is_some()
+        self.routes.is_some()
     }
 
     /// The parameters in force.
@@ -102,8 +104,4 @@ impl<'a> Data<'a> {
     pub fn hash_key(&self) -> HashKey {
         self.keyspace.hasher().hash_key()
     }
-}
-
-fn serves_slot(cluster: &Cluster, slot: u16) -> bool {
-    cluster.my_head().slots.contains(slot) || cluster.open.contains_key(&slot)
 }

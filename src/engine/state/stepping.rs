@@ -10,7 +10,7 @@ use crate::activity::Activity;
 use crate::clients::session::{SessionHandle, Sessions};
 use crate::roles::replication::following::Writer;
 use crate::roles::transfer::state::hidden;
-use crate::{Class, Engine};
+use crate::{Class, Engine, Routes};
 
 /// The parts of the engine that a step borrows.
 pub(crate) struct Borrowed<'a> {
@@ -52,8 +52,9 @@ impl Engine {
     /// With `is_load`, the data are those that are being loaded.
     pub(crate) fn borrow_for_state(&mut self, is_load: bool) -> Borrowed<'_> {
         let keyspace = self.following.incoming.as_ref().filter(|_| is_load).unwrap_or(&self.keyspace);
-        let ((now_ms, monotonic), cluster) = (self.states.time, self.cluster.as_deref());
-        let data = Data { keyspace, config: &self.config, hidden: hidden!(self), cluster, now_ms, monotonic };
+        let (now_ms, monotonic) = self.states.time;
+        let routes = Routes::of(self.cluster.as_deref(), &self.strong, self.group.as_deref());
+        let data = Data { keyspace, config: &self.config, hidden: hidden!(self), routes, now_ms, monotonic };
         Borrowed { states: &mut self.states, data, sessions: &mut self.sessions }
     }
 

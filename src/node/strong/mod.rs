@@ -6,10 +6,12 @@
 //! | `watching` | gets the reports of one other shard |
 //! | `exporting` | sends the requests of a move |
 //! | `copying` | sends its keys |
+//! | `publishing` | sends published messages |
 
 mod connecting;
 mod copying;
 mod exporting;
+mod publishing;
 mod watching;
 
 use std::collections::BTreeMap;
@@ -26,6 +28,7 @@ pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>) {
     if shared.engine.borrow().strong.is_enabled {
         R::spawn(run(shared.clone()));
         R::spawn(exporting::run(shared.clone()));
+        R::spawn(publishing::run(shared.clone()));
     }
 }
 

@@ -35,7 +35,11 @@ async fn is_committed<R: Runtime>(shared: &Rc<Shared<R>>, batch: &MessageBatch) 
 }
 
 /// The task of a member that has left ends with its queue.
-fn distribute<R: Runtime>(shared: &Rc<Shared<R>>, batch: &MessageBatch, queues: &mut BTreeMap<Address, Queue>) {
+fn distribute<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    batch: &MessageBatch,
+    queues: &mut BTreeMap<Address, Queue>,
+) {
     let (receivers, mut earlier) = (shared.engine.borrow().receivers_of(batch), std::mem::take(queues));
     for address in receivers {
         let queue = earlier.remove(&address).unwrap_or_else(|| Queue::start(shared, &address));
@@ -54,13 +58,17 @@ struct Queue {
 impl Queue {
     fn start<R: Runtime>(shared: &Rc<Shared<R>>, address: &Address) -> Queue {
         let ((batches, queued), bytes) = (unbounded_channel(), Rc::new(Cell::new(0)));
-        R::spawn(Link { shared: shared.clone(), address: address.clone(), connection: None }.run(queued, bytes.clone()));
+        R::spawn(
+            Link { shared: shared.clone(), address: address.clone(), connection: None }
+                .run(queued, bytes.clone()),
+        );
         Queue { batches, bytes }
     }
 
     /// False if it is full.
     fn push(&self, batch: &MessageBatch) -> bool {
-        let is_taken = self.bytes.get() < QUEUED_MESSAGE_BYTES_MAX && self.batches.send(batch.clone()).is_ok();
+        let is_taken =
+            self.bytes.get() < QUEUED_MESSAGE_BYTES_MAX && self.batches.send(batch.clone()).is_ok();
         self.bytes.update(|bytes| bytes + if is_taken { batch.requests.len() } else { 0 });
         is_taken
     }

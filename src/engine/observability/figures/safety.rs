@@ -99,21 +99,47 @@ pub(super) const ROWS: &[Row] = &[
         "In a group: the voters that answer this member, with itself.",
         gauge("group_voters_up", Count, |view| voters(view).map(|it| it.1).into()),
     ),
-    own("In a strong cluster: the slots whose shard is not heard, has no primary or needs a repair, or that have none.",
-gauge("slots_unserved", Count, |view| view.engine.unserved_slots().into())),
-own("In a strong cluster: 1 if this shard serves nothing until `seawall cluster repair`.",
-flag("shard_needs_repair", |view| view.engine.strong.state().filter(|_| view.engine.strong.is_enabled).map(|it| it.needs_repair).into())),
-own("In a strong cluster: published messages that may not have reached another member, once for each such member.",
-counter("shard_messages_dropped_total", Count, |view| view.engine.strong.is_enabled.then_some(view.engine.messages.dropped).into())),
-own("In a cluster: the atomic slot migrations of this node that run or wait.",
-gauge("slot_migrations", Count, |view| jobs(view).map(|it| it.active().count()).into())),
-own("In a cluster: the atomic slot migrations of this node that have succeeded.",
-counter("slot_migrations_succeeded_total", Count, |view| jobs(view).map(|it| it.succeeded).into())),
-own("In a cluster: the atomic slot migrations of this node that have failed.",
-counter("slot_migrations_failed_total", Count, |view| jobs(view).map(|it| it.failed).into())),
-own("In a cluster: for how long a slot migration has been in one step of its handoff, in which no node serves writes to its slots.",
-gauge("slot_handoff_seconds", Seconds, |view| jobs(view).map(|it| seconds(handoff_time(it, view))).into())),
-own( "1 if sentinel.conf, nodes.conf or group.state cannot be saved. The node does not vote then.",
+    own(
+        "In a strong cluster: the slots whose shard is not heard, has no primary or needs a repair, or that have none.",
+        gauge("slots_unserved", Count, |view| view.engine.unserved_slots().into()),
+    ),
+    own(
+        "In a strong cluster: 1 if this shard serves nothing until `seawall cluster repair`.",
+        flag("shard_needs_repair", |view| {
+            view.engine
+                .strong
+                .state()
+                .filter(|_| view.engine.strong.is_enabled)
+                .map(|it| it.needs_repair)
+                .into()
+        }),
+    ),
+    own(
+        "In a strong cluster: published messages that may not have reached another member, once for each such member.",
+        counter("shard_messages_dropped_total", Count, |view| {
+            view.engine.strong.is_enabled.then_some(view.engine.messages.dropped).into()
+        }),
+    ),
+    own(
+        "In a cluster: the atomic slot migrations of this node that run or wait.",
+        gauge("slot_migrations", Count, |view| jobs(view).map(|it| it.active().count()).into()),
+    ),
+    own(
+        "In a cluster: the atomic slot migrations of this node that have succeeded.",
+        counter("slot_migrations_succeeded_total", Count, |view| jobs(view).map(|it| it.succeeded).into()),
+    ),
+    own(
+        "In a cluster: the atomic slot migrations of this node that have failed.",
+        counter("slot_migrations_failed_total", Count, |view| jobs(view).map(|it| it.failed).into()),
+    ),
+    own(
+        "In a cluster: for how long a slot migration has been in one step of its handoff, in which no node serves writes to its slots.",
+        gauge("slot_handoff_seconds", Seconds, |view| {
+            jobs(view).map(|it| seconds(handoff_time(it, view))).into()
+        }),
+    ),
+    own(
+        "1 if sentinel.conf, nodes.conf or group.state cannot be saved. The node does not vote then.",
         flag("config_unsaved", |view| view.engine.unsaved_state().map(|why| why.is_some()).into()),
     ),
     own(
@@ -146,11 +172,15 @@ fn last<'a>(view: &View<'a>) -> Option<&'a FailoverRecord> {
     view.engine.observation.history.last.as_ref()
 }
 
-fn jobs<'a>(view: &View<'a>) -> Option<&'a SlotJobs> { view.engine.is_in_cluster().then_some(&view.engine.slot_jobs) }
+fn jobs<'a>(view: &View<'a>) -> Option<&'a SlotJobs> {
+    view.engine.is_in_cluster().then_some(&view.engine.slot_jobs)
+}
 
 fn handoff_time(jobs: &SlotJobs, view: &View<'_>) -> Duration {
-let handoffs = jobs.active().filter(|job| matches!(job.state, JobState::Paused | JobState::Requested | JobState::Granted));
-handoffs.map(|job| between(job.updated_at, view.now.wall)).max().unwrap_or_default()
+    let handoffs = jobs
+        .active()
+        .filter(|job| matches!(job.state, JobState::Paused | JobState::Requested | JobState::Granted));
+    handoffs.map(|job| between(job.updated_at, view.now.wall)).max().unwrap_or_default()
 }
 
 fn voters(view: &View<'_>) -> Option<(usize, usize)> {

@@ -135,12 +135,17 @@ fn slow_log(page: &mut Page, view: &View<'_>) {
 }
 
 fn cluster(page: &mut Page, view: &View<'_>) {
-let Some(summary) = view.engine.cluster_summary() else { return };
-begin(page, "cluster_state", "1 if the state is ok.").sample(&[], summary.is_ok);
-summary.figures().into_iter().for_each(|(name, help, value)| begin(page, name, help).sample(&[], value));
-if let Some(cluster) = &view.engine.cluster { OF_BUS.iter().for_each(|(name, help, read)| begin(page, name, help).sample(&[], read(cluster))); }
+    let Some(summary) = view.engine.cluster_summary() else { return };
+    begin(page, "cluster_state", "1 if the state is ok.").sample(&[], summary.is_ok);
+    summary.figures().into_iter().for_each(|(name, help, value)| begin(page, name, help).sample(&[], value));
+    if let Some(cluster) = &view.engine.cluster {
+        OF_BUS.iter().for_each(|(name, help, read)| begin(page, name, help).sample(&[], read(cluster)));
+    }
     page.metric(["seawall_", "cluster_down"], "gauge", &["1 while this node answers CLUSTERDOWN."]);
-    view.engine.cluster_outage(view.now.mono).into_iter().for_each(|reason| page.sample(&[("reason", reason)], 1));
+    view.engine
+        .cluster_outage(view.now.mono)
+        .into_iter()
+        .for_each(|reason| page.sample(&[("reason", reason)], 1));
 }
 
 fn groups(page: &mut Page, sentinel: &Sentinel) {

@@ -108,8 +108,8 @@ impl Engine {
             return Err(state.group.problem().unwrap_or("This member is not the primary.".into()));
         }
         require(!self.replication.is_replica(), "This node is a replica.")?;
-require(self.routes().is_none_or(|routes| routes.owns_slots()), "This node has no slots.")?;
-self.cluster_outage(now).map_or(Ok(()), |why| Err(format!("The cluster is down: {why}.")))
+        require(self.routes().is_none_or(|routes| routes.owns_slots()), "This node has no slots.")?;
+        self.cluster_outage(now).map_or(Ok(()), |why| Err(format!("The cluster is down: {why}.")))
     }
 
     fn is_busy(&self, now: Monotonic) -> bool {

@@ -1,15 +1,15 @@
 //! The deployment as this node sees it, and its long work, for the status page.
 
+use seawall_base::hash_slot::SLOT_COUNT;
 use seawall_base::time::{Monotonic, Now};
 use seawall_ha::cluster::{NodeId, OpenSlot, SlotSet};
-use seawall_base::hash_slot::SLOT_COUNT;
 use seawall_ha::overview::{Shard, ShardMember, host_and_port};
 use seawall_ha::replication::{Link, Replica, Upstream};
 
 use super::LinkEnd;
 use crate::Engine;
-use crate::roles::slot_jobs::{Direction, JobState};
 use crate::roles::routes::{NodeHealth, NodeView, ShardView};
+use crate::roles::slot_jobs::{Direction, JobState};
 
 impl Engine {
     /// Its host and port. The host is empty if the node listens on all addresses, and no other node has told it one.
@@ -50,24 +50,24 @@ impl Engine {
     }
 
     /// The shards of a strong cluster, in the order of their slots. A member knows more of its group than the hints do.
-fn with_other_shards(&self, own: Shard) -> Vec<Shard> {
-let mut views = self.shard_views();
-views.sort_by_key(|view| view.ranges.first().map_or(u16::MAX, |range| *range.start()));
-let shard = |view: &ShardView<'_>| Shard {
-name: short(view.id),
-slots: Some(view.slot_words().join(" ")),
-..if view.id == self.shard_id() { own.clone() } else { other_shard(view) }
-};
-views.iter().map(shard).collect()
-}
+    fn with_other_shards(&self, own: Shard) -> Vec<Shard> {
+        let mut views = self.shard_views();
+        views.sort_by_key(|view| view.ranges.first().map_or(u16::MAX, |range| *range.start()));
+        let shard = |view: &ShardView<'_>| Shard {
+            name: short(view.id),
+            slots: Some(view.slot_words().join(" ")),
+            ..if view.id == self.shard_id() { own.clone() } else { other_shard(view) }
+        };
+        views.iter().map(shard).collect()
+    }
 
-/// In a strong cluster: the slots that have no owner, or one that is not heard, has no primary or needs a repair.
-pub(crate) fn unserved_slots(&self) -> Option<usize> {
-self.strong.hints().filter(|hints| !hints.map().removed.contains(&hints.shard))?;
-Some(usize::from(SLOT_COUNT) - self.cluster_summary()?.served_slots())
-}
+    /// In a strong cluster: the slots that have no owner, or one that is not heard, has no primary or needs a repair.
+    pub(crate) fn unserved_slots(&self) -> Option<usize> {
+        self.strong.hints().filter(|hints| !hints.map().removed.contains(&hints.shard))?;
+        Some(usize::from(SLOT_COUNT) - self.cluster_summary()?.served_slots())
+    }
 
-/// The bus tells no offsets that could be compared, but the links to this node's own replicas do.
+    /// The bus tells no offsets that could be compared, but the links to this node's own replicas do.
     fn with_lags(&self, mut shard: Shard, now: Monotonic) -> Shard {
         for served in self.served_replicas(now) {
             if let Some(member) = shard.members.iter_mut().find(|member| member.address == served.address) {
@@ -114,20 +114,28 @@ Some(usize::from(SLOT_COUNT) - self.cluster_summary()?.served_slots())
     }
 
     /// The atomic slot migrations that have begun and not ended: each with its slots, `migrating` or `importing`, the node
-/// at the other end, and its state.
-#[doc(hidden)]
-pub fn slot_moves(&self) -> Vec<(&SlotSet, &'static str, String, &'static str)> {
-let begun = self.slot_jobs.active().filter(|job| job.state != JobState::Queued);
-begun.map(|job| {
-let open = match job.direction { Direction::Export => OpenSlot::Migrating(job.target), Direction::Import => OpenSlot::Importing(job.source), };
-(&job.slots, direction(open), self.partner_address(open), job.state.name())
-}).collect()
-}
+    /// at the other end, and its state.
+    #[doc(hidden)]
+    pub fn slot_moves(&self) -> Vec<(&SlotSet, &'static str, String, &'static str)> {
+        let begun = self.slot_jobs.active().filter(|job| job.state != JobState::Queued);
+        begun
+            .map(|job| {
+                let open = match job.direction {
+                    Direction::Export => OpenSlot::Migrating(job.target),
+                    Direction::Import => OpenSlot::Importing(job.source),
+                };
+                (&job.slots, direction(open), self.partner_address(open), job.state.name())
+            })
+            .collect()
+    }
 
-pub(super) fn partner_address(&self, open: OpenSlot) -> String {
+    pub(super) fn partner_address(&self, open: OpenSlot) -> String {
         let known = self.cluster.as_ref().and_then(|it| Some(it.address_of(it.member(open.partner())?)));
-        let hinted = || { let map = self.strong.hints()?.map(); Some(map.primary_of(map.shard_named(open.partner())?)?.address.to_string()) };
-known.or_else(hinted).unwrap_or_else(|| open.partner().to_string())
+        let hinted = || {
+            let map = self.strong.hints()?.map();
+            Some(map.primary_of(map.shard_named(open.partner())?)?.address.to_string())
+        };
+        known.or_else(hinted).unwrap_or_else(|| open.partner().to_string())
     }
 
     /// The long work that is under way, with the part that is done if that is known.
@@ -156,7 +164,9 @@ known.or_else(hinted).unwrap_or_else(|| open.partner().to_string())
         let problems = [
             refusal.map(|failure| failure.to_string()),
             self.cluster_outage(now.mono).map(|why| format!("The cluster is down: {why}.")),
-self.unserved_slots().filter(|count| *count > 0).map(|count| format!("{count} of the slots have no shard that is known to serve them.")),
+            self.unserved_slots()
+                .filter(|count| *count > 0)
+                .map(|count| format!("{count} of the slots have no shard that is known to serve them.")),
             obstacle.map(|why| format!("This replica cannot fail over: {why}.")),
             self.group.as_ref().and_then(|state| state.group.problem()),
             link_failure.map(|why| format!("The link to the primary is down. {why}")),
@@ -198,14 +208,25 @@ fn served_member(replica: &Replica, written: u64, now: Monotonic) -> ShardMember
 }
 
 fn other_shard(view: &ShardView<'_>) -> Shard {
-let member = |node: &NodeView<'_>| ShardMember {
-address: host_and_port(node.host, node.port_for(false)),
-name: Some(short(node.id)),
-role: if node.id == view.primary.id { "primary" } else { "replica" },
-state: match node.health { NodeHealth::Online => "up", NodeHealth::Loading => "syncing", NodeHealth::Suspected => "suspected", NodeHealth::Failed => "down", },
-..ShardMember::default()
-};
-Shard { epoch: Some(view.epoch).filter(|epoch| *epoch > 0), members: view.nodes().map(member).collect(), ..Shard::default() }
+    let member = |node: &NodeView<'_>| ShardMember {
+        address: host_and_port(node.host, node.port_for(false)),
+        name: Some(short(node.id)),
+        role: if node.id == view.primary.id { "primary" } else { "replica" },
+        state: match node.health {
+            NodeHealth::Online => "up",
+            NodeHealth::Loading => "syncing",
+            NodeHealth::Suspected => "suspected",
+            NodeHealth::Failed => "down",
+        },
+        ..ShardMember::default()
+    };
+    Shard {
+        epoch: Some(view.epoch).filter(|epoch| *epoch > 0),
+        members: view.nodes().map(member).collect(),
+        ..Shard::default()
+    }
 }
 
-fn short(id: NodeId) -> String { format!("{:.8}", id.to_string()) }
+fn short(id: NodeId) -> String {
+    format!("{:.8}", id.to_string())
+}

@@ -33,8 +33,9 @@ pub(crate) struct Reading<R: ?Sized = dyn Steps> {
     /// Since when it has been above the soft limit on output.
     pub(super) over_since: Option<Monotonic>,
     /// It began in a cluster whose slots were all here, so it asks no other shard.
-pub(super) needs_all_slots: bool,
-read: R, }
+    pub(super) needs_all_slots: bool,
+    read: R,
+}
 
 impl<R: Steps> Reading<R> {
     pub(super) fn of(read: R) -> Self {
@@ -45,7 +46,8 @@ impl<R: Steps> Reading<R> {
             slices: 0,
             has_ended: false,
             waits_since: None,
-            over_since: None, needs_all_slots: false,
+            over_since: None,
+            needs_all_slots: false,
             read,
         }
     }

@@ -46,7 +46,7 @@ impl Engine {
     }
 
     pub(super) fn keep_reading(&mut self, client: SessionHandle, mut reading: Box<Reading>) {
-reading.needs_all_slots = self.has_all_slots();
+        reading.needs_all_slots = self.has_all_slots();
         self.drop_reading(client);
         self.sessions[client].reading = Some(reading);
         self.budget.readers.push(client);
@@ -104,10 +104,13 @@ reading.needs_all_slots = self.has_all_slots();
     /// Ends a read of a module's state if a load replaces that, or if keys that it needs have gone to another shard.
     fn fail_if_replaced(&mut self, client: SessionHandle) {
         let is_loading = self.persistence.loading().is_some() && !self.is_loading_beside();
-let has_all_slots = self.has_all_slots();
+        let has_all_slots = self.has_all_slots();
         let Some(reading) = &mut self.sessions[client].reading else { return };
         if reading.generation().is_some_and(|it| is_loading || it != self.states.generation) {
-            reading.fail(&Failure::LOADING); } else if reading.generation().is_some() && reading.needs_all_slots && !has_all_slots { reading.fail(&UNCOVERED); }
+            reading.fail(&Failure::LOADING);
+        } else if reading.generation().is_some() && reading.needs_all_slots && !has_all_slots {
+            reading.fail(&UNCOVERED);
+        }
     }
 
     /// A read of the present data must not see half of a script's writes.

@@ -119,8 +119,13 @@ impl Engine {
             state.group.faults.runs_scripts_anywhere && row.has(Flag::RunsScript) && !intent.writes();
         let is_for_any = self.is_for_any_member(session, intent) || is_unguarded;
         let shows_nothing = !intent.uses_data() && (intent.has_all(Flag::Loading) || state.data == Data::Own);
-        let is_passed_on = row.command.name == "publish" && self.strong.hints().is_some() && session.transaction.is_none();
-if self.follows_outsider() || shows_nothing || is_passed_on || is_for_any && self.has_committed_data(state) {
+        let is_passed_on =
+            row.command.name == "publish" && self.strong.hints().is_some() && session.transaction.is_none();
+        if self.follows_outsider()
+            || shows_nothing
+            || is_passed_on
+            || is_for_any && self.has_committed_data(state)
+        {
             return Pass;
         }
         wait_or_refuse(self, state, intent, is_for_any, now.mono)

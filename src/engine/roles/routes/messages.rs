@@ -53,7 +53,7 @@ impl Engine {
     /// Queues a client's message for the other members of a strong cluster.
     pub fn pass_message_on(&mut self, channel: &[u8], text: &[u8]) {
         let Some(cluster) = self.strong.hints().map(|hints| hints.cluster) else { return };
-let epoch = self.group.as_ref().and_then(|state| state.serving_epoch());
+        let epoch = self.group.as_ref().and_then(|state| state.serving_epoch());
         if self.messages.epoch != epoch || self.messages.requests.len() >= QUEUED_MESSAGE_BYTES_MAX {
             let earlier = self.messages.take();
             self.drop_messages(&earlier);
@@ -74,12 +74,16 @@ let epoch = self.group.as_ref().and_then(|state| state.serving_epoch());
 
     /// The members that get these messages from this node.
     pub fn receivers_of(&self, batch: &MessageBatch) -> Vec<Address> {
-        let Some(hints) = self.strong.hints().filter(|it| !it.map().removed.contains(&it.shard)) else { return Vec::new() };
+        let Some(hints) = self.strong.hints().filter(|it| !it.map().removed.contains(&it.shard)) else {
+            return Vec::new();
+        };
         let shards = hints.map().shards.iter().filter(|(id, _)| **id != hints.shard || batch.epoch.is_none());
         let own = self.node_id();
-        let (own, others): (Vec<_>, Vec<_>) = shards.flat_map(|(_, members)| members).partition(|it| it.id == own);
+        let (own, others): (Vec<_>, Vec<_>) =
+            shards.flat_map(|(_, members)| members).partition(|it| it.id == own);
         // A shard that has lost its disks can be known at the addresses of the one that replaces it.
-        let others = others.into_iter().map(|it| &it.address).filter(|it| own.iter().all(|own| own.address != **it));
+        let others =
+            others.into_iter().map(|it| &it.address).filter(|it| own.iter().all(|own| own.address != **it));
         BTreeSet::from_iter(others).into_iter().cloned().collect()
     }
 }

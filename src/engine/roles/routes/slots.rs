@@ -15,7 +15,11 @@ pub struct Routes<'a> {
 }
 
 impl<'a> Routes<'a> {
-    pub(crate) fn of(bus: Option<&'a Cluster>, strong: &'a Strong, group: Option<&GroupState>) -> Option<Routes<'a>> {
+    pub(crate) fn of(
+        bus: Option<&'a Cluster>,
+        strong: &'a Strong,
+        group: Option<&GroupState>,
+    ) -> Option<Routes<'a>> {
         let (slots, is_primary) = match bus {
             Some(cluster) => (&cluster.my_head().slots, cluster.myself().is_primary()),
             None if strong.is_enabled => (strong.owned(), group.is_some_and(GroupState::is_serving)),

@@ -41,10 +41,16 @@ impl Summary {
     }
 
     fn of_bus(cluster: &Cluster) -> Summary {
-        let count = |is: fn(&Health) -> bool| cluster.voters().filter(|it| is(&it.health)).map(|it| it.slots.len()).sum();
+        let count = |is: fn(&Health) -> bool| {
+            cluster.voters().filter(|it| is(&it.health)).map(|it| it.slots.len()).sum()
+        };
         Summary {
             is_ok: cluster.down().is_none(),
-            slots: [count(|it| *it == Health::Up), count(|it| *it == Health::Suspected), count(|it| matches!(it, Health::Failed(_)))],
+            slots: [
+                count(|it| *it == Health::Up),
+                count(|it| *it == Health::Suspected),
+                count(|it| matches!(it, Health::Failed(_))),
+            ],
             nodes: cluster.members().count(),
             shards_with_slots: cluster.voters().count(),
             highest_epoch: cluster.current_epoch,
@@ -53,7 +59,8 @@ impl Summary {
     }
 
     fn of_groups(shards: &[ShardView<'_>], is_ok: bool) -> Summary {
-        let ranges = |health| shards.iter().filter(move |it| it.primary.health == health).flat_map(|it| &it.ranges);
+        let ranges =
+            |health| shards.iter().filter(move |it| it.primary.health == health).flat_map(|it| &it.ranges);
         let count = |health| ranges(health).map(|range| range.len()).sum();
         Summary {
             is_ok,

@@ -150,8 +150,10 @@ impl Engine {
             });
             // Clients look for `myself`, also at a learner.
             let is_unlisted = id == hints.shard && members.iter().all(|it| it.id != own);
-            let (primary, unlisted) = (nodes.next()?, is_unlisted.then(|| self.own_view(NodeHealth::Loading)));
-            let (ranges, epoch) = (ranges.remove(&Some(id)).unwrap_or_default(), status.map_or(0, |it| it.epoch));
+            let (primary, unlisted) =
+                (nodes.next()?, is_unlisted.then(|| self.own_view(NodeHealth::Loading)));
+            let (ranges, epoch) =
+                (ranges.remove(&Some(id)).unwrap_or_default(), status.map_or(0, |it| it.epoch));
             Some(ShardView { id, ranges, epoch, primary, replicas: nodes.chain(unlisted).collect() })
         };
         hints.map().shards.iter().filter_map(shard).collect()
@@ -163,7 +165,13 @@ impl Engine {
     }
 
     /// A member has one address, that of the `group` line.
-    fn member_view<'a>(&self, id: NodeId, address: Option<&'a Address>, health: NodeHealth, is_self: bool) -> NodeView<'a> {
+    fn member_view<'a>(
+        &self,
+        id: NodeId,
+        address: Option<&'a Address>,
+        health: NodeHealth,
+        is_self: bool,
+    ) -> NodeView<'a> {
         let uses_tls = self.uses_tls_to_shards();
         let (host, port) = address.map_or(("", self.config.port_for(uses_tls)), |it| (&it.host, it.port));
         let ports = [!uses_tls, uses_tls].map(|has_it| has_it.then_some(port));

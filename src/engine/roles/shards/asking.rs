@@ -5,7 +5,7 @@ use seawall_base::protocol::request::OwnedRequest;
 use seawall_base::time::Now;
 use seawall_config::acl;
 use seawall_data::keyspace::{SLOT_COUNT, hash_slot};
-use seawall_ha::cluster::{Access,  Presence, SlotSet};
+use seawall_ha::cluster::{Access, Presence, SlotSet};
 
 use super::{Asking, MALFORMED, Merge, OwnReply, Shard, ShardAnswer, ShardQuery, joined, rows_of};
 use crate::clients::session::SessionHandle;
@@ -23,7 +23,11 @@ impl Call<'_> {
     /// Whether a query has to be answered from this node's keys alone: outside a cluster, if another node asks, and if
     /// this node has all slots. Otherwise the handler calls [`Call::ask_shards`].
     pub fn is_shard_query(&self) -> bool {
-!self.engine.is_in_cluster() || self.is_asked_by_shard() || self.engine.sessions[self.client].asking.is_some() || self.engine.has_all_slots() }
+        !self.engine.is_in_cluster()
+            || self.is_asked_by_shard()
+            || self.engine.sessions[self.client].asking.is_some()
+            || self.engine.has_all_slots()
+    }
 
     /// Whether the command follows CLUSTER LOCAL. Its user is then not the one who gets the answer.
     pub fn is_asked_by_shard(&self) -> bool {
@@ -80,9 +84,11 @@ impl Call<'_> {
 
 impl Engine {
     pub(crate) fn has_all_slots(&self) -> bool {
-self.routes().is_some_and(|routes| routes.slots().len() == usize::from(SLOT_COUNT)) && self.strong.state().is_none_or(|state| state.obstacle().is_none()) }
+        self.routes().is_some_and(|routes| routes.slots().len() == usize::from(SLOT_COUNT))
+            && self.strong.state().is_none_or(|state| state.obstacle().is_none())
+    }
 
-/// The slots that this node owns. Fails if it may not serve reads of them now.
+    /// The slots that this node owns. Fails if it may not serve reads of them now.
     pub(super) fn served_slots(&self, now: Now) -> Result<SlotSet, Failure> {
         let Some(cluster) = &self.cluster else { return self.slots_served_by_member() };
         let slots = &cluster.myself().slots;
@@ -93,21 +99,28 @@ self.routes().is_some_and(|routes| routes.slots().len() == usize::from(SLOT_COUN
         Ok(SlotSet::clone(slots))
     }
 
-fn slots_served_by_member(&self) -> Result<SlotSet, Failure> {
-match self.strong.state().and_then(|state| state.obstacle()) {
-Some(obstacle) => Err(Failure::new(format!("CLUSTERDOWN {obstacle}"))),
-None => Ok(self.routes().filter(|it| it.is_primary()).map(|it| it.slots().clone()).unwrap_or_default()),
-} }
+    fn slots_served_by_member(&self) -> Result<SlotSet, Failure> {
+        match self.strong.state().and_then(|state| state.obstacle()) {
+            Some(obstacle) => Err(Failure::new(format!("CLUSTERDOWN {obstacle}"))),
+            None => Ok(self
+                .routes()
+                .filter(|it| it.is_primary())
+                .map(|it| it.slots().clone())
+                .unwrap_or_default()),
+        }
+    }
 
-pub(super) fn other_shards(&self) -> Vec<Shard> { self.other_primaries(|shard| !shard.ranges.is_empty()) }
+    pub(super) fn other_shards(&self) -> Vec<Shard> {
+        self.other_primaries(|shard| !shard.ranges.is_empty())
+    }
 
-pub(super) fn other_primaries(&self, is_wanted: fn(&ShardView<'_>) -> bool) -> Vec<Shard> {
-let shard = |ShardView { primary, ranges, .. }| Shard {
-address: (primary.host.into(), primary.port_for(self.uses_tls_to_shards())),
-slots: ranges.into_iter().flatten().collect(),
-};
-self.shard_views().into_iter().filter(|it| !it.primary.is_self && is_wanted(it)).map(shard).collect()
-}
+    pub(super) fn other_primaries(&self, is_wanted: fn(&ShardView<'_>) -> bool) -> Vec<Shard> {
+        let shard = |ShardView { primary, ranges, .. }| Shard {
+            address: (primary.host.into(), primary.port_for(self.uses_tls_to_shards())),
+            slots: ranges.into_iter().flatten().collect(),
+        };
+        self.shard_views().into_iter().filter(|it| !it.primary.is_self && is_wanted(it)).map(shard).collect()
+    }
 
     /// Takes a step of this node's own part of a client's query. True if that is complete.
     pub fn step_own_part(&mut self, client: SessionHandle) -> bool {

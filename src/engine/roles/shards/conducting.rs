@@ -10,8 +10,8 @@ use super::memory::GatheredBytes;
 use super::rounds::{Answer, Answers, Rounds};
 use super::{Shard, ShardQuery, UNCOVERED, slots_of};
 use crate::clients::session::SessionHandle;
-use crate::roles::routes::NodeHealth;
 use crate::command::Flag;
+use crate::roles::routes::NodeHealth;
 use crate::{Call, Engine, Failure};
 
 /// How often a read starts again before its client gets the error.
@@ -71,12 +71,12 @@ impl Engine {
     }
 
     /// Whether a request changes the shards that get it.
-pub fn is_write(&self, query: &ShardQuery) -> bool {
-let command = query.words.first().and_then(|name| self.table.find_original(name));
-command.is_some_and(|id| self.table.row(id).has(Flag::Write))
-}
+    pub fn is_write(&self, query: &ShardQuery) -> bool {
+        let command = query.words.first().and_then(|name| self.table.find_original(name));
+        command.is_some_and(|id| self.table.row(id).has(Flag::Write))
+    }
 
-/// Whether a client's long read needs the answers to go on.
+    /// Whether a client's long read needs the answers to go on.
     pub fn awaits_round(&mut self, client: SessionHandle) -> bool {
         self.rounds_of(client).is_some_and(|rounds| rounds.is_waiting)
     }
@@ -108,7 +108,9 @@ command.is_some_and(|id| self.table.row(id).has(Flag::Write))
 
     /// The other primaries that seem to be up, also those without slots.
     pub fn live_primaries(&self) -> Vec<Shard> {
-self.other_primaries(|shard| shard.primary.health == NodeHealth::Online) } }
+        self.other_primaries(|shard| shard.primary.health == NodeHealth::Online)
+    }
+}
 
 fn checked(answers: Vec<Answer>, own: &SlotSet, owners: &[SlotSet]) -> Result<Vec<Answer>, Failure> {
     let is_same = answers.iter().map(|answer| &answer.slots).chain([own]).eq(owners);

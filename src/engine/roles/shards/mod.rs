@@ -27,7 +27,8 @@ use crate::LongRead;
 use crate::command::failure::Failure;
 use memory::GatheredBytes;
 
-pub(crate) const UNCOVERED: Failure = Failure::fixed("TRYAGAIN Hash slots have changed their owner during the query");
+pub(crate) const UNCOVERED: Failure =
+    Failure::fixed("TRYAGAIN Hash slots have changed their owner during the query");
 const MALFORMED: Failure = Failure::fixed("ERR A shard has sent a reply that is not understood");
 /// How much of its own reply the asking node decodes in one step.
 const DECODED_BYTES: usize = 32 << 10;
@@ -117,7 +118,8 @@ impl ShardAnswer {
         }
         let slots = slots_of(before)?;
         // A former primary of a group refuses the query.
-let rows = rows_of(rows).map_err(|it| if it.code() == "READONLY" { UNCOVERED } else { it })?; if slots_of(after)? == slots { Ok(ShardAnswer { rows, slots }) } else { Err(UNCOVERED) }
+        let rows = rows_of(rows).map_err(|it| if it.code() == "READONLY" { UNCOVERED } else { it })?;
+        if slots_of(after)? == slots { Ok(ShardAnswer { rows, slots }) } else { Err(UNCOVERED) }
     }
 }
 

@@ -46,7 +46,7 @@ impl Engine {
         match self.state_at_primary()? {
             Some(state) if !state.is_removed() => return Err(in_cluster(state)),
             Some(_) => self.check_no_keys()?,
-            None => {}
+            None => self.check_one_database()?,
         }
         let [cluster, id] = [(); 2].map(|()| NodeId::draw(|| self.secret_random()));
         self.begin_shard(ShardState::first(cluster, id, self.group_id()), now);
@@ -68,6 +68,16 @@ impl Engine {
             }
         }
         Ok(())
+    }
+
+    fn check_one_database(&self) -> Result<(), Failure> {
+        match self.keyspace.databases.iter().rposition(|database| !database.is_empty()) {
+            None | Some(0) => Ok(()),
+            Some(db) => Err(Failure::new(format!(
+                "ERR This group has keys in database {db}, and a strong cluster has only database 0. \
+                 Restart it without 'cluster-enabled', and MOVE or delete them."
+            ))),
+        }
     }
 
     fn check_no_keys(&self) -> Result<(), Failure> {

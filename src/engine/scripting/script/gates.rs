@@ -106,10 +106,10 @@ pub(crate) fn has_memory(engine: &Engine, running: &Running, candidate: Candidat
 #[inline]
 pub(crate) fn local(engine: &Engine, running: &mut Running, candidate: Candidate<'_>) -> Checked {
     match &engine.cluster {
-_ if !engine.is_in_cluster() || engine.is_applying() => Ok(()),
-Some(cluster) => running.stays_local(cluster, &candidate.at(engine)),
-None => running.stays_in_shard(&candidate.at(engine)),
-}
+        _ if !engine.is_in_cluster() || engine.is_applying() => Ok(()),
+        Some(cluster) => running.stays_local(cluster, &candidate.at(engine)),
+        None => running.stays_in_shard(&candidate.at(engine)),
+    }
 }
 
 impl Running {
@@ -123,26 +123,32 @@ impl Running {
     }
 
     /// Refuses keys of other shards of a strong cluster. The group's gate has decided that this member runs the script.
-fn stays_in_shard(&mut self, &Admission { engine, row, request, .. }: &Admission<'_>) -> Checked {
-let mut slots = row.command.keys_of(request).map(|(key, _)| hash_slot(key));
-let Some(slot) = slots.next() else { return Ok(()) };
-if slots.any(|other| other != slot) || !engine.strong.owned().contains(slot) { return Err(NOT_LOCAL); }
-let has_obstacle = engine.strong.state().is_some_and(|state| state.obstacle().is_some());
-if has_obstacle || engine.is_serving_group() && !engine.strong.serves(slot) && !engine.scripts.batch_has_written { return Err(DOWN); }
-self.stays_in_slot(slot)
-}
+    fn stays_in_shard(&mut self, &Admission { engine, row, request, .. }: &Admission<'_>) -> Checked {
+        let mut slots = row.command.keys_of(request).map(|(key, _)| hash_slot(key));
+        let Some(slot) = slots.next() else { return Ok(()) };
+        if slots.any(|other| other != slot) || !engine.strong.owned().contains(slot) {
+            return Err(NOT_LOCAL);
+        }
+        let has_obstacle = engine.strong.state().is_some_and(|state| state.obstacle().is_some());
+        if has_obstacle
+            || engine.is_serving_group() && !engine.strong.serves(slot) && !engine.scripts.batch_has_written
+        {
+            return Err(DOWN);
+        }
+        self.stays_in_slot(slot)
+    }
 
-fn stays_in_slot(&mut self, slot: u16) -> Checked {
-if *self.slot.get_or_insert(slot) == slot || self.may_cross_slots { Ok(()) } else { Err(CROSS_SLOT) }
-}
+    fn stays_in_slot(&mut self, slot: u16) -> Checked {
+        if *self.slot.get_or_insert(slot) == slot || self.may_cross_slots { Ok(()) } else { Err(CROSS_SLOT) }
+    }
 
-/// Refuses keys of other nodes. A script may finish its writes if the cluster goes down meanwhile, and may
+    /// Refuses keys of other nodes. A script may finish its writes if the cluster goes down meanwhile, and may
     /// create a key again that it has deleted during a migration.
     fn stays_local(&mut self, cluster: &Cluster, admission: &Admission<'_>) -> Result<(), Failure> {
         let &Admission { engine, session, row, request, intent, now, .. } = admission;
         let mut keys = row.command.keys_of(request).map(|(key, _)| key);
         match engine.route(cluster, session, (row, request), intent.writes(), now) {
-Ok(slot) => slot.map_or(Ok(()), |slot| self.stays_in_slot(slot)),
+            Ok(slot) => slot.map_or(Ok(()), |slot| self.stays_in_slot(slot)),
             Err(Redirect::Down | Redirect::DownForWrites)
                 if engine.scripts.batch_has_written
                     && keys.all(|key| cluster.myself().slots.contains(hash_slot(key))) =>
