@@ -22,6 +22,10 @@ use crate::simulation::Simulation;
 /// The configuration file of a node that has one.
 const CONFIG_FILE: &str = "/redis.conf";
 
+/// The third bytes of the addresses of servers, and how many servers have each.
+const SUBNETS: [u8; 2] = [0, 100];
+const SUBNET_NODES: usize = 255;
+
 /// The number of a node in its deployment.
 pub type Number = usize;
 
@@ -126,7 +130,8 @@ impl Look {
 
 /// The address of a node by its number.
 pub fn address(number: Number) -> SocketAddr {
-    SocketAddr::new(IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1 + number as u8)), 6379)
+    let (subnet, host) = (SUBNETS[number / SUBNET_NODES], 1 + (number % SUBNET_NODES) as u8);
+    SocketAddr::new(IpAddr::V4(Ipv4Addr::new(10, 0, subnet, host)), 6379)
 }
 
 /// The host name of a node by its number.
@@ -139,7 +144,8 @@ pub fn number_of(host: &str) -> Option<Number> {
     if let Some(number) = host.strip_prefix("server-") {
         return number.parse().ok();
     }
-    host.strip_prefix("10.0.0.")?.parse::<usize>().ok()?.checked_sub(1)
+    let [10, 0, subnet, host] = host.parse::<Ipv4Addr>().ok()?.octets() else { return None };
+    Some(SUBNETS.iter().position(|it| *it == subnet)? * SUBNET_NODES + usize::from(host.checked_sub(1)?))
 }
 
 impl Deployment {
@@ -296,7 +302,7 @@ impl Deployment {
         seen.as_ref().map(|(_, look)| look.clone())
     }
 
-    /// A fingerprint of a node's keys, function libraries, and definitions and graphs of search. Equal data have equal fingerprints.
+    /// A fingerprint of a node's keys, function libraries, shard state, and definitions and graphs of search. Equal data have equal fingerprints.
     pub fn fingerprint(&self, node: Number) -> Option<u64> {
         self.inspect(node, fingerprint_of)
     }
@@ -375,6 +381,7 @@ fn name((db, key): &(usize, Vec<u8>)) -> String {
 pub(crate) fn fingerprint_of(engine: &Engine) -> u64 {
     let mut hasher = DefaultHasher::new();
     engine.scripts.libraries().iter().for_each(|(_, library)| library.text.hash(&mut hasher));
+    engine.strong.state().into_iter().for_each(|state| state.hash(&mut hasher));
     engine.keyspace.fingerprint() ^ engine.state().fingerprint() ^ hasher.finish()
 }
 

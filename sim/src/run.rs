@@ -293,7 +293,7 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
 
     /// The caller erases or damages the files of this server next.
     pub fn before_destroying_disk(&self, node: Number, harm: Harm) {
-        self.topology.group().into_iter().for_each(|group| group.on_destroyed_disk(node, harm));
+        self.topology.group_of(node).into_iter().for_each(|group| group.on_destroyed_disk(node, harm));
     }
 
     /// Injects faults beside the caller.
@@ -318,6 +318,12 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
 
 /// Shorthands.
 impl<T: ?Sized> Run<T> {
+    /// The same run, for code that deals with one part of its deployment.
+    pub fn part<P: Topology>(&self, topology: Rc<P>) -> Run<P> {
+        let Run { sim, deployment, persistence, state, .. } = self.clone();
+        Run { sim, deployment, shared: topology.shared().clone(), topology, persistence, state }
+    }
+
     pub fn machine(&self, node: Number) -> NodeId {
         self.deployment.id(node)
     }

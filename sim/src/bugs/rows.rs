@@ -422,6 +422,69 @@ bugs! {
     /// With rdbchecksum no, the base of a group's log has no checksum.
     BaseWithoutChecksum("base-without-checksum", "group-operations", ["same-data"])
         => Switch(|s| s.group.skips_checksum = true);
+    /// A source sends TAKE before its GIVE is committed.
+    TakeBeforeCommit("take-before-commit", "strong-cluster-steps", ["one-shard", "is the second owner of"])
+        => Line;
+    /// A source serves slots again when its TAKE has timed out.
+    ResumeByTimer("resume-by-timer", "strong-cluster-steps", ["one-shard", "is the second owner of", "settles", "five timeouts after healing"])
+        => Line;
+    /// The base of a shard's log lacks the state of the shard.
+    StateNotInBase("state-not-in-base", "strong-cluster-steps", ["same-data", "holds other data"])
+        => Line;
+    /// A deposed primary keeps the state of its shard when it drops its data.
+    StateSurvivesRollback("state-survives-rollback", "strong-cluster-steps", ["same-data", "holds other data"])
+        => Line;
+    /// A shard serves its slots after GROUP FORCE, without a repair.
+    ServesAfterForce("serves-after-force", "strong-cluster-disks", ["own-slots", "runs in a shard that"])
+        => Line;
+    /// A target answers SEAL before it is committed.
+    SealedBeforeCommit("sealed-before-commit", "strong-cluster-steps", ["sealed", "are neither owned"])
+        => Line;
+    /// A target answers TAKE before it is committed.
+    TakenBeforeCommit("taken-before-commit", "strong-cluster-steps", ["sealed", "are neither owned"])
+        => Line;
+    /// A target drops a sealed import when it has lost its source.
+    TargetDropsByTimer("target-drops-by-timer", "strong-cluster-steps", ["sealed", "are neither owned"])
+        => Line;
+    /// A target takes a late request of an earlier job for one of the present job.
+    NoVersionCheck("no-version-check", "strong-cluster-steps", ["one-shard", "is the second owner of", "sealed", "are neither owned"])
+        => Line;
+    /// The new primary of a source gives the slots of a job that the old one has begun.
+    JobSurvivesFailover("job-survives-failover", "strong-cluster-steps", ["sealed", "are neither owned", "moved-whole", "takes other keys"])
+        => Line;
+    /// An import goes on over another connection.
+    ImportSurvivesFailover("import-survives-failover", "strong-cluster-steps", ["moved-whole", "takes other keys"])
+        => Line;
+    /// A source sends IMPORT before its BEGIN is committed.
+    ImportBeforeCommit("import-before-commit", "strong-cluster-steps", ["settles", "five timeouts after healing"])
+        => Line;
+    /// A source accepts writes to the slots after it has sent SEAL.
+    NoFreeze("no-freeze", "strong-cluster-steps", ["moved-whole", "takes other keys"])
+        => Line;
+    /// A target expires the keys that it imports.
+    TargetExpires("target-expires", "strong-cluster-steps", ["moved-whole", "takes other keys"])
+        => Line;
+    /// An export chooses changes by the first key of their request.
+    FilterByFirstKey("filter-by-first-key", "strong-cluster-steps", ["moved-whole", "takes other keys"])
+        => Line;
+    /// FLUSHALL deletes the keys of a sealed import.
+    FlushDropsSealed("flush-drops-sealed", "strong-cluster-wild", ["moved-whole", "takes other keys"])
+        => Line;
+    /// A shard serves a slot because a hint says that it is the owner.
+    ServesByHint("serves-by-hint", "strong-cluster-steps", ["own-slots", "runs in a shard that"])
+        => Line;
+    /// A source answers reads of slots that it has given.
+    ReadsAfterGive("reads-after-give", "strong-cluster-steps", ["own-slots", "runs in a shard that"])
+        => Line;
+    /// A client stays blocked at the source when its slot has moved.
+    BlockedClientStays("blocked-client-stays", "strong-cluster-steps", ["unblocked", "a client stays blocked on"])
+        => Line;
+    /// The new primary of a source does not repeat TAKE.
+    SuccessorForgetsTake("successor-forgets-take", "strong-cluster-steps", ["settles", "five timeouts after healing"])
+        => Line;
+    /// A node keeps the first owner of a slot that it has heard of.
+    OlderHintWins("older-hint-wins", "strong-cluster-steps", ["settles", "five timeouts after healing", "has wrong hints"])
+        => Line;
     /// A search index keeps the fields of a hash that have expired.
     UnheardFieldExpiry("unheard-field-expiry", "replication-modules", ["exact-query", "sliced-query", "differs from a scan"])
         => Line;

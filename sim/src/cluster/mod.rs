@@ -1,5 +1,6 @@
 //! A simulated cluster: its nodes and its clients.
 
+pub(crate) mod awkward;
 mod failovers;
 mod nodes;
 mod order;

@@ -39,19 +39,25 @@ impl Writer {
     pub async fn run(mut self, pause_max_ms: Rc<Cell<u64>>) {
         let client = self.shared.new_connection();
         while !self.shared.stop.get() {
-            let (keys, value) = (self.keys(), self.shared.new_value());
-            let commands = self.commands(&keys, &value);
-            let append =
-                |key: String| Effect::Append { key: key.into_bytes(), element: value.clone().into_bytes() };
-            let effects = keys.into_iter().map(append).collect();
-            let is_done = write(&self.shared, &mut self.session, client, effects, &commands, None).await;
-            self.answers.set(self.answers.get() + u64::from(is_done));
+            let tag = self.random.pick(&TAGS);
+            self.append(client, tag).await;
             pass(self.random.below(pause_max_ms.get())).await;
         }
     }
 
-    fn keys(&mut self) -> Vec<String> {
-        let (tag, first) = (self.random.pick(&TAGS), self.random.below(KEYS_PER_TAG - 1));
+    /// One write to keys with this hash tag.
+    pub async fn append(&mut self, client: u32, tag: &str) {
+        let (keys, value) = (self.keys(tag), self.shared.new_value());
+        let commands = self.commands(&keys, &value);
+        let append =
+            |key: String| Effect::Append { key: key.into_bytes(), element: value.clone().into_bytes() };
+        let effects = keys.into_iter().map(append).collect();
+        let is_done = write(&self.shared, &mut self.session, client, effects, &commands, None).await;
+        self.answers.set(self.answers.get() + u64::from(is_done));
+    }
+
+    fn keys(&mut self, tag: &str) -> Vec<String> {
+        let first = self.random.below(KEYS_PER_TAG - 1);
         (first..=first + self.random.below(2)).map(|number| format!("list:{{{tag}}}{number}")).collect()
     }
 

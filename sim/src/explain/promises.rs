@@ -27,6 +27,7 @@ const CHECKED: &[(&str, &[&str])] = &[
     ("cluster-moves", &["P9", "P11"]),
     ("cluster-", &["P9"]),
     ("group", &["P14"]),
+    ("strong-cluster", &["P14"]),
     ("rolling-restart", &["P10"]),
 ];
 

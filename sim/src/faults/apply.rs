@@ -68,7 +68,7 @@ pub(crate) async fn part(sim: &Simulation, group: &[NodeId], others: &[NodeId], 
     part_until(sim, group, others, SimRuntime::sleep(lasting)).await
 }
 
-pub(super) async fn part_until(sim: &Simulation, group: &[NodeId], others: &[NodeId], end: impl Future) {
+pub(crate) async fn part_until(sim: &Simulation, group: &[NodeId], others: &[NodeId], end: impl Future) {
     sim.partition(group, others);
     end.await;
     sim.join(group, others);

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | `data`, `prefix`, `offsets`, `resync`, `waited` | the invariants of replication |
 //! | `sentinel`, `cluster` | those of epochs, votes and owners |
-//! | `group` | those of strong mode |
+//! | `group`, `shards` | those of strong mode, and of a strong cluster |
 //! | `rule` | the list of the rules that `limits` and `durable` check |
 //! | `limits` | how much may be lost, and how long an outage may last |
 //! | `durable` | the virtual power loss |
@@ -28,6 +28,7 @@ mod resync;
 mod rule;
 mod scene;
 pub(crate) mod sentinel;
+pub(crate) mod shards;
 mod subjects;
 #[cfg(test)]
 mod tests;

@@ -6,6 +6,7 @@
 //! when the request ran. That is strict serializability, without a search.
 
 mod reference;
+mod slots;
 mod watched;
 
 use std::cell::{Cell, RefCell};
@@ -56,12 +57,11 @@ struct Judge {
     conflict: Option<Finding>,
     /// The number of handlers that are running.
     depth: u32,
-    group: GroupHistory,
+    groups: Vec<GroupHistory>,
     broken: Option<String>,
     has_ended: bool,
 }
 
-#[derive(Default)]
 struct GroupHistory {
     id: Option<ReplicationId>,
     committed_ends: BTreeMap<Epoch, u64>,
@@ -113,10 +113,17 @@ pub(crate) fn broken() -> Option<String> {
 
 /// The entries of this group are committed up to these offsets.
 pub(crate) fn note_commits(id: Option<ReplicationId>, ends: &BTreeMap<Epoch, u64>) {
-    on_judge(|Judge { group, .. }| {
-        let seen = if group.id == id { group.seen } else { Position::default() };
-        *group = GroupHistory { id, committed_ends: ends.clone(), seen };
+    on_judge(|judge| match judge.group(id) {
+        Some(group) => group.committed_ends.clone_from(ends),
+        None => {
+            judge.groups.push(GroupHistory { id, committed_ends: ends.clone(), seen: Position::default() })
+        }
     });
+}
+
+/// Another group has taken the place of this one, whose commits are no longer noted.
+pub(crate) fn forget_group(id: Option<ReplicationId>) {
+    on_judge(|judge| judge.groups.retain(|it| it.id != id));
 }
 
 /// The server's commands, with wrapped handlers.
@@ -158,11 +165,14 @@ fn handle(call: &mut Call<'_>) -> Result<(), Failure> {
 impl Judge {
     fn before(&mut self, command: &'static Command, call: &Call<'_>) -> Option<Expected> {
         let (server, is_request) = (World::current().life().node, self.is_request(command, call));
-        if let Some((rule, why)) = objection(command, call, is_request) {
+        if let Some((rule, why)) =
+            objection(command, call, is_request).or_else(|| slots::objection(command, call))
+        {
             self.accuse(server, rule.broken(format!("{} {why}", shown(call))));
         }
-        let state = state_of(call.engine)
-            .map(|(id, at)| (id, at, call.engine.is_serving_group() && at < self.group.seen));
+        let state = state_of(call.engine).map(|(id, at)| {
+            (id, at, call.engine.is_serving_group() && self.group(Some(id)).is_some_and(|it| at < it.seen))
+        });
         if let Some((outcomes, number)) = self.connection_of(call).filter(|_| is_request) {
             outcomes.insert(
                 number,
@@ -174,6 +184,10 @@ impl Judge {
         }
         self.depth += 1;
         apart(|| self.reference.as_mut()?.expect(command, call))
+    }
+
+    fn group(&mut self, id: Option<ReplicationId>) -> Option<&mut GroupHistory> {
+        self.groups.iter_mut().find(|it| it.id == id)
     }
 
     /// Whether it is no part of a transaction or script.
@@ -199,8 +213,10 @@ impl Judge {
         has_changed: bool,
     ) {
         self.depth -= 1;
-        if let Some(finding) =
-            expected.as_ref().and_then(|it| difference(it, command, call, reply.as_ref(), has_changed))
+        if let Some(finding) = expected
+            .as_ref()
+            .and_then(|it| difference(it, command, call, reply.as_ref(), has_changed))
+            .or_else(|| slots::hidden_key(command, call.engine, reply.as_ref()?))
         {
             self.accuse(World::current().life().node, finding);
         }
@@ -302,7 +318,8 @@ impl Receiver {
         self.replies += u64::from(!matches!(reply, Value::Push(_)));
         on_judge(|judge| {
             let outcome = judge.connections.get_mut(&self.address)?.remove(&self.replies)?;
-            let finding = wrong_reply(&outcome, reply).or_else(|| judge.group.on_reply(&outcome, reply))?;
+            let finding = wrong_reply(&outcome, reply)
+                .or_else(|| judge.group(Some(outcome.state?.0))?.on_reply(&outcome, reply))?;
             judge.accuse(outcome.server, finding);
             Some(())
         });
@@ -327,8 +344,7 @@ fn wrong_reply(Outcome { command, reply: own, .. }: &Outcome, reply: &Value) -> 
 
 impl GroupHistory {
     fn on_reply(&mut self, outcome: &Outcome, reply: &Value) -> Option<Finding> {
-        let (_, before, is_old) =
-            outcome.state.filter(|(id, ..)| outcome.uses_data && self.id == Some(*id))?;
+        let (_, before, is_old) = outcome.state.filter(|_| outcome.uses_data)?;
         // Batches are committed whole, so their first byte stands for them.
         let state = Position { offset: before.offset + u64::from(outcome.has_changed), ..before };
         let broken = |rule: Rule, why| {

@@ -19,6 +19,7 @@ mod metered;
 mod replication;
 mod sentinel;
 mod single_node;
+mod strong_cluster;
 mod tls;
 pub mod transcripts;
 mod wild;
@@ -147,6 +148,10 @@ pub const ALL: &[Scenario] = &[
     group::REPLICAS,
     group::operations::SCENARIO,
     group::wild::SCENARIO,
+    strong_cluster::FAULTS,
+    strong_cluster::STEPS,
+    strong_cluster::DISKS,
+    strong_cluster::WILD,
     written::health::SCENARIO,
     access::SCENARIO,
     tls::SCENARIO,
@@ -158,7 +163,8 @@ pub const ALL: &[Scenario] = &[
 ];
 
 /// The scenarios that take too long for a sweep of all. They run only if they are named.
-pub const ON_DEMAND: &[Scenario] = &[cluster::size::OF_200, cluster::size::OF_1000, cluster::size::OF_2000];
+pub const ON_DEMAND: &[Scenario] =
+    &[cluster::size::OF_200, cluster::size::OF_1000, cluster::size::OF_2000, strong_cluster::size::SCENARIO];
 
 /// The scenario of this name.
 pub fn find(name: &str) -> Option<&'static Scenario> {

@@ -85,6 +85,9 @@ impl Window {
     fn slots_of(&self, server: NodeId, engine: &Engine) -> usize {
         match engine.cluster.as_ref().filter(|_| self.has_shards) {
             Some(cluster) if cluster.myself().is_primary() => cluster.my_head().slots.len(),
+            None if self.has_shards && engine.strong.is_enabled => {
+                usize::from(engine.is_serving_group()) * engine.strong.owned().len()
+            }
             None if server == self.server => SLOT_COUNT.into(),
             _ => 0,
         }
@@ -98,6 +101,8 @@ impl Window {
         let mut corpus = scan(engine, self.question.is_json, &self.fields);
         if let Some(cluster) = &engine.cluster {
             corpus.retain(|key, _| cluster.my_head().slots.contains(hash_slot(key.as_bytes())));
+        } else if engine.strong.is_enabled {
+            corpus.retain(|key, _| engine.strong.owned().contains(hash_slot(key.as_bytes())));
         }
         corpus
     }

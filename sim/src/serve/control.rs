@@ -87,9 +87,7 @@ impl Control {
         let run = &self.served.run;
         let deadline = run.now() + HEALING_MAX;
         self.faults.heal();
-        if let Some(group) = run.topology.group() {
-            group.restore(|| self.faults.revive()).await;
-        }
+        run.topology.restore_groups(&|| self.faults.revive()).await;
         loop {
             SimRuntime::sleep(PERIOD).await;
             self.faults.revive();

@@ -173,7 +173,7 @@ impl Inside {
     async fn start(&self, run: Run<dyn Topology>) -> Result<Served, String> {
         let (endpoints, outward) = (Endpoint::all(&run), self.outward.clone());
         // A primary of a group gives up its role if its clock jumps far, so this cannot wait until there is one.
-        if run.topology.group().is_some() {
+        if !run.topology.groups().is_empty() {
             served::set_clocks(&run, &endpoints, self.started_unix);
         }
         run.topology.form().await?;

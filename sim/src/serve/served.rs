@@ -11,6 +11,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::messages::{Outward, Reach};
 use crate::environment::{NodeId, Status};
 use crate::run::Run;
+use crate::session::Way;
 use crate::topology::{OperatedGroup, Topology};
 use crate::world::World;
 use crate::{deployment, sentinels};
@@ -56,7 +57,11 @@ impl Endpoint {
         let servers =
             (0..run.deployment.len()).filter_map(|number| find('n', number, deployment::address(number)));
         let sentinel =
-            if run.topology.group().is_some() { OperatedGroup::sentinel_address } else { sentinels::address };
+            if !run.topology.groups().is_empty() && !matches!(run.topology.way(0), Way::Cluster { .. }) {
+                OperatedGroup::sentinel_address
+            } else {
+                sentinels::address
+            };
         servers.chain((0..).map_while(|number| find('s', number, sentinel(number)))).collect()
     }
 }

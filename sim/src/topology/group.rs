@@ -22,27 +22,36 @@ use crate::world::World;
 /// Links of members are opened again after a timeout, but those of clients and replicas wait for TCP.
 const RECOVERY_MAX: Duration = Duration::from_secs(60);
 
-/// The members are those of the deployment that have the parameter `group`.
+/// The members are those of its nodes that have the parameter `group`.
 pub(crate) struct Group {
     shared: Shared,
     pub rules: Rc<RefCell<Rules>>,
+    /// All nodes of the deployment, or those of one shard.
+    pub nodes: Vec<Number>,
     /// Nodes that are no members, and follow one.
     pub replicas: Vec<Number>,
 }
 
 impl Group {
     pub fn new(deployment: &Deployment, replicas: Vec<Number>) -> Group {
-        let (shared, rules) =
-            (Shared::new(deployment, &Onlooker::new(deployment)), Rc::<RefCell<Rules>>::default());
-        let (watched, seen, servers) = (shared.clone(), rules.clone(), deployment.ids());
+        let shared = Shared::new(deployment, &Onlooker::new(deployment));
+        Group { replicas, ..Group::among(&shared, (0..deployment.len()).collect()) }
+    }
+
+    /// A group of some nodes. It shares all but its primary with the rest of the deployment.
+    pub fn among(shared: &Shared, nodes: Vec<Number>) -> Group {
+        let (mut shared, rules) = (shared.clone(), Rc::<RefCell<Rules>>::default());
+        shared.primary = Rc::new(nodes[0].into());
+        let servers: Vec<_> = nodes.iter().map(|node| (*node, shared.deployment.id(*node))).collect();
+        let (watched, seen) = (shared.clone(), rules.clone());
         World::current().observers.add(move |Moment { polled, .. }| {
-            if let Some(node) =
-                servers.iter().position(|id| *id == polled).filter(|_| !watched.onlooker.is_broken())
+            if let Some((node, _)) =
+                servers.iter().find(|(_, id)| *id == polled).filter(|_| !watched.onlooker.is_broken())
             {
-                observe(&watched, &mut seen.borrow_mut(), node);
+                observe(&watched, &mut seen.borrow_mut(), *node, servers.len() == watched.deployment.len());
             }
         });
-        Group { shared, rules, replicas }
+        Group { shared, rules, nodes, replicas: Vec::new() }
     }
 
     /// The nodes that are meant to have a vote.
@@ -77,13 +86,13 @@ impl Group {
     }
 }
 
-fn observe(shared: &Shared, rules: &mut Rules, node: Number) {
+fn observe(shared: &Shared, rules: &mut Rules, node: Number, is_only_group: bool) {
     if let Err(why) = rules.check(&shared.deployment, node) {
         shared.onlooker.accuse(why);
     }
     if let Some((_, primary)) = rules.serving {
         shared.primary.set(primary);
-        traffic::note_primary(primary);
+        is_only_group.then(|| traffic::note_primary(primary));
     }
 }
 
@@ -99,6 +108,10 @@ impl Topology for Group {
 
     fn has_own_limits(&self) -> bool {
         true
+    }
+
+    fn members(&self) -> Vec<Number> {
+        self.nodes.iter().copied().filter(|node| self.shared.deployment.is_member(*node)).collect()
     }
 
     fn way(&self, _client: usize) -> Way {
@@ -156,6 +169,6 @@ impl Topology for Group {
                 deployment.inspect(node, info)??.replace("\r\n", " ").replace("group_", "")
             ))
         };
-        (0..deployment.len()).filter_map(line).collect()
+        self.nodes.iter().copied().filter_map(line).collect()
     }
 }

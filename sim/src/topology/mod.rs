@@ -9,6 +9,7 @@ mod operator;
 pub(crate) mod pods;
 mod replicated;
 mod sentinel;
+mod strong_cluster;
 
 use std::pin::Pin;
 use std::time::Duration;
@@ -21,6 +22,7 @@ pub(crate) use operator::OperatorTask;
 pub(crate) use pods::Operated;
 pub(crate) use replicated::{Replicated, check_followers};
 pub(crate) use sentinel::Sentinel;
+pub(crate) use strong_cluster::{Shard, StrongCluster};
 
 use crate::deployment::Number;
 use crate::environment::NodeId;
@@ -63,9 +65,19 @@ pub(crate) trait Topology {
         None
     }
 
-    /// Its operator's side, if it is the group of a written scenario.
-    fn group(&self) -> Option<&OperatedGroup> {
-        None
+    /// The operator's side of the group of a written scenario, or of each shard of a strong cluster.
+    fn groups(&self) -> &[OperatedGroup] {
+        &[]
+    }
+
+    /// The one of these groups that a node belongs to.
+    fn group_of(&self, node: Number) -> Option<&OperatedGroup> {
+        self.groups().iter().find(|it| it.group.nodes.contains(&node))
+    }
+
+    /// Does what its groups cannot do by themselves when all faults are undone. `revive` starts the members that have ended.
+    fn restore_groups<'a>(&'a self, revive: &'a dyn Fn()) -> Pending<'a, ()> {
+        Box::pin(OperatedGroup::restore_all(self.groups(), revive))
     }
 
     /// The servers that clients are meant to write to now.

@@ -121,7 +121,7 @@ pub(crate) async fn read_all_in(address: SocketAddr, db: usize, recorder: &Recor
 }
 
 /// Converts a call to the words of a command.
-fn command(key: &str, call: &Call) -> Vec<Vec<u8>> {
+pub(crate) fn command(key: &str, call: &Call) -> Vec<Vec<u8>> {
     let key = key.as_bytes().to_vec();
     match call {
         Call::Get | Call::Wipe => vec![b"GET".to_vec(), key],
@@ -151,7 +151,7 @@ fn command(key: &str, call: &Call) -> Vec<Vec<u8>> {
 }
 
 /// Converts a reply for the checker. `None` means that the call was refused.
-fn reply(value: Value) -> Option<Reply> {
+pub(crate) fn reply(value: Value) -> Option<Reply> {
     match value {
         Value::Simple(_) => Some(Reply::Ok),
         Value::Null => Some(Reply::Nil),

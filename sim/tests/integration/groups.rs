@@ -1,4 +1,4 @@
-//! Tests of `seawall-sim play` and `shrink` with a group.
+//! Tests of `seawall-sim play` and `shrink` with a group, and with a strong cluster.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "it runs the program")]
 
 use std::process::Command;
@@ -76,4 +76,37 @@ fn a_seed_of_a_group_becomes_a_file_that_fails_only_with_its_bug() {
     assert_says(&said, 0, &["check: commit-durable"]);
     assert_says(&home.play(&format!("small.txt {bug}")), 1, &["no majority has it on disk"]);
     assert_says(&home.play("small.txt"), 0, &[KEPT]);
+}
+
+const SHARDS: &str =
+    "group.txt --topology strong-cluster --primaries 2 --keys 8 --fault move-slots_any_at_0_for_8";
+
+#[test]
+fn a_strong_cluster_moves_slots_under_faults_without_a_loss() {
+    let said = home("shards-faults", "")
+        .play(&format!("{SHARDS} --fault kill_primary_at_1_for_1 --fault leave_replica_at_4_for_0.5"));
+    assert_says(&said, 0, &[" jobs", "came back as a new one", " 0.00%", KEPT]);
+    assert!(!said.1.contains(": 0 jobs"), "{}", said.1);
+}
+
+#[test]
+fn a_strong_cluster_is_repaired_after_a_shard_has_lost_its_disks() {
+    let (home, two) = (home("shards-disks", ""), "--fault wipe_1_at_4_for_0 --fault wipe_3_at_4_for_0");
+    assert_says(&home.play(&format!("{SHARDS} {two}")), 0, &["GROUP FORCE at n", NOT_COVERED]);
+    let said = home.play(&format!("{SHARDS} {two} --fault wipe_5_at_4_for_0"));
+    assert_says(&said, 0, &["An empty group was formed", NOT_COVERED]);
+}
+
+#[test]
+fn a_group_line_in_a_cluster_gives_a_strong_cluster() {
+    let home = Home::new("shards-conf")
+        .with("r.conf", "cluster-enabled yes\nappendonly yes\ngroup one a b c\ngroup-timeout 500\n");
+    let said = home.play("--redis-conf r.conf --primaries 2 --case primary-killed --rate 5");
+    assert_says(&said, 0, &["a strong cluster of 2 shards with 3 members each, group-timeout 500", KEPT]);
+    assert_says(&home.play("--redis-conf r.conf --replicas 1"), 2, &["--replicas cannot be 1"]);
+    assert_says(
+        &home.play("--redis-conf r.conf --primaries 1 --nemesis move-slots"),
+        2,
+        &["two shards or more"],
+    );
 }

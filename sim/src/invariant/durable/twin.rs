@@ -41,6 +41,7 @@ pub(in crate::invariant) fn config_like(original: &Config, has_aof: bool) -> Con
     config.unixsocket.clear();
     config.aclfile.clear();
     config.cluster = usual.cluster.clone();
+    config.cluster.enabled = original.cluster.enabled && original.group.is_enabled() && has_aof;
     (config.io_threads, config.maxmemory_bytes) = (1, 0);
     (config.appendonly, config.aof_load_truncated) = (has_aof, true);
     // A member starts only from its AOF. Its RDB file is for a single server.

@@ -10,6 +10,7 @@ use seawall_engine::state::Record;
 use seawall_ha::group::raft::Raft;
 use seawall_ha::group::{Epoch, Position};
 use seawall_ha::replication::Batches;
+use seawall_ha::shard;
 
 use crate::bare_engine::{BareEngine, apart, restoring, stored};
 use crate::deployment::{Number, fingerprint_of};
@@ -35,6 +36,8 @@ pub(super) struct OneLog {
     origin: Option<(Position, Vec<OwnedRequest>)>,
     /// For each member, an engine with the data at the position of the last comparison.
     engines: BTreeMap<(Number, Whose), (Position, BareEngine)>,
+    /// The engine of [`OneLog::replay`].
+    replayed: Option<(Position, BareEngine)>,
 }
 
 impl OneLog {
@@ -73,6 +76,28 @@ impl OneLog {
         }
     }
 
+    /// A primary does not show which database its log has selected, but a shard has only one.
+    pub fn note_origin(&mut self, engine: &Engine, at: Position) {
+        let knows_database = !engine.is_serving_group() || engine.config.cluster.enabled;
+        if self.origin.is_none() && at.offset <= engine.committed_offset() && knows_database {
+            self.origin = Some((at, commands_for(engine)));
+        }
+    }
+
+    /// Goes on to a position, and shows the data before and after each batch.
+    pub fn replay(&mut self, to: Position, mut look: impl FnMut(&Engine)) -> Result<(), Box<Finding>> {
+        if self.replayed.as_ref().is_some_and(|(at, _)| *at == to) {
+            return Ok(());
+        }
+        let earlier = self.replayed.take();
+        let Some((mut bare, bytes)) = apart(|| self.engine_before(earlier, to)) else { return Ok(()) };
+        look(&bare.engine);
+        apart(|| apply(&mut bare, &bytes, look))
+            .map_err(|why| ONE_LOG.broken(format!("in the log before {to:?}, {why}")))?;
+        self.replayed = Some((to, bare));
+        Ok(())
+    }
+
     /// The member's data must be exactly at this position.
     pub fn check_data(
         &mut self,
@@ -80,15 +105,14 @@ impl OneLog {
         engine: &Engine,
         at: Position,
     ) -> Result<(), Box<Finding>> {
-        if self.origin.is_none() && at.offset <= engine.committed_offset() && !engine.is_serving_group() {
-            self.origin = Some((at, commands_for(engine)));
-        }
-        let Some((mut bare, bytes)) = apart(|| self.engine_before(node, at)) else {
+        self.note_origin(engine, at);
+        let earlier = self.engines.remove(&node);
+        let Some((mut bare, bytes)) = apart(|| self.engine_before(earlier, at)) else {
             decline("same-data", "before the first known data");
             return Ok(());
         };
         bare.engine.config.hll_sparse_max_bytes = engine.config.hll_sparse_max_bytes;
-        apart(|| apply(&mut bare, &bytes))
+        apart(|| apply(&mut bare, &bytes, |_| ()))
             .map_err(|why| ONE_LOG.broken(format!("in the log before {at:?}, {why}")))?;
         let finding = (fingerprint_of(engine) != fingerprint_of(&bare.engine))
             .then(|| difference(node, at, engine, &bare.engine));
@@ -97,10 +121,12 @@ impl OneLog {
     }
 
     /// An engine, and the entries that bring it to a position.
-    fn engine_before(&mut self, node: (Number, Whose), to: Position) -> Option<(BareEngine, Vec<u8>)> {
-        if let Some(found) =
-            self.engines.remove(&node).and_then(|(from, bare)| Some((bare, self.between(from, to)?)))
-        {
+    fn engine_before(
+        &self,
+        earlier: Option<(Position, BareEngine)>,
+        to: Position,
+    ) -> Option<(BareEngine, Vec<u8>)> {
+        if let Some(found) = earlier.and_then(|(from, bare)| Some((bare, self.between(from, to)?))) {
             return Some(found);
         }
         let (from, commands) = self.origin.as_ref()?;
@@ -119,7 +145,15 @@ fn commands_for(engine: &Engine) -> Vec<OwnedRequest> {
         .iter()
         .map(|(_, it)| [&b"FUNCTION"[..], b"LOAD", &it.text].into_iter().collect());
     let selected = engine.replication.upstream.as_ref().map_or(0, |upstream| upstream.db);
-    state_commands(engine).chain(keys.flatten()).chain(libraries).chain([select(selected)]).collect()
+    let shard = engine.strong.state().map(|state| shard::Record::State(Box::new(state.clone())).to_string());
+    let shard = shard.map(|record| ["SHARD", "RECORD", &record].into_iter().collect());
+    shard
+        .into_iter()
+        .chain(state_commands(engine))
+        .chain(keys.flatten())
+        .chain(libraries)
+        .chain([select(selected)])
+        .collect()
 }
 
 /// The definitions and graphs of search.
@@ -132,11 +166,15 @@ fn state_commands(engine: &Engine) -> impl Iterator<Item = OwnedRequest> {
     })
 }
 
-fn apply(bare: &mut BareEngine, bytes: &[u8]) -> Result<(), String> {
+fn apply(bare: &mut BareEngine, bytes: &[u8], mut look: impl FnMut(&Engine)) -> Result<(), String> {
     let mut batches = Batches::default();
     batches.read(bytes, usize::MAX).map_err(|malformed| malformed.to_string())?;
-    let mut commands = batches.whole().iter().flat_map(|batch| batch.commands());
-    commands.try_for_each(|index| bare.apply(batches.request(index, bytes)))
+    batches.whole().iter().try_for_each(|batch| {
+        batch
+            .commands()
+            .try_for_each(|index| bare.apply(batches.request(index, bytes)))
+            .map(|()| look(&bare.engine))
+    })
 }
 
 fn difference((node, whose): (Number, Whose), at: Position, own: &Engine, right: &Engine) -> Finding {
@@ -145,7 +183,7 @@ fn difference((node, whose): (Number, Whose), at: Position, own: &Engine, right:
     let [found, expected] = [own, right].map(|engine| engine.keyspace.fingerprints());
     let Some((db, key)) = found.keys().chain(expected.keys()).find(|key| found.get(key) != expected.get(key))
     else {
-        return SAME_DATA.broken(format!("{text}: the functions or indexes"));
+        return SAME_DATA.broken(format!("{text}: the functions, the indexes or the state of the shard"));
     };
     let dumped = |engine| {
         stored(engine, *db, key).map_or("absent".into(), |it| quoted(restoring(engine, it).request().arg(3)))

@@ -127,6 +127,16 @@ impl Rules {
         checked.unwrap_or(Ok(())).map_err(|finding| finding.servers([node]).into())
     }
 
+    /// The ID of the present group.
+    pub fn id(&self) -> Option<ReplicationId> {
+        self.id
+    }
+
+    /// Shows a bare engine after each batch that has been committed since the last call.
+    pub fn replay_committed(&mut self, look: impl FnMut(&Engine)) -> Checked {
+        self.log.replay(self.committed.0, look)
+    }
+
     fn check_engine(
         &mut self,
         deployment: &Deployment,
@@ -185,6 +195,7 @@ impl Rules {
         else {
             return Ok(());
         };
+        self.log.note_origin(engine, at);
         let stage =
             [seen.life.into(), engine.group.as_ref().map_or(0, |it| it.generation), raft.ballot().epoch];
         let now = Sampled { at: deployment.now(), stage, offset: at.offset };
@@ -230,6 +241,7 @@ impl Rules {
     ) -> Result<bool, Box<Finding>> {
         let is_alone = raft.log().membership().voters().count() == 1;
         if self.id.is_none() || self.id != id && self.is_forced && is_alone {
+            crate::replies::forget_group(self.id);
             let start = raft.log().position(raft.log().base()).unwrap_or_default();
             let (tampered, has_sound_disks) = (self.tampered.clone(), self.has_sound_disks);
             let members = raft.log().membership_at(start.offset);

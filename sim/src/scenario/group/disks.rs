@@ -21,10 +21,10 @@ const NO_MINORITY: Rule =
 /// The other faults go on meanwhile, so this may take long.
 const REPLACEMENT_MAX: Duration = Duration::from_secs(120);
 
-pub(super) fn harm_one(run: &Run<Group>) -> Pending<'_, Result<(), String>> {
+pub(in crate::scenario) fn harm_one(run: &Run<Group>) -> Pending<'_, Result<(), String>> {
     Box::pin(async {
         wait_for_order(run).await?;
-        let node = run.pick(&[run.shared.primary.get(), run.any_node()]);
+        let node = run.pick(&[run.shared.primary.get(), run.pick(&run.topology.nodes)]);
         let harm = run.pick(&["wipe", "rot", "rot", "shortened AOF", "copy", "failing disk"]);
         run.sim.count(&format!("fault {harm}"));
         if harm == "failing disk" {
@@ -68,9 +68,14 @@ fn change_files(run: &Run<Group>, node: Number, harm: &str) {
         "shortened AOF" => {
             files.iter().filter(|path| is_log(path)).for_each(|path| drop(sim.write_file(machine, path, b"")))
         }
-        "copy" => put_files(run, node, &files_of(run, (node + 1) % run.deployment.len())),
+        "copy" => put_files(run, node, &files_of(run, next_member(run, node))),
         _ => {}
     }
+}
+
+fn next_member(run: &Run<Group>, node: Number) -> Number {
+    let nodes = &run.topology.nodes;
+    nodes.iter().copied().find(|other| *other > node).unwrap_or(nodes[0])
 }
 
 /// All members but the primary lose their disks. The primary has all writes, so GROUP FORCE loses none.
@@ -102,7 +107,7 @@ pub(super) fn wipe_majority(run: &Run<Group>) -> Pending<'_, Result<(), String>>
 }
 
 /// After GROUP FORCE, the operator sends GROUP JOIN to each member whose problem asks for it. No drill may run.
-pub(super) async fn rejoin(run: &Run<Group>) -> Result<(), String> {
+pub(in crate::scenario) async fn rejoin(run: &Run<Group>) -> Result<(), String> {
     let until = run.now() + REPLACEMENT_MAX / 4;
     let problem = |node| run.deployment.inspect(node, |it| it.group.as_ref()?.group.problem()).flatten();
     let asks = |text: String| text.contains("GROUP FORCE") && text.contains("GROUP JOIN");

@@ -12,13 +12,13 @@ use crate::run::Run;
 use crate::topology::{Group, ask};
 
 /// Its name, and what it does with the member that it is aimed at.
-pub(super) type Incident = (&'static str, fn(&Run<Group>, Number) -> Step<'_>);
+pub(in crate::scenario) type Incident = (&'static str, fn(&Run<Group>, Number) -> Step<'_>);
 
 /// The value of a key that no client uses.
 pub(super) const CANARY: &str = "canary-value";
 
 /// They may overlap with anything.
-pub(super) const OVERLAPPING: [Incident; 5] = [
+pub(in crate::scenario) const OVERLAPPING: [Incident; 5] = [
     ("missed rewrite", |run, node| Box::pin(miss_rewrite(run, node))),
     ("FAILOVER", |run, node| Box::pin(fail_over(run, node))),
     ("SIGTERM", |run, node| Box::pin(terminate(run, node))),

@@ -4,11 +4,11 @@
 //! go to the latest primary. The invariants of [`crate::invariant::group`] are checked all the time.
 
 mod conditions;
-mod disks;
-mod incidents;
+pub(super) mod disks;
+pub(super) mod incidents;
 mod members;
 pub(super) mod operations;
-mod operator;
+pub(super) mod operator;
 mod output;
 mod pool;
 pub(super) mod wild;

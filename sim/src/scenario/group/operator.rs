@@ -131,7 +131,7 @@ async fn depose_twice(run: &Run<Group>) -> Result<(), String> {
 }
 
 /// Ends the primary, or all members at once, and starts them again.
-pub(super) fn restart(run: &Run<Group>) -> Step<'_> {
+pub(in crate::scenario) fn restart(run: &Run<Group>) -> Step<'_> {
     Box::pin(async {
         let (all, primary) = (run.topology.members(), run.shared.primary.get());
         match run.below(5) {

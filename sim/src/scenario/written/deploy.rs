@@ -18,7 +18,9 @@ use crate::runtime::SimRuntime;
 use crate::sentinels::{GROUP, Options, Sentinels};
 use crate::simulation::Simulation;
 use crate::topology::pods::{ClusterPods, SentinelPods};
-use crate::topology::{Cluster, Independent, OperatedGroup, OperatorTask, Replicated, Sentinel, Topology};
+use crate::topology::{
+    Cluster, Group, Independent, OperatedGroup, OperatorTask, Replicated, Sentinel, StrongCluster, Topology,
+};
 use crate::world::World;
 
 /// Sentinel's `failover-timeout`, as in the harness.
@@ -49,10 +51,15 @@ pub(crate) fn start(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> 
         }
         Arrangement::Single | Arrangement::Replicated => Rc::new(replicated(sim, scenario, bug)),
         Arrangement::Sentinel => sentinel(sim, scenario, bug),
-        Arrangement::Cluster | Arrangement::StrongCluster => cluster(sim, scenario, bug),
+        Arrangement::StrongCluster => {
+            let sizes = (scenario.primaries, 1 + scenario.replicas);
+            Rc::new(StrongCluster::start(sim, bug, sizes, group::timeout(scenario), |_| config(scenario)))
+        }
+        Arrangement::Cluster => cluster(sim, scenario, bug),
         Arrangement::Group => {
             let nodes = vec![(config(scenario) + &group::lines(scenario), None); scenario.nodes];
-            Rc::new(OperatedGroup::new(&Deployment::start(sim, bug, &nodes), group::timeout(scenario)))
+            let group = Group::new(&Deployment::start(sim, bug, &nodes), Vec::new());
+            Rc::new(OperatedGroup::new(group, group::timeout(scenario)))
         }
     };
     let persistence = match scenario.kept() {

@@ -13,7 +13,7 @@ use crate::scenario::group::NOTHING_LOST;
 use crate::scenario::harness::Judged;
 use crate::scenario::metered::{self, Seen};
 use crate::sentinels::GROUP;
-use crate::topology::Topology;
+use crate::topology::{OperatedGroup, Topology};
 
 /// The label of the line which says that the faults have destroyed a majority of the disks.
 pub(super) const LOST_DISKS: &str = "lost disks";
@@ -31,7 +31,9 @@ pub(super) fn timeout(scenario: &Scenario) -> Duration {
 
 /// Undoes the faults, and lets the operator of a group do its part.
 pub(super) async fn restore(run: &Run<dyn Topology>, scenario: &Scenario) {
-    let Some(group) = run.topology.group() else { return };
+    if run.topology.groups().is_empty() {
+        return;
+    }
     // A member ends when it cannot write its log, and may learn of that after the fault.
     let may_end = has_fault(scenario, Harm::FullDisk) || has_fault(scenario, Harm::SyncErrors);
     run.heal();
@@ -40,17 +42,17 @@ pub(super) async fn restore(run: &Run<dyn Topology>, scenario: &Scenario) {
             run.heal()
         }
     };
-    group.restore(revive).await;
+    run.topology.restore_groups(&revive).await;
 }
 
-/// Whether the deployment is a group that must not have lost any write.
+/// Whether the deployment consists of groups that must not have lost any write.
 pub(super) fn keeps_all(topology: &dyn Topology) -> bool {
-    topology.group().is_some_and(|group| group.successor().is_none())
+    !topology.groups().is_empty() && line(topology).is_none()
 }
 
 /// What the report says about a group that has lost a majority of its disks.
 pub(super) fn line(topology: &dyn Topology) -> Option<(&'static str, String)> {
-    Some((LOST_DISKS, topology.group()?.successor()?.to_string()))
+    Some((LOST_DISKS, topology.groups().iter().find_map(OperatedGroup::successor)?.to_string()))
 }
 
 /// The verdict of the loss meter, which excuses what a restart has lost. With `keeps_all` nothing is excused.

@@ -221,7 +221,7 @@ async fn disagreement(run: &AnyRun, node: Number) -> Option<String> {
 /// Whether it follows a primary by ordinary replication, and that runs.
 fn has_own_link(run: &AnyRun, node: Number) -> bool {
     let primary = run.deployment.look(node).and_then(|look| look.upstream).map(|(primary, _)| primary);
-    run.topology.group().is_none()
+    run.topology.groups().is_empty()
         && primary.is_some_and(|it| it < run.deployment.len() && run.deployment.is_up(it))
 }
 

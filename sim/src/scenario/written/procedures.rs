@@ -71,7 +71,7 @@ impl FaultInjector {
         lasting: Duration,
     ) -> Done {
         let first = *nodes.first().ok_or("nobody to strike")?;
-        if let Some(group) = self.run.topology.group() {
+        if let Some(group) = self.run.topology.group_of(first) {
             return group.leave(first, lasting).await;
         }
         match (topology, harm) {

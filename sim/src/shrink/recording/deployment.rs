@@ -43,6 +43,9 @@ impl<'a> Machines<'a> {
         let sentinels = (0..250).map_while(|number| config_at(sentinels::address(number).ip()));
         let sentinels: Vec<_> = sentinels.map(|(id, config)| (*id, config)).collect();
         let topology = match &servers[..] {
+            [first, ..] if value(first, "cluster-enabled").is_some() && members > 0 => {
+                Arrangement::StrongCluster
+            }
             [first, ..] if value(first, "cluster-enabled").is_some() => Arrangement::Cluster,
             _ if members > 0 => Arrangement::Group,
             _ if !sentinels.is_empty() => Arrangement::Sentinel,
@@ -79,7 +82,8 @@ impl<'a> Machines<'a> {
             Arrangement::Sentinel => {
                 [vec!["topology sentinel".into(), nodes], self.sentinel_options()].concat()
             }
-            Arrangement::Cluster | Arrangement::StrongCluster => self.cluster_options(orders),
+            Arrangement::StrongCluster => self.strong_cluster_options(),
+            Arrangement::Cluster => self.cluster_options(orders),
             Arrangement::Group => vec!["topology group".into(), nodes],
             Arrangement::Replicated => {
                 let down_after_ms =
@@ -99,6 +103,15 @@ impl<'a> Machines<'a> {
             format!("primaries {primaries}"),
             format!("replicas {}", self.servers.len().div_ceil(primaries) - 1),
             format!("node-timeout-ms {}", value(&self.servers[0], "cluster-node-timeout").unwrap_or("15000")),
+        ]
+    }
+
+    fn strong_cluster_options(&self) -> Vec<String> {
+        let shards = self.servers.iter().map(|lines| value(lines, "group")).collect::<BTreeSet<_>>().len();
+        vec![
+            "topology strong-cluster".into(),
+            format!("primaries {shards}"),
+            format!("replicas {}", self.servers.len() / shards - 1),
         ]
     }
 
@@ -122,7 +135,7 @@ impl<'a> Machines<'a> {
             || orders.iter().any(|it| it.is("CONFIG SET APPEND"));
         let (persistence, covered): (_, &[&str]) =
             match (value(&lines, "appendonly"), value(&lines, "appendfsync")) {
-                _ if self.topology == Arrangement::Group => (None, &["appendonly"]),
+                _ if self.topology.is_strong() => (None, &["appendonly"]),
                 _ if is_weakened => (None, &[]),
                 (Some(_), Some("always")) => (Some("always"), &["appendonly", "appendfsync"]),
                 (Some(_), None) => (Some("everysec"), &["appendonly"]),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use seawall_scenario::{Arrangement, Harm, Host, SimFault, SimHarm, Strike, Victim, schedule};
+use seawall_scenario::{Harm, Host, SimFault, SimHarm, Strike, Victim, schedule};
 
 use super::LeftOut;
 use super::deployment::Machines;
@@ -29,6 +29,7 @@ pub(super) fn add(
 ) {
     let mut writer = Writer { draft, record, machines, sent };
     sent.orders.iter().for_each(|order| writer.add_order(order));
+    writer.add_moves();
     for fault in &record.faults {
         if writer.add_fault(fault).is_none() {
             left_out.insert(fault.kind.name().into());
@@ -53,6 +54,14 @@ impl Writer<'_> {
             self.push(Victim::Replica, Harm::Failover, order.at, Duration::ZERO);
         } else if order.is("GROUP LEAVE") || order.is("GROUP JOIN") {
             self.push(Victim::Node(order.node), Harm::Leave, order.at, ABSENCE);
+        }
+    }
+
+    /// A file says for how long slots move, but not which.
+    fn add_moves(&mut self) {
+        let mut times = self.sent.orders.iter().filter(|it| it.is("CLUSTER MIGRATESLOTS")).map(|it| it.at);
+        if let Some((first, last)) = times.next().zip(times.next_back()) {
+            self.push(Victim::Any, Harm::MoveSlots, first, last.saturating_sub(first));
         }
     }
 
@@ -181,7 +190,7 @@ impl Writer<'_> {
     }
 
     fn is_group(&self) -> bool {
-        self.machines.topology == Arrangement::Group
+        self.machines.topology.is_strong()
     }
 
     /// Whether a fault of this kind strikes the node while it is down.

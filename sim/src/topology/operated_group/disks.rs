@@ -41,7 +41,7 @@ impl OperatedGroup {
         self.group.rules.borrow_mut().tampered.push(node);
         let is_new = |other| self.saved_state(other).is_none_or(|state| state.group.is_none());
         // Servers that are all new form a group without an operator.
-        if harm == Harm::Wipe && (0..self.deployment().len()).filter(|other| *other != node).all(is_new) {
+        if harm == Harm::Wipe && self.nodes().filter(|other| *other != node).all(is_new) {
             self.expect(Successor::Empty);
         }
     }
@@ -67,7 +67,7 @@ impl OperatedGroup {
     /// What has to follow the group. `None` if the member with the best log can get the votes of a majority.
     pub(super) fn needed_successor(&self) -> Option<Successor> {
         let log_of = |node| Some((self.deployment().inspect(node, |engine| self.intact_log(engine))??, node));
-        let best = (0..self.deployment().len()).filter_map(log_of).max_by_key(|((end, _), _)| *end);
+        let best = self.nodes().filter_map(log_of).max_by_key(|((end, _), _)| *end);
         let Some(((_, members), node)) = best else {
             return (!self.has_intact_disk()).then_some(Successor::Empty);
         };
@@ -84,7 +84,7 @@ impl OperatedGroup {
 
     /// Whether a disk that no fault has destroyed holds a log, whatever its server makes of it.
     fn has_intact_disk(&self) -> bool {
-        let mut states = (0..self.deployment().len()).filter_map(|node| self.saved_state(node));
+        let mut states = self.nodes().filter_map(|node| self.saved_state(node));
         states.any(|state| state.has_log && !self.destroyed.borrow().contains(&state.disk))
     }
 

@@ -27,7 +27,7 @@ const SENTINEL_PORT: u16 = 26379;
 
 /// A group in which all servers are meant to be voters.
 pub(crate) struct OperatedGroup {
-    group: Group,
+    pub group: Rc<Group>,
     /// `group-timeout`.
     timeout: Duration,
     /// The disks that were erased or damaged.
@@ -38,9 +38,9 @@ pub(crate) struct OperatedGroup {
 }
 
 impl OperatedGroup {
-    pub fn new(deployment: &Deployment, timeout: Duration) -> OperatedGroup {
+    pub fn new(group: Group, timeout: Duration) -> OperatedGroup {
         OperatedGroup {
-            group: Group::new(deployment, Vec::new()),
+            group: Rc::new(group),
             timeout,
             destroyed: RefCell::default(),
             to_join: RefCell::default(),
@@ -55,6 +55,10 @@ impl OperatedGroup {
 
     fn deployment(&self) -> &Deployment {
         &self.shared().deployment
+    }
+
+    fn nodes(&self) -> impl Iterator<Item = Number> {
+        self.group.nodes.iter().copied()
     }
 
     async fn fail_over(&self, to: Number) -> Option<Number> {
@@ -73,12 +77,16 @@ impl Topology for OperatedGroup {
         self.group.has_own_limits()
     }
 
-    fn group(&self) -> Option<&OperatedGroup> {
-        Some(self)
+    fn members(&self) -> Vec<Number> {
+        self.group.members()
+    }
+
+    fn groups(&self) -> &[OperatedGroup] {
+        std::slice::from_ref(self)
     }
 
     fn way(&self, client: usize) -> Way {
-        let sentinels = (0..self.deployment().len()).map(OperatedGroup::sentinel_address).collect();
+        let sentinels = self.nodes().map(OperatedGroup::sentinel_address).collect();
         Way::Service {
             sentinels: Rc::new(RefCell::new(sentinels)),
             next: client,

@@ -23,7 +23,7 @@ const LOADING_MAX: Duration = Duration::from_secs(5);
 impl OperatedGroup {
     /// A member gets GROUP LEAVE, and is away for this time. It comes back with an empty directory, and GROUP JOIN.
     pub async fn leave(&self, node: Number, lasting: Duration) -> Done {
-        if self.deployment().len() == 1 || self.members().len() < self.deployment().len() {
+        if self.group.nodes.len() == 1 || self.members().len() < self.group.nodes.len() {
             return Err("too few members would be left".into());
         }
         self.deployment().set_member(node, false);
@@ -71,9 +71,15 @@ impl OperatedGroup {
         })?
     }
 
+    pub async fn restore_all(groups: &[OperatedGroup], revive: &dyn Fn()) {
+        for group in groups {
+            group.restore(revive).await;
+        }
+    }
+
     /// Does what a group cannot do by itself when all faults are undone. `revive` starts the members that have ended.
     /// The caller has to check that the group is in order then.
-    pub async fn restore(&self, revive: impl Fn()) {
+    async fn restore(&self, revive: impl Fn()) {
         let is_over = || self.check_order().is_ok() || self.shared().onlooker.is_broken();
         let wait = async || {
             revive();

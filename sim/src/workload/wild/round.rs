@@ -290,7 +290,7 @@ fn is_forgotten(engine: &Engine, name: &str, db: usize, key: &str, needed: usize
         (object.type_name(), key.trim_end_matches(char::is_numeric).rsplit('}').next()),
         ("list", Some("list")) | ("zset", Some("sorted-set"))
     );
-    let may_hold_writes = engine.cluster.is_some()
+    let may_hold_writes = engine.config.cluster.enabled
         || engine.pause.active(Default::default()).is_some()
         || engine.is_script_suspended();
     let is_blocked = |(_, session): (_, &seawall_engine::session::Session)| {

@@ -97,7 +97,7 @@ impl Player {
 
 /// Why a request cannot have a command of this name, which is in upper case.
 pub(crate) fn refusal(name: &[u8]) -> Option<&'static str> {
-    Request::refusal(name).or((name == b"GROUP").then_some("faults change the deployment"))
+    Request::refusal(name).or(matches!(name, b"GROUP" | b"SHARD").then_some("faults change the deployment"))
 }
 
 /// Refuses a request that changes a group, and a fault that is aimed at a point which the server does not have.

@@ -78,7 +78,7 @@ impl Writes {
         let shared = &self.shared.run.shared;
         for Sent { id, effects, db, at } in self.unconfirmed.drain(..) {
             // A follower counts when the write is in its log, which is before its data show it.
-            if self.shared.run.topology.group().is_none() {
+            if self.shared.run.topology.groups().is_empty() {
                 shared.onlooker.check_wait(node, &effects, db, at, durability.replicas().into());
             }
             shared.ledger.borrow_mut().assure(id, durability, shared.now());

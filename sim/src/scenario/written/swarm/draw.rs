@@ -47,7 +47,8 @@ const USERS: [&str; 4] = [
     "masterauth secret",
 ];
 /// Members log in at each other as that user, too.
-const MEMBER: [&str; 4] = ["user replica on >secret +group|link +group|base", USERS[1], USERS[2], USERS[3]];
+const MEMBER: [&str; 4] =
+    ["user replica on >secret +group|link +group|base +shard", USERS[1], USERS[2], USERS[3]];
 /// The bus and the replication of a cluster use TLS. Its clients do not.
 const TLS: [&str; 7] = [
     "tls-port 6380",
@@ -98,7 +99,7 @@ impl Drawn {
         drawn.draw_nodes(topology, random);
         drawn.draw_features(topology, random);
         drawn.draw_parameters(random);
-        drawn.lines.extend((topology == "group").then(|| "appendonly yes".into()));
+        drawn.lines.extend(is_strong(topology).then(|| "appendonly yes".into()));
         drawn.promise = Promise::of(&drawn.lines, topology, drawn.replicas);
         drawn.draw_clients(random);
         drawn.draw_faults(random);
@@ -123,6 +124,7 @@ impl Drawn {
             "single" => self.nodes = 1,
             "cluster" => self.draw_cluster(random),
             "group" => self.draw_group(random),
+            "strong-cluster" => self.draw_strong_cluster(random),
             _ => self.draw_star(topology == "sentinel", random),
         }
     }
@@ -131,6 +133,21 @@ impl Drawn {
         self.nodes = random.pick(&[1, 3, 3, 3, 4, 5]);
         self.replicas = self.nodes - 1;
         self.add("nodes", self.nodes);
+        self.draw_member_lines(random);
+    }
+
+    fn draw_strong_cluster(&mut self, random: &mut Random) {
+        let (shards, members) = random.pick(&[(1, 3), (2, 1), (4, 1), (2, 3), (2, 3), (3, 3), (2, 4)]);
+        (self.nodes, self.replicas) = (shards * members, members - 1);
+        self.add("primaries", shards);
+        self.add("replicas", self.replicas);
+        if shards > 1 {
+            self.add("fault", format!("move-slots any at 0 for {}", WORK_MS / 1000));
+        }
+        self.draw_member_lines(random);
+    }
+
+    fn draw_member_lines(&mut self, random: &mut Random) {
         self.lines.push(format!("group-timeout {}", 500 + random.below(1500)));
         self.lines.push(format!("group-replica-reads {}", random.pick(&["no", "yes"])));
         // Ordinary replicas could differ from their primary with it. Members must ignore it.
@@ -167,7 +184,7 @@ impl Drawn {
         let features: [(&[&str], bool); 5] = [
             (&[&threads], true),
             (&[&min_replicas], random.percent(50)),
-            (if topology == "group" { &MEMBER } else { &USERS }, random.percent(50)),
+            (if is_strong(topology) { &MEMBER } else { &USERS }, random.percent(50)),
             (&TLS, self.has_tls),
             (&TLS_CLIENT, self.has_tls && random.percent(50)),
         ];
@@ -256,6 +273,10 @@ impl Drawn {
         let is_mutable = rows::find(name.as_bytes())?.0.mutability == Mutability::Mutable;
         (is_mutable && !(self.promise.has_aof && DURABILITY.contains(name))).then_some((name, values))
     }
+}
+
+fn is_strong(topology: &str) -> bool {
+    matches!(topology, "group" | "strong-cluster")
 }
 
 fn victim(harm: &str, random: &mut Random) -> String {

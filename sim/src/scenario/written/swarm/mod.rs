@@ -43,6 +43,8 @@ pub(in crate::scenario) const SCENARIO: Scenario = Scenario {
 const ACKNOWLEDGED_MIN: usize = 3;
 /// The share of the runs that have a group.
 const GROUP_PERCENT: u64 = 15;
+/// The share of the others that have a strong cluster.
+const STRONG_CLUSTER_PERCENT: u64 = 12;
 const WILD_PAUSE_MAX: Duration = Duration::from_millis(300);
 const PATIENCE: Duration = Duration::from_secs(1);
 
@@ -77,7 +79,13 @@ async fn simulate(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, (Se
 
 fn draw(sim: &Simulation) -> Drawn {
     let (mut random, is_group) = (sim.random("swarm", 0), sim.random("swarm", 1).percent(GROUP_PERCENT));
-    if is_group { Drawn::of("group", &mut random) } else { Drawn::new(&mut random) }
+    match is_group {
+        true => Drawn::of("group", &mut random),
+        false if sim.random("swarm", 2).percent(STRONG_CLUSTER_PERCENT) => {
+            Drawn::of("strong-cluster", &mut random)
+        }
+        false => Drawn::new(&mut random),
+    }
 }
 
 async fn disturb(run: &Run<dyn Topology>, drawn: &Drawn, injector: &FaultInjector) -> Result<(), String> {

@@ -29,7 +29,11 @@ fn nine_of_ten_parameters_get_another_value_than_their_default() {
     let mut varied = BTreeSet::from(OF_TOPOLOGIES);
     for seed in 0..500 {
         let mut random = Seeds(seed).stream("swarm", 0);
-        let drawn = if seed < 450 { Drawn::new(&mut random) } else { Drawn::of("group", &mut random) };
+        let drawn = if seed < 450 {
+            Drawn::new(&mut random)
+        } else {
+            Drawn::of(["group", "strong-cluster"][seed as usize % 2], &mut random)
+        };
         assert_eq!(super::super::check(&super::parse(&drawn.file())), Ok(()), "{}", drawn.file());
         let lines = drawn.lines.iter().filter_map(|line| line.split_once(' '));
         for (name, value) in lines.chain(drawn.changes.iter().map(|change| (change.name, change.value))) {

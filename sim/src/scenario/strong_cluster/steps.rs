@@ -1,0 +1,182 @@
+//! Faults that strike the source or the target when one of them has reached a step of a move.
+
+use std::collections::BTreeSet;
+
+use seawall_ha::shard::{Job, Stage};
+use seawall_runtime::Runtime;
+use seawall_scenario::Harm;
+
+use super::{Mode, Run};
+use crate::cluster::pass;
+use crate::deployment::Number;
+use crate::environment::NodeId;
+use crate::faults::apply;
+use crate::faults::strike::{Kind, Severity, Striker, Target};
+use crate::runtime::SimRuntime;
+use crate::topology::{Shard, Topology, ask};
+
+/// The areas of the points that a move meets.
+const AREAS: [&str; 2] = ["shard:", "transfer:"];
+/// A move without faults meets about this number of them.
+pub(super) const STEPS: u64 = 15;
+const TWICE_PERCENT: u64 = 35;
+
+#[derive(Clone, Copy, Debug)]
+enum Fault {
+    /// Of the primary.
+    Process(Kind),
+    /// Of its links to the other members. It still reaches the other shards, but commits nothing.
+    InShard(Kind),
+    /// Of its links to the other shards.
+    BetweenShards(Kind),
+    Failover,
+    /// All members rewrite their AOFs while the job stands still, and then lose their power.
+    Rewrite,
+    /// A member gets an empty disk while the job stands still.
+    Wipe,
+    Cancel,
+    /// Requests of earlier jobs arrive.
+    LateRequests,
+    Flush,
+}
+
+const FAULTS: [Fault; 16] = [
+    Fault::Process(Kind::End(Harm::Kill)),
+    Fault::Process(Kind::End(Harm::PowerLoss)),
+    Fault::Process(Kind::Pause),
+    Fault::Process(Kind::Disk(Harm::SlowDisk)),
+    Fault::InShard(Kind::Partition),
+    Fault::InShard(Kind::Partition),
+    Fault::InShard(Kind::Links(None)),
+    Fault::BetweenShards(Kind::Links(None)),
+    Fault::BetweenShards(Kind::Reset),
+    Fault::BetweenShards(Kind::DelayedConnection),
+    Fault::Failover,
+    Fault::Rewrite,
+    Fault::Wipe,
+    Fault::Cancel,
+    Fault::LateRequests,
+    Fault::LateRequests,
+];
+
+/// One fault. Sometimes a second one strikes one of the next steps, with which the job recovers.
+pub(super) async fn strike(run: &Run, mode: Mode) -> Result<(), String> {
+    let Some(shard) = reach_step(run, STEPS).await else { return Ok(()) };
+    let second = async {
+        if run.below(100) < TWICE_PERCENT
+            && let Some(shard) = reach_step(run, 3).await
+        {
+            run.sim.count("second fault in a move");
+            strike_side(run, mode, shard).await;
+        }
+    };
+    tokio::join!(strike_side(run, mode, shard), second);
+    Ok(())
+}
+
+/// Waits for one of the next steps. Returns the shard that has taken it, or its partner.
+pub(super) async fn reach_step(run: &Run, among: u64) -> Option<Shard> {
+    let (cluster, skipped, mut seen) = (&run.topology, run.below(among) as usize, BTreeSet::new());
+    let step = run.sim.next_event(move |met| {
+        AREAS.iter().any(|it| met.name.starts_with(it)) && seen.insert(met.name) && seen.len() > skipped
+    });
+    let met = SimRuntime::timeout(3 * cluster.timeout, step).await.ok()?;
+    run.sim.count(&format!("aimed at {}", met.name));
+    let shard = cluster.shard_of(run.deployment.ids().iter().position(|id| *id == met.node)?);
+    let partner = cluster.state(shard, |state| state.job.as_ref().map(Job::partner)).flatten();
+    let partner =
+        cluster.shards().find(|other| partner.is_some() && cluster.state(*other, |it| it.id) == partner);
+    Some(run.pick(&[shard, shard, partner.unwrap_or(shard)]))
+}
+
+async fn strike_side(run: &Run, mode: Mode, shard: Shard) {
+    let fault = if mode == Mode::Wild && run.below(3) == 0 { Fault::Flush } else { run.pick(&FAULTS) };
+    let side = Side {
+        run,
+        shard,
+        primary: run.topology.primary(shard),
+        members: run.topology.group(shard).members(),
+    };
+    run.sim.count(&format!("fault {fault:?}"));
+    side.apply(fault).await;
+}
+
+/// The source or the target.
+struct Side<'a> {
+    run: &'a Run,
+    shard: Shard,
+    primary: Number,
+    members: Vec<Number>,
+}
+
+impl Side<'_> {
+    async fn apply(&self, fault: Fault) {
+        let Side { run, shard, primary, .. } = *self;
+        match fault {
+            Fault::Process(kind) => self.strike(kind, &[primary], &[]).await,
+            Fault::InShard(kind) => self.strike(kind, &[primary], &self.members).await,
+            Fault::BetweenShards(kind) => self.strike(kind, &[primary], &run.topology.primaries()).await,
+            Fault::Failover => _ = run.topology.call(shard, &["FAILOVER"]).await,
+            Fault::Rewrite => self.holding_job(self.rewrite()).await,
+            Fault::Wipe => self.holding_job(self.wipe()).await,
+            Fault::Cancel => _ = run.topology.cancel(shard).await,
+            Fault::LateRequests => self.holding_job(self.send_late_requests()).await,
+            Fault::Flush => {
+                self.holding_job(async { _ = run.topology.call(shard, &["FLUSHALL"]).await }).await
+            }
+        }
+    }
+
+    /// Some faults are too short for a timeout, and some long enough for an election.
+    async fn strike(&self, kind: Kind, victims: &[Number], peers: &[Number]) {
+        let (run, peers) = (self.run, peers.iter().copied().filter(|node| !victims.contains(node)));
+        let target = Target { victims: self.machines(victims.iter().copied()), peers: self.machines(peers) };
+        let striker = Striker::new(&run.sim, run.sim.random("step", run.below(u64::MAX)), Severity::USUAL);
+        let lasting = run.topology.timeout * run.pick(&[1, 7, 22, 22]) / 10;
+        striker.strike(kind, &target, lasting, &|machine| striker.restart_if_down(machine)).await;
+    }
+
+    fn machines(&self, nodes: impl Iterator<Item = Number>) -> Vec<NodeId> {
+        nodes.map(|node| self.run.machine(node)).collect()
+    }
+
+    /// Cuts the shard off from the others meanwhile, so that its job stays at this step.
+    async fn holding_job(&self, meanwhile: impl Future<Output = ()>) {
+        let others = (0..self.run.deployment.len()).filter(|node| !self.members.contains(node));
+        let (own, others) = (self.machines(self.members.iter().copied()), self.machines(others));
+        apply::part_until(&self.run.sim, &own, &others, meanwhile).await;
+    }
+
+    async fn rewrite(&self) {
+        for node in &self.members {
+            ask(*node, &["BGREWRITEAOF"]).await;
+        }
+        pass(self.run.below(300)).await;
+        if self.run.below(2) == 0 {
+            self.strike(Kind::End(Harm::PowerLoss), &self.members, &[]).await;
+        }
+    }
+
+    /// A group promises nothing if a majority loses its disks, so the last one must have been replaced.
+    async fn wipe(&self) {
+        let (run, group, node) =
+            (self.run, self.run.topology.group(self.shard), self.run.pick(&self.members));
+        if group.check_order().is_ok() {
+            group.rules.borrow_mut().tampered.push(node);
+            apply::end_process(&run.sim, run.machine(node), Harm::Wipe);
+            run.revive(node);
+            pass(run.below(1000)).await;
+        }
+    }
+
+    /// A source repeats its requests on new connections, and any of the old ones may still deliver its own.
+    async fn send_late_requests(&self) {
+        let cluster = &self.run.topology;
+        let id = cluster.state(self.shard, |state| state.id);
+        let ended = cluster.rules.borrow().ended.clone();
+        for Job { stage, moved } in ended.iter().rev().filter(|job| Some(job.moved.target) == id).take(3) {
+            let name = if *stage == Stage::Given { "TAKE" } else { "DROP" };
+            _ = cluster.call(self.shard, &["SHARD", name, &moved.to_string()]).await;
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! When a strong cluster is at rest.
+
+use std::cell::Cell;
+
+use seawall_engine::Engine;
+use seawall_ha::shard::{ShardState, slots_text};
+
+use super::{Shard, StrongCluster};
+use crate::deployment::{Number, number_of};
+use crate::events::Rule;
+use crate::invariant::shards::check_trimmed;
+use crate::topology::Topology;
+
+const SETTLES: Rule =
+    Rule::new("settles", "When all groups are healthy, jobs end and hints agree within five timeouts.")
+        .of("P14");
+
+impl StrongCluster {
+    pub fn check_groups(&self) -> Result<(), String> {
+        self.shards().try_for_each(|shard| {
+            self.group(shard).check_order().map_err(|why| format!("in shard {shard}, {why}"))
+        })
+    }
+
+    /// Checks that no job is left, and that each member with data knows all owners and primaries.
+    pub(super) fn check_settled(&self) -> Result<(), String> {
+        let states = self.shards().filter_map(|shard| Some((shard, self.state(shard, ShardState::clone)?)));
+        let states: Vec<_> = states.collect();
+        states.iter().try_for_each(|(shard, state)| self.check_idle(*shard, state))?;
+        states.iter().flat_map(|(shard, _)| self.group(*shard).members()).try_for_each(|node| {
+            let agrees = self
+                .shared
+                .deployment
+                .inspect(node, |it| it.keeps_only_log() || self.has_right_hints(it, &states));
+            (agrees == Some(true)).then_some(()).ok_or_else(|| format!("node {node} has wrong hints"))
+        })
+    }
+
+    fn check_idle(&self, shard: Shard, state: &ShardState) -> Result<(), String> {
+        let is_busy = self.has_job(shard) || !state.aborted.is_empty() || state.needs_repair;
+        if is_busy { Err(format!("shard {shard} has not ended its jobs")) } else { Ok(()) }
+    }
+
+    fn has_right_hints(&self, engine: &Engine, states: &[(Shard, ShardState)]) -> bool {
+        let Some(hints) = engine.strong.hints() else { return false };
+        let is_known = |(shard, state): &(Shard, ShardState)| {
+            let primary = hints.map().primary_of(state.id).and_then(|it| number_of(&it.address.host));
+            primary == Some(self.primary(*shard))
+                && hints.status(state.id).is_some()
+                && hints.map().slots_of(state.id) == state.owned
+        };
+        hints.map().shards.len() == states.len() && states.iter().all(is_known)
+    }
+
+    pub(super) fn check_data(&self, shard: Shard) -> Result<(), String> {
+        self.group(shard).check_copies()?;
+        let trimmed =
+            self.shared.deployment.inspect(self.primary(shard), |engine| check_trimmed(shard, engine));
+        trimmed.unwrap_or(Ok(())).map_err(|finding| (*finding).into())
+    }
+
+    /// Times the way to rest after the last fault. The time begins anew while a group or a link still recovers.
+    pub async fn settle(&self) -> Result<(), String> {
+        let since = Cell::new(self.shared.now());
+        let is_decided = || {
+            self.check_groups()
+                .and_then(|()| self.check_links())
+                .inspect_err(|_| since.set(self.shared.now()))?;
+            if self.shared.now() > since.get() + 5 * self.timeout { Ok(()) } else { self.check_settled() }
+        };
+        self.shared.wait(self.recovery_max(), "after the last fault", is_decided).await?;
+        self.check_settled().map_err(|why| {
+            SETTLES.broken(format!("five timeouts after healing, {why}")).since(since.get()).into()
+        })
+    }
+
+    /// A link that was thin still delivers at its low rate what it has accepted.
+    fn check_links(&self) -> Result<(), String> {
+        let (deployment, nodes) = (&self.shared.deployment, self.members());
+        let is_late = |from: Number, to| {
+            deployment.sim().link_backlog(deployment.id(from), deployment.id(to)) > self.timeout / 10
+        };
+        let late = nodes.iter().find(|from| nodes.iter().any(|to| is_late(**from, *to)));
+        late.map_or(Ok(()), |node| Err(format!("a link of node {node} is still slow")))
+    }
+}
+
+pub(super) fn describe(state: &ShardState) -> String {
+    let ShardState { id, owned, job, aborted, needs_repair, .. } = state;
+    format!(
+        "{id}, slots {}, job {job:?}, aborted {aborted:?}, needs repair {needs_repair}",
+        slots_text(owned)
+    )
+}
