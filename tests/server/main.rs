@@ -26,6 +26,7 @@ mod playground;
 mod ports;
 #[path = "../support/process.rs"]
 mod process;
+mod rebalance;
 mod replay;
 mod replica;
 mod replicas;

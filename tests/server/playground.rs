@@ -58,6 +58,13 @@ fn a_cluster_replaces_a_killed_primary() {
     assert_eq!(read, "\"b\"\n");
 }
 
+#[test]
+fn a_strong_cluster_replaces_a_killed_primary_and_loses_nothing() {
+    let [_, report, read] = play("strong-cluster --shards 2", ["SET a b", "kill primary2", "GET a"]);
+    has(&report, &["is elected as the primary", " instead of node"]);
+    assert!(matches!(lost(&report), (0, 1..)) && read.ends_with("\"b\"\n"), "{report}{read}");
+}
+
 /// The one failover of real servers in `ci/test`. What a group promises does not depend on how busy the machine is.
 #[test]
 fn a_group_loses_nothing_in_a_partition_or_a_crash() {

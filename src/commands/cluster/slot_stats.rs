@@ -48,10 +48,12 @@ const METRICS: &[Metric] = &[
 
 pub(super) fn slot_stats(call: &mut Call<'_>) -> Result<(), Failure> {
     let served = routes(call)?.slots().iter();
-    let metrics: Vec<_> =
-        METRICS.iter().filter(|it| (it.is_enabled)(call.engine.config.cluster.slot_stats)).collect();
+    // SIZES is like SLOTSRANGE, with keys and bytes whatever the parameter says. `seawall rebalance` cuts its jobs by it.
+    let wants_sizes = call.arg_is(2, "sizes");
+    let enabled = METRICS.iter().filter(|it| (it.is_enabled)(call.engine.config.cluster.slot_stats));
+    let metrics: Vec<_> = if wants_sizes { METRICS[..2].iter().collect() } else { enabled.collect() };
     let slots = match call.len() {
-        5 if call.arg_is(2, "slotsrange") => in_range(call, served)?,
+        5 if wants_sizes || call.arg_is(2, "slotsrange") => in_range(call, served)?,
         _ if call.arg_is(2, "orderby") => in_order(call, served, &metrics)?,
         _ => return Err(Failure::subcommand("cluster", call.arg(1))),
     };

@@ -61,6 +61,7 @@ pub fn shards(found: &Deployment) -> Result<Vec<&Shard>, String> {
 pub fn agreed_shards(found: &Deployment) -> Result<Vec<&Shard>, Obstacle> {
     if found.kind == Kind::Cluster {
         check_no_open_slot(found)?;
+        check_no_handoff(found)?;
         let owners: Vec<&Shard> = found.shards.iter().filter(|shard| !shard.slots.is_empty()).collect();
         owners.iter().try_for_each(|shard| check_own_slots(found, shard)).map_err(Obstacle::Transient)?;
         return if owners.is_empty() {
@@ -97,6 +98,28 @@ fn check_no_open_slot(found: &Deployment) -> Result<(), String> {
     })
 }
 
+/// In a strong cluster, slots have no owner from the source's decision until the target has heard of it.
+fn check_no_handoff(found: &Deployment) -> Result<(), Obstacle> {
+    if !found.is_strong_cluster() {
+        return Ok(());
+    }
+    if found
+        .shards
+        .iter()
+        .filter_map(|it| primary_of(found, it))
+        .any(|it| it.shard.get("shard_revision").is_none())
+    {
+        return Err(no_shard(found, "A primary has not answered SHARD INFO."));
+    }
+    let unowned = unowned_slots(found);
+    match unowned.is_empty() || unowned == missing_slots(found.cluster_view().iter().map(|it| &it.slots)) {
+        true => Ok(()),
+        false => {
+            Err(Obstacle::Transient(format!("The slots {} are between two shards.", slots_text(&unowned))))
+        }
+    }
+}
+
 /// If the news of a move has not spread yet, the keys of that slot would count for the wrong shard.
 fn check_own_slots(found: &Deployment, shard: &Shard) -> Result<(), String> {
     let differs = |node: &&Node| node.myself().is_some_and(|own| own.slots != shard.slots);
@@ -105,7 +128,8 @@ fn check_own_slots(found: &Deployment, shard: &Shard) -> Result<(), String> {
     })
 }
 
-/// A key that moves between the snapshots of two shards would be in neither. Epochs show a slot that has come back.
+/// A key that moves between the snapshots of two shards would be in neither. Epochs, or the revisions of a
+/// strong cluster, show a slot that has come back.
 pub fn check_same_slots(before: &Deployment, after: &Deployment) -> Result<(), String> {
     match claims(before)? == claims(after)? {
         true => Ok(()),
@@ -116,7 +140,12 @@ pub fn check_same_slots(before: &Deployment, after: &Deployment) -> Result<(), S
 fn claims(found: &Deployment) -> Result<Vec<(&Slots, Option<u64>)>, String> {
     let told = |shard: &Shard| found.cluster_view().iter().find(|line| line.id == shard.name);
     let epoch = |shard| Some(primary_of(found, shard).and_then(Node::myself).or_else(|| told(shard))?.epoch);
-    Ok(shards(found)?.into_iter().map(|shard| (&shard.slots, epoch(shard))).collect())
+    let revision =
+        |shard: &Shard| shard.servers().filter_map(|it| found.nodes[it].shard.number("shard_revision")).max();
+    Ok(shards(found)?
+        .into_iter()
+        .map(|shard| (&shard.slots, revision(shard).or_else(|| epoch(shard))))
+        .collect())
 }
 
 /// The slots of a cluster that no node has.
@@ -141,7 +170,8 @@ pub fn check_continues(first: &Deployment, now: &Deployment, wishes: Wishes) -> 
     let owners = first.shards.iter().filter(|shard| first.kind != Kind::Cluster || !shard.slots.is_empty());
     let mut origins =
         owners.filter_map(|shard| origin_of(first, shard, wishes)).filter(|it| has_keys(&it.info));
-    let Some(lost) = origins.find(|then| !all.iter().any(|it| continues(then, it.origin))) else {
+    let holders = Vec::from_iter(all.iter().map(|it| it.origin).chain(drained_primaries(now)));
+    let Some(lost) = origins.find(|then| !holders.iter().any(|it| continues(then, it))) else {
         return Ok(());
     };
     let why = format!(
@@ -151,6 +181,15 @@ pub fn check_continues(first: &Deployment, now: &Deployment, wishes: Wishes) -> 
     );
     let may_return = now.nodes.iter().any(|node| continues(lost, node));
     Err(if may_return { Obstacle::Transient(why) } else { Obstacle::Final(why) })
+}
+
+/// The primaries of a cluster that have no slots, and answer. Any keys that they had have moved to other shards.
+pub fn drained_primaries(found: &Deployment) -> impl Iterator<Item = &Node> {
+    let empty = found.shards.iter().filter(|shard| found.kind == Kind::Cluster && shard.slots.is_empty());
+    // One that a failover has replaced still claims its slots.
+    empty
+        .filter_map(|shard| primary_of(found, shard))
+        .filter(|it| it.myself().is_some_and(|own| own.slots.is_empty()))
 }
 
 fn wanted_of<'a>(

@@ -16,7 +16,7 @@ const FORMATS: [&str; 5] = ["raw", "no_raw", "csv", "json", "quoted_json"];
 const SECONDS_MAX: f64 = 31_536_000.0;
 
 /// The beginnings of the options that only redis-cli or valkey-cli has, with what to do instead.
-const LACKING: [(&[&str], &str); 11] = [
+const LACKING: [(&[&str], &str); 12] = [
     (&["--rdb"], "`seawall backup ADDRESS DIR` fetches and checks a snapshot."),
     (&["--functions-rdb"], "Send FUNCTION DUMP, or use `seawall backup`."),
     (&["--bigkeys", "--memkeys", "--keystats", "--cursor", "--top"], "Send MEMORY BIGKEYS to Seawall."),
@@ -28,7 +28,11 @@ const LACKING: [(&[&str], &str); 11] = [
     (&["--cacertdir"], "Put the certificates into one file, and name it with --cacert."),
     (&["-4", "-6"], "All addresses of a host are tried. To choose one, give it with -h."),
     (
-        &["--cluster", "--lru-test", "--vset-recall", "--tls-ciphers"],
+        &["--cluster"],
+        "See `seawall cluster`, `seawall rebalance` and `seawall doctor`. With the bus, the redis-cli of Redis works too.",
+    ),
+    (
+        &["--lru-test", "--vset-recall", "--tls-ciphers"],
         "Use the redis-cli of Redis or the valkey-cli of Valkey, which work with Seawall.",
     ),
 ];

@@ -109,7 +109,8 @@ impl Cluster {
     fn check_informed(&self, address: &str, topology: &Topology) -> Result<()> {
         let told = Vec::from_iter(View::of(&self.servers, address)?.nodes.iter().map(bus::slots_of));
         let is_informed = topology.shards.iter().all(|it| it.slots.is_empty() || told.contains(&it.slots));
-        match is_informed && self.servers.fields(address, &["CLUSTER", "INFO"])?.is("cluster_state", "ok") {
+        let info = self.servers.fields(address, &["CLUSTER", "INFO"])?;
+        match is_informed && info.is("cluster_state", "ok") && info.is("cluster_slots_ok", "16384") {
             true => Ok(()),
             false => Err(Transient(format!("{address} has not heard from all shards yet."))),
         }

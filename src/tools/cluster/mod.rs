@@ -42,7 +42,7 @@ use crate::address;
 use crate::storage::terminal::note;
 use access::Cluster;
 pub use options::{Arguments, Rebalance};
-use options::{Common, Task};
+use options::{Balance, Common, Create, Task};
 use servers::{Final, Obstacle, Result, Servers};
 use steps::Step;
 
@@ -58,6 +58,16 @@ pub fn run_rebalance(mut it: Rebalance) -> ExitCode {
     let ended =
         cluster.and_then(|at| carry_out(&at, &it.common, |at| rebalance::plan(at, &it.drain, &it.balance)));
     ended.unwrap_or_else(unchanged)
+}
+
+/// `seawall cluster create` without output, for a caller that repeats it until it succeeds.
+pub fn form(addresses: &[String]) -> Result<()> {
+    let (balance, common) = (Balance::default(), Common { wait: 1, ..Common::default() });
+    let mut wanted =
+        Create { addresses: addresses.to_vec(), replicas: 0, remove_others: false, balance, common };
+    let cluster = prepare(&wanted.common, &mut wanted.addresses)?;
+    create::plan(&cluster, &wanted)?.iter().try_for_each(|step| step.run(&cluster))?;
+    cluster.read_agreed().map(drop)
 }
 
 fn run_task(task: Task) -> Result<ExitCode> {

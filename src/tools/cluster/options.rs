@@ -118,15 +118,16 @@ pub struct Rebalance {
     pub common: Common,
 }
 
-#[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
+#[derive(Clone, Copy, PartialEq, Default, clap::ValueEnum)]
 pub enum Measure {
+    #[default]
     Slots,
     Keys,
     Memory,
     Cpu,
 }
 
-#[derive(clap::Args)]
+#[derive(clap::Args, Default)]
 pub struct Balance {
     /// What the shards are to have equally much of
     #[arg(long, value_name = "MEASURE", default_value = "slots")]
@@ -139,7 +140,7 @@ pub struct Balance {
     pub key_by_key: bool,
 }
 
-#[derive(clap::Args)]
+#[derive(clap::Args, Default)]
 pub struct Common {
     /// Print the plan, and change nothing
     #[arg(long)]

@@ -137,8 +137,8 @@ fn giving_up(shard: &Shard, lost: &[Shard]) -> Step {
 /// Slots without an owner go to the shard with the fewest.
 fn plan_bus(cluster: &Cluster, lost: &[Shard]) -> Result<(SlotSet, Vec<Step>)> {
     let mut rest = read_rest(cluster, lost)?;
-    if lost.is_empty() && jobs::is_any_copying(&cluster.servers, &rest.shards)? {
-        return Err(Transient("Slots are moving.".into()));
+    if lost.is_empty() {
+        check_no_move(cluster, &rest)?;
     }
     let (mut steps, unowned) = (Vec::from_iter(lost.iter().map(|it| giving_up(it, lost))), rest.unowned());
     if let Some(smallest) = rest.shards.iter().min_by_key(|it| it.slots.len()).filter(|_| !unowned.is_empty())
@@ -153,10 +153,17 @@ fn plan_bus(cluster: &Cluster, lost: &[Shard]) -> Result<(SlotSet, Vec<Step>)> {
     Ok((unowned, steps))
 }
 
+fn check_no_move(cluster: &Cluster, topology: &Topology) -> Result<()> {
+    let is_moving = jobs::is_any_copying(&cluster.servers, &topology.shards)?;
+    if is_moving { Err(Transient("Slots are moving.".into())) } else { Ok(()) }
+}
+
 fn covering(shard: Shard, slots: SlotSet) -> Step {
     Step::retried(format!("Give the slots {} to {}", set_text(&slots), shard.address), move |cluster| {
         let topology = cluster.read()?;
         topology.check_answering()?;
+        // A source whose target was given up takes its slots back, with their keys.
+        check_no_move(cluster, &topology)?;
         let address = &topology.current(&shard)?.address;
         bus::add_slots(&cluster.servers, address, &slots.and(&topology.unowned()))?;
         cluster.servers.tell(address, &["CLUSTER", "BUMPEPOCH"])

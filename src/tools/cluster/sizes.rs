@@ -43,7 +43,7 @@ impl Sizes {
     }
 
     fn add(&mut self, servers: &Servers, shard: &Shard, info: &Fields) -> Result<()> {
-        let stats = match servers.reply(&shard.address, &["CLUSTER", "SLOT-STATS", "SIZES"])? {
+        let stats = match servers.reply(&shard.address, &["CLUSTER", "SLOT-STATS", "SIZES", "0", "16383"])? {
             Value::Error(_) => servers.ask_if_known(&shard.address, &STATS)?.unwrap_or(Value::Null),
             stats => stats,
         };

@@ -26,6 +26,10 @@ impl Step {
     pub fn retried(text: String, action: impl Fn(&Cluster) -> Result<()> + 'static) -> Step {
         Step::new(text, move |cluster| cluster.servers.retry(|| action(cluster)))
     }
+
+    pub fn run(&self, cluster: &Cluster) -> Result<()> {
+        (self.action)(cluster)
+    }
 }
 
 pub fn print_plan(steps: &[Step]) {
@@ -37,7 +41,7 @@ pub fn run(cluster: &Cluster, steps: &[Step]) -> Result<()> {
     let begun = Instant::now();
     for (number, step) in (1..).zip(steps) {
         print(&format!("[{number}/{}, {:.1} s] {}", steps.len(), begun.elapsed().as_secs_f64(), step.text));
-        (step.action)(cluster)?;
+        step.run(cluster)?;
     }
     cluster.servers.retry(|| cluster.read_agreed()).map(|topology| print_shards(&topology))
 }

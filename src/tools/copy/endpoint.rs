@@ -27,6 +27,8 @@ pub struct Endpoint {
     pub known: Vec<String>,
     /// For each shard with keys, a node that had them at the start.
     pub first_seen: Vec<(String, Status)>,
+    /// The primaries that had no slots at the last search.
+    pub drained: Vec<Status>,
     /// Whether it replaces a primary by itself.
     pub has_failovers: bool,
 }
@@ -44,6 +46,7 @@ impl Endpoint {
     /// One primary for each shard.
     pub fn find_primaries(&mut self) -> Result<Vec<Node>> {
         let found = if self.known.is_empty() { self.find_first() } else { self.find_again() }?;
+        self.drained = choice::drained_primaries(&found).map(|it| Status(it.info.clone())).collect();
         primaries(&found).map_err(|obstacle| match obstacle {
             Obstacle::Transient(why) => Error::Interrupted(self.about(&why)),
             Obstacle::Final(why) => Error::Fatal(self.about(&why)),

@@ -75,7 +75,7 @@ impl Link {
     pub fn request_status(&mut self) -> Result<()> {
         self.requests.extend(status_requests());
         if self.node.myself().is_some() {
-            self.queue(&["CLUSTER", "NODES"]);
+            self.queue(&if self.node.is_member() { ["SHARD", "INFO"] } else { ["CLUSTER", "NODES"] });
         }
         self.flush()
     }
@@ -101,18 +101,20 @@ impl Link {
             || self.status.copy_calls() > self.copy_calls;
     }
 
-    /// The epoch shows a slot that has left and come back.
+    /// The epoch, or the revision of a strong shard, shows a slot that has left and come back.
     fn check_slots(&mut self) -> Result<()> {
         let Some(before) = self.node.myself().cloned() else { return Ok(()) };
-        let lines = parse_cluster_nodes(&self.receive(|| "CLUSTER NODES".into())?, &self.node.address);
-        match lines.iter().find(|line| line.has("myself")) {
-            Some(now)
-                if now.slots == before.slots && now.epoch == before.epoch && now.open_slots.is_empty() =>
-            {
-                Ok(())
-            }
-            _ => Err(self.interrupted("takes part in a slot migration")),
-        }
+        let is_unchanged = if self.node.is_member() {
+            let now = Fields::of_lines(&self.receive(|| "SHARD INFO".into())?);
+            ["shard_id", "shard_revision"].iter().all(|field| now.get(field) == self.node.shard.get(field))
+        } else {
+            let lines = parse_cluster_nodes(&self.receive(|| "CLUSTER NODES".into())?, &self.node.address);
+            let own = lines.iter().find(|line| line.has("myself"));
+            own.is_some_and(|now| {
+                now.slots == before.slots && now.epoch == before.epoch && now.open_slots.is_empty()
+            })
+        };
+        if is_unchanged { Ok(()) } else { Err(self.interrupted("takes part in a slot migration")) }
     }
 
     fn interrupted(&self, what: &str) -> Error {

@@ -168,7 +168,7 @@ fn check_scan(scanned: u64, counted: u64) -> Result<()> {
     match scanned < counted {
         true => Err(Error::Interrupted(format!(
             "SCAN has given {scanned} keys of the source, and its INFO counts {counted} without a TTL. If it is a \
-             proxy, name a server behind it."
+             proxy, name a server behind it. In a cluster, slots may be moving."
         ))),
         false => Ok(()),
     }

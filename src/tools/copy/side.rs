@@ -64,9 +64,8 @@ impl Side {
             .filter(|_| self.links.is_empty())
             .map(|(at, status)| (at, status));
         let mut earlier = first.chain(self.links.iter().map(|link| (&link.node.address, &link.status)));
-        earlier
-            .find(|(_, then)| !links.iter().any(|link| link.status.continues(then)))
-            .map(|(at, _)| at.as_str())
+        let now = Vec::from_iter(links.iter().map(|link| &link.status).chain(&self.endpoint.drained));
+        earlier.find(|(_, then)| !now.iter().any(|status| status.continues(then))).map(|(at, _)| at.as_str())
     }
 
     /// Asks the whole deployment, since a primary that is cut off does not know that it was replaced.

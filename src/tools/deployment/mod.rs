@@ -1,13 +1,14 @@
 //! Finds all nodes of a deployment from the address of one: a single server, replicas, Sentinel, Cluster or a
 //! group in strong mode, of Seawall, Redis or Valkey. It only reads.
 //!
-//! `visit.rs` asks one node, `search.rs` follows the addresses in the replies, and `shards.rs` arranges the
-//! nodes.
+//! `visit.rs` asks one node, `search.rs` follows the addresses in the replies, and `shards.rs` and
+//! `strong.rs` arrange the nodes.
 
 mod cluster_nodes;
 mod node;
 mod search;
 mod shards;
+mod strong;
 mod visit;
 
 pub use cluster_nodes::parse as parse_cluster_nodes;

@@ -69,6 +69,8 @@ pub struct Node {
     pub cluster: Vec<ClusterNode>,
     /// GROUP INFO.
     pub group: Fields,
+    /// SHARD INFO, in a strong cluster.
+    pub shard: Fields,
     /// At a sentinel: the primaries that it monitors.
     pub monitored: Vec<Monitored>,
     /// At a server: the sentinels that have announced themselves there, each with its name for the primary.
@@ -103,6 +105,27 @@ impl Node {
         self.info.is("cluster_enabled", "1")
     }
 
+    /// A group with `cluster-enabled yes` is only a group until it creates or joins a cluster.
+    pub(super) fn is_in_shard(&self) -> bool {
+        self.is_in_cluster()
+            && self.role() != Role::Log
+            && !matches!(self.shard.get("shard_state"), Some("none" | "removed"))
+    }
+
+    pub(super) fn group_id(&self) -> Option<&str> {
+        self.group.get("group_id")
+    }
+
+    /// The member with the highest rank knows best.
+    pub fn rank_in_group(&self) -> (Option<u64>, bool) {
+        (self.info.number("group_epoch").or(self.group.number("group_epoch")), self.role() == Role::Primary)
+    }
+
+    /// The addresses of the members of its group.
+    pub(super) fn members(&self) -> impl Iterator<Item = String> {
+        self.group.numbered("member").filter_map(|it| it.get("address").map(String::from))
+    }
+
     pub fn is_at(&self, address: &str) -> bool {
         self.address == address || self.aliases.iter().any(|alias| alias == address)
     }
@@ -133,14 +156,19 @@ impl Node {
 
     /// The addresses of nodes that it names.
     pub fn neighbours(&self) -> Vec<String> {
-        if self.is_in_cluster() {
-            return self.cluster.iter().filter_map(|line| line.address.clone()).collect();
+        if self.is_in_shard() {
+            return self
+                .cluster
+                .iter()
+                .filter_map(|line| line.address.clone())
+                .chain(self.members())
+                .collect();
         }
         let monitored = self.monitored.iter();
         let monitored =
             monitored.flat_map(|it| [&it.primary].into_iter().chain(&it.replicas).chain(&it.sentinels));
         let mut all: Vec<String> = self.primary_address().into_iter().collect();
-        all.extend(self.group.numbered("member").filter_map(|it| it.get("address").map(String::from)));
+        all.extend(self.members());
         all.extend(self.info.numbered("slave").filter_map(|it| it.address("ip", "port")));
         all.extend(monitored.filter_map(|it| it.address("ip", "port")));
         all.extend(self.hellos.iter().map(|(sentinel, _)| sentinel.clone()));

@@ -12,6 +12,7 @@ pub enum Kind {
     Single,
     Replicas,
     Sentinel,
+    /// With the bus, or [of groups](Deployment::is_strong_cluster).
     Cluster,
     /// Strong mode.
     Group,
@@ -20,7 +21,7 @@ pub enum Kind {
 /// The nodes that hold the same data, each by its place in [`Deployment::nodes`]. Some may not answer.
 #[derive(Clone, Debug, Default)]
 pub struct Shard {
-    /// The name for sentinels or of the group, or in a cluster the ID of the primary. Otherwise empty.
+    /// The name for sentinels or of the group, or the ID of a strong shard, or with the bus of its primary. Otherwise empty.
     pub name: String,
     /// Empty outside a cluster.
     pub slots: Slots,
@@ -68,6 +69,9 @@ impl Deployment {
     ///
     /// Only nodes whose ID the first one knows count, since an address can have passed to another cluster.
     pub fn cluster_view(&self) -> &[ClusterNode] {
+        if self.is_strong_cluster() {
+            return self.strong_view();
+        }
         let known = self.nodes.first().map_or(&[][..], |first| &first.cluster);
         let is_known = |node: &&Node| node.myself().is_some_and(|own| known.iter().any(|it| it.id == own.id));
         let epoch = |node: &&Node| node.cluster.iter().map(|line| line.epoch).max();
@@ -176,6 +180,9 @@ impl Deployment {
             sentinels: Vec::new(),
         };
         let mut shards: Vec<Shard> = view.iter().filter(|line| line.primary.is_none()).map(shard).collect();
+        if self.is_strong_cluster() {
+            shards = shards.into_iter().map(|it| self.confirmed(it)).collect();
+        }
         shards.sort_by_key(|shard| shard.slots.first().map_or(u16::MAX, |range| *range.start()));
         shards
     }
@@ -184,7 +191,7 @@ impl Deployment {
 fn kind_of(nodes: &[Node]) -> Kind {
     // A replica of a member has no part in the group, but the group is what holds its data.
     match nodes {
-        _ if nodes.iter().any(Node::is_in_cluster) => Kind::Cluster,
+        _ if nodes.iter().any(Node::is_in_shard) => Kind::Cluster,
         _ if nodes.iter().any(Node::is_member) => Kind::Group,
         _ if nodes.iter().any(|node| node.role() == Role::Sentinel || !node.hellos.is_empty()) => {
             Kind::Sentinel

@@ -119,15 +119,25 @@ impl Session {
     pub(super) fn visit(mut self, names: &[String]) -> Node {
         if self.node.role() == Role::Sentinel {
             self.node.monitored = self.monitored(names);
-        } else if self.node.is_in_cluster() {
-            let reply = self.ask(&["CLUSTER", "NODES"]).unwrap_or(Value::Null);
-            self.node.cluster = cluster_nodes::parse(&reply, &self.node.address);
-        } else if self.node.is_member() {
-            self.node.group = Fields::of_lines(&self.ask(&["GROUP", "INFO"]).unwrap_or(Value::Null));
+        } else if self.node.is_in_cluster() || self.node.is_member() {
+            self.ask_membership();
         } else if names.is_empty() {
             self.node.hellos = self.hellos();
         }
         self.node
+    }
+
+    fn ask_membership(&mut self) {
+        if self.node.is_member() {
+            self.node.group = Fields::of_lines(&self.ask(&["GROUP", "INFO"]).unwrap_or(Value::Null));
+        }
+        if self.node.is_member() && self.node.is_in_shard() {
+            self.node.shard = Fields::of_lines(&self.ask(&["SHARD", "INFO"]).unwrap_or(Value::Null));
+        }
+        if self.node.is_in_shard() {
+            let reply = self.ask(&["CLUSTER", "NODES"]).unwrap_or(Value::Null);
+            self.node.cluster = cluster_nodes::parse(&reply, &self.node.address);
+        }
     }
 
     fn monitored(&mut self, names: &[String]) -> Vec<Monitored> {

@@ -5,7 +5,7 @@ use super::survey::{Examined, Survey};
 use crate::deployment::{Denied, Failure, Kind, Role};
 
 /// The beginnings of commands, and what cannot be checked without them.
-const NEEDED_FOR: [(&str, &str); 13] = [
+const NEEDED_FOR: [(&str, &str); 14] = [
     (
         "CONFIG GET",
         "Save points, appendfsync, min-replicas-to-write, masterauth, the replica buffer, timeouts and 'bind'",
@@ -14,6 +14,7 @@ const NEEDED_FOR: [(&str, &str); 13] = [
     ("CLUSTER NODES", "The other nodes, shards and slots"),
     ("CLUSTER INFO", "The state of the cluster"),
     ("GROUP INFO", "The other members and their votes"),
+    ("SHARD INFO", "Moves of slots, and whether a shard needs a repair"),
     ("SENTINEL", "Primaries, replicas, other sentinels and the quorum"),
     ("PUBSUB", "Sentinels (begin at one to examine them)"),
     ("SUBSCRIBE", "Sentinels (begin at one to examine them)"),

@@ -23,6 +23,8 @@ pub struct Report {
     write: Write,
     losses: Losses,
     kind: Kind,
+    /// Whether the shards are groups.
+    strong: bool,
     nodes: Vec<NodeLine>,
     shards: Vec<ShardLine>,
     pub findings: Vec<Entry>,
@@ -74,6 +76,7 @@ impl Report {
             write: Write::of(survey),
             losses: losses::of(survey),
             kind: survey.deployment.kind,
+            strong: survey.has_groups(),
             nodes: survey.nodes().map(node_line).collect(),
             shards: survey.deployment.shards.iter().map(|shard| shard_line(survey, shard)).collect(),
             findings,
@@ -117,7 +120,7 @@ impl Report {
         });
         format!(
             "{}, {}:\n{}",
-            title(self.kind),
+            title(self.kind, self.strong),
             counted(nodes.len(), "node"),
             String::from_iter(nodes.into_iter().map(line))
         )
@@ -156,11 +159,12 @@ pub fn json_error(why: &str) -> String {
     format!("{:#}\n", serde_json::json!({ "status": super::CANNOT_EXAMINE, "error": why }))
 }
 
-fn title(kind: Kind) -> &'static str {
+fn title(kind: Kind, is_strong: bool) -> &'static str {
     match kind {
         Kind::Single => "A single server",
         Kind::Replicas => "A primary with replicas",
         Kind::Sentinel => "Sentinel",
+        Kind::Cluster if is_strong => "A strong cluster",
         Kind::Cluster => "A cluster",
         Kind::Group => "A group in strong mode",
     }

@@ -182,7 +182,7 @@ impl Survey {
     pub fn candidates(&self, shard: &Shard) -> Vec<Examined<'_>> {
         let replicas = shard.replicas.iter().map(|place| self.at(*place));
         replicas
-            .filter(|it| !self.is_barred(it) && (!self.is(Kind::Group) || it.is_member() && it.has_data()))
+            .filter(|it| !self.is_barred(it) && (!self.has_groups() || it.is_member() && it.has_data()))
             .collect()
     }
 
@@ -205,8 +205,22 @@ impl Survey {
             && replica.is_none_or(|at| self.details[at].behind_bytes.is_none())
     }
 
+    /// Whether its shard is in the handoff of slots, and the other shard has no primary to end that.
+    pub fn awaits_partner(&self, node: Examined) -> bool {
+        let mut partners =
+            self.deployment.shards.iter().filter(|it| node.shard.is("shard_job_partner", &it.name));
+        matches!(node.shard.get("shard_job"), Some("given" | "sealed"))
+            && node.role() == Role::Primary
+            && !partners.any(|it| self.primary_of(it).is_some())
+    }
+
     pub fn is(&self, kind: Kind) -> bool {
         self.deployment.kind == kind
+    }
+
+    /// Whether it is a group, or a cluster of them.
+    pub fn has_groups(&self) -> bool {
+        self.is(Kind::Group) || self.deployment.is_strong_cluster()
     }
 
     /// Whether the deployment is meant to survive the loss of a machine by itself.

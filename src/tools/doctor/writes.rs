@@ -42,6 +42,9 @@ fn outside_shards(survey: &Survey) -> Option<(Answer, &'static str)> {
     if !view.is_empty() && !missing_slots(view.iter().map(|line| &line.slots)).is_empty() {
         return Some((Answer::No, "Some slots have no owner."));
     }
+    if survey.nodes().any(|it| survey.awaits_partner(it)) {
+        return Some((Answer::No, "Some slots are between two shards, of which one has no primary."));
+    }
     let answer = if survey.at(0).denied.is_empty() { Answer::No } else { Answer::Unknown };
     survey.shards().next().is_none().then_some((answer, "No primary was found."))
 }

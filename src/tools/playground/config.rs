@@ -29,7 +29,7 @@ impl Settings {
     pub fn relayed_ports(&self, node: NodeId) -> Vec<Port> {
         match self.topology {
             Topology::Cluster => vec![Port::Client, Port::Bus],
-            Topology::Group => vec![Port::Client, Port::Sentinel],
+            Topology::Group | Topology::StrongCluster => vec![Port::Client, Port::Sentinel],
             _ => vec![Port::of(node)],
         }
     }
@@ -72,10 +72,11 @@ impl Settings {
             (Topology::Cluster, _) => {
                 format!("cluster-enabled yes\ncluster-announce-ip {ip}\ncluster-node-timeout {timeout_ms}\n")
             }
-            (Topology::Group, _) => {
+            (Topology::Group | Topology::StrongCluster, _) => {
+                let cluster = if self.topology.has_slots() { "cluster-enabled yes\n" } else { "" };
                 let members: Vec<String> =
                     nodes.iter().map(|it| self.addresses.ip(it.0).to_string()).collect();
-                format!("group {GROUP_NAME} {}\ngroup-timeout {timeout_ms}\n", members.join(" "))
+                format!("{cluster}group {GROUP_NAME} {}\ngroup-timeout {timeout_ms}\n", members.join(" "))
             }
             (_, Some(primary)) => format!("replicaof {}\n", self.host_and_port(primary)),
             (_, None) => String::new(),

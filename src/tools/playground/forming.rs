@@ -32,10 +32,15 @@ impl<'a> Forming<'a> {
 
     pub fn start(&mut self, plan: &Plan) -> Result<(), String> {
         let servers: Vec<NodeId> = plan.servers().collect();
-        servers.iter().try_for_each(|id| self.nodes.create(*id, plan.first_primary_of(*id), &servers))?;
+        for id in plan.servers() {
+            let known = Vec::from_iter(plan.servers().filter(|it| plan.group_of(*it) == plan.group_of(id)));
+            self.nodes.create(id, plan.first_primary_of(id), &known)?;
+            self.nodes.view.lock().node(id).group = plan.group_of(id);
+        }
         match plan.topology {
             Topology::Sentinel => self.start_sentinels(plan, &servers),
             Topology::Cluster => self.form_cluster(plan, &servers),
+            Topology::StrongCluster => self.form_strong_cluster(&servers[..plan.shards.into()]),
             _ => Ok(()),
         }
     }
@@ -65,6 +70,13 @@ impl<'a> Forming<'a> {
         replicas.try_for_each(|(id, primary)| self.replicate(id, primary))
     }
 
+    fn form_strong_cluster(&mut self, members: &[NodeId]) -> Result<(), String> {
+        let addresses = Vec::from_iter(
+            members.iter().map(|id| self.links.addresses.public(*id, Port::Client).to_string()),
+        );
+        self.repeat("the shards", |_| Ok(crate::cluster::form(&addresses)?))
+    }
+
     /// Gossip would need only one MEET, and some seconds.
     fn meet(&mut self, id: NodeId, others: &[NodeId]) -> Result<(), String> {
         others.iter().try_for_each(|other| {
@@ -83,11 +95,13 @@ impl<'a> Forming<'a> {
     pub fn add(&mut self, is_sentinel: bool) -> Result<NodeId, String> {
         let view = self.nodes.view.lock().clone();
         let (id, primary) = (next_id(&view, is_sentinel)?, primary_for_new_node(&view)?);
-        let others = view.select(|_, _| true);
+        let group = view.nodes[&primary].group;
+        let others = view.select(|_, it| it.group == group);
         self.nodes.create(id, Some(primary), &[&others[..], &[id]].concat())?;
+        self.nodes.view.lock().node(id).group = group;
         match view.topology {
             Topology::Cluster => self.meet(id, &others).and_then(|()| self.replicate(id, primary))?,
-            Topology::Group => self.tell(id, &["GROUP", "JOIN"])?,
+            Topology::Group | Topology::StrongCluster => self.tell(id, &["GROUP", "JOIN"])?,
             _ => {}
         }
         Ok(id)

@@ -56,7 +56,7 @@ pub struct Arguments {
     /// The number of shards of a cluster [default: 3]
     #[arg(long, value_name = "N")]
     shards: Option<u8>,
-    /// The number of replicas of each primary [default: 2, in a cluster 1]
+    /// The number of replicas of each primary [default: 2, in a cluster with the bus 1]
     #[arg(long, value_name = "N")]
     replicas: Option<u8>,
     /// Take the commands from this file, and end after the last

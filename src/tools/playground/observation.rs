@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use super::addresses::Addresses;
+use seawall_ha::shard::parse_slots;
 
+use super::addresses::Addresses;
 use super::plan::{NodeId, SLOTS};
 use crate::replies::Fields;
 
@@ -96,6 +97,20 @@ impl Reader {
             role,
             ..Observation::default()
         }
+    }
+
+    /// Adds `SHARD INFO` to what `GROUP INFO` has said.
+    pub fn shard(self, mut member: Observation, info: &Fields) -> Observation {
+        let slots = info.get("shard_slots").and_then(parse_slots).unwrap_or_default();
+        member.claim.iter_mut().for_each(|claim| claim.slots = slots.ranges().collect());
+        let trouble = match info.get("shard_state").filter(|_| member.role == Role::Primary) {
+            Some("needs-repair") => Some("may have lost records"),
+            Some("none") => Some("is no shard of the cluster"),
+            _ => None,
+        };
+        let advice = trouble
+            .map(|it| format!("The group of {} {it}. See `seawall cluster repair --help`.", self.node));
+        Observation { obstacle: member.obstacle.or(advice), ..member }
     }
 
     fn member_fact(self, role: &Role, epoch: u64, problem: Option<&str>) -> Option<String> {

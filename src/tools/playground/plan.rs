@@ -28,9 +28,15 @@ pub enum Topology {
     Cluster,
     /// A group in strong mode, which loses no acknowledged write
     Group,
+    /// Shards, each a group in strong mode
+    StrongCluster,
 }
 
 impl Topology {
+    pub fn has_slots(self) -> bool {
+        matches!(self, Topology::Cluster | Topology::StrongCluster)
+    }
+
     pub fn fails_over(self) -> bool {
         !matches!(self, Topology::Single | Topology::Replicas)
     }
@@ -84,6 +90,7 @@ impl Plan {
         let (default_shards, default_replicas) = match topology {
             Topology::Single => (1, 0),
             Topology::Cluster => (3, 1),
+            Topology::StrongCluster => (3, 2),
             _ => (1, 2),
         };
         let (shards, replicas) = (shards.unwrap_or(default_shards), replicas.unwrap_or(default_replicas));
@@ -95,13 +102,13 @@ impl Plan {
         let count = u32::from(self.shards) * (u32::from(self.replicas) + 1);
         let problem = match self.topology {
             _ if self.shards == 0 => "--shards must be 1 or more.",
-            other if other != Topology::Cluster && self.shards > 1 => {
+            other if !other.has_slots() && self.shards > 1 => {
                 "Only a cluster has shards. Try: seawall playground cluster --shards N"
             }
             Topology::Single if self.replicas > 0 => {
                 "A single server has no replicas. Try: seawall playground replicas --replicas N"
             }
-            Topology::Group if self.replicas < 2 => {
+            Topology::Group | Topology::StrongCluster if self.replicas < 2 => {
                 "A group has three members or more, so --replicas must be 2 or more."
             }
             _ if count > NODES_MAX.into() => {
@@ -127,6 +134,11 @@ impl Plan {
         (server.0 > self.shards).then(|| NodeId((server.0 - 1) % self.shards + 1))
     }
 
+    /// The number of a server's group in a strong cluster. Otherwise 0.
+    pub fn group_of(&self, server: NodeId) -> u8 {
+        if self.topology == Topology::StrongCluster { (server.0 - 1) % self.shards } else { 0 }
+    }
+
     /// The slots of each shard at the start.
     pub fn slots(&self) -> impl Iterator<Item = RangeInclusive<u16>> + use<> {
         let shards = u32::from(self.shards);
@@ -144,6 +156,11 @@ impl Plan {
                 format!("a cluster of {}, each with {replicas}", counted(self.shards, "shard"))
             }
             Topology::Group => format!("a group of {} in strong mode", self.replicas + 1),
+            Topology::StrongCluster => format!(
+                "a strong cluster of {}, each a group of {}",
+                counted(self.shards, "shard"),
+                self.replicas + 1
+            ),
         }
     }
 }

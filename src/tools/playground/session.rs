@@ -92,7 +92,7 @@ impl Session {
         self.screen.line("");
         let primary = addresses.public(view.primary_of(0).unwrap_or(NodeId::FIRST), Port::Client);
         let (cluster, sentinels) = match view.topology {
-            Topology::Cluster => (" -c", String::new()),
+            Topology::Cluster | Topology::StrongCluster => (" -c", String::new()),
             Topology::Sentinel | Topology::Group => {
                 ("", format!(", or ask for `{GROUP_NAME}` at port {}", addresses.port(Port::Sentinel)))
             }

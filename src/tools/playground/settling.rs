@@ -20,6 +20,8 @@ use Unsettled::{Pending, Stuck};
 pub fn check(view: &View, since: Instant) -> Result<(), Unsettled> {
     if !view.topology.fails_over() {
         return check_by_hand(view, since);
+    } else if view.topology == Topology::StrongCluster {
+        return first_pending(view.groups().map(|group| check(&group, since)));
     }
     let majority = majority(view)?;
     let primaries = view.primaries();

@@ -40,7 +40,7 @@ fn row(id: NodeId, node: &Node, settings: &Settings) -> Row {
 fn role(node: &Node, topology: Topology) -> String {
     match (&node.observation.role, &node.observation.claim) {
         _ if node.state == State::Down => "-".into(),
-        (Role::Primary, Some(claim)) if topology == Topology::Cluster => match &claim.slots[..] {
+        (Role::Primary, Some(claim)) if topology.has_slots() => match &claim.slots[..] {
             [slots] => format!("primary of {}-{}", slots.start(), slots.end()),
             ranges => format!("primary of {} slots", ranges.iter().map(|it| it.len()).sum::<usize>()),
         },

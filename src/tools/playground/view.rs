@@ -37,6 +37,8 @@ pub struct Node {
     pub state: State,
     /// Nodes reach those with the same side. It is 0 unless the node was cut off.
     pub side: u32,
+    /// The number of its group in a strong cluster. Otherwise 0.
+    pub group: u8,
     /// It is kept while the node does not answer.
     pub observation: Observation,
     /// When the last poll began, if it was answered.
@@ -111,10 +113,34 @@ impl View {
 
     /// The observations with a claim. That of a node that does not answer yields to another of the same epoch.
     fn ranked_claims(&self) -> impl Iterator<Item = ((u64, bool), &Claim, &Observation)> {
-        self.nodes.values().filter_map(|node| {
+        self.nodes.values().filter(|node| !self.is_outranked(node)).filter_map(|node| {
             let claim = node.observation.claim.as_ref()?;
             Some(((claim.epoch, node.answered_at.is_some()), claim, &node.observation))
         })
+    }
+
+    /// In a strong cluster each group has its own epochs, and the member that knows best tells its slots.
+    fn is_outranked(&self, node: &Node) -> bool {
+        let rank = |it: &Node| {
+            Some((
+                it.observation.claim.as_ref()?.epoch,
+                it.answered_at.is_some(),
+                it.observation.role == Role::Primary,
+            ))
+        };
+        self.topology == Topology::StrongCluster
+            && self.nodes.values().any(|it| it.group == node.group && rank(it) > rank(node))
+    }
+
+    /// Each group of a strong cluster, as if it were alone.
+    pub fn groups(&self) -> impl Iterator<Item = View> {
+        let mut all = BTreeMap::new();
+        for (id, mut node) in self.nodes.clone() {
+            node.observation.claim =
+                node.observation.claim.map(|it| Claim::of_all_slots(it.primary, it.epoch));
+            all.entry(node.group).or_insert_with(|| View::new(Topology::Group)).nodes.insert(id, node);
+        }
+        all.into_values()
     }
 
     /// Where a client would send a write. A failed primary remains that until it is replaced.
@@ -129,7 +155,9 @@ impl View {
         let firsts = self.ranked_claims().filter_map(|(_, claim, _)| Some(*claim.slots.first()?.start()));
         let by_slot: BTreeMap<u16, NodeId> =
             firsts.filter_map(|slot| Some((slot, self.primary_of(slot)?))).collect();
-        let all: Vec<NodeId> = by_slot.into_values().collect();
+        let drained =
+            self.ranked_claims().filter(|(_, claim, _)| claim.slots.is_empty()).map(|(_, it, _)| it.primary);
+        let all: Vec<NodeId> = by_slot.into_values().chain(drained).collect();
         all.iter().enumerate().filter(|(at, id)| !all[..*at].contains(id)).map(|(_, id)| *id).collect()
     }
 

@@ -42,6 +42,10 @@ fn observe(node: NodeId, topology: Topology, links: &mut Links) -> io::Result<Ob
     if topology == Topology::Group {
         return Ok(reader.member(&Fields::of_lines(&links.ask(node, &["GROUP", "INFO"])?)));
     }
+    if topology == Topology::StrongCluster {
+        let member = observe(node, Topology::Group, links)?;
+        return Ok(reader.shard(member, &Fields::of_lines(&links.ask(node, &["SHARD", "INFO"])?)));
+    }
     let server = reader.server(&Fields::of_lines(&links.ask(node, &["INFO", "replication", "persistence"])?));
     if topology != Topology::Cluster {
         return Ok(server);

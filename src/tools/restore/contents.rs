@@ -178,7 +178,8 @@ fn claim_slot(owners: &mut [Option<usize>], all: &[Data], index: usize, key: &[u
     match *owners[usize::from(slot)].get_or_insert(index) {
         owner if owner == index => Ok(()),
         owner => Err(format!(
-            "{} and {} both have keys of slot {slot}. Several sources must be different shards of one cluster.",
+            "{} and {} both have keys of slot {slot}. Several sources must be different shards of one cluster, \
+             from a time when that slot was not being moved.",
             all[owner].name, all[index].name
         )),
     }

@@ -1,12 +1,13 @@
 //! The keys, function libraries and search indexes of one source, in the state that was chosen.
 
-use seawall_base::hash_slot::hash_slot;
+use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
 use seawall_data::dump::Loaded;
 use seawall_data::persistence::rdb::{ACTIVITY, Activity, Part};
 use seawall_data::types::{Object, Payload, Value};
 use seawall_engine::Engine;
 
 use super::input::{ENOUGH, Input, MORE};
+use super::moves::Moves;
 use super::replay;
 use super::survey::{Place, Survey};
 use crate::indexes::{Catalog, files};
@@ -41,10 +42,11 @@ pub struct Data {
     /// Its state is not earlier than this, in Unix seconds.
     pub time: Option<i64>,
     pub inputs: Vec<Input>,
+    pub moves: Moves,
     cut: Option<Place>,
     /// Whether commands have to be applied. Otherwise the first file is read as a stream.
     has_commands: bool,
-    /// For each slot, whether another shard of the same backup has it. May be empty.
+    /// For each slot, whether another shard has it. May be empty.
     foreign_slots: Vec<bool>,
     engine: Option<Box<Engine>>,
 }
@@ -57,6 +59,7 @@ impl Data {
             name,
             time: survey.state_time.max(survey.base_time),
             inputs,
+            moves: survey.moves(),
             cut: survey.cut,
             has_commands,
             foreign_slots,
@@ -67,6 +70,15 @@ impl Data {
     /// Whether the key is a leftover in a slot of another shard. No client could read it here.
     pub fn is_foreign(&self, key: &[u8]) -> bool {
         self.foreign_slots.get(usize::from(hash_slot(key))) == Some(&true)
+    }
+
+    /// Whether a backup has said which slots are of other shards.
+    pub fn has_known_slots(&self) -> bool {
+        !self.foreign_slots.is_empty()
+    }
+
+    pub fn leave_out(&mut self, is_foreign: impl Fn(u16) -> bool) {
+        self.foreign_slots = (0..SLOT_COUNT).map(is_foreign).collect();
     }
 
     /// Applies the commands now, and not each time that the keys are read.

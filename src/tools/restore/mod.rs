@@ -8,10 +8,11 @@
 //! | `to_file`, `to_servers` | write the keys |
 //! | `confirming` | checks that a deployment has kept what was sent |
 //! | `contents`, `selection` | check the sources, and count what is taken from them |
+//! | `owners` | which source gives a slot that was moving |
 //! | `timeline`, `common_moment` | which times can be reached, and one for all shards |
 //! | `rivals`, `checksum` | whether an AOF has the data of the RDB file beside it |
 //! | `data`, `replay` | give the keys of one source: from a snapshot as it is read, or after commands were applied |
-//! | `survey` | where the commands must end |
+//! | `survey`, `moves` | where the commands must end, and which slots are moving there |
 //! | `opening`, `source`, `input` | fetch, find and read the files |
 //! | `whole` | whether the sources are all shards of their cluster |
 //! | `moment`, `zone` | times as people write them |
@@ -23,7 +24,9 @@ mod contents;
 pub mod data;
 mod input;
 mod moment;
+mod moves;
 mod opening;
+mod owners;
 mod replay;
 mod rivals;
 mod selection;
@@ -42,9 +45,10 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use seawall_base::text::quote::split_args;
+use seawall_ha::cluster::SlotSet;
 
 use crate::backup::tracker::Waiting;
-use crate::deployment::Search;
+use crate::deployment::{Search, set_text};
 use crate::storage::directory::NewDirectory;
 use crate::storage::signals::{self, Cleanup};
 use crate::storage::terminal::{note, print, shown};
@@ -177,7 +181,7 @@ fn read(locations: &[Location], goal: &Goal, arguments: &Arguments) -> Result<(V
     let sources = Vec::from_iter(
         locations.iter().map(opening::open).collect::<Result<Vec<_>, _>>()?.into_iter().flatten(),
     );
-    let shares = Vec::from_iter(sources.iter().map(|it| it.share.clone()));
+    let mut shares = Vec::from_iter(sources.iter().map(|it| it.share.clone()));
     let mut all = timeline::choose(sources, goal, arguments.leeway)?;
     if !matches!(shares[..], [None]) {
         warn_of_deleted_documents(goal);
@@ -186,6 +190,7 @@ fn read(locations: &[Location], goal: &Goal, arguments: &Arguments) -> Result<(V
     if let [only] = &mut all[..] {
         only.keep_in_memory()?;
     }
+    check_none_between(&owners::assign(&mut all, &mut shares)?, arguments)?;
     let mut contents = Contents::of(&all, &arguments.selection)?;
     if arguments.dialect == Some(to_file::Dialect::Valkey) {
         contents.leave_out_indexes("Valkey would refuse the file");
@@ -194,6 +199,22 @@ fn read(locations: &[Location], goal: &Goal, arguments: &Arguments) -> Result<(V
         .iter()
         .for_each(|it| note(it));
     check_whole(&shares, &contents, arguments).map(|()| (all, contents))
+}
+
+fn check_none_between(slots: &SlotSet, arguments: &Arguments) -> Result<(), String> {
+    let why = format!(
+        "The slots {} were moving, and no source has all their keys at that moment.",
+        set_text(slots)
+    );
+    if !slots.is_empty() && !arguments.allow_partial {
+        return Err(format!(
+            "{why} Name all shards, and another second with --until. --allow-partial leaves them out."
+        ));
+    }
+    if !slots.is_empty() {
+        note(&why);
+    }
+    Ok(())
 }
 
 /// One file that says nothing of a cluster is all that was named, and one node's files may be looked at by themselves.

@@ -6,6 +6,7 @@ use seawall_data::persistence::aof::{AtomicBatch, Torn};
 use seawall_data::persistence::rdb::Part;
 
 use super::input::{ENOUGH, Input, MORE, Wanted};
+use super::moves::{Event, Moves};
 use crate::indexes::files::is_idle_ping;
 use crate::storage::terminal::Progress;
 
@@ -53,6 +54,8 @@ pub struct Survey {
     pub earlier_match: Option<Place>,
     /// The incomplete end of the last file.
     pub torn: Option<Torn>,
+    /// The records of slot migrations. Those of the base have no place.
+    pub events: Vec<(Option<Place>, Event)>,
 }
 
 impl Survey {
@@ -67,6 +70,15 @@ impl Survey {
     /// Reads only as much as [`Survey::start`] needs.
     pub fn of_start(inputs: &[Input], progress: &Progress) -> Result<Survey, String> {
         Survey::read(inputs, progress, |_, place, _| if place.seconds.is_some() { ENOUGH } else { MORE })
+    }
+
+    /// The part of the source in slot migrations, where its commands end.
+    pub fn moves(&self) -> Moves {
+        let mut moves = Moves::default();
+        for (place, event) in &self.events {
+            if self.cut.is_none() || *place < self.cut { moves.apply(event) } else { moves.note_later(event) }
+        }
+        moves
     }
 
     /// The earliest second whose state is known.
@@ -105,14 +117,19 @@ impl Survey {
     fn read_head(&mut self, input: &Input, progress: &Progress) -> Result<u64, String> {
         if input.is_snapshot && !input.has_rdb() {
             input.read_commands(0, progress, |batch| {
-                self.base_time = batch.seconds;
-                ENOUGH
+                self.base_time = self.base_time.or(batch.seconds);
+                self.events.extend(batch.commands().filter_map(Event::of_command).map(|it| (None, it)));
+                // The keys begin with their database.
+                if batch.commands().any(|it| is_named(it, b"select")) { ENOUGH } else { MORE }
             })?;
         }
         input.read_rdb(progress, |part| {
             match part {
                 Part::Aux { name, value } if *name == *b"ctime" => self.base_time = parse_i64(&value),
-                Part::Aux { .. } => {}
+                Part::Aux { name, value } => {
+                    self.events.extend(Event::of_aux(&name, &value).map(|it| (None, it)))
+                }
+                Part::Library(_) => {}
                 _ if input.is_snapshot => return ENOUGH,
                 _ => {}
             }
@@ -121,6 +138,7 @@ impl Survey {
     }
 
     fn note(&mut self, place: Place, batch: &AtomicBatch<'_>) {
+        self.events.extend(batch.commands().filter_map(Event::of_command).map(|it| (Some(place), it)));
         // The log of a group begins with these, and has PING for its own purposes.
         let is_write = |command: Request<'_>| !is_named(command, b"select") && !is_idle_ping(command);
         if !batch.commands().any(is_write) {

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use seawall_base::hash_slot::SLOT_COUNT;
 use seawall_base::protocol::client::Value;
+use seawall_ha::cluster::{NodeId, SlotSet};
 use serde::Deserialize;
 
 use super::input::read_text;
@@ -20,14 +21,18 @@ const LIST: &str = "nodes.json";
 const CHANCE_MIN: f64 = 1e-40;
 
 /// What a source tells of its cluster.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct Share {
     slots: Slots,
-    /// The IDs of the cluster's nodes. May be empty.
+    /// The IDs of the cluster's nodes, or that of a strong cluster. May be empty.
     nodes: Vec<String>,
 }
 
 impl Share {
+    pub fn of_shard(slots: &SlotSet, cluster: NodeId) -> Share {
+        Share { slots: slots.ranges().collect(), nodes: vec![cluster.to_string()] }
+    }
+
     pub fn of_backup(shard: &ShardFile) -> Option<Share> {
         Some(Share { slots: ranges(shard.slots.as_ref()?), nodes: Vec::new() })
     }

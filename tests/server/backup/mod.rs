@@ -61,7 +61,7 @@ impl Running {
         }
     }
 
-    fn signal(&self, name: &str) {
+    pub fn signal(&self, name: &str) {
         assert!(
             Command::new("sh")
                 .args(["-c", &format!("kill -{name} {}", self.0.id())])
@@ -94,7 +94,7 @@ pub fn succeed(directory: &TestDir, words: &[&str]) -> String {
 }
 
 /// Backs up into `held`, and calls `meanwhile` while the tool waits for this server's snapshot.
-fn back_up_while(directory: &TestDir, server: &Server, meanwhile: impl FnOnce()) -> (bool, String) {
+pub fn back_up_while(directory: &TestDir, server: &Server, meanwhile: impl FnOnce()) -> (bool, String) {
     server.client().run(&["CONFIG SET repl-diskless-sync-delay 100"]);
     let address = address(server);
     std::thread::scope(|scope| {

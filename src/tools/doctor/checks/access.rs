@@ -61,7 +61,7 @@ fn has(rules: &[String], word: &str) -> bool {
 /// The sentinel's port of a group gives no access to anything.
 fn no_password(survey: &Survey) -> Vec<Finding> {
     for_nodes(survey, |node| {
-        let matters = node.role() != Role::Sentinel || !survey.is(Kind::Group);
+        let matters = node.role() != Role::Sentinel || !survey.has_groups();
         let exposed = exposed_addresses(node).into_iter().filter(|_| matters && lets_anybody_in(node));
         let ip = exposed.max_by_key(|ip| !is_private(*ip))?;
         let place =
@@ -120,7 +120,7 @@ fn for_links(survey: &Survey, check: fn(Examined, Examined) -> Option<String>) -
 /// Whether `node` follows `other`, or would after a failover.
 fn may_follow(survey: &Survey, node: &Examined, other: &Examined) -> bool {
     let can_be_primary =
-        if survey.is(Kind::Group) { other.is_member() } else { !other.info.is("slave_priority", "0") };
+        if survey.has_groups() { other.is_member() } else { !other.info.is("slave_priority", "0") };
     can_be_primary || node.primary_address().is_some_and(|primary| other.is_at(&primary))
 }
 
@@ -150,7 +150,19 @@ fn lacking_rights(node: Examined, other: Examined) -> Option<String> {
     let has_certificate = other.details.config.get("tls-auth-clients-user").is_some_and(|it| it != "off");
     let user = config.get("masteruser").filter(|user| has_password && !user.is_empty()).unwrap_or("default");
     let rights = other.rights_of(user).filter(|_| has_password || !has_certificate)?;
-    let rules = rights.lacking(if node.is_member() {
+    let rules = rights.lacking(if node.is_member() && node.is_in_cluster() {
+        &[
+            "group|link",
+            "group|base",
+            "shard|watch",
+            "shard|import",
+            "shard|data",
+            "shard|seal",
+            "shard|take",
+            "shard|drop",
+            "shard|publish",
+        ]
+    } else if node.is_member() {
         &["group|link", "group|base"]
     } else {
         &["psync", "replconf"]

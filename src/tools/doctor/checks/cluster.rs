@@ -1,4 +1,4 @@
-//! Whether the nodes of a cluster agree, and serve all slots.
+//! Whether the nodes of a cluster with the bus agree, and serve all slots.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,7 +34,7 @@ pub const CHECKS: &[Check] = &[
         name: "open-slots",
         run: open_slots,
         risk: "Requests with several keys of such a slot fail, and a failover can strand the keys that have moved.",
-        fix: "If no migration runs, finish it with 'redis-cli --cluster fix'.",
+        fix: "If no migration runs, finish it with 'seawall cluster repair' or 'redis-cli --cluster fix'.",
     },
     Check {
         name: "failed-node",
@@ -52,9 +52,7 @@ pub const CHECKS: &[Check] = &[
 
 fn cluster_down(survey: &Survey) -> Vec<Finding> {
     for_nodes(survey, |node| {
-        node.details
-            .cluster_info
-            .is("cluster_state", "fail")
+        (!node.is_member() && node.details.cluster_info.is("cluster_state", "fail"))
             .then(|| (Danger, "Its cluster_state is 'fail'.".into()))
     })
 }
@@ -82,17 +80,23 @@ fn slots_where(test: impl Fn(usize) -> bool) -> Option<String> {
     (count > 0).then(|| format!("{} ({})", counted(count, "slot"), some_of(&texts)))
 }
 
-fn unowned_slots(survey: &Survey) -> Vec<Finding> {
+pub fn unowned_text(survey: &Survey) -> Option<String> {
     let view = survey.deployment.cluster_view();
     let owners = owners(view);
-    let slots = slots_where(|slot| !view.is_empty() && owners[slot].is_none());
+    slots_where(|slot| !view.is_empty() && owners[slot].is_none())
+}
+
+fn unowned_slots(survey: &Survey) -> Vec<Finding> {
+    let slots = unowned_text(survey).filter(|_| !survey.has_groups());
     Vec::from_iter(slots.map(|slots| Finding::at([], Danger, format!("No primary owns {slots}."))))
 }
 
 fn owners_differ(survey: &Survey) -> Vec<Finding> {
     let latest = owners(survey.deployment.cluster_view());
     for_nodes(survey, |node| {
-        let own = Some(&node.node.cluster).filter(|view| !view.is_empty()).map(|view| owners(view))?;
+        let own = Some(&node.node.cluster)
+            .filter(|view| !view.is_empty() && !node.is_member())
+            .map(|view| owners(view))?;
         let slots = slots_where(|slot| own[slot] != latest[slot])?;
         Some((
             Danger,
@@ -111,14 +115,16 @@ fn open_slots(survey: &Survey) -> Vec<Finding> {
     })
 }
 
+pub fn failed_names<'a>(lines: impl Iterator<Item = &'a ClusterNode>) -> Option<String> {
+    let failed = lines.filter(|line| ["fail", "fail?", "noaddr"].iter().any(|flag| line.has(flag)));
+    let names = BTreeSet::from_iter(failed.map(|line| line.address.clone().unwrap_or(line.id.clone())));
+    (!names.is_empty()).then(|| some_of(&Vec::from_iter(names)))
+}
+
 fn failed_nodes(survey: &Survey) -> Vec<Finding> {
     for_nodes(survey, |node| {
-        let failed =
-            node.cluster.iter().filter(|line| ["fail", "fail?", "noaddr"].iter().any(|flag| line.has(flag)));
-        let names: BTreeSet<String> =
-            failed.map(|line| line.address.clone().unwrap_or(line.id.clone())).collect();
-        (!names.is_empty())
-            .then(|| (Warning, format!("It has no contact with {}.", some_of(&Vec::from_iter(names)))))
+        let names = failed_names(node.cluster.iter().filter(|_| !node.is_member()))?;
+        Some((Warning, format!("It has no contact with {names}.")))
     })
 }
 
@@ -135,5 +141,5 @@ fn wrong_addresses(survey: &Survey) -> Vec<Finding> {
             format!("The node {} is announced at {address}, but another server answers there.", line.id);
         is_other.then(|| Finding::at([*found], Danger, problem))
     };
-    survey.deployment.cluster_view().iter().filter_map(finding).collect()
+    survey.deployment.cluster_view().iter().filter(|_| !survey.has_groups()).filter_map(finding).collect()
 }

@@ -12,6 +12,7 @@ mod replication;
 mod search;
 mod sentinel;
 mod service;
+mod strong;
 
 use super::finding::Check;
 pub use failover_rights::is_sentinel_user_unclear;
@@ -25,6 +26,7 @@ pub fn all() -> impl Iterator<Item = &'static Check> {
         sentinel::CHECKS,
         cluster::CHECKS,
         group::CHECKS,
+        strong::CHECKS,
     ];
     of_topology
         .into_iter()

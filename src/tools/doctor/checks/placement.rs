@@ -84,14 +84,20 @@ fn voters(survey: &Survey) -> Vec<Voters<'_>> {
     match survey.deployment.kind {
         Kind::Single | Kind::Replicas => Vec::new(),
         Kind::Sentinel => survey.shards().filter(is_known).map(sentinels).collect(),
-        Kind::Cluster => vec![Voters { noun: "shard", nodes: primaries() }],
-        Kind::Group => vec![Voters { noun: "voting member", nodes: voting_members(survey) }],
+        Kind::Cluster if !survey.has_groups() => vec![Voters { noun: "shard", nodes: primaries() }],
+        Kind::Cluster | Kind::Group => survey
+            .shards()
+            .map(|it| Voters { noun: "voting member", nodes: voting_members(survey, it) })
+            .collect(),
     }
 }
 
-fn voting_members(survey: &Survey) -> Vec<Examined<'_>> {
-    let latest =
-        survey.nodes().max_by_key(|it| (it.group.number::<u64>("group_epoch"), it.role() == Role::Primary));
+fn voting_members<'a>(survey: &'a Survey, shard: &Shard) -> Vec<Examined<'a>> {
+    let latest = survey
+        .servers_of(shard)
+        .into_iter()
+        .filter(|it| !it.group.0.is_empty())
+        .max_by_key(|it| it.rank_in_group());
     let members = latest.into_iter().flat_map(|it| it.node.group.numbered("member"));
     let places =
         members.filter(|it| it.is("voter", "yes")).filter_map(|it| survey.deployment.at(it.get("address")?));
@@ -102,7 +108,7 @@ fn majority_on_one_host(survey: &Survey) -> Vec<Finding> {
     let finding = |Voters { noun, nodes }| {
         let (count, hosts) = (nodes.len(), grouped(nodes.iter().map(|it| (host(it), *it))));
         let (host, there) = hosts.into_iter().find(|(_, there)| count >= 3 && there.len() * 2 >= count)?;
-        let noun = if survey.is(Kind::Cluster) { "primaries".to_owned() } else { format!("{noun}s") };
+        let noun = if noun == "shard" { "primaries".to_owned() } else { format!("{noun}s") };
         let problem = format!("{} of the {count} {noun} run on {host}.", there.len());
         Some(Finding::at(there, Danger, problem))
     };
@@ -130,7 +136,7 @@ fn timeouts_differ(survey: &Survey) -> Vec<Finding> {
         differing(NAME, survey.nodes().filter_map(|it| Some((value(&it)?, it))))
     };
     let servers = [
-        of_servers("cluster-node-timeout", |it| it.is_in_cluster()),
+        of_servers("cluster-node-timeout", |it| it.is_in_cluster() && !it.is_member()),
         of_servers("group-timeout", |it| it.is_member()),
     ];
     servers.into_iter().chain(survey.shards().map(of_sentinels)).flatten().collect()

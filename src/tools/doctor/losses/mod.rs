@@ -41,7 +41,7 @@ fn in_shards(survey: &Survey, lost: impl Fn(&Shard, Examined) -> Vec<Loss>) -> V
     let in_shard = |shard: &Shard| {
         let losses = match survey.primary_of(shard) {
             // A group that is being formed can follow a primary that is no member.
-            primary if survey.is(Kind::Group) && primary.is_none_or(|it| it.is_member()) => vec![in_group()],
+            primary if survey.has_groups() && primary.is_none_or(|it| it.is_member()) => vec![in_group()],
             primary => primary.map_or_else(unknown, |primary| lost(shard, primary)),
         };
         let nodes = Vec::from_iter(shard.primary.map(|place| survey.at(place).address.clone()));

@@ -1,7 +1,9 @@
 //! Broken deployments, each with the names of its findings. Dangers come first, and have a mark. A case without
 //! names is near a broken one, but sound.
 
-use super::sound::{FOLLOWS, Model, PASSWORD, cluster, group, replicas, sentinel, sentinels, single};
+use super::sound::{
+    FOLLOWS, Model, PASSWORD, cluster, group, replicas, sentinel, sentinels, single, strong_cluster,
+};
 use crate::doctor::survey::Probe;
 
 type Cases = Vec<(&'static str, Model)>;
@@ -16,6 +18,7 @@ pub fn all() -> Cases {
         of_sentinels(),
         of_cluster(),
         of_group(),
+        of_strong_cluster(),
         disk(),
         capacity(),
         access(),
@@ -203,6 +206,20 @@ fn of_cluster() -> Cases {
         ("failed-node", cluster().with(0, "16379 slave id2", "16379 slave,fail? id2")),
         ("no-answer failed-node", cluster().everywhere("16379 slave id2", "16379 slave,fail id2").silent(4)),
         ("wrong-address!", cluster().everywhere("id5 10.0.0.5", "id5 10.0.0.6")),
+    ]
+}
+
+fn of_strong_cluster() -> Cases {
+    let given = strong_cluster().with(0, "job:none", "job:given\nshard_job_partner:s1\nshard_job_slots:7-7");
+    let alone = group().everywhere("[info]", "[shard]\nshard_state:none\n[info]\ncluster_enabled:1");
+    vec![
+        ("no-shard!", alone),
+        ("needs-repair!", strong_cluster().with(3, "shard_state:ok", "shard_state:needs-repair")),
+        ("needs-repair!", strong_cluster().everywhere("8192-16383", "8192-16000")),
+        ("shard-unheard", strong_cluster().with(1, "1.1:6379@0 master", "1.1:6379@0 master,fail")),
+        ("", strong_cluster().with(1, "connected 8192-16383", "connected 7 8192-16383")),
+        ("", given.clone()),
+        ("stuck-move! no-answer", given.silent(3)),
     ]
 }
 

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::checks;
 use super::report::Report;
 use crate::deployment::Kind;
-use sound::{Model, cluster, group, replicas, sentinel};
+use sound::{Model, cluster, group, replicas, sentinel, strong_cluster};
 
 fn report(model: &Model) -> Report {
     Report::of(&model.survey(), &[])
@@ -26,8 +26,8 @@ fn found(model: &Model) -> String {
 
 #[test]
 fn a_sound_deployment_has_no_finding_and_no_gap() {
-    let kinds = [Kind::Replicas, Kind::Sentinel, Kind::Cluster, Kind::Group];
-    for (model, kind) in [replicas(), sentinel(), cluster(), group()].iter().zip(kinds) {
+    let kinds = [Kind::Replicas, Kind::Sentinel, Kind::Cluster, Kind::Group, Kind::Cluster];
+    for (model, kind) in [replicas(), sentinel(), cluster(), group(), strong_cluster()].iter().zip(kinds) {
         assert_eq!(model.survey().deployment.kind, kind);
         let text = report(model).text();
         assert!(text.ends_with("\nNo findings.\n") && report(model).status() == 0, "{text}");

@@ -113,6 +113,30 @@ pub fn group() -> Model {
     model([server(1, "role:master\ngroup_state:primary"), follower(2), follower(3)].map(|text| text + &group))
 }
 
+/// Two groups, each with its primary first.
+pub fn strong_cluster() -> Model {
+    const SLOTS: [&str; 2] = ["0-8191", "8192-16383"];
+    let line = |own: usize, at: usize| {
+        let (shard, host, myself) = (at / 3, at % 3 + 1, if own == at { "myself," } else { "" });
+        let rest = if host == 1 {
+            format!("master - 0 0 1 connected {}", SLOTS[shard])
+        } else {
+            format!("slave id{} 0 0 1 connected", shard * 3)
+        };
+        format!("id{at} 10.0.{shard}.{host}:6379@0 {myself}{rest}\n")
+    };
+    let node = |own: usize| {
+        let (shard, lines) = (own / 3, String::from_iter((0..6).map(|at| line(own, at))));
+        let text = group().saying(own % 3, "cluster_enabled:1").nodes[own % 3]
+            .replace("10.0.0.", &format!("10.0.{shard}."));
+        format!(
+            "{text}group_id:g{shard}\n[shard]\nshard_state:ok\nshard_id:s{shard}\nshard_slots:{}\nshard_job:none\n[nodes]\n{lines}",
+            SLOTS[shard]
+        )
+    };
+    model((0..6).map(node))
+}
+
 impl Model {
     /// Replaces a text in the replies of one node.
     pub fn with(mut self, place: usize, old: &str, new: &str) -> Model {
@@ -238,6 +262,7 @@ fn node(address: String, text: &str) -> Node {
         is_open: text.contains("nopass"),
         info: fields(text, "info"),
         group: fields(text, "group"),
+        shard: fields(text, "shard"),
         cluster: parse_cluster_nodes(&bulk(part(text, "nodes")), &address),
         monitored: entries("primary").into_iter().map(monitored).collect(),
         address,
