@@ -135,7 +135,7 @@ impl Follower {
     }
 }
 
-fn requests(stream: &[u8]) -> Vec<Words> {
+pub fn requests(stream: &[u8]) -> Vec<Words> {
     let mut batch = Batch::default();
     let limits = Limits { bulk_bytes_max: 1 << 20, authenticated: true };
     let parsed = Parser::default().parse(stream, &limits, usize::MAX, &mut batch);
@@ -165,7 +165,7 @@ fn step() -> impl Strategy<Value = Step> {
 /// A command from a template. `K` is a key, `V` a value, `N` a number, `D` a database. `S` and `M` are
 /// relative times in seconds and milliseconds, `s` and `m` absolute ones. `C` is a condition of EXPIRE, `H` a
 /// key that often holds a hash, `F` a field, `P` a payload as DUMP returns it.
-fn command() -> impl Strategy<Value = Vec<String>> {
+pub fn command() -> impl Strategy<Value = Vec<String>> {
     const TEMPLATES: &[&str] = &[
         "SET K V",
         "SET K V",
@@ -320,7 +320,7 @@ const TEXT_PAYLOAD: &str = "\x00\x04aafm\x0a\x00OV}\x15+`S\x00";
 const HASH_PAYLOAD: &str =
     "\x18\x7f\x7f\x7f\x7f\x0b\x01\x00\x00\x02\x01\x02f0\x04abhx\x00\x02f1\x01x\x0c\x00`Z\x05?\x7fe7E";
 
-fn fill(word: &str, random: u32) -> String {
+pub fn fill(word: &str, random: u32) -> String {
     let random = i64::from(random);
     let pick = |from: &[&str]| from[random as usize % from.len()].to_owned();
     match word {

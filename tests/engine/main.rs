@@ -22,4 +22,5 @@ mod spans;
 mod stream_effects;
 #[path = "../support/engine.rs"]
 mod test_engine;
+mod transfer;
 mod waiting;

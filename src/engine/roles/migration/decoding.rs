@@ -19,7 +19,10 @@ pub(crate) struct Receiving {
 
 /// The payload of the next command of a stream, as far as it is decoded.
 #[derive(Debug, Default)]
-pub struct Decoding(pub(super) Option<Box<Receiving>>);
+pub struct Decoding {
+    pub(super) receiving: Option<Box<Receiving>>,
+    pub(super) payload_bytes: usize,
+}
 
 impl Receiving {
     pub(super) fn new(all_bytes: Rc<Cell<usize>>) -> Receiving {

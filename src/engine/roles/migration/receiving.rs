@@ -58,13 +58,17 @@ impl Engine {
 
     fn decode_slice(&mut self, decoding: &mut Decoding, client: SessionHandle, request: Request<'_>) -> bool {
         let payload = self.staged_payload(self.sessions[client].db, request).unwrap_or(request.arg(PAYLOAD));
+        if decoding.payload_bytes != payload.len() {
+            // A client of a writable replica can replace a staged payload.
+            *decoding = Decoding { receiving: None, payload_bytes: payload.len() };
+        }
         if is_decoded_at_once(payload) {
-            decoding.0 = None;
             return true;
         }
-        let receiving = decoding.0.get_or_insert_with(|| Box::new(Receiving::new(Default::default())));
+        let receiving =
+            decoding.receiving.get_or_insert_with(|| Box::new(Receiving::new(Default::default())));
         let is_done = receiving.restoring.step(payload, &self.load_limits());
-        self.sessions[client].restoring = decoding.0.take_if(|_| is_done);
+        self.sessions[client].restoring = decoding.receiving.take_if(|_| is_done);
         is_done
     }
 
