@@ -83,6 +83,13 @@ pub trait ModuleState: Any {
         Vec::new()
     }
 
+    /// The requests that give the state to the target of a slot migration. `sent` is empty at first, and is its own note of
+    /// what earlier calls have covered.
+    fn export(&self, sent: &mut Vec<u8>) -> Vec<Vec<Vec<u8>>> {
+        sent.clear();
+        Vec::new()
+    }
+
     /// The next request for another primary of the cluster, given the reply to the last. Such an exchange begins about
     /// once a second.
     fn gossip(&self, reply: Option<&Value>) -> Option<Vec<Vec<u8>>> {

@@ -77,7 +77,7 @@ impl<'a> Data<'a> {
         let Some((routes, cluster)) = self.routes.zip(self.routes.and_then(Routes::bus)) else {
             return false;
         };
-        cluster.lost.iter().any(|slot| has_keys(slot) && !routes.serves(slot))
+        cluster.lost.iter().any(|slot| has_keys(slot) && !routes.serves(slot) && !self.hidden.contains(slot))
     }
 
     /// Whether MIGRATE may be moving keys to or from this node.

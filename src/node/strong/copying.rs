@@ -4,6 +4,7 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::protocol::client::encode;
@@ -16,6 +17,7 @@ use seawall_runtime::Runtime;
 
 use super::connecting::accepted;
 use crate::clock::now;
+use crate::gate::wait_for_group;
 use crate::peer::Connection;
 use crate::shared::Shared;
 
@@ -28,7 +30,7 @@ const POLL: Duration = Duration::from_millis(5);
 
 /// The engine ends the export when the job leaves its stage.
 pub(super) async fn run<R: Runtime>(
-    shared: &Shared<R>,
+    shared: &Rc<Shared<R>>,
     connection: &mut Connection<R>,
     moved: &Move,
 ) -> io::Result<()> {
@@ -49,7 +51,7 @@ pub(super) async fn run<R: Runtime>(
 }
 
 struct Copying<'a, R: Runtime> {
-    shared: &'a Shared<R>,
+    shared: &'a Rc<Shared<R>>,
     connection: &'a mut Connection<R>,
     checksum: Checksum,
     /// The bytes of keys in each request that has no reply yet.
@@ -120,6 +122,9 @@ impl<R: Runtime> Copying<'_, R> {
     }
 
     async fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
+        if self.with(Engine::take_export_needs_commit) && !wait_for_group(self.shared).await {
+            return Err(io::Error::other("this member is no longer the primary"));
+        }
         for chunk in bytes.chunks(tuned!(CHUNK_BYTES, 200..=4000)) {
             self.checksum = self.checksum.with(chunk);
             self.send_request(&[b"SHARD", b"DATA", chunk], chunk.len()).await?;

@@ -90,7 +90,7 @@ async fn as_long_as<R: Runtime, T>(
 
 /// The connection of one move. It is kept only while all its replies have been read.
 struct Link<'a, R: Runtime> {
-    shared: &'a Shared<R>,
+    shared: &'a Rc<Shared<R>>,
     connection: Option<Connection<R>>,
 }
 

@@ -85,18 +85,20 @@ impl Call<'_> {
 impl Engine {
     pub(crate) fn has_all_slots(&self) -> bool {
         self.routes().is_some_and(|routes| routes.slots().len() == usize::from(SLOT_COUNT))
+            && self.hidden_slots().is_none_or(|slots| slots.is_empty())
             && self.strong.state().is_none_or(|state| state.obstacle().is_none())
     }
 
     /// The slots that this node owns. Fails if it may not serve reads of them now.
     pub(super) fn served_slots(&self, now: Now) -> Result<SlotSet, Failure> {
         let Some(cluster) = &self.cluster else { return self.slots_served_by_member() };
-        let slots = &cluster.myself().slots;
+        // During a handoff the bus can name an owner that has already hidden the keys.
+        let slots = cluster.myself().slots.without(&self.hidden_slots().unwrap_or_default());
         if let Some(slot) = slots.iter().next() {
             let routed = cluster.route(Access { slot, ..Access::default() }, Presence::default, now.mono);
             routed.map_err(|redirect| Failure::new(cluster.explain(redirect, false)))?;
         }
-        Ok(SlotSet::clone(slots))
+        Ok(slots)
     }
 
     fn slots_served_by_member(&self) -> Result<SlotSet, Failure> {

@@ -17,7 +17,15 @@ impl Engine {
             return Err("Other slots are being exported");
         }
         let (scope, throttle) = (Scope { slots, target, modules: Vec::new() }, Throttle::default());
-        let export = Export { scope, stage: Stage::Waiting, freeze: None, throttle, holds_writers: false };
+        let export = Export {
+            scope,
+            stage: Stage::Waiting,
+            freeze: None,
+            throttle,
+            holds_writers: false,
+            sent_definitions: Vec::new(),
+            needs_commit: false,
+        };
         self.transfer.export = Some(Box::new(export));
         Ok(())
     }
@@ -107,6 +115,7 @@ impl Engine {
         if let Some(changes) = self.effects.exported_mut() {
             changes.is_frozen = export.freeze.is_some();
         }
+        self.add_changed_definitions();
         true
     }
 

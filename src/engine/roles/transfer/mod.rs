@@ -13,6 +13,7 @@
 //! | `importing.rs` | the target's side |
 //! | `hidden.rs`, `trimming.rs` | hiding and removing the keys of slots |
 
+mod definitions;
 mod exporting;
 mod filter;
 pub(crate) mod gate;

@@ -60,7 +60,9 @@ impl Engine {
         if self.may_run(Activity::Export, now) {
             sometimes!("transfer: snapshot begins");
             self.begin_snapshot(now);
-        } else if !self.clean_export() {
+            return Exported::Bytes(self.first_definitions());
+        }
+        if !self.clean_export() {
             sometimes!("transfer: snapshot waits for a save or script");
             return Exported::Wait(RETRY);
         }

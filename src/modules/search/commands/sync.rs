@@ -46,7 +46,12 @@ fn check_sender(call: &Call<'_>) -> Result<(), Failure> {
     if !call.is_in_cluster() {
         return Err(Failure::fixed("ERR This instance has cluster support disabled"));
     }
-    if call.may_read_prefix(b"") && call.may_write_prefix(b"") { Ok(()) } else { Err(NO_ACCESS) }
+    // An import has the rights of the command that has begun it.
+    if call.is_applying() || call.may_read_prefix(b"") && call.may_write_prefix(b"") {
+        Ok(())
+    } else {
+        Err(NO_ACCESS)
+    }
 }
 
 fn versions(call: &mut Call<'_>) -> Result<(), Failure> {

@@ -38,21 +38,30 @@ pub fn next_request(catalog: &Catalog, reply: Option<&Value>) -> Option<Words> {
     match reply {
         None => Some(request("VERSIONS", [digest(&versions(catalog))])),
         Some(Value::Bulk(theirs)) => {
-            let theirs = Reader(theirs).list(usize::MAX, |it| Some((Item::read(it)?, Version::read(it)?)))?;
-            Some(newer_items(catalog, &theirs)).filter(|it| !it.is_empty()).map(|notes| request("PUT", notes))
+            let mut bytes = 0;
+            let fits = |note: &Vec<u8>| {
+                bytes += note.len();
+                bytes - note.len() < REQUEST_BYTES
+            };
+            let notes: Words = newer_items(catalog, read_versions(theirs)?).take_while(fits).collect();
+            (!notes.is_empty()).then(|| request("PUT", notes))
         }
         Some(_) => None,
     }
 }
 
-fn newer_items(catalog: &Catalog, theirs: &BTreeMap<Item, Version>) -> Words {
-    let (mut notes, mut bytes) = (Vec::new(), 0);
-    for (item, version) in catalog.versions.iter() {
-        if bytes < REQUEST_BYTES && Some(&version) > theirs.get(item) {
-            let note = Note::Contents(item.clone(), version, &catalog.contents(item)).encode();
-            bytes += note.len();
-            notes.push(note);
-        }
-    }
-    notes
+/// A request for each item that is newer than in these [`versions`], which may be empty.
+pub fn changes_since(catalog: &Catalog, earlier: &[u8]) -> Vec<Words> {
+    newer_items(catalog, read_versions(earlier).unwrap_or_default())
+        .map(|note| request("PUT", [note]))
+        .collect()
+}
+
+fn read_versions(bytes: &[u8]) -> Option<BTreeMap<Item, Version>> {
+    Reader(bytes).list(usize::MAX, |it| Some((Item::read(it)?, Version::read(it)?)))
+}
+
+fn newer_items(catalog: &Catalog, theirs: BTreeMap<Item, Version>) -> impl Iterator<Item = Vec<u8>> {
+    let newer = catalog.versions.iter().filter(move |(item, version)| Some(version) > theirs.get(item));
+    newer.map(|(item, version)| Note::Contents(item.clone(), version, &catalog.contents(item)).encode())
 }

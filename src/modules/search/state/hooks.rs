@@ -130,6 +130,10 @@ impl ModuleState for Catalog {
         figures::of(self)
     }
 
+    fn export(&self, sent: &mut Vec<u8>) -> Vec<Vec<Vec<u8>>> {
+        gossip::changes_since(self, &std::mem::replace(sent, gossip::versions(self)))
+    }
+
     fn gossip(&self, reply: Option<&Value>) -> Option<Vec<Vec<u8>>> {
         gossip::next_request(self, reply)
     }

@@ -1,0 +1,39 @@
+//! The state of a module, such as the definitions of indexes, goes with an export: a new shard needs it for its first keys.
+//!
+//! It is sent before the snapshot, and what has changed meanwhile is sent at the freeze. Later edits wait for the handoff,
+//! and then reach the target as they reach any shard with slots.
+
+use seawall_base::protocol::client::encode;
+
+use super::state::Peer;
+use crate::Engine;
+
+impl Engine {
+    /// The commands that come before the snapshot.
+    pub(super) fn first_definitions(&mut self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        self.unsent_definitions().iter().for_each(|words| encode(&mut bytes, words));
+        bytes
+    }
+
+    pub(super) fn add_changed_definitions(&mut self) {
+        for words in self.unsent_definitions() {
+            self.add_to_export(&Vec::from_iter(words.iter().map(Vec::as_slice)));
+        }
+    }
+
+    fn unsent_definitions(&mut self) -> Vec<Vec<Vec<u8>>> {
+        let export = self.transfer.export.as_mut().filter(|export| export.scope.target == Peer::Seawall);
+        let Some(export) = export else { return Vec::new() };
+        let requests = self.states.live().export(&mut export.sent_definitions);
+        export.needs_commit |= !requests.is_empty();
+        requests
+    }
+
+    /// Whether the export has got definitions since the last call. The target keeps them after an abort, so a group must
+    /// commit them before they are sent.
+    #[doc(hidden)]
+    pub fn take_export_needs_commit(&mut self) -> bool {
+        self.transfer.export.as_mut().is_some_and(|export| std::mem::take(&mut export.needs_commit))
+    }
+}
