@@ -156,11 +156,14 @@ pub struct Engine {
     pub pause: Pause,
     /// The shutdown under way, if there is one.
     pub shutdown: shutdown::ShutdownState,
-    /// The atomic slot migrations of this node's primary.
+    /// The records of atomic slot migrations in a cluster with the bus.
     pub imports: imports::Imports,
     /// The atomic slot migrations that run, wait or have ended.
     #[doc(hidden)]
     pub slot_jobs: slot_jobs::SlotJobs,
+    /// The rest of the state of migrations over the bus.
+    #[doc(hidden)]
+    pub handoff: roles::handoff::state::HandoffState,
     /// Which clients have subscribed to which channels and patterns.
     pub pubsub: PubSub,
     /// Which clients are told of which changes (CLIENT TRACKING).
@@ -302,6 +305,7 @@ impl Engine {
             shutdown: shutdown::ShutdownState::default(),
             imports: imports::Imports::default(),
             slot_jobs: slot_jobs::SlotJobs::default(),
+            handoff: Default::default(),
             pubsub: PubSub::default(),
             tracking: Tracking::new(&mut random),
             persistence: Persistence::default(),

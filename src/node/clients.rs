@@ -222,6 +222,14 @@ async fn convert<R: Runtime>(shared: &Rc<Shared<R>>, mut connection: Connection<
         shared.engine.borrow_mut().disconnect(client);
         return group::copying::serve(shared, stream).await;
     }
+    let offer = shared.engine.borrow_mut().take_offered_import(client);
+    if let Some(job) = offer {
+        if connection.send_all().await {
+            let (stream, _, input) = connection.into_parts();
+            Box::pin(crate::handoff::target::serve(shared, job, client, stream, input)).await;
+        }
+        return shared.engine.borrow_mut().disconnect(client);
+    }
     // A replica's connection does not know the gate, so earlier replies must have passed it.
     let is_member = shared.engine.borrow().group.is_some();
     if !is_member || connection.send_all().await {

@@ -43,6 +43,7 @@ mod dry_run;
 mod effects;
 mod gate;
 mod group;
+mod handoff;
 mod http;
 mod io_thread;
 mod jobs;

@@ -150,7 +150,10 @@ fn begin_serving<R: Runtime>(
     listeners: Option<Listeners<R>>,
     bus: Option<Resources<R>>,
 ) {
-    bus.into_iter().for_each(|bus| cluster::start(shared, bus));
+    if let Some(bus) = bus {
+        cluster::start(shared, bus);
+        crate::handoff::start(shared);
+    }
     listeners.into_iter().for_each(|listeners| accept_from(shared, listeners));
     shared.engine.borrow_mut().observation.has_started = true;
     R::tell_phase(Phase::Serving);

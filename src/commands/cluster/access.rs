@@ -15,25 +15,30 @@ pub(super) fn routes<'a>(call: &'a Call<'_>) -> Result<Routes<'a>, Failure> {
 
 /// For subcommands that need the bus.
 pub(super) fn enabled<'a>(call: &'a Call<'_>) -> Result<&'a Cluster, Failure> {
-    routes(call)?.bus().ok_or_else(|| without_bus(call.request.get(1).unwrap_or_default())) }
+    routes(call)?.bus().ok_or_else(|| without_bus(call.request.get(1).unwrap_or_default()))
+}
 
 /// The error of a strong cluster for a subcommand that needs the bus.
 fn without_bus(subcommand: &[u8]) -> Failure {
-let advice = match subcommand.to_ascii_lowercase().as_slice() {
-b"meet" => "Use 'seawall cluster add'.",
-b"addslots" | b"addslotsrange" | b"set-config-epoch" => "Use 'seawall cluster create'.",
-b"setslot" | b"delslots" | b"delslotsrange" | b"flushslots" | b"migration" => "Use CLUSTER MIGRATESLOTS, or 'seawall rebalance'.",
-b"replicate" => "Start the server with the 'group' line of the shard, and use GROUP JOIN.",
-b"forget" | b"reset" => "Use 'seawall cluster remove' for a shard, or GROUP REMOVE for a member.",
-b"failover" => "Use FAILOVER at the primary of the shard.",
-_ => "It has no bus and no nodes.conf.",
-};
-Failure::new(format!("ERR This command is not allowed in a strong cluster. {advice}"))
+    let advice = match subcommand.to_ascii_lowercase().as_slice() {
+        b"meet" => "Use 'seawall cluster add'.",
+        b"addslots" | b"addslotsrange" | b"set-config-epoch" => "Use 'seawall cluster create'.",
+        b"setslot" | b"delslots" | b"delslotsrange" | b"flushslots" | b"migration" => {
+            "Use CLUSTER MIGRATESLOTS, or 'seawall rebalance'."
+        }
+        b"replicate" => "Start the server with the 'group' line of the shard, and use GROUP JOIN.",
+        b"forget" | b"reset" => "Use 'seawall cluster remove' for a shard, or GROUP REMOVE for a member.",
+        b"failover" => "Use FAILOVER at the primary of the shard.",
+        _ => "It has no bus and no nodes.conf.",
+    };
+    Failure::new(format!("ERR This command is not allowed in a strong cluster. {advice}"))
 }
 
 /// Replies with something that is known about the cluster.
 pub(super) fn show(call: &mut Call<'_>, write: impl FnOnce(&Engine, &mut Reply<'_>)) -> Result<(), Failure> {
-    routes(call)?;call.engine.refresh_cluster(call.now); write(call.engine, &mut call.reply);
+    routes(call)?;
+    call.engine.refresh_cluster(call.now);
+    write(call.engine, &mut call.reply);
     Ok(())
 }
 

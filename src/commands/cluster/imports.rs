@@ -1,21 +1,17 @@
-//! What the atomic slot migrations of Valkey and Redis put into a replication stream or an AOF: CLUSTER SYNCSLOTS,
+//! What atomic slot migrations put into a replication stream or an AOF: CLUSTER SYNCSLOTS,
 //! CLUSTER FLUSHSLOT and TRIMSLOTS.
 
 use seawall_engine::imports::slot_range;
 use seawall_engine::{Call, Failure};
-use seawall_ha::cluster::SlotSet;
+use seawall_ha::cluster::{NodeId, SlotSet};
 
 use super::access::{as_slot, enabled};
 
 const BAD_SLOT: Failure = Failure::fixed("ERR Invalid or out of range slot");
-const ONLY_APPLIED: Failure = Failure::fixed(
-    "ERR CLUSTER SYNCSLOTS is only accepted from this node's primary. Move slots with MIGRATE",
-);
 
 pub(super) fn syncslots(call: &mut Call<'_>) -> Result<(), Failure> {
     if !call.engine.is_applying() {
-        enabled(call)?;
-        return Err(ONLY_APPLIED);
+        return super::establish::from_client(call);
     }
     let words: Vec<&[u8]> = call.request.iter().collect();
     if note_record(call, &words[3..]).ok_or(Failure::SYNTAX)? {
@@ -36,8 +32,18 @@ fn note_record(call: &mut Call<'_>, options: &[&[u8]]) -> Option<bool> {
         let bounds = after("slotsrange")?;
         let count = bounds.iter().take_while(|word| word.iter().all(u8::is_ascii_digit)).count();
         call.engine.imports.begin(after("name")?[0], ranges(&bounds[..count])?);
+        call.engine.list_import_of_primary(call.now);
     } else if call.arg_is(2, "finish") {
-        call.engine.imports.finish(after("name")?[0], after("state")?[0].eq_ignore_ascii_case(b"success"));
+        let (name, has_succeeded) = (after("name")?[0], after("state")?[0].eq_ignore_ascii_case(b"success"));
+        let why = String::from_utf8_lossy(after("message").map_or(b"", |words| words[0]));
+        call.engine.imports.finish(name, has_succeeded);
+        NodeId::parse(name)
+            .into_iter()
+            .for_each(|name| call.engine.finish_listed(name, has_succeeded, &why, call.now));
+    } else if call.arg_is(2, "handoff") {
+        call.engine.imports.load_job(options.first()?)?;
+    } else if call.arg_is(2, "handoff-end") {
+        call.engine.imports.end_handoff(NodeId::parse(options.first()?)?);
     } else if let Some(task) = after("asm-task") {
         call.engine.imports.note_task(task[0])?;
     } else {

@@ -2,33 +2,34 @@
 
 use std::fmt::Display;
 
-use seawall_engine::{Call, Failure};
-use seawall_ha::cluster::message::KIND_NAMES;
-use seawall_ha::cluster::Cluster;
 use seawall_engine::routes::Summary;
+use seawall_engine::{Call, Failure};
+use seawall_ha::cluster::Cluster;
+use seawall_ha::cluster::message::KIND_NAMES;
 
 use super::access::show;
 
 pub(super) fn info(call: &mut Call<'_>) -> Result<(), Failure> {
     let migrations = migrations(call.engine.imports.saved_jobs().len());
-let outage = call.engine.cluster_outage(call.now.mono);
-show(call, |engine, reply| {
-let (traffic, reasons) = match &engine.cluster {
-Some(cluster) => (traffic(cluster), reasons(cluster)),
-None => (line("strong", 1), outage.map(|why| line("down_reason", why)).unwrap_or_default()),
-};
-let state = engine.cluster_summary().map(state).unwrap_or_default();
-reply.verbatim("txt", [state, traffic, migrations, reasons].concat().as_bytes());
-}) }
+    let outage = call.engine.cluster_outage(call.now.mono);
+    show(call, |engine, reply| {
+        let (traffic, reasons) = match &engine.cluster {
+            Some(cluster) => (traffic(cluster), reasons(cluster)),
+            None => (line("strong", 1), outage.map(|why| line("down_reason", why)).unwrap_or_default()),
+        };
+        let state = engine.cluster_summary().map(state).unwrap_or_default();
+        reply.verbatim("txt", [state, traffic, migrations, reasons].concat().as_bytes());
+    })
+}
 
 fn state(summary: Summary) -> String {
-let figures = summary.figures().map(|(name, _, value)| format!("{name}:{value}\r\n"));
-line("state", if summary.is_ok { "ok" } else { "fail" }) + &figures.concat()
+    let figures = summary.figures().map(|(name, _, value)| format!("{name}:{value}\r\n"));
+    line("state", if summary.is_ok { "ok" } else { "fail" }) + &figures.concat()
 }
 
 fn traffic(Cluster { report, .. }: &Cluster) -> String {
-let overfull = format!("total_cluster_links_buffer_limit_exceeded:{}\r\n", report.overfull_links);
-[messages("sent", &report.sent), messages("received", &report.received), overfull].concat()
+    let overfull = format!("total_cluster_links_buffer_limit_exceeded:{}\r\n", report.overfull_links);
+    [messages("sent", &report.sent), messages("received", &report.received), overfull].concat()
 }
 
 fn messages(direction: &str, counts: &[u64]) -> String {

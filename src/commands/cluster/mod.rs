@@ -1,6 +1,7 @@
 //! CLUSTER, CLUSTERSCAN, ASKING, READONLY, READWRITE and TRIMSLOTS.
 
 mod access;
+mod establish;
 mod imports;
 mod info;
 mod members;
@@ -389,7 +390,7 @@ const SUBCOMMANDS: &[Command] = &[
         name: "cluster|syncslots",
         arity: -3,
         since: "9.0.0",
-        summary: "Tells a replica of an atomic slot migration of its primary. Not for clients.",
+        summary: "Carries an atomic slot migration between nodes. Not for clients.",
         syntax: "subcommand [argument ...]",
         handler: imports::syncslots,
         ..CHANGE

@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use seawall_data::keyspace::hash_slot;
+use seawall_engine::slot_jobs::Direction;
 use seawall_engine::{Call, Failure};
 use seawall_ha::cluster::{Cluster, SlotChange};
 
@@ -94,6 +95,7 @@ pub(super) fn setslot(call: &mut Call<'_>) -> Result<(), Failure> {
     let is_replicated = cluster.replicates_slots();
     let slot = slot(call, 2)?;
     let (wanted, length) = slot_change(call)?;
+    check_no_job(call, slot)?;
     let is_only_news = cluster.is_only_news(slot, wanted);
     let has_keys = call.engine.keyspace.slot_len(slot) > 0;
     let set = |cluster: &mut Cluster| cluster.set_slot(slot, wanted, has_keys);
@@ -104,6 +106,17 @@ pub(super) fn setslot(call: &mut Call<'_>) -> Result<(), Failure> {
         call.propagate_to_replicas(&words);
     }
     Ok(())
+}
+
+/// Refuses to change a slot that an atomic migration is moving.
+fn check_no_job(call: &Call<'_>, slot: u16) -> Result<(), Failure> {
+    let job =
+        call.engine.slot_jobs.active().find(|job| job.slots.contains(slot) && !call.engine.is_applying());
+    match job.map(|job| job.direction) {
+        Some(Direction::Import) => Err(Failure::fixed("ERR Slot import in progress.")),
+        Some(Direction::Export) => Err(Failure::fixed("ERR Slot export in progress.")),
+        None => Ok(()),
+    }
 }
 
 /// The change, and the number of arguments without Valkey's TIMEOUT. That has no effect: replicas get the change

@@ -96,6 +96,7 @@ impl Engine {
     /// Empties a database. Returns its number of keys and its contents, or `None` if it was empty.
     pub fn clear_database(&mut self, db: usize, now: Now) -> Option<(usize, Cleared)> {
         self.fail_export("Data was flushed");
+        self.imports.note_deletion(None);
         self.big_keys.on_clear(db);
         if db == 0 {
             let has_slots = self.routes().is_some_and(|routes| routes.owns_slots());

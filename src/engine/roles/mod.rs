@@ -3,6 +3,7 @@
 mod change;
 pub(crate) mod cluster;
 pub mod group;
+pub(crate) mod handoff;
 pub mod imports;
 pub(crate) mod migration;
 pub mod replication;

@@ -137,6 +137,19 @@ impl SlotJob {
         }
     }
 
+    /// The other end.
+    pub fn partner(&self) -> NodeId {
+        if self.direction == Direction::Export { self.target } else { self.source }
+    }
+
+    /// The subcommand of CLUSTER SYNCSLOTS that begins it, at the target and at its replicas.
+    pub fn establishment(&self) -> Vec<String> {
+        let head =
+            ["ESTABLISH", "SOURCE", &self.source.to_string(), "NAME", &self.name.to_string(), "SLOTSRANGE"]
+                .map(String::from);
+        head.into_iter().chain(self.ranges().split([' ', '-']).map(String::from)).collect()
+    }
+
     /// Its slots, such as `0-9 20-20`.
     pub fn ranges(&self) -> String {
         ranges_text(&self.slots)

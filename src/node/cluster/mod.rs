@@ -62,7 +62,7 @@ fn with<R: Runtime, T>(shared: &Rc<Shared<R>>, input: impl FnOnce(&mut Cluster) 
 }
 
 /// Does what the state machine has asked for.
-fn flush_cluster_effects<R: Runtime>(shared: &Rc<Shared<R>>) {
+pub(super) fn flush_cluster_effects<R: Runtime>(shared: &Rc<Shared<R>>) {
     // Blocked clients must get their redirections before a change of role would disconnect them.
     shared.engine.borrow_mut().obey_cluster(now::<R>());
     if shared.engine.borrow().has_outdated_role() {

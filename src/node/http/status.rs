@@ -31,16 +31,16 @@ pub(super) fn json(engine: &Engine, now: Now) -> String {
 
 /// An entry for each range of slots of an atomic migration.
 fn moves(engine: &Engine) -> Value {
-let ranges = engine.slot_moves().into_iter().flat_map(|(slots, direction, peer, state)| {
+    let ranges = engine.slot_moves().into_iter().flat_map(|(slots, direction, peer, state)| {
 slots.ranges().map(move |it| json!({"first": it.start(), "last": it.end(), "direction": direction, "peer": peer, "state": state}))
 });
-ranges.take(MIGRATIONS_MAX).collect()
+    ranges.take(MIGRATIONS_MAX).collect()
 }
 
 fn node(engine: &Engine, now: Now) -> Value {
     let (mode, role) = match &engine.group {
         Some(state) if engine.is_in_cluster() => ("strong-cluster", state.group.state_word()),
-Some(state) => ("group", state.group.state_word()),
+        Some(state) => ("group", state.group.state_word()),
         None if engine.sentinel.is_some() => ("sentinel", "sentinel"),
         None => (engine.mode(), if engine.replication.is_replica() { "replica" } else { "primary" }),
     };

@@ -56,6 +56,11 @@ impl<R: Runtime> Connection<R> {
         Connection { read_bytes: LINE_BYTES_MAX, ..self }
     }
 
+    /// A connection that the other server has opened as a client. `input` has arrived already.
+    pub fn accepted(stream: Wire<R::Stream>, input: Vec<u8>, timeout: Duration) -> Connection<R> {
+        Connection { end: input.len(), buffer: input, ..Connection::new(stream, timeout) }
+    }
+
     /// The address of the other server, and that of this end.
     pub fn addresses(&self) -> io::Result<(Address, Address)> {
         self.stream.addresses()

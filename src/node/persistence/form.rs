@@ -51,6 +51,9 @@ impl Form {
                     LogBase::new(config.writes_aof_timestamps().then_some(seconds), config.aof_checksum);
                 base.set_compression(config.rdbcompression);
                 head.libraries.iter().for_each(|library| base.library(library));
+                head.imports
+                    .iter()
+                    .for_each(|job| base.command(&[b"CLUSTER", b"SYNCSLOTS", b"HANDOFF", job]));
                 Form::Log(Box::new(base))
             }
         }

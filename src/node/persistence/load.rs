@@ -290,7 +290,7 @@ fn broken(broken: Broken) -> io::Error {
 fn note(engine: &mut Engine, name: &[u8], value: &[u8], lines: &mut LineCounts) {
     if matches!(name, b"redis-ver" | b"valkey-ver") {
         // A snapshot begins with this field, and names all imports that are under way.
-        engine.imports = Imports::default();
+        engine.imports.begin_snapshot(engine.following.incoming.is_some());
         engine.following.is_valkey = name == b"valkey-ver";
         engine.following.keeps_empty_documents =
             engine.following.is_valkey || matches!(value, [b'0'..=b'7', b'.', ..]);

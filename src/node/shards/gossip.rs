@@ -66,9 +66,11 @@ async fn exchange<R: Runtime>(shared: &Rc<Shared<R>>, shard: &Shard) -> Result<(
         if bytes.get() > REPLY_BYTES_MAX { Err(Failure::OVER_BUDGET) } else { Ok(()) }
     };
     loop {
-        let words = Some(shared.engine.borrow()).filter(|it| !it.holds_messages()).and_then(|it| it.state().gossip(reply.as_ref()));
-let Some(words) = words else { return Ok(()) };
-wait_for_commit(shared).await?;
+        let words = Some(shared.engine.borrow())
+            .filter(|it| !it.holds_messages())
+            .and_then(|it| it.state().gossip(reply.as_ref()));
+        let Some(words) = words else { return Ok(()) };
+        wait_for_commit(shared).await?;
         let (mut connection, mut request) = (open(shared, shard, 0).await?, Vec::new());
         encode(&mut request, &words);
         connection.send(&request).await.map_err(|why| failure(shard, &why))?;

@@ -33,7 +33,10 @@ pub(super) async fn send_all<'a, R: Runtime>(
 
 /// A request that changes another shard waits until what it tells is committed here. A failover could undo it otherwise.
 pub(super) async fn wait_for_commit<R: Runtime>(shared: &Rc<Shared<R>>) -> Result<(), Failure> {
-wait_for_group(shared).await.then_some(()).ok_or(Failure::fixed("ERR This member is no longer the primary"))
+    wait_for_group(shared)
+        .await
+        .then_some(())
+        .ok_or(Failure::fixed("ERR This member is no longer the primary"))
 }
 
 /// Keeps a connection whose replies have all been read.

@@ -27,7 +27,8 @@ struct Gathered {
 }
 
 /// Runs a client's query, and adds its reply. Other clients are served between the steps.
-pub(super) async fn run<R: Runtime>( shared: &Rc<Shared<R>>,
+pub(super) async fn run<R: Runtime>(
+    shared: &Rc<Shared<R>>,
     query: &ShardQuery,
     client: SessionHandle,
     output: &mut Vec<u8>,

@@ -59,8 +59,10 @@ impl<R: Runtime> Read<'_, R> {
     }
 
     async fn gather(&mut self, query: &ShardQuery) -> Result<Vec<Answer>, Failure> {
-        if self.shared.engine.borrow().is_write(query) { wait_for_commit(self.shared).await?; }
-let (asked, mut answers) = (send_all(self.shared, query, 0).await?, Vec::new());
+        if self.shared.engine.borrow().is_write(query) {
+            wait_for_commit(self.shared).await?;
+        }
+        let (asked, mut answers) = (send_all(self.shared, query, 0).await?, Vec::new());
         while !self.is_complete && !self.is_waiting() {
             self.step().await;
         }

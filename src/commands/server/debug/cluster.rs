@@ -24,6 +24,17 @@ pub(super) fn kill_links(call: &mut Call<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
+pub(super) fn hold_migrations(call: &mut Call<'_>) -> Result<(), Failure> {
+    let is_on = call.integer(3)? != 0;
+    match &call.arg(2).to_ascii_lowercase()[..] {
+        b"prevent-pause" => call.engine.handoff.prevents_pause = is_on,
+        b"prevent-failover" => call.engine.handoff.prevents_claim = is_on,
+        _ => return Err(Failure::SYNTAX),
+    }
+    call.reply.ok();
+    Ok(())
+}
+
 fn cluster<'a>(call: &'a mut Call<'_>) -> Result<&'a mut Cluster, Failure> {
     call.engine
         .cluster

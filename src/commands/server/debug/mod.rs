@@ -242,6 +242,13 @@ const TOOLS: &[Tool] = &[
         handler: hooks::sleep,
     },
     Tool {
+        name: "slotmigration",
+        arguments: 4..=4,
+        usage: "SLOTMIGRATION <PREVENT-PAUSE|PREVENT-FAILOVER> <0|1>",
+        about: "Holds atomic slot migrations before the source pauses, or before the target takes the slots.",
+        handler: cluster::hold_migrations,
+    },
+    Tool {
         name: "stringmatch-len",
         arguments: 4..=4,
         usage: "STRINGMATCH-LEN <pattern> <string>",

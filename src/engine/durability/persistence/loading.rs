@@ -27,6 +27,7 @@ impl Engine {
         self.persistence.loading = Some(Loading { since: now, total_bytes, loaded_bytes: 0 });
         self.persistence.loaded = LoadFigures::default();
         self.fail_export("The source loads its data again");
+        self.imports.begin_load();
         self.big_keys.on_load();
         self.following.writers.on_load();
     }

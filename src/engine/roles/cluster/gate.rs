@@ -11,6 +11,7 @@ use crate::command::key_flags::{KeyFlags, NOT_KEY};
 use crate::command::table::Row;
 use crate::request::gates::Admission;
 use crate::request::gates::Verdict::{self, Pass, Refuse};
+use crate::roles::handoff::gate::wait_for_handoff;
 use crate::{Engine, Failure};
 
 /// Refuses a request that is not served here, and delays a write that a failover could lose.
@@ -25,6 +26,7 @@ pub(crate) fn served_here(admission: &Admission<'_>) -> Verdict {
         Ok(_) if cluster.delays_writes() && intent.may_replicate() && !row.has(Flag::PubSub) => {
             engine.wait_until_woken(now.mono)
         }
+        Ok(slot) if !engine.imports.handoffs().is_empty() => wait_for_handoff(admission, cluster, slot),
         Ok(_) => Pass,
         // EXEC decides, by all keys. After a failed MIGRATE the target has outdated copies of keys that are still here.
         Err(Redirect::Ask(..)) if admission.is_queued() => Pass,

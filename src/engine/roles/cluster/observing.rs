@@ -18,6 +18,7 @@ impl Engine {
         let mut cluster = self.cluster.take()?;
         let local = self.local(&cluster, now.mono);
         cluster.observe(&self.config, local, now);
+        self.show_handoffs(&mut cluster);
         let result = input(&mut cluster);
         cluster.conclude();
         self.cluster = Some(cluster);
@@ -32,7 +33,11 @@ impl Engine {
 
     /// Takes part in the cluster from now on. The data must have been loaded.
     pub fn start_cluster(&mut self, now: Now) {
-        let with_keys: SlotSet = self.keyspace.slots_with_keys().collect();
+        self.restore_handoffs();
+        // The keys of a job are no strays.
+        let has_owner = |slot| self.cluster.as_ref().is_some_and(|cluster| cluster.owner(slot).is_some());
+        let is_in_job = |slot| self.is_slot_hidden(slot) && has_owner(slot);
+        let with_keys: SlotSet = self.keyspace.slots_with_keys().filter(|slot| !is_in_job(*slot)).collect();
         let has_loaded = self.replication.has_loaded;
         self.with_cluster(now, |cluster| {
             cluster.start(&with_keys);

@@ -1,13 +1,13 @@
 //! Ends inherited imports, and deletes the keys of slots.
 
+use seawall_base::sometimes;
 use seawall_base::time::Now;
 use seawall_data::keyspace::{EntryRef, hash_slot};
-use seawall_ha::cluster::{Cluster, SlotChange, SlotSet};
-use tracing::warn;
+use seawall_ha::cluster::{Cluster, NodeId, SlotChange, SlotSet};
 
 use crate::Engine;
 use crate::activity::Activity;
-use crate::durability::effects::Audience;
+use crate::roles::slot_jobs::JobState;
 
 impl Engine {
     /// Deletes the keys of slots. That is propagated key by key, which all servers understand.
@@ -43,7 +43,11 @@ impl Engine {
     /// Notes which slots a replica's shard loses. A primary ends the jobs that it has inherited, and has the
     /// remaining keys deleted. Call it periodically, but not while data is loaded.
     pub fn tick_imports(&mut self, now: Now) {
+        if self.slot_jobs.all().next().is_some() {
+            self.slot_jobs.keep_at_most(self.config.slot_migration().log_len_max);
+        }
         let Some(cluster) = &self.cluster else { return };
+        self.slot_jobs.has_news |= self.imports.has_jobs();
         let (imports, head) = (&mut self.imports, cluster.my_head());
         let is_primary = cluster.myself().is_primary() && !self.replication.is_replica();
         imports.untrimmed = imports.untrimmed.or(&imports.slots_of_primary.without(&head.slots));
@@ -55,42 +59,52 @@ impl Engine {
                 || self.keyspace.slot_len(*slot) == 0
         };
         imports.forget(&imports.untrimmed.or(&imports.unconfirmed).iter().filter(is_settled).collect());
+        // Only the end of a record lets its keys go.
+        imports.forget(&imports.slots());
         if is_primary && self.may_run(Activity::Trimming, now.mono) {
-            self.end_inherited_jobs(now);
+            self.end_unlinked_imports(now);
             self.trim_inherited_slots(now);
         }
     }
 
-    fn end_inherited_jobs(&mut self, now: Now) {
-        for (name, slots) in self.imports.jobs.clone() {
-            warn!("Slot import {} ends, because this node is the primary now", name.escape_ascii());
-            let has_succeeded =
-                self.with_cluster(now, |cluster| close_foreign(cluster, &slots)) == Some(true);
-            self.imports.finish(&name, has_succeeded);
-            self.propagate_finish(&name, has_succeeded);
+    /// Ends the imports that have neither a connection nor READY, if this node is the primary.
+    pub(crate) fn end_unlinked_imports(&mut self, now: Now) {
+        let may_end = !self.replication.is_replica() && self.may_run(Activity::Trimming, now.mono);
+        let Some(cluster) = self.cluster.as_ref().filter(|it| may_end && it.myself().is_primary()) else {
+            return;
+        };
+        let unlinked = self
+            .imports
+            .copying()
+            .filter(|(name, _)| NodeId::parse(name).is_none_or(|it| !cluster.is_linked(it)));
+        for (name, slots) in unlinked.map(|(name, slots)| (name.clone(), slots.clone())).collect::<Vec<_>>() {
+            self.end_import(&name, &slots, now);
         }
     }
 
-    /// Without this record, other replicas would hide the slots for ever, and the next start would end the job again.
-    fn propagate_finish(&mut self, name: &[u8], has_succeeded: bool) {
-        let state: &[u8] = if has_succeeded { b"SUCCESS" } else { b"FAILED" };
-        let record: [&[u8]; 9] = [
-            b"CLUSTER",
-            b"SYNCSLOTS",
-            b"FINISH",
-            b"STATE",
-            state,
-            b"NAME",
-            name,
-            b"MESSAGE",
-            b"Failover during import",
-        ];
-        self.effects.begin();
-        self.effects.push_for(Audience::LOG, 0, &record);
-        self.effects.end();
-        if self.cluster.as_ref().is_some_and(|cluster| cluster.replicates_slots()) {
-            self.tell_replicas(&record);
+    /// The keys go first, since they are hidden only until the end.
+    fn end_import(&mut self, name: &[u8], slots: &SlotSet, now: Now) {
+        let job = NodeId::parse(name).and_then(|name| self.slot_jobs.get(name));
+        let is_own = job.is_some_and(|job| job.state != JobState::OnPrimary);
+        let close = |cluster: &mut Cluster| (close_foreign(cluster, slots), elsewhere(cluster, slots));
+        let Some((has_succeeded, foreign)) = self.with_cluster(now, close) else { return };
+        if !self.discard_slots(if is_own { slots } else { &foreign }) {
+            return;
         }
+        sometimes!("migration: import succeeds", has_succeeded);
+        sometimes!("migration: inherited import is trimmed", !has_succeeded && !is_own);
+        let why =
+            if is_own { "The source has kept the slots" } else { "A failover occurred during slot import" };
+        self.imports.finish(name, has_succeeded);
+        self.propagate_finish(name, (!has_succeeded).then_some(why));
+        NodeId::parse(name).into_iter().for_each(|name| self.finish_listed(name, has_succeeded, why, now));
+    }
+
+    /// Without this record, other replicas would hide the slots for ever, and the next start would end the job again.
+    fn propagate_finish(&mut self, name: &[u8], failure: Option<&str>) {
+        let state: &[u8] = if failure.is_none() { b"SUCCESS" } else { b"FAILED" };
+        let message = failure.unwrap_or_default().as_bytes();
+        self.propagate_record(&[b"FINISH", &b"STATE"[..], state, b"NAME", name, b"MESSAGE", message]);
     }
 
     fn trim_inherited_slots(&mut self, now: Now) {
@@ -99,15 +113,20 @@ impl Engine {
         let has_waited = imports.primary_since.is_some_and(|since| now.mono - since > cluster.timeout());
         let due =
             if has_waited { imports.untrimmed.or(&imports.unconfirmed) } else { imports.untrimmed.clone() };
-        let is_elsewhere =
-            |slot: &u16| cluster.owner(*slot).is_some_and(|owner| owner.shard != cluster.myself().shard);
-        let lost: SlotSet = due.iter().filter(is_elsewhere).collect();
+        let lost = elsewhere(cluster, &due);
         cluster.lost = cluster.lost.or(&lost);
         imports.forget(&lost);
     }
 }
 
-/// Closes the slots of a job that this node does not own: its start has opened them, because they have keys.
+/// Those of the slots that another shard owns.
+fn elsewhere(cluster: &Cluster, slots: &SlotSet) -> SlotSet {
+    let is_elsewhere =
+        |slot: &u16| cluster.owner(*slot).is_some_and(|owner| owner.shard != cluster.myself().shard);
+    slots.iter().filter(is_elsewhere).collect()
+}
+
+/// Closes the slots of a job that this node does not own: a start may have opened them, because they have keys.
 /// Returns whether it owns all.
 fn close_foreign(cluster: &mut Cluster, slots: &SlotSet) -> bool {
     let foreign = slots.without(&cluster.myself().slots);

@@ -143,6 +143,7 @@ impl Engine {
 
     /// The keys of these slots are about to be deleted.
     pub(crate) fn fail_export_of(&mut self, slots: &SlotSet) {
+        self.imports.note_deletion(Some(slots));
         if self.exported_slots().is_some_and(|exported| exported.overlaps(slots)) {
             self.fail_export("The keys of a slot were deleted");
         }

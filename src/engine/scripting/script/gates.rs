@@ -11,6 +11,7 @@ use crate::command::Flag;
 use crate::command::table::Row;
 use crate::request::gates::checks::{DEBUG_REFUSED, has_outgrown_budget};
 use crate::request::gates::{Admission, Candidate, writes_refused};
+use crate::roles::handoff::gate::{UNDECIDED, disturbs_handoff};
 use crate::{Engine, Failure, Prepared, Routes};
 
 const STALE: Failure = Failure::fixed("ERR Can not execute the command on a stale replica");
@@ -148,6 +149,7 @@ impl Running {
         let &Admission { engine, session, row, request, intent, now, .. } = admission;
         let mut keys = row.command.keys_of(request).map(|(key, _)| key);
         match engine.route(cluster, session, (row, request), intent.writes(), now) {
+            Ok(slot) if disturbs_handoff(cluster, row, slot) => Err(UNDECIDED),
             Ok(slot) => slot.map_or(Ok(()), |slot| self.stays_in_slot(slot)),
             Err(Redirect::Down | Redirect::DownForWrites)
                 if engine.scripts.batch_has_written

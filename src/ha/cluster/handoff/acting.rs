@@ -118,15 +118,15 @@ impl Cluster {
     }
 
     /// Lets a target claim and serve. Returns the records that the caller has to end, each with its last step.
-    pub fn advance_handoffs(&mut self) -> Vec<(Handoff, Step)> {
+    pub fn advance_handoffs(&mut self, may_claim: bool) -> Vec<(Handoff, Step)> {
         let records: Vec<Handoff> = self.handoffs.records().cloned().collect();
         records
             .into_iter()
-            .filter_map(|record| self.advance_handoff(&record).map(|step| (record, step)))
+            .filter_map(|record| self.advance_handoff(&record, may_claim).map(|step| (record, step)))
             .collect()
     }
 
-    fn advance_handoff(&mut self, record: &Handoff) -> Option<Step> {
+    fn advance_handoff(&mut self, record: &Handoff, may_claim: bool) -> Option<Step> {
         let party = self.party(record.name);
         let progress = self.handoffs.open.get_mut(&record.name)?;
         if party.serves() && !std::mem::replace(&mut progress.is_served, true) {
@@ -142,7 +142,7 @@ impl Cluster {
             return Some(Step::Abandon);
         }
         match party.step(self.valid_answer(&self.handoffs.open[&record.name])?)? {
-            Step::Claim if self.must_keep_epoch() => {}
+            Step::Claim if !may_claim || self.must_keep_epoch() => {}
             Step::Claim => self.claim_handoff(record),
             last => return Some(last),
         }

@@ -18,8 +18,12 @@ const QUESTIONS_MAX: usize = 16;
 impl Cluster {
     /// Pings the nodes whose answers a job may be waiting for.
     pub fn ask_about_handoffs(&mut self) {
-        let is_stale =
-            |voter: &&Member| voter.contact.answered_at.is_none_or(|at| self.age(at) > self.lease_time() / 4);
+        let is_stale = |voter: &&Member| {
+            voter
+                .contact
+                .granted_at
+                .is_none_or(|at| at < self.handoffs.claimed_at || self.age(at) > self.lease_time() / 4)
+        };
         let unlinked = self.handoffs.records().filter(|record| !self.is_linked(record.name));
         let partners = unlinked.filter_map(|record| self.primary_of_shard(record.shard));
         let asked = self.voters().filter(is_stale).chain(self.successors()).chain(partners);

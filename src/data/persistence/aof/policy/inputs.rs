@@ -181,6 +181,12 @@ impl AofPolicy {
         self.pump(now, out);
     }
 
+    /// All effects so far have to become durable without delay, with this many bytes that are about to come.
+    #[doc(hidden)]
+    pub fn sync_soon(&mut self, pending_bytes: u64) {
+        self.urgent = self.accepted + pending_bytes;
+    }
+
     /// Parameters have changed.
     pub fn on_settings(&mut self, now: Monotonic, settings: Settings, out: &mut Vec<Action>) {
         self.settings = settings;

@@ -113,6 +113,7 @@ impl AofPolicy {
             State::Switching { .. } => self.written >= self.boundary,
             State::Closing { .. } => self.written >= self.accepted,
             State::On if self.is_hurried => self.written >= self.accepted,
+            State::On if (self.synced + 1..=self.written).contains(&self.urgent) => true,
             State::On | State::Fresh { .. } => match self.fsync() {
                 Fsync::Always => self.gather.is_over(now, self.accepted),
                 Fsync::EverySecond | Fsync::No => self.is_second_over(now),

@@ -100,6 +100,8 @@ pub struct AofPolicy {
     pub(super) has_exited: bool,
     /// Whether the node is shutting down. Then writes are synced at once.
     pub(super) is_hurried: bool,
+    /// Effects up to this position are synced as soon as they are written, whatever `appendfsync` is.
+    pub(super) urgent: u64,
     /// The error of the next failed write is a lack of space, and that write is tried again under any `appendfsync`.
     #[doc(hidden)]
     pub waits_for_space: bool,
@@ -139,6 +141,7 @@ impl AofPolicy {
             delayed_syncs: 0,
             has_exited: false,
             is_hurried: false,
+            urgent: 0,
             waits_for_space: false,
         }
     }
@@ -213,6 +216,12 @@ impl AofPolicy {
     /// Whether an AOF in force has effects that are not durable yet.
     pub fn has_unsynced(&self) -> bool {
         self.is_in_force() && self.synced < self.accepted
+    }
+
+    /// Whether the effects of [`AofPolicy::sync_soon`] are durable, or no AOF promises that.
+    #[doc(hidden)]
+    pub fn has_synced_urgent(&self) -> bool {
+        self.synced >= self.urgent || self.is_off() || self.is_beginning()
     }
 
     /// Whether a start would load what is written now.

@@ -115,6 +115,7 @@ impl Engine {
     }
 
     fn discard_incoming(&mut self, incoming: Keyspace) {
+        self.imports.fail_snapshot();
         self.states.set_incoming(None);
         for mut database in incoming.databases {
             let cleared = database.clear();

@@ -150,6 +150,7 @@ impl Engine {
         if let Some(incoming) = self.following.incoming.take() {
             self.states.set_incoming(None);
             self.forget_incoming_shard_state();
+            self.imports.fail_snapshot();
             for mut database in incoming.databases {
                 sometimes!("replica: keeps old data after a failed load");
                 let cleared = database.clear();
@@ -157,6 +158,7 @@ impl Engine {
             }
         } else {
             self.forget_all(now);
+            self.imports = Default::default();
         }
         self.end_sync_load();
         self.forget_loaded_position();

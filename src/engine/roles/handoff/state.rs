@@ -1,0 +1,23 @@
+//! What the engine keeps about migrations over the bus, beside their records and their list.
+
+use std::collections::BTreeMap;
+
+use seawall_base::time::Monotonic;
+use seawall_ha::cluster::NodeId;
+
+use crate::roles::slot_jobs::SlotJob;
+
+/// The state of the jobs that have a connection, and switches for tests.
+#[derive(Debug, Default)]
+pub struct HandoffState {
+    /// The imports that sources have asked for, by the ID of the session, until the node takes the connection.
+    pub offers: BTreeMap<u64, SlotJob>,
+    /// DEBUG SLOTMIGRATION PREVENT-PAUSE: a source keeps sending changes.
+    pub prevents_pause: bool,
+    /// DEBUG SLOTMIGRATION PREVENT-FAILOVER: a target does not claim.
+    pub prevents_claim: bool,
+    /// The job to which the running export belongs.
+    pub(super) exporting: Option<NodeId>,
+    /// The last export that has paused writes, and when.
+    pub(super) paused: Option<(NodeId, Monotonic)>,
+}
