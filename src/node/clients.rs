@@ -222,6 +222,11 @@ async fn convert<R: Runtime>(shared: &Rc<Shared<R>>, mut connection: Connection<
         shared.engine.borrow_mut().disconnect(client);
         return group::copying::serve(shared, stream).await;
     }
+    if shared.engine.borrow_mut().take_internal_login(client) {
+        let parts = connection.into_parts();
+        shared.engine.borrow_mut().disconnect(client);
+        return Box::pin(crate::handoff::redis::accepting::serve(shared, parts)).await;
+    }
     let offer = shared.engine.borrow_mut().take_offered_import(client);
     if let Some(job) = offer {
         if connection.send_all().await {

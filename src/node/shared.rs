@@ -26,6 +26,9 @@ use super::switch::Switch;
 use super::traces::Exporter;
 use super::wire::{Secured, Service, Wire};
 
+type AwaitedChannel<R> =
+    (seawall_ha::cluster::NodeId, tokio::sync::oneshot::Sender<crate::peer::Connection<R>>);
+
 /// The state that a node's tasks share. No borrow of it may be held across an await.
 pub(super) struct Shared<R: Runtime> {
     /// Sessions, data and everything that commands work with.
@@ -73,6 +76,8 @@ pub(super) struct Shared<R: Runtime> {
     pub published: Notify,
     /// An atomic slot migration was added or cancelled. All waiting tasks are woken.
     pub slot_job_news: Notify,
+    /// The export to a Redis that waits for the connection of its snapshot.
+    pub awaited_channel: RefCell<Option<AwaitedChannel<R>>>,
     /// Idle connections of MIGRATE.
     pub targets: RefCell<Pool<R>>,
     /// The I/O threads, and the connections that are lent to them.
@@ -132,6 +137,7 @@ impl<R: Runtime> Shared<R> {
             state_work: Notify::new(),
             published: Notify::new(),
             slot_job_news: Notify::new(),
+            awaited_channel: RefCell::default(),
             targets: RefCell::default(),
             loans: RefCell::default(),
             balancer: RefCell::default(),

@@ -154,6 +154,9 @@ fn begin_serving<R: Runtime>(
         cluster::start(shared, bus);
         crate::handoff::start(shared);
     }
+    if shared.engine.borrow().is_in_cluster() {
+        R::spawn(crate::handoff::requests::run(shared.clone()));
+    }
     listeners.into_iter().for_each(|listeners| accept_from(shared, listeners));
     shared.engine.borrow_mut().observation.has_started = true;
     R::tell_phase(Phase::Serving);

@@ -32,8 +32,6 @@ const NOT_YET: &[&str] = &[
     "module|load",
     "module|loadex",
     "module|unload",
-    // Atomic migration of hash slots between nodes.
-    "cluster|migration",
     // Valkey: redirection within a cluster, and import from another server.
     "client|capa",
     "client|import-source",

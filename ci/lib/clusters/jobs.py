@@ -9,6 +9,12 @@ SUCCESS = {b"success", b"completed"}
 ENDS = SUCCESS | {b"failed", b"cancelled", b"canceled"}
 
 
+def listed(node: Server, as_redis: bool) -> dict[bytes, dict[bytes, Any]]:
+    """The last attempt of each job, by its name."""
+    rows = node.call("CLUSTER", *(["MIGRATION", "STATUS", "ALL"] if as_redis else ["GETSLOTMIGRATIONS"]))
+    return {row[1]: dict(zip(row[::2], row[1::2], strict=True)) for row in reversed(rows)}
+
+
 class Job:
     """Starts at the target by CLUSTER MIGRATION if `pulls` is set, and else at the source by CLUSTER MIGRATESLOTS."""
 
@@ -22,8 +28,7 @@ class Job:
             (self.name,) = self.listed().keys() - earlier.keys()
 
     def listed(self) -> dict[bytes, dict[bytes, Any]]:
-        rows = self.node.call("CLUSTER", *(["MIGRATION", "STATUS", "ALL"] if self.pulls else ["GETSLOTMIGRATIONS"]))
-        return {row[1]: dict(zip(row[::2], row[1::2], strict=True)) for row in reversed(rows)}
+        return listed(self.node, self.pulls)
 
     def state(self) -> bytes:
         return self.listed()[self.name][b"state"]

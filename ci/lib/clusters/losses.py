@@ -1,4 +1,4 @@
-"""Two schedules in which an atomic slot migration can lose acknowledged writes. Only a loss of Seawall is a failure."""
+"""Two schedules in which an atomic slot migration can lose acknowledged writes. If Seawall takes part, a loss is a failure."""
 
 import time
 from collections.abc import Callable
@@ -7,7 +7,7 @@ from typing import Any
 
 from lib.clusters import data, nodes
 from lib.clusters.delays import Network
-from lib.clusters.jobs import ENDS, Job
+from lib.clusters.jobs import ENDS, Job, listed
 from lib.clusters.nodes import HOST, Cluster, expect, wait_for
 from lib.ports import BUS_OFFSET, free_port
 from lib.resp import Refused
@@ -26,21 +26,24 @@ LAST_MESSAGES = [b"STREAM-EOF", b"FAILOVER-GRANTED", b"\r\nTAKE\r\n"]
 class Shards:
     """The servers of the source and of the target, each with its primary first."""
 
-    def __init__(self, cluster: Cluster, kind: str, program: str) -> None:
-        self.cluster, self.kind, self.program = cluster, kind, program
+    def __init__(self, cluster: Cluster, kinds: list[str], programs: dict[str, str]) -> None:
+        self.cluster, self.kinds, self.programs = cluster, kinds, programs
+        self.has_redis = "redis88" in kinds
         # The first leads to the source's servers, and the second to all others.
         self.networks = Network(), Network()
-        self.source, self.target = self.start_groups() if kind == "strong" else self.start_nodes()
+        self.source, self.target = self.start_groups() if "strong" in kinds else self.start_nodes()
         self.acknowledged = [f"{TAG}early{number}" for number in range(KEYS)]
         self.source[0].call("MSET", *(word for key in self.acknowledged for word in (key, "value")))
         wait_for("WAIT confirms the keys", lambda: self.source[0].call("WAIT", 1, 1000))
 
     def start_nodes(self) -> list[list[Server]]:
         for number in range(6):
-            port = free_port()
-            proxy = self.networks[number % 3 > 0].proxy(port)
+            port, side = free_port(), min(number % 3, 1)
+            proxy = self.networks[side].proxy(port)
             announced = f"--cluster-announce-port {proxy} --cluster-announce-bus-port {port + BUS_OFFSET}"
-            self.cluster.start_node(self.program, *announced.split(), port=port)
+            node = self.cluster.start_node(self.programs[self.kinds[side]], *announced.split(), port=port)
+            if self.has_redis and self.kinds[side] == "bus":
+                node.set("cluster-accept-internal-secret", "yes")
         all_nodes, ends = self.cluster.nodes, [*data.FIRST_SLOTS, nodes.SLOTS]
         for number, node in enumerate(all_nodes[:3]):
             node.call("CLUSTER", "ADDSLOTSRANGE", ends[number], ends[number + 1] - 1)
@@ -66,13 +69,13 @@ class Shards:
         options += [f"{HOST}:{network.proxy(port)}" for port in ports]
         for port in ports:
             home, sentinel = f"{self.cluster.home}/{name}-{port}", ["--group-sentinel-port", str(port + BUS_OFFSET)]
-            self.cluster.started.append(Server(f"{name} ({port})", self.program, home, *options, *sentinel, port=port))
+            self.cluster.started.append(Server(f"{name} ({port})", self.programs["strong"], home, *options, *sentinel, port=port))
         members = self.cluster.started[-3:]
         primary = wait_for("the group has a primary", lambda: [it for it in members if it.number("connected_slaves") == 2])
         return sorted(members, key=lambda member: member not in primary)
 
     def start_job(self) -> Job:
-        return Job(self.source[0], self.target[0], [SLOT, SLOT], pulls=self.kind.startswith("redis"))
+        return Job(self.source[0], self.target[0], [SLOT, SLOT], pulls=self.has_redis)
 
     def replies(self, *request: object) -> list[Any]:
         """Of each server that serves the request within a second."""
@@ -103,7 +106,8 @@ def late_message(shards: Shards) -> None:
         time.sleep(0.1)
     for network in shards.networks:
         network.release()
-    wait_for("the target serves the slot", lambda: shards.target[0].call("EXISTS", TAG) == 0)
+    wait_for("the job ends at the target", lambda: all(it[b"state"] in ENDS for it in listed(shards.target[0], shards.has_redis).values()))
+    shards.cluster.settle()
 
 
 def lagging_replica(shards: Shards) -> None:
@@ -125,11 +129,12 @@ def lagging_replica(shards: Shards) -> None:
 SCHEDULES = {"late": late_message, "lag": lagging_replica}
 
 
-def run(cluster: Cluster, ours: str, kind: str, theirs: str | None, schedule: Callable[[Shards], None]) -> str:
-    shards = Shards(cluster, kind, theirs or ours)
+def run(cluster: Cluster, ours: str, kinds: list[str], others: dict[str, str], schedule: Callable[[Shards], None]) -> str:
+    """`kinds` are those of the source and of the target."""
+    shards = Shards(cluster, kinds, {"bus": ours, "strong": ours, **others})
     cluster.step(schedule.__name__)
     schedule(shards)
     lost = shards.count_lost()
-    if not theirs:
+    if not others.keys() >= set(kinds):
         expect("lost writes", lost, 0)
     return f"{lost} of {len(shards.acknowledged)} acknowledged writes are lost"

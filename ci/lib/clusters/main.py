@@ -11,7 +11,7 @@
   slots      Slots move under load from Valkey 9 (with several databases) or Redis 8.8 to Seawall and back, by both sets of commands.
              A job is cancelled, and others fail for a type that the target lacks. Then again with replicas of the other kind.
   losses     Counts the acknowledged writes that an atomic migration loses: if its last message is late, and if the target dies
-             while its replicas lag. For Redis 8.8, Valkey 9, and Seawall with the bus and as a strong cluster.
+             while its replicas lag. For Redis 8.8, Valkey 9, Seawall with the bus and as a strong cluster, and mixed pairs.
   shutdown   SIGTERM with shutdown-on-sigterm failover, under load: from Seawall to each server, and from Valkey to Seawall.
   sentinels  The same signal to a primary outside a cluster, which three sentinels of Seawall watch.
   upgrade    A rolling upgrade from Redis 7.0 and back, with RDB files and with AOFs. redis-py must show its user no error.
@@ -25,7 +25,7 @@ fail on a busy machine.
 import argparse, concurrent.futures, os, shutil, signal, subprocess, sys, tempfile, time, traceback
 
 from lib import programs
-from lib.clusters import handover, losses, migration, mixed, nodes, shutdown, slots, tools, upgrade
+from lib.clusters import handover, losses, migration, mixed, nodes, secret, shutdown, slots, tools, upgrade
 from lib.programs import ROOT
 
 
@@ -66,15 +66,18 @@ def with_atomic_migration(options):
 
 
 def slots_variants(options):
+    yield "slots secret", "redis-cli", secret.run, []
     for kind, program in with_atomic_migration(options).items():
         for title, is_crossed in ((f"slots {kind}", False), (f"slots {kind} crossed", True)):
             yield title, cli_for(kind, program), slots.run, [program, kind == "valkey9", is_crossed]
 
 
 def losses_variants(options):
+    others = with_atomic_migration(options)
+    pairs = [[kind, kind] for kind in [*others, "bus", "strong"]] + [pair for kind in others for pair in ([kind, "bus"], ["bus", kind])]
     for name, schedule in losses.SCHEDULES.items():
-        for kind, program in {**with_atomic_migration(options), "bus": None, "strong": None}.items():
-            yield f"losses {name} {kind}", "redis-cli", losses.run, [kind, program, schedule]
+        for kinds in pairs:
+            yield f"losses {name} {' to '.join(dict.fromkeys(kinds))}", "redis-cli", losses.run, [kinds, others, schedule]
 
 
 def shutdown_variants(options):
@@ -140,7 +143,7 @@ def attempt(title, cluster, function, arguments):
             passed, text = False, f"FAIL at: {cluster.last_step}\n    {type(e).__name__}: {e}\n    logs: {cluster.home}"
             cluster.log(traceback.format_exc())
             log_views(cluster)
-    print(f"{title:24} {time.monotonic() - start:4.0f} s  {text}\n", end="", flush=True)
+    print(f"{title:27} {time.monotonic() - start:4.0f} s  {text}\n", end="", flush=True)
     if passed:
         shutil.rmtree(cluster.home, ignore_errors=True)
     return passed

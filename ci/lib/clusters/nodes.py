@@ -117,13 +117,13 @@ class Cluster:
         return self.run(self.cli, "--cluster", *words, "--cluster-yes", status=status)
 
     def create(self, programs, *options, first_port=None):
-        """The first half of the programs become primaries, and the second half their replicas, in the same order."""
+        """Starts these programs. The first half of all nodes become primaries, and the second half their replicas, in the same order."""
         for number, program in enumerate(programs):
             self.start_node(program, *options, port=first_port and first_port + number)
         self.step("create")
         self.manage("create", *(node.address for node in self.nodes), "--cluster-replicas", 1)
         # The tool pairs the nodes of one host at random.
-        for primary, replica in zip(self.nodes, self.nodes[len(programs) // 2:]):
+        for primary, replica in zip(self.nodes, self.nodes[len(self.nodes) // 2:]):
             if replica.line().primary != primary.id:
                 replica.call("CLUSTER", "REPLICATE", primary.id)
         self.settle()

@@ -105,10 +105,34 @@ class Trial:
         for command, *arguments in MODULE_VALUES + ([] if self.has_arrays else [["ARSET", 0, "a"]]):
             self.cluster.step(f"a move with a value of {command}")
             self.ours.call(command, f"{TAG}unknown", *arguments)
-            job = Job(self.ours, self.theirs, BOUNDS, pulls=False)
-            expect(f"a failure because of the type ({job.succeeds()}, {job.message()})", "type" in job.message(), True)
+            self.expect_failure("target")
             expect("the key at the source", self.ours.call("DEL", f"{TAG}unknown"), 1)
             self.verify(self.ours, self.theirs)
+
+    def expect_failure(self, reason: str) -> None:
+        job = Job(self.ours, self.theirs, BOUNDS, pulls=False)
+        expect("success", job.succeeds(), False)
+        self.cluster.log(job.message())
+        expect(f"{reason!r} in {job.message()!r}", reason in job.message(), True)
+
+    def check_secret(self) -> None:
+        self.cluster.step("the internal secret")
+        self.expect_failure("cluster-accept-internal-secret")
+        job = Job(self.ours, self.theirs, BOUNDS, pulls=True)
+        wait_for("Redis is refused", lambda: "cluster-accept-internal-secret" in job.message())
+        job.cancel()
+        self.ours.set("cluster-accept-internal-secret", "yes")
+
+    def notice_failed_command(self) -> None:
+        self.cluster.step("a move with a change that Redis cannot apply")
+        self.ours.set("slot-migration-max-bytes-per-second", 1000)
+        before, job = self.theirs.info("db0").split(",")[0], Job(self.ours, self.theirs, BOUNDS, pulls=False)
+        wait_for("Redis has imported keys", lambda: self.theirs.info("db0").split(",")[0] != before)
+        self.ours.call("SETBIT", f"{TAG}bits", 1, 1)
+        self.ours.set("slot-migration-max-bytes-per-second", 0)
+        expect("the end of the job", (job.succeeds(), "could not apply" in job.message()), (False, True))
+        expect("the key at the source", self.ours.call("DEL", f"{TAG}bits"), 1)
+        self.verify(self.ours, self.theirs)
 
 
 class OtherDatabase(writers.Plain):
@@ -133,15 +157,21 @@ def run(cluster: Cluster, ours: str, theirs: str, is_valkey: bool, is_crossed: b
     """If `is_crossed` is set, each primary has a replica of the other kind."""
     replicas = [ours, theirs, ours] if is_crossed else [theirs, ours, theirs]
     databases = ["--cluster-databases", "4"] if is_valkey else []
-    cluster.create([theirs, ours, theirs, *replicas], "--appendonly", "yes", *databases)
+    for program in [theirs, ours, theirs, *replicas]:
+        lacking = ["--rename-command", "SETBIT", ""] if program == theirs else []
+        cluster.start_node(program, "--appendonly", "yes", *databases, *lacking)
+    cluster.create([])
     trial = Trial(cluster, is_valkey)
-    trial.ours.set("cluster-accept-internal-secret", "no" if is_valkey else "yes")
     resyncs = [node.number("sync_full") for node in cluster.nodes]
     trial.cancel_import()
     trial.move(trial.theirs, trial.ours, pulls=True)
     expect("the number of libraries", len(trial.ours.call("FUNCTION", "LIST")), 1)
+    if not is_valkey:
+        trial.check_secret()
     if not is_crossed:
         trial.refuse_unknown_types()
+    if not is_valkey and not is_crossed:
+        trial.notice_failed_command()
     trial.move(trial.ours, trial.theirs, pulls=False)
     # The same with the commands of the other server.
     trial.move(trial.theirs, trial.ours, pulls=not is_valkey)

@@ -10,7 +10,7 @@ use seawall_ha::cluster::message::KIND_NAMES;
 use super::access::show;
 
 pub(super) fn info(call: &mut Call<'_>) -> Result<(), Failure> {
-    let migrations = migrations(call.engine.imports.saved_jobs().len());
+    let migrations = migrations(call.engine.slot_jobs.active().count());
     let outage = call.engine.cluster_outage(call.now.mono);
     show(call, |engine, reply| {
         let (traffic, reasons) = match &engine.cluster {
@@ -39,13 +39,13 @@ fn messages(direction: &str, counts: &[u64]) -> String {
     kinds + &line(&format!("stats_messages_{direction}"), counts.iter().sum::<u64>())
 }
 
-/// Only a replica has tasks: the imports of its primary. Keys are deleted without a job of that kind.
-fn migrations(imports: usize) -> String {
+/// An active trim is the job in which Redis deletes keys one by one. Seawall has none.
+fn migrations(tasks: usize) -> String {
     let jobs = ["running", "current_job_keys", "current_job_trimmed"]
         .map(|it| line(&format!("slot_migration_active_trim_{it}"), 0));
     let totals = ["started", "completed", "cancelled"]
         .map(|it| line(&format!("slot_migration_stats_active_trim_{it}"), 0));
-    line("slot_migration_active_tasks", imports) + &jobs.concat() + &totals.concat()
+    line("slot_migration_active_tasks", tasks) + &jobs.concat() + &totals.concat()
 }
 
 /// Each is shown only while it applies.

@@ -5,6 +5,7 @@ mod establish;
 mod imports;
 mod info;
 mod members;
+mod migration;
 mod scan;
 mod slot_jobs;
 mod slot_stats;
@@ -270,6 +271,15 @@ const SUBCOMMANDS: &[Command] = &[
         summary: "Moves hash slots with their keys to other nodes, atomically.",
         syntax: "SLOTSRANGE start-slot end-slot [start-slot end-slot ...] NODE node-id [SLOTSRANGE ...]",
         handler: slot_jobs::migrateslots,
+        ..CHANGE
+    },
+    Command {
+        name: "cluster|migration",
+        arity: -4,
+        since: "8.4.0",
+        summary: "Imports hash slots atomically, or lists or cancels such migrations.",
+        syntax: "<IMPORT start-slot end-slot [start-slot end-slot ...] | CANCEL <ID task-id | ALL> | STATUS <ID task-id | ALL>>",
+        handler: migration::migration,
         ..CHANGE
     },
     Command {

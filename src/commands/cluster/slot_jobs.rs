@@ -60,7 +60,7 @@ impl Topology for Cluster {
     }
 }
 
-fn topology<'a>(call: &'a Call<'_>) -> Result<&'a dyn Topology, Failure> {
+pub(super) fn topology<'a>(call: &'a Call<'_>) -> Result<&'a dyn Topology, Failure> {
     if call.engine.strong.is_enabled { Ok(&call.engine.strong) } else { Ok(enabled(call)?) }
 }
 
@@ -178,7 +178,7 @@ pub(super) fn getslotmigrations(call: &mut Call<'_>) -> Result<(), Failure> {
 fn describe(job: &SlotJob, reply: &mut Reply<'_>) {
     let has_nodes = job.state != JobState::OnPrimary;
     reply.map(if has_nodes { 12 } else { 10 });
-    reply.text_field("name", job.name.as_bytes());
+    reply.text_field("name", job.shown_name.as_bytes());
     reply.text_field("operation", if job.direction == Direction::Export { "EXPORT" } else { "IMPORT" });
     reply.text_field("slot_ranges", job.ranges());
     if has_nodes {

@@ -55,13 +55,21 @@ fn ranges(call: &Call<'_>) -> Result<Vec<RangeInclusive<u16>>, Failure> {
     if !call.len().is_multiple_of(step) {
         return Err(Failure::arity(&format!("cluster|{name}")));
     }
-    let range = |at| match (slot(call, at)?, slot(call, at + step - 1)?) {
+    (2..call.len()).step_by(step).map(|at| range(call, at, at + step - 1)).collect()
+}
+
+/// The slots from one argument to another.
+pub(super) fn range(
+    call: &Call<'_>,
+    first_at: usize,
+    last_at: usize,
+) -> Result<RangeInclusive<u16>, Failure> {
+    match (slot(call, first_at)?, slot(call, last_at)?) {
         (first, last) if first <= last => Ok(first..=last),
         (first, last) => {
             Err(Failure::new(format!("ERR start slot number {first} is greater than end slot number {last}")))
         }
-    };
-    (2..call.len()).step_by(step).map(range).collect()
+    }
 }
 
 /// Argument `at` as a hash slot.

@@ -4,6 +4,7 @@ use seawall_base::protocol::reply::Version;
 use seawall_base::text::number;
 use seawall_config::acl::DEFAULT;
 use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::slot_jobs::INTERNAL_USER;
 use seawall_engine::{Call, Failure};
 
 use crate::server::module::write_modules;
@@ -38,6 +39,11 @@ fn auth(call: &mut Call<'_>) -> Result<(), Failure> {
     let (user, password) = match call.len() {
         2 if call.engine.accounts.is_open() => return Err(NO_PASSWORD),
         2 => (DEFAULT, call.arg(1)),
+        3 if call.arg(1) == INTERNAL_USER && call.engine.cluster.is_some() => {
+            return call
+                .authenticate_internal(call.arg(2))
+                .or_else(|why| refuse_with(call, INTERNAL_USER, why));
+        }
         3 => (call.arg(1), call.arg(2)),
         _ => return Err(Failure::SYNTAX),
     };
@@ -49,8 +55,12 @@ fn auth(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 fn refuse(call: &mut Call<'_>, user: &[u8]) -> Result<(), Failure> {
+    refuse_with(call, user, WRONG_PASSWORD)
+}
+
+fn refuse_with(call: &mut Call<'_>, user: &[u8], why: Failure) -> Result<(), Failure> {
     let delay = call.engine.note_wrong_password(call.client, call.arg(0), user, call.now);
-    call.fail_after(delay, WRONG_PASSWORD)
+    call.fail_after(delay, why)
 }
 
 pub(super) const HELLO: Command = Command {

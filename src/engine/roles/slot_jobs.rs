@@ -10,6 +10,9 @@ use seawall_base::time::UnixTime;
 use seawall_ha::cluster::{NodeId, SlotSet};
 use tracing::{info, warn};
 
+/// The name with which Redis sends its internal secret. No user can have it.
+pub const INTERNAL_USER: &[u8] = b"internal connection";
+
 /// Whether the slots of a job leave this node, or come to it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Direction {
@@ -22,9 +25,9 @@ pub enum Direction {
 /// How far a job is. The states of each direction are in their order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum JobState {
-    /// The export waits for earlier ones.
+    /// The job waits for earlier ones.
     Queued,
-    /// The source connects, and waits for the target to accept the job.
+    /// This node connects, and waits for the other end to accept or begin the job.
     Connecting,
     /// The source sends the keys.
     Snapshotting,
@@ -81,6 +84,8 @@ impl JobState {
 pub struct SlotJob {
     /// It is the same at both ends, and has the form of an ID.
     pub name: NodeId,
+    /// What commands show. It differs if this node has asked the other end to begin the job.
+    pub shown_name: NodeId,
     /// Which end this node is.
     pub direction: Direction,
     /// The slots that move.
@@ -118,6 +123,7 @@ impl SlotJob {
     ) -> SlotJob {
         SlotJob {
             name,
+            shown_name: name,
             direction,
             slots,
             source,
@@ -150,6 +156,17 @@ impl SlotJob {
         head.into_iter().chain(self.ranges().split([' ', '-']).map(String::from)).collect()
     }
 
+    /// Its slots as the arguments of a command, such as `0 9 20 20`.
+    pub fn bounds(&self) -> String {
+        self.ranges().replace('-', " ")
+    }
+
+    /// Whether this one waits for the other end to begin that job.
+    fn has_asked_for(&self, job: &SlotJob) -> bool {
+        self.state == JobState::Connecting
+            && (self.direction, self.target, &self.slots) == (job.direction, job.target, &job.slots)
+    }
+
     /// Its slots, such as `0-9 20-20`.
     pub fn ranges(&self) -> String {
         ranges_text(&self.slots)
@@ -178,11 +195,16 @@ pub struct SlotJobs {
 }
 
 impl SlotJobs {
-    /// Adds a job. It replaces an earlier attempt with its name.
-    pub fn add(&mut self, job: SlotJob) {
+    /// Adds a job. It replaces an earlier attempt with its name, and the job that has asked the other end for it.
+    pub fn add(&mut self, mut job: SlotJob) {
+        if let Some(at) = self.active.iter().position(|earlier| earlier.has_asked_for(&job)) {
+            let asker = self.active.remove(at);
+            (job.shown_name, job.created_at, job.is_cancelled) =
+                (asker.shown_name, asker.created_at, asker.is_cancelled);
+        }
         info!("Slot migration {}: slots {} from {} to {}", job.name, job.ranges(), job.source, job.target);
         self.active.retain(|earlier| earlier.name != job.name);
-        self.ended.retain(|earlier| earlier.name != job.name);
+        self.ended.retain(|earlier| earlier.shown_name != job.name);
         self.active.push(job);
         self.has_news = true;
     }
@@ -216,7 +238,17 @@ impl SlotJobs {
 
     /// Takes the oldest export from the queue. The caller has to finish it.
     pub fn start_next_export(&mut self, now: UnixTime) -> Option<SlotJob> {
-        let name = self.exports().find(|job| job.state == JobState::Queued)?.name;
+        self.start_next(Direction::Export, now)
+    }
+
+    /// Takes the oldest import from the queue. The caller has to finish it, unless the source begins it.
+    pub fn start_next_import(&mut self, now: UnixTime) -> Option<SlotJob> {
+        self.start_next(Direction::Import, now)
+    }
+
+    fn start_next(&mut self, direction: Direction, now: UnixTime) -> Option<SlotJob> {
+        let name =
+            self.active().find(|job| (job.direction, job.state) == (direction, JobState::Queued))?.name;
         self.advance(name, JobState::Connecting, now);
         self.get(name).cloned()
     }

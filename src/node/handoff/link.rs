@@ -8,6 +8,7 @@ use std::time::Duration;
 use seawall_base::protocol::client::{Greeting, encode};
 use seawall_base::time::Monotonic;
 use seawall_engine::slot_jobs::{Direction, SlotJob};
+use seawall_engine::transfer;
 use seawall_ha::cluster::NodeId;
 use seawall_runtime::Runtime;
 
@@ -33,7 +34,7 @@ pub(super) async fn dial<R: Runtime>(shared: &Shared<R>, node: NodeId) -> Result
     Ok(connection)
 }
 
-fn peer<R: Runtime>(shared: &Shared<R>, node: NodeId) -> Option<(Peer, Greeting)> {
+pub(super) fn peer<R: Runtime>(shared: &Shared<R>, node: NodeId) -> Option<(Peer, Greeting)> {
     let engine = shared.engine.borrow();
     let (cluster, config) = (engine.cluster.as_ref()?, &engine.config);
     let member = cluster.member(node)?;
@@ -138,8 +139,8 @@ impl<'a, R: Runtime> Link<'a, R> {
 
     pub fn lost(&self) -> String {
         let other = if self.job.direction == Direction::Export { "target" } else { "source" };
-        format!(
-            "Connection lost to {other}. Check CLUSTER GETSLOTMIGRATIONS on the {other} node for more information."
-        )
+        let is_redis = self.shared.engine.borrow().peer_kind(self.job.partner()) == transfer::Peer::Redis;
+        let list = if is_redis { "MIGRATION STATUS" } else { "GETSLOTMIGRATIONS" };
+        format!("Connection lost to {other}. Check CLUSTER {list} on the {other} node for more information.")
     }
 }

@@ -3,12 +3,18 @@
 //! | file | what it does |
 //! |---|---|
 //! | `steps` | the steps that wait, for any protocol |
+//! | `replies` | reads whole replies of another node |
 //! | `link` | the connection of Valkey's protocol, which Seawall also uses between its own nodes |
 //! | `source`, `target` | the two ends of that protocol |
 //! | `outcome` | asks a target of another kind whether it may still claim the slots |
+//! | `redis` | Redis's protocol |
+//! | `requests` | the imports of CLUSTER MIGRATION, also in a strong cluster |
 
 mod link;
 mod outcome;
+pub(crate) mod redis;
+mod replies;
+pub(crate) mod requests;
 mod source;
 mod steps;
 pub(crate) mod target;
@@ -42,7 +48,10 @@ async fn run_exports<R: Runtime>(shared: Rc<Shared<R>>) {
 }
 
 async fn run_export<R: Runtime>(shared: &Rc<Shared<R>>, job: &SlotJob) {
-    let result = source::export(shared, job).await;
+    let result = match redis::is_redis(shared, job.target) {
+        true => redis::asking::request_import(shared, job).await,
+        false => source::export(shared, job).await,
+    };
     steps::unlink(shared, job.name, result);
 }
 

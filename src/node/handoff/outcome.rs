@@ -4,11 +4,11 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall_base::protocol::client::{Decoder, Value, encode};
 use seawall_ha::cluster::NodeId;
 use seawall_runtime::Runtime;
 
-use super::{link, steps};
+use super::replies::{ask, field};
+use super::{link, redis, steps};
 use crate::shared::Shared;
 
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -44,33 +44,11 @@ async fn has_import_ended<R: Runtime>(
     name: NodeId,
     target: NodeId,
 ) -> Result<bool, String> {
-    let jobs = ask(shared, target, &["CLUSTER", "GETSLOTMIGRATIONS"]).await?;
+    if redis::is_redis(shared, target) {
+        return redis::asking::has_import_ended(shared, name, target).await;
+    }
+    let jobs = ask(&mut link::dial(shared, target).await?, &["CLUSTER", "GETSLOTMIGRATIONS"]).await?;
     let mut jobs = jobs.as_values().ok_or("The target does not answer CLUSTER GETSLOTMIGRATIONS")?.iter();
     let job = jobs.find(|job| field(job, b"name") == Some(name.as_bytes()));
     Ok(job.is_none_or(|job| matches!(field(job, b"state"), Some(b"success" | b"failed" | b"cancelled"))))
-}
-
-/// Sends one request to a node, and returns its reply.
-pub(super) async fn ask<R: Runtime>(
-    shared: &Shared<R>,
-    node: NodeId,
-    words: &[&str],
-) -> Result<Value, String> {
-    let (mut connection, mut request, mut decoder) =
-        (link::dial(shared, node).await?, Vec::new(), Decoder::default());
-    encode(&mut request, words);
-    connection.send(&request).await.map_err(|e| e.to_string())?;
-    loop {
-        let length = connection.fill().await.map_err(|e| e.to_string())?;
-        decoder.feed(&connection.bytes()[..length]);
-        connection.pass(length);
-        if let Some(value) = decoder.next().map_err(|e| e.to_string())? {
-            return Ok(value);
-        }
-    }
-}
-
-/// A text in a reply of names and values.
-pub(super) fn field<'a>(pairs: &'a Value, name: &[u8]) -> Option<&'a [u8]> {
-    pairs.as_values()?.as_chunks().0.iter().find(|[key, _]| key.as_bytes() == Some(name))?[1].as_bytes()
 }

@@ -16,7 +16,7 @@ use super::steps::{self, unless_failed, with};
 use crate::shared::Shared;
 
 /// How often the engine is asked for changes while there are none.
-const CHANGES_INTERVAL: Duration = Duration::from_millis(2);
+pub(super) const CHANGES_INTERVAL: Duration = Duration::from_millis(2);
 
 /// Runs a job until the slots are granted.
 pub(super) async fn export<R: Runtime>(shared: &Rc<Shared<R>>, job: &SlotJob) -> Result<(), String> {
@@ -157,7 +157,7 @@ impl<'a, R: Runtime> Source<'a, R> {
     }
 }
 
-fn may_pause(engine: &Engine) -> bool {
+pub(super) fn may_pause(engine: &Engine) -> bool {
     !engine.handoff.prevents_pause
         && engine.is_export_near()
         && engine.export_buffered_bytes() as u64 <= engine.config.slot_migration().unsent_bytes_max

@@ -43,6 +43,14 @@ pub(super) async fn wait_for_jobs<R: Runtime>(shared: &Shared<R>) {
     }
 }
 
+/// Waits for the end of the job that commands show under this name.
+pub(super) async fn wait_for_end<R: Runtime>(shared: &Shared<R>, shown_name: NodeId) {
+    let since = R::now();
+    while shared.engine.borrow().slot_jobs.active().any(|job| job.shown_name == shown_name) {
+        R::sleep(poll_interval::<R>(since)).await;
+    }
+}
+
 /// Gives an earlier job with some of these slots time to end. Tools go on as soon as its other end shows success.
 pub(super) async fn wait_for_earlier_job<R: Runtime>(shared: &Shared<R>, slots: &SlotSet) {
     let since = R::now();

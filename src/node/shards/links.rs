@@ -39,6 +39,21 @@ pub(super) async fn wait_for_commit<R: Runtime>(shared: &Rc<Shared<R>>) -> Resul
         .ok_or(Failure::fixed("ERR This member is no longer the primary"))
 }
 
+/// Sends one request to a shard, and returns its reply.
+pub(crate) async fn ask_one<R: Runtime>(
+    shared: &Shared<R>,
+    shard: &Shard,
+    words: &[&str],
+) -> Result<Value, Failure> {
+    let (mut connection, mut request) =
+        (open(shared, shard, 0).await.map_err(|why| failure(shard, &why))?, Vec::new());
+    encode(&mut request, words);
+    connection.send(&request).await.map_err(|why| failure(shard, &why))?;
+    let reply = next(shard, &mut connection, &mut Decoder::default(), &|_| Ok(())).await?;
+    keep(shared, shard, 0, connection);
+    Ok(reply)
+}
+
 /// Keeps a connection whose replies have all been read.
 pub(super) fn keep<R: Runtime>(shared: &Shared<R>, shard: &Shard, db: usize, connection: Connection<R>) {
     shared.targets.borrow_mut().keep(&target(shared, shard, db), connection);

@@ -5,6 +5,7 @@ mod links;
 mod rounds;
 
 pub(super) use gossip::Gossip;
+pub(super) use links::ask_one;
 pub(super) use rounds::finish;
 
 use std::rc::Rc;

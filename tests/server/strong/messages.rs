@@ -42,5 +42,8 @@ fn a_primary_without_a_majority_spreads_no_message_and_no_index() {
     client.send_all(&[vec!["PUBLISH", "news", "lost"], vec!["FT.CREATE", "lost", "SCHEMA", "t", "TEXT"]]);
     assert!(client.receive().as_error().is_some(), "it is deposed");
     second.client().run(&["PUBLISH news later"]);
-    assert_eq!((next(&mut subscriber), text(&mut second.client(), "FT._LIST")), ("later".into(), "[]".into()));
+    assert_eq!(
+        (next(&mut subscriber), text(&mut second.client(), "FT._LIST")),
+        ("later".into(), "[]".into())
+    );
 }

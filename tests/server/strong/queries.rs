@@ -2,10 +2,12 @@
 
 use super::shards::{Shard, cluster, expect, text};
 
-const QUERIES: [&str; 3] = ["FT.SEARCH all * SORTBY n LIMIT 0 99", "FT.SEARCH all * LIMIT 0 0", "TS.MGET FILTER x=y"];
+const QUERIES: [&str; 3] =
+    ["FT.SEARCH all * SORTBY n LIMIT 0 99", "FT.SEARCH all * LIMIT 0 0", "TS.MGET FILTER x=y"];
 
 fn fill(shard: &Shard) {
-    let writes = (0..60).flat_map(|n| [format!("HSET doc:{n} n {n}"), format!("TS.ADD series:{n} 1 {n} LABELS x y")]);
+    let writes =
+        (0..60).flat_map(|n| [format!("HSET doc:{n} n {n}"), format!("TS.ADD series:{n} 1 {n} LABELS x y")]);
     shard.client().run_together(&Vec::from_iter(writes));
     shard.client().run(&["FT.CREATE index SCHEMA n NUMERIC", "FT.ALIASADD all index"]);
 }
@@ -17,7 +19,9 @@ fn answers_are_whole_or_refused_while_slots_move() {
     let answers = |shard: &Shard| QUERIES.map(|query| text(&mut shard.client(), query));
     let whole = answers(&first);
     assert_eq!(whole[1], "[60]");
-    for (source, range, target) in [(&first, "0 7999", &second), (&second, "0 4000", &first), (&first, "8000 16383", &second)] {
+    for (source, range, target) in
+        [(&first, "0 7999", &second), (&second, "0 4000", &first), (&first, "8000 16383", &second)]
+    {
         source.begin_move(range, target);
         source.members[0].wait_until("the move ends", |client| {
             for (answer, whole) in answers(&first).iter().zip(&whole) {
@@ -36,9 +40,14 @@ fn a_new_shard_has_the_indexes_when_it_serves_its_first_slots() {
     // Only the move can bring them then.
     second.client().run(&["ACL SETUSER member -@search"]);
     fill(&first);
-    first.client().run(&["SETRANGE b 900000 x", "SETRANGE {b}2 900000 x", "CONFIG SET slot-migration-max-bytes-per-second 1"]);
+    first.client().run(&[
+        "SETRANGE b 900000 x",
+        "SETRANGE {b}2 900000 x",
+        "CONFIG SET slot-migration-max-bytes-per-second 1",
+    ]);
     first.begin_move("0 16383", &second);
-    second.members[0].wait_until("the first index arrives", |client| text(client, "FT._LIST").contains("index"));
+    second.members[0]
+        .wait_until("the first index arrives", |client| text(client, "FT._LIST").contains("index"));
     first.client().run(&["FT.CREATE late SCHEMA n TAG", "CONFIG SET slot-migration-max-bytes-per-second 0"]);
     first.wait_for_move();
     expect(&mut second.client(), "FT.SEARCH all * LIMIT 0 0", "[60]");

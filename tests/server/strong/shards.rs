@@ -16,7 +16,8 @@ pub struct Shard {
 
 impl Shard {
     pub fn start(name: &str, size: usize, cluster_enabled: &str) -> Shard {
-        let places = (0..size).map(|number| (TestDir::new(&format!("{name}-{number}")), free_port())).collect();
+        let places =
+            (0..size).map(|number| (TestDir::new(&format!("{name}-{number}")), free_port())).collect();
         let mut shard = Shard { members: Vec::new(), places };
         shard.restart(cluster_enabled);
         shard
@@ -28,7 +29,8 @@ impl Shard {
         for member in &self.members {
             member.wait_until("it has a role", |client| {
                 let state = text(client, "GROUP INFO");
-                state.contains("group_state:follower") || client.info("role") == "master" && state.contains("group_state:primary")
+                state.contains("group_state:follower")
+                    || client.info("role") == "master" && state.contains("group_state:primary")
             });
         }
         self.members.sort_by_cached_key(|member| member.client().info("role"));
@@ -44,7 +46,8 @@ impl Shard {
             free_port(),
         );
         let list = self.places.iter().map(|(_, port)| format!("127.0.0.1:{port}"));
-        Server::of(Command::new(OURS).current_dir(&test_dir.0).args(options.split(' ')).args(list), *port).unwrap()
+        Server::of(Command::new(OURS).current_dir(&test_dir.0).args(options.split(' ')).args(list), *port)
+            .unwrap()
     }
 
     pub fn client(&self) -> Client {
@@ -55,7 +58,9 @@ impl Shard {
         self.client().run(&[&format!("SHARD JOIN {}", text(&mut other.client(), "SHARD STATE"))]);
         let count = self.members.len() + other.members.len();
         for member in self.members.iter().chain(&other.members) {
-            member.wait_until("it hears all", |it| text(it, "CLUSTER NODES").matches(" connected").count() == count);
+            member.wait_until("it hears all", |it| {
+                text(it, "CLUSTER NODES").matches(" connected").count() == count
+            });
         }
     }
 
@@ -65,7 +70,8 @@ impl Shard {
     }
 
     pub fn wait_for_move(&self) {
-        self.members[0].wait_until("the move ends", |it| text(it, "INFO safety").contains("slot_migrations:0"));
+        self.members[0]
+            .wait_until("the move ends", |it| text(it, "INFO safety").contains("slot_migrations:0"));
         let jobs = text(&mut self.client(), "CLUSTER GETSLOTMIGRATIONS");
         assert!(!jobs.contains("failed"), "{jobs}");
     }
@@ -85,7 +91,10 @@ pub fn text(client: &mut Client, line: &str) -> String {
 }
 
 pub fn shown(reply: &Value) -> String {
-    reply.as_bytes().or(reply.as_error()).map_or_else(|| format!("{reply:?}"), |it| String::from_utf8_lossy(it).into())
+    reply
+        .as_bytes()
+        .or(reply.as_error())
+        .map_or_else(|| format!("{reply:?}"), |it| String::from_utf8_lossy(it).into())
 }
 
 #[track_caller]

@@ -21,18 +21,28 @@ fn all_members_show_the_same_slots_and_know_themselves() {
     first.wait_for_move();
     let (id, port) = (text(&mut second.client(), "CLUSTER MYID"), second.members[0].port);
     let slots = text(&mut first.client(), "CLUSTER SLOTS");
-    assert!(slots.starts_with(&format!(r#"[[0, 7999, ["127.0.0.1", {port}, "{id}", []]], [8000, 16383"#)), "{slots}");
+    assert!(
+        slots.starts_with(&format!(r#"[[0, 7999, ["127.0.0.1", {port}, "{id}", []]], [8000, 16383"#)),
+        "{slots}"
+    );
     for member in first.members.iter().chain(&second.members) {
         member.wait_until("it agrees", |client| text(client, "CLUSTER SLOTS") == slots);
         let client = &mut member.client();
         let own = format!("{} 127.0.0.1:{}@0 myself,", text(client, "CLUSTER MYID"), member.port);
         expect(client, "CLUSTER NODES", &own);
-        expect(client, "CLUSTER INFO", "cluster_state:ok\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:16384");
+        expect(
+            client,
+            "CLUSTER INFO",
+            "cluster_state:ok\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:16384",
+        );
         expect(client, "CLUSTER SHARDS", r#""slots", [0, 7999]"#);
         expect(client, "INFO", "cluster_enabled:1");
     }
     let primary = text(&mut first.client(), "CLUSTER MYID");
-    assert_eq!(text(&mut second.client(), &format!("CLUSTER REPLICAS {primary}")).matches(&primary).count(), 2);
+    assert_eq!(
+        text(&mut second.client(), &format!("CLUSTER REPLICAS {primary}")).matches(&primary).count(),
+        2
+    );
     expect_page(&second, "/metrics", "redis_cluster_known_nodes 4");
     expect_page(&second, "/status.json", r#""slots":"8000-16383""#);
 }
@@ -96,7 +106,11 @@ fn a_group_with_keys_in_another_database_keeps_them_and_is_no_shard_until_they_a
 #[test]
 fn the_status_shows_a_move_that_runs() {
     let [first, second] = cluster("strong-status", 1);
-    first.client().run(&["SETRANGE b 900000 x", "SETRANGE {b}2 900000 x", "CONFIG SET slot-migration-max-bytes-per-second 1"]);
+    first.client().run(&[
+        "SETRANGE b 900000 x",
+        "SETRANGE {b}2 900000 x",
+        "CONFIG SET slot-migration-max-bytes-per-second 1",
+    ]);
     first.begin_move("0 7999", &second);
     second.members[0].wait_until("it imports", |it| text(it, "INFO safety").contains("slot_migrations:1"));
     let peer = second.members[0].port;

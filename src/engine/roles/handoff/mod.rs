@@ -6,9 +6,11 @@
 //! | `state` | what the engine keeps beside the records |
 //! | `linked` | the steps of a job while it has its connection |
 //! | `records` | writes records, shows them to the state machine, and ends them |
+//! | `secret` | the login of a Redis that imports slots |
 //! | `gate` | requests that wait for a handoff |
 
 pub(crate) mod gate;
 mod linked;
 mod records;
+mod secret;
 pub(crate) mod state;

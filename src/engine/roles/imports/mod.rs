@@ -164,7 +164,8 @@ impl Imports {
         imports.chain(self.handoffs.iter().map(|record| (record.name, &record.slots)))
     }
 
-    pub(crate) fn has_record(&self, name: NodeId) -> bool {
+    #[doc(hidden)]
+    pub fn has_record(&self, name: NodeId) -> bool {
         self.names().any(|(recorded, _)| recorded == name)
     }
 

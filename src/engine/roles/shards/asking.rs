@@ -112,7 +112,9 @@ impl Engine {
         }
     }
 
-    pub(super) fn other_shards(&self) -> Vec<Shard> {
+    /// The primaries of the other shards that have slots.
+    #[doc(hidden)]
+    pub fn other_shards(&self) -> Vec<Shard> {
         self.other_primaries(|shard| !shard.ranges.is_empty())
     }
 

@@ -32,7 +32,7 @@ const NO_ROOM: &str = "OOM the slots do not fit below 'maxmemory' at the target"
 #[derive(Debug)]
 pub struct Importer {
     slots: SlotSet,
-    source: Peer,
+    source: Writer,
     db: usize,
     /// Bytes that have not been applied. `batches` has read some of them.
     pending: Vec<u8>,
@@ -74,7 +74,12 @@ impl Importer {
     /// The slots must be empty and hidden.
     pub fn new(slots: SlotSet, source: Peer) -> Importer {
         let (pending, batches, decoding) = Default::default();
-        Importer { slots, source, db: 0, pending, batches, decoding, has_more: false }
+        Importer { slots, source: writer_of(source), db: 0, pending, batches, decoding, has_more: false }
+    }
+
+    /// For a Redis whose `redis_version` is known. What some commands of JSON do depends on it.
+    pub fn from_redis(slots: SlotSet, version: &str) -> Importer {
+        Importer { source: Writer::parse(version), ..Importer::new(slots, Peer::Redis) }
     }
 
     /// The slots of the job.
@@ -146,7 +151,7 @@ impl Engine {
         work: impl FnOnce(&mut Applying<'_>, &mut Batches) -> Result<T, String>,
     ) -> Result<T, String> {
         self.check_import(now)?;
-        let writer = std::mem::replace(&mut self.following.writers.file, writer_of(*source));
+        let writer = std::mem::replace(&mut self.following.writers.file, *source);
         std::mem::swap(&mut self.sessions[client].db, db);
         self.note_replay(Some(now.wall.millis()));
         let result =

@@ -24,7 +24,7 @@ impl Writer {
     /// The AUX field with a replication ID, a space, and the writer of that stream.
     pub const AUX: &str = "repl-writer";
 
-    fn parse(text: &str) -> Writer {
+    pub(crate) fn parse(text: &str) -> Writer {
         let numbers: Option<Vec<u16>> = text.splitn(4, '.').map(|it| it.parse().ok()).collect();
         let other = if text == "valkey" { Writer::Valkey } else { Writer::Unknown };
         numbers.and_then(|it| it.try_into().ok()).map_or(other, Writer::Redis)
