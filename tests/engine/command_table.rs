@@ -71,6 +71,11 @@ const DIFFERENT: &[(&str, &str, &str)] = &[
     ("psubscribe", "flags", "Redis 8.8 has added denyoom"),
     ("ssubscribe", "flags", "Redis 8.8 has added denyoom"),
     ("sentinel|failover", "arity", "Redis has no options; we have those of Valkey"),
+    (
+        "cluster|getslotmigrations",
+        "flags",
+        "tools ask a drained source while it loads the data of its new primary",
+    ),
     ("cf.compact", "arity", "it has no other form"),
     ("cf.compact", "flags", "it writes"),
     ("cf.compact", "acl", "it writes"),

@@ -1,6 +1,6 @@
 //! CLUSTER SYNCSLOTS ESTABLISH, by which a source turns its connection into that of an import.
 
-use seawall_engine::slot_jobs::{Direction, JobState, SlotJob};
+use seawall_engine::slot_jobs::{Direction, SlotJob};
 use seawall_engine::{Call, Failure, Flow};
 use seawall_ha::cluster::{Cluster, NodeId, SlotSet};
 
@@ -32,13 +32,7 @@ fn establish(call: &mut Call<'_>) -> Result<(), Failure> {
     let cluster = enabled(call)?;
     let target = cluster.own_id()?;
     let (name, source, slots) = options(call, cluster)?;
-    let is_copying =
-        |job: &&SlotJob| matches!(job.state, JobState::ReceivingSnapshot | JobState::ReceivingChanges);
-    if call.engine.slot_jobs.active().filter(is_copying).any(|job| job.slots.overlaps(&slots)) {
-        return Err(Failure::fixed(
-            "ERR Slot is already being imported on the target by a different migration",
-        ));
-    } else if !call.may_block() {
+    if !call.may_block() {
         return Err(Failure::fixed("ERR Command not allowed inside a transaction"));
     }
     let (session, job) =

@@ -66,6 +66,7 @@ pub(super) fn reset(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     if !enabled(call)?.myself().is_primary() {
         call.engine.forget_all(call.now);
+        call.engine.imports = Default::default();
         call.propagate_to_log(&[b"FLUSHALL"]);
         call.propagate_to_log(&[b"FUNCTION", b"FLUSH"]);
     } else if !call.engine.keyspace.is_empty() {

@@ -146,6 +146,7 @@ fn state_name(job: &SlotJob) -> &'static str {
         JobState::Connecting => "connecting",
         JobState::Snapshotting => "send-bulk-and-stream",
         JobState::Replicating => "send-stream",
+        JobState::WaitingToPause => "handoff-prep",
         JobState::Paused => "handoff",
         JobState::ReceivingSnapshot => "accumulate-buffer",
         JobState::ReceivingChanges => "wait-stream-eof",

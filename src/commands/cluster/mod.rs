@@ -207,6 +207,7 @@ const SUBCOMMANDS: &[Command] = &[
     Command {
         name: "cluster|getslotmigrations",
         arity: 2,
+        flags: &[Flag::Admin, Flag::Loading, Flag::Stale],
         since: "9.0.0",
         summary: "Lists the current and recent atomic slot migrations of this node.",
         handler: slot_jobs::getslotmigrations,

@@ -87,7 +87,12 @@ fn requested_exports(
     topology: &dyn Topology,
     source: NodeId,
 ) -> Result<Vec<(SlotSet, NodeId)>, Failure> {
-    let moving = call.engine.slot_jobs.exports().fold(SlotSet::default(), |all, job| all.or(&job.slots));
+    let moving = call
+        .engine
+        .slot_jobs
+        .exports()
+        .filter(|job| !job.is_cancelled)
+        .fold(SlotSet::default(), |all, job| all.or(&job.slots));
     let (mut exports, mut requested, mut at) = (Vec::new(), SlotSet::default(), 2);
     while at < call.len() {
         let (slots, owner) = slots_range(call, topology, &mut at)?;

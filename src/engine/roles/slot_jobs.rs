@@ -33,6 +33,8 @@ pub enum JobState {
     Snapshotting,
     /// The source sends the changes.
     Replicating,
+    /// The target has asked for the pause, and the source waits until it is near.
+    WaitingToPause,
     /// Writes to the slots wait.
     Paused,
     /// This node's primary is the target.
@@ -61,6 +63,7 @@ impl JobState {
             JobState::Connecting => "connecting",
             JobState::Snapshotting => "snapshotting",
             JobState::Replicating => "replicating",
+            JobState::WaitingToPause => "waiting-to-pause",
             JobState::Paused => "failover-paused",
             JobState::OnPrimary => "occurring-on-primary",
             JobState::ReceivingSnapshot => "receiving-snapshot",

@@ -307,6 +307,10 @@ impl Cluster {
 
     /// An owner whose epoch is higher than that of a claim on its slots.
     pub(super) fn newer_owner(&self, claim: &Claim) -> Option<&Member> {
+        if claim.slots.is_empty() {
+            // A replica that has missed its primary's first slots would be elected without them.
+            return self.member(claim.primary?).filter(|it| it.is_voter() && it.config_epoch > claim.epoch);
+        }
         let mut owners = self.members.owners_of(&claim.slots).into_iter();
         owners.find(|owner| owner.config_epoch > claim.epoch && claimed_by(owner).overlaps(&claim.slots))
     }

@@ -1,6 +1,7 @@
 //! The connection of a job in Valkey's protocol. Both ends send subcommands of CLUSTER SYNCSLOTS, and no replies.
 
 use std::future::poll_fn;
+use std::io::ErrorKind;
 use std::rc::Rc;
 use std::task::Poll;
 use std::time::Duration;
@@ -20,6 +21,7 @@ use crate::shared::Shared;
 /// Each end sends something at least this often.
 const ACK_INTERVAL: Duration = Duration::from_millis(500);
 
+const SILENT: &str = "Timed out after too long with no interaction";
 pub(super) const UNEXPECTED: &str = "Unexpected state machine transition";
 
 /// Connects to the client port of a node, with the credentials of replication.
@@ -48,7 +50,10 @@ pub(super) fn peer<R: Runtime>(shared: &Shared<R>, node: NodeId) -> Option<(Peer
 /// Sends a request whose reply should be OK.
 pub(super) async fn request<R: Runtime>(connection: &mut Connection<R>, bytes: &[u8]) -> Result<(), String> {
     connection.send(bytes).await.map_err(|e| e.to_string())?;
-    let line = connection.line().await.map_err(|e| e.to_string())?;
+    let line = connection
+        .line()
+        .await
+        .map_err(|e| if e.kind() == ErrorKind::TimedOut { SILENT.into() } else { e.to_string() })?;
     if line == b"+OK" { Ok(()) } else { Err(String::from_utf8_lossy(&line).into_owned()) }
 }
 
@@ -122,14 +127,14 @@ impl<'a, R: Runtime> Link<'a, R> {
                 .map_or(Poll::Pending, Poll::Ready);
         }
         match read {
-            Poll::Ready(Ok(_)) => self.note_heard(),
-            Poll::Ready(Err(_)) => return Err(self.lost()),
-            Poll::Pending if R::now() - self.heard_at > timeout(self.shared) => {
-                return Err("Timed out after too long with no interaction".into());
-            }
-            Poll::Pending => {}
+            Poll::Ready(read) => read.map(|_| self.note_heard()).map_err(|_| self.lost()),
+            Poll::Pending => self.check_silence(),
         }
-        Ok(())
+    }
+
+    /// Fails if nothing has been read for `repl-timeout`.
+    pub fn check_silence(&self) -> Result<(), String> {
+        if R::now() - self.heard_at > timeout(self.shared) { Err(SILENT.into()) } else { Ok(()) }
     }
 
     fn note_heard(&mut self) {

@@ -86,8 +86,12 @@ impl<'a, R: Runtime> Source<'a, R> {
 
     /// Ends when the target is near enough for the pause.
     async fn send_changes(&mut self) -> Result<(), String> {
-        self.advance(JobState::Replicating);
         loop {
+            self.advance(if self.awaited.is_some() {
+                JobState::Replicating
+            } else {
+                JobState::WaitingToPause
+            });
             let changes = self.next_changes()?;
             if self.awaited.is_none() && may_pause(&self.link.shared.engine.borrow()) {
                 return self.link.send(&changes).await;
@@ -134,7 +138,10 @@ impl<'a, R: Runtime> Source<'a, R> {
 
     fn on_message(&mut self, value: &Value) -> Result<(), String> {
         if let Some(error) = value.as_error() {
-            return Err(format!("The target has failed: {}", String::from_utf8_lossy(error)));
+            return Err(format!(
+                "Connection lost to target, which has said: {}",
+                String::from_utf8_lossy(error)
+            ));
         }
         let (name, number) =
             link::parse(value.as_values().unwrap_or_default().iter().filter_map(Value::as_bytes))?;

@@ -123,15 +123,17 @@ impl<R: Runtime> Target<'_, R> {
         if self.stage == Stage::Opening {
             self.stage = Stage::Snapshot;
         }
-        if self.link.shared.wait_at_most(TICK, Activity::Import).await {
-            match self.import()? {
-                Imported::All if self.source == Peer::Seawall => {
-                    self.link.say(&["ACK", &self.received_bytes.to_string()]).await?
-                }
-                Imported::All => {}
-                Imported::More => R::yield_now().await,
-                Imported::Other(request) => self.on_message(request.request()).await?,
+        if !self.link.shared.wait_at_most(TICK, Activity::Import).await {
+            // Writers at the source may be waiting for this node.
+            return self.link.check_silence();
+        }
+        match self.import()? {
+            Imported::All if self.source == Peer::Seawall => {
+                self.link.say(&["ACK", &self.received_bytes.to_string()]).await?
             }
+            Imported::All => {}
+            Imported::More => R::yield_now().await,
+            Imported::Other(request) => self.on_message(request.request()).await?,
         }
         Ok(())
     }

@@ -111,11 +111,11 @@ fn a_promotion_deletes_a_failed_import_but_no_key_that_migrate_may_have_brought(
 }
 
 #[test]
-fn clients_cannot_begin_an_import_or_trim_a_served_slot() {
+fn clients_cannot_write_a_record_or_trim_a_served_slot() {
     let test_dir = with_nodes("import-clients", false, &["SET {c}own x"]);
     let server = start(&test_dir);
     let mut client = server.client();
-    assert!(ask(&mut client, VALKEY_BEGINS).starts_with("ERR CLUSTER SYNCSLOTS is only accepted"));
+    assert_eq!(ask(&mut client, "CLUSTER SYNCSLOTS HANDOFF job:3300-3300"), "ERR syntax error");
     assert_eq!(ask(&mut client, "TRIMSLOTS RANGES 1 7365 7365"), "ERR the slot 7365 is served by this node");
     assert_eq!(ask(&mut client, "TRIMSLOTS RANGES 2 1 2"), "ERR syntax error");
     assert_eq!(ask(&mut client, "TRIMSLOTS RANGES 1 1 16384"), "ERR Invalid or out of range slot");

@@ -40,7 +40,12 @@ impl Engine {
         if self.replication.is_replica() || cluster.awaits_successor() {
             return Err("This node does not have the data of its shard yet".into());
         } else if self.is_ending_job_in(&job.slots) && !injected!("migration-import-before-trim") {
-            return Err("An earlier migration of these slots has not ended".into());
+            return Err(match job.direction {
+                Direction::Import => {
+                    "Slot is already being imported on the target by a different migration".into()
+                }
+                Direction::Export => "An earlier migration of these slots has not ended".into(),
+            });
         }
         Ok(())
     }

@@ -71,7 +71,11 @@ impl Cluster {
         }
         let answer =
             |note: &HandoffNote| HandoffNote { report: self.party(note.name).report(note.asker), ..*note };
-        questions.iter().take(QUESTIONS_MAX).map(answer).collect()
+        // A node that has left the other shard may still have its record.
+        let is_of_asker = |note: &&HandoffNote| {
+            self.handoffs.open.get(&note.name).is_none_or(|it| it.record.shard == self.members[&asker].shard)
+        };
+        questions.iter().filter(is_of_asker).take(QUESTIONS_MAX).map(answer).collect()
     }
 
     /// Takes what a PONG says about handoffs.
