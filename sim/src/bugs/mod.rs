@@ -53,6 +53,8 @@ enum Injection {
     Setting(fn(&mut Config)),
     /// The server's `injected!` line with the name of the bug is turned on.
     Line,
+    /// The `injected!` line with this name is turned on. Another row tries it in another scenario.
+    LineNamed(&'static str),
     /// The `injected!` line with this name is turned on while one of these commands runs. The empty name stands for
     /// the time between commands.
     LineWithin(&'static str, &'static [&'static str]),
@@ -123,6 +125,7 @@ impl Bug {
     pub(crate) fn has_line(self, name: &str) -> bool {
         match self.row().injection {
             Injection::Line => name == self.name(),
+            Injection::LineNamed(line) => name == line,
             Injection::LineWithin(line, commands) => {
                 name == line && commands.contains(&crate::replies::running())
             }
@@ -178,6 +181,7 @@ fn inject(bug: Bug, command: &mut Command) {
         | Injection::Switch(_)
         | Injection::Setting(_)
         | Injection::Line
+        | Injection::LineNamed(_)
         | Injection::LineWithin(..) => {}
     }
 }

@@ -8,7 +8,7 @@
 
 use seawall_engine::command::Flag;
 
-use super::Injection::{Disk, Handlers, Line, LineWithin, Setting, Switch, WithoutFlags};
+use super::Injection::{Disk, Handlers, Line, LineNamed, LineWithin, Setting, Switch, WithoutFlags};
 use super::{Row, data, gates, log, modules, propagation, saved, strings};
 
 macro_rules! bugs {
@@ -512,4 +512,43 @@ bugs! {
     /// A pattern is expanded in one step.
     PatternAtOnce("pattern-at-once", "replication-modules", ["slice", "exceeds its work limit"])
         => Line;
+    /// A source serves its slots again if the claim is late.
+    MigrationResumesByTimer("migration-resumes-by-timer", "cluster-migrations", ["lease", "write-survives", "lost"])
+        => Line;
+    /// The records of a handoff count as safe before the replicas have them.
+    MigrationReadyWithoutWaiting("migration-ready-without-waiting", "cluster-migrations", ["kept", "after the migration", "lease", "write-survives", "lost"])
+        => Line;
+    /// A source deletes its keys as soon as it hears the claim.
+    MigrationTrimsAtOnce("migration-trims-at-once", "cluster-migrations", ["lease", "write-survives", "lost"])
+        => Line;
+    /// The replicas of a source are not told that it has given its slots.
+    MigrationGivenNotReplicated("migration-given-not-replicated", "cluster-migrations", ["lease", "write-survives", "lost"])
+        => Line;
+    /// A target claims slots although it may have been replaced.
+    MigrationClaimsUnconfirmed("migration-claims-unconfirmed", "cluster-migrations", ["lease", "write-survives", "lost"])
+        => Line;
+    /// The successor of a source keeps the keys that it has given.
+    MigrationNoTrimAfterPromotion("migration-no-trim-after-promotion", "cluster-migrations", ["own-keys", "doubled or lost"])
+        => Line;
+    /// A target imports slots on top of their old keys.
+    MigrationImportBeforeTrim("migration-import-before-trim", "cluster-migrations", ["kept", "after the migration"])
+        => Line;
+    /// The first change of an export does not select its database.
+    NoSelect("no-select", "cluster-migrations", ["kept", "after the migration"])
+        => Line;
+    /// Writers to exported slots never wait.
+    NoThrottling("no-throttling", "cluster-migrations", ["throttled", "does not keep up"])
+        => Line;
+    /// The replicas of a target show the keys of an import.
+    ReplicasDoNotHide("replicas-do-not-hide", "cluster-migrations", ["hidden-keys", "not imported yet"])
+        => Line;
+    /// With the bus, a source does not pause its writes.
+    BusNoFreeze("bus-no-freeze", "cluster-migrations", ["kept", "after the migration", "lease", "write-survives", "lost"])
+        => LineNamed("no-freeze");
+    /// With the bus, an export takes or leaves a batch by its first key.
+    BusFilterByFirstKey("bus-filter-by-first-key", "cluster-migrations", ["kept", "after the migration"])
+        => LineNamed("filter-by-first-key");
+    /// With the bus, a target expires the keys that it imports.
+    BusTargetExpires("bus-target-expires", "cluster-migrations", ["kept", "after the migration"])
+        => LineNamed("target-expires");
 }

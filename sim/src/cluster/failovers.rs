@@ -31,6 +31,8 @@ pub(crate) struct Failovers {
     seen: Vec<Seen>,
     /// Pairs of a replica and its primary, at any time. They connect the nodes of a shard.
     links: BTreeSet<(Number, Number)>,
+    /// The nodes that have taken part in an atomic migration.
+    migrating: BTreeSet<Number>,
     looked_at: Duration,
     has_synced_primaries: bool,
 }
@@ -42,6 +44,7 @@ impl Failovers {
             shared: shared.clone(),
             seen,
             links: BTreeSet::new(),
+            migrating: BTreeSet::new(),
             looked_at: Duration::ZERO,
             has_synced_primaries: false,
         }
@@ -64,6 +67,11 @@ impl Failovers {
     }
 
     fn compare(&mut self, node: Number, look: &Look) {
+        if self.shared.deployment.inspect(node, |engine| engine.slot_jobs.all().next().is_some())
+            == Some(true)
+        {
+            self.migrating.insert(node);
+        }
         let Some(before) = self.seen[node].look.clone() else { return };
         if look.life != before.life {
             self.on_restart(node, &before);
@@ -79,7 +87,7 @@ impl Failovers {
         if before.upstream.is_some() {
             self.seen[node].complete_until = Duration::ZERO;
         } else if self.shared.kept(node) != Kept::All && !self.has_synced_primaries {
-            self.allow(self.shard(node), Duration::ZERO..self.shared.now(), Cause::Restarted);
+            self.allow(self.shard_and_sources(node), Duration::ZERO..self.shared.now(), Cause::Restarted);
         }
     }
 
@@ -97,7 +105,12 @@ impl Failovers {
     fn on_promotion(&mut self, node: Number, old: Number) {
         self.shared.deployment.sim().count("cluster failover");
         let now = self.shared.now();
-        self.allow(self.shard(node), self.seen[node].complete_until..now, Cause::PromotedBehind);
+        let since = self.seen[node].complete_until;
+        // A job waits for the target's replicas. So only a restart can make one lack imported keys.
+        let has_lost_data =
+            since.is_zero() && self.shared.kept(node) != Kept::All && !self.has_synced_primaries;
+        let losers = if has_lost_data { self.shard_and_sources(node) } else { self.shard(node) };
+        self.allow(losers, since..now, Cause::PromotedBehind);
         if let Some(old) = self.seen.get_mut(old) {
             old.deposed_at.get_or_insert(now);
         }
@@ -112,6 +125,16 @@ impl Failovers {
             shard.extend([one, other]);
         }
         shard
+    }
+
+    /// The nodes whose writes a node may hold.
+    fn shard_and_sources(&self, node: Number) -> BTreeSet<Number> {
+        let shard = self.shard(node);
+        if shard.is_disjoint(&self.migrating) {
+            shard
+        } else {
+            self.migrating.iter().flat_map(|it| self.shard(*it)).collect()
+        }
     }
 
     fn allow(&self, nodes: impl IntoIterator<Item = Number>, time: Range<Duration>, cause: Cause) {

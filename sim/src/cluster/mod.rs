@@ -2,6 +2,7 @@
 
 pub(crate) mod awkward;
 mod failovers;
+mod migrations;
 mod nodes;
 mod order;
 mod writer;

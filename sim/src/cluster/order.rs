@@ -95,7 +95,12 @@ impl Nodes {
         self.all().try_for_each(|node| {
             let stray = self.deployment.inspect(node, |engine| {
                 let own = &engine.cluster.as_ref()?.my_head().slots;
-                engine.keyspace.databases[0].slots_with_keys().find(|slot| !own.contains(*slot))
+                engine
+                    .keyspace
+                    .databases
+                    .iter()
+                    .flat_map(|it| it.slots_with_keys())
+                    .find(|slot| !own.contains(*slot))
             });
             let text = |slot| format!("keys of slot {slot} are doubled or lost at node {node}");
             stray.flatten().map_or(Ok(()), |slot| Err(OWN_KEYS.broken(text(slot)).servers([node]).into()))

@@ -24,6 +24,7 @@ const CHECKED: &[(&str, &[&str])] = &[
     ("replication-", &["P4", "P12", "P13"]),
     ("sentinel-groups", &["P8"]),
     ("sentinel-", &["P4", "P8"]),
+    ("cluster-migrations", &["P9", "P11"]),
     ("cluster-moves", &["P9", "P11"]),
     ("cluster-", &["P9"]),
     ("group", &["P14"]),

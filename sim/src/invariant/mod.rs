@@ -9,6 +9,7 @@
 //! | `data`, `prefix`, `offsets`, `resync`, `waited` | the invariants of replication |
 //! | `sentinel`, `cluster` | those of epochs, votes and owners |
 //! | `group`, `shards` | those of strong mode, and of a strong cluster |
+//! | `handoff` | that of an atomic slot migration |
 //! | `rule` | the list of the rules that `limits` and `durable` check |
 //! | `limits` | how much may be lost, and how long an outage may last |
 //! | `durable` | the virtual power loss |
@@ -19,6 +20,7 @@ pub(crate) mod cluster;
 mod data;
 mod durable;
 pub(crate) mod group;
+pub(crate) mod handoff;
 mod limits;
 mod monitor;
 mod offsets;

@@ -135,6 +135,7 @@ pub const ALL: &[Scenario] = &[
     cluster::LIMITS,
     cluster::HANDOVERS,
     cluster::MOVES,
+    cluster::MIGRATIONS,
     cluster::MEMBERSHIP,
     cluster::size::SCENARIO,
     written::operators::SENTINEL,

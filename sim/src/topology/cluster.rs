@@ -66,6 +66,7 @@ impl Topology for Cluster {
 
     fn check_copies(&self) -> Result<(), String> {
         self.nodes.check_calm()?;
+        self.nodes.check_jobs_ended()?;
         self.nodes.check_copies()?;
         self.nodes.check_strays()
     }
@@ -76,6 +77,10 @@ impl Topology for Cluster {
 
     fn hand_over(&self, to: Number) -> Pending<'_, Option<Number>> {
         Box::pin(self.fail_over(to))
+    }
+
+    fn move_slots(&self, lasting: Duration) -> Pending<'_, usize> {
+        Box::pin(self.nodes.keep_migrating(lasting))
     }
 
     fn describe(&self) -> String {

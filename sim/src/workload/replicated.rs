@@ -426,7 +426,8 @@ fn ballast_key(number: u64) -> String {
 /// if the data have changed meanwhile: half of a batch must not be seen.
 pub async fn read_all(shared: &Shared, node: Number) -> io::Result<Reading> {
     let deployment = &shared.deployment;
-    let mut client = Client::connect(address(node), PATIENCE).await?;
+    // A reply may wait for a sync that has begun just before a slow disk was mended.
+    let mut client = Client::connect(address(node), PATIENCE + seawall_scenario::SLOW_SYNC.end).await?;
     let databases =
         deployment.inspect(node, |engine| engine.keyspace.databases.len()).unwrap_or(1).min(DATABASES);
     loop {

@@ -1,6 +1,7 @@
 //! What the clients, the operator and the fault injectors of a run have in common.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -48,6 +49,8 @@ pub struct Shared {
     values: Rc<Cell<u64>>,
     /// For each node, what it had after its last restart.
     kept: Rc<Vec<Cell<Kept>>>,
+    /// The nodes whose data were erased, until their next start. The end of another fault may bring that about.
+    pub(crate) erased: Rc<RefCell<BTreeSet<Number>>>,
 }
 
 impl std::fmt::Debug for Shared {
@@ -69,6 +72,7 @@ impl Shared {
             pace: Rc::new(Pace::new(deployment.sim())),
             connections: Rc::default(),
             values: Rc::default(),
+            erased: Rc::default(),
             kept: Rc::new(vec![Cell::new(Kept::Nothing); deployment.len()]),
         }
     }
@@ -89,6 +93,7 @@ impl Shared {
     pub fn restart(&self, node: Number, kept: Kept) {
         let (sim, id) = (self.deployment.sim(), self.deployment.id(node));
         if matches!(sim.status(id), Status::Ended | Status::Off) {
+            let kept = if self.erased.borrow_mut().remove(&node) { Kept::Nothing } else { kept };
             self.ledger.borrow_mut().restarted(node as u32, kept, self.now());
             self.kept[node].set(kept);
             sim.restart(id);

@@ -10,6 +10,7 @@
 //! | `tables` | numbers for states and messages, and the steps that are known |
 //! | `state`, `events`, `model` | the whole group, what can happen next, and the network |
 //! | `report` | a search, and its result as text |
+//! | `moves` | models of their own, for moves of slots |
 
 mod configuration;
 mod configurations;
@@ -18,6 +19,7 @@ mod events;
 mod history;
 mod member;
 mod model;
+pub mod moves;
 mod properties;
 mod report;
 mod state;

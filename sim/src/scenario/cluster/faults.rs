@@ -37,6 +37,10 @@ pub(super) async fn inject(run: &ClusterRun) -> Result<(), String> {
     }
     run.inject(injector(3).run_aimed());
     run.inject(strike_primaries(run.clone(), injector(4)));
+    if run.has_atomic_moves() {
+        let nodes = run.nodes.clone();
+        run.inject(async move { _ = nodes.keep_migrating(FAULTS_LAST).await });
+    }
     run.pass(FAULTS_LAST).await?;
     stop.set(true);
     run.finish_faults(Duration::ZERO).await?;

@@ -7,6 +7,7 @@ mod handovers;
 mod labels;
 mod limits;
 mod membership;
+mod migrations;
 mod moves;
 mod run;
 pub(super) mod size;
@@ -56,6 +57,13 @@ pub(super) const MOVES: Scenario = Scenario {
     about: "Slots are moved under load, while either end crashes, hands its role over, or loses its \
         connections. No acknowledged write is lost.",
     run: |settings| harness::run("cluster-moves", settings, moves, judge),
+};
+
+pub(super) const MIGRATIONS: Scenario = Scenario {
+    name: "cluster-migrations",
+    about: "Slots move atomically under load, while either side crashes, is paused or cut off, or fails over at a \
+        step of the job. Only what a failover alone would lose may be lost.",
+    run: |settings| harness::run("cluster-migrations", settings, migrations::simulate, judge),
 };
 
 pub(super) const MEMBERSHIP: Scenario = Scenario {

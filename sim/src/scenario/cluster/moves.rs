@@ -1,5 +1,5 @@
 //! Moves slots with the commands of `redis-cli --cluster reshard`. After an error it begins again, as
-//! `--cluster fix` would. No write may be lost or doubled.
+//! `--cluster fix` would. No write may be lost or doubled. Some runs mix that with atomic moves.
 
 use std::time::Duration;
 
@@ -76,6 +76,9 @@ impl Move<'_> {
     }
 
     pub async fn complete(&self) -> Result<(), String> {
+        if self.run.has_atomic_moves() && self.run.below(4) > 0 {
+            return self.run.nodes.migrate(&[self.slot].into_iter().collect(), self.to).await;
+        }
         self.run.nodes.within(MOVE_MAX, async || self.attempt().await).await
     }
 

@@ -23,6 +23,7 @@ const WRITERS: usize = 3;
 const PAUSE_MAX_MS: u64 = 150;
 const HURRIED_PAUSE_MAX_MS: u64 = 10;
 const WILD_PAUSE_MAX: Duration = Duration::from_millis(800);
+const ATOMIC_PERCENT: u64 = 30;
 const ACKNOWLEDGED_MIN: usize = 10;
 const CONFIG: &str = "save ''\nappendfsync always\nrepl-diskless-sync-delay 0\nrepl-timeout 5\n\
     repl-ping-replica-period 2\nlatency-tracking no";
@@ -61,7 +62,11 @@ impl ClusterRun {
     ) -> (Result<(), String>, Seen) {
         let faults = async |_: &Run<Cluster>| {
             (0..WRITERS).for_each(|number| self.add_writer(number));
-            self.add_wild_client(wild::Options { tags: &TAGS, ..wild::Options::pausing(WILD_PAUSE_MAX) });
+            self.add_wild_client(wild::Options {
+                tags: &TAGS,
+                has_cluster_databases: self.databases() > 1,
+                ..wild::Options::pausing(WILD_PAUSE_MAX)
+            });
             pass(500 + self.below(500)).await;
             events(&self).await
         };
@@ -86,6 +91,20 @@ impl ClusterRun {
     /// Lets the clients write much more often, or as usual again.
     pub fn hurry(&self, is_hurried: bool) {
         self.pause_max_ms.set(if is_hurried { HURRIED_PAUSE_MAX_MS } else { PAUSE_MAX_MS });
+    }
+
+    /// Whether this is one of the runs in which slots move atomically. The others draw what they would without them.
+    pub fn has_atomic_moves(&self) -> bool {
+        self.sim.random("atomic moves", 0).percent(ATOMIC_PERCENT)
+    }
+
+    pub fn pause_max_ms(&self) -> u64 {
+        self.pause_max_ms.get()
+    }
+
+    /// `cluster-databases`
+    pub fn databases(&self) -> usize {
+        self.deployment.inspect(0, |engine| engine.keyspace.databases.len()).unwrap_or(1)
     }
 
     /// Allows the loss of what a node has acknowledged a moment ago, or does within this time.

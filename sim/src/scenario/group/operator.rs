@@ -190,9 +190,13 @@ pub(super) fn time_failover(run: &Run<Group>) -> Step<'_> {
     })
 }
 
-/// Links that a fault has left broken are found within a timeout, and opened again within another.
+/// Links that a fault has left broken are found within a timeout, and opened again within another. A thin link
+/// first delivers what it has accepted, at its low rate.
 async fn settle(run: &Run<Group>) -> Result<(), String> {
-    run.pass(2 * timeout(run) + Duration::from_secs(1)).await?;
+    let all = run.deployment.ids();
+    let backlog = all.iter().flat_map(|from| all.iter().map(|to| run.sim.link_backlog(*from, *to))).max();
+    tracing::info!("the links need {backlog:?} for what they have accepted");
+    run.pass(backlog.unwrap_or_default() + 2 * timeout(run) + Duration::from_secs(1)).await?;
     run.recover().await
 }
 

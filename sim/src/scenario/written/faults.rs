@@ -186,6 +186,7 @@ impl FaultInjector {
         self.run.before_destroying_disk(node, Harm::Wipe);
         let kept = NO_DATA.map(|path| Some((path, sim.read_file(machine, path.as_ref()).ok()?)));
         apply::end_process(sim, machine, Harm::Wipe);
+        self.run.shared.erased.borrow_mut().insert(node);
         for (path, content) in kept.into_iter().flatten() {
             // On a disk that is full the node starts without the file.
             let _ = sim.write_file(machine, path.as_ref(), &content);

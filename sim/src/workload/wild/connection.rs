@@ -5,6 +5,7 @@ use std::time::Duration;
 use seawall_base::protocol::client::Value;
 use seawall_runtime::Runtime;
 
+use super::Options;
 use crate::deployment::Number;
 use crate::runtime::SimRuntime;
 use crate::session::{Outcome, Session, Way, Words, words};
@@ -21,6 +22,7 @@ const SHOWN_BYTES_MAX: usize = 40;
 pub(super) struct Connection {
     session: Session,
     is_cluster: bool,
+    has_cluster_databases: bool,
     /// The server that it stays with, and the database that the server has confirmed.
     place: Option<(Number, usize)>,
     /// A request may still take effect, or has done so without being durable.
@@ -28,16 +30,18 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    pub fn new(way: &Way, is_alone: bool) -> Connection {
+    pub fn new(way: &Way, &Options { is_alone, has_cluster_databases, .. }: &Options) -> Connection {
         let is_cluster = matches!(way, Way::Cluster { .. });
         let session =
             Session::new(way.clone(), if is_cluster && is_alone { ALL_SHARDS_TIMEOUT } else { PATIENCE });
-        Connection { session, is_cluster, place: None, is_in_doubt: false }
+        Connection { session, is_cluster, has_cluster_databases, place: None, is_in_doubt: false }
     }
 
     /// Sends commands at once. Returns the server that has answered, and its replies.
     pub async fn send(&mut self, db: usize, key: &str, commands: &[Words]) -> Option<(Number, Vec<Value>)> {
-        let outcome = if self.is_cluster {
+        let outcome = if self.has_cluster_databases {
+            self.request_in(db, key, commands).await
+        } else if self.is_cluster {
             self.session.request(key.as_bytes(), commands).await
         } else {
             let node = self.select(db).await?;
@@ -57,6 +61,16 @@ impl Connection {
             SimRuntime::sleep(LATE_RESTORE_MAX).await;
         }
         Some((node, replies))
+    }
+
+    /// A redirection leads to another connection, so each request selects its database.
+    async fn request_in(&mut self, db: usize, key: &str, commands: &[Words]) -> Outcome {
+        let commands = [&[words(&["SELECT", &db.to_string()])], commands].concat();
+        let mut outcome = self.session.request(key.as_bytes(), &commands).await;
+        if let Outcome::Answered { replies, .. } = &mut outcome {
+            replies.remove(0);
+        }
+        outcome
     }
 
     fn note(&mut self, node: Number, db: usize, command: &Words, reply: &Value) {

@@ -70,6 +70,8 @@ pub(crate) struct Options {
     pub read_percent: u64,
     /// The server that it stays with, whatever role that has.
     pub stays_with: Option<usize>,
+    /// The nodes of its cluster have four databases.
+    pub has_cluster_databases: bool,
 }
 
 impl Options {
@@ -84,6 +86,7 @@ impl Options {
             left_out: Vec::new(),
             read_percent: 15,
             stays_with: None,
+            has_cluster_databases: false,
         }
     }
 
@@ -134,7 +137,7 @@ impl WildClient {
             variant: random.below(1000),
             kinds: catalog::kinds().into_iter().filter(|kind| options.has(kind)).collect(),
             // Other clients use databases 0 and 1.
-            databases: if has_databases { &[0, 2, 3] } else { &[0] },
+            databases: if has_databases || options.has_cluster_databases { &[0, 2, 3] } else { &[0] },
             swappable: if options.is_alone { &[0, 2, 3] } else { &[2, 3] },
             has_expiry: options.has("expiry"),
             value_bytes_max: options.value_bytes_max,
@@ -146,8 +149,8 @@ impl WildClient {
                 .filter(|entry| is_usable(entry, &options, has_databases))
                 .collect(),
             random,
-            first: Connection::new(way, options.is_alone),
-            second: Connection::new(way, options.is_alone),
+            first: Connection::new(way, &options),
+            second: Connection::new(way, &options),
             waiting: Vec::new(),
             db: 0,
             shared: None,

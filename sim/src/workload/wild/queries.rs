@@ -56,7 +56,13 @@ impl WildClient {
     async fn ask_any_server(&mut self, watch: &mut Watch) -> Option<()> {
         let node = self.random.below(self.shared.as_ref()?.deployment.len());
         let before = vec![words(&["READONLY"]), words(&["HELLO", self.random.pick::<&str>(&["2", "3"])])];
-        ask(&mut Connection::new(&Way::Fixed(node), false), "", before, watch).await
+        ask(
+            &mut Connection::new(&Way::Fixed(node), &super::Options::pausing(Default::default())),
+            "",
+            before,
+            watch,
+        )
+        .await
     }
 
     fn writes(&mut self) -> Vec<Words> {

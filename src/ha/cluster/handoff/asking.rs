@@ -94,7 +94,10 @@ impl Cluster {
         let answers =
             current.filter_map(|(name, progress)| Some((*name, self.answer_in(header, notes, progress)?)));
         for (name, answer) in answers.collect::<Vec<_>>() {
-            self.handoffs.open.entry(name).and_modify(|it| it.heard = Some(Heard { answer, from, asked_at }));
+            self.handoffs
+                .open
+                .entry(name)
+                .and_modify(|it| it.heard = Some(Heard { answer, from, epoch: claim.epoch, asked_at }));
         }
     }
 
@@ -128,8 +131,10 @@ impl Cluster {
             return Some(Answer { report: Report::Ended, claims: false });
         }
         let primary = self.primary_of_shard(progress.record.shard)?;
-        let is_valid =
-            |heard: &Heard| heard.from == primary.id && self.age(heard.asked_at) < self.lease_time();
+        let is_valid = |heard: &Heard| {
+            (heard.from, heard.epoch) == (primary.id, primary.config_epoch)
+                && self.age(heard.asked_at) < self.lease_time()
+        };
         progress.heard.filter(is_valid).map(|heard| heard.answer)
     }
 

@@ -122,7 +122,7 @@ impl Cluster {
         }
     }
 
-    fn is_owner_known(&self, Progress { record, is_served, .. }: &Progress) -> bool {
+    fn is_owner_known(&self, Progress { record, .. }: &Progress) -> bool {
         let own = self.myself().slots.and(&record.slots);
         let agrees = |replica: &Member| {
             replica.has_failed()
@@ -132,10 +132,9 @@ impl Cluster {
             self.saved_claim.epoch == self.myself().config_epoch
                 && self.has_majority(|at| at >= self.handoffs.claimed_at)
         };
-        *is_served
-            || self.saved_claim.slots.and(&record.slots) == own
-                && self.successors().all(agrees)
-                && (record.stage == Stage::Given || is_heard())
+        self.saved_claim.slots.and(&record.slots) == own
+            && self.successors().all(agrees)
+            && (record.stage == Stage::Given || is_heard())
     }
 
     /// This node's part in the job with this name.

@@ -53,6 +53,8 @@ pub(in crate::cluster) struct Progress {
 pub(in crate::cluster) struct Heard {
     pub answer: Answer,
     pub from: NodeId,
+    /// The sender's epoch. That a claim is known says nothing about its next one.
+    pub epoch: u64,
     pub asked_at: Monotonic,
 }
 

@@ -41,7 +41,7 @@ const HARMS: [&str; 14] = [
 /// A link must not time out between two pings, and a stop must end within the run.
 const BASE: [&str; 3] = ["repl-ping-replica-period 1", "repl-timeout 5", "shutdown-timeout 1"];
 const USERS: [&str; 4] = [
-    "user replica on >secret +psync +replconf +ping",
+    "user replica on >secret +psync +replconf +ping +cluster|syncslots",
     "user default on nopass ~set:* ~unnoted:* &* +@all",
     "masteruser replica",
     "masterauth secret",
@@ -105,6 +105,14 @@ impl Drawn {
         drawn.draw_faults(random);
         drawn.draw_changes(random);
         drawn
+    }
+
+    /// Lets slots move atomically all the time, if this is a cluster with the bus and several shards.
+    pub fn with_moves(mut self) -> Drawn {
+        if self.options[0] == "topology cluster" && self.nodes > 1 + self.replicas {
+            self.add("fault", format!("move-slots any at 0 for {}", WORK_MS / 1000));
+        }
+        self
     }
 
     /// The text of the scenario file.

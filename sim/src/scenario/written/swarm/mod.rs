@@ -45,6 +45,8 @@ const ACKNOWLEDGED_MIN: usize = 3;
 const GROUP_PERCENT: u64 = 15;
 /// The share of the others that have a strong cluster.
 const STRONG_CLUSTER_PERCENT: u64 = 12;
+/// The share of the clusters with the bus whose slots move.
+const MOVES_PERCENT: u64 = 40;
 const WILD_PAUSE_MAX: Duration = Duration::from_millis(300);
 const PATIENCE: Duration = Duration::from_secs(1);
 
@@ -84,6 +86,7 @@ fn draw(sim: &Simulation) -> Drawn {
         false if sim.random("swarm", 2).percent(STRONG_CLUSTER_PERCENT) => {
             Drawn::of("strong-cluster", &mut random)
         }
+        false if sim.random("swarm", 3).percent(MOVES_PERCENT) => Drawn::new(&mut random).with_moves(),
         false => Drawn::new(&mut random),
     }
 }

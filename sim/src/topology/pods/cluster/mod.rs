@@ -185,6 +185,11 @@ impl Topology for ClusterPods {
         self.cluster.hand_over(to)
     }
 
+    fn move_slots(&self, lasting: Duration) -> Pending<'_, usize> {
+        self.moved_until.set(self.moved_until.get().max(Some(self.pods.shared.now() + lasting)));
+        self.cluster.move_slots(lasting)
+    }
+
     fn describe(&self) -> String {
         self.cluster.describe()
     }

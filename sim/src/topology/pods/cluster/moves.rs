@@ -32,7 +32,7 @@ impl ClusterPods {
     }
 
     async fn try_move(&self, slot: u16, to: Number) -> Result<(), String> {
-        let (source, target) = (self.nodes().owner(slot)?, self.head_of(to)?);
+        let (source, target) = (self.nodes().owner(slot)?, self.nodes().head_of(to)?);
         if source != target {
             self.open_slot(slot, source, target).await?;
             while self.move_keys(slot, source, target).await? {}
@@ -45,14 +45,6 @@ impl ClusterPods {
             self.set_slot(node, slot, "NODE", target).await?;
         }
         Ok(())
-    }
-
-    /// The primary of a node's shard.
-    fn head_of(&self, node: Number) -> Result<Number, String> {
-        let head = self.nodes().view(node, |cluster| cluster.my_head().id);
-        let found =
-            self.members().into_iter().find(|other| head.is_some() && self.nodes().name(*other).ok() == head);
-        found.ok_or_else(|| format!("the primary of {} does not run", name(node)))
     }
 
     async fn open_slot(&self, slot: u16, source: Number, target: Number) -> Result<(), String> {
