@@ -116,7 +116,8 @@ pub(super) fn slots_range(
     topology: &dyn Topology,
     at: &mut usize,
 ) -> Result<(SlotSet, NodeId), Failure> {
-    if !call.arg_is(*at, "slotsrange") {
+    // valkey-cli 9.1 sends the word with its terminating zero.
+    if !call.arg_is(*at, "slotsrange") && !call.arg_is(*at, "slotsrange\0") {
         return Err(Failure::SYNTAX);
     }
     *at += 1;

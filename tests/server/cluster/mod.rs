@@ -1,5 +1,6 @@
 //! Nodes of a cluster as processes: their files, their bus, and MIGRATE.
 
+mod atomic;
 mod databases;
 mod files;
 mod loading;
