@@ -7,7 +7,7 @@ use seawall::engine::persistence::Purpose;
 use seawall::engine::transfer::{Exported, Freeze, Peer};
 use seawall::keyspace::{Shown, SnapshotStep};
 
-use super::{begin, changes, engine_with, moving, new_engine, repeat, slice, snapshot};
+use super::{begin, engine_with, moving, new_engine, repeat, slice, snapshot};
 use crate::test_engine::TestEngine;
 
 /// Whether the last of these requests of a new client waits. `_` stands for a space within a word.
@@ -126,12 +126,12 @@ fn a_target_gains_on_writers_that_are_faster_and_the_buffer_stays_bounded() {
     snapshot(&mut source);
     assert!(!source.engine.take_woken().is_empty());
     let mut later = 0;
-    while !source.engine.is_export_near() && later < 2 * first {
+    while source.engine.export_buffered_bytes() > 0 && later < 2 * first {
         later += write(&mut source);
         source.engine.export_changes().unwrap();
     }
     assert!((first / 2..2 * first).contains(&later), "{first} writes, then {later}");
-    changes(&mut source);
+    assert!(source.engine.is_export_near());
     source.engine.note_export_unacknowledged(2 << 20);
     assert!(!source.engine.is_export_near());
 }

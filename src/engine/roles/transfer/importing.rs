@@ -10,14 +10,13 @@ use seawall_data::keyspace::hash_slot;
 use seawall_ha::cluster::SlotSet;
 use seawall_ha::replication::{Batches, Span};
 
-use super::state::Peer;
+use super::importer::Importer;
 use crate::clients::session::SessionHandle;
 use crate::command::Flag;
 use crate::command::command_flags::Intent;
 use crate::command::table::Row;
 use crate::request::gates::writes_refused;
 use crate::roles::migration::Decoding;
-use crate::roles::replication::following::Writer;
 use crate::{Engine, Prepared};
 
 /// The number of requests whose keys are looked up together.
@@ -27,19 +26,6 @@ const MARGIN_DIVISOR: usize = 32;
 const MARGIN_BYTES_MAX: usize = 4 << 20;
 
 const NO_ROOM: &str = "OOM the slots do not fit below 'maxmemory' at the target";
-
-/// The target's side of a job.
-#[derive(Debug)]
-pub struct Importer {
-    slots: SlotSet,
-    source: Writer,
-    db: usize,
-    /// Bytes that have not been applied. `batches` has read some of them.
-    pending: Vec<u8>,
-    batches: Batches,
-    decoding: Decoding,
-    has_more: bool,
-}
 
 /// Where [`Engine::import_bytes`] has stopped.
 #[derive(Debug)]
@@ -68,39 +54,6 @@ struct Applying<'a> {
     client: SessionHandle,
     reply: Vec<u8>,
     now: Now,
-}
-
-impl Importer {
-    /// The slots must be empty and hidden.
-    pub fn new(slots: SlotSet, source: Peer) -> Importer {
-        let (pending, batches, decoding) = Default::default();
-        Importer { slots, source: writer_of(source), db: 0, pending, batches, decoding, has_more: false }
-    }
-
-    /// For a Redis whose `redis_version` is known. What some commands of JSON do depends on it.
-    pub fn from_redis(slots: SlotSet, version: &str) -> Importer {
-        Importer { source: Writer::parse(version), ..Importer::new(slots, Peer::Redis) }
-    }
-
-    /// The slots of the job.
-    pub fn slots(&self) -> &SlotSet {
-        &self.slots
-    }
-
-    /// Selects a database that exists.
-    pub fn select(&mut self, db: usize) {
-        self.db = db;
-    }
-
-    /// Whether the last call has stopped before the end of its input.
-    pub fn has_more(&self) -> bool {
-        self.has_more
-    }
-
-    /// The bytes that have come and are not applied.
-    pub fn pending_bytes(&self) -> usize {
-        self.pending.len()
-    }
 }
 
 #[doc(hidden)]
@@ -169,15 +122,6 @@ impl Engine {
         }
         writes_refused(self, now.mono)
             .map_or(Ok(()), |it| Err(String::from_utf8_lossy(it.text()).into_owned()))
-    }
-}
-
-fn writer_of(source: Peer) -> Writer {
-    match source {
-        Peer::Seawall => Writer::Seawall,
-        Peer::Valkey => Writer::Valkey,
-        // It is 8.4 or later. With this version a command is refused if those before and after it disagree.
-        Peer::Redis => Writer::Redis([8, 7, 0]),
     }
 }
 

@@ -10,7 +10,7 @@
 //! | `snapshot.rs` | its snapshot, and how that gives way to saves |
 //! | `filter.rs` | which effects and values the target gets |
 //! | `throttle.rs`, `gate.rs` | which requests wait for the target, or for the end of the freeze |
-//! | `importing.rs` | the target's side |
+//! | `importer.rs`, `importing.rs` | the target's side |
 //! | `hidden.rs`, `trimming.rs` | hiding and removing the keys of slots |
 
 mod definitions;
@@ -18,13 +18,15 @@ mod exporting;
 mod filter;
 pub(crate) mod gate;
 mod hidden;
+mod importer;
 mod importing;
 mod snapshot;
 pub(crate) mod state;
 mod throttle;
 mod trimming;
 
-pub use importing::{Imported, Importer};
+pub use importer::Importer;
+pub use importing::Imported;
 pub use snapshot::Exported;
 pub use state::{Freeze, Peer};
 pub use trimming::SlotsSize;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use seawall_base::time::{Monotonic, Now};
 use seawall_base::{sometimes, tuned};
 use seawall_data::dump::{VERSION_7_4, VERSION_MIN, VERSION_VALKEY_9};
-use seawall_data::keyspace::{Keyspace, SLOT_COUNT, SnapshotStep};
+use seawall_data::keyspace::{Keyspace, SLOT_COUNT, Shown, SnapshotStep};
 use seawall_data::persistence::aof::SlotCommands;
 
 use super::state::{Export, Peer, Scope, Stage, Walk};
@@ -177,13 +177,22 @@ impl Walk {
         for _ in 0..tuned!(SLICE_STEPS, 1..=4) {
             let step = keyspace.snapshot_step(tuned!(STEP_BUCKETS, 1..=2), |db, shown| {
                 checked = checked.and(scope.check_shown(table, db, shown));
-                self.commands.show(db, shown);
+                self.show(db, shown);
             });
             if step == SnapshotStep::Done || self.commands.buffered() > end {
                 return checked.map(|()| step == SnapshotStep::Done);
             }
         }
         checked.map(|()| false)
+    }
+
+    fn show(&mut self, db: usize, shown: Shown<'_>) {
+        self.commands.database(db);
+        match shown {
+            Shown::Whole(entry) => self.commands.entry(entry),
+            Shown::Begin(begun) => self.commands.begin(begun.key, begun.head, begun.expiry),
+            Shown::Part(part) => self.commands.part(part),
+        }
     }
 
     fn take(&mut self, bytes_per_second: u64, now: Monotonic) -> Vec<u8> {

@@ -11,6 +11,8 @@ const BUFFER_BYTES_MAX: usize = 64 << 20;
 const COPIES_DIVISOR: usize = 8;
 /// The part of the buffer that writers may add after the snapshot before they have to pay for it.
 const CREDIT_DIVISOR: usize = 16;
+/// Writers that have used their credit leave less unsent than one chunk. Valkey's protocol freezes only an empty buffer.
+const UNSENT_BYTES_MAX: usize = 64 << 10;
 
 fn buffer_bytes_max() -> usize {
     tuned!(BUFFER_BYTES_MAX, 1024..=8192)
@@ -74,6 +76,8 @@ impl Throttle {
         let allowed = at_end_bytes
             .saturating_add(buffer_bytes_max() / CREDIT_DIVISOR)
             .saturating_sub(written.total_bytes);
-        self.lag_bytes(written) > allowed.max(self.near_bytes / 2)
+        let is_small = self.lag_bytes(written) <= self.near_bytes / 2
+            && written.buffered_bytes <= tuned!(UNSENT_BYTES_MAX, 0..=64);
+        self.lag_bytes(written) > allowed && !is_small
     }
 }

@@ -10,8 +10,7 @@ use seawall_base::tuned;
 
 use super::commands::{Commands, expire};
 use super::parts::Open;
-use crate::dump::{Parts, VERSION_MIN, Version, Writer, payload, sealed};
-use crate::keyspace::{Begun, Shown};
+use crate::dump::{Parts, VERSION_7_4, VERSION_MIN, Version, Writer, payload, sealed};
 use crate::types::module::Piece;
 use crate::types::{EntryRef, Head, ObjectRef, Part, Value};
 
@@ -26,7 +25,7 @@ pub struct SlotCommands {
     whole_bytes: usize,
     database: Option<usize>,
     open: Option<InParts>,
-    /// The RDB version in which streams are written.
+    /// The RDB version in which streams are written. Small ones always say when their consumers were last active.
     stream_version: Version,
     may_stage: bool,
 }
@@ -57,18 +56,10 @@ impl SlotCommands {
         SlotCommands { commands, whole_bytes: 0, database: None, open: None, stream_version, may_stage }
     }
 
-    /// Adds what a snapshot shows of a database.
-    pub fn show(&mut self, db: usize, shown: Shown<'_>) {
+    /// Selects the database of the following keys.
+    pub fn database(&mut self, db: usize) {
         if self.database.replace(db) != Some(db) {
             self.commands.begin(b"SELECT", 1).number(db);
-        }
-        match shown {
-            Shown::Whole(entry) => self.entry(entry),
-            Shown::Begin(begun) => self.open = Some(self.begin(begun)),
-            Shown::Part(part) => self.part(part),
-        }
-        if !matches!(&self.open, Some(InParts::Elements(open)) if open.is_within_command()) {
-            self.whole_bytes = self.commands.out.len();
         }
     }
 
@@ -92,7 +83,8 @@ impl SlotCommands {
         std::mem::replace(&mut self.commands.out, incomplete)
     }
 
-    fn entry(&mut self, entry: EntryRef<'_>) {
+    /// Adds a key with a complete value.
+    pub fn entry(&mut self, entry: EntryRef<'_>) {
         let (commands, key, value, expiry_ms) =
             (&mut self.commands, entry.key(), entry.value(), entry.expiry());
         match value {
@@ -103,26 +95,29 @@ impl SlotCommands {
                 super::hash(commands, key, hash)
             }
             Value::Object(ObjectRef::Stream(_)) => {
-                restore(commands, key, &payload(value, self.stream_version, false))
+                restore(commands, key, &payload(value, self.stream_version.max(VERSION_7_4), false))
             }
             Value::Object(_) => restore(commands, key, &payload(value, VERSION_MIN, false)),
         }
         expire(commands, key, expiry_ms);
+        self.whole_bytes = commands.out.len();
     }
 
-    fn begin(&mut self, Begun { key, expiry: expiry_ms, head, .. }: Begun<'_>) -> InParts {
+    /// Adds a key whose value follows in [parts](Self::part).
+    pub fn begin(&mut self, key: &[u8], head: Head, expiry_ms: Option<i64>) {
         let target = |left| Target { key: key.to_vec(), expiry_ms, left };
-        match head {
+        self.open = Some(match head {
             Head::Text { len } => InParts::Text(target(len)),
             Head::Stream { counts, .. } => {
                 InParts::Payload(target(counts.total()), Payload::new(head, self.stream_version))
             }
             Head::Module { .. } => InParts::Payload(target(usize::MAX), Payload::new(head, VERSION_MIN)),
             _ => InParts::Elements(Open::begin(&mut self.commands, key, head, expiry_ms, false)),
-        }
+        });
     }
 
-    fn part(&mut self, part: Part<'_>) {
+    /// Adds a part of the value that has begun.
+    pub fn part(&mut self, part: Part<'_>) {
         let commands = &mut self.commands;
         self.open.take_if(|open| match (open, part) {
             (InParts::Elements(open), _) => open.part(commands, part),
@@ -134,6 +129,9 @@ impl SlotCommands {
             // Does not occur: the head has fixed the type of the parts.
             (InParts::Text(_), _) => false,
         });
+        if !matches!(&self.open, Some(InParts::Elements(open)) if open.is_within_command()) {
+            self.whole_bytes = commands.out.len();
+        }
     }
 }
 
