@@ -70,24 +70,27 @@ impl Source<'_> {
     /// Succeeds if this node reports the job's success. A job that its successor finishes is not counted.
     fn export(&mut self, request: &str) -> Result<(), String> {
         let earlier = Migration::all(self.nodes, self.node)?;
-        self.nodes.order(self.node, &request.split(' ').collect::<Vec<_>>())?;
+        // The reply may come too late although the job has begun.
+        let begun = self.nodes.order(self.node, &request.split(' ').collect::<Vec<_>>());
         if self.random.percent(CANCELLED_PERCENT) {
             std::thread::sleep(self.random.duration(&(Duration::ZERO..PERIOD)));
             // It is refused if it comes too late.
             let _ = self.nodes.order(self.node, &["CLUSTER", "CANCELSLOTMIGRATIONS"]);
         }
-        let Migration { state, message, .. } = self.await_job(&earlier)?;
+        let Some(Migration { state, message, .. }) = self.await_job(&earlier) else {
+            return begun.and(Err("a source does not list its job".into()));
+        };
         (state == "success").then_some(()).ok_or_else(|| format!("a job's state is {state}. {message}"))
     }
 
-    fn await_job(&self, earlier: &[Migration]) -> Result<Migration, String> {
+    fn await_job(&self, earlier: &[Migration]) -> Option<Migration> {
         let is_new = |job: &Migration| job.is_export && earlier.iter().all(|old| old.name != job.name);
         loop {
             std::thread::sleep(PERIOD);
-            let job = Migration::all(self.nodes, self.node)?.into_iter().find(is_new);
-            let job = job.ok_or("a source does not list its job")?;
-            if !job.is_running() || (self.is_over)() {
-                return Ok(job);
+            match Migration::all(self.nodes, self.node).map(|all| all.into_iter().find(is_new)) {
+                Ok(job) if !job.as_ref().is_some_and(Migration::is_running) => return job,
+                last if (self.is_over)() => return last.ok().flatten(),
+                _ => {}
             }
         }
     }
