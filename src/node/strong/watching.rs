@@ -42,7 +42,8 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>, shard: NodeId) {
         if !std::mem::replace(&mut has_warned, !is_heard) && !is_heard {
             warn!("The shard {shard} is not heard. {address}: {why}");
         }
-        let wait = shared.engine.borrow().shard_timeout() / if is_heard { 40 } else { 8 };
+        let wait = shared.engine.borrow().shard_timeout()
+            / if is_heard || why.kind() == io::ErrorKind::ResourceBusy { 40 } else { 8 };
         turn = turn.wrapping_add(1);
         R::sleep(wait).await;
     }

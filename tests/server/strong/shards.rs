@@ -7,7 +7,10 @@ use seawall::protocol::client::Value;
 use crate::ports::free_port;
 use crate::process::{Client, OURS, Server, TestDir};
 
-/// A group. Its timeout is long, so that a busy machine causes no election.
+/// It is long, so that a busy machine causes no election.
+const TIMEOUT_MS: u32 = 10_000;
+
+/// A group.
 pub struct Shard {
     /// The primary comes first.
     pub members: Vec<Server>,
@@ -34,13 +37,16 @@ impl Shard {
             });
         }
         self.members.sort_by_cached_key(|member| member.client().info("role"));
+        self.client().run(&[&format!("CONFIG SET group-timeout {TIMEOUT_MS}")]);
     }
 
     /// The user of the links has the rights that the manual names.
     fn launch(&self, (test_dir, port): &(TestDir, u16), cluster_enabled: &str) -> Server {
+        // A single server waits for this time before it serves.
+        let timeout_ms = if self.places.len() == 1 { 500 } else { TIMEOUT_MS };
         let options = format!(
-            "--bind 127.0.0.1 --port {port} --group-sentinel-port {} --http-port {} --appendonly yes --logfile log \
-             --cluster-enabled {cluster_enabled} --group-timeout 10000 --masteruser member --masterauth secret \
+            "--bind 127.0.0.1 --port {port} --group-sentinel-port {} --http-port {} --appendonly yes \
+             --cluster-enabled {cluster_enabled} --group-timeout {timeout_ms} --masteruser member --masterauth secret \
              --user member on >secret +group +shard ~* +select +cluster|local +@search +@timeseries --group main",
             free_port(),
             free_port(),

@@ -113,7 +113,7 @@ impl Engine {
         let others = [
             (self.is_script_suspended(), "script"),
             (self.replication.holds_writers(), "slow_replica"),
-            (!self.migrations.is_empty(), "migration"),
+            (!self.migrations.is_empty() || self.transfer.frozen().is_some(), "migration"),
         ];
         let other = others.into_iter().find(|(applies, _)| *applies).map(|(_, reason)| reason);
         paused.or_else(|| self.cluster.as_ref()?.write_delay()).or_else(|| self.delay_in_group(now)).or(other)

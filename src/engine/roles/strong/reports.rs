@@ -52,6 +52,13 @@ impl Engine {
             .shard_report()
             .filter(|it| (it.cluster, it.shard) == (theirs.cluster, shard) && theirs.shard != shard);
         let own = own.ok_or(Failure::fixed("ERR This server has not the data of that shard."))?;
+        // What a follower hears does not reach its primary, so a new shard has to go on to that.
+        let is_recorded = self.strong.state().is_some_and(|it| {
+            it.map.shards.contains_key(&theirs.shard) || it.map.removed.contains(&theirs.shard)
+        });
+        if !is_recorded && !self.is_serving_group() {
+            return Err(Failure::fixed("TRYAGAIN Only the primary accepts a new shard."));
+        }
         // A copy of a shard's files that runs elsewhere must not draw the shard's clients away.
         let is_heard = self.strong.hints().is_some_and(|hints| hints.status(theirs.shard).is_some());
         if !is_heard && theirs.status.as_ref().is_none_or(|status| !status.needs_repair) {

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `exporting.rs` | the life of an export |
 //! | `snapshot.rs` | its snapshot, and how that gives way to saves |
+//! | `definitions.rs` | the definitions of indexes |
 //! | `filter.rs` | which effects and values the target gets |
 //! | `throttle.rs`, `gate.rs` | which requests wait for the target, or for the end of the freeze |
 //! | `importer.rs`, `importing.rs` | the target's side |

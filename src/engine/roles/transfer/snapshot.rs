@@ -48,7 +48,10 @@ impl Engine {
         self.check_export()?;
         match self.transfer.export.as_ref().map(|export| &export.stage) {
             Some(Stage::Waiting) => Ok(self.try_snapshot(now.mono)),
-            Some(Stage::Snapshot(walk)) if walk.due > now.mono => {
+            Some(Stage::Snapshot(walk))
+                if walk.due > now.mono
+                    && walk.bytes_per_second == self.config.slot_migration().bytes_per_second_max =>
+            {
                 Ok(Exported::Wait(SLEEP_MAX.min(walk.due - now.mono)))
             }
             Some(Stage::Snapshot(_)) => self.walk(now.mono).inspect_err(|reason| self.fail_export(reason)),
@@ -76,7 +79,8 @@ impl Engine {
         export.throttle.expected_bytes = self.size_of_slots(&export.scope.slots).bytes;
         export.throttle.near_bytes = self.config.slot_migration().handoff_lag_bytes_max as usize;
         let commands = self.commands_for(export.scope.target);
-        export.stage = Stage::Snapshot(Box::new(Walk { commands, since: now, due: now }));
+        export.stage =
+            Stage::Snapshot(Box::new(Walk { commands, since: now, due: now, bytes_per_second: 0 }));
         self.transfer.export = Some(export);
     }
 
@@ -199,7 +203,8 @@ impl Walk {
         let bytes = self.commands.take();
         let micros = (bytes.len() as u64 * 1_000_000).checked_div(bytes_per_second).unwrap_or(0);
         // A timer that is a little late does not lower the rate.
-        let start = if now - self.due > RETRY { now } else { self.due };
+        let start = if now - self.due > RETRY { now } else { self.due.min(now) };
+        self.bytes_per_second = bytes_per_second;
         self.due = start + Duration::from_micros(micros);
         bytes
     }

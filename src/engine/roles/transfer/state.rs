@@ -73,6 +73,8 @@ pub(super) struct Walk {
     pub since: Monotonic,
     /// When the limit on the rate allows the next slice.
     pub due: Monotonic,
+    /// That limit. A new one applies at once.
+    pub bytes_per_second: u64,
 }
 
 /// Says which slots are hidden. It borrows no data.
