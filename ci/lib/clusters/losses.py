@@ -23,6 +23,10 @@ LAG_S = 5
 LAST_MESSAGES = [b"STREAM-EOF", b"FAILOVER-GRANTED", b"\r\nTAKE\r\n"]
 
 
+def group_state(member: Server) -> bytes:
+    return member.call("GROUP", "INFO").partition(b"group_state:")[2].split()[0]
+
+
 class Shards:
     """The servers of the source and of the target, each with its primary first."""
 
@@ -71,8 +75,8 @@ class Shards:
             home, sentinel = f"{self.cluster.home}/{name}-{port}", ["--group-sentinel-port", str(port + BUS_OFFSET)]
             self.cluster.started.append(Server(f"{name} ({port})", self.programs["strong"], home, *options, *sentinel, port=port))
         members = self.cluster.started[-3:]
-        primary = wait_for("the group has a primary", lambda: [it for it in members if it.number("connected_slaves") == 2])
-        return sorted(members, key=lambda member: member not in primary)
+        wait_for("the group has formed", lambda: sorted(map(group_state, members)) == [b"follower", b"follower", b"primary"])
+        return sorted(members, key=group_state, reverse=True)
 
     def start_job(self) -> Job:
         return Job(self.source[0], self.target[0], [SLOT, SLOT], pulls=self.has_redis)

@@ -31,10 +31,10 @@ def rich_values(has_arrays: bool) -> Iterator[list[object]]:
 
 
 class Trial:
-    def __init__(self, cluster: Cluster, is_valkey: bool) -> None:
-        self.cluster, self.is_valkey = cluster, is_valkey
+    def __init__(self, cluster: Cluster, is_valkey: bool, has_databases: bool) -> None:
+        self.cluster = cluster
         self.theirs, self.ours = cluster.nodes[:2]
-        self.databases = [0, 2, 3] if is_valkey else [0]
+        self.databases = [0, 2, 3] if has_databases else [0]
         self.has_arrays = self.theirs.call("COMMAND", "INFO", "ARSET") != [None]
         for node in cluster.primaries():
             # Redis takes functions along.
@@ -45,7 +45,7 @@ class Trial:
         self.samples, self.record = data.Samples(cluster), self.quiet_keys(self.theirs)
         kinds = [writers.Plain, writers.Transaction, writers.Script, writers.Expiring]
         producer = writers.Producer(data.TAGS[0] + "queue")
-        more = [OtherDatabase()] if is_valkey else []
+        more = [OtherDatabase()] if has_databases else []
         self.load = writers.Load(cluster, *(kind() for kind in kinds), producer, writers.Consumer(producer), *more)
 
     def fill(self, database: int) -> None:
@@ -115,6 +115,12 @@ class Trial:
         self.cluster.log(job.message())
         expect(f"{reason!r} in {job.message()!r}", reason in job.message(), True)
 
+    def remove_their_replica(self) -> None:
+        self.cluster.step("a move of several databases to a Valkey that has a replica")
+        self.expect_failure("must have no replicas")
+        self.cluster.replicas_of(self.theirs)[0].call("CLUSTER", "REPLICATE", self.cluster.nodes[2].id)
+        self.cluster.settle()
+
     def check_secret(self) -> None:
         self.cluster.step("the internal secret")
         self.expect_failure("cluster-accept-internal-secret")
@@ -156,18 +162,20 @@ def keys_in(node: Node, slot: int) -> int:
 def run(cluster: Cluster, ours: str, theirs: str, is_valkey: bool, is_crossed: bool) -> str:
     """If `is_crossed` is set, each primary has a replica of the other kind."""
     replicas = [ours, theirs, ours] if is_crossed else [theirs, ours, theirs]
-    databases = ["--cluster-databases", "4"] if is_valkey else []
+    databases = ["--cluster-databases", "4", "--cluster-allow-replica-migration", "no"] if is_valkey and not is_crossed else []
     for program in [theirs, ours, theirs, *replicas]:
         lacking = ["--rename-command", "SETBIT", ""] if program == theirs else []
         cluster.start_node(program, "--appendonly", "yes", *databases, *lacking)
     cluster.create([])
-    trial = Trial(cluster, is_valkey)
-    resyncs = [node.number("sync_full") for node in cluster.nodes]
+    trial = Trial(cluster, is_valkey, bool(databases))
+    resyncs = [node.number("sync_full") for node in cluster.nodes[:2]]
     trial.cancel_import()
     trial.move(trial.theirs, trial.ours, pulls=True)
     expect("the number of libraries", len(trial.ours.call("FUNCTION", "LIST")), 1)
     if not is_valkey:
         trial.check_secret()
+    if databases:
+        trial.remove_their_replica()
     if not is_crossed:
         trial.refuse_unknown_types()
     if not is_valkey and not is_crossed:
@@ -176,5 +184,5 @@ def run(cluster: Cluster, ours: str, theirs: str, is_valkey: bool, is_crossed: b
     # The same with the commands of the other server.
     trial.move(trial.theirs, trial.ours, pulls=not is_valkey)
     trial.move(trial.ours, trial.theirs, pulls=not is_valkey)
-    expect("full resyncs", [node.number("sync_full") for node in cluster.nodes], resyncs)
+    expect("full resyncs", [node.number("sync_full") for node in cluster.nodes[:2]], resyncs)
     return trial.load.summary()

@@ -10,6 +10,8 @@ use crate::clients::session::SessionHandle;
 use crate::roles::slot_jobs::{Direction, JobState, SlotJob};
 use crate::roles::transfer::{Freeze, Peer};
 
+const MIXES_DATABASES: &str = "With keys outside database 0, a target of Valkey must have no replicas: it would put writes \
+    into the wrong database there. Add them after the move, or use MIGRATE";
 const ENDED: &str = "The job has ended";
 
 #[doc(hidden)]
@@ -106,9 +108,18 @@ impl Engine {
             (_, Some((_, since))) if now.mono - since > timeout() => {
                 Some("Timed out before streaming completed")
             }
+            _ if self.would_mix_databases(cluster, job.target) => Some(MIXES_DATABASES),
             _ => self.export_failure(),
         };
         failure.map_or(Ok(()), |why| Err(why.into()))
+    }
+
+    /// Valkey 9.1 passes an import on to its replicas as it comes, between its own writes, and repeats the SELECT of
+    /// neither. So writes of both land in the wrong database there, also after the job.
+    fn would_mix_databases(&self, cluster: &Cluster, target: NodeId) -> bool {
+        self.peer_kind(target) == Peer::Valkey
+            && cluster.replicas_of(target).next().is_some()
+            && self.keyspace.databases.iter().skip(1).any(|database| !database.is_empty())
     }
 
     /// Checks whether both shards could complete a handoff now.
