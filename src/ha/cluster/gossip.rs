@@ -226,6 +226,7 @@ impl Cluster {
     pub(super) fn note_names(&mut self, sender: NodeId, gossip: &Gossip) {
         let Some(member) = self.members.get_mut(sender) else { return };
         let shard = gossip.shard.unwrap_or(member.shard);
+        member.contact.has_named_shard = gossip.shard.is_some();
         member.secret = gossip.secret.or(member.secret).filter(|_| !member.replicates_slots);
         member.knows_shards = gossip.shard.is_some() || member.status.is_some();
         if (&member.hostname, &member.nodename, member.shard) != (&gossip.hostname, &gossip.nodename, shard) {

@@ -118,6 +118,8 @@ pub(super) struct Contact {
     pub granted_at: Option<Monotonic>,
     /// When another node last had its answer, in Unix seconds. Only large clusters note it.
     pub vouched_seconds: u32,
+    /// Its last PING or PONG had the ID of its shard. Those to a node that it does not know yet have none.
+    pub has_named_shard: bool,
 }
 
 impl Member {

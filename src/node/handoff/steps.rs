@@ -133,6 +133,9 @@ pub(super) async fn pause<R: Runtime>(shared: &Rc<Shared<R>>, name: NodeId) -> R
 
 /// Records READY or GIVEN, and waits until that is safe.
 async fn record<R: Runtime>(shared: &Rc<Shared<R>>, name: NodeId) -> Result<(), String> {
+    let partner = shared.engine.borrow().slot_jobs.get(name).ok_or("The job has ended")?.partner();
+    until(shared, name, |engine, now| engine.with_cluster(now, |it| it.ask_for_shard(partner)) == Some(true))
+        .await?;
     wait_for_activity(shared, name, Activity::Trimming).await?;
     with(shared, |engine, now| engine.record_handoff(name, now))?;
     until(shared, name, Engine::poll_position).await

@@ -38,6 +38,16 @@ impl Cluster {
         }
     }
 
+    /// Whether a node has named its shard. If not, it is asked. With a made-up ID in a record, the shard would soon seem
+    /// to be gone.
+    pub fn ask_for_shard(&mut self, id: NodeId) -> bool {
+        let is_named = self.member(id).map(|member| member.contact.has_named_shard);
+        if is_named == Some(false) {
+            self.ping_idle(vec![id]);
+        }
+        is_named == Some(true)
+    }
+
     /// Asks another shard for its offsets. Returns that of its primary and the least of all, once the primary has
     /// answered a PING from this time on.
     pub fn ask_for_offsets(&mut self, primary: NodeId, since: Monotonic) -> Option<(u64, u64)> {
@@ -142,7 +152,7 @@ impl Cluster {
     /// that is only unknown.
     fn is_partner_gone(&self, Progress { record, since, .. }: &Progress) -> bool {
         let was_known = self.forgotten.contains_key(&record.partner)
-            || self.member(record.partner).is_some_and(|partner| partner.knows_shards);
+            || self.member(record.partner).is_some_and(|partner| partner.contact.has_named_shard);
         record.shard == self.myself().shard
             || self.shard_members(record.shard).next().is_none()
                 && (was_known || self.age(*since) > 4 * self.election_time())

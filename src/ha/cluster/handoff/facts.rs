@@ -20,7 +20,7 @@ impl Cluster {
             return Err(format!("Node {} is not a primary", partner.id));
         } else if !partner.knows_shards {
             return Err(format!(
-                "Node {} has not named its shard: it is too old, or not connected yet",
+                "Node {} is too old for atomic slot migration, or not connected yet",
                 partner.id
             ));
         }

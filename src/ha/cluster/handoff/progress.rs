@@ -78,9 +78,9 @@ impl Handoffs {
         self.records().fold(SlotSet::default(), |all, record| all.or(&record.slots))
     }
 
-    /// The variables for nodes.conf. Without them, a source that has no AOF would serve given slots after a crash.
+    /// The lines for nodes.conf. Without them, a source that has no AOF would serve given slots after a crash.
     pub fn variables(&self) -> String {
         let given = self.records().chain(&self.loaded).filter(|record| record.stage == Stage::Given);
-        given.map(|record| format!(" slotHandoff {}", record.to_string().replace(' ', "+"))).collect()
+        given.map(|record| format!("vars slotHandoff {}\n", record.to_string().replace(' ', "+"))).collect()
     }
 }

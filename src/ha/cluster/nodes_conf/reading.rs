@@ -86,7 +86,7 @@ impl File {
     }
 
     fn read_variables(&mut self, words: &[&str]) -> Result<(), String> {
-        self.has_variables = true;
+        self.has_variables |= words.first() != Some(&"slotHandoff");
         for pair in words.chunks(2) {
             match pair {
                 ["currentEpoch", value] => self.current_epoch = field("currentEpoch", value, number)?,

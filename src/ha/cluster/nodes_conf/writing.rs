@@ -25,12 +25,8 @@ impl Cluster {
                 text += line;
             }
         }
-        text + &format!(
-            "vars currentEpoch {} lastVoteEpoch {}{}\n",
-            self.current_epoch,
-            self.vote_epoch,
-            self.handoffs.variables()
-        )
+        text += &self.handoffs.variables();
+        text + &format!("vars currentEpoch {} lastVoteEpoch {}\n", self.current_epoch, self.vote_epoch)
     }
 
     /// A node's line in CLUSTER NODES.
