@@ -171,8 +171,7 @@ impl Cluster {
 /// What the events do.
 impl Cluster {
     fn happen(&mut self, at: usize, event: Event) {
-        let (claims, own, left) =
-            (self.shards.each_ref().map(Shard::claim), &mut self.shards[at], &mut self.left);
+        let (own, left) = (&mut self.shards[at], &mut self.left);
         match event {
             Event::Begin => self.begin(),
             Event::Write => self.write(at),
@@ -188,7 +187,7 @@ impl Cluster {
             Event::PingPartner => self.ping_partner(at),
             Event::Act => self.act(at),
             Event::Defend => self.raise_epoch(at, false),
-            Event::ReplicaHears { shard } => own.hear_at_replica(claims[shard]),
+            Event::ReplicaHears { shard } => self.ping_replica(shard, at),
             Event::ReplicaFails => {
                 (own.is_replica_failed, left.failed_replicas) = (true, left.failed_replicas - 1)
             }
@@ -233,6 +232,13 @@ impl Cluster {
         (own.heard, own.memory.is_confirmed) = (own.claim(), true);
         self.voters.hear(own.heard);
         self.voters.correction(own.heard).into_iter().for_each(|owner| own.knowledge.view.hear(owner));
+    }
+
+    fn ping_replica(&mut self, from: usize, at: usize) {
+        let claim = self.shards[from].claim();
+        self.shards[at].hear_at_replica(claim);
+        let update = self.shards[at].replica_knowledge.view.correction(claim);
+        update.into_iter().for_each(|owner| self.shards[from].knowledge.view.hear(owner));
     }
 
     fn ping_partner(&mut self, at: usize) {
