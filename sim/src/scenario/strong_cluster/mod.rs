@@ -40,6 +40,8 @@ type Run = crate::run::Run<StrongCluster>;
 type Stop = Rc<Cell<bool>>;
 
 const FAULTS_LAST: Duration = Duration::from_secs(8);
+/// Trimmed keys leave the index of labels in steps.
+const TRIM_MAX: Duration = Duration::from_secs(5);
 const ACKNOWLEDGED_MIN: usize = 5;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -125,6 +127,10 @@ async fn disturb(run: &Run, mode: Mode) -> Result<(), String> {
         finish(run, &stop).await?;
     }
     move_last(run).await?;
+    run.shared.wait(TRIM_MAX, "after the last trim", || check_counts(run)).await
+}
+
+fn check_counts(run: &Run) -> Result<(), String> {
     let check = |node| Some(run.deployment.inspect(node, recount::check)??.servers([node]));
     (0..run.deployment.len()).find_map(check).map_or(Ok(()), |finding| Err(finding.into()))
 }
