@@ -1,6 +1,7 @@
 //! Reads the arguments of SHARD, and passes them to the engine.
 
 use std::str::FromStr;
+use std::time::Duration;
 
 use seawall_base::time::Now;
 use seawall_engine::pubsub::Space;
@@ -11,6 +12,8 @@ use seawall_ha::shard::{Checksum, Request};
 
 /// Twice the length of a state in which each slot has another version than its neighbours.
 const TEXT_BYTES_MAX: usize = 4 << 20;
+/// A watcher with a shorter `group-timeout` gets no more heartbeats.
+const TIMEOUT_MIN: Duration = Duration::from_millis(50);
 
 fn parsed<T: FromStr>(call: &Call<'_>, at: usize) -> Result<T, Failure> {
     let text = Some(call.arg(at)).filter(|text| text.len() <= TEXT_BYTES_MAX || call.engine.is_applying());
@@ -63,7 +66,10 @@ pub(super) fn state(call: &mut Call<'_>) -> Result<(), Failure> {
 
 pub(super) fn watch(call: &mut Call<'_>) -> Result<(), Failure> {
     let (shard, report) = (id(call, 2)?, parsed(call, 3)?);
-    call.engine.add_shard_watcher(call.client, shard, &report, call.now).map(|frame| call.reply.raw(&frame))
+    let timeout = Duration::from_millis(parsed(call, 4)?).max(TIMEOUT_MIN);
+    call.engine
+        .add_shard_watcher(call.client, shard, (&report, timeout), call.now)
+        .map(|frame| call.reply.raw(&frame))
 }
 
 pub(super) fn publish(call: &mut Call<'_>) -> Result<(), Failure> {

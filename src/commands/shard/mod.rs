@@ -141,10 +141,10 @@ const SUBCOMMANDS: &[Command] = &[
     },
     Command {
         name: "shard|watch",
-        arity: -4,
+        arity: -5,
         flags: &[Flag::Admin, Flag::NoScript, Flag::NoMulti, Flag::Loading, Flag::Stale, Flag::AllowBusy],
         summary: "Makes this connection get the reports of this shard (internal command).",
-        syntax: "shard-id report",
+        syntax: "shard-id report timeout-ms",
         handler: handlers::watch,
         ..VIEW
     },

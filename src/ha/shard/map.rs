@@ -90,6 +90,14 @@ impl ClusterMap {
         self.shards.iter().find(is_named).map(|(shard, _)| *shard)
     }
 
+    /// Whether both maps have a member of a shard at the same address.
+    pub fn shares_address(&self, other: &ClusterMap, shard: NodeId) -> bool {
+        let lists = self.shards.get(&shard).zip(other.shards.get(&shard));
+        lists.is_some_and(|(own, theirs)| {
+            own.iter().any(|one| theirs.iter().any(|it| it.address == one.address))
+        })
+    }
+
     /// Only what it says about one shard.
     pub(super) fn part_of(&self, shard: NodeId) -> ClusterMap {
         ClusterMap {

@@ -45,7 +45,7 @@ async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         for moved in shared.engine.borrow().due_drops() {
             dropping.ensure::<R, _>(moved.target, || exporting::send_drop(shared.clone(), moved));
         }
-        let tick = shared.engine.borrow().shard_timeout() / 8;
+        let tick = shared.engine.borrow().heartbeat_timeout() / 8;
         _ = R::timeout(tick, shared.slot_job_news.notified()).await;
     }
 }

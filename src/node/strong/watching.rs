@@ -68,6 +68,8 @@ async fn watch<R: Runtime>(shared: &Shared<R>, shard: NodeId, address: &Address)
 struct Watch<'a, R: Runtime> {
     shared: &'a Shared<R>,
     shard: NodeId,
+    /// What this node has said of its own shard.
+    own: Report,
     connection: Connection<R>,
     decoder: Decoder,
     /// The last report and its text. Most reports repeat it.
@@ -78,9 +80,10 @@ impl<'a, R: Runtime> Watch<'a, R> {
     async fn open(shared: &'a Shared<R>, shard: NodeId, address: &Address) -> io::Result<Self> {
         let (mut connection, mut request) = (connect(shared, address).await?, Vec::new());
         let own = shared.engine.borrow().shard_report().ok_or(io::ErrorKind::NotFound)?;
-        encode(&mut request, &["SHARD", "WATCH", &shard.to_string(), &own.to_string()]);
+        let timeout_ms = shared.engine.borrow().config.group.timeout_ms.to_string();
+        encode(&mut request, &["SHARD", "WATCH", &shard.to_string(), &own.to_string(), &timeout_ms]);
         connection.send(&request).await?;
-        Ok(Watch { shared, shard, connection, decoder: Decoder::default(), last: None })
+        Ok(Watch { shared, shard, own, connection, decoder: Decoder::default(), last: None })
     }
 
     async fn hear_of_primary(&mut self) -> io::Result<()> {
@@ -117,6 +120,18 @@ impl<'a, R: Runtime> Watch<'a, R> {
         let report = report.ok_or_else(|| io::Error::other("it sends no report of that shard"))?;
         let names_primary = self.shared.engine.borrow_mut().on_shard_report(report, is_repeated, now::<R>());
         self.shared.deliver();
-        Ok(names_primary)
+        self.check_own_report().map(|()| names_primary)
+    }
+
+    /// Only a new connection tells the other shard where this one is.
+    fn check_own_report(&self) -> io::Result<()> {
+        let is_valid = self
+            .shared
+            .engine
+            .borrow()
+            .strong
+            .hints()
+            .is_some_and(|it| it.map().shares_address(&self.own.map, it.shard));
+        if is_valid { Ok(()) } else { Err(io::Error::other("this shard has other addresses now")) }
     }
 }

@@ -2,12 +2,13 @@
 
 use std::hash::{Hash, Hasher};
 
-use seawall_base::time::{Monotonic, Now};
+use seawall_base::time::Now;
 use seawall_base::{injected, sometimes};
 use seawall_ha::cluster::NodeId;
 use seawall_ha::shard::{Checksum, Job, Move, Record, Request, Stage, Target};
 use siphasher::sip::SipHasher13;
 
+use super::state::Import;
 use crate::roles::group::gate::DISK_FULL;
 use crate::roles::transfer::{Imported, Importer, Peer};
 use crate::session::SessionHandle;
@@ -25,13 +26,6 @@ pub struct ImportTerms {
     pub bytes: usize,
     /// The checksum of the source's function libraries, or 0 without any.
     pub functions: u64,
-}
-
-/// The keys that arrive on one connection.
-pub(super) struct Import {
-    importer: Importer,
-    checksum: Checksum,
-    heard_at: Monotonic,
 }
 
 impl Import {

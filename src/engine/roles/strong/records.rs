@@ -171,6 +171,9 @@ impl Engine {
             self.list_job(name, &job, now);
         }
         self.check_shard();
+        // An inherited export is aborted before any write. So a repair knows that a sealed copy is not older than the source's.
+        self.update_committed_state();
+        self.advance_shard_jobs(now);
     }
 
     fn update_committed_state(&mut self) {

@@ -3,29 +3,20 @@
 //! After SHARD WATCH a connection gets frames: arrays that begin with their kind. A `report` comes at each change of the
 //! shard, and as a heartbeat. A watcher skips kinds that it does not know.
 
+use std::time::Duration;
+
 use seawall_base::protocol::client::encode;
-use seawall_base::time::{Monotonic, Now};
+use seawall_base::time::Now;
 use seawall_ha::cluster::NodeId;
 use seawall_ha::shard::{Record, Report};
 use tracing::warn;
 
+use super::state::Watcher;
 use crate::session::{Closing, SessionHandle};
 use crate::{Engine, Failure};
 
 /// How many watchers get the whole map in one round of reports. They take turns, since it grows with the cluster.
 const FULL_REPORTS: usize = 8;
-
-/// The members of other shards that watch this one.
-#[derive(Default)]
-pub(super) struct Watchers {
-    /// Their sessions, each with its ID.
-    sessions: Vec<(SessionHandle, u64)>,
-    /// What they were told last.
-    told: Option<Report>,
-    heartbeat_at: Monotonic,
-    /// The place of the next one that gets the whole map.
-    turn: usize,
-}
 
 #[doc(hidden)]
 impl Engine {
@@ -45,28 +36,36 @@ impl Engine {
         &mut self,
         client: SessionHandle,
         shard: NodeId,
-        theirs: &Report,
+        (theirs, timeout): (&Report, Duration),
         now: Now,
     ) -> Result<Vec<u8>, Failure> {
         let own = self
             .shard_report()
             .filter(|it| (it.cluster, it.shard) == (theirs.cluster, shard) && theirs.shard != shard);
         let own = own.ok_or(Failure::fixed("ERR This server has not the data of that shard."))?;
-        // What a follower hears does not reach its primary, so a new shard has to go on to that.
-        let is_recorded = self.strong.state().is_some_and(|it| {
-            it.map.shards.contains_key(&theirs.shard) || it.map.removed.contains(&theirs.shard)
-        });
-        if !is_recorded && !self.is_serving_group() {
-            return Err(Failure::fixed("TRYAGAIN Only the primary accepts a new shard."));
-        }
         // A copy of a shard's files that runs elsewhere must not draw the shard's clients away.
         let is_heard = self.strong.hints().is_some_and(|hints| hints.status(theirs.shard).is_some());
         if !is_heard && theirs.status.as_ref().is_none_or(|status| !status.needs_repair) {
             self.on_shard_report(theirs, false, now);
         }
-        self.strong.watchers.sessions.retain(|(known, _)| *known != client);
-        self.strong.watchers.sessions.push((client, self.sessions[client].id));
+        self.check_known_to_primary(theirs)?;
+        self.strong.watchers.all.retain(|known| known.client != client);
+        self.strong.watchers.all.push(Watcher { client, session_id: self.sessions[client].id, timeout });
         Ok(frame(&own))
+    }
+
+    /// What a follower hears does not reach its primary. So a shard that is new, or has moved, has to try the next member.
+    fn check_known_to_primary(&self, theirs: &Report) -> Result<(), Failure> {
+        let heard = self.strong.hints().filter(|_| self.is_serving_group()).map(|hints| hints.map());
+        let map = heard.or(self.strong.state().map(|state| &state.map));
+        let is_known = map.is_some_and(|map| {
+            map.removed.contains(&theirs.shard) || map.shares_address(&theirs.map, theirs.shard)
+        });
+        if is_known {
+            Ok(())
+        } else {
+            Err(Failure::fixed("TRYAGAIN That shard is not known here at these addresses."))
+        }
     }
 
     /// Takes a report of another shard. Returns whether it names that shard's present primary.
@@ -97,31 +96,46 @@ impl Engine {
         }
     }
 
+    /// The shortest `group-timeout` of this node and its watchers.
+    pub fn heartbeat_timeout(&self) -> Duration {
+        self.strong
+            .watchers
+            .all
+            .iter()
+            .map(|watcher| watcher.timeout)
+            .fold(self.shard_timeout(), Duration::min)
+    }
+
     fn tell_watchers(&mut self, now: Now) {
         let (Some(hints), Some(report)) = (self.strong.hints(), self.shard_report()) else { return };
-        if now.mono < self.strong.watchers.heartbeat_at && self.strong.watchers.told.as_ref() == Some(&report)
+        let interval = hints.heartbeat_interval(self.heartbeat_timeout());
+        if self
+            .strong
+            .watchers
+            .told
+            .as_ref()
+            .is_some_and(|(told, at)| *told == report && now.mono - *at < interval)
         {
             return;
         }
         let (full, short) = (frame(&hints.full_report(self.knows_shard_primary())), frame(&report));
-        self.strong.watchers.heartbeat_at = now.mono + hints.heartbeat_interval(self.shard_timeout());
-        let mut clients = self.shard_watchers();
-        let first = self.strong.watchers.turn % clients.len().max(1);
-        (self.strong.watchers.told, self.strong.watchers.turn) = (Some(report), first + FULL_REPORTS);
-        clients.rotate_left(first);
-        for (place, client) in clients.into_iter().enumerate() {
+        self.strong.watchers.told = Some((report, now.mono));
+        for (place, client) in self.watchers_in_turn().into_iter().enumerate() {
             self.send_to_watcher(client, if place < FULL_REPORTS { &full } else { &short }, now);
         }
     }
 
-    pub(super) fn shard_watchers(&mut self) -> Vec<SessionHandle> {
-        let watchers = &mut self.strong.watchers.sessions;
-        watchers.retain(|(client, id)| self.sessions.get(*client).is_some_and(|session| session.id == *id));
-        watchers.iter().map(|(client, _)| *client).collect()
+    fn watchers_in_turn(&mut self) -> Vec<SessionHandle> {
+        let watchers = &mut self.strong.watchers;
+        watchers
+            .all
+            .retain(|it| self.sessions.get(it.client).is_some_and(|session| session.id == it.session_id));
+        watchers.turn = (watchers.turn + FULL_REPORTS) % watchers.all.len().max(1);
+        watchers.all.iter().cycle().skip(watchers.turn).take(watchers.all.len()).map(|it| it.client).collect()
     }
 
     /// A watcher is like a subscriber: `timeout` does not close it, and it has the same limit on unread output.
-    pub(super) fn send_to_watcher(&mut self, client: SessionHandle, frame: &[u8], now: Now) {
+    fn send_to_watcher(&mut self, client: SessionHandle, frame: &[u8], now: Now) {
         let limit =
             self.config.client_output_buffer_limits.of(seawall_config::ClientClass::PubSub).hard_bytes;
         let session = &mut self.sessions[client];

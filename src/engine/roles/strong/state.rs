@@ -1,14 +1,15 @@
 //! What the engine keeps about its shard.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 use seawall_ha::cluster::{NodeId, SlotSet};
 use seawall_ha::group::Epoch;
-use seawall_ha::shard::{Hints, ShardMember, ShardState, Source, Target};
+use seawall_ha::shard::{Checksum, Hints, Report, ShardMember, ShardState, Source, Target};
 
-use super::importing::Import;
-use super::reports::Watchers;
+use crate::roles::transfer::Importer;
+use crate::session::SessionHandle;
 
 /// A server's part in a strong cluster. Other servers have a shard's state too if they follow a member, or load its files.
 #[derive(Default)]
@@ -62,6 +63,30 @@ pub(super) struct Primary {
     pub delayed_since: Option<Monotonic>,
     /// The hints are not recorded again before this time.
     pub learns_from: Monotonic,
+}
+
+/// The keys that arrive on one connection.
+pub(super) struct Import {
+    pub importer: Importer,
+    pub checksum: Checksum,
+    pub heard_at: Monotonic,
+}
+
+/// The members of other shards that watch this one.
+#[derive(Default)]
+pub(super) struct Watchers {
+    pub all: Vec<Watcher>,
+    /// What they were told last, and when.
+    pub told: Option<(Report, Monotonic)>,
+    /// The place of the next one that gets the whole map.
+    pub turn: usize,
+}
+
+pub(super) struct Watcher {
+    pub client: SessionHandle,
+    pub session_id: u64,
+    /// Its `group-timeout`, by which it expects heartbeats.
+    pub timeout: Duration,
 }
 
 impl Strong {
