@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use seawall_ha::shard::ClusterMap;
 
 use super::bus::{self, View};
-use super::servers::{Final, Result, Servers, Transient};
+use super::servers::{Final, Obstacle, Result, Servers, Transient};
 use super::topology::{Kind, Member, Shard, Topology};
 use super::{jobs, strong};
 use crate::storage::terminal::note;
@@ -43,19 +43,19 @@ impl Cluster {
         if kind_of(&self.servers, address)? == Kind::Strong {
             return self.enter_group(&strong::read_group(&self.servers, address)?);
         }
-        let id = View::of(&self.servers, address)?.own.id;
-        self.contacts.replace(Contacts::Bus(vec![Member { id, address: address.into() }]));
+        let view = Some(View::of(&self.servers, address)?)
+            .filter(View::is_in_cluster)
+            .ok_or_else(|| alone(address))?;
+        self.enter_node(Member { id: view.own.id, address: address.into() });
         Ok(())
     }
 
+    pub fn enter_node(&self, node: Member) {
+        self.contacts.replace(Contacts::Bus(vec![node]));
+    }
+
     pub fn enter_group(&self, group: &Shard) -> Result<()> {
-        let alone = || {
-            Final(format!(
-                "The group at {} is in no cluster. seawall cluster create forms one.",
-                group.address
-            ))
-        };
-        let mut map = group.state.as_ref().ok_or_else(alone)?.map.clone();
+        let mut map = group.state.as_ref().ok_or_else(|| alone(&group.address))?.map.clone();
         strong::learn(&mut map, group);
         self.contacts.replace(Contacts::Strong(map));
         Ok(())
@@ -115,4 +115,10 @@ impl Cluster {
             false => Err(Transient(format!("{address} has not heard from all shards yet."))),
         }
     }
+}
+
+fn alone(address: &str) -> Obstacle {
+    Final(format!(
+        "{address} is in no cluster. Name a node that is, or form one with seawall cluster create."
+    ))
 }

@@ -73,8 +73,12 @@ impl Candidate {
 
     /// The shard of this cluster to which it belongs.
     pub fn place<'a>(&self, topology: &'a Topology) -> Option<&'a Shard> {
-        let id = &self.shard.id;
-        topology.shards.iter().find(|it| !id.is_empty() && (it.id == *id || it.has_member(id)))
+        let Shard { id, address, .. } = &self.shard;
+        // The groups that a plan is still to create or add have no ID.
+        topology
+            .shards
+            .iter()
+            .find(|it| it.id == *id && (!id.is_empty() || it.address == *address) || it.has_member(id))
     }
 
     /// It may have begun to join in an earlier run.

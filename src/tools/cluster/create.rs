@@ -8,7 +8,7 @@ use super::candidate::Candidate;
 use super::options::Create;
 use super::servers::{Final, Result};
 use super::steps::Step;
-use super::topology::{Kind, Shard, Topology, all_slots};
+use super::topology::{Kind, Member, Shard, Topology, all_slots};
 use super::{add, bus, rebalance, remove, strong};
 use crate::deployment::set_text;
 use crate::replies::host_of;
@@ -38,17 +38,20 @@ fn primary_count(all: &[Candidate], replicas: u8) -> Result<usize> {
 
 /// The steps after which each slot has an owner, and the cluster after them.
 fn begin(cluster: &Cluster, all: &[Candidate], primaries: &[Candidate]) -> Result<(Vec<Step>, Topology)> {
-    if all[0].kind == Kind::Strong && !all[0].is_in_cluster {
-        return begin_strong(&all[0]);
-    }
-    cluster.enter(&all[0].name)?;
-    match all[0].kind == Kind::Bus && is_forming(all, primaries) {
-        true => begin_bus(primaries),
-        false if !all[0].is_in_cluster => {
-            let foreign = all.iter().find(|it| it.is_in_cluster).unwrap_or(&all[0]);
+    let first = &all[0];
+    match first.kind {
+        Kind::Bus if is_forming(all, primaries) => {
+            cluster.enter_node(Member { id: first.shard.id.clone(), address: first.name.clone() });
+            begin_bus(primaries)
+        }
+        _ if first.is_in_cluster => {
+            Ok((Vec::new(), cluster.enter(&first.name).and_then(|()| cluster.read_settled())?))
+        }
+        Kind::Strong => begin_strong(first),
+        Kind::Bus => {
+            let foreign = all.iter().find(|it| it.is_in_cluster).unwrap_or(first);
             Err(Final(format!("{} belongs to another cluster.", foreign.name)))
         }
-        false => Ok((Vec::new(), cluster.read_settled()?)),
     }
 }
 

@@ -97,7 +97,8 @@ impl Run<'_> {
     fn check_last_job(&mut self, source: &Shard, target: &Shard) -> Result<()> {
         if let Some(earlier) = &self.earlier {
             let new = self.jobs(source, target)?.into_iter().filter(|it| is_new(it, earlier));
-            let mut errors = Vec::from_iter(new.filter_map(|it| it.error));
+            let mut errors =
+                Vec::from_iter(new.filter_map(|it| Some(it.error?.trim_end_matches('.').to_owned())));
             errors.dedup();
             self.on_failure((!errors.is_empty()).then(|| errors.join("; ")));
         }

@@ -14,7 +14,9 @@ use crate::replies::{Fields, printable};
 pub fn read_group(servers: &Servers, member: &str) -> Result<Shard> {
     let group = servers.fields(member, &["GROUP", "INFO"])?;
     let primary = group.get("group_primary").filter(|it| !it.is_empty());
-    let address = primary.ok_or_else(|| Transient(format!("{member} knows no primary of its group.")))?;
+    let problem = group.get("group_problem").map(|it| format!(" {it}")).unwrap_or_default();
+    let address =
+        primary.ok_or_else(|| Transient(format!("{member} knows no primary of its group.{problem}")))?;
     let state = read_state(servers, address)?;
     let (members, address) = (members(&group), address.to_owned());
     let Some(state) = state else { return Ok(Shard { address, members, ..Shard::default() }) };
@@ -48,7 +50,7 @@ pub fn read_again(servers: &Servers, earlier: &Shard) -> Result<Shard> {
     for Member { address, .. } in &earlier.members {
         match read_group(servers, address) {
             Ok(now) if earlier.id.is_empty() || now.id == earlier.id => return Ok(now),
-            Ok(_) => reasons.push(format!("Another group runs at {address}.")),
+            Ok(_) => reasons.push(format!("Another group runs at {address}: see seawall cluster repair.")),
             Err(Transient(why)) => reasons.push(why),
             Err(lasting) => return Err(lasting),
         }

@@ -92,8 +92,10 @@ impl Status {
     /// Whether this primary has all writes that the earlier one had. A group keeps them over any number of elections.
     pub fn continues(&self, before: &Status) -> bool {
         let is_later = |field| before.0.get(field).is_some() && self.count(field) >= before.count(field);
+        // Only their IDs tell the groups of a strong cluster apart.
+        let is_shard = self.0.is("cluster_enabled", "1");
         relation(&before.0, &self.0) == Relation::Continues
-            || is_later("group_epoch") && is_later("master_repl_offset")
+            || !is_shard && is_later("group_epoch") && is_later("master_repl_offset")
     }
 
     /// Whether clients have written. `None` if the count of changes does not tell: a save resets it, and an expiry
