@@ -144,6 +144,10 @@ impl Cluster {
         match party.step(self.valid_answer(&self.handoffs.open[&record.name])?)? {
             Step::Claim if !may_claim || self.must_keep_epoch() => {}
             Step::Claim => self.claim_handoff(record),
+            Step::Abandon
+                if record.stage == Stage::Given
+                    && party.owner != Owner::Me
+                    && !self.is_unclaimed(&self.handoffs.open[&record.name]) => {}
             last => return Some(last),
         }
         None

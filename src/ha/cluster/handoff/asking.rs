@@ -5,7 +5,7 @@
 use seawall_base::time::Monotonic;
 
 use super::progress::{Heard, Progress};
-use super::rules::{Answer, Owner, Report, Stage};
+use super::rules::{Answer, Report, Stage};
 use crate::cluster::id::NodeId;
 use crate::cluster::member::Member;
 use crate::cluster::message::{HandoffNote, Header, Status};
@@ -118,9 +118,7 @@ impl Cluster {
         let report = match record.stage {
             _ if sender.says(Status::MIGRATES) => notes.iter().find(|note| note.name == record.name)?.report,
             // The source has heard a claim of this node's predecessor, and has deleted its keys.
-            Stage::Ready if !claims && !matches!(self.owner_in(record), Owner::Me | Owner::Third) => {
-                Report::Given
-            }
+            Stage::Ready if !claims && self.is_unclaimed(progress) => Report::Given,
             Stage::Ready => Report::Ended,
             Stage::Given if claims => Report::Owned,
             Stage::Given

@@ -101,6 +101,7 @@ impl Cluster {
             self.is_handing_over() || self.service.expired_handover.is_some() || self.awaits_successor();
         is_in_office
             && !is_leaving
+            && self.now.mono >= self.service.rejoins_at
             && self.has_majority(|at| is_recent(at) && at >= self.service.lease_from)
             && (self.myself().is_voter() || self.successors().all(follows))
     }
@@ -120,6 +121,23 @@ impl Cluster {
             Some(owner) if owner.shard == self.myself().shard => Owner::Mate,
             Some(_) => Owner::Third,
         }
+    }
+
+    /// Whether neither this node nor a third shard has the slots. They may have moved on while this node was away, so
+    /// each primary must have answered since, and gossip must have had time to tell of new ones.
+    pub(super) fn is_unclaimed(&self, Progress { record, since, .. }: &Progress) -> bool {
+        let is_settled = |primary: &Member| {
+            primary.contact.answered_at.is_some_and(|at| self.age(at) < self.timeout())
+                || self.is_replaced(primary)
+        };
+        let mut others = self.members().filter(|it| it.is_primary() && it.shard != self.myself().shard);
+        !matches!(self.owner_in(record), Owner::Me | Owner::Third)
+            && self.age(*since) > self.timeout()
+            && others.all(is_settled)
+    }
+
+    fn is_replaced(&self, primary: &Member) -> bool {
+        !primary.is_voter() && self.primary_of_shard(primary.shard).is_some_and(|head| head.id != primary.id)
     }
 
     fn is_owner_known(&self, Progress { record, .. }: &Progress) -> bool {
