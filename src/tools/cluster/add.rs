@@ -9,7 +9,7 @@ use super::steps::Step;
 use super::topology::{Kind, Shard, Topology};
 use super::{libraries, naming, strong};
 
-pub const NO_REPLICAS: &str = "The shards of a strong cluster are groups, and GROUP ADD gives them members.";
+pub const NO_REPLICAS: &str = "The shards of a strong cluster are groups, which get members by GROUP JOIN.";
 
 pub fn plan(cluster: &Cluster, wanted: &Add) -> Result<Vec<Step>> {
     let (all, mut topology) = (Candidate::examine_all(&cluster.servers, &wanted.new)?, cluster.read()?);

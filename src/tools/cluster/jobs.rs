@@ -6,6 +6,7 @@ use seawall_ha::shard::Stage;
 
 use super::servers::{Result, Servers, Transient};
 use super::topology::{Shard, with_ranges};
+use crate::backup::history::databases;
 use crate::replies::Fields;
 
 const ENDS: [&str; 5] = ["success", "completed", "failed", "cancelled", "canceled"];
@@ -17,8 +18,11 @@ pub enum Protocol {
 }
 
 impl Protocol {
-    /// `None` if two primaries of a cluster with the bus share none.
+    /// `None` if two primaries of a cluster with the bus share none that is safe.
     pub fn between(servers: &Servers, source: &Shard, target: &Shard) -> Result<Option<Protocol>> {
+        if would_mix_databases(servers, source, target)? {
+            return Ok(None);
+        }
         for protocol in [Protocol::Valkey, Protocol::Redis] {
             if protocol.is_spoken(servers, &source.address)?
                 && protocol.is_spoken(servers, &target.address)?
@@ -55,10 +59,19 @@ impl Protocol {
     }
 }
 
+/// During an import, the replicas of Valkey 9.1 can apply writes to the wrong database.
+fn would_mix_databases(servers: &Servers, source: &Shard, target: &Shard) -> Result<bool> {
+    let (from, to) =
+        (servers.fields(&source.address, &["INFO"])?, servers.fields(&target.address, &["INFO"])?);
+    let is_valkey = to.get("valkey_version").is_some() && to.get("seawall_version").is_none();
+    Ok(is_valkey && target.members.len() > 1 && databases(&from).chain(databases(&to)).any(|(db, _)| db > 0))
+}
+
 /// A move in the list of a primary.
 pub struct Job {
     pub name: String,
-    pub has_ended: bool,
+    has_ended: bool,
+    is_in_handoff: bool,
     pub error: Option<String>,
     /// Redis tries again until the job is cancelled.
     pub is_retried: bool,
@@ -73,6 +86,7 @@ impl Job {
         Job {
             name: fields.get("name").or(fields.get("id")).unwrap_or_default().into(),
             has_ended: ENDS.contains(&state),
+            is_in_handoff: state.starts_with("failover-"),
             error: last_error
                 .or(fields.get("message").filter(|it| has_failed && !it.is_empty()))
                 .map(String::from),
@@ -95,16 +109,19 @@ pub fn list(servers: &Servers, address: &str) -> Result<Vec<Job>> {
 pub fn is_copying(servers: &Servers, shard: &Shard) -> Result<bool> {
     let waits =
         |why: &str| Err(Transient(format!("A move of slots at {} has not ended: {why}.", shard.address)));
-    if let Some(state) = &shard.state {
-        return match &state.job {
-            None => Ok(false),
-            Some(job) if job.stage == Stage::Exporting => Ok(true),
-            Some(job) => waits(&format!("it waits for the shard {}", job.partner())),
+    if let Some(job) = shard.state.as_ref().and_then(|it| it.job.as_ref()) {
+        return if job.stage == Stage::Exporting {
+            Ok(true)
+        } else {
+            waits(&format!("it waits for the shard {}", job.partner()))
         };
     }
     let all = list(servers, &shard.address)?;
     match all.iter().filter(|it| it.is_retried).find_map(|it| it.error.as_ref()) {
         Some(error) => waits(error),
+        None if all.iter().any(|it| it.is_in_handoff) => {
+            waits("it waits for the other shard, or for a replica")
+        }
         None => Ok(all.iter().any(|it| !it.has_ended)),
     }
 }

@@ -92,11 +92,9 @@ impl Shard {
 
     /// Begins a move that sends some keys, and then stalls. Kills the tool.
     fn stall_move(&self, line: &str, target: &Shard) {
-        self.run("CONFIG SET slot-migration-max-bytes-per-second 1");
+        self.run("CONFIG SET slot-migration-max-bytes-per-second 1000");
         let mut running = command(line).stdout(Stdio::null()).spawn().unwrap();
-        target.server.wait_until("keys arrive", |client| {
-            client.info("aof_current_size").parse().is_ok_and(|bytes: u64| bytes > 20_000)
-        });
+        target.wait_for("INFO keyspace", "db0:");
         running.kill().and_then(|()| running.wait()).unwrap();
     }
 

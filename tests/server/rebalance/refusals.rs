@@ -36,14 +36,15 @@ fn only_the_first_group_may_have_data() {
     let group = group.crash();
     tool(2, &format!("cluster create {empty} {group}"), &format!("{group} has 1 key"));
     tool(2, &format!("doctor {group} --sample 0"), "no-shard");
-    tool(0, &format!("cluster create {group} {empty}"), "of 2 shards");
+    tool(0, &format!("cluster create {group} {empty}"), "8192 slots 8192-16383");
     assert_eq!(empty.text("GET key"), "value");
 }
 
 #[test]
 fn each_member_needs_cluster_enabled() {
-    let ports = [free_port(), free_port()];
-    let (with, without) = (Shard::member(ports[0], &ports, "yes"), Shard::member(ports[1], &ports, "no"));
+    let ports = [(); 3].map(|()| free_port());
+    let [with, _other, without] =
+        ports.map(|it| Shard::member(it, &ports, if it == ports[2] { "no" } else { "yes" }));
     tool(2, &format!("cluster create {with}"), &format!("{without} runs without cluster-enabled"));
 }
 

@@ -22,11 +22,11 @@ fn a_silent_shard_is_given_up_only_by_name_and_with_consent() {
 
 #[test]
 fn a_forced_group_serves_all_its_keys_after_a_repair() {
-    let (a, ports) = (Shard::filled(Kind::Strong), [free_port(), free_port()]);
-    let [b, lost] = ports.map(|port| Shard::member(port, &ports, "yes"));
+    let (a, ports) = (Shard::filled(Kind::Strong), [(); 3].map(|()| free_port()));
+    let [b, lost @ ..] = ports.map(|port| Shard::member(port, &ports, "yes"));
     tool(0, &format!("cluster create {a} {b}"), "of 2 shards");
     b.wait_for("SHARD INFO", "shard_slots:8192-16383");
-    lost.server.kill();
+    lost.into_iter().for_each(|it| it.server.kill());
     b.wait_for("GROUP FORCE CONFIRM", "OK");
     tool(2, &format!("rebalance {a}"), "seawall cluster repair");
     tool(2, &format!("doctor {a} --sample 0"), "needs-repair");
