@@ -70,16 +70,16 @@ _seawall_server() {
             _seawall_words volatile-lru volatile-lfu volatile-random volatile-ttl volatile-lrm allkeys-lru allkeys-lfu allkeys-random allkeys-lrm noeviction; return ;;
         --always-show-logo | --aof-checksum | --aof-disable-auto-gc | --aof-load-truncated | \
         --aof-rewrite-incremental-fsync | --aof-skip-failing-commands | --aof-timestamp-enabled | --aof-use-rdb-preamble | \
-        --appendonly | --cluster-allow-pubsubshard-when-down | --cluster-allow-reads-when-down | --cluster-allow-replica-migration | \
-        --cluster-bus-port-protected-mode | --cluster-enabled | --cluster-replica-no-failover | --cluster-require-full-coverage | \
-        --daemonize | --disable-thp | --group-replica-reads | --hide-user-data-from-log | \
-        --http-tls | --io-threads-always-active | --latency-tracking | --lazyfree-lazy-eviction | \
-        --lazyfree-lazy-expire | --lazyfree-lazy-server-del | --lazyfree-lazy-user-flush | --no-appendfsync-on-rewrite | \
-        --protected-mode | --rdb-save-incremental-fsync | --rdbchecksum | --rdbcompression | \
-        --repl-disable-tcp-nodelay | --repl-diskless-sync | --replica-accept-empty-primary | --replica-announced | \
-        --replica-ignore-maxmemory | --replica-read-only | --replica-serve-stale-data | --set-proc-title | \
-        --stop-writes-on-bgsave-error | --tls-cluster | --tls-prefer-server-ciphers | --tls-replication | \
-        --tls-session-caching | --trace-keys)
+        --appendonly | --cluster-accept-internal-secret | --cluster-allow-pubsubshard-when-down | --cluster-allow-reads-when-down | \
+        --cluster-allow-replica-migration | --cluster-bus-port-protected-mode | --cluster-enabled | --cluster-replica-no-failover | \
+        --cluster-require-full-coverage | --daemonize | --disable-thp | --group-replica-reads | \
+        --hide-user-data-from-log | --http-tls | --io-threads-always-active | --latency-tracking | \
+        --lazyfree-lazy-eviction | --lazyfree-lazy-expire | --lazyfree-lazy-server-del | --lazyfree-lazy-user-flush | \
+        --no-appendfsync-on-rewrite | --protected-mode | --rdb-save-incremental-fsync | --rdbchecksum | \
+        --rdbcompression | --repl-disable-tcp-nodelay | --repl-diskless-sync | --replica-accept-empty-primary | \
+        --replica-announced | --replica-ignore-maxmemory | --replica-read-only | --replica-serve-stale-data | \
+        --set-proc-title | --stop-writes-on-bgsave-error | --tls-cluster | --tls-prefer-server-ciphers | \
+        --tls-replication | --tls-session-caching | --trace-keys)
             _seawall_words yes no; return ;;
         --check-rdb | --check-aof | --aclfile | --cluster-config-file | \
         --dir | --logfile | --pidfile | --preload-file | \
@@ -94,8 +94,9 @@ _seawall_server() {
         --cf-initial-size | --cf-max-expansions | --cf-max-iterations | --client-output-buffer-limit | \
         --client-query-buffer-limit | --cluster-announce-bus-port | --cluster-announce-hostname | --cluster-announce-human-nodename | \
         --cluster-announce-ip | --cluster-announce-port | --cluster-announce-tls-port | --cluster-blacklist-ttl | \
-        --cluster-link-sendbuf-limit | --cluster-manual-failover-timeout | --cluster-migration-barrier | --cluster-node-timeout | \
-        --cluster-port | --cluster-replica-validity-factor | --commandlog-large-reply-max-len | --commandlog-large-request-max-len | \
+        --cluster-databases | --cluster-link-sendbuf-limit | --cluster-manual-failover-timeout | --cluster-migration-barrier | \
+        --cluster-node-timeout | --cluster-port | --cluster-replica-validity-factor | --cluster-slot-migration-handoff-max-lag-bytes | \
+        --cluster-slot-migration-log-max-len | --cluster-slot-migration-write-pause-timeout | --commandlog-large-reply-max-len | --commandlog-large-request-max-len | \
         --commandlog-reply-larger-than | --commandlog-request-larger-than | --databases | --dbfilename | \
         --group | --group-sentinel-pass | --group-sentinel-port | --group-timeout | \
         --hash-max-listpack-entries | --hash-max-listpack-value | --hll-sparse-max-bytes | --http-bind | \
@@ -112,14 +113,15 @@ _seawall_server() {
         --request-max-time | --requirepass | --save | --search-cursor-max-idle | \
         --search-default-dialect | --search-index-cursor-limit | --search-max-aggregate-results | --search-max-search-results | \
         --search-min-prefix | --search-timeout | --set-max-intset-entries | --set-max-listpack-entries | \
-        --set-max-listpack-value | --shutdown-timeout | --slowlog-entry-max-argc | --slowlog-entry-max-string-len | \
-        --slowlog-log-slower-than | --slowlog-max-len | --stream-idmp-duration | --stream-idmp-maxsize | \
-        --stream-node-max-bytes | --stream-node-max-entries | --tcp-backlog | --tcp-keepalive | \
-        --timeout | --tls-auto-reload-interval | --tls-ciphers | --tls-ciphersuites | \
-        --tls-client-key-file-pass | --tls-key-file-pass | --tls-port | --tls-protocols | \
-        --tls-session-cache-size | --tls-session-cache-timeout | --trace-slower-than | --tracking-table-max-keys | \
-        --ts-chunk-size-bytes | --ts-compaction-policy | --ts-ignore-max-time-diff | --ts-ignore-max-val-diff | \
-        --ts-retention-policy | --unixsocketperm | --zset-max-listpack-entries | --zset-max-listpack-value)
+        --set-max-listpack-value | --shutdown-timeout | --slot-migration-max-bytes-per-second | --slot-migration-max-failover-repl-bytes | \
+        --slowlog-entry-max-argc | --slowlog-entry-max-string-len | --slowlog-log-slower-than | --slowlog-max-len | \
+        --stream-idmp-duration | --stream-idmp-maxsize | --stream-node-max-bytes | --stream-node-max-entries | \
+        --tcp-backlog | --tcp-keepalive | --timeout | --tls-auto-reload-interval | \
+        --tls-ciphers | --tls-ciphersuites | --tls-client-key-file-pass | --tls-key-file-pass | \
+        --tls-port | --tls-protocols | --tls-session-cache-size | --tls-session-cache-timeout | \
+        --trace-slower-than | --tracking-table-max-keys | --ts-chunk-size-bytes | --ts-compaction-policy | \
+        --ts-ignore-max-time-diff | --ts-ignore-max-val-diff | --ts-retention-policy | --unixsocketperm | \
+        --zset-max-listpack-entries | --zset-max-listpack-value)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
@@ -134,53 +136,55 @@ _seawall_server() {
             --backupdirname --bf-error-rate --bf-expansion-factor --bf-initial-size \
             --bind --bind-source-addr --busy-reply-threshold --cf-bucket-size \
             --cf-expansion-factor --cf-initial-size --cf-max-expansions --cf-max-iterations \
-            --client-output-buffer-limit --client-query-buffer-limit --cluster-allow-pubsubshard-when-down --cluster-allow-reads-when-down \
-            --cluster-allow-replica-migration --cluster-announce-bus-port --cluster-announce-hostname --cluster-announce-human-nodename \
-            --cluster-announce-ip --cluster-announce-port --cluster-announce-tls-port --cluster-blacklist-ttl \
-            --cluster-bus-port-protected-mode --cluster-config-file --cluster-enabled --cluster-link-sendbuf-limit \
-            --cluster-manual-failover-timeout --cluster-migration-barrier --cluster-node-timeout --cluster-port \
-            --cluster-preferred-endpoint-type --cluster-replica-no-failover --cluster-replica-validity-factor --cluster-require-full-coverage \
-            --cluster-slot-stats-enabled --commandlog-large-reply-max-len --commandlog-large-request-max-len --commandlog-reply-larger-than \
-            --commandlog-request-larger-than --daemonize --databases --dbfilename \
-            --dir --disable-thp --enable-debug-command --enable-protected-configs \
-            --group --group-replica-reads --group-role --group-sentinel-pass \
-            --group-sentinel-port --group-timeout --hash-max-listpack-entries --hash-max-listpack-value \
-            --hide-user-data-from-log --hll-sparse-max-bytes --http-bind --http-hosts \
-            --http-port --http-tls --hz --io-threads \
-            --io-threads-always-active --json.max-document-size --json.max-path-limit --key-load-delay \
-            --latency-monitor-threshold --latency-tracking --latency-tracking-info-percentiles --lazyfree-lazy-eviction \
-            --lazyfree-lazy-expire --lazyfree-lazy-server-del --lazyfree-lazy-user-flush --lfu-decay-time \
-            --lfu-log-factor --list-compress-depth --list-max-listpack-size --log-format \
-            --log-timestamp-format --logfile --loglevel --masterauth \
-            --masteruser --maxclients --maxmemory --maxmemory-clients \
-            --maxmemory-policy --maxmemory-samples --min-replicas-max-lag --min-replicas-to-write \
-            --no-appendfsync-on-rewrite --notify-keyspace-events --oom-score-adj --oom-score-adj-values \
-            --otlp-endpoint --pidfile --port --preload-file \
-            --proc-title-template --protected-mode --proto-max-bulk-len --rdb-compatibility \
-            --rdb-key-save-delay --rdb-save-incremental-fsync --rdbchecksum --rdbcompression \
-            --redis-version --repl-backlog-size --repl-backlog-ttl --repl-disable-tcp-nodelay \
-            --repl-diskless-load --repl-diskless-sync --repl-diskless-sync-delay --repl-diskless-sync-max-replicas \
-            --repl-ping-replica-period --repl-timeout --replica-accept-empty-primary --replica-announce-ip \
-            --replica-announce-port --replica-announced --replica-ignore-maxmemory --replica-priority \
-            --replica-read-only --replica-serve-stale-data --replicaof --request-max-memory \
-            --request-max-time --requirepass --save --search-cursor-max-idle \
-            --search-default-dialect --search-default-scorer --search-index-cursor-limit --search-max-aggregate-results \
-            --search-max-search-results --search-min-prefix --search-on-timeout --search-timeout \
-            --set-max-intset-entries --set-max-listpack-entries --set-max-listpack-value --set-proc-title \
-            --shutdown-on-sigint --shutdown-on-sigterm --shutdown-timeout --slowlog-entry-max-argc \
-            --slowlog-entry-max-string-len --slowlog-log-slower-than --slowlog-max-len --stop-writes-on-bgsave-error \
-            --stream-idmp-duration --stream-idmp-maxsize --stream-node-max-bytes --stream-node-max-entries \
-            --supervised --tcp-backlog --tcp-keepalive --timeout \
-            --tls-auth-clients --tls-auth-clients-user --tls-auto-reload-interval --tls-ca-cert-dir \
-            --tls-ca-cert-file --tls-cert-file --tls-ciphers --tls-ciphersuites \
-            --tls-client-cert-file --tls-client-key-file --tls-client-key-file-pass --tls-cluster \
-            --tls-key-file --tls-key-file-pass --tls-port --tls-prefer-server-ciphers \
-            --tls-protocols --tls-replication --tls-session-cache-size --tls-session-cache-timeout \
-            --tls-session-caching --trace-keys --trace-slower-than --tracking-table-max-keys \
-            --ts-chunk-size-bytes --ts-compaction-policy --ts-duplicate-policy --ts-encoding \
-            --ts-ignore-max-time-diff --ts-ignore-max-val-diff --ts-retention-policy --unixsocket \
-            --unixsocketperm --zset-max-listpack-entries --zset-max-listpack-value ;;
-        *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli playground doctor backup restore copy; else _seawall_paths; fi ;;
+            --client-output-buffer-limit --client-query-buffer-limit --cluster-accept-internal-secret --cluster-allow-pubsubshard-when-down \
+            --cluster-allow-reads-when-down --cluster-allow-replica-migration --cluster-announce-bus-port --cluster-announce-hostname \
+            --cluster-announce-human-nodename --cluster-announce-ip --cluster-announce-port --cluster-announce-tls-port \
+            --cluster-blacklist-ttl --cluster-bus-port-protected-mode --cluster-config-file --cluster-databases \
+            --cluster-enabled --cluster-link-sendbuf-limit --cluster-manual-failover-timeout --cluster-migration-barrier \
+            --cluster-node-timeout --cluster-port --cluster-preferred-endpoint-type --cluster-replica-no-failover \
+            --cluster-replica-validity-factor --cluster-require-full-coverage --cluster-slot-migration-handoff-max-lag-bytes --cluster-slot-migration-log-max-len \
+            --cluster-slot-migration-write-pause-timeout --cluster-slot-stats-enabled --commandlog-large-reply-max-len --commandlog-large-request-max-len \
+            --commandlog-reply-larger-than --commandlog-request-larger-than --daemonize --databases \
+            --dbfilename --dir --disable-thp --enable-debug-command \
+            --enable-protected-configs --group --group-replica-reads --group-role \
+            --group-sentinel-pass --group-sentinel-port --group-timeout --hash-max-listpack-entries \
+            --hash-max-listpack-value --hide-user-data-from-log --hll-sparse-max-bytes --http-bind \
+            --http-hosts --http-port --http-tls --hz \
+            --io-threads --io-threads-always-active --json.max-document-size --json.max-path-limit \
+            --key-load-delay --latency-monitor-threshold --latency-tracking --latency-tracking-info-percentiles \
+            --lazyfree-lazy-eviction --lazyfree-lazy-expire --lazyfree-lazy-server-del --lazyfree-lazy-user-flush \
+            --lfu-decay-time --lfu-log-factor --list-compress-depth --list-max-listpack-size \
+            --log-format --log-timestamp-format --logfile --loglevel \
+            --masterauth --masteruser --maxclients --maxmemory \
+            --maxmemory-clients --maxmemory-policy --maxmemory-samples --min-replicas-max-lag \
+            --min-replicas-to-write --no-appendfsync-on-rewrite --notify-keyspace-events --oom-score-adj \
+            --oom-score-adj-values --otlp-endpoint --pidfile --port \
+            --preload-file --proc-title-template --protected-mode --proto-max-bulk-len \
+            --rdb-compatibility --rdb-key-save-delay --rdb-save-incremental-fsync --rdbchecksum \
+            --rdbcompression --redis-version --repl-backlog-size --repl-backlog-ttl \
+            --repl-disable-tcp-nodelay --repl-diskless-load --repl-diskless-sync --repl-diskless-sync-delay \
+            --repl-diskless-sync-max-replicas --repl-ping-replica-period --repl-timeout --replica-accept-empty-primary \
+            --replica-announce-ip --replica-announce-port --replica-announced --replica-ignore-maxmemory \
+            --replica-priority --replica-read-only --replica-serve-stale-data --replicaof \
+            --request-max-memory --request-max-time --requirepass --save \
+            --search-cursor-max-idle --search-default-dialect --search-default-scorer --search-index-cursor-limit \
+            --search-max-aggregate-results --search-max-search-results --search-min-prefix --search-on-timeout \
+            --search-timeout --set-max-intset-entries --set-max-listpack-entries --set-max-listpack-value \
+            --set-proc-title --shutdown-on-sigint --shutdown-on-sigterm --shutdown-timeout \
+            --slot-migration-max-bytes-per-second --slot-migration-max-failover-repl-bytes --slowlog-entry-max-argc --slowlog-entry-max-string-len \
+            --slowlog-log-slower-than --slowlog-max-len --stop-writes-on-bgsave-error --stream-idmp-duration \
+            --stream-idmp-maxsize --stream-node-max-bytes --stream-node-max-entries --supervised \
+            --tcp-backlog --tcp-keepalive --timeout --tls-auth-clients \
+            --tls-auth-clients-user --tls-auto-reload-interval --tls-ca-cert-dir --tls-ca-cert-file \
+            --tls-cert-file --tls-ciphers --tls-ciphersuites --tls-client-cert-file \
+            --tls-client-key-file --tls-client-key-file-pass --tls-cluster --tls-key-file \
+            --tls-key-file-pass --tls-port --tls-prefer-server-ciphers --tls-protocols \
+            --tls-replication --tls-session-cache-size --tls-session-cache-timeout --tls-session-caching \
+            --trace-keys --trace-slower-than --tracking-table-max-keys --ts-chunk-size-bytes \
+            --ts-compaction-policy --ts-duplicate-policy --ts-encoding --ts-ignore-max-time-diff \
+            --ts-ignore-max-val-diff --ts-retention-policy --unixsocket --unixsocketperm \
+            --zset-max-listpack-entries --zset-max-listpack-value ;;
+        *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli playground doctor backup restore copy cluster rebalance; else _seawall_paths; fi ;;
     esac
 }
 
@@ -225,14 +229,14 @@ _seawall_playground() {
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --shards --replicas --script --observe \
             --server -h --help ;;
-        *) _seawall_words single replicas sentinel cluster group ;;
+        *) _seawall_words single replicas sentinel cluster group strong-cluster ;;
     esac
 }
 
 _seawall_doctor() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
         --ignore)
-            _seawall_words writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full no-password masterauth replication-rights users-differ login-refused certificate sentinel-rights renamed-command indexing-failures indexes-differ; return ;;
+            _seawall_words writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem no-shard needs-repair shard-unheard stuck-move no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full no-password masterauth replication-rights users-differ login-refused certificate sentinel-rights renamed-command indexing-failures indexes-differ; return ;;
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --backup-age | --sample | --timeout | --user | \
@@ -323,16 +327,122 @@ _seawall_copy() {
     esac
 }
 
+_seawall_cluster() {
+    case ${COMP_WORDS[COMP_CWORD - 1]} in
+    esac
+    case ${COMP_WORDS[COMP_CWORD]} in
+        -*) _seawall_words -h --help ;;
+        *) _seawall_words create add remove repair ;;
+    esac
+}
+
+_seawall_cluster_create() {
+    case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --by)
+            _seawall_words slots keys memory cpu; return ;;
+        --cacert | --cert | --key)
+            _seawall_paths; return ;;
+        --replicas | --sample | --wait | --user | \
+        -a | --password | --pass | --sni)
+            :; return ;;
+    esac
+    case ${COMP_WORDS[COMP_CWORD]} in
+        -*) _seawall_words --replicas --remove-others --by --sample \
+            --key-by-key --dry-run --wait --user \
+            -a --password --pass --tls \
+            --cacert --cert --key --sni \
+            --insecure -h --help ;;
+        *) : ;;
+    esac
+}
+
+_seawall_cluster_add() {
+    case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --cacert | --cert | --key)
+            _seawall_paths; return ;;
+        --replica-of | --wait | --user | -a | \
+        --password | --pass | --sni)
+            :; return ;;
+    esac
+    case ${COMP_WORDS[COMP_CWORD]} in
+        -*) _seawall_words --replica-of --dry-run --wait --user \
+            -a --password --pass --tls \
+            --cacert --cert --key --sni \
+            --insecure -h --help ;;
+        *) : ;;
+    esac
+}
+
+_seawall_cluster_remove() {
+    case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --cacert | --cert | --key)
+            _seawall_paths; return ;;
+        --wait | --user | -a | --password | \
+        --pass | --sni)
+            :; return ;;
+    esac
+    case ${COMP_WORDS[COMP_CWORD]} in
+        -*) _seawall_words --dry-run --wait --user -a \
+            --password --pass --tls --cacert \
+            --cert --key --sni --insecure \
+            -h --help ;;
+        *) : ;;
+    esac
+}
+
+_seawall_cluster_repair() {
+    case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --cacert | --cert | --key)
+            _seawall_paths; return ;;
+        --lost | --wait | --user | -a | \
+        --password | --pass | --sni)
+            :; return ;;
+    esac
+    case ${COMP_WORDS[COMP_CWORD]} in
+        -*) _seawall_words --lost --accept-loss --dry-run --wait \
+            --user -a --password --pass \
+            --tls --cacert --cert --key \
+            --sni --insecure -h --help ;;
+        *) : ;;
+    esac
+}
+
+_seawall_rebalance() {
+    case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --by)
+            _seawall_words slots keys memory cpu; return ;;
+        --cacert | --cert | --key)
+            _seawall_paths; return ;;
+        --drain | --sample | --wait | --user | \
+        -a | --password | --pass | --sni)
+            :; return ;;
+    esac
+    case ${COMP_WORDS[COMP_CWORD]} in
+        -*) _seawall_words --drain --by --sample --key-by-key \
+            --dry-run --wait --user -a \
+            --password --pass --tls --cacert \
+            --cert --key --sni --insecure \
+            -h --help ;;
+        *) : ;;
+    esac
+}
+
 _seawall() {
+    local IFS=' '
     COMPREPLY=()
-    case $COMP_CWORD:${COMP_WORDS[1]} in
-        1:*) _seawall_server ;;
-        *:cli) _seawall_cli ;;
-        *:playground) _seawall_playground ;;
-        *:doctor) _seawall_doctor ;;
-        *:backup) _seawall_backup ;;
-        *:restore) _seawall_restore ;;
-        *:copy) _seawall_copy ;;
+    case "${COMP_WORDS[*]:1:COMP_CWORD-1} " in
+        'cluster create '*) _seawall_cluster_create ;;
+        'cluster add '*) _seawall_cluster_add ;;
+        'cluster remove '*) _seawall_cluster_remove ;;
+        'cluster repair '*) _seawall_cluster_repair ;;
+        'cli '*) _seawall_cli ;;
+        'playground '*) _seawall_playground ;;
+        'doctor '*) _seawall_doctor ;;
+        'backup '*) _seawall_backup ;;
+        'restore '*) _seawall_restore ;;
+        'copy '*) _seawall_copy ;;
+        'cluster '*) _seawall_cluster ;;
+        'rebalance '*) _seawall_rebalance ;;
         *) _seawall_server ;;
     esac
 }

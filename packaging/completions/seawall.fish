@@ -3,8 +3,9 @@
 # Whether the command line runs this tool, or the server.
 function __seawall_runs
     set -l words (commandline -opc)
-    contains -- "$words[2]" cli playground doctor backup restore copy; or set words seawall server
-    test "$words[2]" = $argv[1]
+    contains -- "$words[2]" cli playground doctor backup restore copy cluster rebalance; or set words seawall server
+    contains -- "$words[2] $words[3]" 'cluster create' 'cluster add' 'cluster remove' 'cluster repair'; and set words[2] "$words[2] $words[3]"
+    test "$words[2]" = "$argv"
 end
 
 complete -c seawall -n '__seawall_runs server' -l sentinel -d 'Run a sentinel'
@@ -51,6 +52,7 @@ complete -c seawall -n '__seawall_runs server' -l cf-max-expansions -r -f -d 'de
 complete -c seawall -n '__seawall_runs server' -l cf-max-iterations -r -f -d 'default: 20'
 complete -c seawall -n '__seawall_runs server' -l client-output-buffer-limit -r -f -d 'default: normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60'
 complete -c seawall -n '__seawall_runs server' -l client-query-buffer-limit -r -f -d 'default: 1073741824'
+complete -c seawall -n '__seawall_runs server' -l cluster-accept-internal-secret -r -f -a 'yes no' -d 'default: no'
 complete -c seawall -n '__seawall_runs server' -l cluster-allow-pubsubshard-when-down -r -f -a 'yes no' -d 'default: yes'
 complete -c seawall -n '__seawall_runs server' -l cluster-allow-reads-when-down -r -f -a 'yes no' -d 'default: no'
 complete -c seawall -n '__seawall_runs server' -l cluster-allow-replica-migration -r -f -a 'yes no' -d 'default: yes'
@@ -63,6 +65,7 @@ complete -c seawall -n '__seawall_runs server' -l cluster-announce-tls-port -r -
 complete -c seawall -n '__seawall_runs server' -l cluster-blacklist-ttl -r -f -d 'default: 60'
 complete -c seawall -n '__seawall_runs server' -l cluster-bus-port-protected-mode -r -f -a 'yes no' -d 'default: no'
 complete -c seawall -n '__seawall_runs server' -l cluster-config-file -r -F -d 'default: nodes.conf'
+complete -c seawall -n '__seawall_runs server' -l cluster-databases -r -f -d 'default: 1'
 complete -c seawall -n '__seawall_runs server' -l cluster-enabled -r -f -a 'yes no' -d 'default: no'
 complete -c seawall -n '__seawall_runs server' -l cluster-link-sendbuf-limit -r -f -d 'default: 0'
 complete -c seawall -n '__seawall_runs server' -l cluster-manual-failover-timeout -r -f -d 'default: 5000'
@@ -73,6 +76,9 @@ complete -c seawall -n '__seawall_runs server' -l cluster-preferred-endpoint-typ
 complete -c seawall -n '__seawall_runs server' -l cluster-replica-no-failover -r -f -a 'yes no' -d 'default: no'
 complete -c seawall -n '__seawall_runs server' -l cluster-replica-validity-factor -r -f -d 'default: 10'
 complete -c seawall -n '__seawall_runs server' -l cluster-require-full-coverage -r -f -a 'yes no' -d 'default: yes'
+complete -c seawall -n '__seawall_runs server' -l cluster-slot-migration-handoff-max-lag-bytes -r -f -d 'default: 1048576'
+complete -c seawall -n '__seawall_runs server' -l cluster-slot-migration-log-max-len -r -f -d 'default: 1000'
+complete -c seawall -n '__seawall_runs server' -l cluster-slot-migration-write-pause-timeout -r -f -d 'default: 10000'
 complete -c seawall -n '__seawall_runs server' -l cluster-slot-stats-enabled -r -f -a 'no yes cpu net mem' -d 'default: no'
 complete -c seawall -n '__seawall_runs server' -l commandlog-large-reply-max-len -r -f -d 'default: 128'
 complete -c seawall -n '__seawall_runs server' -l commandlog-large-request-max-len -r -f -d 'default: 128'
@@ -184,6 +190,8 @@ complete -c seawall -n '__seawall_runs server' -l set-proc-title -r -f -a 'yes n
 complete -c seawall -n '__seawall_runs server' -l shutdown-on-sigint -r -f -a 'default save nosave now force safe failover' -d 'default: default'
 complete -c seawall -n '__seawall_runs server' -l shutdown-on-sigterm -r -f -a 'default save nosave now force safe failover' -d 'default: default'
 complete -c seawall -n '__seawall_runs server' -l shutdown-timeout -r -f -d 'default: 10'
+complete -c seawall -n '__seawall_runs server' -l slot-migration-max-bytes-per-second -r -f -d 'default: 0'
+complete -c seawall -n '__seawall_runs server' -l slot-migration-max-failover-repl-bytes -r -f -d 'default: 0'
 complete -c seawall -n '__seawall_runs server' -l slowlog-entry-max-argc -r -f -d 'default: 32'
 complete -c seawall -n '__seawall_runs server' -l slowlog-entry-max-string-len -r -f -d 'default: 128'
 complete -c seawall -n '__seawall_runs server' -l slowlog-log-slower-than -r -f -d 'default: 10000'
@@ -280,9 +288,9 @@ complete -c seawall -n '__seawall_runs cli' -s v -l version -d 'Print the versio
 complete -c seawall -n '__seawall_runs cli' -l help -d 'Print help'
 
 complete -c seawall -n 'test (count (commandline -opc)) = 1' -a playground -d 'Start a deployment on this machine, break it, and see what is lost'
-complete -c seawall -n '__seawall_runs playground' -f -a 'single replicas sentinel cluster group'
+complete -c seawall -n '__seawall_runs playground' -f -a 'single replicas sentinel cluster group strong-cluster'
 complete -c seawall -n '__seawall_runs playground' -l shards -r -f -d 'The number of shards of a cluster [default: 3]'
-complete -c seawall -n '__seawall_runs playground' -l replicas -r -f -d 'The number of replicas of each primary [default: 2, in a cluster 1]'
+complete -c seawall -n '__seawall_runs playground' -l replicas -r -f -d 'The number of replicas of each primary [default: 2, in a cluster with the bus 1]'
 complete -c seawall -n '__seawall_runs playground' -l script -r -F -d 'Take the commands from this file, and end after the last'
 complete -c seawall -n '__seawall_runs playground' -l observe -d 'Start Prometheus, Grafana and Jaeger if they are on the PATH, and write a Compose file for them'
 complete -c seawall -n '__seawall_runs playground' -l server -r -F -d 'Run this server instead of Seawall, such as redis-server or valkey-server'
@@ -291,7 +299,7 @@ complete -c seawall -n '__seawall_runs playground' -s h -l help -d 'Print help (
 complete -c seawall -n 'test (count (commandline -opc)) = 1' -a doctor -d 'Tell what a running deployment can lose, and how to prevent that'
 complete -c seawall -n '__seawall_runs doctor' -f
 complete -c seawall -n '__seawall_runs doctor' -l json -d 'Print the result as JSON'
-complete -c seawall -n '__seawall_runs doctor' -l ignore -r -f -a 'writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full no-password masterauth replication-rights users-differ login-refused certificate sentinel-rights renamed-command indexing-failures indexes-differ' -d 'Leave a check out'
+complete -c seawall -n '__seawall_runs doctor' -l ignore -r -f -a 'writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem no-shard needs-repair shard-unheard stuck-move no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full no-password masterauth replication-rights users-differ login-refused certificate sentinel-rights renamed-command indexing-failures indexes-differ' -d 'Leave a check out'
 complete -c seawall -n '__seawall_runs doctor' -l backup-age -r -f -d 'The age from which the last backup is too old'
 complete -c seawall -n '__seawall_runs doctor' -l sample -r -f -d 'How long the rate of writes is measured'
 complete -c seawall -n '__seawall_runs doctor' -l timeout -r -f -d 'The longest wait for a node'
@@ -396,3 +404,85 @@ complete -c seawall -n '__seawall_runs copy' -l target-primary-name -r -f -d 'Of
 complete -c seawall -n '__seawall_runs copy' -l target-tls -d 'Connect with TLS'
 complete -c seawall -n '__seawall_runs copy' -l target-insecure -d 'Accept any certificate of a server'
 complete -c seawall -n '__seawall_runs copy' -s h -l help -d 'Print help (see more with \'--help\')'
+
+complete -c seawall -n 'test (count (commandline -opc)) = 1' -a cluster -d 'Create a cluster, add or remove shards, or repair it'
+complete -c seawall -n '__seawall_runs cluster' -f -a 'create add remove repair'
+complete -c seawall -n '__seawall_runs cluster' -s h -l help -d 'Print help (see more with \'--help\')'
+
+complete -c seawall -n '__seawall_runs cluster create' -f
+complete -c seawall -n '__seawall_runs cluster create' -l replicas -r -f -d 'With the bus: the replicas of each primary'
+complete -c seawall -n '__seawall_runs cluster create' -l remove-others -d 'Drain and remove the shards of the cluster that are not named'
+complete -c seawall -n '__seawall_runs cluster create' -l by -r -f -a 'slots keys memory cpu' -d 'What the shards are to have equally much of'
+complete -c seawall -n '__seawall_runs cluster create' -l sample -r -f -d 'How long --by cpu measures'
+complete -c seawall -n '__seawall_runs cluster create' -l key-by-key -d 'With the bus: use MIGRATE, also between nodes that can move slots atomically'
+complete -c seawall -n '__seawall_runs cluster create' -l dry-run -d 'Print the plan, and change nothing'
+complete -c seawall -n '__seawall_runs cluster create' -l wait -r -f -d 'How long a step may go without progress, as during a failover'
+complete -c seawall -n '__seawall_runs cluster create' -l user -r -f -d 'The user to log in as'
+complete -c seawall -n '__seawall_runs cluster create' -s a -l password -l pass -r -f -d 'The password'
+complete -c seawall -n '__seawall_runs cluster create' -l tls -d 'Connect with TLS'
+complete -c seawall -n '__seawall_runs cluster create' -l cacert -r -F -d 'The trusted authorities'
+complete -c seawall -n '__seawall_runs cluster create' -l cert -r -F -d 'The certificate to show to servers'
+complete -c seawall -n '__seawall_runs cluster create' -l key -r -F -d 'The private key of that certificate, not encrypted'
+complete -c seawall -n '__seawall_runs cluster create' -l sni -r -f -d 'The server name to ask for, instead of the host'
+complete -c seawall -n '__seawall_runs cluster create' -l insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs cluster create' -s h -l help -d 'Print help (see more with \'--help\')'
+
+complete -c seawall -n '__seawall_runs cluster add' -f
+complete -c seawall -n '__seawall_runs cluster add' -l replica-of -r -f -d 'With the bus: add them as replicas of this shard'
+complete -c seawall -n '__seawall_runs cluster add' -l dry-run -d 'Print the plan, and change nothing'
+complete -c seawall -n '__seawall_runs cluster add' -l wait -r -f -d 'How long a step may go without progress, as during a failover'
+complete -c seawall -n '__seawall_runs cluster add' -l user -r -f -d 'The user to log in as'
+complete -c seawall -n '__seawall_runs cluster add' -s a -l password -l pass -r -f -d 'The password'
+complete -c seawall -n '__seawall_runs cluster add' -l tls -d 'Connect with TLS'
+complete -c seawall -n '__seawall_runs cluster add' -l cacert -r -F -d 'The trusted authorities'
+complete -c seawall -n '__seawall_runs cluster add' -l cert -r -F -d 'The certificate to show to servers'
+complete -c seawall -n '__seawall_runs cluster add' -l key -r -F -d 'The private key of that certificate, not encrypted'
+complete -c seawall -n '__seawall_runs cluster add' -l sni -r -f -d 'The server name to ask for, instead of the host'
+complete -c seawall -n '__seawall_runs cluster add' -l insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs cluster add' -s h -l help -d 'Print help (see more with \'--help\')'
+
+complete -c seawall -n '__seawall_runs cluster remove' -f
+complete -c seawall -n '__seawall_runs cluster remove' -l dry-run -d 'Print the plan, and change nothing'
+complete -c seawall -n '__seawall_runs cluster remove' -l wait -r -f -d 'How long a step may go without progress, as during a failover'
+complete -c seawall -n '__seawall_runs cluster remove' -l user -r -f -d 'The user to log in as'
+complete -c seawall -n '__seawall_runs cluster remove' -s a -l password -l pass -r -f -d 'The password'
+complete -c seawall -n '__seawall_runs cluster remove' -l tls -d 'Connect with TLS'
+complete -c seawall -n '__seawall_runs cluster remove' -l cacert -r -F -d 'The trusted authorities'
+complete -c seawall -n '__seawall_runs cluster remove' -l cert -r -F -d 'The certificate to show to servers'
+complete -c seawall -n '__seawall_runs cluster remove' -l key -r -F -d 'The private key of that certificate, not encrypted'
+complete -c seawall -n '__seawall_runs cluster remove' -l sni -r -f -d 'The server name to ask for, instead of the host'
+complete -c seawall -n '__seawall_runs cluster remove' -l insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs cluster remove' -s h -l help -d 'Print help (see more with \'--help\')'
+
+complete -c seawall -n '__seawall_runs cluster repair' -f
+complete -c seawall -n '__seawall_runs cluster repair' -l lost -r -f -d 'Give up this shard, which must never run again: its ID, or the address of a member'
+complete -c seawall -n '__seawall_runs cluster repair' -l accept-loss -d 'Give slots whose keys are lost to other shards, where they are empty'
+complete -c seawall -n '__seawall_runs cluster repair' -l dry-run -d 'Print the plan, and change nothing'
+complete -c seawall -n '__seawall_runs cluster repair' -l wait -r -f -d 'How long a step may go without progress, as during a failover'
+complete -c seawall -n '__seawall_runs cluster repair' -l user -r -f -d 'The user to log in as'
+complete -c seawall -n '__seawall_runs cluster repair' -s a -l password -l pass -r -f -d 'The password'
+complete -c seawall -n '__seawall_runs cluster repair' -l tls -d 'Connect with TLS'
+complete -c seawall -n '__seawall_runs cluster repair' -l cacert -r -F -d 'The trusted authorities'
+complete -c seawall -n '__seawall_runs cluster repair' -l cert -r -F -d 'The certificate to show to servers'
+complete -c seawall -n '__seawall_runs cluster repair' -l key -r -F -d 'The private key of that certificate, not encrypted'
+complete -c seawall -n '__seawall_runs cluster repair' -l sni -r -f -d 'The server name to ask for, instead of the host'
+complete -c seawall -n '__seawall_runs cluster repair' -l insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs cluster repair' -s h -l help -d 'Print help (see more with \'--help\')'
+
+complete -c seawall -n 'test (count (commandline -opc)) = 1' -a rebalance -d 'Move slots until the shards of a cluster are even, or drain shards'
+complete -c seawall -n '__seawall_runs rebalance' -f
+complete -c seawall -n '__seawall_runs rebalance' -l drain -r -f -d 'Take all slots from this shard: its ID, or the ID or address of a member (with the bus, of its primary)'
+complete -c seawall -n '__seawall_runs rebalance' -l by -r -f -a 'slots keys memory cpu' -d 'What the shards are to have equally much of'
+complete -c seawall -n '__seawall_runs rebalance' -l sample -r -f -d 'How long --by cpu measures'
+complete -c seawall -n '__seawall_runs rebalance' -l key-by-key -d 'With the bus: use MIGRATE, also between nodes that can move slots atomically'
+complete -c seawall -n '__seawall_runs rebalance' -l dry-run -d 'Print the plan, and change nothing'
+complete -c seawall -n '__seawall_runs rebalance' -l wait -r -f -d 'How long a step may go without progress, as during a failover'
+complete -c seawall -n '__seawall_runs rebalance' -l user -r -f -d 'The user to log in as'
+complete -c seawall -n '__seawall_runs rebalance' -s a -l password -l pass -r -f -d 'The password'
+complete -c seawall -n '__seawall_runs rebalance' -l tls -d 'Connect with TLS'
+complete -c seawall -n '__seawall_runs rebalance' -l cacert -r -F -d 'The trusted authorities'
+complete -c seawall -n '__seawall_runs rebalance' -l cert -r -F -d 'The certificate to show to servers'
+complete -c seawall -n '__seawall_runs rebalance' -l key -r -F -d 'The private key of that certificate, not encrypted'
+complete -c seawall -n '__seawall_runs rebalance' -l sni -r -f -d 'The server name to ask for, instead of the host'
+complete -c seawall -n '__seawall_runs rebalance' -l insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs rebalance' -s h -l help -d 'Print help (see more with \'--help\')'
