@@ -195,7 +195,6 @@ pub(super) fn time_failover(run: &Run<Group>) -> Step<'_> {
 async fn settle(run: &Run<Group>) -> Result<(), String> {
     let all = run.deployment.ids();
     let backlog = all.iter().flat_map(|from| all.iter().map(|to| run.sim.link_backlog(*from, *to))).max();
-    tracing::info!("the links need {backlog:?} for what they have accepted");
     run.pass(backlog.unwrap_or_default() + 2 * timeout(run) + Duration::from_secs(1)).await?;
     run.recover().await
 }

@@ -130,13 +130,15 @@ impl Cluster {
             }
             Stage::Given => Report::Pending,
         };
-        Some(Answer { report, claims })
+        // A target of another kind would not claim again.
+        let is_later = header.claim.epoch > self.myself().config_epoch || !sender.says(Status::MIGRATES);
+        Some(Answer { report, claims, is_later })
     }
 
     /// The answer on which this node may act now.
     pub(super) fn valid_answer(&self, progress: &Progress) -> Option<Answer> {
         if self.is_partner_gone(progress) {
-            return Some(Answer { report: Report::Ended, claims: false });
+            return Some(Answer { report: Report::Ended, claims: false, is_later: false });
         }
         let primary = self.primary_of_shard(progress.record.shard)?;
         let is_valid = |heard: &Heard| {

@@ -33,6 +33,9 @@ pub struct Answer {
     pub report: Report,
     /// Whether the same message claims the slots.
     pub claims: bool,
+    /// Whether its epoch is above the asker's. The source trims only when the target's is, since a former primary of
+    /// the source may have a claim on disk that no node has heard.
+    pub is_later: bool,
 }
 
 /// The owner of the slots, as a node sees it.
@@ -112,10 +115,10 @@ impl Party {
         }
     }
 
-    fn step_of_target(self, Answer { report, claims }: Answer) -> Option<Step> {
+    fn step_of_target(self, Answer { report, claims, is_later }: Answer) -> Option<Step> {
         match (report, self.owner) {
             (Report::Ended, Owner::Me) => (self.is_known && !claims).then_some(Step::Complete),
-            (_, Owner::Me) => None,
+            (_, Owner::Me) => (report == Report::Given && is_later).then_some(Step::Claim),
             (Report::Given, _) => Some(Step::Claim),
             (Report::Withdrawn, _) | (Report::Ended, Owner::Third) => Some(Step::Abandon),
             // If the source does not have the slots either, these keys may be the only ones.
@@ -124,10 +127,11 @@ impl Party {
         }
     }
 
-    fn step_of_source(self, Answer { report, claims }: Answer) -> Option<Step> {
+    fn step_of_source(self, Answer { report, claims, is_later }: Answer) -> Option<Step> {
         match (report, self.owner, claims) {
             (_, Owner::Partner, _) if injected!("migration-trims-at-once") => Some(Step::Complete),
             (Report::Ended, Owner::Me | Owner::Nobody, false) => Some(Step::Abandon),
+            (Report::Owned, ..) if !is_later => None,
             (Report::Owned | Report::Ended, Owner::Partner, true) | (Report::Ended, Owner::Third, _) => {
                 self.is_known.then_some(Step::Complete)
             }

@@ -243,9 +243,11 @@ impl Cluster {
 
     fn ping_partner(&mut self, at: usize) {
         let (other, own) = (self.shards[1 - at], &mut self.shards[at]);
+        let is_later = other.claim().epoch > own.knowledge.epoch;
         let answer = |(stage, job)| Answer {
             report: other.party(Some(job)).report(stage),
             claims: other.claim().has_slot,
+            is_later,
         };
         let update = other.knowledge.view.correction(own.claim()).filter(|it| it.node != other.primary);
         update.into_iter().chain([other.claim()]).for_each(|claim| own.knowledge.view.hear(claim));
