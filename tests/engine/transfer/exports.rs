@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use seawall::engine::Flow;
+use seawall::engine::activity::Activity;
 use seawall::engine::persistence::Purpose;
 use seawall::engine::transfer::{Exported, Freeze, Peer};
 use seawall::keyspace::{Shown, SnapshotStep};
@@ -201,5 +202,25 @@ fn a_save_keeps_the_keys_of_slots_that_are_trimmed_and_filled_again() {
         assert!(!node.engine.has_garbage());
         node.engine.begin_save(Purpose::Dump, node.now).unwrap();
         assert_eq!(save(&mut node, usize::MAX), 214);
+    }
+}
+
+#[test]
+fn only_a_full_resync_ends_a_slow_snapshot() {
+    let cases = [
+        (Activity::ReplicaSnapshot, 1, false),
+        (Activity::ReplicaSnapshot, 9, true),
+        (Activity::Rewrite, 9, false),
+    ];
+    for (waiter, seconds, ends) in cases {
+        let mut source = engine_with(&["SET {m}a 1"]);
+        begin(&mut source);
+        source.engine.waiters.add(waiter);
+        source.engine.tick_export(source.now.mono + Duration::from_secs(seconds));
+        while source.engine.free_garbage() {}
+        assert_eq!(
+            [source.engine.export_failure().is_some(), source.engine.may_run(waiter, source.now.mono)],
+            [ends; 2]
+        );
     }
 }

@@ -133,3 +133,21 @@ fn a_wrong_part_of_a_request_starts_none_of_its_jobs() {
     }
     assert_eq!(field(&source, "state"), None);
 }
+
+#[test]
+fn a_shutdown_during_the_snapshot_saves_all_keys() {
+    let [mut source, target] = pair();
+    let mut client = source.client();
+    let writes = Vec::from_iter((0..500).map(|number| format!("SET {{a}}{number} 1")));
+    client.run_together(&writes);
+    client.run(&["CONFIG SET slot-migration-max-bytes-per-second 1"]);
+    migrate(&source, "15495 15495", &target);
+    target.wait_until("keys arrive", |_| keys_in_slot(&target) != Value::Integer(0));
+    client.run_together(&writes);
+    let directory =
+        client.ask(&["CONFIG", "GET", "dir"]).as_values().unwrap()[1].as_bytes().unwrap().to_vec();
+    client.send(&["SHUTDOWN", "SAVE"]);
+    assert!(source.ended().success());
+    let restarted = Server::start(crate::process::OURS, String::from_utf8(directory).unwrap().as_ref(), &[]);
+    assert_eq!(restarted.client().ask(&["DBSIZE"]), Value::Integer(501));
+}
