@@ -37,16 +37,13 @@ impl Shard {
             });
         }
         self.members.sort_by_cached_key(|member| member.client().info("role"));
-        self.client().run(&[&format!("CONFIG SET group-timeout {TIMEOUT_MS}")]);
     }
 
     /// The user of the links has the rights that the manual names.
     fn launch(&self, (test_dir, port): &(TestDir, u16), cluster_enabled: &str) -> Server {
-        // A single server waits for this time before it serves.
-        let timeout_ms = if self.places.len() == 1 { 500 } else { TIMEOUT_MS };
         let options = format!(
             "--bind 127.0.0.1 --port {port} --group-sentinel-port {} --http-port {} --appendonly yes \
-             --cluster-enabled {cluster_enabled} --group-timeout {timeout_ms} --masteruser member --masterauth secret \
+             --cluster-enabled {cluster_enabled} --group-timeout {TIMEOUT_MS} --masteruser member --masterauth secret \
              --user member on >secret +group +shard ~* +select +cluster|local +@search +@timeseries --group main",
             free_port(),
             free_port(),
