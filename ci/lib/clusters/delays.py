@@ -17,7 +17,7 @@ class Network:
 
     def __init__(self) -> None:
         self.words: Sequence[bytes] = ()
-        # A connection on which one of these has been seen is not delayed.
+        # A client that has sent one of these is not delayed.
         self.exempt_words: Sequence[bytes] = ()
         self.is_holding, self.is_released = threading.Event(), threading.Event()
         self.loses = False
@@ -35,28 +35,27 @@ class Network:
 
     def accept(self, listener: socket.socket, port: int) -> None:
         while True:
-            client, is_exempt = listener.accept()[0], threading.Event()
+            client, _ = listener.accept()
             try:
                 server = socket.create_connection((HOST, port))
             except OSError:
                 client.close()
                 continue
             for ends in ((client, server), (server, client)):
-                threading.Thread(target=self.pass_on, args=(*ends, is_exempt), daemon=True).start()
+                threading.Thread(target=self.pass_on, args=(*ends, ends[0] is client), daemon=True).start()
 
-    def pass_on(self, sender: socket.socket, receiver: socket.socket, is_exempt: threading.Event) -> None:
-        recent = b""
+    def pass_on(self, sender: socket.socket, receiver: socket.socket, is_client: bool) -> None:
+        recent, is_exempt = b"", False
         with suppress(OSError):
             receiver.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while data := sender.recv(65536):
                 recent = recent[-OVERLAP_BYTES:] + data
-                if any(word in recent for word in self.exempt_words):
-                    is_exempt.set()
-                if not is_exempt.is_set() and any(word in recent for word in self.words):
+                is_exempt |= is_client and any(word in recent for word in self.exempt_words)
+                if not is_exempt and any(word in recent for word in self.words):
                     self.is_holding.set()
                     if self.is_released.wait() and self.loses:
                         break
-                # A sender must not learn of the other's end before it has got what that has sent.
+                # The end of a connection must not overtake a message that waits in the other direction.
                 with suppress(OSError):
                     receiver.sendall(data)
         if self.is_holding.is_set():

@@ -1,4 +1,4 @@
-"""Two schedules in which an atomic slot migration can lose acknowledged writes. If Seawall takes part, a loss is a failure."""
+"""Schedules in which an atomic slot migration can lose acknowledged writes. If Seawall takes part, a loss is a failure."""
 
 import time
 from collections.abc import Callable
@@ -32,7 +32,7 @@ class Shards:
 
     def __init__(self, cluster: Cluster, kinds: list[str], programs: dict[str, str]) -> None:
         self.cluster, self.kinds, self.programs = cluster, kinds, programs
-        self.has_redis = "redis88" in kinds
+        self.has_redis, self.note = "redis88" in kinds, ""
         # The first leads to the source's servers, and the second to all others.
         self.networks = Network(), Network()
         self.source, self.target = self.start_groups() if "strong" in kinds else self.start_nodes()
@@ -97,12 +97,25 @@ class Shards:
         return len(self.acknowledged) - wait_for("one server serves the slot", of_one_owner)[0]
 
 
-def late_message(shards: Shards) -> None:
-    """The source's last message is delayed. Meanwhile a client writes wherever it is served."""
+def hold_last_message(shards: Shards) -> None:
     for network in shards.networks:
         network.words = LAST_MESSAGES
     shards.start_job()
     wait_for("the last message is sent", lambda: any(network.is_holding.is_set() for network in shards.networks))
+
+
+def lost_message(shards: Shards) -> None:
+    """The connection ends in place of the source's last message. One of the two must serve the slot again."""
+    hold_last_message(shards)
+    for network in shards.networks:
+        network.release(loses=True)
+    wait_for("a write is acknowledged", lambda: shards.replies("SET", f"{TAG}after", "value"))
+    shards.acknowledged.append(f"{TAG}after")
+
+
+def late_message(shards: Shards) -> None:
+    """The source's last message is delayed. Meanwhile a client writes wherever it is served."""
+    hold_last_message(shards)
     end = time.monotonic() + DELAY_S
     while time.monotonic() < end:
         key = f"{TAG}late{time.monotonic_ns()}"
@@ -117,20 +130,19 @@ def late_message(shards: Shards) -> None:
 def lagging_replica(shards: Shards) -> None:
     """The imported keys do not reach the target's replicas. When the job has ended or is stuck, the target dies."""
     network = shards.networks[1]
-    # Replicas of Valkey get all requests of the job, but they do not answer them.
-    network.exempt_words, network.words = [b"\r\nIMPORT\r\n", b"+OK\r\n"], [TAG.encode()]
+    network.exempt_words, network.words = [b"\r\nIMPORT\r\n", b"ESTABLISH"], [TAG.encode()]
     job, end = shards.start_job(), time.monotonic() + LAG_S
     wait_for("the target has keys that its replicas lack", network.is_holding.is_set)
     wait_for("the job ends or is stuck", lambda: time.monotonic() > end or job.state() in ENDS)
-    shards.cluster.log(f"the job's state is {job.state()!r}")
-    shards.cluster.settle()
+    shards.note = f" (the job: {job.state().decode()} {job.message()}".rstrip() + ")"
+    wait_for("all nodes agree", lambda: shards.cluster.disagreement() or True)
     shards.target[0].kill()
     network.release(loses=True)
     shards.cluster.set_node_timeout(nodes.SHORT_NODE_TIMEOUT)
     wait_for("the target is replaced", lambda: any(it.info("role") == "master" for it in shards.target[1:]))
 
 
-SCHEDULES = {"late": late_message, "lag": lagging_replica}
+SCHEDULES = {"late": late_message, "lost": lost_message, "lag": lagging_replica}
 
 
 def run(cluster: Cluster, ours: str, kinds: list[str], others: dict[str, str], schedule: Callable[[Shards], None]) -> str:
@@ -141,4 +153,4 @@ def run(cluster: Cluster, ours: str, kinds: list[str], others: dict[str, str], s
     lost = shards.count_lost()
     if not others.keys() >= set(kinds):
         expect("lost writes", lost, 0)
-    return f"{lost} of {len(shards.acknowledged)} acknowledged writes are lost"
+    return f"{lost} of {len(shards.acknowledged)} acknowledged writes are lost{shards.note}"

@@ -10,7 +10,7 @@
              cancelled, with a full resync in the middle, and with a promotion in the middle and afterwards.
   slots      Slots move under load from Valkey 9 (with several databases) or Redis 8.8 to Seawall and back, by both sets of commands.
              A job is cancelled, and others fail for a type that the target lacks. Then again with replicas of the other kind.
-  losses     Counts the acknowledged writes that an atomic migration loses: if its last message is late, and if the target dies
+  losses     Counts the acknowledged writes that an atomic migration loses: if its last message is late or lost, and if the target dies
              while its replicas lag. For Redis 8.8, Valkey 9, Seawall with the bus and as a strong cluster, and mixed pairs.
   shutdown   SIGTERM with shutdown-on-sigterm failover, under load: from Seawall to each server, and from Valkey to Seawall.
   sentinels  The same signal to a primary outside a cluster, which three sentinels of Seawall watch.
