@@ -197,9 +197,7 @@ impl Cluster {
         if !self.members.contains(*id) {
             let role = if flags & node_flag::REPLICA == 0 { Role::Primary } else { Role::Replica(None) };
             self.add(Member { role, is_unheard: true, ..Member::new(*id, address.read(), self.now.mono) });
-            if !self.is_large() || self.myself().is_voter() {
-                self.note_news();
-            }
+            self.due.new_node_at = Some(self.now.mono);
             self.changed();
         }
     }

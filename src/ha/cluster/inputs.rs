@@ -100,6 +100,7 @@ impl Cluster {
         self.tick_handover();
         self.leave_chain();
         self.help_orphans();
+        self.pass_on_new_nodes();
         if self.ticks.is_multiple_of(TICKS_PER_SECOND) {
             self.each_second();
         }

@@ -31,6 +31,7 @@ use super::state::Cluster;
 const SMALL_MAX: usize = 32;
 /// The attempts in one tick to reach nodes that have not been heard since the last attempt.
 const REDIALS_MAX: usize = 16;
+const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 const COLLECTORS: usize = 2;
 /// A voter collects for at most this number of nodes.
 const COLLECTED_MAX: usize = 64;
@@ -100,6 +101,16 @@ impl Cluster {
     /// This node has learnt of a node, or suspects one.
     pub(super) fn note_news(&mut self) {
         if self.is_large() { self.due.news = true } else { self.due.announcement = true }
+    }
+
+    /// It waits for the first answers of the new nodes. While a cluster forms, those bring further nodes.
+    pub(super) fn pass_on_new_nodes(&mut self) {
+        let (now, has_heard_all) = (self.now.mono, self.members.census().unheard == 0);
+        let is_due =
+            self.due.new_node_at.take_if(|at| has_heard_all || now - *at >= FIRST_ANSWER_TIMEOUT).is_some();
+        if is_due && (!self.is_large() || self.myself().is_voter()) {
+            self.note_news();
+        }
     }
 
     pub(super) fn tell_news(&mut self) {

@@ -1,6 +1,7 @@
 //! Tests of the formats, and of orders of messages that random runs seldom meet.
 
 mod formats;
+mod forming;
 mod indexes;
 mod large;
 mod orders;
