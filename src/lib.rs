@@ -12,6 +12,7 @@
 //! | [`engine`] | engine | runs one request at a time to completion: lookup, gates, handler, effects |
 //! | [`script`] | engine | the Lua machine, which knows neither commands nor keys |
 //! | [`stats`] | engine | counters of INFO |
+//! | [`shard`] | ha | a group's part in a strong cluster: its slots, their moves, hints about other shards |
 //! | [`group`] | ha | strong mode: a member's part in a group that keeps one log by consensus |
 //! | [`cluster`] | ha | a node's part in a cluster: gossip, failures, elections, slots |
 //! | [`sentinel`] | ha | watches groups of servers, and replaces a primary that has failed |
@@ -33,6 +34,8 @@ pub use seawall_config::acl;
 pub use seawall_data::{dump, keyspace, persistence, types};
 pub use seawall_engine as engine;
 pub use seawall_engine::{lua as script, stats};
+#[doc(hidden)]
+pub use seawall_ha::shard;
 pub use seawall_ha::{cluster, group, overview, replication, sentinel};
 pub use seawall_node as node;
 pub use seawall_runtime as runtime;

@@ -19,7 +19,7 @@ const MODULE_REFERENCE: &str = include_str!("../data/module-commands.json");
 /// The commands of RediSearch 2.10, and whether they write. It declares neither arities nor categories.
 const SEARCH_REFERENCE: &str = include_str!("../data/search/names.txt");
 /// Commands that only ours has.
-const OURS: &[&str] = &["client|traceparent", "cluster|local", "memory|bigkeys"];
+const OURS: &[&str] = &["client|traceparent", "cluster|local", "memory|bigkeys", "shard"];
 /// Sub-commands of SENTINEL that only ours has.
 const SENTINEL_OURS: &[&str] = &["client|traceparent", "sentinel|forget", "sentinel|report"];
 
@@ -127,7 +127,7 @@ fn every_command_is_there_or_known_to_be_missing() {
 #[test]
 fn commands_say_of_themselves_what_they_say_elsewhere() {
     let mut shared = ours();
-    shared.retain(|_, command| command.module.is_none());
+    shared.retain(|_, command| command.module.is_none() && !OURS.contains(&command.parent_name()));
     shared.retain(|name, command| !OURS.contains(name) && !UNCOMPARED.contains(&command.parent_name()));
     let wrong = differences(&shared, &reference());
     assert!(wrong.is_empty(), "{wrong:#?}");

@@ -14,20 +14,21 @@ pub const CRATES: [&str; 9] =
 const LAYERS: &[(&str, &str)] = &[
     (
         "node",
-        "runtime tls engine group cluster sentinel replication overview persistence dump keyspace config protocol text",
+        "runtime tls engine shard group cluster sentinel replication overview persistence dump keyspace config protocol text",
     ),
     ("tls", "config text"),
     ("runtime", ""),
     (
         "commands",
-        "engine stats group cluster sentinel replication dump keyspace types config acl protocol text",
+        "engine stats shard group cluster sentinel replication dump keyspace types config acl protocol text",
     ),
     (
         "engine",
-        "script stats group cluster sentinel replication overview persistence dump keyspace types config acl protocol text",
+        "script stats shard group cluster sentinel replication overview persistence dump keyspace types config acl protocol text",
     ),
     ("script", "protocol text"),
     ("stats", ""),
+    ("shard", "group cluster"),
     ("group", "replication overview config protocol"),
     ("cluster", "overview config text"),
     ("sentinel", "overview config protocol text"),

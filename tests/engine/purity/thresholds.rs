@@ -17,6 +17,7 @@ const UNTUNED: &[(&str, &str)] = &[
     ("src/data/types/lzf.rs", "SPARSE_STEP"),
     ("src/engine/observability/stats/durations.rs", "STEP_BITS"),
     ("src/ha/sentinel/context.rs", "EPOCH_STEP_MAX"),
+    ("src/ha/shard/repair.rs", "VERSION_STEP"),
     ("src/modules/search/state/steps.rs", "TURN_UNITS"),
     ("src/node/lending/balance.rs", "STEP"),
     // They are small already.

@@ -153,10 +153,12 @@ fn checked_text(name: &str) -> &'static str {
 }
 
 /// Parameters of other servers that `config.json` lacks: they are hidden there, or newer than its servers.
-const OF_OTHER_SERVERS: [&str; 11] = [
+const OF_OTHER_SERVERS: [&str; 13] = [
     "backup-sealed-ttl",
     "backupdirname",
     "cluster-bus-port-protected-mode",
+    "cluster-slot-migration-handoff-max-lag-bytes",
+    "cluster-slot-migration-write-pause-timeout",
     "io-threads-always-active",
     "key-load-delay",
     "preload-file",

@@ -59,7 +59,7 @@ impl StrongCluster {
         trimmed.unwrap_or(Ok(())).map_err(|finding| (*finding).into())
     }
 
-    /// Times the way to rest after the last fault. The time begins anew while a group or a link still recovers.
+    /// Times the way to rest after the last fault. The time starts again while a group or a link still recovers.
     pub async fn settle(&self) -> Result<(), String> {
         let since = Cell::new(self.shared.now());
         let is_decided = || {
