@@ -28,6 +28,7 @@ fn without_bus(subcommand: &[u8]) -> Failure {
         }
         b"replicate" => "Start the server with the 'group' line of the shard, and use GROUP JOIN.",
         b"forget" | b"reset" => "Use 'seawall cluster remove' for a shard, or GROUP REMOVE for a member.",
+        b"flushslot" => "Use CLUSTERSCAN with SLOT, and UNLINK.",
         b"failover" => "Use FAILOVER at the primary of the shard.",
         _ => "It has no bus and no nodes.conf.",
     };

@@ -30,6 +30,7 @@ pub(super) fn getkeysinslot(call: &mut Call<'_>) -> Result<(), Failure> {
     routes(call)?;
     let wanted = as_slot(call.integer(2)?).zip(usize::try_from(call.integer(3)?).ok());
     let (slot, count) = wanted.ok_or(Failure::fixed("ERR Invalid slot or number of keys"))?;
+    let count = if call.engine.strong.is_enabled && call.engine.is_slot_hidden(slot) { 0 } else { count };
     let database = &call.engine.keyspace.databases[call.db_index()];
     call.reply.array(count.min(database.slot_len(slot)));
     database.slot_keys(slot, count, |entry| call.reply.bulk(entry.key()));

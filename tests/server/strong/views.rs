@@ -113,6 +113,8 @@ fn the_status_shows_a_move_that_runs() {
     ]);
     first.begin_move("0 7999", &second);
     second.members[0].wait_until("it imports", |it| text(it, "INFO safety").contains("slot_migrations:1"));
+    second.members[0].wait_until("a key arrives", |it| text(it, "CLUSTER COUNTKEYSINSLOT 3300") != "0");
+    expect(&mut second.client(), "CLUSTER GETKEYSINSLOT 3300 9", "[]");
     let peer = second.members[0].port;
     expect_page(&first, "/status.json", r#""last":7999"#);
     expect_page(&first, "/status.json", &format!(r#""peer":"127.0.0.1:{peer}""#));
