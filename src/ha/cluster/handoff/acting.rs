@@ -143,6 +143,7 @@ impl Cluster {
         }
         match party.step(self.valid_answer(&self.handoffs.open[&record.name])?)? {
             Step::Claim if !may_claim || self.must_keep_epoch() => {}
+            Step::Claim if party.owner == Owner::Me && self.gives_before(record.name) => {}
             Step::Claim => self.claim_handoff(record),
             Step::Abandon
                 if record.stage == Stage::Given
@@ -151,6 +152,12 @@ impl Cluster {
             last => return Some(last),
         }
         None
+    }
+
+    /// Whether this node is the source of a job with a smaller name. Two nodes that exchange slots would overtake each
+    /// other's epoch for ever, so that job ends first.
+    fn gives_before(&self, name: NodeId) -> bool {
+        self.handoffs.records().any(|record| record.stage == Stage::Given && record.name < name)
     }
 
     /// Takes the slots of READY. This node must be a [confirmed primary](Cluster::is_confirmed_primary), or its new epoch

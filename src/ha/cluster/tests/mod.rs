@@ -2,6 +2,7 @@
 
 mod formats;
 mod forming;
+mod handoff;
 mod indexes;
 mod large;
 mod orders;
