@@ -74,7 +74,7 @@ async fn exchange<R: Runtime>(shared: &Rc<Shared<R>>, shard: &Shard) -> Result<(
         let (mut connection, mut request) = (open(shared, shard, 0).await?, Vec::new());
         encode(&mut request, &words);
         connection.send(&request).await.map_err(|why| failure(shard, &why))?;
-        reply = Some(next(shard, &mut connection, &mut Decoder::default(), &count).await?);
+        reply = Some(next(shared, shard, &mut connection, &mut Decoder::default(), &count).await?);
         keep(shared, shard, 0, connection);
     }
 }

@@ -1,5 +1,6 @@
 //! Requests to other shards, over the connections that MIGRATE keeps.
 
+use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -24,8 +25,12 @@ pub(super) async fn send_all<'a, R: Runtime>(
 ) -> Result<Vec<(&'a Shard, Connection<R>)>, Failure> {
     let (requests, mut asked) = (requests(query), Vec::new());
     for shard in &query.shards {
-        let mut connection = open(shared, shard, db).await.map_err(|why| failure(shard, &why))?;
-        connection.send(&requests).await.map_err(|why| failure(shard, &why))?;
+        let began = R::now();
+        let mut connection = open(shared, shard, db).await.map_err(|why| match why.code() {
+            "IOERR" if R::now() - began < TIMEOUT / 10 => gone(shared, shard, &why),
+            _ => failure(shard, &why),
+        })?;
+        connection.send(&requests).await.map_err(|why| broken(shared, shard, &why))?;
         asked.push((shard, connection));
     }
     Ok(asked)
@@ -49,7 +54,7 @@ pub(crate) async fn ask_one<R: Runtime>(
         (open(shared, shard, 0).await.map_err(|why| failure(shard, &why))?, Vec::new());
     encode(&mut request, words);
     connection.send(&request).await.map_err(|why| failure(shard, &why))?;
-    let reply = next(shard, &mut connection, &mut Decoder::default(), &|_| Ok(())).await?;
+    let reply = next(shared, shard, &mut connection, &mut Decoder::default(), &|_| Ok(())).await?;
     keep(shared, shard, 0, connection);
     Ok(reply)
 }
@@ -99,6 +104,7 @@ fn target<R: Runtime>(shared: &Shared<R>, shard: &Shard, db: usize) -> Migration
 type Count<'a> = &'a dyn Fn(&[u8]) -> Result<(), Failure>;
 
 pub(super) async fn replies<R: Runtime>(
+    shared: &Shared<R>,
     shard: &Shard,
     connection: &mut Connection<R>,
     decoder: &mut Decoder,
@@ -107,12 +113,13 @@ pub(super) async fn replies<R: Runtime>(
     *decoder = Decoder::default();
     let mut replies = [const { Value::Null }; 3];
     for reply in &mut replies {
-        *reply = next(shard, connection, decoder, count).await?;
+        *reply = next(shared, shard, connection, decoder, count).await?;
     }
     Ok(replies)
 }
 
 pub(super) async fn next<R: Runtime>(
+    shared: &Shared<R>,
     shard: &Shard,
     connection: &mut Connection<R>,
     decoder: &mut Decoder,
@@ -125,9 +132,19 @@ pub(super) async fn next<R: Runtime>(
         if let Some(value) = decoder.next().map_err(|why| failure(shard, &why))? {
             return Ok(value);
         }
-        connection.fill().await.map_err(|why| failure(shard, &why))?;
+        connection.fill().await.map_err(|why| broken(shared, shard, &why))?;
         R::yield_now().await;
     }
+}
+
+fn broken<R: Runtime>(shared: &Shared<R>, shard: &Shard, why: &io::Error) -> Failure {
+    if why.kind() == io::ErrorKind::TimedOut { failure(shard, why) } else { gone(shared, shard, why) }
+}
+
+/// A connection was closed or refused. A group does that at each failover, and a later attempt finds the new primary.
+fn gone<R: Runtime>(shared: &Shared<R>, shard: &Shard, why: &dyn std::fmt::Display) -> Failure {
+    let code = if shared.engine.borrow().strong.is_enabled { "TRYAGAIN" } else { "ERR" };
+    Failure::new(failure(shard, why).to_string().replacen("ERR", code, 1))
 }
 
 /// Errors after which clients of a cluster try again stay as they are. Others must not be taken for the client's own.

@@ -68,7 +68,7 @@ async fn ask_all<R: Runtime>(
     shared.engine.borrow().check_own_part(client)?;
     let count = |part: &[u8]| shared.engine.borrow_mut().count_shard_reply(client, part);
     for (shard, mut connection) in asked {
-        let replies = replies(shard, &mut connection, decoder, &count).await?;
+        let replies = replies(shared, shard, &mut connection, decoder, &count).await?;
         keep(shared, shard, db, connection);
         answers.push(ShardAnswer::of_replies(shard, replies).map_err(|refusal| refused(shard, refusal))?);
     }

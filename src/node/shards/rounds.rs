@@ -80,7 +80,9 @@ impl<R: Runtime> Read<'_, R> {
         let count = |part: &[u8]| self.shared.engine.borrow_mut().count_round_reply(self.client, part);
         let (usual, mut decoder) =
             (std::mem::replace(&mut connection.timeout, SILENCE_MAX), Decoder::default());
-        let replies = self.while_alive(shard, replies(shard, &mut connection, &mut decoder, &count)).await?;
+        let replies = self
+            .while_alive(shard, replies(self.shared, shard, &mut connection, &mut decoder, &count))
+            .await?;
         connection.timeout = usual;
         keep(self.shared, shard, 0, connection);
         Answer::of_replies(replies).map_err(|refusal| refused(shard, refusal))

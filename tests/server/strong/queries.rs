@@ -53,3 +53,19 @@ fn a_new_shard_has_the_indexes_when_it_serves_its_first_slots() {
     expect(&mut second.client(), "FT.SEARCH all * LIMIT 0 0", "[60]");
     expect(&mut second.client(), "FT.SEARCH late * LIMIT 0 0", "[60]");
 }
+
+#[test]
+fn a_failover_of_another_shard_gives_no_error_but_tryagain() {
+    let [first, second] = cluster("strong-query-failover", 3);
+    fill(&first);
+    first.begin_move("0 7999", &second);
+    first.wait_for_move();
+    first.client().run(&["FAILOVER"]);
+    let former = format!(":{}@0 slave", first.members[0].port);
+    second.members[0].wait_until("the successor answers", |client| {
+        let (is_replaced, answer) =
+            (text(client, "CLUSTER NODES").contains(&former), text(client, QUERIES[1]));
+        assert!(answer == "[60]" || answer.starts_with("TRYAGAIN"), "{answer}");
+        is_replaced && answer == "[60]"
+    });
+}

@@ -16,3 +16,20 @@ pub use messages::{MessageBatch, Messages, QUEUED_MESSAGE_BYTES_MAX};
 pub use slots::Routes;
 pub use summary::Summary;
 pub use views::{NodeHealth, NodeView, ShardView};
+
+use crate::Engine;
+
+#[doc(hidden)]
+impl Engine {
+    /// `None` outside a cluster.
+    #[inline]
+    pub fn routes(&self) -> Option<Routes<'_>> {
+        Routes::of(self.cluster.as_deref(), &self.strong, self.group.as_deref())
+    }
+
+    /// Whether this node is part of a cluster of either kind.
+    #[inline]
+    pub fn is_in_cluster(&self) -> bool {
+        self.cluster.is_some() || self.strong.is_enabled
+    }
+}

@@ -2,7 +2,6 @@
 
 use seawall_ha::cluster::{Cluster, SlotSet};
 
-use crate::Engine;
 use crate::roles::group::GroupState;
 use crate::roles::strong::Strong;
 
@@ -61,20 +60,5 @@ impl<'a> Routes<'a> {
     /// The state machine of a cluster with the bus.
     pub fn bus(self) -> Option<&'a Cluster> {
         self.bus
-    }
-}
-
-#[doc(hidden)]
-impl Engine {
-    /// `None` outside a cluster.
-    #[inline]
-    pub fn routes(&self) -> Option<Routes<'_>> {
-        Routes::of(self.cluster.as_deref(), &self.strong, self.group.as_deref())
-    }
-
-    /// Whether this node is part of a cluster of either kind.
-    #[inline]
-    pub fn is_in_cluster(&self) -> bool {
-        self.cluster.is_some() || self.strong.is_enabled
     }
 }
