@@ -120,7 +120,8 @@ impl Cluster {
             .iter()
             .filter(|(slot, _)| claimed.contains(**slot) && myself.slots.contains(**slot));
         if epoch >= myself.config_epoch
-            && imported.any(|(_, import)| import.source == claimant)
+            && imported
+                .any(|(slot, import)| import.source == claimant && !self.yields_import(*slot, claimant))
             && self.has_lease(self.now.mono)
         {
             warn!("Node {claimant} still claims a slot that was imported from it. Taking a new epoch");

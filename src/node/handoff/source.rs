@@ -28,6 +28,9 @@ pub(super) async fn export<R: Runtime>(shared: &Rc<Shared<R>>, job: &SlotJob) ->
     unless_failed(shared, job.name, source.send_all()).await?;
     steps::give(shared, job.name).await?;
     source.link.say(&["FAILOVER-GRANTED"]).await?;
+    if shared.engine.borrow().peer_kind(job.target) == Peer::Seawall {
+        return Ok(());
+    }
     // Valkey gives up if the connection ends before it has acted on the grant.
     let mut connection = source.link.connection;
     R::spawn(async move { link::wait_for_close(&mut connection).await });

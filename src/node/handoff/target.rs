@@ -23,8 +23,8 @@ use crate::wire::Wire;
 
 /// Valkey serves the slots again 2 seconds after a grant at the earliest. The claim has to reach it before that.
 const GRANT_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a source gets to read why the job has failed. Closing the socket with unread bytes would discard that.
-const LINGER: Duration = Duration::from_secs(1);
+/// How long a source gets to read the last message. Closing the socket with unread bytes would discard that.
+const LINGER: Duration = Duration::from_secs(5);
 
 /// Runs the import that a client has asked for with ESTABLISH. `input` has followed that request.
 pub(crate) async fn serve<R: Runtime>(
@@ -47,8 +47,12 @@ pub(crate) async fn serve<R: Runtime>(
     let mut target = Target { link, client, source, importer, stage: Stage::Opening, received_bytes: 0 };
     let result = unless_failed(shared, job.name, target.run()).await;
     steps::unlink(shared, job.name, result.clone());
-    if let (Err(why), Peer::Seawall) = (result, source) {
-        refuse(&mut target.link, &why).await;
+    match (result, source) {
+        (Ok(()), Peer::Seawall) => {
+            _ = R::timeout(LINGER, link::wait_for_close(&mut target.link.connection)).await
+        }
+        (Err(why), Peer::Seawall) => refuse(&mut target.link, &why).await,
+        _ => {}
     }
 }
 
@@ -68,7 +72,7 @@ enum Stage {
     CatchingUp(Monotonic),
     PauseRequested,
     SlotsRequested(Monotonic),
-    Granted,
+    Done,
 }
 
 struct Target<'a, R: Runtime> {
@@ -83,7 +87,7 @@ struct Target<'a, R: Runtime> {
 impl<R: Runtime> Target<'_, R> {
     async fn run(&mut self) -> Result<(), String> {
         self.link.send(b"+OK\r\n").await?;
-        while self.stage != Stage::Granted {
+        while self.stage != Stage::Done {
             if self.importer.has_more() || !self.link.connection.bytes().is_empty() {
                 self.apply().await?;
             } else {
@@ -102,7 +106,7 @@ impl<R: Runtime> Target<'_, R> {
         });
         match self.stage {
             _ if is_killed => Err(self.link.lost()),
-            Stage::Opening | Stage::Granted => Ok(()),
+            Stage::Opening | Stage::Done => Ok(()),
             _ => self.link.keep_alive().await,
         }
     }
@@ -181,24 +185,21 @@ impl<R: Runtime> Target<'_, R> {
 
     async fn request_slots(&mut self) -> Result<(), String> {
         steps::make_ready(self.link.shared, self.link.job.name).await?;
-        self.stage = Stage::SlotsRequested(R::now());
+        // A Seawall grants on the bus too, where that cannot be late.
+        self.stage = if self.source == Peer::Seawall { Stage::Done } else { Stage::SlotsRequested(R::now()) };
         self.link.say(&["REQUEST-FAILOVER"]).await
     }
 
-    /// A Seawall repeats its grant on the bus, where it cannot be late.
     async fn on_grant(&mut self, requested_at: Monotonic) -> Result<(), String> {
-        self.stage = Stage::Granted;
+        self.stage = Stage::Done;
         self.advance(JobState::Granted);
-        while self.source != Peer::Seawall && self.link.shared.engine.borrow().handoff.prevents_claim {
+        while self.link.shared.engine.borrow().handoff.prevents_claim {
             R::sleep(TICK).await;
         }
-        match self.source {
-            Peer::Seawall => Ok(()),
-            _ if R::now() - requested_at > GRANT_TIMEOUT => {
-                Err("The grant came too late: the source may be serving the slots again".into())
-            }
-            _ => with(self.link.shared, |engine, now| engine.claim_granted(self.link.job.name, now)),
+        if R::now() - requested_at > GRANT_TIMEOUT {
+            return Err("The grant came too late: the source may be serving the slots again".into());
         }
+        with(self.link.shared, |engine, now| engine.claim_granted(self.link.job.name, now))
     }
 
     fn advance(&self, state: JobState) {

@@ -160,6 +160,12 @@ impl Cluster {
         self.handoffs.records().any(|record| record.stage == Stage::Given && record.name < name)
     }
 
+    /// Whether this node lets a source overtake it, so that its own export can end. READY keeps the keys meanwhile.
+    pub(in crate::cluster) fn yields_import(&self, slot: u16, source: NodeId) -> bool {
+        self.members[&source].is_seawall()
+            && self.handoffs.records().any(|it| it.slots.contains(slot) && self.gives_before(it.name))
+    }
+
     /// Takes the slots of READY. This node must be a [confirmed primary](Cluster::is_confirmed_primary), or its new epoch
     /// would take slots from its successor.
     pub fn claim_handoff(&mut self, record: &Handoff) {
