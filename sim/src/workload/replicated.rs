@@ -428,8 +428,10 @@ pub async fn read_all(shared: &Shared, node: Number) -> io::Result<Reading> {
     let deployment = &shared.deployment;
     // A reply may wait for a sync that has begun just before a slow disk was mended.
     let mut client = Client::connect(address(node), PATIENCE + seawall_scenario::SLOW_SYNC.end).await?;
-    let databases =
-        deployment.inspect(node, |engine| engine.keyspace.databases.len()).unwrap_or(1).min(DATABASES);
+    let databases = deployment
+        .inspect(node, |engine| if engine.strong.is_enabled { 1 } else { engine.keyspace.databases.len() })
+        .unwrap_or(1)
+        .min(DATABASES);
     loop {
         let before = deployment.fingerprint(node);
         let mut reading = Reading::default();

@@ -164,9 +164,9 @@ impl SlotSet {
 
 impl FromIterator<u16> for SlotSet {
     fn from_iter<I: IntoIterator<Item = u16>>(slots: I) -> SlotSet {
-        let mut set = SlotSet::default();
-        slots.into_iter().for_each(|slot| _ = set.insert(slot));
-        set
+        let mut words = [0u64; WORDS];
+        slots.into_iter().for_each(|slot| words[usize::from(slot / 64)] |= 1 << (slot % 64));
+        SlotSet::of_words(0..WORDS, |i| words[i])
     }
 }
 

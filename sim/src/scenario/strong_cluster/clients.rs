@@ -15,7 +15,7 @@ use crate::workload::{Recorder, strings, wild};
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
 /// The longest pause between two requests during a move. Otherwise it is longer by the factor.
-const PAUSE_MAX_US: u64 = 12_000;
+const PAUSE_MAX_US: u64 = 20_000;
 const SLOWDOWN: u32 = 50;
 
 struct Client {
@@ -29,7 +29,9 @@ pub(super) fn add_all(run: &Run, mode: Mode, recorder: &Recorder) {
     add(run, "awkward writer", Client::write_awkwardly);
     add(run, "scanner", Client::scan);
     add(run, "waiter", Client::wait);
-    add_wild(run, mode == Mode::Wild);
+    if mode == Mode::Wild || run.below(4) == 0 {
+        add_wild(run, mode == Mode::Wild);
+    }
     for number in 0..2 {
         if mode != Mode::Wild {
             add_writer(run, number);
@@ -43,7 +45,7 @@ pub(super) fn add_all(run: &Run, mode: Mode, recorder: &Recorder) {
 }
 
 fn add_wild(run: &Run, is_alone: bool) {
-    let pausing = wild::Options::pausing(Duration::from_millis(if is_alone { 2 } else { 20 }));
+    let pausing = wild::Options::pausing(Duration::from_millis(if is_alone { 4 } else { 20 }));
     let tags = if is_alone { &TAGS[..3] } else { &TAGS };
     run.add_wild_client(wild::Options { is_alone, may_evict: is_alone, tags, ..pausing });
 }

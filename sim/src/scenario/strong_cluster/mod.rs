@@ -39,7 +39,7 @@ type Run = crate::run::Run<StrongCluster>;
 /// Set to end the faults and the moves.
 type Stop = Rc<Cell<bool>>;
 
-const FAULTS_LAST: Duration = Duration::from_secs(8);
+const FAULTS_LAST: Duration = Duration::from_secs(6);
 /// Trimmed keys leave the index of labels in steps.
 const TRIM_MAX: Duration = Duration::from_secs(5);
 const ACKNOWLEDGED_MIN: usize = 5;
@@ -95,10 +95,13 @@ async fn simulate(sim: Simulation, bug: Option<Bug>, mode: Mode) -> (Result<(), 
 
 fn start(sim: &Simulation, bug: Option<Bug>, mode: Mode) -> Run {
     let mut random = sim.random("strong cluster", 0);
-    let (shards, members) = random.pick(&[(2, 3), (2, 3), (2, 3), (3, 3), (3, 3), (3, 3), (3, 3), (2, 5)]);
+    let (shards, members) =
+        random.pick(&[(2, 3), (2, 3), (2, 3), (2, 3), (2, 3), (3, 3), (3, 3), (3, 3), (3, 3), (2, 5)]);
     let (timeout, has_log_members) =
-        (Duration::from_millis(random.pick(&[500, 500, 1000])), random.percent(30));
-    let config = |node| config(&mut random, has_log_members && node / shards == node % shards);
+        (Duration::from_millis(random.pick(&[500, 500, 500, 1000])), random.percent(30));
+    // Without this line the seed gives the servers I/O threads, which make a run costly.
+    let threads = if random.percent(75) { "io-threads 1\n" } else { "" };
+    let config = |node| config(&mut random, has_log_members && node / shards == node % shards) + threads;
     let cluster = StrongCluster::start(sim, bug, (shards, members), timeout, config);
     cluster
         .shards()
