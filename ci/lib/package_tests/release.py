@@ -96,7 +96,7 @@ class Release:
         primaries = {pod: role[1] for pod, role in roles.items() if role[0] == b"master"}
         offsets = {name.encode(): offset for pod, offset in primaries.items() for name in (pod.host, pod.sandbox.ip)}
         have_all = all(role[3:] == [b"connected", offsets.get(role[1])] for pod, role in roles.items() if pod not in primaries)
-        return (have_all and len(primaries) == (3 if self.mode == "cluster" else 1)) or str(list(roles.values()))
+        return (have_all and len(primaries) == len({pod.name.rpartition("-")[0] for pod in roles})) or str(list(roles.values()))
 
     def wait_for_sentinel(self, pod: Pod) -> None:
         def knows_all() -> bool | str:
