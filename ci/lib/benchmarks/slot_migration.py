@@ -4,19 +4,21 @@
   ci/slot-migration --megabytes 100 --megabytes 1000 --strong ours ours=target/release/seawall valkey=valkey9-server
 
 Each round starts two shards on loopback, fills one slot with values of 1000 bytes, and sends CLUSTER MIGRATESLOTS. One
-client writes to that slot and one to another slot of the source, each up to 500 times a second. They go on until the
+client writes to that slot and one to another slot of each shard, each up to 500 times a second. They go on until the
 source has deleted and freed its keys. The columns are medians:
 
   time     until the target serves the slot
   moving   the longest wait of the client of that slot, with its redirections
-  other    the longest wait of the other client
-  idle     the longest wait of either in the second before the move
+  other    the longest wait of the other clients
+  idle     the longest wait of any in the second before the move
   CPU      of all servers and their children, during `time`
   source   by how much the resident memory of the source's primary has grown at most, without a child's
-  target   the same for the target's primary, less the data
+  target   the peak of the target's primary, less what the source had with the same data
 
-A cluster with the bus has no AOF. A strong cluster has groups of three, which sync every write. Use release builds and
-an idle machine. Exits with status 1 if a move fails or loses a write.
+A strong cluster has groups of three, which sync every write. For as much disk work with the bus, give `--replicas 2` and
+add `--appendonly yes --appendfsync always` to COMMAND.
+
+Use release builds and an idle machine. Exits with status 1 if a move fails or loses a write.
 """
 
 import argparse
@@ -38,9 +40,9 @@ from lib.servers import Server, exit_on_signals
 from lib.usage import cpu_s, resident_bytes
 from lib.waiting import Failed, wait_for
 
-# The slot of `{b}`.
+# The slot of `{b}`. `{c}` stays at the source, and `{a}` is at the target.
 SLOT = 3300
-COUNTERS = ["{b}counter", "{c}counter"]
+COUNTERS = ["{b}counter", "{c}counter", "{a}counter"]
 VALUE = bytes(range(250)) * 4
 INTERVAL_S = 0.002
 TIMEOUT_S = 300
@@ -91,6 +93,8 @@ def start_strong(stack: ExitStack, command: str, home: str) -> list[Shard]:
     source[0].call("SHARD", "CREATE")
     target[0].call("SHARD", "JOIN", source[0].call("SHARD", "STATE"))
     wait_for("the shards know each other", lambda: target[0].call("CLUSTER", "MYID") in source[0].call("CLUSTER", "NODES"))
+    source[0].call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 8192, 16383, "NODE", target[0].call("CLUSTER", "MYID"))
+    wait_for("the target has slots", lambda: b"success" in source[0].call("CLUSTER", "GETSLOTMIGRATIONS")[0])
     return [source, target]
 
 
@@ -147,7 +151,7 @@ def move_under_writes(shards: list[Shard], stop: Path) -> list[float]:
         return sum(cpu_s(it.process.pid) for shard in shards for it in shard)
 
     source, target = (shard[0] for shard in shards)
-    with ProcessPoolExecutor(2, multiprocessing.get_context("fork")) as pool, ExitStack() as stack:
+    with ProcessPoolExecutor(len(COUNTERS), multiprocessing.get_context("fork")) as pool, ExitStack() as stack:
         stack.callback(stop.touch)
         writers = [pool.submit(write, source.port, key, stop) for key in COUNTERS]
         time.sleep(2)
@@ -155,7 +159,7 @@ def move_under_writes(shards: list[Shard], stop: Path) -> list[float]:
         move(source, target)
         time_s, spent_s = time.monotonic() - began, used_s() - before_s
         wait_until_freed(source)
-    moving, other = (writer.result() for writer in writers)
+    moving, other = writers[0].result(), writers[1].result() + writers[2].result()
     return [time_s, longest_ms(moving, began), longest_ms(other, began), longest_ms(moving + other, began - 1, began), spent_s]
 
 
@@ -164,11 +168,12 @@ def measure(command: str, is_strong: bool, keys: int, replicas: int) -> list[flo
         shards = start_strong(stack, command, home) if is_strong else start_with_bus(stack, command, home, replicas)
         source, target = (shard[0] for shard in shards)
         fill(shards[0], keys)
-        expected = {source: reset_peak(source), target: reset_peak(target) + keys * source.call("MEMORY", "USAGE", "{b}999")}
+        reset_peak(target)
+        level = reset_peak(source)
         figures = move_under_writes(shards, Path(home, "stop"))
-        if target.call("DBSIZE") != keys + 1:
-            raise Failed(f"the target has {target.call('DBSIZE')} keys, not {keys + 1}")
-        return figures + [(peak_bytes(server) - level) / 1e6 for server, level in expected.items()]
+        if target.call("DBSIZE") != keys + 2:
+            raise Failed(f"the target has {target.call('DBSIZE')} keys, not {keys + 2}")
+        return figures + [(peak_bytes(server) - level) / 1e6 for server in (source, target)]
 
 
 def parsed() -> argparse.Namespace:
@@ -190,9 +195,10 @@ def compare(options: argparse.Namespace, megabytes: int) -> None:
     rows = {name: (command, False) for name, command in options.servers.items()}
     rows |= {f"{name}, strong": (options.servers[name], True) for name in options.strong}
     print(f"{f'{megabytes} MB':20}", *(f"{column:>10}" for column in COLUMNS), flush=True)
-    for name, row in rows.items():
-        rounds = [measure(*row, 1000 * megabytes, options.replicas) for _ in range(options.rounds)]
-        print(f"{name:20}", *(f"{statistics.median(column):10.2f}" for column in zip(*rounds, strict=True)), flush=True)
+    # The servers take turns, so that a change of the machine's speed meets all.
+    rounds = [[measure(*row, 1000 * megabytes, options.replicas) for row in rows.values()] for _ in range(options.rounds)]
+    for name, *results in zip(rows, *rounds, strict=True):
+        print(f"{name:20}", *(f"{statistics.median(column):10.2f}" for column in zip(*results, strict=True)), flush=True)
 
 
 def main() -> None:
