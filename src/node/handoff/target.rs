@@ -23,6 +23,8 @@ use crate::wire::Wire;
 
 /// Valkey serves the slots again 2 seconds after a grant at the earliest. The claim has to reach it before that.
 const GRANT_TIMEOUT: Duration = Duration::from_secs(1);
+/// Nothing waits for the ACKs of a snapshot, so there is only one for this many bytes.
+const SNAPSHOT_ACK_BYTES: usize = 1 << 20;
 /// How long a source gets to read the last message. Closing the socket with unread bytes would discard that.
 const LINGER: Duration = Duration::from_secs(5);
 
@@ -131,7 +133,10 @@ impl<R: Runtime> Target<'_, R> {
             // Writers at the source may be waiting for this node.
             return self.link.check_silence();
         }
+        let before = self.received_bytes / SNAPSHOT_ACK_BYTES;
         match self.import()? {
+            Imported::All
+                if self.stage == Stage::Snapshot && self.received_bytes / SNAPSHOT_ACK_BYTES == before => {}
             Imported::All if self.source == Peer::Seawall => {
                 self.link.say(&["ACK", &self.received_bytes.to_string()]).await?
             }

@@ -85,6 +85,27 @@ impl Engine {
         input: &[u8],
         now: Now,
     ) -> Result<Imported, String> {
+        // The rest of an argument mostly completes a command that was cut. What follows then needs no copy.
+        let (head, tail) = input.split_at(importer.batches.needs(&importer.pending).min(input.len()));
+        if head.is_empty() {
+            return self.import_piece(importer, client, tail, now);
+        }
+        match self.import_piece(importer, client, head, now)? {
+            Imported::All => self.import_piece(importer, client, tail, now),
+            stop => {
+                importer.pending.extend_from_slice(tail);
+                Ok(stop)
+            }
+        }
+    }
+
+    fn import_piece(
+        &mut self,
+        importer: &mut Importer,
+        client: SessionHandle,
+        input: &[u8],
+        now: Now,
+    ) -> Result<Imported, String> {
         let mut pending = std::mem::take(&mut importer.pending);
         let is_direct = pending.is_empty();
         pending.extend_from_slice(if is_direct { &[] } else { input });
