@@ -121,6 +121,7 @@ def options_of(mode: str) -> Callable[[Case], str]:
         run("git", "archive", "--prefix=seawall/", f"--output={earlier}", f"{EARLIER}:packaging/chart", cwd=ROOT)
         proxied = {"group": [start_proxy], "sentinel": [start_proxy, proxy_sees_two_primaries], "cluster": []}[mode]
         with_tls = [tls_is_turned_on, primary_is_deleted, primary_crashes, primary_loses_its_volume]
+        with_tls += [shard_is_added] if mode == "cluster" else []
         steps = [first_start, upgrade_of_the_chart, *proxied, primary_is_deleted, *with_tls, backups.backups_to_a_volume, backups.backup_to_s3]
         return run_steps(Release(case, mode, earlier), steps)
 

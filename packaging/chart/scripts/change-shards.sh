@@ -52,11 +52,18 @@ primaries() {
         sub(/-[0-9]+\..*/, "", $2); sub(/.*-/, "", $2); print $2, $1, NF - 8 }'
 }
 
-# Sets `entry` to a host, and `view` to its primaries. A new pod is a primary until it has joined, and must get no slots.
+# is_settled PRIMARIES: whether each shard that stays has one, and those of deleted pods have failed.
+# A new pod is a primary until it has joined, and must get no slots.
+is_settled() {
+    local shards
+    shards=$(awk -v kept="$SHARDS" -v listed="$(count_shards)" '$1 < kept || $1 >= listed { print $1 }' <<<"$1" | sort -n)
+    [ "$shards" = "$(seq 0 $((SHARDS - 1)))" ]
+}
+
+# Sets `entry` to a host, and `view` to its primaries.
 wait_for_primaries() {
-    until entry=$(find_pod 0) && view=$(primaries "$entry") &&
-        [ "$(awk -v shards="$SHARDS" '$1 < shards { print $1 }' <<<"$view" | sort -n)" = "$(seq 0 $((SHARDS - 1)))" ]; do
-        note 'Waiting until each shard has one primary.'
+    until entry=$(find_pod 0) && view=$(primaries "$entry") && is_settled "$view"; do
+        note 'Waiting until each shard has one primary, and there is no other.'
         pause 2
     done
 }
@@ -85,7 +92,7 @@ all_have_slots() {
     grep -qx "cluster_size:$SHARDS" <<<"$info"
 }
 
-if pods_of "$SHARDS" >/dev/null; then
+if (($(count_shards) > SHARDS)); then
     set_shards --remove-others
 elif [ "$(</etc/seawall/checksum)" != "$CHECKSUM" ]; then
     note 'No shard has to be drained before this change.'

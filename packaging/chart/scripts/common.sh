@@ -29,6 +29,10 @@ other_servers() {
     grep -vxF "$self" /etc/seawall/servers
 }
 
+count_shards() {
+    cut -d. -f1 /etc/seawall/servers | grep -c -- '-0$'
+}
+
 # The pods of this pod's StatefulSet: its group, or its shard.
 own_set() {
     grep -E "^${POD_NAME%-*}-[0-9]+\\." /etc/seawall/servers

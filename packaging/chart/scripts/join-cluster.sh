@@ -70,7 +70,7 @@ has_owner() {
 # In a new cluster each shard takes its own share. One that is added later finds all slots owned, and stays empty.
 take_slots() {
     local shards from to host view is_complete=true
-    shards=$(cut -d. -f1 /etc/seawall/servers | grep -c -- '-0$')
+    shards=$(count_shards)
     from=$((shard * SLOTS / shards)) to=$(((shard + 1) * SLOTS / shards - 1))
     for host in $(other_servers); do
         view=$(nodes "$host") || is_complete=false
