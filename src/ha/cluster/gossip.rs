@@ -116,7 +116,7 @@ impl Cluster {
         self.members.insert(Member { id, handshake_since: None, ..member });
         self.links.entry(link).and_modify(|link| link.member = Some(id));
         self.forgotten.remove(&id);
-        self.note_news();
+        self.note_newcomer(id);
         self.changed();
         true
     }
@@ -272,7 +272,7 @@ impl Cluster {
         random.take((self.members.len() / 10).clamp(3, RANDOM_ENTRIES_MAX)).chain(down)
     }
 
-    fn gossip_entry(&self, member: &Member) -> GossipEntry {
+    pub(super) fn gossip_entry(&self, member: &Member) -> GossipEntry {
         let seconds = |at: Option<_>| at.map_or(0, |at| (self.unix_ms(at) / 1000) as u32);
         GossipEntry {
             id: member.id,

@@ -114,6 +114,7 @@ impl Cluster {
     fn each_second(&mut self) {
         self.assert_invariants();
         self.tell_news();
+        self.introduce_newcomers();
         self.tell_overdue_failures();
         self.ping_one();
         self.expire_imports();

@@ -6,7 +6,8 @@
 //! | a tick looks at | all nodes | its shard, and a share of the others |
 //! | a node that does not answer is dialled | at each tick, until it is suspected | within a budget |
 //! | outside the shard and the lease, a node is pinged | twice or four times in a node timeout | when gossip no longer vouches for it |
-//! | a new node or suspicion is told to | all nodes, at the next tick | the voters, once a second |
+//! | a new node is passed on by | each node that learns of it | the node that it has met, once a second |
+//! | a suspicion is told to | all nodes, at the next tick | the voters, once a second |
 //! | a node's new status is told to | all nodes | its shard, and the voters if votes depend on it |
 //! | a node tells of itself by | PING | PONG, which gets no answer, unless it needs one for its lease |
 //! | what heartbeats of other shards change is saved | at once | within a second |
@@ -32,6 +33,8 @@ const SMALL_MAX: usize = 32;
 /// The attempts in one tick to reach nodes that have not been heard since the last attempt.
 const REDIALS_MAX: usize = 16;
 const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
+/// The new nodes in one message.
+const INTRODUCED_MAX: usize = 128;
 const COLLECTORS: usize = 2;
 /// A voter collects for at most this number of nodes.
 const COLLECTED_MAX: usize = 64;
@@ -98,7 +101,7 @@ impl Cluster {
         i64::from(unix_seconds) * 1000 <= self.now.wall.millis() + CLOCK_LEAD_MS
     }
 
-    /// This node has learnt of a node, or suspects one.
+    /// This node suspects another.
     pub(super) fn note_news(&mut self) {
         if self.is_large() { self.due.news = true } else { self.due.announcement = true }
     }
@@ -108,8 +111,27 @@ impl Cluster {
         let (now, has_heard_all) = (self.now.mono, self.members.census().unheard == 0);
         let is_due =
             self.due.new_node_at.take_if(|at| has_heard_all || now - *at >= FIRST_ANSWER_TIMEOUT).is_some();
-        if is_due && (!self.is_large() || self.myself().is_voter()) {
-            self.note_news();
+        self.due.announcement |= is_due && !self.is_large();
+    }
+
+    /// A handshake has ended.
+    pub(super) fn note_newcomer(&mut self, id: NodeId) {
+        if self.is_large() { self.due.newcomers.push(id) } else { self.due.announcement = true }
+    }
+
+    /// Ordinary gossip names a node in only each tenth message.
+    pub(super) fn introduce_newcomers(&mut self) {
+        let newcomers: Vec<_> =
+            self.due.newcomers.drain(..INTRODUCED_MAX.min(self.due.newcomers.len())).collect();
+        let entries: Vec<_> =
+            newcomers.iter().filter_map(|id| Some(self.gossip_entry(self.member(*id)?))).collect();
+        if entries.is_empty() {
+            return;
+        }
+        for id in self.others(Member::has_joined) {
+            let mut gossip = self.gossip_for(id);
+            gossip.entries.extend(entries.iter().filter(|entry| entry.id != id).cloned());
+            self.send(&[id], &self.message(Body::Pong(gossip)));
         }
     }
 

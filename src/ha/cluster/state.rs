@@ -180,6 +180,8 @@ pub(super) struct Due {
     pub announced_stream: u32,
     /// The voters get a message within a second.
     pub news: bool,
+    /// The nodes that have met this one, and of which the others have not been told.
+    pub newcomers: Vec<NodeId>,
     /// When gossip last brought a node that has not been passed on.
     pub new_node_at: Option<Monotonic>,
     /// Nodes that this voter has marked as failed, each with the time at which it sends FAIL unless another has.

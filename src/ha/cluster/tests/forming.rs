@@ -85,14 +85,14 @@ impl Network {
         for ((node, link), bytes) in std::mem::take(&mut self.in_flight) {
             self.input(node, |cluster| _ = cluster.received(link, &bytes));
         }
-        for node in 0..NODES {
+        for node in 0..self.nodes.len() {
             self.input(node, Cluster::tick);
             self.nodes[node].take_effects().into_iter().for_each(|effect| self.carry_out(node, effect));
         }
     }
 
     fn run_until(&mut self, what: &str, holds: impl Fn(&Cluster) -> bool) {
-        let deadline = self.now.mono + self.nodes[0].timeout();
+        let deadline = self.now.mono + 40 * TICK;
         while !self.nodes.iter().all(&holds) {
             assert!(self.now.mono < deadline, "{what}");
             self.tick();
@@ -119,5 +119,8 @@ fn forming_takes_a_few_messages_for_each_link_and_a_few_saves_for_each_node() {
         it.members().filter_map(|it| it.primary()).count() == SHARDS
     });
     let (messages, saves) = (network.messages(), network.saves);
-    assert!(messages < NODES * NODES * 9 / 2 && saves < 20 * NODES, "{messages} messages, {saves} saves");
+    assert!(messages < 4 * NODES * NODES && saves < 10 * NODES, "{messages} messages, {saves} saves");
+    network.add_node();
+    network.input(NODES, |cluster| cluster.meet(first));
+    network.run_until("all know one more", |it| it.members.len() == NODES + 1);
 }

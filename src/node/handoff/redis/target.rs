@@ -23,6 +23,7 @@ use crate::shared::Shared;
 
 /// For this long a refusal is tried again. Redis runs one task at a time, and may be ending the last one.
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(3);
+/// A paused Redis is idle, and may send STREAM-EOF only when something wakes it.
 const ACK_INTERVAL: Duration = Duration::from_millis(10);
 /// The defaults of Redis.
 const LAG_BYTES_MAX: u64 = 1 << 20;
@@ -148,10 +149,9 @@ impl<'a, R: Runtime> Target<'a, R> {
             if acks.is_due(R::now()) {
                 let bytes = (self.received_bytes - self.importer.pending_bytes()).saturating_sub(start);
                 acks.note(bytes as u64, R::now());
-                // Redis closes the connection after STREAM-EOF, which may not have been read yet.
                 self.link.connection.report(&link::message(&["ACK", "wait-stream-eof", &bytes.to_string()]));
             }
-            self.link.receive(TICK).await?;
+            self.link.receive(ACK_INTERVAL).await?;
         }
         Ok(acks.deadline().ok_or(UNEXPECTED)?)
     }
