@@ -251,12 +251,14 @@ impl Cluster {
         };
         let update = other.knowledge.view.correction(own.claim()).filter(|it| it.node != other.primary);
         update.into_iter().chain([other.claim()]).for_each(|claim| own.knowledge.view.hear(claim));
+        // Most answers are `Pending`. To keep them all would only multiply the states.
+        let matters = |it: &Answer| it.report != Report::Pending || own.party(own.job()).step(*it).is_some();
         own.memory.answer = own
             .data
             .record
             .filter(|_| own.memory.link.is_none())
             .map(answer)
-            .filter(|it| it.report != Report::Pending)
+            .filter(matters)
             .map(|it| (it, other.claim()));
     }
 

@@ -40,7 +40,7 @@ pub(super) const CONFIGURATIONS: &[Configuration] = &[
     named("handoff-restarts-large", &Bounds { failovers: 1, restarts: 1, ..PLAIN }),
     named("handoff-epochs-large", &Bounds { failovers: 1, new_epochs: 1, writes: 0, ..PLAIN }),
     named("handoff-back-large", &Bounds { jobs: 2, failovers: 1, ..PLAIN }),
-    named("handoff-back-restart-large", &Bounds { jobs: 2, restarts: 1, ..PLAIN }),
+    named("handoff-back-restart", &Bounds { jobs: 2, restarts: 1, ..PLAIN }),
 ];
 
 impl Model for Bounds {

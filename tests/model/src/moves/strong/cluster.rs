@@ -3,7 +3,7 @@
 use std::fmt;
 
 use seawall_base::injected;
-use seawall_ha::shard::{Record, Request, Source, Step};
+use seawall_ha::shard::{Record, Request, Source, Stage, Step};
 
 use super::Bounds;
 use super::repair::{self, Repair};
@@ -161,7 +161,10 @@ impl Cluster {
 impl Cluster {
     fn write(&mut self, at: usize, slot: u16) {
         let shard = &mut self.shards[at];
-        if shard.end().serves(slot) && shard.primary.frozen & keys_of(slot) == 0 {
+        // A new primary aborts an export before it serves.
+        let has_inherited = shard.primary.source == Source::default()
+            && shard.end().state.move_at(Stage::Exporting).is_some();
+        if shard.end().serves(slot) && !has_inherited && shard.primary.frozen & keys_of(slot) == 0 {
             shard.add_keys(FIRST_KEYS << self.left.writes & keys_of(slot));
             self.left.writes -= 1;
         }

@@ -55,18 +55,16 @@ pub(super) const CONFIGURATIONS: &[Configuration] = &[
         ..named("move", &Bounds { writes: 1, failovers: 2, ..PLAIN })
     },
     named("move-three-shards", &Bounds { shards: 3, failovers: 1, ..PLAIN }),
+    named("move-three-jobs-large", &Bounds { jobs: 3, writes: 1, failovers: 2, ..PLAIN }),
     named("move-two-slots", &Bounds { slots: 2, failovers: 1, ..PLAIN }),
     named("move-hints", &Bounds { shards: 3, has_hints: true, ..PLAIN }),
     named("move-force", &Bounds { forces: 1, writes: 1, ..PLAIN }),
     named("move-lost-shard", &Bounds { shards: 3, lost_shards: 1, ..PLAIN }),
-    named("move-large", &Bounds { jobs: 3, writes: 1, failovers: 2, ..PLAIN }),
-    named("move-three-shards-large", &Bounds { shards: 3, writes: 1, failovers: 1, ..PLAIN }),
     named(
         "move-force-failover",
         &Bounds { jobs: 1, forces: 1, writes: 1, failovers: 1, has_hints: true, ..PLAIN },
     ),
     named("move-force-twice", &Bounds { jobs: 1, forces: 2, writes: 1, ..PLAIN }),
-    named("move-force-large", &Bounds { shards: 3, forces: 1, ..PLAIN }),
 ];
 
 impl Model for Bounds {

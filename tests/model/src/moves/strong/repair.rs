@@ -119,22 +119,15 @@ impl Cluster {
         (0..self.shards.len()).filter(|it| self.shards[*it].is_lost).map(id_of).collect()
     }
 
-    /// If a forced source has forgotten whether it has aborted, the sealed copy counts. That lacks any write that a new
-    /// primary has accepted before its `Abort`.
     fn complete_keys(&self, Entry { state, keys }: Entry) -> Keys {
         let is_sealed =
             |moved: &&Move| self.living().any(|it| it.committed.state.move_at(Stage::Sealed) == Some(moved));
-        let superseded = state.move_at(Stage::Exporting).filter(|_| state.needs_repair).filter(is_sealed);
         // The copy of a source is about to be deleted if a sound target has taken the slots.
         let is_sound = |shard: &Shard| !shard.is_lost && !shard.committed.state.needs_repair;
-        let taken = state
-            .move_at(Stage::Given)
-            .filter(|it| is_sound(&self.shards[number_of(it.target)]) && !is_sealed(it));
-        keys & !state
-            .move_at(Stage::Importing)
-            .or(superseded)
-            .or(taken)
-            .map_or(0, |moved| keys_in(&moved.slots))
+        let taken = state.move_at(Stage::Given).filter(|it| {
+            !state.needs_repair && is_sound(&self.shards[number_of(it.target)]) && !is_sealed(it)
+        });
+        keys & !state.move_at(Stage::Importing).or(taken).map_or(0, |moved| keys_in(&moved.slots))
     }
 
     /// The steps, and the slots that are reported as lost.
