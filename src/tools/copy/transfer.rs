@@ -66,11 +66,12 @@ impl Transfer {
     pub fn check_target(&self) -> Result<()> {
         self.target.links.iter().try_for_each(|link| match link.evicted_keys {
             0 if !link.has_other_writers || self.existing == Existing::Replace => Ok(()),
-            0 => Err(Error::Fatal(
-                "Another client has written to the target. The copy has stopped, so that it does not undo such \
-                 writes. --replace copies into a target that is in use."
-                    .into(),
-            )),
+            0 => Err(Error::Fatal(format!(
+                "Another client has written to the target{}. The copy has stopped, so that it does not undo such \
+                 writes. --replace copies into a target that is in use.",
+                // A server counts the commands of an import like those of a client.
+                if link.node.is_in_cluster() { ", or slots have moved atomically there" } else { "" }
+            ))),
             count => Err(Error::Fatal(format!("{} has evicted {}. Raise its maxmemory.", link.title, counted(count, "key")))),
         })
     }
