@@ -519,13 +519,10 @@ bugs! {
     MigrationReadyWithoutWaiting("migration-ready-without-waiting", "cluster-migrations", ["kept", "after the migration", "lease", "write-survives", "lost"])
         => Line;
     /// A source deletes its keys as soon as it hears the claim.
-    MigrationTrimsAtOnce("migration-trims-at-once", "cluster-migrations", ["lease", "write-survives", "lost"])
+    MigrationTrimsAtOnce("migration-trims-at-once", "cluster-migrations", ["source-keeps", "has trimmed slot", "lease", "write-survives", "lost"])
         => Line;
     /// The replicas of a source are not told that it has given its slots.
-    MigrationGivenNotReplicated("migration-given-not-replicated", "cluster-migrations", ["lease", "write-survives", "lost"])
-        => Line;
-    /// A target claims slots although it may have been replaced.
-    MigrationClaimsUnconfirmed("migration-claims-unconfirmed", "cluster-migrations", ["lease", "write-survives", "lost"])
+    MigrationGivenNotReplicated("migration-given-not-replicated", "cluster-migrations", ["slot-owner", "both own slot", "lease", "write-survives", "lost"])
         => Line;
     /// The successor of a source keeps the keys that it has given.
     MigrationNoTrimAfterPromotion("migration-no-trim-after-promotion", "cluster-migrations", ["own-keys", "doubled or lost"])

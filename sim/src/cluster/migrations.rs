@@ -1,11 +1,12 @@
 //! Moves slots atomically, with CLUSTER MIGRATESLOTS.
 
-use std::collections::BTreeMap;
+use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use seawall_engine::Engine;
 use seawall_engine::slot_jobs::{JobState, SlotJob};
-use seawall_ha::cluster::SlotSet;
+use seawall_ha::cluster::{NodeId, SlotSet};
 
 use super::nodes::{Nodes, WAIT_MAX, pass};
 use crate::deployment::Number;
@@ -15,12 +16,14 @@ use crate::random::Random;
 const SAME_RESULT: Rule =
     Rule::new("same-result", "No migration succeeds at one end and fails at the other.").of("P11");
 
+const REPLACED: &str = "A failover or a full resynchronization";
 const JOB_PERIOD_MS: u64 = 300;
 
 impl Nodes {
     /// Moves slots of one shard to the shard of `to`. After a job that fails it begins another.
     pub async fn migrate(&self, slots: &SlotSet, to: Number) -> Result<(), String> {
         let first = slots.iter().next().ok_or("there is no slot to move")?;
+        let is_repeated = Cell::new(false);
         let attempt = async || {
             let (source, target) = (self.owner(first)?, self.head_of(to)?);
             if source == target {
@@ -28,6 +31,7 @@ impl Nodes {
             }
             if self.jobs(source).iter().all(|job| job.state.is_final()) {
                 self.begin_job(slots, source, target).await?;
+                pass(JOB_PERIOD_MS * u64::from(is_repeated.replace(true))).await;
             }
             Err(format!("slot {first} has not moved from node {source} to node {target}"))
         };
@@ -90,10 +94,16 @@ impl Nodes {
         })
     }
 
-    /// Checks that all nodes that remember a job agree on its result.
-    pub fn check_results(&self) -> Result<(), String> {
+    /// Checks that the primaries agree on the result of each job that is not `compared` yet. A node that was replaced
+    /// during a job can only guess.
+    pub fn check_results(&self, compared: &mut BTreeSet<NodeId>) -> Result<(), String> {
         let mut results = BTreeMap::new();
-        for (node, job) in self.all().flat_map(|node| self.jobs(node).into_iter().map(move |job| (node, job)))
+        let jobs = self
+            .primaries()
+            .into_iter()
+            .flat_map(|node| self.jobs(node).into_iter().map(move |job| (node, job)));
+        for (node, job) in
+            jobs.filter(|(_, job)| !compared.contains(&job.name) && !job.message.contains(REPLACED))
         {
             let (other, state) = *results.entry(job.name).or_insert((node, job.state));
             if (state == JobState::Success) != (job.state == JobState::Success) {
@@ -102,6 +112,7 @@ impl Nodes {
                 return Err(SAME_RESULT.broken(text).servers([other, node]).into());
             }
         }
+        compared.extend(self.all().flat_map(|node| self.jobs(node)).map(|job| job.name));
         Ok(())
     }
 }

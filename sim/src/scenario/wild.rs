@@ -112,6 +112,11 @@ impl<T: Topology + 'static> WildRun<T> {
         fault.await?;
         self.work(ROUNDS / 2).await?;
         self.control.is_held.set(true);
+        self.rest().await
+    }
+
+    /// Ends all faults, and waits until the deployment is in order and at rest.
+    pub async fn rest(&self) -> Result<(), String> {
         self.run.heal();
         self.wait("after a phase", || self.check_rest()).await?;
         self.recount()
@@ -133,6 +138,13 @@ impl<T: Topology + 'static> WildRun<T> {
     fn check_rest(&self) -> Result<(), String> {
         if self.control.is_in_round.get() {
             return Err("the client's round does not end".into());
+        }
+        // Trimmed keys leave the index of labels in steps.
+        let is_trimming = |engine: &seawall_engine::Engine| engine.is_in_cluster() && engine.has_garbage();
+        if let Some(node) = (0..self.run.deployment.len())
+            .find(|node| self.run.deployment.inspect(*node, is_trimming) == Some(true))
+        {
+            return Err(format!("node {node} is still freeing keys"));
         }
         self.run.topology.check_order().and_then(|()| self.run.topology.check_copies())
     }

@@ -40,6 +40,8 @@ impl Entry {
 /// Counts and lists of members.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Census {
+    /// The nodes that follow no known one.
+    pub primaries: usize,
     pub voters: usize,
     pub failed_voters: usize,
     /// Voters that have answered, and are not Seawall.
@@ -127,9 +129,10 @@ impl Census {
     }
 
     /// Each count, and what a member adds to it.
-    fn counts_of(&mut self, entry: &Entry) -> [(&mut usize, usize); 6] {
+    fn counts_of(&mut self, entry: &Entry) -> [(&mut usize, usize); 7] {
         let is_voter = entry.slots > 0;
         [
+            (&mut self.primaries, entry.primary.is_none().into()),
             (&mut self.voters, is_voter.into()),
             (&mut self.failed_voters, (is_voter && matches!(entry.health, Health::Failed(_))).into()),
             (&mut self.foreign_voters, (is_voter && entry.is_foreign).into()),

@@ -107,10 +107,10 @@ impl Cluster {
     }
 
     /// With two voters, no replica is elected without the vote of its primary. So a lease, once granted, lasts until the
-    /// other voter is suspected.
+    /// other voter is suspected. A third primary may get slots, and with them a vote, while this node is away.
     fn is_one_of_two(&self) -> bool {
         let census = self.members.census();
-        census.voters == 2 && census.down_voters.is_empty()
+        census.voters == 2 && census.primaries == 2 && census.down_voters.is_empty()
     }
 
     /// The number of replicas that could replace this node after a partition. One that had gone before does not count:

@@ -90,8 +90,7 @@ async fn move_and_compare(run: &ClusterRun, wild: &WildRun<Cluster>, slot: u16) 
     let source = run.nodes.owner(slot)?;
     let before = wild.contents(source)?.in_slot(slot);
     labels::query_during(run, slot, Move::of(run, slot)?.complete()).await?;
-    run.restore().await?;
-    wild.recount()?;
+    wild.rest().await?;
     let target = run.nodes.owner(slot)?;
     if !before.is_empty() {
         run.sim.count("data compared across a move");

@@ -111,12 +111,10 @@ impl Engine {
     /// The source trims first, so that a successor would do the rest. The target trims afterwards, so that no successor
     /// has READY with only some of the keys.
     fn end_handoff(&mut self, record: &Handoff, step: Step, now: Now) {
-        let is_inherited = self.handoff.paused.is_none_or(|(name, _)| name != record.name);
+        let keeps_keys = injected!("migration-no-trim-after-promotion")
+            && self.handoff.paused.is_none_or(|(name, _)| name != record.name);
         let trims = (record.stage, step) == (Stage::Given, Step::Complete);
-        if trims
-            && !(is_inherited && injected!("migration-no-trim-after-promotion"))
-            && !self.discard_slots(&record.slots)
-        {
+        if trims && !keeps_keys && !self.discard_slots(&record.slots) {
             return;
         }
         sometimes!("migration: source trims", trims);
@@ -124,7 +122,9 @@ impl Engine {
         sometimes!("migration: target gives up READY", (record.stage, step) == (Stage::Ready, Step::Abandon));
         self.propagate_record(&[b"HANDOFF-END", record.name.as_bytes()]);
         self.imports.end_handoff(record.name);
-        self.with_cluster(now, |cluster| cluster.on_handoff_ended(record, step));
+        if !(trims && keeps_keys) {
+            self.with_cluster(now, |cluster| cluster.on_handoff_ended(record, step));
+        }
         if record.stage == Stage::Given {
             self.finish_listed(record.name, trims, "The target has not taken the slots", now);
         }

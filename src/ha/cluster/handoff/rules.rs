@@ -107,9 +107,7 @@ impl Party {
     pub fn step(self, answer: Answer) -> Option<Step> {
         match self.stage? {
             _ if self.is_linked => None,
-            Stage::Ready if self.is_confirmed || injected!("migration-claims-unconfirmed") => {
-                self.step_of_target(answer)
-            }
+            Stage::Ready if self.is_confirmed => self.step_of_target(answer),
             Stage::Given if self.is_confirmed => self.step_of_source(answer),
             _ => None,
         }

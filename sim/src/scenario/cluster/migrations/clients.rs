@@ -33,6 +33,7 @@ const REQUEST_MAX: Duration = Duration::from_millis(400);
 /// A flood writes several times as much as the link to the target carries.
 const FLOOD_VALUE_BYTES: usize = 50_000;
 const FLOODED_BYTES_PER_SECOND: u64 = 1_000_000;
+const FLOODED_LATENCY: Duration = Duration::from_millis(15);
 /// Writers may add 4 MB before they are slowed down.
 const FLOOD_BYTES_MAX: usize = 10_000_000;
 
@@ -123,7 +124,7 @@ pub(super) async fn time_other_slots(moving: &Move<'_>) -> Result<(), String> {
         faults::reach_step(moving, 8).await;
         apply::part(&run.sim, &[run.machine(from)], &[run.machine(to)], CUT).await
     };
-    run.sim.count("other slots timed during a migration");
+
     tokio::select! { biased; (moved, ()) = async { tokio::join!(moving.complete(), cut) } => moved, late = write_elsewhere(moving) => late }
 }
 
@@ -148,10 +149,14 @@ async fn write_elsewhere(Move { run, from, slots, .. }: &Move<'_>) -> Result<(),
 /// A client writes to a moving slot faster than the target can follow. The job must succeed all the same.
 pub(super) async fn flood(moving: &Move<'_>) -> Result<(), String> {
     let Move { run, from, to, .. } = *moving;
-    run.sim.count("migration under a flood");
+
     run.nodes.call(from, "CONFIG SET cluster-slot-migration-handoff-max-lag-bytes 1000 slot-migration-max-bytes-per-second 0").await?;
     run.sim
         .change_link(run.machine(from), run.machine(to), |link| link.rate = Some(FLOODED_BYTES_PER_SECOND));
+    // Without a delay the job could fit between two writes.
+    run.sim.change_link(run.machine(to), run.machine(from), |link| {
+        link.latency = FLOODED_LATENCY..2 * FLOODED_LATENCY
+    });
     tokio::select! { biased; moved = moving.complete() => moved, failed = write_flood(moving) => failed }
 }
 

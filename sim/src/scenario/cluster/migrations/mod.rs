@@ -4,16 +4,19 @@
 //! | file | what it has |
 //! |---|---|
 //! | this one | which slots move, and what must hold afterwards |
+//! | `incidents` | the known difficulties, of which the first move meets one |
 //! | `faults` | what happens at a step of a job |
 //! | `clients` | writes that are hard to move, and clients that watch a move |
 
 mod clients;
 mod faults;
+mod incidents;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use seawall_data::keyspace::hash_slot;
-use seawall_ha::cluster::SlotSet;
+use seawall_ha::cluster::{NodeId, SlotSet};
 use seawall_runtime::Runtime;
 
 use super::Outcome;
@@ -24,8 +27,8 @@ use crate::deployment::Number;
 use crate::invariant::handoff;
 use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
+use crate::world::World;
 
-const ROUNDS: usize = 2;
 const REST_MAX: Duration = Duration::from_secs(60);
 
 pub(super) async fn simulate(sim: Simulation, bug: Option<Bug>) -> Outcome {
@@ -46,16 +49,15 @@ pub(super) async fn simulate(sim: Simulation, bug: Option<Bug>) -> Outcome {
 async fn rounds(run: &ClusterRun) -> Result<(), String> {
     SimRuntime::spawn(Failovers::new(&run.shared).with_synced_primaries().watch());
     clients::add_awkward_writer(run);
-    match run.below(8) {
-        0 => clients::flood(&Move::draw(run)?).await?,
-        1 => clients::time_other_slots(&Move::draw(run)?).await?,
-        _ => {}
-    }
-    for _ in 0..ROUNDS {
-        wait_for_rest(run).await?;
+    // So a short range of seeds has each incident.
+    let seed = World::current().on_env(|env| env.seeds.0);
+    incidents::ALL[(seed % incidents::ALL.len() as u64) as usize].happen(&Move::draw(run)?).await?;
+    let mut compared = BTreeSet::new();
+    for _ in 0..=run.below(2) {
+        wait_for_rest(run, &mut compared).await?;
         round(Move::draw(run)?).await?;
     }
-    wait_for_rest(run).await
+    wait_for_rest(run, &mut compared).await
 }
 
 async fn round(first: Move<'_>) -> Result<(), String> {
@@ -101,10 +103,10 @@ async fn wait_for_trims(run: &ClusterRun) -> Result<(), String> {
     run.shared.wait(REST_MAX, "after a migration", check).await
 }
 
-async fn wait_for_rest(run: &ClusterRun) -> Result<(), String> {
+async fn wait_for_rest(run: &ClusterRun, compared: &mut BTreeSet<NodeId>) -> Result<(), String> {
     wait_for_trims(run).await?;
     run.shared.wait(REST_MAX, "after a migration", || run.nodes.check_calm()).await?;
-    run.nodes.check_results()
+    run.nodes.check_results(compared)
 }
 
 /// Slots that are to move from the shard of one node to that of another.
