@@ -28,8 +28,19 @@ const REPLICATION: &[&str] = &[
     "partition primary",
 ];
 
-const BUS: &[&str] =
-    &["--topology", "cluster", "--lose-nothing", "--nemesis", "partition primary", "--every", "8"];
+const BUS: &[&str] = &[
+    "--topology",
+    "cluster",
+    "--lose-nothing",
+    "--nemesis",
+    "partition primary",
+    "--every",
+    "8",
+    "--clients",
+    "9",
+    "--in-flight",
+    "32",
+];
 
 /// Names, workloads and options of the runs that must break the promise.
 const CONTROLS: [(&str, &str, &[&str]); 3] = [
@@ -78,7 +89,10 @@ pub fn of_cluster() -> Vec<Case> {
         let arguments = [&["strong-cluster", "--workload", workload], options].concat();
         Case { name: format!("{workload}-cluster-{faults}"), workload, arguments }
     };
-    let mixes = MIXES.map(|(name, kinds)| case("append", name, &["--nemesis", kinds]));
+    // After all have lost power, two groups must serve again before a slot can move.
+    let every = |name| if name == "power" { "8" } else { "4" };
+    let mixes =
+        MIXES.map(|(name, kinds)| case("append", name, &["--nemesis", kinds, "--every", every(name)]));
     let workloads = ORDERED.into_iter().chain(OTHERS).map(|workload| case(workload, "mixed", &[]));
     mixes.into_iter().chain(workloads).chain([case("append", "control-bus", BUS)]).collect()
 }
