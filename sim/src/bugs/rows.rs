@@ -426,7 +426,7 @@ bugs! {
     TakeBeforeCommit("take-before-commit", "strong-cluster-steps", ["one-shard", "is the second owner of"])
         => Line;
     /// A source serves slots again when its TAKE has timed out.
-    ResumeByTimer("resume-by-timer", "strong-cluster-steps", ["one-shard", "is the second owner of", "settles", "five timeouts after healing"])
+    ResumeByTimer("resume-by-timer", "strong-cluster-steps", ["one-shard", "is the second owner of", "given-sealed", "settles"])
         => Line;
     /// The base of a shard's log lacks the state of the shard.
     StateNotInBase("state-not-in-base", "strong-cluster-steps", ["same-data", "holds other data"])
@@ -438,25 +438,25 @@ bugs! {
     ServesAfterForce("serves-after-force", "strong-cluster-disks", ["own-slots", "runs in a shard that"])
         => Line;
     /// A target answers SEAL before it is committed.
-    SealedBeforeCommit("sealed-before-commit", "strong-cluster-steps", ["sealed", "are neither owned"])
+    SealedBeforeCommit("sealed-before-commit", "strong-cluster-steps", ["given-sealed", "are neither owned"])
         => Line;
     /// A target answers TAKE before it is committed.
-    TakenBeforeCommit("taken-before-commit", "strong-cluster-steps", ["sealed", "are neither owned"])
+    TakenBeforeCommit("taken-before-commit", "strong-cluster-steps", ["given-sealed", "are neither owned"])
         => Line;
     /// A target drops a sealed import when it has lost its source.
-    TargetDropsByTimer("target-drops-by-timer", "strong-cluster-steps", ["sealed", "are neither owned"])
+    TargetDropsByTimer("target-drops-by-timer", "strong-cluster-steps", ["given-sealed", "are neither owned"])
         => Line;
     /// A target takes a late request of an earlier job for one of the present job.
-    NoVersionCheck("no-version-check", "strong-cluster-steps", ["one-shard", "is the second owner of", "sealed", "are neither owned"])
+    NoVersionCheck("no-version-check", "strong-cluster-steps", ["one-shard", "is the second owner of", "given-sealed", "are neither owned"])
         => Line;
     /// The new primary of a source gives the slots of a job that the old one has begun.
-    JobSurvivesFailover("job-survives-failover", "strong-cluster-steps", ["sealed", "are neither owned", "moved-whole", "takes other keys"])
+    JobSurvivesFailover("job-survives-failover", "strong-cluster-steps", ["given-sealed", "are neither owned", "moved-whole", "takes other keys"])
         => Line;
     /// An import goes on over another connection.
     ImportSurvivesFailover("import-survives-failover", "strong-cluster-steps", ["moved-whole", "takes other keys"])
         => Line;
     /// A source sends IMPORT before its BEGIN is committed.
-    ImportBeforeCommit("import-before-commit", "strong-cluster-steps", ["settles", "five timeouts after healing"])
+    ImportBeforeCommit("import-before-commit", "strong-cluster-steps", ["settles", "long after healing", "slots do not move from"])
         => Line;
     /// A source accepts writes to the slots after it has sent SEAL.
     NoFreeze("no-freeze", "strong-cluster-steps", ["moved-whole", "takes other keys"])
@@ -480,10 +480,10 @@ bugs! {
     BlockedClientStays("blocked-client-stays", "strong-cluster-steps", ["unblocked", "a client stays blocked on"])
         => Line;
     /// The new primary of a source does not repeat TAKE.
-    SuccessorForgetsTake("successor-forgets-take", "strong-cluster-steps", ["settles", "five timeouts after healing"])
+    SuccessorForgetsTake("successor-forgets-take", "strong-cluster-steps", ["settles", "long after healing", "slots do not move from"])
         => Line;
     /// A node keeps the first owner of a slot that it has heard of.
-    OlderHintWins("older-hint-wins", "strong-cluster-steps", ["settles", "five timeouts after healing", "has wrong hints"])
+    OlderHintWins("older-hint-wins", "strong-cluster-steps", ["settles", "long after healing", "slots do not move from", "has wrong hints"])
         => Line;
     /// A search index keeps the fields of a hash that have expired.
     UnheardFieldExpiry("unheard-field-expiry", "replication-modules", ["exact-query", "sliced-query", "differs from a scan"])

@@ -15,7 +15,7 @@ use crate::events::{Finding, Rule, quoted};
 const ONE_OWNER: Rule =
     Rule::new("one-shard", "By the committed logs, a slot has at most one owner.").of("P14");
 const SEALED: Rule =
-    Rule::new("sealed", "A slot without an owner is given at its source, and sealed at its target.")
+    Rule::new("given-sealed", "A slot without an owner is given at its source, and sealed at its target.")
         .of("P14");
 const EQUAL: Rule =
     Rule::new("moved-whole", "A target takes exactly the keys that its source has given.").of("P14");
@@ -53,7 +53,7 @@ impl Shards {
             self.is_damaged |= self.states.remove(&shard).is_some();
         }
         let (mut checked, ended) = (Ok(()), self.ended.len());
-        rules.replay_committed(|engine| {
+        rules.replay_committed(member, |engine| {
             if checked.is_ok() {
                 checked = self.check_batch(shard, engine)
             }

@@ -8,6 +8,7 @@ use super::state::ShardState;
 use super::text::as_json;
 use crate::cluster::NodeId;
 use crate::group::{Directory, Epoch};
+use seawall_base::injected;
 use seawall_base::time::Monotonic;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -91,7 +92,11 @@ impl Hints {
 
     /// Adds what a committed map knows.
     pub fn merge(&mut self, map: &ClusterMap) {
+        let older = injected!("older-hint-wins").then(|| self.map.claims.clone());
         self.changes += u64::from(self.map.merge(map));
+        if let Some(older) = older {
+            self.map.claims = older.zip(&self.map.claims, Option::or);
+        }
     }
 
     /// Takes the members of a known shard from a source that must know them.

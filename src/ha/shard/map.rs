@@ -3,7 +3,6 @@
 use super::slot_map::SlotMap;
 use crate::cluster::{NodeId, SlotSet};
 use crate::group::{Address, DiskId};
-use seawall_base::injected;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -52,7 +51,7 @@ impl ClusterMap {
         for (id, members) in other.shards.iter().filter(|(id, _)| !self.removed.contains(id)) {
             self.shards.entry(*id).or_insert_with(|| members.clone());
         }
-        let claims = self.claims.zip(&other.claims, later);
+        let claims = self.claims.zip(&other.claims, Ord::max);
         std::mem::replace(&mut self.claims, claims) != self.claims
             || counts != (self.shards.len(), self.removed.len())
     }
@@ -106,8 +105,4 @@ impl ClusterMap {
             removed: self.removed.get(&shard).copied().into_iter().collect(),
         }
     }
-}
-
-fn later(own: Option<Claim>, other: Option<Claim>) -> Option<Claim> {
-    if injected!("older-hint-wins") { own.or(other) } else { own.max(other) }
 }

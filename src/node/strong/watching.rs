@@ -18,6 +18,9 @@ use crate::clock::now;
 use crate::peer::Connection;
 use crate::shared::Shared;
 
+/// Followers refuse a new shard until their primary knows it, so a few failures in a row are usual.
+const FAILURES_TO_WARN: u64 = 5;
+
 /// The shards that this node watches.
 pub(super) fn shards(engine: &Engine) -> impl Iterator<Item = NodeId> {
     let known = engine.strong.hints().into_iter().flat_map(|hints| hints.map().shards.keys().copied());
@@ -34,12 +37,13 @@ fn silence_max(engine: &Engine, shard: NodeId) -> Option<Duration> {
 /// Runs as long as the shard is watched.
 pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>, shard: NodeId) {
     // The watchers of a shard begin at different members.
-    let (mut turn, mut has_warned) = (R::random() as u16, false);
+    let (mut turn, mut failures) = (R::random() as u16, 0u64);
     while let Some(address) = member(&shared, shard, turn) {
         let Err(why) = watch(&shared, shard, &address).await;
         let is_heard =
             shared.engine.borrow().strong.hints().is_some_and(|hints| hints.status(shard).is_some());
-        if !std::mem::replace(&mut has_warned, !is_heard) && !is_heard {
+        failures = if is_heard { 0 } else { failures + 1 };
+        if failures == FAILURES_TO_WARN {
             warn!("The shard {shard} is not heard. {address}: {why}");
         }
         let wait = shared.engine.borrow().shard_timeout()

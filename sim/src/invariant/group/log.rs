@@ -85,12 +85,18 @@ impl OneLog {
     }
 
     /// Goes on to a position, and shows the data before and after each batch.
-    pub fn replay(&mut self, to: Position, mut look: impl FnMut(&Engine)) -> Result<(), Box<Finding>> {
+    pub fn replay(
+        &mut self,
+        to: Position,
+        member: &Engine,
+        mut look: impl FnMut(&Engine),
+    ) -> Result<(), Box<Finding>> {
         if self.replayed.as_ref().is_some_and(|(at, _)| *at == to) {
             return Ok(());
         }
         let earlier = self.replayed.take();
         let Some((mut bare, bytes)) = apart(|| self.engine_before(earlier, to)) else { return Ok(()) };
+        bare.engine.config.hll_sparse_max_bytes = member.config.hll_sparse_max_bytes;
         look(&bare.engine);
         apart(|| apply(&mut bare, &bytes, look))
             .map_err(|why| ONE_LOG.broken(format!("in the log before {to:?}, {why}")))?;

@@ -133,8 +133,8 @@ impl Rules {
     }
 
     /// Shows a bare engine after each batch that has been committed since the last call.
-    pub fn replay_committed(&mut self, look: impl FnMut(&Engine)) -> Checked {
-        self.log.replay(self.committed.0, look)
+    pub fn replay_committed(&mut self, member: &Engine, look: impl FnMut(&Engine)) -> Checked {
+        self.log.replay(self.committed.0, member, look)
     }
 
     fn check_engine(

@@ -18,7 +18,7 @@ use crate::topology::{Shard, Topology, ask};
 pub(super) async fn lose_majority(run: &Run) -> Result<(), String> {
     let (cluster, shard) = (&run.topology, faults::any_shard(run));
     let survivor = choose_survivor(run, shard).await?;
-    steps::reach_step(run, steps::STEPS).await;
+    steps::reach_step(run).await;
     let may_lose = survivor != cluster.primary(shard);
     if may_lose {
         allow_loss(run, shard);
@@ -36,7 +36,7 @@ async fn choose_survivor(run: &Run, shard: Shard) -> Result<Number, String> {
     members.retain(|node| run.deployment.inspect(*node, Engine::keeps_only_log) == Some(false));
     let (survivor, primary) = (run.pick(&members), run.topology.primary(shard));
     if survivor != primary {
-        steps::reach_step(run, steps::STEPS).await;
+        steps::reach_step(run).await;
         run.sim.partition(&[run.machine(survivor)], &[run.machine(primary)]);
         run.pass(Duration::from_millis(run.pick(&[1, 500, 1500]))).await?;
     }

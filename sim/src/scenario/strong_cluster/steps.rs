@@ -15,10 +15,8 @@ use crate::faults::strike::{Kind, Severity, Striker, Target};
 use crate::runtime::SimRuntime;
 use crate::topology::{Shard, Topology, ask};
 
-/// The areas of the points that a move meets.
-const AREAS: [&str; 2] = ["shard:", "transfer:"];
-/// A move without faults meets about this number of them.
-pub(super) const STEPS: u64 = 15;
+/// How the names of the points of a move begin, and about how many a move without faults meets. The first are its records.
+const STEPS: [(&[&str], u64); 2] = [(&["shard: source", "shard: target"], 7), (&["shard:", "transfer:"], 15)];
 const TWICE_PERCENT: u64 = 35;
 
 #[derive(Clone, Copy, Debug)]
@@ -61,10 +59,10 @@ const FAULTS: [Fault; 16] = [
 
 /// One fault. Sometimes a second one strikes one of the next steps, with which the job recovers.
 pub(super) async fn strike(run: &Run, mode: Mode) -> Result<(), String> {
-    let Some(shard) = reach_step(run, STEPS).await else { return Ok(()) };
+    let Some(shard) = reach_step(run).await else { return Ok(()) };
     let second = async {
         if run.below(100) < TWICE_PERCENT
-            && let Some(shard) = reach_step(run, 3).await
+            && let Some(shard) = reach_one_of(run, STEPS[1].0, 3).await
         {
             run.sim.count("second fault in a move");
             strike_side(run, mode, shard).await;
@@ -75,10 +73,15 @@ pub(super) async fn strike(run: &Run, mode: Mode) -> Result<(), String> {
 }
 
 /// Waits for one of the next steps. Returns the shard that has taken it, or its partner.
-pub(super) async fn reach_step(run: &Run, among: u64) -> Option<Shard> {
+pub(super) async fn reach_step(run: &Run) -> Option<Shard> {
+    let (names, among) = run.pick(&STEPS);
+    reach_one_of(run, names, among).await
+}
+
+async fn reach_one_of(run: &Run, names: &'static [&'static str], among: u64) -> Option<Shard> {
     let (cluster, skipped, mut seen) = (&run.topology, run.below(among) as usize, BTreeSet::new());
     let step = run.sim.next_event(move |met| {
-        AREAS.iter().any(|it| met.name.starts_with(it)) && seen.insert(met.name) && seen.len() > skipped
+        names.iter().any(|it| met.name.starts_with(it)) && seen.insert(met.name) && seen.len() > skipped
     });
     let met = SimRuntime::timeout(3 * cluster.timeout, step).await.ok()?;
     run.sim.count(&format!("aimed at {}", met.name));

@@ -1,19 +1,21 @@
 //! When a strong cluster is at rest.
 
 use std::cell::Cell;
+use std::time::Duration;
 
 use seawall_engine::Engine;
 use seawall_ha::shard::{ShardState, slots_text};
+use seawall_runtime::Runtime;
 
 use super::{Shard, StrongCluster};
-use crate::deployment::{Number, number_of};
+use crate::deployment::number_of;
 use crate::events::Rule;
 use crate::invariant::shards::check_trimmed;
+use crate::runtime::SimRuntime;
 use crate::topology::Topology;
 
 const SETTLES: Rule =
-    Rule::new("settles", "When all groups are healthy, jobs end and hints agree within five timeouts.")
-        .of("P14");
+    Rule::new("settles", "When all groups are healthy, jobs end and hints agree in time.").of("P14");
 
 impl StrongCluster {
     pub fn check_groups(&self) -> Result<(), String> {
@@ -59,29 +61,32 @@ impl StrongCluster {
         trimmed.unwrap_or(Ok(())).map_err(|finding| (*finding).into())
     }
 
-    /// Times the way to rest after the last fault. The time starts again while a group or a link still recovers.
+    /// Times the way to rest after the last fault. The time starts again while a group still recovers.
     pub async fn settle(&self) -> Result<(), String> {
+        SimRuntime::sleep(self.link_backlog()).await;
         let since = Cell::new(self.shared.now());
         let is_decided = || {
-            self.check_groups()
-                .and_then(|()| self.check_links())
-                .inspect_err(|_| since.set(self.shared.now()))?;
-            if self.shared.now() > since.get() + 5 * self.timeout { Ok(()) } else { self.check_settled() }
+            self.check_groups().inspect_err(|_| since.set(self.shared.now()))?;
+            if self.shared.now() > since.get() + self.settling_max() { Ok(()) } else { self.check_settled() }
         };
         self.shared.wait(self.recovery_max(), "after the last fault", is_decided).await?;
-        self.check_settled().map_err(|why| {
-            SETTLES.broken(format!("five timeouts after healing, {why}")).since(since.get()).into()
-        })
+        self.check_settled()
+            .map_err(|why| SETTLES.broken(format!("long after healing, {why}")).since(since.get()).into())
+    }
+
+    /// Above eight shards heartbeats are slower, and a watcher notices a dead member only after three of them.
+    fn settling_max(&self) -> Duration {
+        5 * self.timeout + 3 * self.timeout / 4 * ((self.groups.len() as u32 - 1) / 8)
     }
 
     /// A link that was thin still delivers at its low rate what it has accepted.
-    fn check_links(&self) -> Result<(), String> {
-        let (deployment, nodes) = (&self.shared.deployment, self.members());
-        let is_late = |from: Number, to| {
-            deployment.sim().link_backlog(deployment.id(from), deployment.id(to)) > self.timeout / 10
-        };
-        let late = nodes.iter().find(|from| nodes.iter().any(|to| is_late(**from, *to)));
-        late.map_or(Ok(()), |node| Err(format!("a link of node {node} is still slow")))
+    fn link_backlog(&self) -> Duration {
+        let (sim, machines) = (self.shared.deployment.sim(), self.shared.deployment.ids());
+        machines
+            .iter()
+            .flat_map(|from| machines.iter().map(|to| sim.link_backlog(*from, *to)))
+            .max()
+            .unwrap_or_default()
     }
 }
 
