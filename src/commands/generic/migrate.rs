@@ -32,13 +32,17 @@ pub(super) const MIGRATE: Command = Command {
 const KEY: usize = 3;
 const OPTIONS: usize = 6;
 const DEFAULT_TIMEOUT_MS: u64 = 1000;
-const IN_STRONG_CLUSTER: Failure = Failure::fixed("ERR MIGRATE is not allowed in a strong cluster. Use CLUSTER MIGRATESLOTS, or 'seawall copy'.");
+const IN_STRONG_CLUSTER: Failure = Failure::fixed(
+    "ERR MIGRATE is not allowed in a strong cluster. Use CLUSTER MIGRATESLOTS, or 'seawall copy'.",
+);
 const KEY_NOT_EMPTY: Failure =
     Failure::fixed("ERR When using MIGRATE KEYS option, the key argument must be set to the empty string");
 
 fn migrate(call: &mut Call<'_>) -> Result<(), Failure> {
-    if call.engine.strong.is_enabled { return Err(IN_STRONG_CLUSTER); }
-let mut migration = parse(call)?;
+    if call.engine.strong.is_enabled {
+        return Err(IN_STRONG_CLUSTER);
+    }
+    let mut migration = parse(call)?;
     let hasher = *call.engine.keyspace.hasher();
     migration.keys.sort_unstable();
     migration.keys.dedup();

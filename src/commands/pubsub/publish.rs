@@ -37,10 +37,12 @@ fn publish(call: &mut Call<'_>, space: Space) -> Result<(), Failure> {
     let received = call.engine.publish(space, channel, message);
     let is_new = !call.engine.is_applying();
     let is_passed_on = is_new && call.engine.strong.is_enabled && space == Space::Channels;
-if is_passed_on { call.engine.pass_message_on(channel, message); }
-let is_outside_log = is_passed_on && !call.engine.is_serving_group();
-match &mut call.engine.cluster {
-_ if is_outside_log => {}
+    if is_passed_on {
+        call.engine.pass_message_on(channel, message);
+    }
+    let is_outside_log = is_passed_on && !call.engine.is_serving_group();
+    match &mut call.engine.cluster {
+        _ if is_outside_log => {}
         Some(cluster) if is_new => {
             cluster.publish(Published { is_sharded: space == Space::Shards, channel, text: message })
         }

@@ -117,6 +117,7 @@ pub(super) fn data(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) fn seal(call: &mut Call<'_>) -> Result<(), Failure> {
     let (client, moved, sent) =
         (call.client, parsed(call, 2)?, (parsed(call, 3)?, Checksum(parsed(call, 4)?)));
+    call.engine.check_same_functions(parsed(call, 5)?)?;
     change(call, |engine, now| engine.seal_shard_import(client, &moved, sent, now))
 }
 

@@ -112,9 +112,9 @@ const SUBCOMMANDS: &[Command] = &[
     },
     Command {
         name: "shard|seal",
-        arity: -5,
+        arity: -6,
         summary: "Confirms that an import has all keys (internal command).",
-        syntax: "move keys checksum",
+        syntax: "move keys checksum functions",
         handler: handlers::seal,
         ..CHANGE
     },

@@ -130,6 +130,9 @@ impl Engine {
             self.keyspace_bytes_seen = self.keyspace.memory_bytes();
             return true;
         }
+        if self.fail_imports_for_memory() {
+            return true;
+        }
         let begin = self.measure();
         let found = self.evict_enough(now);
         self.note_since("eviction-cycle", begin, now);

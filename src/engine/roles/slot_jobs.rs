@@ -103,6 +103,8 @@ pub struct SlotJob {
     pub message: String,
     /// An operator wants it to end. The task that runs it does that, unless it is too late.
     pub is_cancelled: bool,
+    /// Why this node has cancelled it by itself. It then counts as failed.
+    pub failure: Option<&'static str>,
     /// When it was added.
     pub created_at: UnixTime,
     /// When its state last changed.
@@ -138,6 +140,7 @@ impl SlotJob {
             },
             message: String::new(),
             is_cancelled: false,
+            failure: None,
             created_at: now,
             updated_at: now,
             heard_at: now,
@@ -269,8 +272,10 @@ impl SlotJobs {
         let Some(job) = self.active.extract_if(.., |job| job.name == name).next() else { return };
         let (state, count, message) = match result {
             Ok(()) => (JobState::Success, &mut self.succeeded, String::new()),
-            Err(_) if job.is_cancelled => (JobState::Cancelled, &mut self.cancelled, String::new()),
-            Err(why) => (JobState::Failed, &mut self.failed, why),
+            Err(_) if job.is_cancelled && job.failure.is_none() => {
+                (JobState::Cancelled, &mut self.cancelled, String::new())
+            }
+            Err(why) => (JobState::Failed, &mut self.failed, job.failure.map_or(why, String::from)),
         };
         *count += 1;
         match state {
@@ -294,6 +299,16 @@ impl SlotJobs {
         }
         self.has_news = true;
         chosen.len()
+    }
+
+    /// Asks the imports to fail that still receive keys. False if there is none.
+    pub(crate) fn fail_imports(&mut self, why: &'static str) -> bool {
+        let receives =
+            |job: &SlotJob| matches!(job.state, JobState::ReceivingSnapshot | JobState::ReceivingChanges);
+        for job in self.active.iter_mut().filter(|job| receives(job) && !job.is_cancelled) {
+            (job.is_cancelled, job.failure, self.has_news) = (true, Some(why), true);
+        }
+        self.active.iter().any(receives)
     }
 
     /// Forgets the oldest jobs that have ended (`cluster-slot-migration-log-max-len`).

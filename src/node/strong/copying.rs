@@ -101,7 +101,15 @@ impl<R: Runtime> Copying<'_, R> {
     async fn seal(&mut self, moved: &Move) -> io::Result<()> {
         while self.send_changes().await? {}
         let keys = self.with(|engine| engine.size_of_slots(&moved.slots).keys);
-        let words = ["SHARD", "SEAL", &moved.to_string(), &keys.to_string(), &self.checksum.0.to_string()];
+        let functions = self.with(|engine| engine.checksum_of_functions()).to_string();
+        let words = [
+            "SHARD",
+            "SEAL",
+            &moved.to_string(),
+            &keys.to_string(),
+            &self.checksum.0.to_string(),
+            &functions,
+        ];
         self.send_request(&words.map(str::as_bytes), 0).await?;
         self.read_all_replies().await?;
         self.with(|engine| engine.export_failure()).map_or(Ok(()), |why| Err(io::Error::other(why)))

@@ -25,6 +25,9 @@ enum Contacts {
 pub fn kind_of(servers: &Servers, address: &str) -> Result<Kind> {
     let info = servers.fields(address, &["INFO"])?;
     match info.get("group_state") {
+        _ if info.is("redis_mode", "sentinel") => {
+            Err(Final(format!("{address} answers as a sentinel. Name the port for data.")))
+        }
         _ if !info.is("cluster_enabled", "1") => {
             Err(Final(format!("{address} runs without cluster-enabled yes.")))
         }

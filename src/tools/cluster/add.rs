@@ -64,9 +64,10 @@ pub fn replicating(topology: &Topology, new: &Candidate, primary: &Shard) -> Res
 fn join(cluster: &Cluster, new: &Shard) -> Result<()> {
     let topology = cluster.read()?;
     let (id, hint) = match topology.kind {
-        Kind::Strong => {
-            (join_group(&cluster.servers, &topology, new)?, "Shards log in at each other with masterauth")
-        }
+        Kind::Strong => (
+            join_group(&cluster.servers, &topology, new)?,
+            "The new shard's log says why. All shards need the same masterauth",
+        ),
         Kind::Bus => {
             (greet_all(&cluster.servers, &topology, new)?, "Nodes must reach each other's port of the bus")
         }

@@ -1,7 +1,7 @@
 //! Gives each slot one owner again. No timer gives a shard up: only the operator knows that it will not return.
 
 use seawall_ha::cluster::{NodeId, SlotSet};
-use seawall_ha::shard::repair::{self, Plan};
+use seawall_ha::shard::repair::{self, Assignment, Plan};
 
 use super::access::Cluster;
 use super::bus::{self, View};
@@ -9,8 +9,9 @@ use super::options::Repair;
 use super::servers::{Final, Result, Servers, Transient};
 use super::steps::Step;
 use super::topology::{Kind, Member, Shard, Topology};
-use super::{jobs, key_by_key, naming, strong};
+use super::{jobs, key_by_key, naming, sizes, strong};
 use crate::deployment::set_text;
+use crate::replies::counted;
 use crate::storage::terminal::note;
 
 pub fn plan(cluster: &Cluster, wanted: &Repair) -> Result<Vec<Step>> {
@@ -23,8 +24,11 @@ pub fn plan(cluster: &Cluster, wanted: &Repair) -> Result<Vec<Step>> {
             None => note(&format!("{name} is not in this cluster.")),
         }
     }
-    let (slots, steps) =
-        if topology.kind == Kind::Strong { plan_strong(cluster, &lost)? } else { plan_bus(cluster, &lost)? };
+    let (slots, steps) = if topology.kind == Kind::Strong {
+        plan_strong(cluster, &lost, wanted.accept_loss)?
+    } else {
+        plan_bus(cluster, &lost)?
+    };
     check_accepted(&slots, &lost, wanted).map(|()| steps)
 }
 
@@ -92,19 +96,50 @@ fn address_of(topology: &Topology, id: NodeId) -> &str {
 }
 
 /// Returns the slots that lose keys, too.
-fn plan_strong(cluster: &Cluster, lost: &[Shard]) -> Result<(SlotSet, Vec<Step>)> {
+fn plan_strong(cluster: &Cluster, lost: &[Shard], is_accepted: bool) -> Result<(SlotSet, Vec<Step>)> {
     let (topology, plan) = decide(cluster, lost)?;
     let mut steps = Vec::from_iter(lost.iter().map(|it| giving_up(it, lost)));
-    let text = |slots: &SlotSet| if slots.is_empty() { "no slots".into() } else { set_text(slots) };
-    let owners = Vec::from_iter(
-        plan.steps.iter().map(|it| format!("{} has {}", address_of(&topology, it.shard), text(&it.slots))),
-    );
+
+    let owners = plan
+        .steps
+        .iter()
+        .map(|it| describe(&cluster.servers, &topology, it, is_accepted))
+        .collect::<Result<Vec<_>>>()?;
     let (lost, accepted) = (lost.to_vec(), plan.lost.clone());
     let step = Step::retried(format!("Record that {}", owners.join(", and ")), move |it| {
         assign(it, &lost, &accepted)
     });
     steps.extend((!owners.is_empty()).then_some(step));
     Ok((plan.lost, steps))
+}
+
+/// Says what a shard gets, and what it deletes. Keys of a slot in which no other shard has any may be the last ones.
+fn describe(servers: &Servers, topology: &Topology, step: &Assignment, is_accepted: bool) -> Result<String> {
+    let address = address_of(topology, step.shard);
+    let (own, others): (Vec<_>, Vec<_>) = topology.shards.iter().partition(|it| it.address == address);
+    let dropped = own.first().map(|it| it.slots.without(&step.slots)).unwrap_or_default();
+    let (slots, keys) = slots_with_keys(servers, &own, &dropped)?;
+    let last = slots.without(&slots_with_keys(servers, &others, &slots)?.0);
+    if !last.is_empty() && !is_accepted {
+        return Err(Final(format!(
+            "{address} has old keys in {} that it has given away, and their owner has none there. If they matter, copy its \
+             files. --accept-loss deletes them.",
+            counted(last.len(), "slot")
+        )));
+    }
+    let deletion =
+        (keys > 0).then(|| format!(" (it deletes {} of {})", counted(keys, "old key"), set_text(&dropped)));
+    let owned = if step.slots.is_empty() { "no slots".into() } else { set_text(&step.slots) };
+    Ok(format!("{address} has {owned}{}", deletion.unwrap_or_default()))
+}
+
+/// Those of the slots in which one of the shards has keys, and the number of these keys.
+fn slots_with_keys(servers: &Servers, shards: &[&Shard], slots: &SlotSet) -> Result<(SlotSet, u64)> {
+    let counts = shards
+        .iter()
+        .map(|it| sizes::count_keys(servers, &Shard { slots: slots.clone(), ..Shard::clone(it) }));
+    let counts = counts.collect::<Result<Vec<_>>>()?.concat();
+    Ok((counts.iter().filter(|it| it.1 > 0).map(|it| it.0).collect(), counts.iter().map(|it| it.1).sum()))
 }
 
 /// A plan holds only for the states that it has seen, so each attempt makes its own.

@@ -91,7 +91,7 @@ fn figures(stats: &Value, metric: &str) -> Option<Figures> {
     stats.as_values()?.iter().map(figure).collect()
 }
 
-fn count_keys(servers: &Servers, shard: &Shard) -> Result<Figures> {
+pub fn count_keys(servers: &Servers, shard: &Shard) -> Result<Figures> {
     let (words, mut requests) = (["CLUSTER", "COUNTKEYSINSLOT"], Vec::new());
     shard.slots.iter().for_each(|slot| encode(&mut requests, &[words[0], words[1], &slot.to_string()]));
     let count =

@@ -2,6 +2,7 @@
 
 mod imports;
 mod messages;
+mod moves;
 mod queries;
 mod shards;
 mod views;

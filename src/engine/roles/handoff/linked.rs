@@ -76,6 +76,9 @@ impl Engine {
             return Err("The target is still deleting old keys of these slots".into());
         }
         sometimes!("migration: import begins");
+        if self.peer_kind(source) == Peer::Seawall {
+            self.drop_stale_definitions(now);
+        }
         self.imports.begin_own(name, job.slots.clone());
         self.propagate_record(&job.establishment());
         self.slot_jobs.add(job);
@@ -100,7 +103,7 @@ impl Engine {
         check_owners(job, cluster)?;
         let timeout = || self.config.slot_migration().write_pause_timeout;
         let failure = match (job.direction, self.handoff.paused) {
-            _ if job.is_cancelled || !cluster.is_linked(name) => Some(ENDED),
+            _ if job.is_cancelled || !cluster.is_linked(name) => job.failure.or(Some(ENDED)),
             _ if cluster.member(job.partner()).is_none_or(|it| it.has_failed()) => {
                 Some("The other node has failed")
             }

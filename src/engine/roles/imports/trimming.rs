@@ -96,8 +96,18 @@ impl Engine {
         let why =
             if is_own { "The source has kept the slots" } else { "A failover occurred during slot import" };
         self.imports.finish(name, has_succeeded);
+        if has_succeeded {
+            self.save_after_move();
+        }
         self.propagate_finish(name, (!has_succeeded).then_some(why));
         NodeId::parse(name).into_iter().for_each(|name| self.finish_listed(name, has_succeeded, why, now));
+    }
+
+    /// Without an AOF, the last snapshot lacks the imported keys, although the source may have saved them long ago.
+    fn save_after_move(&mut self) {
+        if !self.config.appendonly && !self.config.save.0.is_empty() {
+            self.persistence.schedule();
+        }
     }
 
     /// Without this record, other replicas would hide the slots for ever, and the next start would end the job again.

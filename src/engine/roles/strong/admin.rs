@@ -60,6 +60,7 @@ impl Engine {
             Some(_) => self.meet_shard(other),
             None => {
                 self.check_no_keys()?;
+                self.drop_stale_definitions(now);
                 let id = NodeId::draw(|| self.secret_random());
                 self.begin_shard(
                     ShardState::joining(other.cluster, id, self.group_id(), other.map.clone()),

@@ -50,7 +50,8 @@ impl Engine {
         }
     }
 
-    fn checksum_of_functions(&self) -> u64 {
+    /// 0 without any library.
+    pub fn checksum_of_functions(&self) -> u64 {
         let mut hasher = SipHasher13::new();
         self.scripts.libraries().iter().for_each(|(_, library)| u8::hash_slice(&library.text, &mut hasher));
         if self.scripts.libraries().is_empty() { 0 } else { hasher.finish() }
@@ -67,20 +68,28 @@ impl Engine {
         self.own_shard()?;
         self.check_terms(terms)?;
         self.answer_source(client, Request::Import, moved, now)?;
+        self.drop_stale_definitions(now);
         self.list_job(terms.name, &Job { stage: Stage::Importing, moved: moved.clone() }, now);
         self.strong.primary.import = Some(Import::new(moved, now));
         Ok(())
     }
 
     fn check_terms(&self, ImportTerms { bytes, functions, .. }: ImportTerms) -> Result<(), Failure> {
-        if functions != 0 && functions != self.checksum_of_functions() {
-            Err(Failure::fixed(
-                "ERR The two shards have different functions. Load the same libraries at both.",
-            ))
-        } else if !self.has_room_for_import(bytes) {
+        self.check_same_functions(functions)?;
+        if !self.has_room_for_import(bytes) {
             Err(Failure::new(format!("OOM The target has no room for {bytes} bytes below its maxmemory.")))
         } else {
             self.check_disks()
+        }
+    }
+
+    /// Refuses a source whose function libraries have this checksum, if it has any and they are not those of this shard.
+    pub fn check_same_functions(&self, theirs: u64) -> Result<(), Failure> {
+        let error = "ERR The two shards have different functions. Load the same libraries at both.";
+        if theirs == 0 || theirs == self.checksum_of_functions() {
+            Ok(())
+        } else {
+            Err(Failure::fixed(error))
         }
     }
 

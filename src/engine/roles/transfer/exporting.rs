@@ -141,6 +141,15 @@ impl Engine {
         }
     }
 
+    /// A command that names a key of one slot has changed a key of another. The target would not get that command.
+    pub fn note_write_across_slots(&mut self, named: u16, changed: u16) {
+        if self.exported_slots().is_some_and(|slots| slots.contains(changed) && !slots.contains(named)) {
+            self.fail_export(
+                "A compaction rule writes to these slots from another. Delete it, or move both together",
+            );
+        }
+    }
+
     /// The keys of these slots are about to be deleted.
     pub(crate) fn fail_export_of(&mut self, slots: &SlotSet) {
         self.imports.note_deletion(Some(slots));

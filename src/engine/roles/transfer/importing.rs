@@ -65,6 +65,24 @@ impl Engine {
         limit == 0 || used().saturating_add(bytes) <= limit - (limit / MARGIN_DIVISOR).min(MARGIN_BYTES_MAX)
     }
 
+    /// Call it when `maxmemory` is exceeded. True if an import ends for that, so that no key has to be evicted.
+    pub(crate) fn fail_imports_for_memory(&mut self) -> bool {
+        self.slot_jobs.fail_imports(NO_ROOM)
+    }
+
+    /// Call it before an import from a Seawall, which sends its search indexes. A shard without slots misses FLUSHALL,
+    /// and would spread its old indexes again.
+    pub(crate) fn drop_stale_definitions(&mut self, now: Now) {
+        let is_idle =
+            self.routes().is_some_and(|routes| routes.slots().is_empty()) && !self.imports.has_jobs();
+        if is_idle && self.keyspace.is_empty() && self.has_state() {
+            self.clear_database(0, now);
+            self.effects.begin();
+            self.effects.push(0, &[b"FLUSHDB"]);
+            self.effects.end();
+        }
+    }
+
     /// Applies a command of the source. After an error the job must end.
     pub fn import_request(
         &mut self,

@@ -111,8 +111,9 @@ pub fn apply(call: &mut Call<'_>, source: &Key<'_>, effects: Vec<Effect>, allowa
         match try_edit(call, &key, edit) {
             true if has_event => call.changed(Class::Module, "ts.add:dest", &key),
             true => call.changed_quietly(&key),
-            false => {}
+            false => continue,
         }
+        call.engine.note_write_across_slots(source.slot, key.slot);
     }
 }
 
