@@ -55,7 +55,7 @@ impl Source {
     pub fn delay(state: &ShardState, target: NodeId) -> Option<&'static str> {
         let is_unanswered = state.aborted.iter().any(|moved| moved.target == target);
         let of_job = state.job.as_ref().map(|_| "This shard has another job.");
-        of_job.or(is_unanswered.then_some("The target has not confirmed the end of an earlier job."))
+        of_job.or(is_unanswered.then_some("The target has not confirmed the end of an earlier job. It is down, or denies SHARD to masteruser."))
     }
 
     /// The record that begins a move.

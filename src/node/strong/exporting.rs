@@ -75,9 +75,8 @@ async fn as_long_as<R: Runtime, T>(
     work: impl Future<Output = T>,
 ) -> Option<T> {
     let mut work = Box::pin(work);
-    let mut guarded = std::future::poll_fn(|cx| match { holds(&shared.engine.borrow()) } {
-        true => work.as_mut().poll(cx).map(Some),
-        false => None.into(),
+    let mut guarded = std::future::poll_fn(|cx| {
+        if holds(&shared.engine.borrow()) { work.as_mut().poll(cx).map(Some) } else { None.into() }
     });
     loop {
         tokio::select! {

@@ -33,3 +33,42 @@ fn a_forced_group_serves_all_its_keys_after_a_repair() {
     tool(0, &format!("cluster repair {a}"), &format!("Record that {b} has 8192-16383"));
     assert_complete(&[&a.server, &b.server]);
 }
+
+#[test]
+fn a_forced_copy_of_a_shard_is_not_repaired() {
+    let (a, ports) = (Shard::filled(Kind::Strong), [(); 3].map(|()| free_port()));
+    let [b, others @ ..] = ports.map(|port| Shard::member(port, &ports, "yes"));
+    tool(0, &format!("cluster create {a} {b}"), "of 2 shards");
+    b.wait_for("SHARD INFO", "shard_slots:8192-16383");
+    others.into_iter().for_each(|it| it.server.kill());
+    b.server.kill();
+    let port = free_port();
+    let options =
+        format!("--cluster-enabled yes --group-sentinel-port {} --group main 127.0.0.1:{port}", free_port());
+    let copy = Shard::launch(port, b.directory, options);
+    copy.wait_for("GROUP FORCE CONFIRM", "OK");
+    copy.wait_for("SHARD INFO", "needs-repair");
+    tool(1, &format!("cluster repair {copy} --wait 1"), "may be a copy");
+    a.run(&format!("SHARD JOIN {}", copy.text("SHARD STATE")));
+    tool(0, &format!("cluster repair {copy}"), "of 2 shards");
+    assert_complete(&[&a.server, &copy.server]);
+}
+
+#[test]
+fn older_files_are_noticed_and_their_last_keys_are_deleted_only_with_consent() {
+    let (a, b) = (Shard::filled(Kind::Strong), Shard::start(Kind::Strong));
+    tool(0, &format!("cluster add {a} {b}"), "of 2 shards");
+    let (older, port) = (crate::process::TestDir::new("older"), a.server.port);
+    a.server.kill();
+    let copied =
+        std::process::Command::new("cp").arg("-R").args([&a.directory.0.join("."), &older.0]).status();
+    assert!(copied.unwrap().success());
+    let a = Shard::launch(port, a.directory, a.options);
+    tool(0, &format!("rebalance {a}"), "of 2 shards");
+    b.run("FLUSHALL");
+    a.server.kill();
+    let a = Shard::launch(port, older, a.options);
+    a.wait_for("SHARD INFO", "needs-repair");
+    tool(2, &format!("cluster repair {b}"), "their owner has none");
+    tool(0, &format!("cluster repair {b} --accept-loss"), "it deletes");
+}
