@@ -55,9 +55,9 @@ primaries() {
 # is_settled PRIMARIES: whether each shard that stays has one, and those of deleted pods have failed.
 # A new pod is a primary until it has joined, and must get no slots.
 is_settled() {
-    local shards
-    shards=$(awk -v kept="$SHARDS" -v listed="$(count_shards)" '$1 < kept || $1 >= listed { print $1 }' <<<"$1" | sort -n)
-    [ "$shards" = "$(seq 0 $((SHARDS - 1)))" ]
+    local found
+    found=$(awk -v kept="$SHARDS" -v listed="$(count_shards)" '$1 < kept || $1 >= listed { print $1 }' <<<"$1" | sort -n)
+    [ "$found" = "$(seq 0 $((SHARDS - 1)))" ]
 }
 
 # Sets `entry` to a host, and `view` to its primaries.
