@@ -110,7 +110,11 @@ impl Cluster {
     }
 
     fn check_informed(&self, address: &str, topology: &Topology) -> Result<()> {
-        let told = Vec::from_iter(View::of(&self.servers, address)?.nodes.iter().map(bus::slots_of));
+        let view = View::of(&self.servers, address)?;
+        if topology.kind == Kind::Strong {
+            check_hears_all(address, &view)?;
+        }
+        let told = Vec::from_iter(view.nodes.iter().map(bus::slots_of));
         let is_informed = topology.shards.iter().all(|it| it.slots.is_empty() || told.contains(&it.slots));
         let info = self.servers.fields(address, &["CLUSTER", "INFO"])?;
         match is_informed && info.is("cluster_state", "ok") && info.is("cluster_slots_ok", "16384") {
@@ -118,6 +122,14 @@ impl Cluster {
             false => Err(Transient(format!("{address} has not heard from all shards yet."))),
         }
     }
+}
+
+/// The count of served slots says nothing about a shard that has none yet.
+fn check_hears_all(address: &str, view: &View) -> Result<()> {
+    let unheard = view.nodes.iter().filter(|it| it.has("master") && it.has("fail"));
+    unheard.flat_map(|it| &it.address).next().map_or(Ok(()), |other| {
+        Err(Transient(format!("{address} does not hear the shard of {other}. Its log says why.")))
+    })
 }
 
 fn alone(address: &str) -> Obstacle {

@@ -55,3 +55,13 @@ fn a_password_in_a_url_serves_all_shards_and_is_not_printed() {
     tool(2, &format!("cluster create {a} {b}"), "REDISCLI_AUTH");
     assert!(!tool(0, &format!("cluster create {a} redis://:hunter2@{b}"), "of 2 shards").contains("hunter2"));
 }
+
+#[test]
+fn a_shard_that_the_others_may_not_watch_is_not_reported_as_added() {
+    let (a, b) = (Shard::filled(Kind::Strong), Shard::start(Kind::Strong));
+    b.run("ACL SETUSER peer on >secret +@all -shard");
+    a.run("CONFIG SET masteruser peer masterauth secret");
+    tool(1, &format!("cluster add {a} {b} --wait 3"), &format!("{a} does not hear the shard of {b}"));
+    b.run("ACL SETUSER peer +shard");
+    tool(0, &format!("cluster add {a} {b}"), "of 2 shards");
+}
