@@ -522,7 +522,7 @@ bugs! {
     MigrationTrimsAtOnce("migration-trims-at-once", "cluster-migrations", ["source-keeps", "has trimmed slot", "lease", "write-survives", "lost"])
         => Line;
     /// The replicas of a source are not told that it has given its slots.
-    MigrationGivenNotReplicated("migration-given-not-replicated", "cluster-migrations", ["slot-owner", "both own slot", "lease", "write-survives", "lost"])
+    MigrationGivenNotReplicated("migration-given-not-replicated", "cluster-migrations", ["is still failover-granted", "slot-owner", "both own slot", "lease", "write-survives", "lost"])
         => Line;
     /// The successor of a source keeps the keys that it has given.
     MigrationNoTrimAfterPromotion("migration-no-trim-after-promotion", "cluster-migrations", ["own-keys", "doubled or lost"])
