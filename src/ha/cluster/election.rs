@@ -171,6 +171,10 @@ impl Cluster {
         if !is_due {
             return None;
         }
+        if cause == Cause::Failure {
+            // The primary may have taken the next epoch unheard, for an import or by BUMPEPOCH.
+            self.begin_epoch();
+        }
         self.begin_epoch();
         let epoch = self.current_epoch;
         let change = self.saves.last();

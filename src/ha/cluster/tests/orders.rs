@@ -57,8 +57,8 @@ fn a_replaced_primary_stays_in_its_shard_if_its_last_slot_goes_elsewhere() {
 fn votes_count_once_and_only_in_their_epoch() {
     let mut trial = after_failure(4);
     trial.tick(55);
-    assert_eq!(trial.cluster.votes().map(|(epoch, _)| epoch), Some(5), "the first election has timed out");
-    for (voter, epoch) in [(2, 4), (3, 4), (2, 5), (2, 5), (3, 5)] {
+    assert_eq!(trial.cluster.votes().map(|(epoch, _)| epoch), Some(7), "the first election has timed out");
+    for (voter, epoch) in [(2, 5), (3, 5), (2, 7), (2, 7), (3, 7)] {
         assert!(!trial.cluster.myself().is_primary());
         trial.receive(&in_epoch(epoch, from(voter, Body::Vote)));
     }
@@ -140,4 +140,15 @@ fn a_ping_overtakes_published_messages_which_keep_their_order() {
     let mut sent: Vec<Body<'_>> = trial.sent().skip(before).map(|message| message.body).collect();
     assert!(matches!(sent.remove(1), Body::Ping(_)));
     assert_eq!(sent, messages.map(Body::Publish));
+}
+
+#[test]
+fn a_replaced_primary_does_not_return_by_an_epoch_that_it_took_unheard() {
+    let mut trial = after_failure(4);
+    let unheard = 4;
+    trial.tick(10);
+    let (epoch, _) = trial.cluster.votes().expect("the replica stands");
+    [2, 3].into_iter().for_each(|voter| trial.receive(&in_epoch(epoch, from(voter, Body::Vote))));
+    trial.receive(&claim(1, unheard));
+    assert!(epoch > unheard && trial.cluster.serves_plainly(0, trial.now.mono));
 }
