@@ -54,7 +54,6 @@ impl Cluster {
             Some(primary) => self.note_replica(id, primary, claim),
             None => {
                 self.note_primary(id, claim.epoch, &claim.slots);
-                self.members.update(id, |member| member.disclaimed = member.slots.without(&claim.slots));
                 self.resolve_collision(id, claim);
             }
         }
@@ -185,8 +184,18 @@ impl Cluster {
                 is_successor,
             );
         }
+        self.note_disclaimed(id, slots);
         if epoch > known_epoch {
             self.follow_if_successor(id, former);
+        }
+    }
+
+    /// Slots that a node has given away must never be passed on with its later epoch: their owner would delete its keys.
+    fn note_disclaimed(&mut self, id: NodeId, claimed: &SlotSet) {
+        let disclaimed = self.members[&id].slots.without(claimed);
+        if disclaimed != self.members[&id].disclaimed {
+            self.members.update(id, |member| member.disclaimed = disclaimed);
+            self.save_soon();
         }
     }
 

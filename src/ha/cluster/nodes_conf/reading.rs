@@ -1,6 +1,7 @@
 //! Reads nodes.conf.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use seawall_base::hash_slot::SLOT_COUNT;
 use seawall_base::text::lines;
@@ -23,6 +24,7 @@ struct File {
     myself: Option<NodeId>,
     members: BTreeMap<NodeId, Member>,
     owned: SlotSet,
+    disclaimed: SlotSet,
     open: BTreeMap<u16, OpenSlot>,
     current_epoch: u64,
     vote_epoch: u64,
@@ -46,7 +48,9 @@ impl Cluster {
             file.myself.and_then(|id| file.members.remove(&id)).ok_or("no line has the flag 'myself'")?;
         self.id = myself.id;
         self.members.restart_as(Member { health: Health::Up, ..myself });
-        file.members.into_values().for_each(|member| self.members.insert(member));
+        for member in file.members.into_values() {
+            self.members.insert(Member { disclaimed: member.slots.and(&file.disclaimed), ..member });
+        }
         self.open = file.open;
         self.handoffs.loaded = file.handoffs;
         self.vote_epoch = file.vote_epoch;
@@ -86,13 +90,16 @@ impl File {
     }
 
     fn read_variables(&mut self, words: &[&str]) -> Result<(), String> {
-        self.has_variables |= words.first() != Some(&"slotHandoff");
+        self.has_variables |= !matches!(words, ["slotHandoff" | "disclaimedSlots", ..]);
         for pair in words.chunks(2) {
             match pair {
                 ["currentEpoch", value] => self.current_epoch = field("currentEpoch", value, number)?,
                 ["lastVoteEpoch", value] => self.vote_epoch = field("lastVoteEpoch", value, number)?,
                 ["slotHandoff", value] => {
                     self.handoffs.push(field("slotHandoff", value, |it| Handoff::parse(it.as_bytes()))?)
+                }
+                ["disclaimedSlots", value] => {
+                    field("disclaimedSlots", value, slot_range)?.for_each(|it| _ = self.disclaimed.insert(it))
                 }
                 [_, _] => {}
                 _ => return Err("a variable has no value".into()),
@@ -145,8 +152,7 @@ impl File {
             self.open.extend([open_slot(inner.strip_suffix(']')?)?]);
             return Some(());
         }
-        let (first, last) = word.split_once('-').unwrap_or((word, word));
-        for slot in slot(first)?..=slot(last)? {
+        for slot in slot_range(word)? {
             if member.is_primary() && self.owned.insert(slot) {
                 member.slots.insert(slot);
             }
@@ -219,6 +225,11 @@ fn open_slot(text: &str) -> Option<(u16, OpenSlot)> {
         (_, Some((number, id))) => Some((slot(number)?, OpenSlot::Importing(node_id(id)?))),
         _ => None,
     }
+}
+
+fn slot_range(word: &str) -> Option<RangeInclusive<u16>> {
+    let (first, last) = word.split_once('-').unwrap_or((word, word));
+    Some(slot(first)?..=slot(last)?)
 }
 
 fn slot(word: &str) -> Option<u16> {

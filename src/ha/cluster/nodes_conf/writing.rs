@@ -26,6 +26,9 @@ impl Cluster {
             }
         }
         text += &self.handoffs.variables();
+        let disclaimed =
+            self.members().filter(|it| !it.disclaimed.is_empty()).flat_map(|it| it.disclaimed.ranges());
+        text.extend(disclaimed.map(|it| format!("vars disclaimedSlots {}-{}\n", it.start(), it.end())));
         text + &format!("vars currentEpoch {} lastVoteEpoch {}\n", self.current_epoch, self.vote_epoch)
     }
 

@@ -1,6 +1,7 @@
 //! Messages that come late, twice, or in the wrong order.
 
 use super::trial::{Trial, from, id, ping};
+use crate::cluster::Cluster;
 use crate::cluster::message::{Body, Message, Published, Status, flag};
 use crate::cluster::{FailoverMode, SlotChange};
 
@@ -151,4 +152,21 @@ fn a_replaced_primary_does_not_return_by_an_epoch_that_it_took_unheard() {
     [2, 3].into_iter().for_each(|voter| trial.receive(&in_epoch(epoch, from(voter, Body::Vote))));
     trial.receive(&claim(1, unheard));
     assert!(epoch > unheard && trial.cluster.serves_plainly(0, trial.now.mono));
+}
+
+#[test]
+fn a_node_that_has_missed_a_move_does_not_undo_it_after_a_restart() {
+    let (mut source, mut target) = (claim(1, 9), claim(2, 5));
+    let moved = [0].into_iter().collect();
+    source.header.claim.slots = source.header.claim.slots.without(&moved);
+    target.header.claim.slots = target.header.claim.slots.or(&moved);
+    let update = Body::Update { owner: id(1), epoch: 9, slots: source.header.claim.slots.clone() };
+    for news in [source, in_epoch(9, from(4, update))] {
+        let mut trial = Trial::new(3);
+        trial.receive(&news);
+        trial.cluster = Cluster::load(trial.cluster.nodes_conf().as_bytes(), 1, trial.now).unwrap();
+        trial.silent = vec![1, 2, 4];
+        trial.receive(&target);
+        assert_eq!(trial.cluster.owner(0).map(|owner| owner.id), Some(id(2)));
+    }
 }
