@@ -115,19 +115,7 @@ impl<'a> Survey<'a> {
         let mut states: Vec<_> = states.iter().filter(|state| !map.removed.contains(&state.id)).collect();
         states.sort_by_key(|state| (state.needs_repair, state.id));
         let survey = Survey { states, map };
-        survey.check().and_then(|()| survey.check_addresses()).map(|()| survey)
-    }
-
-    /// A copy of a shard's files has its ID. After a repair it would serve the same slots as the original.
-    fn check_addresses(&self) -> Result<(), String> {
-        let is_elsewhere = |state: &&&ShardState| {
-            let mut knowing =
-                self.states.iter().filter(|it| it.id != state.id && it.map.primary_of(state.id).is_some());
-            state.needs_repair && knowing.any(|it| !it.map.shares_address(&state.map, state.id))
-        };
-        self.states.iter().find(is_elsewhere).map_or(Ok(()), |ShardState { id, .. }| Err(format!(
-"Other shards know the shard {id} at other addresses, so this may be a copy. If the original is gone for \
-                 good, send each of them SHARD JOIN with the SHARD STATE of this one.")))
+        survey.check().map(|()| survey)
     }
 
     fn check(&self) -> Result<(), String> {

@@ -1,6 +1,7 @@
 //! Gives each slot one owner again. No timer gives a shard up: only the operator knows that it will not return.
 
 use seawall_ha::cluster::{NodeId, SlotSet};
+use seawall_ha::shard::ShardMember;
 use seawall_ha::shard::repair::{self, Assignment, Plan};
 
 use super::access::Cluster;
@@ -87,8 +88,24 @@ fn decide(cluster: &Cluster, lost: &[Shard]) -> Result<(Topology, Plan)> {
     if revisions(&before) != revisions(&now) {
         return Err(Transient("Slots are moving.".into()));
     }
+    now.shards.iter().try_for_each(|it| check_original(&now, it))?;
     let given_up = lost.iter().chain(&now.departed).filter_map(|it| NodeId::parse(it.id.as_bytes()));
     repair::plan(&states(&now), &Vec::from_iter(given_up)).map(|plan| (now, plan)).map_err(Transient)
+}
+
+/// A copy of a shard's files has its ID. After a repair it would serve the same slots as the original.
+fn check_original(topology: &Topology, shard: &Shard) -> Result<()> {
+    let Some(id) = shard.state.as_ref().filter(|it| it.needs_repair).map(|it| it.id) else { return Ok(()) };
+    let others = topology.shards.iter().flat_map(|it| &it.state).filter(|it| it.id != id);
+    let is_member =
+        |known: &ShardMember| shard.members.iter().any(|it| it.address == known.address.to_string());
+    match others.filter_map(|it| it.map.shards.get(&id)).all(|known| known.iter().any(is_member)) {
+        true => Ok(()),
+        false => Err(Transient(format!(
+            "Other shards know the shard {id} at other addresses, so this may be a copy. If the original is gone for \
+             good, send each of them SHARD JOIN with the SHARD STATE of this one."
+        ))),
+    }
 }
 
 fn address_of(topology: &Topology, id: NodeId) -> &str {

@@ -49,6 +49,12 @@ impl<'a> Call<'a> {
         self.engine.key_changed(self.db, key, Some(self.client));
     }
 
+    /// The key just reported has changed through another, and the request names only that one.
+    #[doc(hidden)]
+    pub fn changed_through(&mut self, named: &Key<'_>, changed: &Key<'_>) {
+        self.engine.note_write_across_slots(named.slot, changed.slot);
+    }
+
     /// Sets how many elements the change just reported consists of. Save points and
     /// `rdb_changes_since_last_save` count each of them.
     #[inline]

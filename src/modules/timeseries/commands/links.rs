@@ -113,7 +113,7 @@ pub fn apply(call: &mut Call<'_>, source: &Key<'_>, effects: Vec<Effect>, allowa
             true => call.changed_quietly(&key),
             false => continue,
         }
-        call.engine.note_write_across_slots(source.slot, key.slot);
+        call.changed_through(source, &key);
     }
 }
 
