@@ -1,9 +1,8 @@
 //! Messages that come late, twice, or in the wrong order.
 
 use super::trial::{Trial, from, id, ping};
-use crate::cluster::Cluster;
 use crate::cluster::message::{Body, Message, Published, Status, flag};
-use crate::cluster::{FailoverMode, SlotChange};
+use crate::cluster::{Cluster, FailoverMode, SlotChange};
 
 fn in_epoch(epoch: u64, mut message: Message<'static>) -> Message<'static> {
     message.header.current_epoch = epoch;
