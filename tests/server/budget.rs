@@ -115,5 +115,7 @@ fn more_input_than_the_process_can_hold_closes_clients() {
     // What is reserved for the rest counts too.
     let streams: Vec<_> = (0..100).map(|_| server.connect()).collect();
     streams.iter().for_each(|mut stream| drop(stream.write_all(&begun)));
-    assert!(figure(&mut server.client(), "client_query_buffer_limit_disconnections") > 0);
+    server.wait_until("a client is closed", |client| {
+        figure(client, "client_query_buffer_limit_disconnections") > 0
+    });
 }

@@ -85,7 +85,7 @@ async fn drain_and_fill(some: Move<'_>) -> Result<(), String> {
     run.sim.count("last slot moved");
     Move { slots, ..some }.watch_under_faults().await?;
     wait_for_trims(run).await?;
-    if run.deployment.inspect(from, |engine| engine.config.cluster.allow_replica_migration) == Some(true) {
+    if run.deployment.inspect(from, |engine| engine.config.cluster.allow_replica_migration) != Some(false) {
         return Ok(());
     }
     run.sim.count("slots moved to an empty shard");
