@@ -99,7 +99,7 @@ fn every_drawn_file_is_valid() {
 #[test]
 fn a_wiped_server_counts_as_empty_whichever_fault_starts_it() {
     let played = play(
-        "topology single\npersistence always\nclients 1\nrate 20\noperations 60\n\
+        "topology single\npersistence always\nclients 1\nrate 100\noperations 600\n\
          fault slow-disk primary at 0.5 for 1\nfault wipe primary at 1 for 2",
     );
     assert!(played.loss.total().lost > 0, "{played}");
@@ -107,6 +107,6 @@ fn a_wiped_server_counts_as_empty_whichever_fault_starts_it() {
 
 #[test]
 fn slots_move_in_a_cluster_with_the_bus_without_a_loss() {
-    let played = play("topology cluster\nkeys 6\nrate 20\noperations 40\nfault move-slots any at 0 for 2");
+    let played = play("topology cluster\nkeys 6\nrate 100\noperations 300\nfault move-slots any at 0 for 2");
     assert!(!played.faults[0].ends_with(" 0 jobs") && played.loss.total().lost == 0, "{played}");
 }

@@ -9,10 +9,13 @@ use seawall_sim::scenario::{self, Judgement, Settings};
 const SEEDS_MAX: u64 = 60;
 /// It only says which commands replace it.
 const REFUSED: &str = "ft.add";
+/// Only a strong cluster accepts these, and its own scenarios send them.
+const OF_SHARDS: &str = "shard|";
 
 /// Checks that exactly these write commands never change data in a scenario.
 fn all_have_an_effect_except(name: &str, impossible: &[&str]) {
-    let mut missing: BTreeSet<&str> = write_counts::names().filter(|name| *name != REFUSED).collect();
+    let mut missing: BTreeSet<&str> =
+        write_counts::names().filter(|name| *name != REFUSED && !name.starts_with(OF_SHARDS)).collect();
     for seed in 0..SEEDS_MAX {
         let report = (scenario::find(name).expect("a scenario").run)(Settings { seed, plant: None });
         assert_eq!(report.judgement, Judgement::Passed, "{report}");

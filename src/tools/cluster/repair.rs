@@ -97,9 +97,9 @@ fn decide(cluster: &Cluster, lost: &[Shard]) -> Result<(Topology, Plan)> {
 fn check_original(topology: &Topology, shard: &Shard) -> Result<()> {
     let Some(id) = shard.state.as_ref().filter(|it| it.needs_repair).map(|it| it.id) else { return Ok(()) };
     let others = topology.shards.iter().flat_map(|it| &it.state).filter(|it| it.id != id);
-    let is_member =
-        |known: &ShardMember| shard.members.iter().any(|it| it.address == known.address.to_string());
-    match others.filter_map(|it| it.map.shards.get(&id)).all(|known| known.iter().any(is_member)) {
+    // After GROUP FORCE a copy still lists the members of the original.
+    let is_primary = |known: &ShardMember| known.address.to_string() == shard.address;
+    match others.filter_map(|it| it.map.shards.get(&id)).all(|known| known.iter().any(is_primary)) {
         true => Ok(()),
         false => Err(Transient(format!(
             "Other shards know the shard {id} at other addresses, so this may be a copy. If the original is gone for \

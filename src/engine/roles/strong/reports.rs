@@ -46,7 +46,10 @@ impl Engine {
         // A copy of a shard's files that runs elsewhere must not draw the shard's clients away.
         let is_heard = self.strong.hints().is_some_and(|hints| hints.status(theirs.shard).is_some());
         if !is_heard && theirs.status.as_ref().is_none_or(|status| !status.needs_repair) {
-            self.on_shard_report(theirs, false, now);
+            // That tells where the shard is. It counts as heard only when this member's own watch works.
+            let mut hearsay = theirs.clone();
+            hearsay.heard.extend(hearsay.status.take().map(|_| theirs.shard));
+            self.on_shard_report(&hearsay, false, now);
         }
         self.check_known_to_primary(theirs)?;
         self.strong.watchers.all.retain(|known| known.client != client);
