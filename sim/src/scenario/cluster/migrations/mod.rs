@@ -85,7 +85,9 @@ async fn drain_and_fill(some: Move<'_>) -> Result<(), String> {
     run.sim.count("last slot moved");
     Move { slots, ..some }.watch_under_faults().await?;
     wait_for_trims(run).await?;
-    if run.deployment.inspect(from, |engine| engine.config.cluster.allow_replica_migration) != Some(false) {
+    // All nodes have the same setting, and the source may be down.
+    let follows = |node| run.deployment.inspect(node, |engine| engine.config.cluster.allow_replica_migration);
+    if run.nodes.all().find_map(follows) == Some(true) {
         return Ok(());
     }
     run.sim.count("slots moved to an empty shard");
