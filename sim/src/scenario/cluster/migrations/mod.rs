@@ -107,7 +107,9 @@ async fn wait_for_trims(run: &ClusterRun) -> Result<(), String> {
 
 async fn wait_for_rest(run: &ClusterRun, compared: &mut BTreeSet<NodeId>) -> Result<(), String> {
     wait_for_trims(run).await?;
-    run.shared.wait(REST_MAX, "after a migration", || run.nodes.check_calm()).await?;
+    // A node that has just started lists its jobs only after its first tick.
+    let rests = || run.nodes.check_calm().and_then(|()| run.nodes.check_jobs_ended());
+    run.shared.wait(REST_MAX, "after a migration", rests).await?;
     run.nodes.check_results(compared)
 }
 
