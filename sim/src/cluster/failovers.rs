@@ -19,10 +19,12 @@ const REPLY_MAX: Duration = Duration::from_secs(5);
 struct Seen {
     /// Its last state while it ran.
     look: Option<Look>,
-    /// As a replica, it has all that its primary had written until this time.
+    /// As a replica, it has all that its shard had written until this time.
     complete_until: Duration,
     /// It has been replaced at this time, and may still take itself for a primary.
     deposed_at: Option<Duration>,
+    /// The node that has replaced it, until one of the two has given way.
+    rival: Option<Number>,
 }
 
 /// Watches the roles of a cluster's nodes.
@@ -93,7 +95,11 @@ impl Failovers {
 
     fn on_following(&mut self, node: Number, look: &Look, primary: Number) {
         let Some(theirs) = self.seen.get(primary).and_then(|seen| seen.look.as_ref()) else { return };
-        if look.is_settled && look.id() == theirs.id() && look.offset >= theirs.offset {
+        let has_caught_up = look.is_settled && look.id() == theirs.id() && look.offset >= theirs.offset;
+        self.seen[node].rival = None;
+        self.seen[primary].rival.take_if(|rival| *rival == node);
+        // A primary that has been replaced lacks the writes of its successor, and so do its replicas.
+        if has_caught_up && self.seen[primary].rival.is_none() {
             self.seen[node].complete_until = self.looked_at;
         }
         self.links.insert((node, primary));
@@ -113,6 +119,7 @@ impl Failovers {
         self.allow(losers, since..now, Cause::PromotedBehind);
         if let Some(old) = self.seen.get_mut(old) {
             old.deposed_at.get_or_insert(now);
+            old.rival = Some(node);
         }
     }
 
