@@ -61,6 +61,7 @@ impl Cluster {
         self.in_step_at = None;
         self.open.clear();
         self.imported.clear();
+        self.handoffs.exported = SlotSet::default();
         self.forgotten.clear();
         self.has_foreign_data = false;
         self.service = Service::default();

@@ -34,9 +34,11 @@ impl Engine {
     /// Takes part in the cluster from now on. The data must have been loaded.
     pub fn start_cluster(&mut self, now: Now) {
         self.restore_handoffs();
-        // The keys of a job are no strays.
+        let exported = self.cluster.as_ref().map(|cluster| cluster.exported_slots()).unwrap_or_default();
+        self.imports.trim_unless_owned(&exported);
+        // The keys of a job are no strays, even if it has ended since the snapshot.
         let has_owner = |slot| self.cluster.as_ref().is_some_and(|cluster| cluster.owner(slot).is_some());
-        let is_in_job = |slot| self.is_slot_hidden(slot) && has_owner(slot);
+        let is_in_job = |slot| (self.is_slot_hidden(slot) || exported.contains(slot)) && has_owner(slot);
         let with_keys: SlotSet = self.keyspace.slots_with_keys().filter(|slot| !is_in_job(*slot)).collect();
         let has_loaded = self.replication.has_loaded;
         self.with_cluster(now, |cluster| {

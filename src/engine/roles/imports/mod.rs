@@ -23,7 +23,7 @@ use super::slot_jobs::ranges_text;
 pub struct Imports {
     /// The slots of the jobs that have not ended, by the job's name.
     jobs: BTreeMap<Vec<u8>, SlotSet>,
-    /// Slots whose import has succeeded, but which the bus does not show in this shard yet.
+    /// Slots with keys, which the bus may yet show in this shard: after a successful import, or a start with old files.
     unconfirmed: SlotSet,
     /// Slots that still have keys after a failed import, or after the shard has lost them.
     untrimmed: SlotSet,
@@ -188,6 +188,11 @@ impl Imports {
 
     pub(crate) fn slots(&self) -> SlotSet {
         self.slot_sets().fold(SlotSet::default(), |all, slots| all.or(slots))
+    }
+
+    /// Has the keys of these slots deleted, once other nodes have had time to correct an outdated nodes.conf.
+    pub(crate) fn trim_unless_owned(&mut self, slots: &SlotSet) {
+        self.unconfirmed = self.unconfirmed.or(slots);
     }
 
     /// Stops watching these slots.

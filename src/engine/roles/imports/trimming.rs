@@ -119,10 +119,11 @@ impl Engine {
 
     fn trim_inherited_slots(&mut self, now: Now) {
         let (Some(cluster), imports) = (&mut self.cluster, &mut self.imports) else { return };
-        // The former primary may have claimed a finished import. Other nodes get time to report that.
+        // The shard may have claimed slots of which this node does not know. A majority gets time to report that.
         let has_waited = imports.primary_since.is_some_and(|since| now.mono - since > cluster.timeout());
+        let is_certain = has_waited && !imports.unconfirmed.is_empty() && cluster.is_confirmed_primary();
         let due =
-            if has_waited { imports.untrimmed.or(&imports.unconfirmed) } else { imports.untrimmed.clone() };
+            if is_certain { imports.untrimmed.or(&imports.unconfirmed) } else { imports.untrimmed.clone() };
         let lost = elsewhere(cluster, &due);
         cluster.lost = cluster.lost.or(&lost);
         imports.forget(&lost);

@@ -18,7 +18,15 @@ impl Cluster {
     /// The records that nodes.conf had at the start, if this node still owns their slots.
     pub fn take_loaded_handoffs(&mut self) -> Vec<Handoff> {
         let loaded = std::mem::take(&mut self.handoffs.loaded);
-        loaded.into_iter().filter(|record| self.myself().slots.overlaps(&record.slots)).collect()
+        let (owned, gone): (Vec<_>, _) =
+            loaded.into_iter().partition(|record| self.myself().slots.overlaps(&record.slots));
+        gone.iter().for_each(|record| self.handoffs.note_ended(record));
+        owned
+    }
+
+    /// The slots that this shard has handed over. Any keys that it has in them are outdated copies.
+    pub fn exported_slots(&self) -> SlotSet {
+        self.handoffs.exported.without(&self.my_head().slots).without(&self.open.keys().copied().collect())
     }
 
     /// Takes note of the records that the data have, and returns whether they have changed. Call it before each input.
@@ -28,7 +36,11 @@ impl Cluster {
             return false;
         }
         let saved = self.handoffs.variables();
-        self.handoffs.open.retain(|_, progress| records.contains(&progress.record));
+        let ended: Vec<_> = self.handoffs.records().filter(|it| !records.contains(it)).cloned().collect();
+        for record in ended {
+            self.handoffs.open.remove(&record.name);
+            self.handoffs.note_ended(&record);
+        }
         for record in records {
             self.handoffs
                 .open
@@ -102,6 +114,7 @@ impl Cluster {
 
     /// Draws the conclusions from a change of slots or roles.
     pub(in crate::cluster) fn update_handoffs(&mut self) {
+        self.handoffs.exported = self.exported_slots();
         let (myself, handoffs) = (self.members.myself(), &mut self.handoffs);
         handoffs.held = SlotSet::default();
         for progress in handoffs.open.values_mut() {

@@ -18,6 +18,8 @@ pub(in crate::cluster) struct Handoffs {
     pub linked: BTreeSet<NodeId>,
     /// The records that nodes.conf had at the start, until the caller takes them.
     pub loaded: Vec<Handoff>,
+    /// The slots that this shard has handed over, and has not owned or opened since. An old snapshot may have their keys.
+    pub exported: SlotSet,
     /// The replication stream and the offset that replicas need for the records to be safe.
     pub position: (u32, u64),
     /// The change that nodes.conf needs for them to be safe.
@@ -76,6 +78,13 @@ impl Handoffs {
     /// The slots of all records.
     pub fn slots(&self) -> SlotSet {
         self.records().fold(SlotSet::default(), |all, record| all.or(&record.slots))
+    }
+
+    /// A record has gone. If the slots have stayed, the next update leaves them out again.
+    pub fn note_ended(&mut self, record: &Handoff) {
+        if record.stage == Stage::Given {
+            self.exported = self.exported.or(&record.slots);
+        }
     }
 
     /// The lines for nodes.conf. Without them, a source that has no AOF would serve given slots after a crash.

@@ -25,6 +25,7 @@ struct File {
     members: BTreeMap<NodeId, Member>,
     owned: SlotSet,
     disclaimed: SlotSet,
+    exported: SlotSet,
     open: BTreeMap<u16, OpenSlot>,
     current_epoch: u64,
     vote_epoch: u64,
@@ -53,6 +54,7 @@ impl Cluster {
         }
         self.open = file.open;
         self.handoffs.loaded = file.handoffs;
+        self.handoffs.exported = file.exported;
         self.vote_epoch = file.vote_epoch;
         let epochs = self.members().map(|member| member.config_epoch);
         self.current_epoch = epochs.fold(file.current_epoch.max(file.vote_epoch), u64::max);
@@ -90,7 +92,7 @@ impl File {
     }
 
     fn read_variables(&mut self, words: &[&str]) -> Result<(), String> {
-        self.has_variables |= !matches!(words, ["slotHandoff" | "disclaimedSlots", ..]);
+        self.has_variables |= !matches!(words, ["slotHandoff" | "disclaimedSlots" | "exportedSlots", ..]);
         for pair in words.chunks(2) {
             match pair {
                 ["currentEpoch", value] => self.current_epoch = field("currentEpoch", value, number)?,
@@ -100,6 +102,9 @@ impl File {
                 }
                 ["disclaimedSlots", value] => {
                     field("disclaimedSlots", value, slot_range)?.for_each(|it| _ = self.disclaimed.insert(it))
+                }
+                ["exportedSlots", value] => {
+                    field("exportedSlots", value, slot_range)?.for_each(|it| _ = self.exported.insert(it))
                 }
                 [_, _] => {}
                 _ => return Err("a variable has no value".into()),

@@ -4,7 +4,7 @@ use super::FLAG_NAMES;
 use crate::cluster::address::Address;
 use crate::cluster::member::Member;
 use crate::cluster::message::node_flag;
-use crate::cluster::slots::OpenSlot;
+use crate::cluster::slots::{OpenSlot, SlotSet};
 use crate::cluster::state::Cluster;
 
 const USUAL_LINE_BYTES: usize = 224;
@@ -26,9 +26,9 @@ impl Cluster {
             }
         }
         text += &self.handoffs.variables();
-        let disclaimed =
-            self.members().filter(|it| !it.disclaimed.is_empty()).flat_map(|it| it.disclaimed.ranges());
-        text.extend(disclaimed.map(|it| format!("vars disclaimedSlots {}-{}\n", it.start(), it.end())));
+        text += &slot_variables("exportedSlots", &self.handoffs.exported);
+        let disclaiming = self.members().filter(|it| !it.disclaimed.is_empty());
+        text.extend(disclaiming.map(|it| slot_variables("disclaimedSlots", &it.disclaimed)));
         text + &format!("vars currentEpoch {} lastVoteEpoch {}\n", self.current_epoch, self.vote_epoch)
     }
 
@@ -95,6 +95,10 @@ impl Cluster {
         });
         owned.chain(open).collect()
     }
+}
+
+fn slot_variables(name: &str, slots: &SlotSet) -> String {
+    slots.ranges().map(|it| format!("vars {name} {}-{}\n", it.start(), it.end())).collect()
 }
 
 fn labelled(label: &str, text: &str) -> String {
