@@ -63,6 +63,12 @@ impl Connection {
         Some((node, replies))
     }
 
+    /// Sends a command that changes no data to one server, whatever its role.
+    pub async fn tell(&mut self, node: Number, command: Words) {
+        self.place = None;
+        self.session.request_at(node, &[command]).await;
+    }
+
     /// A redirection leads to another connection, so each request selects its database.
     async fn request_in(&mut self, db: usize, key: &str, commands: &[Words]) -> Outcome {
         let commands = [&[words(&["SELECT", &db.to_string()])], commands].concat();

@@ -124,6 +124,8 @@ pub(crate) struct WildClient {
     values: Values,
     /// The database of this round.
     db: usize,
+    /// The values of `maxmemory` that it has sent without getting an answer.
+    unlifted_limits: Vec<u64>,
     /// The deployment, if its engines can be read.
     shared: Option<Shared>,
 }
@@ -153,6 +155,7 @@ impl WildClient {
             second: Connection::new(way, &options),
             waiting: Vec::new(),
             db: 0,
+            unlifted_limits: Vec::new(),
             shared: None,
             values,
             options,
@@ -166,6 +169,7 @@ impl WildClient {
             if !control.is_held.get() {
                 control.is_in_round.set(true);
                 let is_answered = self.round().await.is_some();
+                self.lift_limits(&shared.deployment).await;
                 control.rounds.update(|rounds| rounds + u64::from(is_answered));
                 control.is_in_round.set(false);
             }

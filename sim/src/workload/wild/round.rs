@@ -13,7 +13,7 @@ use seawall_runtime::Runtime;
 use super::catalog::Entry;
 use super::values::{KEYS, long_tailed};
 use super::{WildClient, batches, modules};
-use crate::deployment::{Number, address};
+use crate::deployment::{Deployment, Number, address};
 use crate::events::Rule;
 use crate::probe::write_counts;
 use crate::runtime::SimRuntime;
@@ -212,7 +212,17 @@ impl WildClient {
         let mut commands = vec![lower];
         commands.extend(self.batch(entries));
         commands.push(words(&["CONFIG", "SET", "maxmemory", "0"]));
-        self.send(&commands).await.map(drop)
+        let answer = self.send(&commands).await.map(drop);
+        self.unlifted_limits.extend(answer.is_none().then_some(limit as u64));
+        answer
+    }
+
+    /// Lifts the limits of pipelines that were cut off. Their servers would refuse writes for the rest of the run.
+    pub(super) async fn lift_limits(&mut self, deployment: &Deployment) {
+        let is_limited = |engine: &Engine| self.unlifted_limits.contains(&engine.config.maxmemory_bytes);
+        for node in (0..deployment.len()).filter(|node| deployment.inspect(*node, is_limited) == Some(true)) {
+            self.first.tell(node, words(&["CONFIG", "SET", "maxmemory", "0"])).await;
+        }
     }
 
     /// Lets a command wait for missing keys, while the second connection writes to them.
