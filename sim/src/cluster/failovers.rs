@@ -19,6 +19,8 @@ const REPLY_MAX: Duration = Duration::from_secs(5);
 struct Seen {
     /// Its last state while it ran.
     look: Option<Look>,
+    /// The time of that state. It may have written more before it ended.
+    looked_at: Duration,
     /// As a replica, it has all that its shard had written until this time.
     complete_until: Duration,
     /// It has been replaced at this time, and may still take itself for a primary.
@@ -35,7 +37,6 @@ pub(crate) struct Failovers {
     links: BTreeSet<(Number, Number)>,
     /// The nodes that have taken part in an atomic migration.
     migrating: BTreeSet<Number>,
-    looked_at: Duration,
     has_synced_primaries: bool,
 }
 
@@ -47,7 +48,6 @@ impl Failovers {
             seen,
             links: BTreeSet::new(),
             migrating: BTreeSet::new(),
-            looked_at: Duration::ZERO,
             has_synced_primaries: false,
         }
     }
@@ -62,8 +62,10 @@ impl Failovers {
             let looks: Vec<_> = (0..self.seen.len()).map(|node| self.shared.deployment.look(node)).collect();
             let running = || looks.iter().enumerate().filter_map(|(node, look)| Some((node, look.as_ref()?)));
             running().for_each(|(node, look)| self.compare(node, look));
-            running().for_each(|(node, look)| self.seen[node].look = Some(look.clone()));
-            self.looked_at = self.shared.now();
+            for (node, look) in running() {
+                self.seen[node].look = Some(look.clone());
+                self.seen[node].looked_at = self.shared.now();
+            }
             pass(PERIOD_MS).await;
         }
     }
@@ -100,7 +102,7 @@ impl Failovers {
         self.seen[primary].rival.take_if(|rival| *rival == node);
         // A primary that has been replaced lacks the writes of its successor, and so do its replicas.
         if has_caught_up && self.seen[primary].rival.is_none() {
-            self.seen[node].complete_until = self.looked_at;
+            self.seen[node].complete_until = self.seen[primary].looked_at;
         }
         self.links.insert((node, primary));
         if let Some(deposed_at) = self.seen[node].deposed_at.take() {
