@@ -54,6 +54,7 @@ impl StrongCluster {
         let leave = async || {
             if let Some(state) = self.read_state(shard).await? {
                 self.try_move(shard, next, &state.owned).await?;
+                check_unused(&self.read_states().await?, state.id)?;
                 self.call(shard, &["SHARD", "LEAVE"]).await?;
             }
             self.forget_missing(&self.read_states().await?).await
@@ -143,6 +144,12 @@ impl StrongCluster {
         self.shared.deployment.sim().count(&format!("operator {name}"));
         Ok(())
     }
+}
+
+/// A source that has given slots to this shard still needs its answer.
+fn check_unused(states: &[(Shard, ShardState)], id: NodeId) -> Result<(), String> {
+    let is_used = states.iter().flat_map(|(_, state)| &state.job).any(|job| job.partner() == id);
+    if is_used { Err(format!("a move of slots from or to {id} has not ended")) } else { Ok(()) }
 }
 
 /// The shards that others know, and that no group is any more.
