@@ -18,6 +18,7 @@ use crate::index::{Handle, Index};
 const TIMED_OUT: &str = "Timeout limit was reached";
 const BACKFILLING: &str = "The index is still being built, so the results may be incomplete";
 const MOVING_SLOTS: &str = "Keys are moving between shards, so a key may be missing or counted twice";
+const SLOTS_GONE: Failure = Failure::fixed("TRYAGAIN Hash slots have changed their owner during the query");
 
 #[derive(Debug)]
 pub struct Rows {
@@ -30,6 +31,8 @@ pub struct Rows {
     gathering: Option<Box<Gathering>>,
     began: Option<Monotonic>,
     has_begun: bool,
+    /// It began when all keys were here. It would take those that move away for deleted.
+    needs_all_slots: bool,
     has_timed_out: bool,
 }
 
@@ -51,6 +54,7 @@ impl Rows {
             gathering: None,
             began: None,
             has_begun: false,
+            needs_all_slots: false,
             has_timed_out: false,
         })
     }
@@ -69,8 +73,11 @@ impl Rows {
 
     /// Each request that reads rows must call this first. In a cluster it makes them those of all shards.
     pub fn include_shards(&mut self, call: &Call<'_>) -> Result<(), Failure> {
-        if !std::mem::replace(&mut self.has_begun, true) && !call.is_shard_query() {
-            self.gathering = Some(Box::new(Gathering::new(call.rounds()?)));
+        match (std::mem::replace(&mut self.has_begun, true), call.is_shard_query()) {
+            (false, true) => self.needs_all_slots = !call.is_asked_by_shard(),
+            (false, false) => self.gathering = Some(Box::new(Gathering::new(call.rounds()?))),
+            (true, false) if self.needs_all_slots => return Err(SLOTS_GONE),
+            (true, _) => {}
         }
         Ok(())
     }
