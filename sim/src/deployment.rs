@@ -291,9 +291,8 @@ impl Deployment {
     /// The current state of a node. `None` if its process does not run.
     pub fn look(&self, node: Number) -> Option<Look> {
         let (member, polls) = (&self.members[node], self.sim.polls_of(self.id(node)));
-        if !self.is_up(node) {
-            return None;
-        }
+        // Between a restart and its first poll there is no engine, and `seen` is still that of the last process.
+        self.inspect(node, |_| ())?;
         let mut seen = member.seen.borrow_mut();
         if seen.as_ref().is_none_or(|(at, _)| *at != polls) {
             let look = member.process.inspect(|engine| look_at(engine, member.life.get()));
