@@ -49,6 +49,7 @@ fn pairs() -> Vec<(&'static str, &'static str)> {
         (OF_DISKS, &TOPOLOGIES[..]),
         (OF_SEVERAL_NODES, &TOPOLOGIES[1..]),
         (OF_OPERATORS, &["sentinel"][..]),
+        (&["move-slots"][..], &["cluster"][..]),
     ];
     let faults =
         kinds.into_iter().flat_map(|(faults, topologies)| faults.iter().map(move |it| (*it, topologies)));
@@ -56,12 +57,13 @@ fn pairs() -> Vec<(&'static str, &'static str)> {
 }
 
 impl Case {
-    /// The numbers of tools and of pairs have no common factor, so successive seeds give all combinations. The step
-    /// between pairs lets a short series meet faults of each sort.
+    /// Each round gives a pair the next tool, so successive seeds give all combinations. The step between pairs has no
+    /// factor in common with their number, and lets a short series meet faults of each sort.
     pub fn of(seed: u64) -> Case {
         let (pairs, tools) = (pairs(), Tool::value_variants());
-        let (topology, fault) = pairs[(seed % pairs.len() as u64) as usize * 26 % pairs.len()];
-        Case { seed, tool: tools[(seed % tools.len() as u64) as usize], topology, fault }
+        let (round, place) = (seed / pairs.len() as u64, seed % pairs.len() as u64);
+        let (topology, fault) = pairs[place as usize * 27 % pairs.len()];
+        Case { seed, tool: tools[((round + place) % tools.len() as u64) as usize], topology, fault }
     }
 
     /// Such as `backup-cluster-kill-17`.
@@ -99,7 +101,7 @@ impl Case {
         match self.fault {
             _ if self.topology == "single" => "1",
             "partition" => random.pick(&["primary", "primary", "primary", "halves", "one-way", "bridge"]),
-            "failover" | "leave" | "swap-roles" | "scale-up" => "any",
+            "failover" | "leave" | "swap-roles" | "scale-up" | "move-slots" => "any",
             "leftover-files" => "replica",
             "restore" | "follow-self" => "primary",
             "reset-sentinel" => "all",
