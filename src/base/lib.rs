@@ -1,6 +1,8 @@
 //! What every other crate of Seawall stands on, and all that a tool needs to talk to a server.
 
 pub mod address;
+#[doc(hidden)]
+pub mod disk;
 pub mod hash_slot;
 pub mod probe;
 pub mod process;

@@ -13,6 +13,7 @@ mod checks;
 mod cluster;
 pub mod error;
 mod file;
+mod flex;
 mod group;
 pub mod kinds;
 mod lists;
@@ -47,6 +48,8 @@ pub use cluster::{ClusterSettings, SlotStats};
 pub use error::{ConfigError, Place, SetError, Warning};
 pub use file::Include;
 pub use file::is_variable;
+#[doc(hidden)]
+pub use flex::FlexSettings;
 pub use group::GroupSettings;
 pub use observation::{Endpoint, HttpSettings, TraceEnvironment, TraceSettings};
 pub use row::Apply;

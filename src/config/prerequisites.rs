@@ -9,7 +9,12 @@ struct Prerequisite {
     warning: &'static str,
 }
 
-const PREREQUISITES: [Prerequisite; 8] = [
+const PREREQUISITES: [Prerequisite; 9] = [
+    Prerequisite {
+        of: &["flex-all-cold", "flex-hot-threshold", "flex-max-storage", "flex-storage-path", "flex-threads"],
+        is_met: |config| config.flex().is_some(),
+        warning: "has no effect without 'enable-flex yes'",
+    },
     Prerequisite {
         of: &["cluster-databases"],
         is_met: |config| !config.is_strong_cluster(),
@@ -22,7 +27,7 @@ const PREREQUISITES: [Prerequisite; 8] = [
     },
     Prerequisite {
         of: &["maxmemory-policy"],
-        is_met: |config| config.maxmemory_bytes > 0,
+        is_met: |config| config.maxmemory_bytes > 0 || config.flex().is_some(),
         warning: "evicts nothing without 'maxmemory'",
     },
     Prerequisite {

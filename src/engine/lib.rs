@@ -34,6 +34,8 @@ mod clients;
 pub mod command;
 mod debug;
 mod durability;
+#[doc(hidden)]
+pub mod flex;
 mod keys;
 mod observability;
 mod released;
@@ -126,6 +128,9 @@ use command::table::CommandTable;
 pub struct Engine {
     /// The databases.
     pub keyspace: Keyspace,
+    /// Present if values may be cold.
+    #[doc(hidden)]
+    pub flex: Option<Box<flex::state::Flex>>,
     /// The clients' sessions.
     pub sessions: Sessions,
     /// The users' permissions in force.
@@ -288,6 +293,7 @@ impl Engine {
         let replication = Replication::new(id, configured_primary(&config, identity.started.mono));
         let mut engine = Engine {
             keyspace: Keyspace::new(databases, hasher),
+            flex: None,
             sessions: Sessions::default(),
             accounts: access::Accounts::new(&config, &table),
             stats: Stats::new(table.rows().len()),
@@ -426,6 +432,11 @@ impl Engine {
         self.replication.replicas.remove(&client);
         self.budget.queues.leave(client);
         self.drop_reading(client);
+        if let Some(flex) =
+            self.flex.as_mut().filter(|_| !seawall_base::injected!("flex-closed-client-keeps-pins"))
+        {
+            flex.release(client);
+        }
         self.woken.retain(|woken| *woken != client);
         self.sessions.close(client);
     }

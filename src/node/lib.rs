@@ -24,6 +24,7 @@
 //! | `sentinel` | the connections, saves and scripts of a sentinel |
 //! | `saver` | saves sentinel.conf or nodes.conf, and waits until a change is on disk |
 //! | `persistence` | the data on disk |
+//! | `flex` | the file of cold values |
 //! | `effects` | passes the effects of commands to the AOF and the replicas |
 //! | `gate` | holds output back until the writes before it are as durable as promised |
 //! | `waiting` | lets a task wait until its activity may run |
@@ -41,6 +42,7 @@ mod connection;
 mod cron;
 mod dry_run;
 mod effects;
+mod flex;
 mod gate;
 mod group;
 mod handoff;

@@ -12,6 +12,7 @@ use seawall_runtime::{Monotonic, Runtime};
 use tokio::sync::{Mutex, Notify, oneshot};
 
 use super::cluster::tasks::BusTasks;
+use super::flex::tasks::FlexTasks;
 use super::gate::GateQueue;
 use super::group::tasks::GroupTasks;
 use super::lending::loans::Loans;
@@ -66,6 +67,8 @@ pub(super) struct Shared<R: Runtime> {
     pub bus: BusTasks,
     /// The tasks of a member of a group.
     pub group: GroupTasks,
+    /// The task for cold values.
+    pub flex: FlexTasks,
     /// A save of sentinel.conf or nodes.conf has ended, and its state machine knows the result.
     pub state_saved: Notify,
     /// An activity for which a task waits has no blocker any more.
@@ -132,6 +135,7 @@ impl<R: Runtime> Shared<R> {
             sentinel: SentinelTasks::default(),
             bus: BusTasks::default(),
             group: GroupTasks::default(),
+            flex: FlexTasks::default(),
             state_saved: Notify::new(),
             unblocked: Notify::new(),
             state_work: Notify::new(),
@@ -210,6 +214,9 @@ impl<R: Runtime> Shared<R> {
             self.bus.work.notify_one();
         }
         self.wake_group(&mut engine);
+        if engine.flex.is_some() {
+            self.flex.wake_for(&engine);
+        }
         if std::mem::take(&mut engine.slot_jobs.has_news) {
             self.slot_job_news.notify_waiters();
         }

@@ -11,6 +11,7 @@ use tracing::info;
 use super::clients::accept_from;
 use super::clock::{TICK_MAX, now};
 use super::cluster::{self, Resources};
+use super::flex::{self, opening::Opened};
 use super::listeners::{self, Listeners};
 use super::options::NodeOptions;
 use super::shared::Shared;
@@ -19,6 +20,7 @@ use super::{cron, group, http, persistence, replication, sentinel, shutdown};
 
 /// A running node.
 pub struct Node<R: Runtime> {
+    flex: Option<Rc<Opened>>,
     shared: Rc<Shared<R>>,
 }
 
@@ -44,6 +46,7 @@ impl<R: Runtime> Node<R> {
         engine.scripts.is_simulated = faults.simulated_scripts;
         let is_sentinel = engine.config.sentinel.is_some();
         let has_bus = engine.config.has_bus();
+        let flex = flex::opening::open::<R>(&mut engine)?;
         let member = group::load::<R>(&mut engine, faults.group)?;
         let bus = has_bus.then(|| cluster::load::<R>(&mut engine, faults.cluster)).transpose()?;
         let found = if is_sentinel {
@@ -68,18 +71,22 @@ impl<R: Runtime> Node<R> {
         member.into_iter().for_each(|member| group::start(&shared, member, accept_from));
         super::strong::start(&shared);
         http::start(&shared, http_listeners);
+        flex.iter().for_each(|opened| R::spawn(flex::run(shared.clone(), opened.clone())));
         R::spawn(cron::run(shared.clone()));
         R::spawn(super::state::run(shared.clone()));
         match found {
             Some(plan) => R::spawn(bring_up(shared.clone(), plan, listeners, bus)),
             None => begin_serving(&shared, Some(listeners), bus),
         }
-        Ok(Node { shared })
+        Ok(Node { flex, shared })
     }
 
     /// Waits until the node has stopped: by SHUTDOWN, by [`Node::stop`], or because of the returned error.
     pub async fn stopped(&self) -> io::Result<()> {
-        self.shared.stopped().await
+        let stopped = self.shared.stopped().await;
+        // If it stays, the next start empties it.
+        self.flex.iter().for_each(|opened| _ = R::remove(&opened.path));
+        stopped
     }
 
     /// Does the same as SHUTDOWN, and waits for it. Returns false if the node keeps running because it cannot
@@ -109,7 +116,10 @@ impl<R: Runtime> Node<R> {
 
     /// Gives read access to the engine, for tests and the simulator.
     pub fn inspect<T>(&self, look: impl FnOnce(&Engine) -> T) -> T {
-        look(&self.shared.engine.borrow())
+        let was_inspected = self.flex.as_ref().is_some_and(|it| it.is_inspected.replace(true));
+        let seen = look(&self.shared.engine.borrow());
+        self.flex.iter().for_each(|it| it.is_inspected.set(was_inspected));
+        seen
     }
 }
 

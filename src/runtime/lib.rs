@@ -13,6 +13,8 @@
 //!   arrive.
 //! - Errors of the outside world are returned and cause no panic.
 
+#[doc(hidden)]
+pub mod direct;
 mod program;
 pub mod tokio;
 
@@ -132,6 +134,9 @@ pub trait File: 'static {
     fn changed_at(&self) -> Option<UnixTime> {
         None
     }
+    /// Lets the system drop its cached pages up to this position.
+    #[doc(hidden)]
+    fn drop_pages(&self, _end: u64) {}
     /// Truncates the file, or extends it with zeros.
     fn set_length(&self, length: u64) -> io::Result<()>;
     /// Makes content and length durable. Runs outside the event loop, where it may have to wait for a free
@@ -322,6 +327,18 @@ pub trait Runtime: Sized + 'static {
     /// opened.
     fn open_locked(path: &Path) -> io::Result<Self::File> {
         Self::open(path, OpenMode::ReadWrite)
+    }
+
+    /// Opens a file for direct I/O, which only this user may read. It is locked as by [`Runtime::open_locked`], and emptied.
+    #[doc(hidden)]
+    fn open_direct(_: &Path, _threads: usize) -> io::Result<Box<dyn direct::DirectFile>> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    /// The file system of a directory, if that is known.
+    #[doc(hidden)]
+    fn file_system(_: &Path) -> Option<direct::FileSystem> {
+        None
     }
 
     /// Renames a file. An existing target is replaced.

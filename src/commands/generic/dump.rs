@@ -2,6 +2,7 @@
 
 use seawall_base::text::number::parse_i64;
 use seawall_data::dump::{self, Loaded, footer};
+use seawall_data::flex::type_name;
 use seawall_data::keyspace::{Access, Entry, Key};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, OW, RO, UPDATE};
@@ -9,7 +10,6 @@ use seawall_engine::module::Arrival;
 use seawall_engine::persistence::insert;
 use seawall_engine::{Call, Class, Failure, LookupFlags};
 
-use super::keys::type_name;
 use crate::newer::tell_replicas_if_known;
 
 pub(super) const DUMP: Command = Command {
@@ -78,7 +78,7 @@ fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
     let expiry_ms = expiry_ms(call, options.absolute)?;
     let loaded = call.restored_value(restoring)?;
     let removed = call.remove(&key);
-    let old_type = removed.as_ref().map(|old| type_name(old.entry().value()));
+    let old_type = removed.as_ref().map(|old| type_name(old.entry()));
     call.engine.discard(removed);
     if expiry_ms.is_some_and(|at_ms| at_ms <= call.now.wall.millis()) {
         arrived_late(call, &key, old_type.is_some());
@@ -86,7 +86,7 @@ fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
         store(call, &key, loaded, expiry_ms, &options);
         tell(call, &key, expiry_ms, options.absolute);
         if old_type.is_some() {
-            let new_type = call.db().get(&key).map(|entry| type_name(entry.value()));
+            let new_type = call.db().get(&key).map(type_name);
             call.overwritten(call.db_index(), &key, new_type != old_type);
         }
     }

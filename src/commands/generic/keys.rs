@@ -1,5 +1,6 @@
 //! DEL, UNLINK, EXISTS, TOUCH and TYPE.
 
+use seawall_data::flex::type_name;
 use seawall_data::keyspace::Value;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{DELETE, RM, RO};
@@ -99,14 +100,6 @@ pub(super) const TYPE: Command = Command {
 fn type_of(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(1);
     let (entry, reply) = call.lookup(&key, LookupFlags::COUNT | LookupFlags::KEYMISS);
-    reply.simple(entry.map_or("none", |entry| type_name(entry.value())));
+    reply.simple(entry.map_or("none", type_name));
     Ok(())
-}
-
-/// The name of a value's type, as TYPE and SCAN show it.
-pub(super) fn type_name(value: Value<'_>) -> &'static str {
-    match value {
-        Value::Int(_) | Value::Bytes(_) => "string",
-        Value::Object(object) => object.type_name(),
-    }
 }

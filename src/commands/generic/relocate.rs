@@ -1,12 +1,11 @@
 //! RENAME, COPY and MOVE: they give a value another key or another database.
 
+use seawall_data::flex::type_name;
 use seawall_data::keyspace::{Entry, Key};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, INSERT, OW, RO, RW, UPDATE};
 use seawall_engine::module::Arrival;
 use seawall_engine::{Call, Class, Failure, LookupFlags};
-
-use super::keys::type_name;
 
 const BASE: Command =
     Command { group: Group::Generic, categories: &[Category::Keyspace], ..Command::DEFAULT };
@@ -79,8 +78,8 @@ fn give_name(call: &mut Call<'_>, overwrite: bool) -> Result<bool, Failure> {
 
 /// Whether the target has another type than the source. `None` if one of them does not exist.
 fn changes_type(call: &mut Call<'_>, from: &Key<'_>, db: usize, to: &Key<'_>) -> Option<bool> {
-    let old = type_name(call.lookup_in(db, to, LookupFlags::NONE).0?.value());
-    Some(old != type_name(call.lookup(from, LookupFlags::NONE).0?.value()))
+    let old = type_name(call.lookup_in(db, to, LookupFlags::NONE).0?);
+    Some(old != type_name(call.lookup(from, LookupFlags::NONE).0?))
 }
 
 pub(super) const COPY: Command = Command {

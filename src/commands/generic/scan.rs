@@ -2,12 +2,11 @@
 
 use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::text::pattern::{Case, matches};
+use seawall_data::flex::type_name;
 use seawall_data::keyspace::{Database, EntryRef, hash_slot};
 use seawall_engine::command::{Category, Command, Flag, Group};
 use seawall_engine::{Call, Failure, LookupFlags};
 use seawall_ha::cluster::SlotSet;
-
-use super::keys::type_name;
 
 const BASE: Command = Command {
     group: Group::Generic,
@@ -72,9 +71,7 @@ impl<'a> Filter<'a> {
     fn admits(&self, entry: EntryRef<'_>) -> bool {
         self.pattern.is_none_or(|pattern| pattern == b"*" || matches(pattern, entry.key(), Case::Matters))
             && self.hidden.as_ref().is_none_or(|slots| !slots.contains(hash_slot(entry.key())))
-            && self
-                .type_name
-                .is_none_or(|name| name.eq_ignore_ascii_case(type_name(entry.value()).as_bytes()))
+            && self.type_name.is_none_or(|name| name.eq_ignore_ascii_case(type_name(entry).as_bytes()))
     }
 }
 

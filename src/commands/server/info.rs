@@ -25,7 +25,8 @@ fn info(call: &mut Call<'_>) -> Result<(), Failure> {
     let words: BTreeSet<Vec<u8>> = call.request.iter_from(1).map(<[u8]>::to_ascii_lowercase).collect();
     let sections = if call.engine.config.sentinel.is_some() { SENTINEL_SECTIONS } else { SECTIONS };
     let (view, mut text) = (View::new(call.engine, call.now), String::new());
-    for section in sections.iter().filter(|section| is_wanted(section, &words)) {
+    let exists = |section: &&Section| section.name != "flex" || call.engine.flex.is_some();
+    for section in sections.iter().filter(exists).filter(|section| is_wanted(section, &words)) {
         // Writing to a string cannot fail.
         let _ = write_section(&mut text, section, &view);
     }

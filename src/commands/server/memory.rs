@@ -59,7 +59,7 @@ fn usage(call: &mut Call<'_>) -> Result<(), Failure> {
     match call.lookup(&key, LookupFlags::NONE) {
         (None, reply) => reply.null(),
         (Some(entry), reply) => {
-            let bytes = entry.memory_bytes();
+            let bytes = seawall_data::flex::stored_bytes(entry);
             reply.integer(bytes as i64);
         }
     }

@@ -134,7 +134,7 @@ fn check_old(
         None if options.get => reply.null(),
         _ => {}
     }
-    options.admit(old.map(|old| old.value()))
+    options.admit(old.map(super::value::for_condition))
 }
 
 /// Propagates what SET did, if the request itself cannot be propagated. The expiry becomes absolute, and

@@ -119,3 +119,8 @@ mod tests {
         assert!(growths <= 13, "{growths} growths for four times the length");
     }
 }
+
+/// The value that a condition of SET sees. A key is cold only if the condition asks just whether it exists.
+pub(super) fn for_condition(entry: EntryRef<'_>) -> Value<'_> {
+    entry.hot_value().unwrap_or(Value::Int(0))
+}

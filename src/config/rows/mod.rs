@@ -5,6 +5,7 @@
 use super::row::Row;
 
 mod cluster;
+pub(crate) mod flex;
 mod general;
 mod group;
 mod memory;
@@ -19,11 +20,12 @@ pub(crate) mod slots;
 
 pub use general::REDIS_VERSION;
 
-const SECTIONS: [&[Row]; 12] = [
+const SECTIONS: [&[Row]; 13] = [
     network::ROWS,
     general::ROWS,
     security::ROWS,
     memory::ROWS,
+    flex::ROWS,
     persistence::ROWS,
     replication::ROWS,
     cluster::ROWS,

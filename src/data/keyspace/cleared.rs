@@ -1,6 +1,7 @@
 //! The former contents of a database that was emptied, to be freed in steps.
 
 use super::terms::Terms;
+use super::tier::Candidates;
 use crate::types::{Object, ObjectRef, OwnedEntry, Payload, Table, Value, View};
 
 /// Collections with more elements than this are freed in several steps.
@@ -17,15 +18,16 @@ pub struct Cleared {
     /// Large values from buckets that have already been freed.
     large: Vec<Removed>,
     terms: Option<Box<Terms>>,
+    candidates: Candidates,
 }
 
 impl Cleared {
     pub(super) fn new(tables: Vec<Table>) -> Cleared {
-        Cleared { tables, large: Vec::new(), terms: None }
+        Cleared { tables, ..Cleared::default() }
     }
 
-    pub(super) fn with_terms(self, terms: Option<Terms>) -> Cleared {
-        Cleared { terms: terms.map(Box::new), ..self }
+    pub(super) fn with_indexes(self, terms: Option<Terms>, candidates: Candidates) -> Cleared {
+        Cleared { terms: terms.map(Box::new), candidates, ..self }
     }
 
     /// The number of keys that have not been freed yet.
@@ -55,6 +57,8 @@ impl Cleared {
                 self.large.pop();
             }
         } else {
+            // A bucket has fewer keys than this.
+            (0..buckets.saturating_mul(8)).map_while(|_| self.candidates.pop_last()).count();
             self.free_buckets(buckets);
         }
         self.is_freed()
@@ -87,9 +91,9 @@ impl Cleared {
 /// Whether an entry takes so long to free that it must be done in steps.
 #[inline]
 pub fn is_large(entry: &Removed) -> bool {
-    match entry.value() {
-        Value::Object(ObjectRef::Module(_)) => entry.entry().memory_bytes() > MODULE_BYTES_MAX,
-        Value::Object(object) => object.len() > FREED_AT_ONCE_MAX,
+    match entry.entry().hot_value() {
+        Some(Value::Object(ObjectRef::Module(_))) => entry.entry().memory_bytes() > MODULE_BYTES_MAX,
+        Some(Value::Object(object)) => object.len() > FREED_AT_ONCE_MAX,
         _ => false,
     }
 }

@@ -29,6 +29,16 @@ impl Databases {
         others + changing
     }
 
+    /// The present number of the database that has this ID in the file of cold values.
+    pub(super) fn number_of(&self, id: u32) -> Option<usize> {
+        let has_id = |database: &Database| database.tier().is_some_and(|tier| tier.id == id);
+        match self.all.get(id as usize).is_some_and(has_id) || seawall_base::injected!("flex-forgets-swapdb")
+        {
+            true => Some(id as usize),
+            false => self.all.iter().position(has_id),
+        }
+    }
+
     #[cold]
     fn count_bytes(&self) -> usize {
         self.all.iter().map(Database::memory_bytes).sum()

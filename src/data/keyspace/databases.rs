@@ -1,22 +1,28 @@
 //! All databases of a node together.
 
+use std::rc::Rc;
+
+use super::cold_snapshot::ColdSnapshot;
 use super::database::Database;
 use super::database_list::Databases;
 use super::key::Hasher;
 use super::snapshot::{Shown, SnapshotStep};
+use crate::flex::Store;
 
 /// All databases of a node. They hash keys with the same secret.
 pub struct Keyspace {
     /// The databases; the index is the number that SELECT takes.
     pub databases: Databases,
     hasher: Hasher,
+    /// Present if values may be cold.
+    cold: Option<Box<ColdSnapshot>>,
 }
 
 impl Keyspace {
     /// Creates `databases` empty databases.
     pub fn new(databases: usize, hasher: Hasher) -> Self {
         let new = |number| if number == 0 { Database::new(hasher) } else { Database::unused(hasher) };
-        Self { databases: (0..databases).map(new).collect(), hasher }
+        Self { databases: (0..databases).map(new).collect(), hasher, cold: None }
     }
 
     /// The hasher that makes the keys for all databases.
@@ -37,6 +43,12 @@ impl Keyspace {
         // The parts of one value must not be mixed with other entries, even if SWAPDB has reordered the
         // databases. So a database that is in the middle of a value goes first.
         let within = self.databases.iter().position(Database::snapshot_is_within_value);
+        self.cold.iter_mut().for_each(|cold| cold.waits = false);
+        if let Some(cold) = self.cold.as_mut().filter(|_| within.is_none())
+            && cold.step((&mut self.databases, &self.hasher), buckets, &mut sink)
+        {
+            return SnapshotStep::More;
+        }
         for database in self.databases.iter_mut().skip(within.unwrap_or_default()) {
             let label = database.snapshot_label().unwrap_or_default();
             let step = database.snapshot_step(buckets, |shown| sink(label, shown));
@@ -73,5 +85,40 @@ impl Keyspace {
     #[inline]
     pub fn memory_bytes(&self) -> usize {
         self.databases.memory_bytes()
+    }
+}
+
+#[doc(hidden)]
+impl Keyspace {
+    /// Lets values be spilled to this file.
+    pub fn attach(&mut self, store: &Rc<Store>) {
+        (0..).zip(&mut self.databases).for_each(|(id, database)| database.attach(store.clone(), id));
+        self.cold = Some(Box::new(ColdSnapshot::new(store.clone())));
+    }
+
+    /// As many empty databases, with the same hasher and the same file.
+    pub fn empty_like(&self) -> Keyspace {
+        let mut empty = Keyspace::new(self.databases.len(), self.hasher);
+        self.databases[0].tier().into_iter().for_each(|tier| empty.attach(&tier.store));
+        empty
+    }
+
+    /// The iterations that have just begun are for all keys, so it pays to read the whole file.
+    pub fn read_in_order(&mut self) {
+        self.cold.iter_mut().for_each(|cold| cold.read_in_order());
+    }
+
+    pub(super) fn is_read_in_order(&self) -> bool {
+        self.cold.as_ref().is_some_and(|cold| cold.is_reading_in_order())
+    }
+
+    /// Whether the snapshot under way lacks a value that cannot be read.
+    pub fn has_snapshot_loss(&mut self) -> bool {
+        self.databases.iter_mut().filter_map(|it| it.snapshot_mut()?.cold.as_ref()).any(|cold| cold.has_loss)
+    }
+
+    /// Whether the last step of a snapshot could do nothing until a read ends.
+    pub fn snapshot_waits(&self) -> bool {
+        self.cold.as_ref().is_some_and(|cold| cold.waits)
     }
 }

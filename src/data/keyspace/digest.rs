@@ -93,7 +93,7 @@ pub fn value_digest(entry: EntryRef<'_>) -> Digest {
 fn each(database: &super::Database, mut each: impl FnMut(EntryRef<'_>)) {
     let mut cursor = 0;
     loop {
-        cursor = database.scan(cursor, &mut each);
+        cursor = database.scan(cursor, |entry| database.with_value(entry, &mut each));
         if cursor == 0 {
             return;
         }

@@ -94,9 +94,9 @@ impl<'a> Occupied<'a> {
 
     /// Sets or clears the expiry (Unix time in milliseconds).
     pub fn set_expiry(&mut self, expiry: Option<i64>) {
-        let before = self.before_change();
+        let before = self.before_any_change();
         self.inner.set_expiry(expiry);
-        self.after_change(before);
+        self.after_any_change(before);
     }
 
     /// Removes the entry from the database and returns it.
@@ -125,6 +125,16 @@ impl<'a> Occupied<'a> {
     /// Tells the ledger, if there is one. The result is for [`Occupied::after_change`], which must follow.
     #[inline(always)]
     fn before_change(&mut self) -> Option<Figures> {
+        let before = self.before_any_change()?;
+        if let Some(tier) = &mut self.ledger.as_deref_mut()?.tier {
+            tier.before_change(self.slot, self.hash, self.inner.entry());
+        }
+        Some(before)
+    }
+
+    /// The part that also applies if the value stays as it is.
+    #[inline(always)]
+    fn before_any_change(&mut self) -> Option<Figures> {
         if self.ledger.as_deref_mut()?.before_change(self.slot, self.hash, self.inner.entry()) {
             self.inner.set_mark(true);
         }
@@ -133,6 +143,16 @@ impl<'a> Occupied<'a> {
 
     #[inline(always)]
     fn after_change(&mut self, before: Option<Figures>) {
+        if before.is_some() {
+            self.after_any_change(before);
+            if let Some(tier) = self.ledger.as_deref_mut().and_then(|ledger| ledger.tier.as_mut()) {
+                tier.after_change(self.slot, self.hash, Some(self.inner.entry()));
+            }
+        }
+    }
+
+    #[inline(always)]
+    fn after_any_change(&mut self, before: Option<Figures>) {
         if let (Some(before), Some(ledger)) = (before, self.ledger.as_deref_mut()) {
             ledger.after_change(self.slot, before, Figures::of_entries(self.inner.table()));
         }
@@ -143,6 +163,10 @@ impl<'a> Occupied<'a> {
 fn remove_noted(inner: table::Occupied<'_, Object>, ledger: &mut Ledger, slot: u16, hash: u64) -> OwnedEntry {
     ledger.before_loss(slot, hash, inner.entry());
     ledger.before_change(slot, hash, inner.entry());
+    if let Some(tier) = &mut ledger.tier {
+        tier.before_change(slot, hash, inner.entry());
+        tier.after_change(slot, hash, None);
+    }
     let before = Figures::of(inner.table());
     let (removed, table) = inner.remove_from();
     ledger.after_change(slot, before, Figures::of(table));
@@ -169,8 +193,11 @@ impl Vacant<'_> {
             return;
         };
         let mark = ledger.marks_new(self.slot, self.hash);
-        let before = Figures::of(self.inner.table());
+        let (before, key) = (Figures::of(self.inner.table()), self.inner.key());
         let table = self.inner.insert(value, expiry, clock, mark);
         ledger.after_change(self.slot, before, Figures::of(table));
+        if let Some(tier) = &mut ledger.tier {
+            tier.on_insert(self.slot, self.hash, table.get(self.hash, key));
+        }
     }
 }

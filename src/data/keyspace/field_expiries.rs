@@ -22,8 +22,10 @@ const ELEMENT_BYTES: usize = 56;
 #[derive(Debug)]
 pub(super) struct FieldExpiries {
     elements: BTreeSet<Element>,
-    /// The expiry of the first element, or `i64::MAX`. It is kept here because it is read at every lookup.
+    /// The expiry of the first element, or `i64::MAX`.
     soonest: i64,
+    /// The same, or `i64::MIN` in a database that may have cold values. It is read at every lookup.
+    care_after: i64,
     /// The element that was checked last, in the search for outdated ones.
     checked: Element,
     /// The last element that the search for due ones has passed over.
@@ -32,7 +34,13 @@ pub(super) struct FieldExpiries {
 
 impl Default for FieldExpiries {
     fn default() -> Self {
-        Self { elements: BTreeSet::new(), soonest: i64::MAX, checked: (i64::MIN, 0, 0), spared: None }
+        Self {
+            elements: BTreeSet::new(),
+            soonest: i64::MAX,
+            care_after: i64::MAX,
+            checked: (i64::MIN, 0, 0),
+            spared: None,
+        }
     }
 }
 
@@ -41,6 +49,22 @@ impl FieldExpiries {
     #[inline]
     pub(super) fn is_due(&self, now_ms: i64) -> bool {
         self.soonest < now_ms
+    }
+
+    #[inline(always)]
+    pub(super) fn needs_care(&self, now_ms: i64) -> bool {
+        self.care_after < now_ms
+    }
+
+    pub(super) fn always_needs_care(&mut self) {
+        self.care_after = i64::MIN;
+    }
+
+    fn set_soonest(&mut self, soonest: i64) {
+        self.soonest = soonest;
+        if self.care_after != i64::MIN {
+            self.care_after = soonest;
+        }
     }
 
     #[inline]
@@ -64,7 +88,7 @@ impl FieldExpiries {
 
     pub(super) fn add(&mut self, element: Element) {
         self.elements.insert(element);
-        self.soonest = self.soonest.min(element.0);
+        self.set_soonest(self.soonest.min(element.0));
     }
 
     /// The next element to check. Elements are taken in turn.
@@ -85,6 +109,6 @@ impl FieldExpiries {
         if let Some(at_ms) = soonest_ms.filter(|at_ms| *at_ms > element.0) {
             self.elements.insert((at_ms, element.1, element.2));
         }
-        self.soonest = self.elements.first().map_or(i64::MAX, |first| first.0);
+        self.set_soonest(self.elements.first().map_or(i64::MAX, |first| first.0));
     }
 }

@@ -1,9 +1,11 @@
-//! Passes on changes to a database: to a point-in-time iteration, to the counts for each hash slot, and to the
-//! index of terms. A database that needs none of them has no ledger. Each change then costs it one predictable branch.
+//! Passes on changes to a database: to a point-in-time iteration, to the counts for each hash slot, to the
+//! index of terms, and to the file of cold values. A database that needs none of them has no ledger.
+//! Each change then costs it one predictable branch.
 
 use super::slots::Slots;
 use super::snapshot::Snapshot;
 use super::terms::Terms;
+use super::tier::Tier;
 use super::trimmed::Trimmed;
 use crate::types::{EntryRef, Table};
 
@@ -13,7 +15,8 @@ pub(super) struct Ledger {
     pub snapshot: Option<Snapshot>,
     pub slots: Option<Slots>,
     pub terms: Option<Terms>,
-    /// Trimmed tables whose terms and hashes with TTLs still count, each from a cursor on.
+    pub tier: Option<Box<Tier>>,
+    /// Trimmed tables whose terms, records and hashes with TTLs still count, each from a cursor on.
     pub trimmed: Vec<(Trimmed, u64)>,
 }
 
@@ -57,7 +60,9 @@ impl Ledger {
     /// stays in the table, it must then be marked.
     #[inline]
     pub(super) fn before_change(&mut self, slot: u16, hash: u64, entry: EntryRef<'_>) -> bool {
-        self.snapshot.as_mut().is_some_and(|snapshot| snapshot.before_change(slot, hash, entry))
+        self.snapshot
+            .as_mut()
+            .is_some_and(|snapshot| snapshot.before_change(slot, hash, entry, self.tier.as_deref()))
     }
 
     /// Must be called before an entry loses its value.

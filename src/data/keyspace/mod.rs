@@ -12,6 +12,8 @@
 
 pub mod access;
 mod cleared;
+mod cold_copies;
+mod cold_snapshot;
 pub mod database;
 mod database_list;
 mod databases;
@@ -28,6 +30,9 @@ mod snapshot_tests;
 mod terms;
 #[cfg(test)]
 mod tests;
+mod tier;
+#[doc(hidden)]
+pub mod tiering;
 mod timed_hashes;
 mod trimmed;
 

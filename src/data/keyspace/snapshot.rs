@@ -22,6 +22,8 @@
 //! If the database is cleared during a walk, the iteration takes over the old tables (`detached`). Later
 //! changes to the database no longer concern it. It frees the tables when it has shown them. In the same way it
 //! keeps the table of a hash slot that is trimmed ahead of the walk.
+//!
+//! A cold entry becomes an ordinary copy when its record has been read, so only hot entries are shown.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, VecDeque};
@@ -30,7 +32,11 @@ use std::rc::Rc;
 use seawall_base::{injected, tuned};
 
 use super::cleared::Cleared;
+use super::cold_copies::ColdCopies;
+use super::tier::Tier;
 use super::trimmed::Trimmed;
+use crate::flex::Extent;
+use crate::flex::reading::Progress;
 use crate::types::{EntryRef, Frozen, Head, OwnedEntry, Part, Table, size_class};
 
 /// How many copies, or elements of a frozen value, a step may show for each bucket that it may visit.
@@ -149,12 +155,15 @@ pub(super) struct Snapshot {
     pub(super) only: Option<Rc<[bool]>>,
     /// The walk takes these tables in place of the database's.
     trimmed: BTreeMap<usize, Trimmed>,
+    /// Present if values may be cold, until nothing more is shown.
+    pub(super) cold: Option<Box<ColdCopies>>,
 }
 
 impl Snapshot {
     /// Begins an iteration. Entries that take more than `whole_bytes_max` bytes are shown in parts.
-    pub(super) fn new(label: usize, whole_bytes_max: usize) -> Self {
+    pub(super) fn new(label: usize, whole_bytes_max: usize, cold: Option<Box<ColdCopies>>) -> Self {
         Self {
+            cold,
             label,
             phase: Phase::Walking,
             slot: 0,
@@ -193,7 +202,8 @@ impl Snapshot {
         let frozen: usize = self.frozen.iter().map(FrozenEntry::memory_bytes).sum();
         let rows = size_class(self.copies.capacity() * size_of::<OwnedEntry>())
             + size_class(self.frozen.capacity() * size_of::<FrozenEntry>());
-        self.copies_bytes + frozen + rows + detached + self.freeing.memory_bytes()
+        let cold = self.cold.as_deref().map_or(0, ColdCopies::memory_bytes);
+        self.copies_bytes + cold + frozen + rows + detached + self.freeing.memory_bytes()
     }
 
     /// Whether the walk through the database's own tables has not reached this place yet.
@@ -212,22 +222,38 @@ impl Snapshot {
     /// Keeps the table of a trimmed hash slot, if the walk still needs it.
     pub(super) fn on_trim(&mut self, trimmed: &Trimmed) {
         if self.is_ahead(trimmed.slot, u64::MAX) && !injected!("trim-forgets-snapshot") {
+            self.cold.iter_mut().for_each(|cold| cold.keep_all_segments());
             self.trimmed.insert(trimmed.slot.into(), trimmed.clone());
         }
     }
 
     /// Copies or freezes an entry that is about to change, if the walk has not passed it. Returns true if it
     /// did. The caller must then mark the entry.
-    pub(super) fn before_change(&mut self, slot: u16, hash: u64, entry: EntryRef<'_>) -> bool {
-        let needed = !entry.is_marked() && self.is_ahead(slot, hash);
-        if needed && let Some(frozen) = FrozenEntry::of(entry, self.whole_bytes_max) {
-            self.frozen.push_back(frozen);
-        } else if needed {
-            let copy = entry.to_owned();
-            self.copies_bytes += copy.entry().memory_bytes();
-            self.copies.push_back(copy);
+    pub(super) fn before_change(
+        &mut self,
+        slot: u16,
+        hash: u64,
+        entry: EntryRef<'_>,
+        tier: Option<&Tier>,
+    ) -> bool {
+        if entry.is_marked() || !self.is_ahead(slot, hash) {
+            return false;
         }
-        needed
+        if let Some((cold, record)) =
+            self.cold.as_mut().zip(tier.and_then(|it| it.record_of(slot, hash, entry)))
+        {
+            cold.add(record, entry);
+        } else if let Some(frozen) = FrozenEntry::of(entry, self.whole_bytes_max) {
+            self.frozen.push_back(frozen);
+        } else {
+            self.push_copy(entry.to_owned());
+        }
+        true
+    }
+
+    fn push_copy(&mut self, copy: OwnedEntry) {
+        self.copies_bytes += copy.entry().memory_bytes();
+        self.copies.push_back(copy);
     }
 
     /// Takes over the tables of a database that is being cleared, if the walk still needs them. Otherwise
@@ -238,6 +264,7 @@ impl Snapshot {
         }
         match self.phase {
             Phase::Walking => {
+                self.cold.iter_mut().for_each(|cold| cold.keep_all_segments());
                 self.detached = Some(tables);
                 None
             }
@@ -252,6 +279,7 @@ impl Snapshot {
 
     /// Stops showing anything. Copies that wait are still dropped in slices, not all at once.
     pub(super) fn abort(&mut self) {
+        self.cold = None;
         self.phase = match self.phase {
             Phase::Walking if self.detached.is_none() => Phase::Clearing,
             Phase::Clearing => Phase::Clearing,
@@ -266,13 +294,13 @@ impl Snapshot {
         buckets: usize,
         mut sink: impl FnMut(Shown<'_>),
     ) -> SnapshotStep {
-        let elements = buckets.saturating_mul(COPIES_PER_BUCKET);
-        if !self.frozen.is_empty() {
-            self.show_frozen(elements, &mut sink);
+        let has_frozen = !self.frozen.is_empty();
+        self.show_copies(buckets, &mut sink);
+        if has_frozen {
             self.end_if_shown();
             return self.state();
         }
-        self.take_copies(elements, &mut sink);
+
         match self.phase {
             Phase::Walking => self.walk(tables, buckets, &mut sink),
             Phase::Copies => self.end_if_shown(),
@@ -280,6 +308,16 @@ impl Snapshot {
             Phase::Freeing => self.free(buckets),
         }
         self.state()
+    }
+
+    /// Shows some of the frozen values, or else of the copies.
+    pub(super) fn show_copies(&mut self, buckets: usize, sink: &mut impl FnMut(Shown<'_>)) {
+        let elements = buckets.saturating_mul(COPIES_PER_BUCKET);
+        if self.frozen.is_empty() {
+            self.take_copies(elements, sink)
+        } else {
+            self.show_frozen(elements, sink)
+        }
     }
 
     fn state(&self) -> SnapshotStep {
@@ -348,7 +386,17 @@ impl Snapshot {
                 (self.slot, self.position) = (self.slot + 1, 0);
             }
             let Some(table) = table_of(self.slot) else { break };
-            match table.sweep(self.position, &mut each) {
+            let each = |entry: EntryRef<'_>| match self
+                .cold
+                .as_mut()
+                .and_then(|it| Some((it, Extent::of(entry)?)))
+            {
+                Some((cold, extent)) => {
+                    cold.add_walked(self.slot as u16, table.hash_of(entry.key()), extent, entry)
+                }
+                None => each(entry),
+            };
+            match table.sweep(self.position, each) {
                 Some(next) => self.position = next,
                 None => (self.slot, self.position) = (self.slot + 1, 0),
             }
@@ -368,8 +416,8 @@ impl Snapshot {
     }
 
     fn end_if_shown(&mut self) {
-        if self.phase == Phase::Copies && self.copies.is_empty() && self.frozen.is_empty() {
-            self.phase = Phase::Freeing;
+        if self.phase == Phase::Copies && !self.has_copies() && !self.waits_for_reads() {
+            (self.phase, self.cold) = (Phase::Freeing, None);
         }
     }
 
@@ -378,5 +426,41 @@ impl Snapshot {
             self.freeing = Cleared::new(tables);
         }
         self.freeing.free_step(buckets);
+    }
+}
+
+/// Values that come from the file.
+impl Snapshot {
+    pub(super) fn has_copies(&self) -> bool {
+        !self.copies.is_empty() || !self.frozen.is_empty()
+    }
+
+    pub(super) fn add_copy(&mut self, copy: OwnedEntry) {
+        match FrozenEntry::of(copy.entry(), self.whole_bytes_max) {
+            Some(frozen) => self.frozen.push_back(frozen),
+            None => self.push_copy(copy),
+        }
+    }
+
+    pub(super) fn waits_for_reads(&self) -> bool {
+        self.cold.as_ref().is_some_and(|cold| {
+            if self.phase == Phase::Walking { cold.is_behind() } else { !cold.is_empty() }
+        })
+    }
+
+    /// Makes copies of about so many bytes from reads that have ended, and begins others while more than `left` records
+    /// wait. False if none has ended.
+    pub(super) fn read_cold_copies(&mut self, left: usize, bytes: usize) -> bool {
+        while let Some(cold) =
+            self.cold.as_mut().filter(|_| self.copies_bytes < bytes && self.frozen.is_empty())
+        {
+            cold.read_more(left);
+            match cold.step() {
+                Progress::Done(copy) => self.add_copy(copy),
+                Progress::Working => return true,
+                Progress::Waiting | Progress::Lost => break,
+            }
+        }
+        self.has_copies()
     }
 }

@@ -46,5 +46,5 @@ impl TimedHashes {
 
 #[cold]
 fn is_timed(entry: EntryRef<'_>) -> bool {
-    matches!(entry.value(), Value::Object(ObjectRef::Hash(hash)) if hash.soonest().is_some())
+    matches!(entry.hot_value(), Some(Value::Object(ObjectRef::Hash(hash))) if hash.soonest().is_some())
 }

@@ -11,6 +11,7 @@ use seawall_data::types::module::ValueType;
 
 use super::command_flags::USES_DATA;
 use super::data_use::uses_data;
+use super::value_use::ValueUse;
 use crate::command::{Category, Command, Find, Flag, KeySpec, Module};
 use crate::state::contract::ModuleState;
 use crate::state::holder::NewState;
@@ -33,6 +34,7 @@ pub struct Row {
     /// The numbers of arguments that the arity allows.
     pub(crate) arguments: Range<usize>,
     pub(crate) plain: Plain,
+    pub(crate) value_use: ValueUse,
     /// Whether a request with a large reply has changed nothing, so that it can run again.
     pub(crate) is_repeatable: bool,
 }
@@ -166,6 +168,7 @@ impl CommandTable {
             subcommands: Vec::new(),
             arguments,
             plain,
+            value_use: ValueUse::of(command.name),
         });
         self.add_module_of(command);
         for sub in command.subcommands {

@@ -88,7 +88,7 @@ impl Engine {
         let Entry::Occupied(mut occupied) = self.keyspace.databases[db].entry(key) else { return 0 };
         // This is checked first, since an edit counts as a write, for which a snapshot may have to copy the
         // value.
-        if !has_due(occupied.entry().value(), now.wall.millis()) {
+        if !occupied.entry().hot_value().is_some_and(|value| has_due(value, now.wall.millis())) {
             return 0;
         }
         let mut gone = Vec::new();

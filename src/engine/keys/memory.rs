@@ -14,6 +14,7 @@ use tracing::warn;
 
 use super::eviction_policy::{access, policy};
 use crate::activity::{Activity, Blocker};
+use crate::flex::state::Flex;
 use crate::observability::stats::CommandLog;
 use crate::roles::transfer::state::hidden;
 use crate::state::Change;
@@ -49,6 +50,7 @@ impl Engine {
         self.identity.startup_memory_bytes
             + self.keyspace.memory_bytes()
             + self.incoming_bytes()
+            + self.flex.as_ref().map_or(0, |flex| flex.tiering.memory_bytes())
             + self.garbage.bytes()
             + self.transfer.trimmed_bytes
             + self.export_buffered_bytes()
@@ -112,7 +114,7 @@ impl Engine {
             Some(_) => false,
             None => !self.evict_if_full(now),
         };
-        if self.is_out_of_memory && needs_memory { Err(Failure::OOM) } else { Ok(()) }
+        if self.is_out_of_memory && needs_memory { Err(self.out_of_memory()) } else { Ok(()) }
     }
 
     /// Evicts keys if the limit is exceeded. False if it is exceeded and nothing can be evicted.
@@ -158,9 +160,12 @@ impl Engine {
     }
 
     /// Whether keys have to be evicted: `maxmemory` is exceeded even without the memory that waits to be
-    /// freed.
+    /// freed, and no wait for the disk would help.
     pub(crate) fn is_memory_full(&self) -> bool {
-        self.exceeds_limit(self.unfreed_bytes())
+        let stays = |flex: &Flex| {
+            !self.can_spill() && self.exceeds_limit(self.unfreed_bytes() + flex.tiering.transient_bytes())
+        };
+        self.exceeds_limit(self.unfreed_bytes()) && self.flex.as_deref().is_none_or(stays)
     }
 
     /// The memory that waits to be freed.
@@ -199,7 +204,7 @@ impl Engine {
 
     /// Logs a warning if a new `maxmemory` is less than the memory in use.
     pub fn warn_of_low_limit(&self) {
-        if self.exceeds_limit(0) {
+        if self.exceeds_limit(self.spillable_bytes()) {
             let used = self.used_memory().saturating_sub(self.memory_not_evictable());
             warn!(
                 "WARNING: the new maxmemory value set via CONFIG SET ({}) is smaller than the current memory usage ({used}). This will \
@@ -240,7 +245,7 @@ impl Engine {
         true
     }
 
-    fn evict(&mut self, db: usize, key: &[u8], now: Now) {
+    pub(crate) fn evict(&mut self, db: usize, key: &[u8], now: Now) {
         let key: Key<'_> = self.keyspace.hasher().key(key);
         let begin = self.measure();
         if let Some(evicted) = self.keyspace.databases[db].remove(&key) {
@@ -277,6 +282,7 @@ impl Engine {
     pub fn memory_policy_changed(&mut self) {
         self.access = access(&self.config);
         self.eviction.clear();
+        self.configure_flex();
         self.resize_budget();
         // The next command must not have to evict all that a lower limit requires.
         self.keyspace_bytes_seen = self.keyspace.memory_bytes();

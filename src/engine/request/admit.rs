@@ -48,6 +48,11 @@ impl Engine {
         until: Monotonic,
         now: Now,
     ) -> Flow {
+        // If another gate delays it now, it keeps no pins.
+        self.flex
+            .iter_mut()
+            .filter(|flex| !flex.is_waiting(client) && until > now.mono)
+            .for_each(|flex| _ = flex.release(client));
         if self.budget.queues.is_woken(client) {
             // Its turn for the budget has come, but another gate delays it.
             self.leave_queue(client);
@@ -84,6 +89,7 @@ impl Engine {
             return Flow::Abort;
         }
         self.leave_queue(client);
+        self.flex.iter_mut().for_each(|flex| _ = flex.release(client));
         let session = &mut self.sessions[client];
         session.restoring = None;
         let version = session.version;

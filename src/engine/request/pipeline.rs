@@ -73,6 +73,10 @@ impl Engine {
                 || self.wants_argument()
             {
                 let flow = Flow::of(flow);
+                if matches!(flow, Flow::Paused(_)) {
+                    let Requests { batch, input, prepared, range, .. } = requests;
+                    self.fetch_ahead(client, range.map(move |at| (batch.request(at, input), prepared[at])));
+                }
                 self.finish(client, request, prepared, flow.sleeps() + Duration::from_nanos(nanos), now);
                 return Some((index, flow));
             }

@@ -33,7 +33,8 @@ impl Engine {
             return;
         };
         let key = Key { bytes: request.arg(self.table.row(id).first_key), hash, slot };
-        if let Some(Value::Object(object)) = self.keyspace.databases[db].get(&key).map(|entry| entry.value())
+        if let Some(Value::Object(object)) =
+            self.keyspace.databases[db].get(&key).and_then(|entry| entry.hot_value())
         {
             let element =
                 |(request, it): (_, Prepared)| self.table.row(it.command?).command.element_of(request);

@@ -35,6 +35,11 @@ pub trait ModuleState: Any {
         false
     }
 
+    /// Whether it still has to read the value of a key, which should then stay in memory.
+    fn needs_value(&self, key: &[u8]) -> bool {
+        false
+    }
+
     /// Does a slice of work. True if more of this urgency can be done.
     fn step(&mut self, data: Data<'_>, turn: &mut Turn) -> bool {
         false

@@ -77,6 +77,10 @@ impl States {
         &mut **self.incoming.as_mut().unwrap_or(&mut self.live)
     }
 
+    pub fn needs_value(&self, key: &[u8]) -> bool {
+        self.is_active && self.incoming.iter().chain([&self.live]).any(|state| state.needs_value(key))
+    }
+
     /// Returns whether the state is concerned.
     pub fn tell(&mut self, change: Change<'_>) -> bool {
         let is_concerned = self.is_active && self.live.on_change(change);

@@ -53,7 +53,7 @@ impl<R: Runtime> Connection<R> {
 
     /// Waits for the end of a pause, or until the client is woken. Earlier replies are sent meanwhile. Like
     /// in Redis, the requests of a client that is gone by then are dropped: it may have sent them again.
-    /// Those that wait for the budget are kept.
+    /// Those that wait for the budget or the disk are kept.
     pub async fn wait(&mut self, until: Monotonic) -> Wake {
         if until <= R::now() {
             // A request that works in slices only lets others run. It is completed even if its client has
@@ -62,8 +62,9 @@ impl<R: Runtime> Connection<R> {
             self.unparsed = !self.input.is_empty();
             return Wake::Answered;
         }
-        // While DEBUG SLEEP lasts, nothing may be read.
-        let mut may_read = self.shared.frozen_until.get() <= R::now();
+        // While DEBUG SLEEP lasts, nothing may be read. Nor for a client that outruns the disk: its input would fill the memory.
+        self.has_waited_for_disk = self.shared.engine.borrow().has_waited_for_disk(self.client);
+        let mut may_read = !self.has_waited_for_disk && self.shared.frozen_until.get() <= R::now();
         let is_kept = self.shared.engine.borrow().is_postponed(self.client);
         let mut sleep = std::pin::pin!(R::sleep_until(until));
         let wake = std::future::poll_fn(|cx| {

@@ -76,6 +76,8 @@ pub(super) struct Connection<R: Runtime> {
     was_loan_short: bool,
     /// Its last requests have closed other connections.
     has_killed: bool,
+    /// Its last wait was for a cold value or for room.
+    has_waited_for_disk: bool,
     /// While traces are on: since when replies wait at the gate.
     held_since: Option<UnixTime>,
 }
@@ -151,6 +153,7 @@ impl<R: Runtime> Connection<R> {
             plain_turns: 0,
             was_loan_short: false,
             has_killed: false,
+            has_waited_for_disk: false,
             held_since: None,
         }
     }

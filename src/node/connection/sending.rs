@@ -63,6 +63,7 @@ impl<R: Runtime> Connection<R> {
         scratch.output.clear();
         scratch.output.shrink_to(OUTPUT_KEPT_BYTES);
         let sent = match sent {
+            Err(_) if self.drops_replies() => 0,
             // The event must still be handled. For example, a script that was left suspended would block all
             // clients.
             Err(e) if matches!(progress, Progress::Stopped(_)) => {
@@ -124,7 +125,18 @@ impl<R: Runtime> Connection<R> {
         if let Some(buffer) = self.output.give_back() {
             self.shared.scratch.borrow_mut().take_back(buffer);
         }
-        flushed.map_ok(drop)
+        flushed.map(|it| it.map(drop).or_else(|e| if self.drops_replies() { Ok(()) } else { Err(e) }))
+    }
+
+    /// After a failed write. Redis runs all that it has read before it writes, so a client may send requests and close.
+    /// A wait for the disk must not lose them.
+    #[cold]
+    fn drops_replies(&mut self) -> bool {
+        let has_more = self.has_waited_for_disk && self.unparsed;
+        if has_more {
+            self.output.clear();
+        }
+        has_more
     }
 
     fn wait_at_gate(&mut self, position: u64) {

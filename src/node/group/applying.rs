@@ -105,6 +105,9 @@ impl<R: Runtime> Applying<R> {
         }
         with(&self.shared, |_, _| ());
         wake_replicas(&self.shared, &mut self.shared.engine.borrow_mut());
+        if let Some(client) = self.client.filter(|_| self.applier.is_held) {
+            self.shared.pause_for_disk(client).await;
+        }
         if self.continues.1 < range.end {
             R::yield_now().await;
         }
@@ -124,6 +127,7 @@ impl<R: Runtime> Applying<R> {
             applied.map_err(|unapplied| unapplied.to_string())?;
             self.entries.pop_front_if(|entry| entry.is_empty());
             if self.applier.is_held {
+                self.entries.iter().skip(1).for_each(|later| engine.fetch_ahead_in(client, later));
                 break;
             }
         }

@@ -76,7 +76,9 @@ impl<'a, R: Runtime> Source<'a, R> {
     async fn send_snapshot(&mut self) -> Result<(), String> {
         self.advance(JobState::Snapshotting);
         loop {
-            match with(self.link.shared, Engine::export_snapshot)? {
+            let exported = with(self.link.shared, Engine::export_snapshot)?;
+            self.link.shared.pause_for_snapshot().await;
+            match exported {
                 Exported::Bytes(bytes) => self.exchange(&bytes, Duration::ZERO).await?,
                 Exported::Wait(time) => self.exchange(&[], time).await?,
                 Exported::End => break,

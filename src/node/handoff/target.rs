@@ -141,7 +141,10 @@ impl<R: Runtime> Target<'_, R> {
                 self.link.say(&["ACK", &self.received_bytes.to_string()]).await?
             }
             Imported::All => {}
-            Imported::More => R::yield_now().await,
+            Imported::More => {
+                self.link.shared.pause_for_disk(self.client).await;
+                R::yield_now().await
+            }
             Imported::Other(request) => self.on_message(request.request()).await?,
         }
         Ok(())

@@ -240,6 +240,10 @@ impl<'a, R: Runtime> Transfer<'a, R> {
         let (key, bytes_max) = ((self.migration.db, key), engine.borrow().payload_bytes_max());
         loop {
             self.wait_for_turn().await?;
+            if !engine.borrow_mut().has_value_of(self.client, key.0, key.1) {
+                self.shared.pause_for_disk(self.client).await;
+                continue;
+            }
             let cargo = engine.borrow_mut().cargo_within(key, R::now() < deadline, bytes_max, now::<R>());
             match cargo {
                 None => return Ok(Dumped::OverBudget),

@@ -18,13 +18,20 @@ pub(crate) struct Behind<R: Runtime> {
     piece: Option<Pin<Box<dyn Future<Output = io::Result<()>>>>>,
     unsynced_bytes: usize,
     incremental: bool,
+    /// The bytes so far, if their pages are dropped after each sync.
+    uncached_bytes: Option<u64>,
 }
 
 impl<R: Runtime> Behind<R> {
     /// Appends to this file, which must not be used otherwise meanwhile. `incremental` means that it is
     /// synced from time to time.
     pub fn new(file: R::File, incremental: bool) -> Behind<R> {
-        Behind { file, piece: None, unsynced_bytes: 0, incremental }
+        Behind { file, piece: None, unsynced_bytes: 0, incremental, uncached_bytes: None }
+    }
+
+    /// For a file that may be much larger than the memory.
+    pub fn uncached_if(self, is_uncached: bool) -> Behind<R> {
+        Behind { uncached_bytes: is_uncached.then_some(0), ..self }
     }
 
     /// Whether the next piece can be written without waiting. Returns an error if the last one could not be
@@ -40,6 +47,11 @@ impl<R: Runtime> Behind<R> {
     /// Waits until the last piece is written, then starts to write this one.
     pub async fn write(&mut self, bytes: Vec<u8>) -> io::Result<()> {
         self.wait().await?;
+        self.uncached_bytes
+            .iter()
+            .filter(|_| self.unsynced_bytes == 0)
+            .for_each(|end| self.file.drop_pages(*end));
+        self.uncached_bytes = self.uncached_bytes.map(|end| end + bytes.len() as u64);
         self.unsynced_bytes += bytes.len();
         let sync = self.incremental && self.unsynced_bytes >= tuned!(SYNC_BYTES, 1..=4096);
         if sync {

@@ -95,6 +95,7 @@ pub(super) async fn read<R: Runtime>(
     loop {
         let length = file.read_at(&mut buffer, offset)?;
         offset += length as u64;
+        shared.drop_pages_behind(file, offset, length);
         let take = |portion: &[u8]| intake.take::<R>(&mut shared.engine.borrow_mut(), portion);
         let ended = in_portions(shared, &buffer[..length], take).await?;
         shared.engine.borrow_mut().note_loaded(before + offset);
@@ -129,6 +130,7 @@ pub(crate) async fn in_portions<R: Runtime>(
             R::yield_now().await;
             slice = R::now();
         }
+        shared.make_room_for_load().await?;
         let is_whole = take(portion)?;
         complete_state(shared).await;
         if is_whole {

@@ -21,6 +21,9 @@ use crate::shared::Shared;
 /// The first bytes of a file in RDB format.
 const DUMP_MAGIC: [&[u8]; 2] = [b"REDIS", b"VALKEY"];
 
+/// With a cold value, those of the commands in so many further bytes are fetched.
+const AHEAD_BYTES: u64 = 64 << 10;
+
 /// The files of an AOF, in the order in which they are loaded.
 pub(crate) struct Files<R: Runtime> {
     files: Vec<Found<R>>,
@@ -115,7 +118,8 @@ async fn load_all<R: Runtime>(
         let mut loading =
             Loading { shared, found, client, before, is_altered, is_whole, torn_end: *torn_end };
         loading.load(is_last).await.map_err(|e| {
-            let text = format!("Bad file format reading the append only file {}: {e}.", found.name);
+            let what = if e.kind() == io::ErrorKind::OutOfMemory { "Error" } else { "Bad file format" };
+            let text = format!("{what} reading the append only file {}: {e}.", found.name);
             io::Error::new(e.kind(), text)
         })?;
         (before, is_altered) = (before + found.bytes, loading.is_altered);
@@ -203,6 +207,9 @@ impl<R: Runtime> Loading<'_, R> {
                         while !self.prepare_state(&batch) {
                             share_time::<R>(&mut slice).await;
                         }
+                        if self.shared.engine.borrow().flex.is_some() {
+                            self.wait_for_values(&batch).await?;
+                        }
                         self.run(batch)?;
                     }
                     Next::More => break,
@@ -264,6 +271,23 @@ impl<R: Runtime> Loading<'_, R> {
         let mut engine = self.shared.engine.borrow_mut();
         !engine.has_state()
             || batch.commands().next().is_none_or(|it| engine.prepare_state_for(it, now::<R>()))
+    }
+
+    async fn wait_for_values(&self, batch: &AtomicBatch<'_>) -> io::Result<()> {
+        let engine = &self.shared.engine;
+        let requests =
+            Vec::from_iter(batch.commands().map(|it| (it, engine.borrow().prepare_applied(0, it))));
+        self.shared.make_room_for_load().await?;
+        while !engine.borrow_mut().has_values_for(self.client, requests.iter().copied()) {
+            let ahead = read_exactly(
+                &self.found.file,
+                batch.start,
+                self.found.bytes.saturating_sub(batch.start).min(AHEAD_BYTES),
+            )?;
+            engine.borrow_mut().fetch_ahead_in(self.client, &ahead);
+            self.shared.pause_for_disk(self.client).await;
+        }
+        Ok(())
     }
 
     fn run(&mut self, batch: AtomicBatch<'_>) -> io::Result<()> {

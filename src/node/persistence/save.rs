@@ -179,6 +179,7 @@ pub(crate) async fn write_parts<R: Runtime>(
     let mut pace = Pace::Save(0);
     loop {
         let step = writing.snapshot.slice::<R>(&mut shared.engine.borrow_mut());
+        shared.pause_for_snapshot().await;
         pace.keep(shared).await;
         if shared.engine.borrow().persistence.is_aborted() {
             return Err(io::ErrorKind::Interrupted.into());
@@ -200,7 +201,7 @@ impl<R: Runtime> Writing<R> {
             Purpose::Dump | Purpose::Sync => engine.config.rdb_save_incremental_fsync,
             Purpose::Base | Purpose::Backup => engine.config.aof_rewrite_incremental_fsync,
         };
-        Ok(Writing { file: Behind::new(file, incremental), snapshot })
+        Ok(Writing { file: Behind::new(file, incremental).uncached_if(engine.flex.is_some()), snapshot })
     }
 
     /// Writes the collected bytes if there are at least `bytes`, and if the last write has ended or too many

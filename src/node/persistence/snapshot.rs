@@ -64,7 +64,10 @@ impl Snapshot {
         for _ in 0..tuned!(STEPS_MAX, 1..=4) {
             let step = self.step(engine);
             self.paused_at = R::stopwatch();
-            if step == SnapshotStep::Done || self.form.buffered() >= WAITING_BYTES_MAX || self.paused_at > end
+            if step == SnapshotStep::Done
+                || self.form.buffered() >= WAITING_BYTES_MAX
+                || self.paused_at > end
+                || engine.keyspace.snapshot_waits()
             {
                 return step;
             }

@@ -73,7 +73,10 @@ impl<R: Runtime> Copying<'_, R> {
         }
         self.with(|engine| engine.show_shard_job(JobState::Snapshotting, now::<R>()));
         loop {
-            match self.with(|engine| engine.export_snapshot(now::<R>())).map_err(io::Error::other)? {
+            let exported =
+                self.with(|engine| engine.export_snapshot(now::<R>())).map_err(io::Error::other)?;
+            self.shared.pause_for_snapshot().await;
+            match exported {
                 Exported::Bytes(bytes) => self.send(&bytes).await?,
                 Exported::Wait(time) => self.idle(time).await?,
                 Exported::End => return Ok(()),

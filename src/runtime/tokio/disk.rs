@@ -71,6 +71,11 @@ impl File for DiskFile {
         Some(crate::UnixTime(status.ctime().checked_mul(1_000_000)?.checked_add(status.ctime_nsec() / 1000)?))
     }
 
+    fn drop_pages(&self, end: u64) {
+        let file = self.append.clone();
+        drop(pool::BACKGROUND.run(move || super::direct::system::drop_pages(&file, 0, end)));
+    }
+
     fn set_length(&self, length: u64) -> io::Result<()> {
         self.append.set_len(length)
     }

@@ -8,6 +8,7 @@
 
 pub mod allocator;
 mod crash;
+mod direct;
 mod disk;
 pub mod host;
 pub mod input;
@@ -28,6 +29,7 @@ pub mod supervisor;
 pub use disk::DiskFile;
 pub use network::{Socket, SocketListener};
 
+use super::direct::{DirectFile, FileSystem};
 use super::{Detached, Monotonic, OpenMode, Phase, ProcessCpu, ProcessMemory, Program, Runtime, UnixTime};
 
 use std::future::Future;
@@ -208,6 +210,15 @@ impl Runtime for Tokio {
 
     fn open_locked(path: &Path) -> io::Result<DiskFile> {
         disk::open_locked(path)
+    }
+
+    fn open_direct(path: &Path, threads: usize) -> io::Result<Box<dyn DirectFile>> {
+        Ok(Box::new(direct::Threaded::open(&disk::reachable(path), threads)?))
+    }
+
+    fn file_system(directory: &Path) -> Option<FileSystem> {
+        let id = std::os::unix::fs::MetadataExt::dev(&std::fs::metadata(directory).ok()?);
+        Some(FileSystem { id, is_in_memory: direct::system::is_in_memory(directory) })
     }
 
     fn read_file(path: &Path) -> io::Result<Vec<u8>> {

@@ -39,7 +39,7 @@ pub(super) fn start_all() -> io::Result<()> {
     [&BACKGROUND, &NAMES, &IO].into_iter().try_for_each(Pool::start)
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

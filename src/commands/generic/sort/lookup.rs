@@ -25,6 +25,7 @@ pub(super) fn by_pattern(
     if options.store.is_some() {
         call.engine.expire_named_fields(call.db_index(), &key, field.into_iter(), call.now);
     }
+    call.engine.release_unforeseen();
     match (call.read(&key).0?.value(), field) {
         (Value::Object(ObjectRef::Hash(hash)), Some(field)) => {
             hash.get(field, now_ms).map(|item| item.to_vec())

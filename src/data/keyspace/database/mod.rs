@@ -1,10 +1,12 @@
 //! One database: its tables, and the operations on them.
 
 mod moving;
+mod tiered;
 
 use seawall_base::tuned;
 
 use super::cleared::Cleared;
+use super::cold_copies::ColdCopies;
 use super::entry::Entry;
 use super::field_expiries::{Element, FieldExpiries};
 use super::key::{Hasher, Key, SLOT_COUNT};
@@ -27,7 +29,7 @@ const OVERFLOWED_MAX: usize = 24;
 pub struct Database {
     /// One table, or in a cluster one for each hash slot. An [unused](Self::unused) database has none.
     tables: Vec<Table>,
-    /// Present only if the node is part of a cluster, a snapshot is under way, or values have terms.
+    /// Present only if the node is part of a cluster, a snapshot is under way, or values have terms or may be cold.
     ledger: Option<Box<Ledger>>,
     /// Index of the hashes that have fields with a TTL.
     fields: FieldExpiries,
@@ -365,7 +367,11 @@ impl Database {
                 tables = tables.and_then(|tables| snapshot.on_clear(tables));
             }
         }
-        Cleared::new(tables.unwrap_or_default()).with_terms(terms)
+        let candidates = self.ledger.as_mut().and_then(|it| it.tier.as_mut()).map(|tier| tier.clear());
+        if candidates.is_some() {
+            self.fields.always_needs_care();
+        }
+        Cleared::new(tables.unwrap_or_default()).with_indexes(terms, candidates.unwrap_or_default())
     }
 
     /// Replaces the contents of this database with those of `other`, and returns the old contents, to be
@@ -377,6 +383,12 @@ impl Database {
         if let Some(ledger) = &mut self.ledger {
             let other = other.ledger.unwrap_or_default();
             (ledger.slots, ledger.terms, ledger.trimmed) = (other.slots, other.terms, other.trimmed);
+            if let Some(own) =
+                std::mem::replace(&mut ledger.tier, other.tier).filter(|_| ledger.tier.is_none())
+            {
+                while self.forget_trimmed() {}
+                self.attach(own.store.clone(), own.id);
+            }
         } else {
             self.ledger = other.ledger;
         }
@@ -531,7 +543,8 @@ impl Database {
         if ledger.snapshot.is_some() {
             return false;
         }
-        ledger.snapshot = Some(Snapshot::new(label, whole_bytes_max));
+        let cold = ledger.tier.as_ref().map(|tier| Box::new(ColdCopies::new(tier.store.clone(), tier.id)));
+        ledger.snapshot = Some(Snapshot::new(label, whole_bytes_max, cold));
         true
     }
 
@@ -544,7 +557,10 @@ impl Database {
         let step = snapshot.step(&self.tables, buckets, sink);
         if step == SnapshotStep::Done {
             ledger.snapshot = None;
-            if ledger.slots.is_none() && ledger.terms.as_ref().is_none_or(Terms::is_empty) {
+            if ledger.slots.is_none()
+                && ledger.tier.is_none()
+                && ledger.terms.as_ref().is_none_or(Terms::is_empty)
+            {
                 self.ledger = None;
             }
         }
@@ -649,7 +665,7 @@ fn check(
 }
 
 fn producers_soonest(entry: EntryRef<'_>) -> Option<i64> {
-    match entry.value() {
+    match entry.hot_value()? {
         Value::Object(ObjectRef::Stream(stream)) => stream.producers().soonest_expiry(),
         _ => None,
     }
@@ -658,7 +674,7 @@ fn producers_soonest(entry: EntryRef<'_>) -> Option<i64> {
 /// The earliest expiry among the fields of a hash. `None` for other types, and for hashes whose fields have
 /// no TTL.
 fn fields_soonest(entry: EntryRef<'_>) -> Option<i64> {
-    match entry.value() {
+    match entry.hot_value()? {
         Value::Object(ObjectRef::Hash(hash)) => hash.soonest(),
         _ => None,
     }

@@ -42,13 +42,14 @@ impl Database {
         if let Some(snapshot) = &mut ledger.snapshot {
             snapshot.on_trim(&trimmed);
         }
-        if self.timed.0 > 0 || ledger.terms.is_some() {
+        ledger.tier.iter_mut().for_each(|tier| tier.on_trim(slot));
+        if self.timed.0 > 0 || ledger.terms.is_some() || ledger.tier.is_some() {
             ledger.trimmed.push((trimmed.clone(), 0));
         }
         Some(trimmed)
     }
 
-    /// Takes a bucket of trimmed keys out of the index of terms and the count of hashes with TTLs, which may both have
+    /// Takes a bucket of trimmed keys out of the index of terms and the counts of hashes with TTLs and of records, which may have
     /// too much meanwhile. False if there was none.
     pub fn forget_trimmed(&mut self) -> bool {
         let Some((trimmed, cursor)) = self.ledger.as_mut().and_then(|it| it.trimmed.pop()) else {
@@ -63,6 +64,10 @@ impl Database {
 
     fn forget_entry(&mut self, slot: u16, entry: EntryRef<'_>) {
         self.timed.on_loss(entry);
+        if let Some(tier) = self.ledger.as_mut().and_then(|ledger| ledger.tier.as_mut()) {
+            let hash = self.hash_key.hash(entry.key());
+            tier.forget_trimmed(hash, entry, self.tables[usize::from(slot)].get(hash, entry.key()).is_some());
+        }
         let Some(index) = self.ledger.as_mut().and_then(|ledger| ledger.terms.as_mut()) else { return };
         let hash = self.hash_key.hash(entry.key());
         index.forget(slot, hash, entry);

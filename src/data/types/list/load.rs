@@ -45,10 +45,14 @@ impl List {
         self.add_node(Node::plain(text), limits);
     }
 
-    fn add_node(&mut self, node: Node, limits: Limits) {
+    pub(crate) fn make_large(&mut self, limits: Limits) {
         if let List::Small(pack) = self {
             *self = List::Large(Shared::new(Quicklist::new(std::mem::take(pack), limits)));
         }
+    }
+
+    fn add_node(&mut self, node: Node, limits: Limits) {
+        self.make_large(limits);
         if let List::Large(list) = self {
             list.edit().add_node(End::Back, node);
         }

@@ -28,6 +28,8 @@ pub(super) enum Stored<'a, V> {
     /// An empty string in a table without access clocks. Nothing is stored for it, not even a length.
     Nothing,
     Int(i64),
+    /// A cold kind, and where the value is.
+    Cold(u8, u64),
     Embedded(&'a [u8]),
     /// The tag and the bytes of a small object.
     Packed(u8, Vec<u8>),
@@ -70,6 +72,7 @@ impl<V> Stored<'_, V> {
         match self {
             Stored::Nothing => NOTHING,
             Stored::Int(_) => INT,
+            Stored::Cold(kind, _) => *kind,
             Stored::Embedded(_) => EMBEDDED,
             Stored::Packed(tag, _) | Stored::PackedRef(tag, _) => EMBEDDED | tag << TAG_AT,
             Stored::Heap(_) | Stored::Shared(_) => HEAP,
@@ -82,7 +85,7 @@ impl<V> Stored<'_, V> {
     fn len(&self) -> usize {
         match self {
             Stored::Nothing => 0,
-            Stored::Int(_) | Stored::Object(_) => 8,
+            Stored::Int(_) | Stored::Cold(..) | Stored::Object(_) => 8,
             Stored::Embedded(bytes) => bytes.len(),
             Stored::Packed(_, bytes) => bytes.len(),
             Stored::PackedRef(_, bytes) => bytes.len(),
@@ -213,8 +216,14 @@ impl<V: Payload> RawEntry<V> {
     /// Whether the value is an object, packed or not.
     #[inline]
     pub(super) fn is_object(self) -> bool {
-        let flags = self.flags();
-        flags & KIND == OBJECT || flags & KIND == EMBEDDED && flags >> TAG_AT != 0
+        layout::IS_OBJECT[usize::from(self.flags())]
+    }
+
+    #[inline]
+    pub(super) fn cold_word(self) -> Option<u64> {
+        // SAFETY: the kind says that eight bytes are here.
+        layout::is_cold(self.flags())
+            .then(|| unsafe { self.part(self.shape().value_at()).cast::<u64>().read_unaligned() })
     }
 
     pub(super) fn set_mark(self, mark: bool) {
@@ -283,7 +292,10 @@ impl<V: Payload> RawEntry<V> {
                 };
             }
             match shape.flags & KIND {
-                INT if shape.value_len == 0 => Value::Bytes(b""),
+                INT if V::CLOCK && layout::is_cold(shape.flags) => {
+                    panic!("a cold value is fetched before it is used")
+                }
+                INT if !V::CLOCK && shape.value_len == 0 => Value::Bytes(b""),
                 INT => Value::Int(at.cast::<i64>().read_unaligned()),
                 HEAP => {
                     let parts = at.cast::<HeapParts>().read_unaligned();
@@ -318,6 +330,7 @@ impl<V: Payload> RawEntry<V> {
         unsafe {
             match value {
                 Stored::Nothing => {}
+                Stored::Cold(_, word) => at.cast::<u64>().write_unaligned(word),
                 Stored::Int(number) => at.cast::<i64>().write_unaligned(number),
                 Stored::Embedded(bytes) => self.write_embedded(shape, bytes),
                 Stored::Packed(_, bytes) => self.write_embedded(shape, &bytes),
@@ -513,6 +526,13 @@ impl<V: Payload> RawEntry<V> {
     pub(super) fn memory_bytes(self) -> usize {
         let shape = self.shape();
         shape.class(Self::HEAD_BYTES) + if shape.flags & KIND >= HEAP { self.outside_bytes(shape) } else { 0 }
+    }
+
+    /// The bytes of the value alone.
+    #[inline]
+    pub(super) fn value_bytes(self) -> usize {
+        let shape = self.shape();
+        if shape.flags & KIND >= HEAP { self.outside_bytes(shape) } else { shape.value_len }
     }
 
     fn outside_bytes(self, shape: Shape) -> usize {

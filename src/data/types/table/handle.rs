@@ -38,7 +38,32 @@ impl<'a, V: Payload> EntryRef<'a, V> {
         unsafe { self.raw.key() }
     }
 
-    /// The value.
+    /// Whether the value is on disk (`enable-flex`).
+    #[doc(hidden)]
+    #[inline]
+    pub fn is_cold(&self) -> bool {
+        self.cold_word().is_some()
+    }
+
+    /// What a cold entry has in place of its value.
+    #[inline]
+    pub(crate) fn cold_word(&self) -> Option<u64> {
+        self.raw.cold_word()
+    }
+
+    /// The value, unless it is cold.
+    #[doc(hidden)]
+    #[inline(always)]
+    pub fn hot_value(&self) -> Option<Value<'a, V::Ref<'a>>> {
+        (!self.is_cold()).then(|| self.value())
+    }
+
+    #[inline]
+    pub(crate) fn value_bytes(&self) -> usize {
+        self.raw.value_bytes()
+    }
+
+    /// The value. It must not be cold, which no lookup of a command returns.
     #[inline(always)]
     pub fn value(&self) -> Value<'a, V::Ref<'a>> {
         // SAFETY: the entry is not rewritten during 'a.
@@ -111,6 +136,17 @@ impl<V: Payload> OwnedEntry<V> {
     #[inline]
     pub(super) unsafe fn new(raw: RawEntry<V>) -> Self {
         Self { raw }
+    }
+
+    pub(crate) fn create(key: &[u8], value: NewValue<'_, V>) -> Self {
+        Self { raw: RawEntry::create(key, value.into(), None, 0, false) }
+    }
+
+    pub(crate) fn with_expiry(mut self, expiry: Option<i64>) -> Self {
+        if expiry != self.expiry() {
+            self.raw = self.raw.set_expiry(expiry);
+        }
+        self
     }
 
     /// A borrowed view of the entry.

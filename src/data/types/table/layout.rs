@@ -7,7 +7,7 @@
 //! | expiry, Unix time in ms | 8 with `EXPIRY`, else 0 |
 //! | value length | 1 for `EMBEDDED`, else 0 |
 //! | key | key length |
-//! | value | `NOTHING` 0, `INT` 8, `EMBEDDED` its length, `HEAP` 24 (a `Vec<u8>`), `OBJECT` 8 (a `Box`) |
+//! | value | `NOTHING` 0, `INT` and the cold kinds 8, `EMBEDDED` its length, `HEAP` 24 (a `Vec<u8>`), `OBJECT` 8 (a `Box`) |
 //!
 //! Offsets in this module are counted from the end of the head. An embedded value is a string or, if the
 //! flags hold a tag, the bytes of a small object (`Payload::pack`). An entry is allocated with exactly its
@@ -33,6 +33,27 @@ const ALL: u8 = 0b1_1111;
 pub(super) const TAG_AT: u8 = 5;
 /// The kind of an empty string that takes no bytes at all. It is encoded as an integer with a tag.
 pub(super) const NOTHING: u8 = INT | 1 << TAG_AT;
+
+/// The kinds of values that are on disk, also integers with tags. Only tables with access clocks have them.
+pub(super) const COLD_STRING: u8 = INT | 2 << TAG_AT;
+pub(super) const COLD_OBJECT: u8 = INT | 3 << TAG_AT;
+
+#[inline]
+pub(super) const fn is_cold(flags: u8) -> bool {
+    flags & (COLD_STRING | KIND) == COLD_STRING
+}
+
+/// For all flags, whether the value is an object.
+pub(super) static IS_OBJECT: [bool; 256] = {
+    let mut table = [false; 256];
+    let mut flags = 0;
+    while flags < 256 {
+        let kind = flags as u8 & (!ALL | KIND);
+        table[flags] = kind == OBJECT || kind == COLD_OBJECT || kind & KIND == EMBEDDED && kind != EMBEDDED;
+        flags += 1;
+    }
+    table
+};
 
 /// The most bytes of a string or a small object that are stored within the entry.
 pub(super) const EMBEDDED_BYTES_MAX: usize = 255;

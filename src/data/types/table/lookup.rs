@@ -4,6 +4,7 @@
 use super::chain::Place;
 use super::entry::{RawEntry, Stored};
 use super::handle::{EntryRef, OwnedEntry};
+use super::layout::{COLD_OBJECT, COLD_STRING};
 use super::store::Table;
 use crate::types::Payload;
 use crate::types::value::{Expiry, NewValue, Value};
@@ -88,10 +89,20 @@ impl<'a, V: Payload> Occupied<'a, V> {
 
     #[inline(never)]
     fn set_anew(&mut self, value: NewValue<'_, V>, expiry: Option<i64>) -> Option<Box<V>> {
+        self.store(Stored::from(value), expiry)
+    }
+
+    /// Replaces the value by a word that says where it is. The result is that of [`Occupied::set`].
+    pub(crate) fn set_cold(&mut self, word: u64, is_object: bool) -> Option<Box<V>> {
+        self.store(Stored::Cold(if is_object { COLD_OBJECT } else { COLD_STRING }, word), self.raw().expiry())
+    }
+
+    #[inline(always)]
+    fn store(&mut self, value: Stored<'_, V>, expiry: Option<i64>) -> Option<Box<V>> {
         let mut old = None;
         self.rewrite(|raw| {
             old = raw.take_object();
-            raw.replace(Stored::from(value), expiry)
+            raw.replace(value, expiry)
         });
         old
     }
@@ -229,6 +240,10 @@ impl<'a, V: Payload> Vacant<'a, V> {
     /// The table, for its counts of entries and bytes.
     pub fn table(&self) -> &Table<V> {
         self.table
+    }
+
+    pub(crate) fn key(&self) -> &'a [u8] {
+        self.key
     }
 
     /// Creates the entry, and returns the table.

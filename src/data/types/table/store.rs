@@ -206,7 +206,7 @@ impl<V: Payload> Table<V> {
     }
 
     /// Calls `each` for the entries whose keys have this hash. There is almost never more than one.
-    pub fn each_of_hash(&self, hash: u64, mut each: impl FnMut(EntryRef<'_, V>)) {
+    pub fn each_of_hash<'t>(&'t self, hash: u64, mut each: impl FnMut(EntryRef<'t, V>)) {
         let first = (self.len != 0).then(|| self.directory.bucket(self.directory.index_of(hash)));
         let next = |bucket: &*mut Bucket| {
             // SAFETY: the buckets of the chain are alive and not written while the table is borrowed.

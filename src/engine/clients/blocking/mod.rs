@@ -114,7 +114,7 @@ impl Call<'_> {
 /// The value under the first of these keys, if it is a module's and has not expired.
 fn first_module<'k>(keyspace: &'k Keyspace, db: usize, keys: &[Vec<u8>], now: Now) -> Option<ModuleRef<'k>> {
     let entry = keyspace.databases[db].get(&keyspace.hasher().key(keys.first()?))?;
-    let Value::Object(ObjectRef::Module(module)) = entry.value() else { return None };
+    let Value::Object(ObjectRef::Module(module)) = entry.hot_value()? else { return None };
     entry.expiry().is_none_or(|at_ms| at_ms >= now.wall.millis()).then_some(module)
 }
 
@@ -236,14 +236,14 @@ impl Engine {
     /// The group of the commands that work on a key's type.
     fn key_group(&self, (db, key): &Place) -> Option<Group> {
         let key = self.keyspace.hasher().key(key);
-        Some(match self.keyspace.databases[*db].get(&key)?.value() {
-            Value::Object(ObjectRef::List(_)) => Group::List,
-            Value::Object(ObjectRef::Set(_)) => Group::Set,
-            Value::Object(ObjectRef::SortedSet(_)) => Group::SortedSet,
-            Value::Object(ObjectRef::Hash(_)) => Group::Hash,
-            Value::Object(ObjectRef::Stream(_)) => Group::Stream,
-            Value::Object(ObjectRef::Module(_)) => Group::Module,
-            _ => Group::String,
+        Some(match seawall_data::flex::type_name(self.keyspace.databases[*db].get(&key)?) {
+            "list" => Group::List,
+            "set" => Group::Set,
+            "zset" => Group::SortedSet,
+            "hash" => Group::Hash,
+            "stream" => Group::Stream,
+            "string" => Group::String,
+            _ => Group::Module,
         })
     }
 

@@ -118,8 +118,12 @@ impl<'a> Call<'a> {
     #[inline(always)]
     fn around<'k>(&'k mut self, key: &Key<'k>) -> (Entry<'k>, Around<'k, 'a>) {
         let hash_key = self.engine.keyspace.hasher().hash_key();
-        let Found { entry, config, access, random } =
-            finding::to_write(self.engine, (self.db, key), &self.now, self.times.now_ms);
+        let Found { entry, config, access, random } = finding::to_write(
+            self.engine,
+            (self.db, key),
+            (&self.now, (&self.command, &self.request)),
+            self.times.now_ms,
+        );
         if let (Entry::Occupied(occupied), true) = (&entry, self.touch) {
             self.times.touch(occupied.entry(), access, random);
         }
@@ -161,6 +165,7 @@ impl<'a> Call<'a> {
         if self.engine.expire_before_write(self.db, key, self.now) {
             return None;
         }
+        finding::fetch_if_needed(self.engine, (self.db, key), &self.now, (&self.command, &self.request));
         self.engine.keyspace.databases[self.db].remove(key)
     }
 

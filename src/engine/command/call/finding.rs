@@ -10,8 +10,14 @@ use seawall_base::time::Now;
 use seawall_config::Config;
 use seawall_data::keyspace::{Access, Entry, EntryRef, Key};
 
+use seawall_base::protocol::request::Request;
+
 use crate::Engine;
+use crate::command::table::CommandId;
 use crate::keys::expiry::is_due;
+
+/// The command that looks a key up.
+pub(super) type Reader<'c, 'a> = (&'c CommandId, &'c Request<'a>);
 
 /// What a lookup has found, with the parts of the engine that its caller needs beside it.
 pub(super) struct Found<'e, E> {
@@ -22,7 +28,7 @@ pub(super) struct Found<'e, E> {
 }
 
 /// The entry of a key that has not expired, counted as a hit if `counts`. Otherwise it returns the engine, and whether
-/// the key or one of its fields may have expired.
+/// the key or one of its fields may have expired, or its value may be cold.
 #[inline(always)]
 pub(super) fn to_read<'e>(
     engine: &'e mut Engine,
@@ -34,7 +40,7 @@ pub(super) fn to_read<'e>(
     // and all that comes from it are not used after `engine` is used again.
     let Engine { keyspace, config, access, random, stats, .. } = unsafe { &mut *std::ptr::from_mut(engine) };
     let database = &keyspace.databases[db];
-    if database.fields_may_be_due(now_ms) {
+    if database.needs_care(now_ms) {
         return Err((engine, true));
     }
     let Some(entry) = database.get(key) else { return Err((engine, false)) };
@@ -50,11 +56,11 @@ pub(super) fn to_read<'e>(
 pub(super) fn to_write<'e>(
     engine: &'e mut Engine,
     (db, key): (usize, &Key<'e>),
-    now: &Now,
+    (now, reader): (&Now, Reader<'_, '_>),
     now_ms: i64,
 ) -> Found<'e, Entry<'e>> {
-    if engine.keyspace.databases[db].fields_may_be_due(now_ms) {
-        expire(engine, db, *key, now);
+    if engine.keyspace.databases[db].needs_care(now_ms) {
+        prepare_write(engine, (db, *key), now, reader);
     }
     loop {
         // SAFETY: if a result that borrows from this reference is returned, `engine` is not used again. Otherwise the
@@ -71,4 +77,47 @@ pub(super) fn to_write<'e>(
 #[cold]
 fn expire(engine: &mut Engine, db: usize, key: Key<'_>, now: &Now) {
     engine.expire_before_write(db, &key, *now);
+}
+
+#[cold]
+fn prepare_write(engine: &mut Engine, (db, key): (usize, Key<'_>), now: &Now, reader: Reader<'_, '_>) {
+    if engine.keyspace.databases[db].fields_may_be_due(now.wall.millis()) {
+        expire(engine, db, key, now);
+    }
+    fetch_if_needed(engine, (db, &key), now, reader);
+}
+
+/// Makes a key hot, unless it has expired or the command needs no value.
+#[inline]
+pub(super) fn fetch_if_needed(
+    engine: &mut Engine,
+    (db, key): (usize, &Key<'_>),
+    now: &Now,
+    (command, request): Reader<'_, '_>,
+) {
+    if engine.flex.is_some()
+        && engine.table.row(*command).value_use.holds_for(request)
+        && engine.keyspace.databases[db]
+            .get(key)
+            .is_some_and(|it| it.is_cold() && !is_due(it, now.wall.millis()))
+    {
+        engine.fetch_blocking(db, key);
+    }
+}
+
+/// [`to_read`] for a database that may have cold values. It returns the engine if anything is special about the key.
+#[inline(always)]
+pub(super) fn to_read_hot<'e>(
+    engine: &'e mut Engine,
+    (db, key): (usize, &Key<'_>),
+    now_ms: i64,
+    counts: bool,
+) -> Result<Found<'e, EntryRef<'e>>, &'e mut Engine> {
+    // SAFETY: as in `to_read`.
+    let Engine { keyspace, config, access, random, stats, .. } = unsafe { &mut *std::ptr::from_mut(engine) };
+    let entry =
+        Some(&keyspace.databases[db]).filter(|it| !it.fields_may_be_due(now_ms)).and_then(|it| it.get(key));
+    let Some(entry) = entry.filter(|it| !it.is_cold() && !is_due(*it, now_ms)) else { return Err(engine) };
+    stats.keyspace_hits += u64::from(counts);
+    Ok(Found { entry, config, access, random })
 }

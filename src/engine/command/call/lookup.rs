@@ -6,10 +6,10 @@ use seawall_base::protocol::reply::Reply;
 use seawall_base::time::Now;
 use seawall_data::keyspace::{EntryRef, Key, Kind, Value};
 
-use super::finding::{self, Found};
+use super::finding::{self, Found, Reader};
 use crate::command::Flag;
 use crate::command::failure::Failure;
-use crate::command::table::CommandId;
+
 use crate::command::times::Times;
 use crate::keys::notify::Class;
 use crate::{Call, Engine};
@@ -67,7 +67,10 @@ impl<'a> Call<'a> {
         key: &Key<'_>,
         flags: LookupFlags,
     ) -> (Option<EntryRef<'_>>, &mut Reply<'a>) {
-        (find(self.engine, (db, key), (&self.now, &self.times, &self.command), flags), &mut self.reply)
+        (
+            find(self.engine, (db, key), (&self.now, &self.times, (&self.command, &self.request)), flags),
+            &mut self.reply,
+        )
     }
 
     /// Sets the access clock of a key that a writing command has read but not changed, unless the client has
@@ -111,17 +114,12 @@ impl<'a> Call<'a> {
 fn find<'e>(
     engine: &'e mut Engine,
     (db, key): (usize, &Key<'_>),
-    (now, times, command): (&Now, &Times, &CommandId),
+    (now, times, reader): (&Now, &Times, Reader<'_, '_>),
     flags: LookupFlags,
 ) -> Option<EntryRef<'e>> {
     match finding::to_read(engine, (db, key), times.now_ms, flags.has(LookupFlags::COUNT)) {
-        Ok(Found { entry, config, access, random }) => {
-            if flags.has(LookupFlags::TOUCH) && config.maxmemory_policy.counts_reads() {
-                times.touch(entry, access, random);
-            }
-            Some(entry)
-        }
-        Err((engine, true)) => find_after_expiry(engine, (db, *key), (now, times, command), flags),
+        Ok(found) => Some(touched(found, times, flags)),
+        Err((engine, true)) => find_with_care(engine, (db, *key), (now, times, reader), flags),
         Err((engine, false)) => {
             note_miss(engine, db, key, flags);
             None
@@ -129,14 +127,27 @@ fn find<'e>(
     }
 }
 
+#[inline(always)]
+fn touched<'e>(found: Found<'e, EntryRef<'e>>, times: &Times, flags: LookupFlags) -> EntryRef<'e> {
+    let Found { entry, config, access, random } = found;
+    if flags.has(LookupFlags::TOUCH) && config.maxmemory_policy.counts_reads() {
+        times.touch(entry, access, random);
+    }
+    entry
+}
+
 #[cold]
-fn find_after_expiry<'e>(
+fn find_with_care<'e>(
     engine: &'e mut Engine,
     (db, key): (usize, Key<'_>),
-    (now, times, command): (&Now, &Times, &CommandId),
+    (now, times, reader): (&Now, &Times, Reader<'_, '_>),
     flags: LookupFlags,
 ) -> Option<EntryRef<'e>> {
-    let is_expired = match engine.table.row(*command).has(Flag::Write) {
+    let engine = match finding::to_read_hot(engine, (db, &key), times.now_ms, flags.has(LookupFlags::COUNT)) {
+        Ok(found) => return Some(touched(found, times, flags)),
+        Err(engine) => engine,
+    };
+    let is_expired = match engine.table.row(*reader.0).has(Flag::Write) {
         true if !engine.replication.faults.writes_beside_hidden_keys => {
             engine.expire_before_write(db, &key, *now)
         }
@@ -146,6 +157,7 @@ fn find_after_expiry<'e>(
         note_miss(engine, db, &key, flags);
         return None;
     }
+    finding::fetch_if_needed(engine, (db, &key), now, reader);
     engine.stats.keyspace_hits += u64::from(flags.has(LookupFlags::COUNT));
     let entry = engine.keyspace.databases[db].get(&key)?;
     if flags.has(LookupFlags::TOUCH) && engine.config.maxmemory_policy.counts_reads() {

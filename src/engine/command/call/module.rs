@@ -33,7 +33,9 @@ impl<'a> Call<'a> {
         if self.is_nested() || self.is_applying() {
             return false;
         }
-        let flow = self.engine.hold_back(self.client, false, self.now.mono, self.now);
+        // A client that waits for the disk is woken earlier.
+        let delay = std::time::Duration::from_secs(self.engine.waits_for_disk(self.client).into());
+        let flow = self.engine.hold_back(self.client, false, self.now.mono + delay, self.now);
         self.then(flow);
         true
     }
@@ -78,13 +80,15 @@ impl<'a> Call<'a> {
         self.is_applying() || self.engine.may_call(self.client, request) == Some(true)
     }
 
-    /// How many bytes one command may allocate. What can be evicted counts as free.
+    /// How many bytes one command may allocate. What can be evicted or spilled counts as free.
     pub fn room_bytes(&self) -> usize {
         let (engine, limit) = (&*self.engine, self.engine.config.maxmemory_bytes as usize);
         if limit == 0 || self.is_applying() {
             return usize::MAX;
         }
-        let free = engine.memory_not_evictable() + engine.garbage_bytes() + engine.evictable_bytes();
+        let free = engine.memory_not_evictable()
+            + engine.garbage_bytes()
+            + engine.evictable_bytes().max(engine.spillable_bytes());
         limit.saturating_add(free).saturating_sub(engine.used_memory())
     }
 
@@ -138,7 +142,7 @@ impl<'a> Call<'a> {
         let now_ms = self.now.wall.millis();
         self.engine.keyspace.databases[self.db].each_with_term(term, |entry| {
             let is_expired = entry.expiry().is_some_and(|at_ms| at_ms < now_ms);
-            let value = module_of(Some(entry.value())).ok().flatten().and_then(ModuleRef::whole);
+            let value = module_of(entry.hot_value()).ok().flatten().and_then(ModuleRef::whole);
             is_expired
                 || self.engine.is_key_hidden(entry.key())
                 || value.is_none_or(|value| each(entry.key(), value))

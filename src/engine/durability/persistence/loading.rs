@@ -137,6 +137,9 @@ impl Engine {
         let key = self.keyspace.hasher().key(&activity.key);
         let Some(database) = self.loading_keyspace().databases.get_mut(db) else { return };
         let Entry::Occupied(mut occupied) = database.entry(&key) else { return };
+        if occupied.entry().is_cold() {
+            return;
+        }
         occupied.edit(|stream: &mut Stream| {
             let Some(mut group) = stream.edit_group(&activity.group) else { return };
             if let Some(consumer) = group.find_consumer(&activity.consumer) {

@@ -43,6 +43,7 @@ impl Engine {
             debug_assert!(begun, "one save at a time");
             database.set_snapshot_compression(self.config.rdbcompression);
         }
+        self.keyspace.read_in_order();
         head.libraries = self.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
         self.states.unsaved = self.state().save();
         self.begin_saving_shard_state();

@@ -4,7 +4,8 @@ use std::cmp::Reverse;
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::time::Now;
-use seawall_data::keyspace::{Value, hash_slot};
+use seawall_data::flex::{stored_bytes, type_name};
+use seawall_data::keyspace::hash_slot;
 use seawall_data::types::EntryRef;
 use seawall_ha::cluster::SlotSet;
 
@@ -56,7 +57,7 @@ impl Engine {
         loop {
             cursor = self.keyspace.databases[db].scan(cursor, |entry| {
                 if !is_hidden(entry, hidden.as_ref(), now) {
-                    histograms.add(entry.value());
+                    entry.hot_value().into_iter().for_each(|value| histograms.add(value));
                 }
             });
             if cursor == 0 {
@@ -84,11 +85,11 @@ impl Engine {
         let (client, Search { count, command, .. }) = asker;
         let (Part { cursor, histograms, largest }, hidden) = (part, self.hidden_slots());
         let mut visit = |entry: EntryRef<'_>| {
-            let (key, bytes) = (entry.key(), entry.memory_bytes());
+            let (key, bytes) = (entry.key(), stored_bytes(entry));
             if is_hidden(entry, hidden.as_ref(), now) {
                 return;
             }
-            histograms.add(entry.value());
+            entry.hot_value().into_iter().for_each(|value| histograms.add(value));
             if largest.wants(bytes, count) && self.may_see_key(client, command, db..db + 1, Some(key)) {
                 largest.add(key, bytes, count);
             }
@@ -117,7 +118,7 @@ impl Engine {
             is_shown.then_some((db, entry))
         });
         let mut found: Vec<_> = present.take(count).collect();
-        found.sort_unstable_by_key(|(db, entry)| (Reverse(entry.memory_bytes()), *db, entry.key()));
+        found.sort_unstable_by_key(|(db, entry)| (Reverse(stored_bytes(*entry)), *db, entry.key()));
         found.dedup_by_key(|(db, entry)| (*db, entry.key()));
         found
     }
@@ -134,15 +135,11 @@ fn is_due(entry: EntryRef<'_>, now: Now) -> bool {
 fn write_keys(reply: &mut Reply<'_>, keys: &[(usize, EntryRef<'_>)]) {
     reply.array(keys.len());
     for (db, entry) in keys {
-        let value = entry.value();
         reply.map(5);
         reply.text_field("key", entry.key());
         reply.integer_field("db", *db as i64);
-        reply.text_field(
-            "type",
-            if let Value::Object(object) = value { object.type_name() } else { "string" },
-        );
-        reply.integer_field("memory-bytes", entry.memory_bytes() as i64);
-        reply.integer_field("length", value.len() as i64);
+        reply.text_field("type", type_name(*entry));
+        reply.integer_field("memory-bytes", stored_bytes(*entry) as i64);
+        reply.integer_field("length", entry.hot_value().map_or(-1, |value| value.len() as i64));
     }
 }

@@ -12,6 +12,7 @@ mod clients;
 mod cluster;
 mod commandstats;
 mod cpu;
+mod flex;
 mod keys;
 mod keyspace;
 mod memory;
@@ -65,6 +66,7 @@ pub const SECTIONS: &[Section] = &[
     CLIENTS,
     Section { name: "tls", title: "TLS", by_default: false, rows: tls::ROWS },
     Section { name: "memory", title: "Memory", by_default: true, rows: memory::ROWS },
+    Section { name: "flex", title: "Flex", by_default: true, rows: flex::ROWS },
     Section { name: "persistence", title: "Persistence", by_default: true, rows: persistence::ROWS },
     Section { name: "threads", title: "Threads", by_default: true, rows: threads::ROWS },
     STATS,

@@ -14,6 +14,7 @@ use super::admission::{Candidate, Place, Verdict};
 use super::checks::*;
 use crate::clients::access::gate::{deny, is_denied};
 use crate::clients::session::SessionHandle;
+use crate::flex::gate::{has_flex, may_be_cold, wait_for_values};
 use crate::request::budget::waiting::{has_shortage, is_short, wait_for_budget};
 use crate::roles::cluster::gate::served_here;
 use crate::roles::group::gate::{has_disk_space, is_member, served_in_group};
@@ -116,6 +117,7 @@ gates! {
     [if outruns_replicas => wait_for_replicas] [once]                 false false     [];
     [if is_short => wait_for_budget]           [each if has_shortage] false true      [];
     [if is_restore => decode_payload]          [once]                 false false     [];
+    [if may_be_cold => wait_for_values]        [each if has_flex]     false false     [8 script::releases_fetched];
 }
 
 fn has_rules(engine: &Engine, client: SessionHandle) -> bool {

@@ -83,7 +83,13 @@ impl Engine {
         let (totals, shows_keys) = (self.totals(), !self.config.hide_user_data_from_log);
         let Some(state) = &mut self.group else { return };
         state.group.compare(applied, |theirs| {
-            let keys = theirs.keys.iter().map(|key| repeat(&self.keyspace, key)).collect();
+            let repeated = Vec::from_iter(theirs.keys.iter().map(|key| repeat(&self.keyspace, key)));
+            let has_seen_all = repeated.iter().all(Option::is_some);
+            let keys = repeated
+                .into_iter()
+                .zip(&theirs.keys)
+                .map(|(own, theirs)| own.unwrap_or_else(|| theirs.clone()))
+                .collect();
             let own =
                 Some(Sample { totals, keys, ..*theirs }).filter(|_| theirs.method == checksum_method())?;
             if own != *theirs && state.logged_difference.replace(state.generation) != Some(state.generation) {
@@ -92,7 +98,8 @@ impl Engine {
                     difference(&own, theirs, shows_keys)
                 );
             }
-            Some(own)
+            // A member does not vouch for values that it has not seen.
+            Some(own).filter(|own| has_seen_all || own != theirs)
         });
     }
 
@@ -117,7 +124,10 @@ impl Walk {
         while buckets < BUCKETS_MAX && keys.len() < tuned!(KEYS_MAX, 8..=32) && bytes < BYTES_MAX {
             self.cursor = keyspace.databases[self.db].scan(self.cursor, |entry| {
                 bytes += entry.memory_bytes();
-                keys.extend((entry.key().len() <= NAME_BYTES_MAX).then(|| sampled(self.db, entry)));
+                keys.extend(
+                    (entry.key().len() <= NAME_BYTES_MAX && !entry.is_cold())
+                        .then(|| sampled(self.db, entry)),
+                );
             });
             (self.db, buckets) =
                 ((self.db + usize::from(self.cursor == 0)) % keyspace.databases.len(), buckets + 1);
@@ -139,11 +149,13 @@ fn sampled(db: usize, entry: EntryRef<'_>) -> SampledKey {
     }
 }
 
-/// The same key as it is here.
-fn repeat(keyspace: &Keyspace, theirs: &SampledKey) -> SampledKey {
+/// The same key as it is here. `None` if it is cold.
+fn repeat(keyspace: &Keyspace, theirs: &SampledKey) -> Option<SampledKey> {
     let db = usize::try_from(theirs.db).ok().filter(|db| *db < keyspace.databases.len());
     let entry = db.and_then(|db| keyspace.databases[db].get(&keyspace.hasher().key(&theirs.name)));
-    SampledKey { checksum: entry.map_or(0, |entry| entry_checksum(entry, theirs.is_large)), ..theirs.clone() }
+    let checksum =
+        entry.map_or(Some(0), |it| (!it.is_cold()).then(|| entry_checksum(it, theirs.is_large)))?;
+    Some(SampledKey { checksum, ..theirs.clone() })
 }
 
 fn difference(own: &Sample, theirs: &Sample, shows_keys: bool) -> String {

@@ -75,7 +75,7 @@ impl Engine {
     /// An import may have built the payload as a string under the key, in parts. RESTORE has an empty one then.
     fn staged_payload(&self, db: usize, request: Request<'_>) -> Option<&[u8]> {
         let key = request.arg(PAYLOAD).is_empty().then(|| self.keyspace.hasher().key(request.arg(1)))?;
-        if let Value::Bytes(payload) = self.keyspace.databases[db].get(&key)?.value() {
+        if let Value::Bytes(payload) = self.keyspace.databases[db].get(&key)?.hot_value()? {
             Some(payload)
         } else {
             None
@@ -127,6 +127,8 @@ impl<'a> Call<'a> {
     /// The value that RESTORE replaces counts as room.
     fn allowed_expansion(&mut self) -> Expansion {
         let key = self.key(1);
+        // It may have the staged payload.
+        self.engine.fetch_blocking(self.db, &key);
         let replaced_bytes = self.db().get(&key).map_or(0, |entry| entry.memory_bytes());
         let stored_bytes = self.room_bytes().saturating_add(replaced_bytes).max(FREE_EXPANSION_BYTES);
         Expansion { stored_bytes, ..self.engine.expansion_max(self.arg(PAYLOAD)) }

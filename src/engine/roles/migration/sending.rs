@@ -98,6 +98,7 @@ impl Engine {
         let is_expired = self.expire_before_write(db, &key, now);
         self.effects.end();
         self.migrations.mark(db, key.bytes, Locked::Unchanged);
+        self.fetch_blocking(db, &key);
         let database = &self.keyspace.databases[db];
         let Some(entry) = database.get(&key).filter(|_| !is_expired) else { return Some(Cargo::Missing) };
         let (version, compress) = (self.config.rdb_compatibility.version(), self.config.rdbcompression);

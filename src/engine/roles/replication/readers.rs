@@ -34,9 +34,13 @@ impl Engine {
     /// Whether a key of this name still exists that needs this RDB version.
     pub fn still_needs(&self, needs: &Needs) -> bool {
         let key = self.keyspace.hasher().key(&needs.key);
-        let entries = self.keyspace.databases.iter().filter_map(|database| database.get(&key));
+
         let version = |entry: EntryRef<'_>| Form::of(entry.value(), VERSION_MIN).version();
-        entries.map(version).any(|version| version >= needs.version)
+        self.keyspace
+            .databases
+            .iter()
+            .filter_map(|it| Some(it.with_value(it.get(&key)?, version)))
+            .any(|version| version >= needs.version)
     }
 
     /// Notes that these replicas get a snapshot that they may not be able to read.

@@ -32,7 +32,7 @@ const NO_ROOM: &str = "OOM the slots do not fit below 'maxmemory' at the target"
 pub enum Imported {
     /// All complete commands are applied.
     All,
-    /// A large value is being decoded. Let other tasks run, and call again without input.
+    /// A large value is being decoded, or the disk is needed. Let other tasks run, and call again without input.
     More,
     /// A command without keys, which the caller has to handle. Then call again without input.
     Other(OwnedRequest),
@@ -58,11 +58,14 @@ struct Applying<'a> {
 
 #[doc(hidden)]
 impl Engine {
-    /// Whether this many more bytes fit below `maxmemory` without evicting keys.
+    /// Whether this many more bytes fit below `maxmemory`, or into the file of cold values, without evicting keys.
     pub fn has_room_for_import(&self, bytes: usize) -> bool {
         let limit = self.config.maxmemory_bytes as usize;
         let used = || self.used_memory().saturating_sub(self.memory_not_evictable() + self.unfreed_bytes());
-        limit == 0 || used().saturating_add(bytes) <= limit - (limit / MARGIN_DIVISOR).min(MARGIN_BYTES_MAX)
+        let fits =
+            |bytes| used().saturating_add(bytes) <= limit - (limit / MARGIN_DIVISOR).min(MARGIN_BYTES_MAX);
+        let file_bytes = self.flex.as_ref().map_or(0, |flex| flex.tiering.store.room_bytes() as usize);
+        limit == 0 || fits(bytes.saturating_sub(file_bytes)) || self.can_spill() && bytes <= file_bytes
     }
 
     /// Call it when `maxmemory` is exceeded. True if an import ends for that, so that no key has to be evicted.
@@ -203,6 +206,13 @@ impl Applying<'_> {
             let (first, prepared) = request_at(span.requests.start);
             if prepared.command.is_some_and(|id| kind_of(self.engine.table.row(id)) == Kind::Other) {
                 return Ok((count + 1, Imported::Other(first.to_owned())));
+            }
+            if !self.engine.has_values_for(self.client, span.commands().map(&request_at)) {
+                self.engine.fetch_ahead(
+                    self.client,
+                    spans[count + 1..].iter().flat_map(Span::commands).map(&request_at),
+                );
+                return Ok((count, Imported::More));
             }
             if !self.engine.decode_for(self.decoding, self.client, (first, prepared)) {
                 return Ok((count, Imported::More));

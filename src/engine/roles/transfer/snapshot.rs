@@ -183,7 +183,7 @@ impl Walk {
                 checked = checked.and(scope.check_shown(table, db, shown));
                 self.show(db, shown);
             });
-            if step == SnapshotStep::Done || self.commands.buffered() > end {
+            if step == SnapshotStep::Done || self.commands.buffered() > end || keyspace.snapshot_waits() {
                 return checked.map(|()| step == SnapshotStep::Done);
             }
         }

@@ -27,7 +27,7 @@ impl Engine {
         for database in self.keyspace.databases.iter().filter(|database| !database.is_empty()) {
             for slot in slots.iter().filter(|slot| database.slot_len(*slot) > 0) {
                 size.keys += database.slot_len(slot);
-                size.bytes += database.slot_memory_bytes(slot);
+                size.bytes += database.slot_memory_bytes(slot) + database.slot_cold_bytes(slot);
             }
         }
         size

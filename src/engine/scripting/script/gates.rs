@@ -103,6 +103,13 @@ pub(crate) fn has_memory(engine: &Engine, running: &Running, candidate: Candidat
     if is_refused || has_outgrown_budget(engine, candidate.intent) { Err(Failure::OOM) } else { Ok(()) }
 }
 
+/// A script may read more cold values than the memory holds.
+#[inline(always)]
+pub(crate) fn releases_fetched(engine: &mut Engine, _: &Running, _: Candidate<'_>) -> Checked {
+    engine.release_unforeseen();
+    Ok(())
+}
+
 /// In a cluster, refuses keys that are not served here.
 #[inline]
 pub(crate) fn local(engine: &Engine, running: &mut Running, candidate: Candidate<'_>) -> Checked {

@@ -85,7 +85,9 @@ async fn send_snapshot<R: Runtime>(link: &mut Link<'_, R>) -> Result<(), String>
     link.send(b"+SLOTSSNAPSHOT\r\n").await?;
     loop {
         link.shared.wait_while_frozen().await;
-        match with(link.shared, Engine::export_snapshot)? {
+        let exported = with(link.shared, Engine::export_snapshot)?;
+        link.shared.pause_for_snapshot().await;
+        match exported {
             Exported::Bytes(bytes) => link.send(&bytes).await?,
             Exported::Wait(time) => R::sleep(time).await,
             Exported::End => return link.say(&["SNAPSHOT-EOF"]).await,

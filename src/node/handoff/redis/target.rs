@@ -163,7 +163,10 @@ impl<'a, R: Runtime> Target<'a, R> {
             shared.wait_for(Activity::Import).await;
             match with(shared, |engine, now| self.import(engine, now))? {
                 Imported::All => return Ok(true),
-                Imported::More => R::yield_now().await,
+                Imported::More => {
+                    shared.pause_for_disk(self.client).await;
+                    R::yield_now().await
+                }
                 Imported::Other(request) if self.on_message(request.request(), end)? => return Ok(false),
                 Imported::Other(_) => {}
             }

@@ -27,7 +27,8 @@ pub(crate) struct Applier {
     prepared: Vec<Prepared>,
     replies: Vec<u8>,
     decoding: Decoding,
-    /// The last call has ended before a batch, because a large payload or the state of a module needs more steps.
+    /// The last call has ended before a batch, because a large payload or the state of a module needs more steps, or
+    /// the batch needs the disk.
     pub is_held: bool,
 }
 
@@ -63,6 +64,14 @@ impl Applier {
                 if *is_held {
                     break;
                 }
+            }
+            if !engine.has_values_for(client, requests.clone()) {
+                engine.fetch_ahead(
+                    client,
+                    (span.requests.end..prepared.len()).map(|at| (batches.request(at, input), prepared[at])),
+                );
+                *is_held = true;
+                break;
             }
             *is_held =
                 requests.clone().next().is_some_and(|first| !engine.decode_for(decoding, client, first));

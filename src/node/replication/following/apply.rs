@@ -145,6 +145,7 @@ impl<R: Runtime> Following<'_, R> {
             if self.applier.is_held {
                 // The primary is not silent: this node does not read.
                 self.shared.engine.borrow_mut().heard_of_primary(0, at);
+                self.shared.pause_for_disk(self.client).await;
                 R::yield_between_slices().await;
             } else if at - *self.slice.get_or_insert(at) > SLICE || buggify!("replica: yields early") {
                 R::yield_now().await;

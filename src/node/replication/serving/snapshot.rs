@@ -245,6 +245,7 @@ async fn stream<R: Runtime>(
     loop {
         given_up(shared, transfer)?;
         let step = snapshot.slice::<R>(&mut shared.engine.borrow_mut());
+        shared.pause_for_snapshot().await;
         pace.keep(shared).await;
         if let Some(needs) = snapshot.exceeds_header() {
             // A replica that relies on the header might crash on such a value.

@@ -23,7 +23,7 @@ impl Engine {
     /// [`Engine::end_reload`].
     pub fn begin_reload(&mut self, bytes: u64, now: Now) {
         self.following.serves_meanwhile = false;
-        self.following.incoming = Some(Keyspace::new(self.keyspace.databases.len(), *self.keyspace.hasher()));
+        self.following.incoming = Some(self.keyspace.empty_like());
         self.states.set_incoming(Some(self.table.new_state()));
         self.begin_load(bytes, now);
     }
@@ -106,7 +106,8 @@ impl Engine {
     fn add_all(&mut self, db: usize, mut database: Database) {
         for key in keys(&database) {
             let key = self.keyspace.hasher().key(&key);
-            if let Some(entry) = database.remove(&key) {
+            let read = database.get(&key).and_then(|entry| database.read_cold(entry));
+            if let Some(entry) = read.or_else(|| database.remove(&key)) {
                 let old = self.keyspace.databases[db].insert_removed(&key, entry);
                 self.discard(old);
                 self.key_changed(db, &key, None);

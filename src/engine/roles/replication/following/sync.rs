@@ -41,8 +41,7 @@ impl Engine {
         if instead != Instead::OfAll {
             self.following.serves_meanwhile = instead == Instead::Shown;
             sometimes!("replica: serves old data while it loads", instead == Instead::Shown);
-            let databases = self.keyspace.databases.len();
-            self.following.incoming = Some(Keyspace::new(databases, *self.keyspace.hasher()));
+            self.following.incoming = Some(self.keyspace.empty_like());
             self.states.set_incoming(Some(self.table.new_state()));
         } else {
             self.forget_all(now);

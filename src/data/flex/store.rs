@@ -1,0 +1,271 @@
+//! The state of the file that databases, snapshots and the work in the background share.
+
+use std::cell::{Cell, RefCell};
+use std::io;
+use std::rc::Rc;
+use std::time::Duration;
+
+use seawall_base::disk::{Operation, Outcome};
+use seawall_base::sometimes;
+
+use super::extent::{Extent, FILE_BYTES_MAX, Owner};
+use super::orders::{Order, Orders};
+use super::record::Record;
+use super::segments::{Hold, Segments};
+use super::sizes::Sizes;
+use super::space::Space;
+use super::value;
+use crate::dump::Limits;
+use crate::types::{NewValue, OwnedEntry};
+
+/// How often a record is read before it counts as lost.
+pub(super) const ATTEMPTS: usize = 3;
+
+/// The node's way to read a record that no gate has foreseen.
+pub trait BlockingDisk {
+    /// Reads while the whole node waits.
+    fn read(&self, extent: Extent) -> Outcome;
+    /// Whether a test is looking at the data. Its reads are not counted.
+    fn is_inspected(&self) -> bool;
+    /// Ends the process, since a value is lost. If this returns, nothing may leave the node any more.
+    fn give_up(&self, extent: Extent, error: &io::Error);
+}
+
+/// Whether values can be spilled.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Status {
+    /// They can.
+    #[default]
+    Ok,
+    /// The file has reached its limit, or the disk has no space.
+    Full,
+    /// A write has failed, or does not end.
+    Failing,
+}
+
+/// What one database has, or all.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
+pub struct Counts {
+    /// Keys whose values are only in the file.
+    pub cold_keys: usize,
+    /// The memory of all hot values that can be spilled.
+    pub spillable_bytes: usize,
+    /// The number of those that have no record.
+    pub candidates: usize,
+    /// The number of the others.
+    pub backed: usize,
+    /// The memory of those whose record is being written.
+    pub spilling_bytes: usize,
+    /// The memory of those whose record is in the file.
+    pub fetched_bytes: usize,
+}
+
+/// What has happened since the start.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct Counters {
+    /// Values that were fetched.
+    pub reads: u64,
+    /// Those for which the whole node has waited.
+    pub blocking_reads: u64,
+    /// The records of spills.
+    pub spilled_bytes: u64,
+    /// The records that compaction has copied.
+    pub compacted_bytes: u64,
+    /// Operations that have failed, and reads with wrong bytes.
+    pub errors: u64,
+}
+
+/// A record that stays in the file for as long as this exists, and the key that it is or was for.
+#[derive(Clone)]
+pub(crate) struct Held {
+    pub extent: Extent,
+    pub owner: Owner,
+    pub hold: Hold,
+}
+
+/// A record that cannot be read.
+pub(crate) struct Loss {
+    pub record: Held,
+    pub error: io::Error,
+    pub is_of_snapshot: bool,
+}
+
+/// The file of cold values.
+pub struct Store {
+    /// The sizes of its parts.
+    pub sizes: Sizes,
+    /// With which values are decoded.
+    pub limits: RefCell<Limits>,
+    /// What has happened since the start.
+    pub counters: RefCell<Counters>,
+    /// For reads that cannot wait.
+    pub disk: Box<dyn BlockingDisk>,
+    pub(crate) counts: RefCell<Counts>,
+    pub(crate) segments: RefCell<Segments>,
+    pub(crate) losses: RefCell<Vec<Loss>>,
+    /// For how long drained segments have only been held.
+    pub(crate) held_for: Cell<Duration>,
+    pub(super) space: RefCell<Space>,
+    orders: RefCell<Orders>,
+}
+
+impl Store {
+    /// An empty file that may not grow yet.
+    pub fn new(sizes: Sizes, limits: Limits, disk: Box<dyn BlockingDisk>) -> Store {
+        let (counters, counts, losses, held_for, space, orders) = Default::default();
+        let (limits, segments) = (limits.into(), Segments::new(sizes).into());
+        Store { sizes, limits, counters, disk, counts, segments, losses, held_for, space, orders }
+    }
+
+    /// The sum of all databases.
+    pub fn counts(&self) -> Counts {
+        *self.counts.borrow()
+    }
+
+    /// A file that is larger shrinks only as values are removed.
+    pub fn set_limit(&self, bytes: u64) {
+        // A segment that is being released may lie beyond the limit.
+        self.space.borrow_mut().limit = self.sizes.segment_of(bytes.min(FILE_BYTES_MAX - 1));
+    }
+
+    /// The most space that the file may take.
+    pub fn limit_bytes(&self) -> u64 {
+        self.sizes.start_of(self.space.borrow().limit)
+    }
+
+    /// The space that the file takes.
+    pub fn file_bytes(&self) -> u64 {
+        self.sizes.start_of(self.space.borrow().allocated())
+    }
+
+    /// The records that keys refer to.
+    pub fn live_bytes(&self) -> u64 {
+        self.segments.borrow().live_bytes
+    }
+
+    /// By how much these may grow. In a fuller file compaction would write too much.
+    pub fn room_bytes(&self) -> u64 {
+        (self.limit_bytes() / 5 * 4).saturating_sub(self.live_bytes())
+    }
+
+    /// The memory of the reads and writes under way.
+    pub fn buffer_bytes(&self) -> usize {
+        self.orders.borrow().buffer_bytes()
+    }
+
+    /// Whether the file can get another segment.
+    pub(crate) fn can_grow(&self) -> bool {
+        self.space.borrow().is_below_limit() && self.orders.borrow().trouble.is_none()
+    }
+
+    pub(crate) fn free_segments(&self) -> usize {
+        self.space.borrow().ready.len()
+    }
+
+    /// Whether the next segment can only come from compaction.
+    pub(crate) fn is_short(&self) -> bool {
+        self.space.borrow().is_short() && !self.can_grow()
+    }
+
+    /// The status by what the disk has answered, and whether it takes no writes at all.
+    pub(crate) fn trouble(&self) -> Option<(Status, bool)> {
+        let status = |is_full| if is_full { Status::Full } else { Status::Failing };
+        self.orders.borrow().trouble.as_ref().map(|it| (status(it.is_full), it.is_of_write))
+    }
+
+    /// The error of a write or an allocation that has not succeeded yet.
+    pub fn error(&self) -> Option<String> {
+        self.orders.borrow().trouble.as_ref().map(|it| it.text.clone())
+    }
+}
+
+/// Operations.
+impl Store {
+    pub(super) fn order(&self, operation: Operation, hold: &Hold) -> Rc<Order> {
+        self.orders.borrow_mut().give(operation, Some(hold.clone()))
+    }
+
+    /// Whether [`Store::take_operations`] has any.
+    pub fn has_operations(&self) -> bool {
+        !self.orders.borrow().unsent.is_empty()
+    }
+
+    /// Whether no operation is under way.
+    pub fn is_idle(&self) -> bool {
+        self.orders.borrow().is_idle()
+    }
+
+    /// The operations to begin, each with its ID.
+    pub fn take_operations(&self) -> Vec<(u64, Operation)> {
+        std::mem::take(&mut self.orders.borrow_mut().unsent)
+    }
+
+    /// An operation has ended.
+    pub fn on_outcome(&self, id: u64, outcome: Outcome) {
+        if self.orders.borrow_mut().on_outcome(id, outcome) {
+            sometimes!("flex: write or allocation fails");
+            self.counters.borrow_mut().errors += 1;
+        }
+    }
+
+    pub(crate) fn tick(&self, passed: Duration) {
+        self.orders.borrow_mut().tick(passed);
+        let is_held = self.segments.borrow().has_drained();
+        self.held_for.update(|time| if is_held { time + passed } else { Duration::ZERO });
+    }
+
+    /// Frees segments, and lets the file grow or shrink.
+    pub(crate) fn tend_space(&self) {
+        let (free, mut space) = (self.segments.borrow_mut().take_free(), self.space.borrow_mut());
+        if !free.is_empty() {
+            sometimes!("flex: segment is freed");
+            self.held_for.take();
+        }
+        space.ready.extend(free);
+        space.advance(&mut self.orders.borrow_mut(), self.sizes);
+    }
+}
+
+/// Records.
+impl Store {
+    pub(crate) fn hold(&self, extent: Extent, owner: Owner) -> Held {
+        Held { extent, owner, hold: self.segments.borrow().hold(extent) }
+    }
+
+    /// Reads a live record while the whole node waits.
+    pub(crate) fn read_blocking(&self, extent: Extent) -> OwnedEntry {
+        let mut read = self.try_blocking(extent);
+        for _ in 1..ATTEMPTS {
+            read = read.or_else(|_| self.try_blocking(extent));
+        }
+        read.unwrap_or_else(|error| {
+            self.disk.give_up(extent, &error);
+            OwnedEntry::create(b"", NewValue::Int(0))
+        })
+    }
+
+    pub(crate) fn try_blocking(&self, extent: Extent) -> io::Result<OwnedEntry> {
+        let hold = self.segments.borrow().hold(extent);
+        let read = self.disk.read(extent).and_then(|bytes| self.decode(checked(&bytes, extent, &hold)?));
+        if !self.disk.is_inspected() {
+            sometimes!("flex: blocking read");
+            let mut counters = self.counters.borrow_mut();
+            (counters.reads, counters.blocking_reads) = (counters.reads + 1, counters.blocking_reads + 1);
+            counters.errors += u64::from(read.is_err());
+        }
+        read
+    }
+
+    pub(crate) fn decode(&self, record: Record<'_>) -> io::Result<OwnedEntry> {
+        value::decode(record, &self.limits.borrow()).ok_or_else(malformed)
+    }
+}
+
+pub(super) fn checked<'a>(bytes: &'a [u8], extent: Extent, hold: &Hold) -> io::Result<Record<'a>> {
+    let record = Record::open(bytes, extent.offset(), hold.number);
+    record.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "wrong checksum"))
+}
+
+pub(super) fn malformed() -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, "malformed value")
+}

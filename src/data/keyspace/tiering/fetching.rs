@@ -1,0 +1,170 @@
+//! Brings cold values back.
+//!
+//! A fetched value keeps its record for a while. If it is not used again by then, it becomes cold without a write. So a
+//! scan through all keys neither wears the disk nor displaces the hot ones.
+
+use std::rc::Rc;
+
+use seawall_base::time::Monotonic;
+use seawall_base::{injected, sometimes, tuned};
+
+use super::keyspaces::Keyspaces;
+use super::state::{Fetched, Memory, Slice, Tiering};
+use super::waiters::WaiterId;
+use crate::flex::reading::{Progress, Reader, Reading};
+use crate::flex::store::Held;
+use crate::flex::{Extent, Status};
+use crate::keyspace::cleared::is_large_object;
+use crate::keyspace::database::Database;
+use crate::keyspace::key::Key;
+use crate::keyspace::tier::Backing;
+use crate::types::OwnedEntry;
+
+const READS_MAX: usize = 256;
+
+impl Tiering {
+    /// Pins a key, and has it read if it is cold. All who ask for it share one read.
+    pub fn fetch(&mut self, waiter: WaiterId, database: &Database, key: &Key<'_>) {
+        self.waiters.pin(waiter, key.hash);
+        let Some(mut record) = database.cold_record(key) else { return };
+        if injected!("flex-reuse-under-read") {
+            record.hold = Rc::new(*record.hold);
+        }
+        let waits = self.fetches.waits.entry(record.extent).or_default();
+        waits.push(self.waiters.expect(waiter, record.extent.bytes()));
+        sometimes!("flex: requests share a read", waits.len() > 1);
+        if waits.len() == 1 {
+            self.fetches.queued.push_back(record);
+            self.fetches.has_news = true;
+        }
+    }
+
+    /// Makes a key hot while the whole node waits. False if it was not cold.
+    pub fn fetch_blocking(&mut self, database: &mut Database, key: &Key<'_>) -> bool {
+        let Some(record) = database.cold_record(key) else { return false };
+        self.install(database, &record, self.store.read_blocking(record.extent));
+        true
+    }
+
+    fn install(&mut self, database: &mut Database, &Held { owner, extent, .. }: &Held, value: OwnedEntry) {
+        let bytes = database.install(owner, extent, value);
+        self.recency.take(owner.hash);
+        self.add_fetched(Fetched { owner, extent, bytes: bytes.max(extent.bytes()) });
+    }
+
+    pub(super) fn add_fetched(&mut self, fetched: Fetched) {
+        self.fetches.fetched_bytes += fetched.bytes;
+        self.fetches.fetched.push_back(fetched);
+    }
+
+    pub(super) fn begin_reads(&mut self, memory: Memory, now: Monotonic) {
+        let fetches = &mut self.fetches;
+        fetches.has_news = false;
+        while fetches.running.len() < tuned!(READS_MAX, 1..=8)
+            && (fetches.running_bytes <= memory.read_bytes_max() || injected!("flex-prefetch-uncounted"))
+            && let Some(record) = fetches.queued.pop_front()
+        {
+            fetches.running_bytes += record.extent.bytes();
+            fetches.running.push((Reading::begin(&self.store, record, Reader::Request), now));
+        }
+    }
+
+    /// True if more can be done.
+    pub(super) fn end_reads(&mut self, keyspaces: &mut Keyspaces<'_>, now: Monotonic) -> bool {
+        let (mut running, mut slice) = (std::mem::take(&mut self.fetches.running), Slice::new());
+        running.retain_mut(|(reading, since)| {
+            let has_ended = !slice.is_over() && self.advance_read(keyspaces, reading, &mut slice);
+            if has_ended {
+                self.fetches.running_bytes -= reading.record.extent.bytes();
+                self.read_times.push(now - *since);
+            }
+            !has_ended
+        });
+        // A large value must not hold up the reads behind it.
+        let first = usize::from(slice.is_over()).min(running.len());
+        running.rotate_left(first);
+        self.fetches.running = running;
+        slice.is_over()
+    }
+
+    /// True if it has ended. Those who wait for a lost value go on when that is dealt with.
+    fn advance_read(
+        &mut self,
+        keyspaces: &mut Keyspaces<'_>,
+        reading: &mut Reading,
+        slice: &mut Slice,
+    ) -> bool {
+        match reading.step(&self.store) {
+            Progress::Waiting => return false,
+            Progress::Working => {
+                slice.end();
+                return false;
+            }
+            Progress::Done(value) => self.on_read(keyspaces, &reading.record, value),
+            Progress::Lost => {}
+        }
+        slice.spend(Some(reading.record.extent));
+        true
+    }
+
+    fn on_read(&mut self, keyspaces: &mut Keyspaces<'_>, record: &Held, value: OwnedEntry) {
+        self.store.counters.borrow_mut().reads += 1;
+        let database = match injected!("flex-late-fetch-overwrites") {
+            true => keyspaces.find(record.owner, |it| it.only_entry(record.owner).is_some()),
+            false => keyspaces.with_cold(record.owner, record.extent),
+        };
+        match database {
+            Some(database) => self.install(database, record, value),
+            None => sometimes!("flex: key has changed during its read"),
+        }
+        self.end_waits(record.extent);
+    }
+
+    pub(super) fn end_waits(&mut self, extent: Extent) {
+        self.fetches.waits.remove(&extent).iter().flatten().for_each(|wait| self.waiters.on_read(wait));
+    }
+
+    /// Whether fetched values have to leave their queue.
+    pub(super) fn has_too_many_fetched(&self, memory: Memory) -> bool {
+        self.fetches.fetched_bytes
+            > if self.needs_all_fetched(memory) { 0 } else { memory.fetched_bytes_max() }
+    }
+
+    fn needs_all_fetched(&self, memory: Memory) -> bool {
+        memory.is_tight() || self.spills.is_due && memory.used > memory.threshold + self.unwritten_bytes()
+    }
+
+    /// Makes the oldest fetched values cold, or hot for good. It needs no disk. True if more can be done.
+    pub fn release_fetched(&mut self, keyspaces: &mut Keyspaces<'_>, mut memory: Memory) -> bool {
+        let mut slice = Slice::new();
+        for _ in 0..self.fetches.fetched.len() {
+            let goes_on = !slice.is_over() && self.has_too_many_fetched(memory);
+            let Some(fetched) = self.fetches.fetched.pop_front_if(|_| goes_on) else { break };
+            self.fetches.fetched_bytes -= fetched.bytes;
+            if self.waiters.is_pinned(fetched.owner.hash) {
+                self.add_fetched(fetched);
+                continue;
+            }
+            slice.spend(None);
+            memory.used = memory.used.saturating_sub(self.release(keyspaces, fetched, memory));
+        }
+        slice.is_over()
+    }
+
+    /// Returns the memory that this has freed.
+    fn release(&mut self, keyspaces: &mut Keyspaces<'_>, fetched: Fetched, memory: Memory) -> usize {
+        let Fetched { owner, extent, bytes } = fetched;
+        let Some(database) = keyspaces.with_backing(owner, Backing::Written(extent)) else { return 0 };
+        let has_room = memory.used + memory.fetched_bytes_max() < memory.threshold;
+        let may_displace = || !memory.is_tight() && self.unwritten_bytes() > 0 && self.status() == Status::Ok;
+        if has_room || may_displace() && self.recency.take(owner.hash) > 1 {
+            sometimes!("flex: fetched value stays hot");
+            self.recency.note(owner.hash);
+            database.keep_hot(owner);
+            return 0;
+        }
+        sometimes!("flex: fetched value becomes cold without a write");
+        self.discarded.extend(database.make_cold(owner, extent).filter(|it| is_large_object(it)));
+        bytes
+    }
+}

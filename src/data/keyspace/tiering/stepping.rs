@@ -1,0 +1,111 @@
+//! The steps of the work in the background.
+
+use std::io;
+use std::time::Duration;
+
+use seawall_base::time::Monotonic;
+
+use super::keyspaces::Keyspaces;
+use super::state::{Memory, Slice, Tiering};
+use crate::flex::Extent;
+use crate::flex::appending::Appended;
+use crate::flex::store::{Held, Loss};
+use crate::keyspace::databases::Keyspace;
+
+/// A record that cannot be read.
+pub struct LostValue {
+    /// Where it is.
+    pub extent: Extent,
+    /// What the last read has said.
+    pub error: io::Error,
+    /// The number of the database and the name of the key that still has it.
+    pub key: Option<(usize, Vec<u8>)>,
+    /// Whether the snapshot under way needs it. That can only be aborted.
+    pub is_of_snapshot: bool,
+}
+
+impl Tiering {
+    /// Acts on the operations that have ended. True if more can be done.
+    pub fn finish(&mut self, keyspaces: &mut Keyspaces<'_>, now: Monotonic) -> bool {
+        let mut slice = Slice::new();
+        while !slice.is_over()
+            && let Some(Appended { owner, extent, original }) = self.appender.next_written(&self.store)
+        {
+            match original {
+                Some(original) => self.on_copied(keyspaces, owner, (original, extent)),
+                None => self.on_spilled(keyspaces, owner, extent),
+            }
+            slice.spend(None);
+        }
+        self.end_reads(keyspaces, now) | slice.is_over()
+    }
+
+    /// Orders the next operations. True if more can be done.
+    pub fn begin(
+        &mut self,
+        keyspaces: &mut Keyspaces<'_>,
+        memory: Memory,
+        stays_hot: &dyn Fn(&[u8]) -> bool,
+        now: Monotonic,
+    ) -> bool {
+        self.begin_reads(memory, now);
+        self.store.tend_space();
+        let has_more = self.compact(keyspaces) | self.spill(keyspaces, memory, stays_hot);
+        if !has_more && !self.appender.is_busy() {
+            self.appender.flush(&self.store);
+        }
+        if self.spills.current.is_some() || has_more {
+            self.store.tend_space();
+        }
+        has_more
+    }
+
+    /// Call it when neither step has more to do.
+    pub fn rest(&mut self) {
+        self.spills.is_due &= self.spills.owed_bytes > 0 || self.appender.is_busy();
+    }
+
+    /// Whether requests have left work for a step.
+    pub fn has_work(&self, memory: Memory) -> bool {
+        self.fetches.has_news
+            || self.store.has_operations()
+            || self.wants_batch(memory)
+            || self.has_too_many_fetched(memory)
+    }
+
+    /// The next steps spill what is above the threshold, however little.
+    pub fn hurry(&mut self) {
+        self.spills.is_due = true;
+    }
+
+    /// Time has passed.
+    pub fn tick(&mut self, passed: Duration) {
+        self.store.tick(passed);
+        self.waiters.tick(passed);
+        self.tick_compaction(passed);
+        self.hurry();
+    }
+
+    /// Whether [`Tiering::take_loss`] has one.
+    pub fn has_loss(&self) -> bool {
+        !self.store.losses.borrow().is_empty()
+    }
+
+    /// Those who wait for it go on. So the caller must remove its key, or end the process.
+    pub fn take_loss(&mut self, keyspace: &Keyspace) -> Option<LostValue> {
+        let Loss { record: Held { owner, extent, .. }, error, is_of_snapshot } =
+            self.store.losses.borrow_mut().pop()?;
+        if !is_of_snapshot {
+            self.end_waits(extent);
+        }
+        let name = |number: usize| {
+            Some((number, keyspace.databases[number].cold_entry(owner, extent)?.key().to_vec()))
+        };
+        Some(LostValue {
+            extent,
+            error,
+            key: keyspace.databases.number_of(owner.database).and_then(name),
+            is_of_snapshot,
+        })
+    }
+}

@@ -1,0 +1,20 @@
+//! Cold values on an SSD (`enable-flex`): when requests wait, and what counts against `maxmemory`.
+//!
+//! Handlers see only hot values. The gate has them fetched in the background, and what it cannot foresee is read while the
+//! node waits. So a missed fetch is slow, and never wrong. Spills and fetches have no effects, so each server decides for itself.
+//!
+//! | file | what it has |
+//! |---|---|
+//! | `state` | the engine's part, and its parameters |
+//! | `gate`, `keys` | delays requests and applied commands; the keys that they need |
+//! | `memory` | whether writers wait, or keys are evicted |
+//! | `stepping` | the work in the background, and values that cannot be read |
+
+pub(crate) mod gate;
+mod keys;
+mod memory;
+pub(crate) mod state;
+mod stepping;
+
+pub use state::{Flex, STATE_WAITER};
+pub use stepping::Stepped;

@@ -1,0 +1,79 @@
+//! What the engine keeps for cold values.
+
+use std::collections::BTreeMap;
+
+use seawall_data::flex::Status;
+use seawall_data::keyspace::tiering::{Tiering, WaiterId};
+
+use crate::clients::client::SessionHandle;
+use crate::observability::stats::Durations;
+
+/// The waiter that stands for the background work of a module's state. The others are the indexes of sessions.
+pub const STATE_WAITER: WaiterId = WaiterId::MAX;
+
+/// Present with `enable-flex yes`.
+pub struct Flex {
+    /// Moves the values.
+    pub tiering: Tiering,
+    /// The clients that wait for spills, and whether each has been woken since.
+    pub(super) writers: BTreeMap<SessionHandle, bool>,
+    /// A client has begun to wait since the last step.
+    pub(super) has_new_writer: bool,
+    /// A blocking read has made a value hot.
+    pub(super) has_unforeseen: bool,
+    pub(super) threshold_bytes: usize,
+    /// The limit of the file while `flex-max-storage` is 0.
+    pub(super) default_storage_bytes: u64,
+    pub(super) is_all_cold: bool,
+    /// What a snapshot has held at the last tick. It is no part of `used_memory`.
+    pub(super) snapshot_bytes: usize,
+    pub(super) logged_status: Status,
+    /// The ticks since the status was last not `Ok`.
+    pub(super) good_ticks: u64,
+    pub(crate) read_times: Durations,
+}
+
+impl Flex {
+    pub(super) fn new(tiering: Tiering, default_storage_bytes: u64, is_all_cold: bool) -> Flex {
+        Flex {
+            tiering,
+            writers: BTreeMap::new(),
+            has_new_writer: false,
+            has_unforeseen: false,
+            threshold_bytes: 0,
+            default_storage_bytes,
+            is_all_cold,
+            snapshot_bytes: 0,
+            logged_status: Status::Ok,
+            good_ticks: 0,
+            read_times: Durations::default(),
+        }
+    }
+
+    /// Whether a client waits for a value or for room.
+    pub fn is_waiting(&self, client: SessionHandle) -> bool {
+        self.writers.get(&client) == Some(&false) || self.tiering.waiters.is_waiting(client.index())
+    }
+
+    /// The number of such clients.
+    pub fn waiting_clients(&self) -> usize {
+        let waiters = &self.tiering.waiters;
+        let readers = waiters.ids().filter(|id| *id != STATE_WAITER && waiters.is_waiting(*id));
+        readers.count() + self.writers.values().filter(|is_woken| !**is_woken).count()
+    }
+
+    /// CONFIG RESETSTAT
+    pub fn reset_statistics(&mut self) {
+        self.tiering.store.counters.take();
+        self.read_times = Durations::default();
+    }
+
+    /// Ends a client's wait. Returns whether it has waited for values, and whether for room.
+    #[inline]
+    pub(crate) fn release(&mut self, client: SessionHandle) -> (bool, bool) {
+        (
+            self.tiering.waiters.remove(client.index()),
+            !self.writers.is_empty() && self.writers.remove(&client).is_some(),
+        )
+    }
+}

@@ -1,0 +1,105 @@
+//! Opens the file of cold values, or says what is wrong with its place.
+
+use std::cell::Cell;
+use std::io;
+use std::marker::PhantomData;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use seawall_base::sometimes;
+use seawall_config::Config;
+use seawall_data::flex::{BlockingDisk, Extent, Sizes};
+use seawall_engine::Engine;
+use seawall_runtime::Runtime;
+use seawall_runtime::direct::{DirectFile, Outcome};
+use tracing::{error, info, warn};
+
+const NAME: &str = "values.flex";
+const SEGMENTS_MIN: u64 = 8;
+/// The free space that is assumed where the system does not tell it.
+const ASSUMED_BYTES: u64 = 1 << 40;
+const UNDER_SYSTEMD: &str = "Under systemd, add the directory to ReadWritePaths of the unit.";
+
+pub(crate) struct Opened {
+    pub file: Box<dyn DirectFile>,
+    pub path: PathBuf,
+    /// Whether a test is looking at the engine.
+    pub is_inspected: Cell<bool>,
+}
+
+/// Checks the directory without writing to it.
+pub(crate) fn check<R: Runtime>(config: &Config) -> io::Result<()> {
+    let Some(directory) = config.flex().map(|it| it.directory) else { return Ok(()) };
+    let has_file = R::list(&directory).map_err(|e| unusable(&directory, &e))?.iter().any(|name| name == NAME);
+    if !R::is_writable(&if has_file { directory.join(NAME) } else { directory.clone() }) {
+        let error = io::Error::new(io::ErrorKind::PermissionDenied, format!("{NAME} can't be written there"));
+        return Err(unusable(&directory, &error));
+    }
+    if R::file_system(&directory).is_some_and(|it| it.is_in_memory) {
+        warn!("flex-storage-path {} is on a tmpfs, so cold values still take memory.", directory.display());
+    }
+    Ok(())
+}
+
+fn unusable(directory: &Path, error: &io::Error) -> io::Error {
+    use io::ErrorKind::{PermissionDenied, ReadOnlyFilesystem, WouldBlock};
+    let why = match error.kind() {
+        WouldBlock => format!("another server uses {NAME} there. Give each server a directory of its own."),
+        PermissionDenied | ReadOnlyFilesystem => format!("{error}. {UNDER_SYSTEMD}"),
+        _ => format!("{error}."),
+    };
+    io::Error::new(error.kind(), format!("Can't use flex-storage-path {}: {why}", directory.display()))
+}
+
+/// `None` without `enable-flex`.
+pub(crate) fn open<R: Runtime>(engine: &mut Engine) -> io::Result<Option<Rc<Opened>>> {
+    let Some(settings) = engine.config.flex() else { return Ok(None) };
+    check::<R>(&engine.config)?;
+    let (path, sizes) = (settings.directory.join(NAME), Sizes::default());
+    let file = R::open_direct(&path, settings.threads).map_err(|e| unusable(&settings.directory, &e))?;
+    let bytes = default_limit::<R>(&engine.config, &settings.directory)
+        .max(SEGMENTS_MIN * sizes.segment_bytes as u64);
+    info!(
+        "Cold values go to {}, which may grow to {} bytes",
+        path.display(),
+        settings.storage_bytes_max.unwrap_or(bytes)
+    );
+    let opened = Rc::new(Opened { file, path, is_inspected: Cell::new(false) });
+    engine.enable_flex(sizes, Box::new(Blocking::<R>(opened.clone(), PhantomData)), bytes);
+    Ok(Some(opened))
+}
+
+/// On the file system of `dir`, a save needs room for two more copies of the data.
+fn default_limit<R: Runtime>(config: &Config, directory: &Path) -> u64 {
+    let is_shared = R::file_system(directory) == R::file_system(Path::new(&config.dir));
+    R::free_bytes(directory).unwrap_or(ASSUMED_BYTES) / 100 * if is_shared { 25 } else { 80 }
+}
+
+struct Blocking<R>(Rc<Opened>, PhantomData<R>);
+
+impl<R: Runtime> BlockingDisk for Blocking<R> {
+    fn read(&self, extent: Extent) -> Outcome {
+        match self.is_inspected() {
+            true => self.0.file.inspect(extent.offset(), extent.bytes()),
+            false => self.0.file.read_blocking(extent.offset(), extent.bytes()),
+        }
+    }
+
+    fn is_inspected(&self) -> bool {
+        self.0.is_inspected.get()
+    }
+
+    fn give_up(&self, extent: Extent, error: &io::Error) {
+        let text = format!(
+            "Can't read the cold value at offset {} of {}: {error}",
+            extent.offset(),
+            self.0.path.display()
+        );
+        assert!(!self.is_inspected(), "{text}");
+        sometimes!("flex: lost value ends the process");
+        error!(
+            "{text}. Exiting without a save. The next start loads the data from the AOF, the RDB file or the primary."
+        );
+        R::exit(1);
+    }
+}
