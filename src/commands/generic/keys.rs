@@ -1,7 +1,6 @@
 //! DEL, UNLINK, EXISTS, TOUCH and TYPE.
 
 use seawall_data::flex::type_name;
-use seawall_data::keyspace::Value;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{DELETE, RM, RO};
 use seawall_engine::{Call, Class, Failure, LookupFlags};

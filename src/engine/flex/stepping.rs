@@ -176,8 +176,9 @@ impl Engine {
         warn!("Can't read the cold value at offset {}: {error}. {result}.", extent.offset());
         if *is_of_snapshot && self.keyspace.has_snapshot_loss() {
             sometimes!("flex: snapshot ends at a lost value");
-            self.persistence.scheduled |=
-                self.persistence.saving_for() == Some(crate::persistence::Purpose::Dump);
+            if self.persistence.saving_for() == Some(crate::persistence::Purpose::Dump) {
+                self.persistence.schedule();
+            }
             self.fail_export("A cold value cannot be read");
             self.abort_save();
         }
