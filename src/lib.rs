@@ -19,8 +19,9 @@
 //! | [`replication`] | ha | replication IDs, the backlog, how far each replica is |
 //! | [`overview`] | ha | members and failovers, in one form for all of these |
 //! | [`persistence`] | data | the formats of RDB file and AOF, and when the AOF is written and synced |
-//! | [`dump`] | data | values in the encoding of RDB files, both ways |
 //! | [`keyspace`] | data | databases, expiry, eviction, snapshot |
+//! | [`flex`] | data | the file of cold values |
+//! | [`dump`] | data | values in the encoding of RDB files, both ways |
 //! | [`types`] | data | data structures: the hash table, listpacks, and every type of value |
 //! | [`config`] | config | parameters and redis.conf |
 //! | [`acl`] | config | users and their rules |
@@ -31,6 +32,8 @@ pub use seawall_base::{probe, protocol, text};
 pub use seawall_commands as commands;
 pub use seawall_config as config;
 pub use seawall_config::acl;
+#[doc(hidden)]
+pub use seawall_data::flex;
 pub use seawall_data::{dump, keyspace, persistence, types};
 pub use seawall_engine as engine;
 pub use seawall_engine::{lua as script, stats};

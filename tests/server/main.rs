@@ -16,6 +16,7 @@ mod copy;
 mod doctor;
 mod dump;
 mod figures;
+mod flex;
 mod group;
 mod http;
 mod indexes;

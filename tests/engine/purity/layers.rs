@@ -14,17 +14,17 @@ pub const CRATES: [&str; 9] =
 const LAYERS: &[(&str, &str)] = &[
     (
         "node",
-        "runtime tls engine shard group cluster sentinel replication overview persistence dump keyspace config protocol text",
+        "runtime tls engine shard group cluster sentinel replication overview persistence keyspace flex dump config protocol text",
     ),
     ("tls", "config text"),
     ("runtime", ""),
     (
         "commands",
-        "engine stats shard group cluster sentinel replication dump keyspace types config acl protocol text",
+        "engine stats shard group cluster sentinel replication keyspace flex dump types config acl protocol text",
     ),
     (
         "engine",
-        "script stats shard group cluster sentinel replication overview persistence dump keyspace types config acl protocol text",
+        "script stats shard group cluster sentinel replication overview persistence keyspace flex dump types config acl protocol text",
     ),
     ("script", "protocol text"),
     ("stats", ""),

@@ -1,0 +1,65 @@
+//! Real servers whose values are in a file (`enable-flex`).
+
+mod faults;
+mod requests;
+mod starting;
+
+use seawall::protocol::client::Value;
+
+use crate::process::{Client, OURS, Server, TestDir};
+
+const ALL_COLD: &[&str] = &["--enable-flex", "yes", "--flex-all-cold", "yes", "--save", ""];
+const SMALL: &[&str] = &["--enable-flex", "yes", "--maxmemory", "16mb", "--save", ""];
+const VALUE_BYTES: usize = 8 << 10;
+
+fn figure(client: &mut Client, name: &str) -> usize {
+    client.info(name).parse().expect("it is a number")
+}
+
+fn value(number: usize) -> String {
+    format!("{number:07}-").repeat(VALUE_BYTES / 8)
+}
+
+/// Sets the keys `0`, `1` and so on, in pipelines.
+fn fill(client: &mut Client, keys: usize) {
+    for numbers in Vec::from_iter(0..keys).chunks(100) {
+        client.run_together(&Vec::from_iter(numbers.iter().map(|it| format!("SET {it} {}", value(*it)))));
+    }
+}
+
+fn assert_values(client: &mut Client, numbers: impl Iterator<Item = usize>) {
+    for number in numbers {
+        assert!(
+            client.ask(&["GET", &number.to_string()]) == Value::Bulk(value(number).into()),
+            "key {number}"
+        );
+    }
+}
+
+#[test]
+fn data_beyond_maxmemory_are_served_saved_and_loaded() {
+    const KEYS: usize = 8000;
+    let test_dir = TestDir::new("flex-beyond");
+    let server = Server::start(OURS, &test_dir.0, SMALL);
+    fill(&mut server.client(), KEYS);
+    server.client().run(&["SAVE"]);
+    server.kill();
+    let server = Server::start(OURS, &test_dir.0, SMALL);
+    let client = &mut server.client();
+    assert_values(client, 0..KEYS);
+    assert!(figure(client, "used_memory_peak") < 17 << 20);
+    assert_eq!(figure(client, "flex_blocking_reads"), 0);
+    assert!(figure(client, "flex_spilled_bytes") < KEYS * VALUE_BYTES * 11 / 10, "a scan writes nothing");
+}
+
+#[test]
+fn space_returns_when_keys_are_deleted() {
+    const KEYS: usize = 24_000;
+    let server = Server::ours(SMALL);
+    let client = &mut server.client();
+    fill(client, KEYS);
+    let before = figure(client, "flex_file_bytes");
+    client.run_together(&Vec::from_iter((0..KEYS).filter(|it| it % 20 != 0).map(|it| format!("DEL {it}"))));
+    server.wait_until("the file has shrunk", |it| figure(it, "flex_file_bytes") < before * 2 / 3);
+    assert_values(client, (0..KEYS).step_by(20));
+}

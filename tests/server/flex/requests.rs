@@ -1,0 +1,73 @@
+//! Requests for cold keys.
+
+use seawall::protocol::client::Value;
+
+use super::{ALL_COLD, SMALL, figure, fill};
+use crate::process::Server;
+use crate::sample::{self, answers, assert_alike};
+
+#[test]
+fn all_types_answer_as_in_memory() {
+    let [hot, cold] = [&[][..], ALL_COLD].map(Server::ours);
+    let [mut of_hot, mut of_cold] = [hot.client(), cold.client()];
+    [&mut of_hot, &mut of_cold].into_iter().for_each(sample::fill);
+    let before = answers(&mut of_cold);
+    assert!(figure(&mut of_cold, "flex_reads") > 10);
+    of_cold.run(&["DEBUG RELOAD"]);
+    assert_alike(&before, &answers(&mut of_cold), "after a save and a load");
+    assert_eq!(of_hot.ask(&["DEBUG", "DIGEST"]), of_cold.ask(&["DEBUG", "DIGEST"]));
+}
+
+#[test]
+fn commands_that_need_no_value_read_nothing() {
+    let server = Server::ours(ALL_COLD);
+    let client = &mut server.client();
+    client.run(&[
+        "MSET a 1 b 2 c 3",
+        "HSET h f v",
+        "EXPIRE a 100",
+        "TTL a",
+        "PERSIST a",
+        "EXISTS a",
+        "TOUCH a",
+    ]);
+    client.run(&[
+        "SET a 2 XX",
+        "SETNX a 3",
+        "MSETNX a 4",
+        "DEL b",
+        "MEMORY USAGE c",
+        "SCAN 0 TYPE hash",
+        "MEMORY BIGKEYS",
+    ]);
+    assert_eq!(client.ask(&["TYPE", "h"]), Value::Simple(b"hash".to_vec()));
+    assert_eq!((figure(client, "flex_cold_keys"), figure(client, "flex_reads")), (3, 0));
+}
+
+#[test]
+fn only_keys_that_a_request_does_not_name_hold_up_others() {
+    let server = Server::ours(ALL_COLD);
+    let client = &mut server.client();
+    client.run(&["SELECT 1", "SET a 1", "SELECT 0", "MULTI", "SELECT 1", "INCR a", "EXEC"]);
+    assert_eq!(client.ask(&["EVAL", "return redis.call('INCR', 'a')", "1", "a"]), Value::Integer(3));
+    assert_eq!(figure(client, "flex_blocking_reads"), 0);
+    assert_eq!(client.ask(&["EVAL", "return redis.call('INCR', 'a')", "0"]), Value::Integer(4));
+    assert_eq!(figure(client, "flex_blocking_reads"), 1);
+}
+
+#[test]
+fn a_script_reads_more_than_the_memory_holds() {
+    const SCRIPT: &str = "for i = 0, 3999 do redis.call('STRLEN', i) end
+        return tonumber(string.match(redis.call('INFO', 'memory'), 'used_memory:(%d+)'))";
+    let server = Server::ours(SMALL);
+    fill(&mut server.client(), 4000);
+    let used = server.client().ask(&["EVAL", SCRIPT, "0"]);
+    assert!(matches!(used, Value::Integer(bytes) if bytes < 17 << 20), "{used:?}");
+}
+
+#[test]
+fn the_requests_of_a_client_that_closes_at_once_still_run() {
+    let server = Server::ours(ALL_COLD);
+    server.client().send_all(&vec![vec!["INCR", "n"]; 20]);
+    server.wait_until("all have run", |it| it.ask(&["GET", "n"]) == Value::Bulk(b"20".to_vec()));
+}
