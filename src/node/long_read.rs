@@ -20,7 +20,10 @@ pub(super) async fn repeat<R: Runtime>(
 ) {
     loop {
         let is_waiting = shared.engine.borrow().is_read_waiting(client);
-        if is_waiting {
+        let waits_for_disk = shared.engine.borrow().waits_for_disk(client);
+        if waits_for_disk {
+            shared.pause_for_disk(client).await
+        } else if is_waiting {
             R::sleep(RECHECK).await
         } else {
             R::yield_between_slices().await

@@ -15,6 +15,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         shared.state_work.notified().await;
         shared.wait_while_frozen().await;
         if step(&shared, Urgency::Background) {
+            shared.pause_for_state().await;
             shared.state_work.notify_one();
             R::yield_between_slices().await;
         }

@@ -23,7 +23,7 @@ pub mod secrets;
 #[doc(hidden)]
 pub mod table;
 pub(crate) mod times;
-mod value_use;
+pub(crate) mod value_use;
 
 use seawall_base::protocol::request::Request;
 use seawall_data::dump::TypeLoader;

@@ -8,8 +8,6 @@ use seawall_base::protocol::request::Request;
 const WITHOUT_VALUES: &[&str] = &[
     "del",
     "exists",
-    "expire",
-    "expireat",
     "expiretime",
     "memory|usage",
     "mset",
@@ -17,9 +15,6 @@ const WITHOUT_VALUES: &[&str] = &[
     "msetnx",
     "object|freq",
     "object|idletime",
-    "persist",
-    "pexpire",
-    "pexpireat",
     "pexpiretime",
     "psetex",
     "pttl",
@@ -42,6 +37,8 @@ const READING_OPTIONS: [&[u8]; 5] = [b"get", b"ifeq", b"ifne", b"ifdeq", b"ifdne
 pub(crate) enum ValueUse {
     Always,
     Never,
+    /// The handler needs no value, but an index reads the key again.
+    ChangesTtl,
     ByOptionsOfSet,
 }
 
@@ -49,6 +46,7 @@ impl ValueUse {
     pub fn of(name: &str) -> ValueUse {
         match name {
             "set" => ValueUse::ByOptionsOfSet,
+            "expire" | "expireat" | "persist" | "pexpire" | "pexpireat" => ValueUse::ChangesTtl,
             _ if WITHOUT_VALUES.contains(&name) => ValueUse::Never,
             _ => ValueUse::Always,
         }

@@ -5,6 +5,7 @@ use seawall_data::keyspace::Key;
 
 use crate::clients::session::SessionHandle;
 use crate::command::Flag;
+use crate::command::value_use::ValueUse;
 use crate::keys::expiry::is_due;
 use crate::{Engine, Prepared};
 
@@ -39,7 +40,7 @@ impl Engine {
         match prepared.key.filter(|_| row.has_one_key) {
             Some((hash, slot)) => {
                 let key = Key { bytes: request.arg(row.first_key), hash, slot };
-                each(Named { db: sender.db, key, needs_value: row.value_use.holds_for(&request) });
+                each(self.named(sender.db, key, row.value_use, &request));
             }
             None => self.each_of_several(sender, (request, prepared), &mut each),
         }
@@ -60,10 +61,16 @@ impl Engine {
                 .for_each(|it| self.each_of_several(sender, (it.request.request(), it.prepared), each));
         }
         sender.db = self.selected_by(row, request).unwrap_or(sender.db);
-        let needs_value = row.value_use.holds_for(&request);
         for (name, _) in row.command.keys_of(request) {
-            each(Named { db: sender.db, key: self.keyspace.hasher().key(name), needs_value });
+            each(self.named(sender.db, self.keyspace.hasher().key(name), row.value_use, &request));
         }
+    }
+
+    #[inline(always)]
+    fn named<'k>(&self, db: usize, key: Key<'k>, value_use: ValueUse, request: &Request<'_>) -> Named<'k> {
+        let is_indexed_again =
+            || matches!(value_use, ValueUse::ChangesTtl) && self.has_state() && self.state_follows(db, &key);
+        Named { db, key, needs_value: value_use.holds_for(request) || is_indexed_again() }
     }
 
     /// Whether the value of a key is needed and cold.

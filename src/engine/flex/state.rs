@@ -7,6 +7,7 @@ use seawall_data::keyspace::tiering::{Tiering, WaiterId};
 
 use crate::clients::client::SessionHandle;
 use crate::observability::stats::Durations;
+use crate::state::cold::Wanted;
 
 /// The waiter that stands for the background work of a module's state. The others are the indexes of sessions.
 pub const STATE_WAITER: WaiterId = WaiterId::MAX;
@@ -31,6 +32,7 @@ pub struct Flex {
     /// The ticks since the status was last not `Ok`.
     pub(super) good_ticks: u64,
     pub(crate) read_times: Durations,
+    pub(crate) wanted: Wanted,
 }
 
 impl Flex {
@@ -47,6 +49,7 @@ impl Flex {
             logged_status: Status::Ok,
             good_ticks: 0,
             read_times: Durations::default(),
+            wanted: Wanted::default(),
         }
     }
 

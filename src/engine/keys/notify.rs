@@ -89,6 +89,7 @@ impl Engine {
             self.touch_watched(db, key);
         }
         if db == 0 && self.states.tell(Change::Key(key.bytes)) {
+            self.pin_changed(key);
             self.states.was_written |= by.is_some() && !self.is_applying();
         }
     }

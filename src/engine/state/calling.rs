@@ -11,8 +11,18 @@ impl<'a> Call<'a> {
     /// The module's state, with the data and the reply.
     pub fn state<S: ModuleState + Default>(&mut self) -> (&mut S, Data<'_>, &mut Reply<'a>) {
         self.engine.states.time = (self.stamp_ms(), self.now.mono);
-        let borrowed = self.engine.borrow_for_state(false);
+        let borrowed = self.engine.borrow_for_step(false, false);
         (borrowed.states.typed(), borrowed.data, &mut self.reply)
+    }
+
+    /// A slice of work on the state, which may ask for cold values. Unless it is the last, [`Call::run_again`] must follow.
+    pub fn step_state<S: ModuleState + Default, T>(&mut self, step: impl FnOnce(&mut S, Data<'_>) -> T) -> T {
+        self.engine.states.time = (self.stamp_ms(), self.now.mono);
+        let may_wait = !self.is_nested() && !self.is_applying();
+        let borrowed = self.engine.borrow_for_step(false, may_wait);
+        let result = step(borrowed.states.typed(), borrowed.data);
+        self.engine.fetch_wanted(self.client.index());
+        result
     }
 
     /// Reports that the command has changed the state. It is propagated like one that has changed a key.

@@ -7,7 +7,7 @@ use seawall_base::protocol::client::Value;
 use seawall_base::protocol::reply::Reply;
 use seawall_base::protocol::request::Request;
 use seawall_data::dump::module::ModuleAux;
-use seawall_data::keyspace::Trimmed;
+use seawall_data::keyspace::{EntryRef, Trimmed};
 use seawall_data::persistence::aof::BaseForm;
 
 use super::data::Data;
@@ -37,6 +37,11 @@ pub trait ModuleState: Any {
 
     /// Whether it still has to read the value of a key, which should then stay in memory.
     fn needs_value(&self, key: &[u8]) -> bool {
+        false
+    }
+
+    /// Whether it reads the value of this entry after each change, even one of the TTL.
+    fn follows(&self, entry: EntryRef<'_>) -> bool {
         false
     }
 

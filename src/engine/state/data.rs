@@ -4,6 +4,7 @@ use seawall_base::time::Monotonic;
 use seawall_config::Config;
 use seawall_data::keyspace::{EntryRef, HashKey, Keyspace, hash_slot};
 
+use super::cold::Wanted;
 use crate::roles::routes::Routes;
 use crate::roles::transfer::state::Hidden;
 
@@ -16,10 +17,12 @@ pub struct Data<'a> {
     pub(super) routes: Option<Routes<'a>>,
     pub(super) now_ms: i64,
     pub(super) monotonic: Monotonic,
+    /// Present if the step may wait for cold values.
+    pub(super) wanted: Option<&'a Wanted>,
 }
 
 impl<'a> Data<'a> {
-    /// The entry of a key.
+    /// The entry of a key. It may be cold, so only `Data::value` gives its value.
     #[inline]
     pub fn get(&self, key: &[u8]) -> Option<EntryRef<'a>> {
         self.keyspace.databases[0].get(&self.keyspace.hasher().key(key))

@@ -7,6 +7,7 @@
 //! the AOF and the replication stream. Other servers pass over both.
 
 mod calling;
+pub(crate) mod cold;
 pub(crate) mod contract;
 pub(crate) mod data;
 mod files;
@@ -14,6 +15,8 @@ pub(crate) mod holder;
 mod stepping;
 
 pub use crate::roles::shards::rounds::{Answer, Answers, Rounds};
+#[doc(hidden)]
+pub use cold::ColdCopy;
 pub use contract::{
     Authority, Change, Effect, Figure, ModuleState, NOTE_AUX, Record, Records, StateRead, Status, Turn,
     Urgency,

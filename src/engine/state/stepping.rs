@@ -8,6 +8,7 @@ use super::data::Data;
 use super::holder::States;
 use crate::activity::Activity;
 use crate::clients::session::{SessionHandle, Sessions};
+use crate::flex::STATE_WAITER;
 use crate::roles::replication::following::Writer;
 use crate::roles::transfer::state::hidden;
 use crate::{Class, Engine, Routes};
@@ -49,29 +50,39 @@ impl Engine {
         self.states.time = (now.wall.millis(), now.mono);
     }
 
-    /// With `is_load`, the data are those that are being loaded.
-    pub(crate) fn borrow_for_state(&mut self, is_load: bool) -> Borrowed<'_> {
+    /// With `is_load`, the data are those that are being loaded. With `may_wait`, [`Engine::fetch_wanted`] should follow.
+    pub(crate) fn borrow_for_step(&mut self, is_load: bool, may_wait: bool) -> Borrowed<'_> {
         let keyspace = self.following.incoming.as_ref().filter(|_| is_load).unwrap_or(&self.keyspace);
         let (now_ms, monotonic) = self.states.time;
         let routes = Routes::of(self.cluster.as_deref(), &self.strong, self.group.as_deref());
-        let data = Data { keyspace, config: &self.config, hidden: hidden!(self), routes, now_ms, monotonic };
+        let wanted = self.flex.as_ref().map(|flex| flex.wanted.emptied()).filter(|_| may_wait);
+        let data =
+            Data { keyspace, config: &self.config, hidden: hidden!(self), routes, now_ms, monotonic, wanted };
         Borrowed { states: &mut self.states, data, sessions: &mut self.sessions }
     }
 
     pub(super) fn state_at(&mut self, is_load: bool, now: Now) -> (&mut dyn ModuleState, Data<'_>) {
+        self.state_for_step(is_load, false, now)
+    }
+
+    fn state_for_step(
+        &mut self,
+        is_load: bool,
+        may_wait: bool,
+        now: Now,
+    ) -> (&mut dyn ModuleState, Data<'_>) {
         self.set_state_time(now);
-        let Borrowed { states, data, .. } = self.borrow_for_state(is_load);
+        let Borrowed { states, data, .. } = self.borrow_for_step(is_load, may_wait);
         (if is_load { states.loading_mut() } else { states.live_mut() }, data)
     }
 
     /// Takes a step of the state's work. True if more of this urgency can be done.
     pub fn step_state(&mut self, urgency: Urgency, now: Now) -> bool {
-        if !self.states.is_active {
+        if !self.states.is_active || urgency == Urgency::Background && self.state_waits_for_disk() {
             return false;
         }
         let mut turn = Turn { urgency, authority: self.authority(now), effects: Vec::new() };
-        let (state, data) = self.state_at(urgency == Urgency::Load, now);
-        let mut has_more = state.step(data, &mut turn);
+        let mut has_more = self.take_turn(&mut turn, now);
         debug_assert!(turn.effects.is_empty() || turn.authority == Authority::Primary);
         if urgency == Urgency::Background {
             has_more |= self.states.free_step();
@@ -79,6 +90,20 @@ impl Engine {
             self.states.rest_if_empty();
         }
         turn.effects.into_iter().for_each(|effect| self.carry_out(effect));
+        has_more
+    }
+
+    /// The keys of writers, and those of a load beside the data, have just been written. So these steps fetch nothing.
+    fn take_turn(&mut self, turn: &mut Turn, now: Now) -> bool {
+        let is_load = turn.urgency == Urgency::Load;
+        let may_wait = turn.urgency == Urgency::Background || is_load && self.following.incoming.is_none();
+        let (state, data) = self.state_for_step(is_load, may_wait, now);
+        let has_more = state.step(data, turn);
+        self.fetch_wanted(STATE_WAITER);
+        self.unpin_changed();
+        if may_wait && !has_more {
+            self.unpin(STATE_WAITER);
+        }
         has_more
     }
 
@@ -121,12 +146,14 @@ impl Engine {
     }
 
     /// Does a slice of the work that precedes a command of the AOF or the primary. True if it can be applied without
-    /// holding up clients.
+    /// holding up clients. Otherwise the session that applies it may wait for the disk.
     #[cold]
-    pub fn prepare_state_for(&mut self, request: Request<'_>, now: Now) -> bool {
+    pub fn prepare_state_for(&mut self, client: SessionHandle, request: Request<'_>, now: Now) -> bool {
         if let Some(note) = note_in(request) {
-            let (state, data) = self.state_at(false, now);
-            return state.prepare_note(note, data);
+            let (state, data) = self.state_for_step(false, true, now);
+            let is_prepared = state.prepare_note(note, data);
+            self.fetch_wanted(client.index());
+            return is_prepared;
         }
         !self.is_state_behind() || !self.step_state(Urgency::Writer, now)
     }

@@ -26,6 +26,13 @@ impl<R: Runtime> Shared<R> {
         }
     }
 
+    /// Waits for the values that a step of a module's state has asked for.
+    pub async fn pause_for_state(&self) {
+        while self.engine.borrow().state_waits_for_disk() {
+            self.next_flex_step().await;
+        }
+    }
+
     /// Call it right after each slice of a snapshot.
     pub async fn pause_for_snapshot(&self) {
         self.flex.wake_for(&self.engine.borrow());

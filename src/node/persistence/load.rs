@@ -148,6 +148,7 @@ pub(super) async fn complete_state<R: Runtime>(shared: &Shared<R>) {
             && engine.step_state(Urgency::Load, now::<R>())
     };
     while step(&mut shared.engine.borrow_mut()) {
+        shared.pause_for_state().await;
         R::yield_now().await;
     }
 }

@@ -205,6 +205,7 @@ impl<R: Runtime> Loading<'_, R> {
                 match next.map_err(invalid)? {
                     Next::Batch(batch) => {
                         while !self.prepare_state(&batch) {
+                            self.shared.pause_for_disk(self.client).await;
                             share_time::<R>(&mut slice).await;
                         }
                         if self.shared.engine.borrow().flex.is_some() {
@@ -270,7 +271,7 @@ impl<R: Runtime> Loading<'_, R> {
     fn prepare_state(&self, batch: &AtomicBatch<'_>) -> bool {
         let mut engine = self.shared.engine.borrow_mut();
         !engine.has_state()
-            || batch.commands().next().is_none_or(|it| engine.prepare_state_for(it, now::<R>()))
+            || batch.commands().next().is_none_or(|it| engine.prepare_state_for(self.client, it, now::<R>()))
     }
 
     async fn wait_for_values(&self, batch: &AtomicBatch<'_>) -> io::Result<()> {

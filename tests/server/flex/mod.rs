@@ -2,6 +2,7 @@
 
 mod faults;
 mod requests;
+mod search;
 mod starting;
 
 use seawall::protocol::client::Value;

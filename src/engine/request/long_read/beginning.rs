@@ -48,13 +48,13 @@ impl Call<'_> {
         let is_nested = self.is_nested() && self.session().asking.is_none();
         let reply = match is_nested || self.is_applying() || self.is_retried() {
             true => Some(self.take_all_steps(reading)),
-            false => self.take_step(reading, self.engine.limits_of_reads()),
+            false => self.take_step(reading, self.engine.limits_of_reads(), true),
         };
         reply.map(|reply| self.answer_with(reply)).is_some()
     }
 
-    fn take_step(&mut self, reading: &mut Reading, limits: Limits) -> Option<Vec<u8>> {
-        let borrowed = self.engine.borrow_for_state(false);
+    fn take_step(&mut self, reading: &mut Reading, limits: Limits, may_wait: bool) -> Option<Vec<u8>> {
+        let borrowed = self.engine.borrow_for_step(false, may_wait);
         reading.step((borrowed.states, borrowed.data), self.reply.version(), limits)
     }
 
@@ -65,7 +65,7 @@ impl Call<'_> {
         let bytes = self.budget_bytes().min(usize::MAX / 2);
         let limits = Limits { bytes, slices: self.budget_slices().saturating_sub(spent) };
         loop {
-            if let Some(reply) = self.take_step(reading, limits) {
+            if let Some(reply) = self.take_step(reading, limits, false) {
                 self.engine.budget.slices_at_once += reading.slices.saturating_sub(1);
                 return reply;
             }
@@ -92,6 +92,7 @@ impl Call<'_> {
         }
         sometimes!("long read: goes on in slices");
         self.engine.keep_reading(self.client, reading);
+        self.engine.fetch_wanted(self.client.index());
         if !self.is_nested() {
             self.count_later();
         }

@@ -81,8 +81,10 @@ impl<R: Steps + ?Sized> Reading<R> {
         if self.reply.grow(limits.bytes)? {
             return Ok(());
         }
+        let data = context.1;
         self.has_ended = self.reply.write(version, limits.bytes, |reply| self.read.step(context, reply))?;
-        (self.held_bytes, self.slices) = (self.read.held_bytes(), self.slices + 1);
+        // A step that ends early for the disk must not bring a read over its budget.
+        (self.held_bytes, self.slices) = (self.read.held_bytes(), self.slices + u64::from(!data.has_asked()));
         match self.has_ended {
             false if self.memory_bytes() > limits.bytes => Err(Failure::OVER_BUDGET),
             false if self.slices > limits.slices => Err(Failure::OVER_TIME),

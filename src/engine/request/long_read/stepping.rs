@@ -88,17 +88,31 @@ impl Engine {
 
     fn take_step(&mut self, client: SessionHandle, version: Version) -> Option<Vec<u8>> {
         self.fail_if_replaced(client);
-        if self.keeps_waiting(client) {
+        if self.keeps_waiting(client) || self.read_waits_for_disk(client) {
             return None;
         }
         let (limits, begin) = (self.limits_of_reads(), (self.stopwatch)());
         self.sessions.note_transfer(client);
-        let (stopwatch, borrowed) = (self.stopwatch, self.borrow_for_state(false));
+        let (stopwatch, borrowed) = (self.stopwatch, self.borrow_for_step(false, true));
         let session = &mut borrowed.sessions[client];
         let Some(reading) = &mut session.reading else { return Some(Vec::new()) };
         let reply = reading.step((borrowed.states, borrowed.data), version, limits);
         session.uncounted.iter_mut().for_each(|request| request.ran += stopwatch() - begin);
+        match reading.has_ended {
+            true => self.unpin(client.index()),
+            false => self.fetch_wanted(client.index()),
+        }
         reply
+    }
+
+    fn read_waits_for_disk(&mut self, client: SessionHandle) -> bool {
+        let waits = self.waits_for_disk(client)
+            && self.sessions[client].reading.as_ref().is_some_and(|it| !it.has_ended);
+        if waits {
+            // The client is not idle.
+            self.sessions.note_transfer(client);
+        }
+        waits
     }
 
     /// Ends a read of a module's state if a load replaces that, or if keys that it needs have gone to another shard.

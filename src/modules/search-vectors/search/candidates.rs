@@ -16,6 +16,9 @@ use super::request::{Documents, Request};
 use crate::order::Hash;
 use crate::slab::{Id, NONE};
 
+/// How many further candidates are fetched with a cold one.
+const FETCHED_MAX: usize = 16;
+
 /// Which documents a candidate stands for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Extent {
@@ -76,11 +79,25 @@ impl Candidates {
                 || posting.next_of_key == NONE && request.contents.first_posting_of(doc) == self.posting;
             let known = self.distance.filter(|_| is_only_one());
             if known.is_none_or(|distance| self.hits.would_keep((doc, distance), documents, work)) {
+                if documents.is_cold(doc) {
+                    documents.fetch(&self.upcoming(request, doc), work);
+                    return true;
+                }
                 self.read(request, doc, documents, work);
             }
         }
         self.posting = if self.extent == Extent::Vector { posting.next } else { NONE };
         true
+    }
+
+    /// A document, and some that are likely to be read after it. The front of a heap has most of its first elements.
+    #[cold]
+    fn upcoming(&self, request: &Request, first: DocId) -> Vec<DocId> {
+        let mut front = Vec::from_iter(self.queue.iter().take(16 * FETCHED_MAX).map(|it| it.0.0));
+        front.sort_unstable();
+        let near = front.iter().take(FETCHED_MAX).filter(|it| f64::from(it.distance()) <= self.hits.limit());
+        let docs = near.filter_map(|it| request.matching_doc(&request.contents.postings[it.node()]));
+        [first].into_iter().chain(docs.filter(|doc| !self.read.contains(*doc))).collect()
     }
 
     fn take_next(&mut self, up_to: f64) -> bool {

@@ -21,6 +21,16 @@ pub trait Documents {
     fn vectors(&mut self, doc: DocId, out: &mut Vec<u8>, work: &mut Work) -> bool;
     /// A hint that the vectors of these few documents will be read soon.
     fn prefetch(&self, _docs: &[DocId]) {}
+
+    /// Whether the vectors of a document are on disk, and the search has to wait for them.
+    #[doc(hidden)]
+    fn is_cold(&self, _doc: DocId) -> bool {
+        false
+    }
+
+    /// Ends the slice. The first document is cold, and can be read in the next. The others are a hint.
+    #[doc(hidden)]
+    fn fetch(&self, _docs: &[DocId], _work: &mut Work) {}
 }
 
 #[derive(Debug)]

@@ -90,6 +90,11 @@ impl Indexes {
         names.filter_map(|name| self.counted.borrow(name).map(|index| change(index, key))).count() > 0
     }
 
+    /// Those that have a prefix of the key.
+    pub fn of_key(&self, key: &[u8]) -> impl Iterator<Item = &Index> {
+        self.prefixes.indexes_of(key).filter_map(|name| self.get(name))
+    }
+
     pub fn insert(&mut self, index: Index) {
         let name = Name::from(index.handle().name());
         index.definition().rule.prefixes.iter().for_each(|prefix| self.prefixes.insert(prefix, &name));
@@ -148,7 +153,10 @@ impl Indexes {
     pub fn next_busy(&mut self, is_wanted: impl Fn(&Index) -> bool) -> Option<&mut Index> {
         self.counted.count_borrowed();
         let busy = &self.counted.busy;
-        let later = busy.range::<[u8], _>((Bound::Excluded(&*self.stepped), Bound::Unbounded));
+        let keeps_turn = self.get(&self.stepped).is_some_and(Index::has_batch);
+        let first =
+            if keeps_turn { Bound::Included(&*self.stepped) } else { Bound::Excluded(&*self.stepped) };
+        let later = busy.range::<[u8], _>((first, Bound::Unbounded));
         self.stepped = later.chain(busy).find(|name| self.get(name).is_some_and(&is_wanted))?.clone();
         self.counted.borrow(&self.stepped)
     }

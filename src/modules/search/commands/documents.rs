@@ -3,7 +3,7 @@
 use seawall_base::protocol::reply::Reply;
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, RM, RO};
-use seawall_engine::state::{Data, StateRead};
+use seawall_engine::state::{ColdCopy, Data, StateRead};
 use seawall_engine::{Call, Failure};
 use seawall_jsonpath::Budget;
 use seawall_search_aggregate::Value;
@@ -111,7 +111,8 @@ impl Documents {
     ) -> Result<Option<Fields>, Error> {
         work.spend(KEY_UNITS + key.len() / 16);
         let entry = index.store.find(key).and_then(|_| data.get(key));
-        let Some(stored) = entry.and_then(|entry| index.stored(entry, data)) else { return Ok(None) };
+        let copy = &mut ColdCopy::default();
+        let Some(stored) = entry.and_then(|entry| index.stored(entry, data, copy)) else { return Ok(None) };
         let budget = Budget::new(u64::MAX).with_bytes(self.budget_bytes);
         let (mut loader, mut fields) = (Loader::new(key, stored, budget), Vec::new());
         loader.whole(&index.definition().rule, false, &mut fields)?;
@@ -148,6 +149,7 @@ impl StateRead for Documents {
         }
         while !work.is_spent()
             && index.catch_up(data, &mut work)
+            && !index.waits_for(self.keys.iter().rev().map(Vec::as_slice), data, &mut work)
             && let Some(key) = self.keys.pop()
         {
             write(self.load(&key, index, data, &mut work).map_err(failure)?, reply);

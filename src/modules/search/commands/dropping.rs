@@ -90,11 +90,13 @@ pub fn keys_to_delete(call: &mut Call<'_>, name: &[u8]) -> Result<Option<Vec<Vec
     let definition = open(call, name)?.0.definition().clone();
     check_rights_to_delete(call, &definition)?;
     loop {
-        let (is_applying, (catalog, data, _)) = (call.is_applying(), call.state::<Catalog>());
+        let (is_applying, (_, data, _)) = (call.is_applying(), call.state::<Catalog>());
         if (data.is_moving_slots() || data.hides_keys()) && !is_applying {
             return Err(Failure::fixed("TRYAGAIN Documents cannot be deleted while hash slots are moving"));
         }
-        let keys = catalog.find(name).map_err(failure)?.document_keys(data, &mut Work::slice());
+        let keys = call.step_state(|catalog: &mut Catalog, data| {
+            catalog.find(name).map(|index| index.document_keys(data, &mut Work::slice())).map_err(failure)
+        })?;
         if keys.is_some() || call.run_again() {
             return Ok(keys);
         }

@@ -35,6 +35,10 @@ impl Backfill {
         self.awaited_keys == usize::MAX
     }
 
+    pub fn cursor(&self) -> u64 {
+        self.cursor
+    }
+
     /// Passes on the keys of one bucket. True if it was the last.
     pub fn step(&mut self, data: Data<'_>, work: &mut Work, mut each: impl FnMut(&[u8])) -> bool {
         work.spend(BUCKET_UNITS);

@@ -8,6 +8,8 @@ use std::rc::Rc;
 
 use super::key_set::ENTRY_BYTES;
 
+const SOON_MS: i64 = 100;
+
 /// Times in milliseconds, both included.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Validity {
@@ -35,6 +37,12 @@ impl Expiries {
     pub fn outdated(&self, now_ms: i64) -> Option<Rc<[u8]>> {
         let ended = self.ends.by_time.first().filter(|it| it.0 < now_ms);
         ended.or(self.starts.by_time.last().filter(|it| it.0 > now_ms)).map(|it| it.1.clone())
+    }
+
+    /// The keys that are outdated now or soon. If only the first were fetched, others might always expire meanwhile.
+    pub fn outdated_soon(&self, now_ms: i64) -> impl Iterator<Item = &[u8]> {
+        let ending = self.ends.by_time.iter().take_while(move |it| it.0 < now_ms + SOON_MS);
+        ending.chain(self.starts.by_time.iter().rev().take_while(move |it| it.0 > now_ms)).map(|it| &*it.1)
     }
 
     /// False if nothing was left.

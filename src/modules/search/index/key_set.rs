@@ -28,6 +28,15 @@ impl KeySet {
         self.keys.pop_first().inspect(|key| self.bytes -= key.len() + ENTRY_BYTES)
     }
 
+    pub fn contains(&self, key: &[u8]) -> bool {
+        self.keys.contains(key)
+    }
+
+    /// In the order of [`KeySet::pop`].
+    pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
+        self.keys.iter().map(|key| &**key)
+    }
+
     pub fn len(&self) -> usize {
         self.keys.len()
     }

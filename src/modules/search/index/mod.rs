@@ -9,6 +9,7 @@ mod backfill;
 mod deleting;
 mod expiries;
 mod failures;
+mod fetching;
 mod graphs;
 mod key_set;
 mod parts;
@@ -16,5 +17,6 @@ mod slots;
 mod upkeep;
 
 pub use failures::Failed;
+pub use fetching::AHEAD_MAX;
 pub use graphs::Mark;
 pub use parts::{Handle, Index};

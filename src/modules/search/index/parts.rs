@@ -45,6 +45,8 @@ pub struct Index {
     pub(super) dirty: KeySet,
     pub(super) expiries: Expiries,
     pub(super) backfill: Option<Backfill>,
+    /// The steps of its scan until the cold values that it has asked for are used.
+    pub(super) batch_steps: usize,
     /// Grows whenever a key is indexed.
     pub(super) version: u64,
     handle: Handle,
@@ -102,6 +104,7 @@ impl Index {
             dirty: KeySet::default(),
             expiries: Expiries::default(),
             backfill: Some(backfill),
+            batch_steps: 0,
             version: 0,
         };
         index.add_vector_fields();

@@ -24,6 +24,15 @@ enum Keys {
     Trimmed(Trimmed),
 }
 
+impl Keys {
+    fn scan(&self, cursor: u64, data: Data<'_>, each: impl FnMut(EntryRef<'_>)) -> u64 {
+        match self {
+            Keys::OfSlot(slot) => data.scan_slot(*slot, cursor, each),
+            Keys::Trimmed(table) => table.scan(cursor, each),
+        }
+    }
+}
+
 impl MovedSlots {
     pub fn has_scans(&self) -> bool {
         !self.scans.is_empty()
@@ -58,15 +67,16 @@ impl MovedSlots {
         self.without_documents = hidden;
     }
 
+    /// Shows a bucket of the present scan, by default its next. Returns the cursor behind it.
+    pub fn peek(&self, cursor: Option<u64>, data: Data<'_>, each: impl FnMut(EntryRef<'_>)) -> u64 {
+        self.scans.last().map_or(0, |(keys, next)| keys.scan(cursor.unwrap_or(*next), data, each))
+    }
+
     /// Passes on the keys of one bucket. False if there is no scan.
     pub fn step(&mut self, data: Data<'_>, work: &mut Work, mut each: impl FnMut(&[u8])) -> bool {
         let Some((keys, cursor)) = self.scans.last_mut() else { return false };
         work.spend(BUCKET_UNITS);
-        let each = |entry: EntryRef<'_>| each(entry.key());
-        *cursor = match keys {
-            Keys::OfSlot(slot) => data.scan_slot(*slot, *cursor, each),
-            Keys::Trimmed(table) => table.scan(*cursor, each),
-        };
+        *cursor = keys.scan(*cursor, data, |entry| each(entry.key()));
         self.scans.pop_if(|(_, cursor)| *cursor == 0);
         true
     }

@@ -2,7 +2,7 @@
 
 use seawall_base::injected;
 use seawall_data::keyspace::EntryRef;
-use seawall_engine::state::{Data, Status};
+use seawall_engine::state::{ColdCopy, Data, Status};
 use seawall_search_query::document::{DocId, Values};
 use seawall_search_query::schema::{FieldId, Rule};
 use seawall_search_query::work::Work;
@@ -14,7 +14,7 @@ use crate::source::{Stored, fingerprint};
 
 const KEY_UNITS: usize = 60;
 
-fn has_prefix(rule: &Rule, key: &[u8]) -> bool {
+pub(super) fn has_prefix(rule: &Rule, key: &[u8]) -> bool {
     rule.prefixes.iter().any(|prefix| key.starts_with(prefix))
 }
 
@@ -119,14 +119,23 @@ impl Index {
             self.store.step(work);
             return true;
         }
-        self.dirty.pop().map(|key| self.index_key(&key, data, work)).is_some()
+        data.may_fetch() && self.waits_for(self.dirty.iter(), data, work)
+            || self.dirty.pop().map(|key| self.index_key(&key, data, work)).is_some()
     }
 
     fn follow_clock(&mut self, data: Data<'_>, work: &mut Work) -> bool {
-        self.expiries.outdated(data.now_ms()).map(|key| self.index_key(&key, data, work)).is_some()
+        let Some(key) = self.expiries.outdated(data.now_ms()) else { return false };
+        if !self.waits_for([&*key].into_iter().chain(self.expiries.outdated_soon(data.now_ms())), data, work)
+        {
+            self.index_key(&key, data, work);
+        }
+        true
     }
 
     fn scan(&mut self, data: Data<'_>, work: &mut Work) -> bool {
+        if data.may_fetch() && self.scan_waits(data, work) {
+            return true;
+        }
         let each = |key: &[u8]| {
             if has_prefix(&self.extractor.definition.rule, key) {
                 self.dirty.insert(key);
@@ -142,14 +151,23 @@ impl Index {
     }
 
     /// The value of a key, if it has the index's type. It may have expired.
-    pub fn stored<'a>(&self, entry: EntryRef<'a>, data: Data<'_>) -> Option<Stored<'a>> {
-        Stored::of(entry.value(), self.definition().rule.key_type, data.now_ms())
+    pub fn stored<'a>(
+        &self,
+        entry: EntryRef<'a>,
+        data: Data<'_>,
+        copy: &'a mut ColdCopy,
+    ) -> Option<Stored<'a>> {
+        if entry.is_cold() && !self.has_type_of(entry) {
+            return None;
+        }
+        Stored::of(data.value(entry, copy), self.definition().rule.key_type, data.now_ms())
     }
 
     fn index_key(&mut self, key: &[u8], data: Data<'_>, work: &mut Work) {
         work.spend(KEY_UNITS + key.len() / 16);
         self.version += 1;
-        let found = data.get(key).and_then(|entry| Some((self.stored(entry, data)?, entry.expiry())));
+        let copy = &mut ColdCopy::default();
+        let found = data.get(key).and_then(|entry| Some((self.stored(entry, data, copy)?, entry.expiry())));
         let Some((stored, expiry_ms)) = found else { return self.forget(key) };
         let expiry_ms = expiry_ms.into_iter().chain(stored.lives_until_ms()).min();
         let is_due = expiry_ms.is_some_and(|at_ms| at_ms < data.now_ms());

@@ -1,6 +1,7 @@
 //! Makes the row of a hit.
 
 use seawall_base::{injected, sometimes};
+use seawall_engine::state::ColdCopy;
 use seawall_search_aggregate::Value;
 use seawall_search_index::{Collect, Hit, Options, Order, Search};
 use seawall_search_query::document::DocId;
@@ -13,6 +14,7 @@ use super::matches::{Moment, Origin, Present, vector_queries};
 use super::neighbours::present_distance;
 use super::plan::Plan;
 use super::selection::Row;
+use crate::index::AHEAD_MAX;
 use crate::source::Loader;
 
 const ROW_UNITS: usize = 4;
@@ -42,6 +44,32 @@ impl RowLoader {
             reads_keyspace: has_distances || plan.selection.whole || origins.iter().any(Origin::is_keyspace),
             origins,
         }
+    }
+
+    /// Whether the row of the first hit needs a cold value. Those of the next hits are fetched with it.
+    pub fn waits_for_values(
+        &self,
+        plan: &Plan,
+        (moment, hits): (&Moment, &[Hit]),
+        present: Present<'_>,
+        work: &mut Work,
+    ) -> bool {
+        let needs_value = |doc: &DocId| {
+            plan.selection.whole
+                || !self.is_in_index(moment, *doc)
+                || !is_unchanged(moment, *doc, present, &mut Work::slice())
+        };
+        let mut docs = hits.iter().take(AHEAD_MAX).map(|hit| hit.doc).peekable();
+        self.reads_keyspace
+            && docs.peek().is_some_and(needs_value)
+            && present.waits_for(&moment.snapshot, docs.filter(needs_value), work)
+    }
+
+    fn is_in_index(&self, moment: &Moment, doc: DocId) -> bool {
+        self.origins.iter().all(|origin| match origin {
+            Origin::Tag(field, _) => moment.snapshot.copied_tag(doc, *field).is_some(),
+            other => !other.is_keyspace(),
+        })
     }
 
     pub fn load(
@@ -97,7 +125,8 @@ impl RowLoader {
         if self.fill_from_index(moment, doc, &mut row.values) && !plan.selection.whole {
             return Ok(());
         }
-        let mut loader = present.loader(&row.key);
+        let copy = &mut ColdCopy::default();
+        let mut loader = present.loader(&row.key, copy);
         for origin in &self.origins[row.values.len()..] {
             row.values.push(value_of(origin, moment, doc, loader.as_mut())?);
         }

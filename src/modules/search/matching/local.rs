@@ -85,6 +85,11 @@ impl LocalRows {
         let finding = self.finding.get_or_insert_with(|| Finding::new(plan, present.index));
         let Some(hits) = finding.hits() else { return finding.step(plan, present, work).map(|()| None) };
         let Some(&hit) = hits.get(self.at) else { return Ok(Some(Step::End)) };
+        if present.data.may_fetch()
+            && self.loader.waits_for_values(plan, (&finding.moment, &hits[self.at..]), present, work)
+        {
+            return Ok(None);
+        }
         self.at += 1;
         match self.loader.load(plan, (&finding.moment, hit), present, row, work)? {
             Loaded::Row => return Ok(Some(Step::Row)),

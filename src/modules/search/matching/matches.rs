@@ -1,12 +1,13 @@
 //! The matches of one moment, and where the values of their fields are.
 
-use seawall_engine::state::Data;
+use seawall_engine::state::{ColdCopy, Data};
 use seawall_jsonpath::Budget;
 use seawall_search_aggregate::Value;
 use seawall_search_index::Snapshot;
 use seawall_search_query::document::{ColumnValue, DocId};
 use seawall_search_query::query::{Query, VectorQuery};
 use seawall_search_query::schema::{Definition, Field, FieldId, KeyType, Kind};
+use seawall_search_query::work::Work;
 
 use super::selection::Wanted;
 use crate::index::Index;
@@ -103,11 +104,21 @@ pub struct Present<'a> {
 }
 
 impl<'a> Present<'a> {
-    pub fn stored(self, key: &[u8]) -> Option<Stored<'a>> {
-        self.index.stored(self.data.get(key)?, self.data)
+    /// [`Index::waits_for`] the keys of documents.
+    #[inline]
+    pub fn waits_for(self, snapshot: &Snapshot, docs: impl Iterator<Item = DocId>, work: &mut Work) -> bool {
+        self.index.waits_for(docs.map(|doc| snapshot.key(doc)), self.data, work)
     }
 
-    pub fn loader(self, key: &'a [u8]) -> Option<Loader<'a>> {
-        Some(Loader::new(key, self.stored(key)?, Budget::new(ROW_STEPS_MAX).with_bytes(self.row_bytes_max)))
+    pub fn stored(self, key: &[u8], copy: &'a mut ColdCopy) -> Option<Stored<'a>> {
+        self.index.stored(self.data.get(key)?, self.data, copy)
+    }
+
+    pub fn loader(self, key: &'a [u8], copy: &'a mut ColdCopy) -> Option<Loader<'a>> {
+        Some(Loader::new(
+            key,
+            self.stored(key, copy)?,
+            Budget::new(ROW_STEPS_MAX).with_bytes(self.row_bytes_max),
+        ))
     }
 }

@@ -1,10 +1,12 @@
 //! Runs a KNN clause or a VECTOR_RANGE.
 
+use seawall_data::keyspace::EntryRef;
 use seawall_data::types::listpack::Item;
+use seawall_engine::state::ColdCopy;
 use seawall_search_index::Snapshot;
 use seawall_search_query::document::{DocId, DocSet};
 use seawall_search_query::query::VectorQuery;
-use seawall_search_query::schema::{FieldId, Kind};
+use seawall_search_query::schema::{FieldId, KeyType, Kind};
 use seawall_search_query::sorting::Sorting;
 use seawall_search_query::work::Work;
 use seawall_search_vectors::{Documents, VectorSearch, VectorSnapshot, distance, prefetch};
@@ -54,7 +56,7 @@ struct Vectors<'a> {
     field: FieldId,
 }
 
-impl Documents for Vectors<'_> {
+impl<'a> Documents for Vectors<'a> {
     fn key(&self, doc: DocId) -> &[u8] {
         self.snapshot.key(doc)
     }
@@ -63,14 +65,26 @@ impl Documents for Vectors<'_> {
         read_vectors(self.snapshot.key(doc), self.field, self.present, out, work)
     }
 
+    fn is_cold(&self, doc: DocId) -> bool {
+        self.present.data.may_fetch() && self.present.index.is_cold(self.snapshot.key(doc), self.present.data)
+    }
+
+    fn fetch(&self, docs: &[DocId], work: &mut Work) {
+        self.present.waits_for(self.snapshot, docs.iter().copied(), work);
+    }
+
     /// Each pass is short, so that the processor waits for the memory of several keys at once.
     fn prefetch(&self, docs: &[DocId]) {
         let Present { index, data, .. } = self.present;
         let keys = Vec::from_iter(docs.iter().map(|doc| self.snapshot.key(*doc)));
+        if data.may_fetch() && keys.iter().any(|key| index.is_cold(key, data)) {
+            return index.fetch_ahead(keys.into_iter(), data);
+        }
         keys.iter().for_each(|key| prefetch(key));
         let entries = Vec::from_iter(keys.into_iter().filter_map(|key| data.get(key)));
         let name = &index.definition().fields[self.field].identifier;
-        for stored in Vec::from_iter(entries.into_iter().filter_map(|entry| index.stored(entry, data))) {
+        let hot = |entry: EntryRef<'a>| Stored::of(entry.hot_value()?, KeyType::Hash, data.now_ms());
+        for stored in Vec::from_iter(entries.into_iter().filter_map(hot)) {
             if let Stored::Hash(hash, now_ms) = stored
                 && let Some(Item::Bytes(vector)) = hash.get(name, now_ms)
             {
@@ -88,7 +102,9 @@ fn read_vectors(
     work: &mut Work,
 ) -> bool {
     work.spend(LOOKUP_UNITS);
-    present.stored(key).is_some_and(|stored| present.index.extractor.vectors(field, stored, out, work))
+    present
+        .stored(key, &mut ColdCopy::default())
+        .is_some_and(|stored| present.index.extractor.vectors(field, stored, out, work))
 }
 
 /// The distance that a key has now: that of its nearest vector.

@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 use std::mem;
 
+use seawall_engine::state::ColdCopy;
 use seawall_search_aggregate::Value;
 use seawall_search_index::{Hit, heap};
 use seawall_search_query::document::{ColumnValue, compare_keys};
@@ -90,6 +91,9 @@ impl Sorter {
         work: &mut Work,
     ) -> Result<Option<Vec<Hit>>, Error> {
         loop {
+            if present.data.may_fetch() && self.waits_for_values(moment, present, work) {
+                return Ok(None);
+            }
             if let Some(hit) = self.hits.pop_if(|_| matches!(self.stage, Stage::Selecting(_))) {
                 let value = self.value_of(hit, moment, present, work)?;
                 self.offer(hit, value.as_ref().and_then(sort_value), moment, work);
@@ -100,6 +104,12 @@ impl Sorter {
                 return Ok(None);
             }
         }
+    }
+
+    fn waits_for_values(&self, moment: &Moment, present: Present<'_>, work: &mut Work) -> bool {
+        matches!(self.stage, Stage::Selecting(_))
+            && self.origin.as_ref().is_some_and(Origin::is_keyspace)
+            && present.waits_for(&moment.snapshot, self.hits.iter().rev().map(|hit| hit.doc), work)
     }
 
     fn offer(&mut self, hit: Hit, value: Option<ColumnValue<'_>>, moment: &Moment, work: &mut Work) {
@@ -151,7 +161,10 @@ impl Sorter {
             Some(Origin::Distance(at)) => Ok(moment.distance(*at, hit.doc).map(Value::Number)),
             Some(Origin::Column(field)) => Ok(moment.column(*field, hit.doc)),
             Some(Origin::Tag(_, property) | Origin::FirstMatch(property) | Origin::AllMatches(property)) => {
-                let Some(mut loader) = present.loader(moment.snapshot.key(hit.doc)) else { return Ok(None) };
+                let copy = &mut ColdCopy::default();
+                let Some(mut loader) = present.loader(moment.snapshot.key(hit.doc), copy) else {
+                    return Ok(None);
+                };
                 loader.value(property).inspect(|_| work.spend(loader.spent_units()))
             }
         }

@@ -4,6 +4,7 @@ use seawall_base::injected;
 use seawall_base::protocol::client::Value;
 use seawall_base::protocol::request::Request;
 use seawall_data::dump::module::ModuleAux;
+use seawall_data::keyspace::EntryRef;
 use seawall_engine::state::{Change, Data, Figure, ModuleState, Records, Status, Turn, Urgency};
 use seawall_search_query::work::Work;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -62,6 +63,14 @@ impl ModuleState for Catalog {
         }
         self.cursors.clear();
         true
+    }
+
+    fn needs_value(&self, key: &[u8]) -> bool {
+        self.indexes.of_key(key).any(|index| index.is_dirty(key))
+    }
+
+    fn follows(&self, entry: EntryRef<'_>) -> bool {
+        self.indexes.of_key(entry.key()).any(|index| index.has_type_of(entry))
     }
 
     fn step(&mut self, data: Data<'_>, turn: &mut Turn) -> bool {

@@ -59,7 +59,11 @@ impl Applier {
         for span in batches.whole() {
             let requests = span.commands().map(|index| (batches.request(index, input), prepared[index]));
             if engine.has_state() {
-                *is_held = !engine.prepare_state_for(batches.request(span.requests.start, input), laps.now());
+                *is_held = !engine.prepare_state_for(
+                    client,
+                    batches.request(span.requests.start, input),
+                    laps.now(),
+                );
                 laps.end_one(|| ());
                 if *is_held {
                     break;
