@@ -1,0 +1,113 @@
+"""Checks cold values on an SSD with real servers, and measures them beside memcached's extstore, Kvrocks and fio.
+
+Values are 1 KB of random bytes, and maxmemory is a tenth of their sum. `ci/install flex` installs the other programs.
+Measure with a release build, an idle machine, and a --dir on an SSD. docs/testing/flex.md describes the methods.
+
+Exits with status 1 if a median misses its target, and with 2 if a part fails, as by a wrong value. With 2 the logs are kept.
+"""
+
+import argparse
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable, Iterable
+from pathlib import Path
+
+from lib import arguments
+from lib.flex import costs
+from lib.flex.full_disk import full_disk
+from lib.flex.load import MB, VALUE_BYTES, Generator
+from lib.flex.ratios import HEADING, Ratio, print_row
+from lib.flex.scale import scale
+from lib.flex.setup import Setup
+from lib.group_costs.main import built
+from lib.resp import Refused
+from lib.servers import exit_on_signals
+from lib.waiting import Failed
+
+PARTS: dict[str, Callable[[Setup], Iterable[Ratio]]] = {
+    "hot": costs.hot,
+    "cold": costs.cold,
+    "slow-disk": costs.slow_disk,
+    "wear": costs.wear,
+    "restart": costs.restart,
+    "replica": costs.replica,
+    "scale": scale,
+    "full-disk": full_disk,
+}
+# The results of the other parts do not scatter, so they run once.
+TIMED = ("cold", "slow-disk", "restart", "replica")
+PEERS = ("memcached", "kvrocks", "fio")
+NEEDS = {"hot": ("valgrind",), "cold": PEERS, "restart": ("fio",)}
+GIGABYTES_MIN = 0.1
+DISK_PER_DATA = 4
+
+
+def run_part(name: str, setup: Setup, rounds: int) -> int:
+    """Returns the exit status. What was measured before a failure is printed too."""
+    figures: dict[str, list[Ratio]] = {}
+    status = 0
+    try:
+        for number in range(rounds):
+            print(f"{name}, round {number + 1} of {rounds}; load of the machine: {os.getloadavg()[0]:.1f}", flush=True)
+            for ratio in PARTS[name](setup):
+                figures.setdefault(ratio.title, []).append(ratio)
+    except (Failed, Refused, OSError, subprocess.SubprocessError) as error:
+        print(f"{name} FAILED: {error}", file=sys.stderr)
+        status = 2
+    if figures:
+        print(HEADING)
+    missed = [print_row(it) for it in figures.values()]
+    print(flush=True)
+    return status or int(any(missed))
+
+
+def find_peers(parser: argparse.ArgumentParser, options: argparse.Namespace) -> dict[str, str]:
+    path = os.environ["PATH"] + ":" + os.path.expanduser("~/.cache/seawall-peers/bin")
+    names = {name for part in options.parts for name in NEEDS.get(part, ())} - set(options.without)
+    return {name: shutil.which(name, path=path) or parser.error(f"{name} is missing: run ci/install flex") for name in names}
+
+
+def make_parser() -> argparse.ArgumentParser:
+    parts = "parts:\n" + "\n".join(f"  {name:<11}{part.__doc__}" for name, part in PARTS.items())
+    parser = argparse.ArgumentParser(description=__doc__, epilog=parts, formatter_class=argparse.RawDescriptionHelpFormatter)
+    add = parser.add_argument
+    add("parts", metavar="PART", nargs="*", default=list(PARTS), help="what to run (default: all)")
+    add("--ours", metavar="PROGRAM", help="Seawall, with any options (default: SERVER, or else a release is built)")
+    add("--gigabytes", metavar="N", type=arguments.positive, default=1, help="the sum of the values (default: 1)")
+    add("--rounds", metavar="N", type=arguments.count, default=3, help=f"of {', '.join(TIMED)} (default: 3)")
+    add("--without", choices=PEERS, action="append", default=[], help="leaves this program out; can be repeated")
+    add("--alone", dest="without", action="store_const", const=list(PEERS), help="leaves all three out")
+    add("--dir", type=Path, default=Path(), help="where the servers' files are put (default: the current directory)")
+    return parser
+
+
+def check_options(parser: argparse.ArgumentParser, options: argparse.Namespace) -> None:
+    if unknown := [name for name in options.parts if name not in PARTS]:
+        parser.error(f"there is no part {unknown[0]!r}; choose from {', '.join(PARTS)}")
+    if options.gigabytes < GIGABYTES_MIN:
+        parser.error(f"--gigabytes must be at least {GIGABYTES_MIN}")
+    if not options.dir.is_dir():
+        parser.error(f"{options.dir} is no directory")
+    if shutil.disk_usage(options.dir).free < DISK_PER_DATA * options.gigabytes * 1024 * MB:
+        parser.error(f"{options.dir} needs {DISK_PER_DATA * options.gigabytes:g} GB of free space")
+
+
+def main() -> None:
+    parser = make_parser()
+    options = parser.parse_intermixed_args()
+    check_options(parser, options)
+    peers = find_peers(parser, options)
+    program = options.ours or os.environ.get("SERVER") or built()
+    exit_on_signals()
+    home = Path(tempfile.mkdtemp(prefix="flex-", dir=options.dir)).resolve()
+    setup = Setup(program, home, int(options.gigabytes * 1024 * MB / VALUE_BYTES), peers, Generator(home))
+    print(f"{setup.keys:,} values of 1 KB, and {setup.maxmemory / MB:.0f} MB of maxmemory\n")
+    status = max(run_part(name, setup, options.rounds if name in TIMED else 1) for name in options.parts)
+    if status == 2:
+        print(f"The logs are in {home}.", file=sys.stderr)
+    else:
+        shutil.rmtree(home)
+    sys.exit(status)
