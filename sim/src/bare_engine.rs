@@ -4,7 +4,8 @@ use seawall_base::protocol::client::{Decoder, Value};
 use seawall_base::protocol::request::{OwnedRequest, Request};
 use seawall_config::Config;
 use seawall_data::dump;
-use seawall_data::keyspace::EntryRef;
+use seawall_data::keyspace::{Database, EntryRef};
+use seawall_data::types::OwnedEntry;
 use seawall_engine::session::{SessionHandle, User};
 use seawall_engine::{Engine, Flow, Identity};
 use seawall_runtime::{Address, Now};
@@ -20,9 +21,32 @@ pub(crate) fn apart<T>(action: impl FnOnce() -> T) -> T {
     crate::probe::unobserved(|| crate::events::sink::unrecorded(action))
 }
 
+/// An entry with its value. That of a cold one is a copy, which the server has not noticed.
+pub(crate) struct Stored<'a>(EntryRef<'a>, Option<OwnedEntry>);
+
+impl<'a> Stored<'a> {
+    fn of(database: &Database, entry: EntryRef<'a>) -> Stored<'a> {
+        Stored(entry, crate::probe::unobserved(|| database.read_cold(entry)))
+    }
+
+    pub fn entry(&self) -> EntryRef<'_> {
+        self.1.as_ref().map_or(self.0, OwnedEntry::entry)
+    }
+}
+
+/// Shows an entry with its value, also within a request of the server.
+pub(crate) fn with_value<T>(
+    database: &Database,
+    entry: EntryRef<'_>,
+    look: impl FnOnce(EntryRef<'_>) -> T,
+) -> T {
+    look(Stored::of(database, entry).entry())
+}
+
 /// A key as it is stored, also if it has expired.
-pub(crate) fn stored<'a>(engine: &'a Engine, db: usize, key: &[u8]) -> Option<EntryRef<'a>> {
-    engine.keyspace.databases.get(db)?.get(&engine.keyspace.hasher().key(key))
+pub(crate) fn stored<'a>(engine: &'a Engine, db: usize, key: &[u8]) -> Option<Stored<'a>> {
+    let database = engine.keyspace.databases.get(db)?;
+    Some(Stored::of(database, database.get(&engine.keyspace.hasher().key(key))?))
 }
 
 /// The command that makes this entry.

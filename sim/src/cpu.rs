@@ -98,6 +98,11 @@ impl Cpu {
         self.poll_work <= POLL_WORK_MAX
     }
 
+    /// The node's thread waits for this time.
+    pub fn block(&mut self, now: Nanos, lasting: Nanos) {
+        self.busy_until = self.time(now) + lasting;
+    }
+
     /// Makes sure that the node stops after this poll, so that other tasks that are ready run before its next one.
     pub fn hold(&mut self, now: Nanos) {
         self.busy_until = self.busy_until.max(now + DEBT_MAX + 1);

@@ -16,6 +16,7 @@
 //! - `bare_engine`, `replies`: the judge of all replies
 //! - `client`, `workload`, `nemesis`, `node_files`, `crashes`, `bugs`: building blocks of scenarios
 //! - `deployment`, `sentinels`, `invariant`, `failover`, `faults`: building blocks of scenarios with several nodes
+//! - `flex`: gives servers cold values, and checks those
 //! - `session`, `topology`, `run`: what is the same for single servers, replicas, Sentinel and Cluster
 //! - `scenario`: the scenarios themselves
 //! - `serve`: a simulated deployment on local ports
@@ -55,6 +56,8 @@ pub mod explain;
 pub mod failover;
 #[cfg(madsim)]
 pub mod faults;
+#[cfg(madsim)]
+mod flex;
 #[cfg(madsim)]
 mod host;
 #[cfg(madsim)]

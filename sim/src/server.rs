@@ -23,10 +23,11 @@ pub fn start(bug: Option<Bug>, config: Config) -> std::io::Result<Node<SimRuntim
 /// Starts a node that has a configuration file with this path. It may be a sentinel.
 pub fn start_with_file(
     bug: Option<Bug>,
-    mut config: Config,
+    config: Config,
     config_file: &str,
 ) -> std::io::Result<Node<SimRuntime>> {
     crate::probe::add_server();
+    let mut config = crate::flex::configure(config);
     events::traffic::note_config(&config, crate::probe::is_stressed());
     if let Some(bug) = bug {
         bug.configure(&mut config);
@@ -135,6 +136,7 @@ impl Process {
         let node = Rc::new(node.map_err(|e| note_error(format!("does not start: {e}")))?);
         self.0.replace(Rc::downgrade(&node));
         crate::search::add_server(self);
+        crate::flex::add_server(self);
         let weak = Rc::downgrade(&node);
         events::servers::observe(move |look| weak.upgrade().map(|node| node.inspect(look)).is_some());
         node.stopped().await.map_err(|e| note_error(format!("cannot go on: {e}")))?;

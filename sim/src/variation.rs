@@ -16,11 +16,13 @@ use crate::environment::NodeId;
 pub(crate) const ROUNDS: &str = "rounds-of-";
 
 /// As a text it is a list with commas: `crash:2..4` or `crash:2..` leaves parts out, and `1500ms:7` branches.
+/// `flex:yes` and `flex:no` decide whether servers get cold values.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Variation {
     pub(crate) left_out: Vec<(String, Range<u64>)>,
     /// Times in rising order, each with its salt.
     pub(crate) branches: Vec<(Duration, u64)>,
+    pub(crate) has_flex: Option<bool>,
 }
 
 /// What a varied run has had.
@@ -99,7 +101,8 @@ impl fmt::Display for Variation {
             _ => format!("{kind}:{numbers:?}"),
         });
         let branches = self.branches.iter().map(|(at, salt)| format!("{}ms:{salt}", at.as_millis()));
-        f.write_str(&parts.chain(branches).collect::<Vec<_>>().join(","))
+        let flex = self.has_flex.map(|is_on| format!("flex:{}", if is_on { "yes" } else { "no" }));
+        f.write_str(&parts.chain(branches).chain(flex).collect::<Vec<_>>().join(","))
     }
 }
 
@@ -109,7 +112,9 @@ impl FromStr for Variation {
     fn from_str(text: &str) -> Result<Variation, String> {
         let mut variation = Variation::default();
         for item in text.split(',').filter(|item| !item.is_empty()) {
-            variation.add(item).ok_or(format!("'{item}' is neither KIND:A..B nor TIMEms:SALT"))?;
+            variation
+                .add(item)
+                .ok_or(format!("'{item}' is neither KIND:A..B nor TIMEms:SALT, nor flex:yes or flex:no"))?;
         }
         variation.branches.sort_by_key(|(at, _)| *at);
         Ok(variation)
@@ -122,6 +127,7 @@ impl Variation {
         match value.split_once("..") {
             Some((first, "")) => self.left_out.push((name.into(), first.parse().ok()?..u64::MAX)),
             Some((first, end)) => self.left_out.push((name.into(), first.parse().ok()?..end.parse().ok()?)),
+            None if name == "flex" && matches!(value, "yes" | "no") => self.has_flex = Some(value == "yes"),
             None => self
                 .branches
                 .push((Duration::from_millis(name.strip_suffix("ms")?.parse().ok()?), value.parse().ok()?)),

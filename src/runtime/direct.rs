@@ -16,6 +16,10 @@ pub trait DirectFile {
     fn inspect(&self, offset: u64, length: usize) -> Outcome {
         self.read_blocking(offset, length)
     }
+    /// Whether a test is looking at the node from within one of its requests.
+    fn is_inspected(&self) -> bool {
+        false
+    }
 }
 
 /// What is known about the file system of a directory.

@@ -548,4 +548,67 @@ bugs! {
     /// With the bus, a target expires the keys that it imports.
     BusTargetExpires("bus-target-expires", "cluster-migrations", ["kept", "after the migration"])
         => LineNamed("target-expires");
+    /// A fetch installs its value although the key was set meanwhile.
+    FlexLateFetchOverwrites("flex-late-fetch-overwrites", "flex-pressure", ["flex-replies", "same-data", "flex-records"])
+        => Line;
+    /// A value becomes cold although it has changed during its write.
+    FlexSpillEndsAfterChange("flex-spill-ends-after-change", "flex-pressure", ["flex-replies", "same-data"])
+        => Line;
+    /// Compaction takes a record as live if its key's record is in the same segment.
+    FlexCompactionBySegment("flex-compaction-by-segment", "flex-pressure", ["flex-replies", "same-data"])
+        => Line;
+    /// A spill counts as a change for WATCH.
+    FlexSpillBreaksWatch("flex-spill-breaks-watch", "flex-pressure", ["flex-replies"])
+        => Line;
+    /// A request that has waited for the disk does not pass the other gates again.
+    FlexGatesNotPassedAgain("flex-gates-not-passed-again", "flex-pressure", ["admitted", "same-data"])
+        => Line;
+    /// A value becomes cold before its write has ended.
+    FlexColdBeforeWrite("flex-cold-before-write", "flex-pressure", ["flex-replies", "same-data", "flex-records", "flex-readable"])
+        => Line;
+    /// A segment is used again while a read of it is under way.
+    FlexReuseUnderRead("flex-reuse-under-read", "flex-pressure", ["flex-readable"])
+        => Line;
+    /// The gate does not fetch the keys of RENAME.
+    FlexRenameDoesNotFetch("flex-rename-does-not-fetch", "flex-pressure", ["flex-blocking"])
+        => Line;
+    /// After SWAPDB, records are looked for in the database that now has their number.
+    FlexForgetsSwapdb("flex-forgets-swapdb", "flex-pressure", ["converges", "flex-records", "flex-memory", "flex-idle"])
+        => Line;
+    /// The records of a flushed database stay live.
+    FlexFlushKeepsRecords("flex-flush-keeps-records", "flex-pressure", ["flex-records"])
+        => Line;
+    /// A spill clears the mark of a key that a snapshot has copied.
+    FlexSpillClearsMark("flex-spill-clears-mark", "flex-pressure", ["same-data"])
+        => Line;
+    /// A snapshot's copy of a cold entry does not keep its segment.
+    FlexCopyWithoutHold("flex-copy-without-hold", "flex-pressure", ["flex-readable"])
+        => Line;
+    /// A snapshot does not check the records that it reads.
+    FlexSnapshotSkipsChecksum("flex-snapshot-skips-checksum", "flex-disk", ["same-data"])
+        => Line;
+    /// The checksum of a record leaves out the generation of its segment.
+    FlexNoGeneration("flex-no-generation", "flex-disk", ["flex-replies", "same-data"])
+        => Line;
+    /// A server that is no cache deletes a key whose value it cannot read.
+    FlexFailedReadIsMiss("flex-failed-read-is-miss", "flex-disk", ["flex-no-eviction", "same-data"])
+        => Line;
+    /// A load does not wait for spills.
+    FlexLoaderDoesNotWait("flex-loader-does-not-wait", "flex-pressure", ["flex-memory"])
+        => Line;
+    /// A pipeline has any amount of values fetched ahead.
+    FlexPrefetchUncounted("flex-prefetch-uncounted", "flex-pressure", ["flex-memory"])
+        => Line;
+    /// The values of a waiting request become cold again.
+    FlexNoPins("flex-no-pins", "flex-pressure", ["converges", "flex-idle"])
+        => Line;
+    /// A client that is gone keeps its pins.
+    FlexClosedClientKeepsPins("flex-closed-client-keeps-pins", "flex-pressure", ["flex-pins"])
+        => Line;
+    /// Compaction also copies segments without dead records.
+    FlexCompactsFullSegments("flex-compacts-full-segments", "flex-pressure", ["flex-idle", "converges"])
+        => Line;
+    /// A replica reads the values for applied commands blocking.
+    FlexApplierDoesNotFetch("flex-applier-does-not-fetch", "flex-pressure", ["flex-blocking"])
+        => Line;
 }

@@ -13,6 +13,7 @@ use seawall_sim::events::{self, Record, Request, Rule};
 use seawall_sim::explain::promises_of;
 use seawall_sim::probe;
 use seawall_sim::scenario::{self, Judgement, Report, Scenario, Settings};
+use seawall_sim::variation::Variation;
 
 use super::parallel::run_all;
 use super::points::Points;
@@ -37,6 +38,9 @@ pub struct Sweep {
     /// Inject this bug into the node, and expect it to be found
     #[arg(long, alias = "plant")]
     bug: Option<String>,
+    /// Vary each run as `run --vary` does. With flex:yes all runs have servers with cold values
+    #[arg(long)]
+    vary: Option<Variation>,
     /// Run each seed twice and compare the traces
     #[arg(long)]
     check_determinism: bool,
@@ -55,6 +59,16 @@ pub struct Sweep {
     unmet_pairs: bool,
     #[command(flatten)]
     files: Files,
+}
+
+impl Sweep {
+    /// A variation holds for one thread.
+    fn varied<T>(&self, run: impl FnOnce() -> T) -> T {
+        match &self.vary {
+            Some(variation) => variation.apply(run).0,
+            None => run(),
+        }
+    }
 }
 
 pub(super) fn seeds(text: &str) -> Result<Range<u64>, String> {
@@ -132,7 +146,7 @@ pub fn sweep(arguments: &Sweep) -> Result<ExitCode, String> {
         (None, None) => scenario::ALL.iter().collect(),
     };
     let mut sweeper = Sweeper { arguments, bug, seeds, reporter: Reporter::new(&arguments.files)? };
-    let tallies = sweeper.sweep_all(&scenarios)?;
+    let tallies = arguments.varied(|| sweeper.sweep_all(&scenarios))?;
     let mut points = Points::default();
     tallies.iter().for_each(|tally| points.add(&tally.points));
     if arguments.every_point && scenarios.len() > 1 {
@@ -167,7 +181,7 @@ impl Sweeper<'_> {
         let (arguments, bug, seeds) = (self.arguments, self.bug, self.seeds.clone());
         let (spent, mut tally) = (stopwatch(), Tally::default());
         self.reporter.begin(scenario.name, promises_of(scenario.name));
-        let run = |seed| run_seed(scenario, arguments, Settings { seed, plant: bug });
+        let run = |seed| arguments.varied(|| run_seed(scenario, arguments, Settings { seed, plant: bug }));
         run_all(&seeds, arguments.jobs, run, |_, result| {
             let (report, outline) = result?;
             let goes_on = self.take(scenario, &report, &outline, &mut tally)?;

@@ -6,12 +6,14 @@
 //! - `passage`: applies traps and random faults to an operation
 //! - `outside`: changes to the disk that the node does not make itself
 //! - `remains`: what a power loss would leave, for observers
+//! - `ssd`: a second device, for cold values
 //!
 //! This module connects them with the trace and the counters.
 
 mod outside;
 mod passage;
 mod remains;
+pub(crate) mod ssd;
 mod trap;
 
 use std::collections::BTreeMap;
@@ -41,6 +43,7 @@ const EIO: i32 = 5;
 pub struct Disk {
     /// Its settings, which may change at any time.
     pub settings: DiskSettings,
+    pub(crate) ssd: ssd::Ssd,
     store: Store,
     /// The path by which each file was last opened or renamed. Traps match it.
     paths: BTreeMap<Inode, String>,
@@ -63,6 +66,7 @@ impl Disk {
     pub fn new(settings: DiskSettings, random: Random, number: u64) -> Disk {
         Disk {
             settings,
+            ssd: ssd::Ssd::default(),
             store: Store::default(),
             paths: BTreeMap::new(),
             traps: Vec::new(),

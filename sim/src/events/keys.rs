@@ -12,6 +12,7 @@ use seawall_engine::command::Flag;
 
 use super::What;
 use super::text::quoted;
+use crate::bare_engine::{Stored, stored};
 
 /// The label of the only item of a module's value.
 const FINGERPRINT: &[u8] = b"fingerprint";
@@ -115,15 +116,16 @@ impl Keys {
 }
 
 /// The entries of a key, each with the number of its database.
-fn entries<'a>(engine: &'a Engine, key: &'a [u8]) -> impl Iterator<Item = (usize, EntryRef<'a>)> {
+fn entries<'a>(engine: &'a Engine, key: &'a [u8]) -> impl Iterator<Item = (usize, Stored<'a>)> {
     let databases = engine.keyspace.databases.iter().enumerate().filter(|(_, database)| !database.is_empty());
-    databases.filter_map(move |(db, database)| Some((db, database.get(&engine.keyspace.hasher().key(key))?)))
+    databases.filter_map(move |(db, _)| Some((db, stored(engine, db, key)?)))
 }
 
 /// A checksum of the key in all databases, and whether it has this element.
 fn examine(engine: &Engine, key: &[u8], element: Option<&[u8]>) -> (u64, bool) {
     let (mut print, mut has_it) = (0_u64, false);
-    for (db, entry) in entries(engine, key) {
+    for (db, stored) in entries(engine, key) {
+        let entry = stored.entry();
         print = print.wrapping_add(hash((db, entry.expiry())));
         each_item(entry.value(), &mut |label, item| {
             print = print.wrapping_add(hash((label, item)));
@@ -140,9 +142,9 @@ fn hash(what: impl Hash) -> u64 {
 }
 
 fn describe(engine: &Engine, key: &[u8]) -> String {
-    let in_database = |(db, entry): (usize, EntryRef<'_>)| match db {
-        0 => Content::of(entry).to_string(),
-        _ => format!("{} in database {db}", Content::of(entry)),
+    let in_database = |(db, it): (usize, Stored<'_>)| match db {
+        0 => Content::of(it.entry()).to_string(),
+        _ => format!("{} in database {db}", Content::of(it.entry())),
     };
     let all: Vec<String> = entries(engine, key).map(in_database).collect();
     if all.is_empty() { "nothing".into() } else { all.join(" and ") }
@@ -229,7 +231,7 @@ pub(crate) type Data = BTreeMap<(usize, Vec<u8>), (u64, Content)>;
 
 pub(super) fn copy(engine: &Engine) -> Data {
     let copy = |((db, key), print): ((usize, Vec<u8>), u64)| {
-        let content = Content::of(entries(engine, &key).find(|(other, _)| *other == db)?.1);
+        let content = Content::of(stored(engine, db, &key)?.entry());
         Some(((db, key), (print, content)))
     };
     engine.keyspace.fingerprints().into_iter().filter_map(copy).collect()

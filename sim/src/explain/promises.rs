@@ -7,6 +7,7 @@ const CHECKED: &[(&str, &[&str])] = &[
     ("single-node", &["P0"]),
     ("data-types", &["P0"]),
     ("consumer-groups", &["P0"]),
+    ("flex-", &["P0", "P4"]),
     ("lanes", &["P0"]),
     ("durability-none", &["P0"]),
     ("durability-always", &["P1", "P12", "P13"]),

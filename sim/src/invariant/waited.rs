@@ -26,11 +26,11 @@ pub(super) fn holds(engine: &Engine, db: usize, effects: &[Effect]) -> Found {
         Effect::Append { key, element } => Some((key, element)),
         _ => None,
     });
-    let (Some((key, element)), Some(database)) = (appended, engine.keyspace.databases.get(db)) else {
+    let (Some((key, element)), Some(_)) = (appended, engine.keyspace.databases.get(db)) else {
         return Found::Unknown;
     };
-    let entry = database.get(&engine.keyspace.hasher().key(key));
-    let is_there = match entry.map(|entry| entry.value()) {
+    let entry = crate::bare_engine::stored(engine, db, key);
+    let is_there = match entry.as_ref().map(|it| it.entry().value()) {
         Some(Value::Object(ObjectRef::Set(set))) => set.contains(element),
         Some(Value::Object(ObjectRef::SortedSet(set))) => set.score(element).is_some(),
         Some(Value::Object(ObjectRef::Stream(stream))) => {

@@ -66,7 +66,7 @@ impl Probe for SimProbe {
     }
 
     fn tune(&self, name: &'static str, small: RangeInclusive<u64>) -> Option<u64> {
-        on_points(|points| points.is_tuned).filter(|is_tuned| *is_tuned)?;
+        on_points(|points| points.is_tuned || points.is_always_small(name)).filter(|is_tuned| *is_tuned)?;
         // The process may have ended in this poll. Its constants must not change while its code still runs.
         let (node, _) = World::running_node().filter(|_| !is_observing())?;
         on_points(|points| points.is_server(node).then(|| points.tune(name, small)))??
@@ -146,6 +146,11 @@ pub(crate) fn stress() {
 /// No limit is small in this run. No server may have started yet.
 pub(crate) fn keep_limits() {
     on_points(|points| points.is_tuned = false);
+}
+
+/// Segments of cold values are small in this run, and tiny values are spilled. No server may have started yet.
+pub(crate) fn shrink_flex_sizes() {
+    on_points(|points| points.has_small_flex = true);
 }
 
 /// Notes that the node whose code runs starts a server.

@@ -39,6 +39,8 @@ pub(super) struct Points {
     /// Whether constants may be small, rare branches be taken, and code takes time.
     pub is_stressed: bool,
     pub is_tuned: bool,
+    /// The sizes of the file of cold values are small, whatever the other constants are.
+    pub has_small_flex: bool,
     has_turns: bool,
     /// The number of fault injectors that allow rare branches now.
     pub buggifiers: usize,
@@ -57,6 +59,7 @@ impl Points {
             seeds,
             is_stressed: false,
             is_tuned: false,
+            has_small_flex: false,
             has_turns: seeds.stream("turns", 0).percent(TURNS_RUNS_PERCENT),
             buggifiers: 0,
             servers: Vec::new(),
@@ -90,12 +93,17 @@ impl Points {
         *times
     }
 
+    pub fn is_always_small(&self, name: &str) -> bool {
+        self.has_small_flex && name.starts_with("seawall_data::flex::sizes::")
+    }
+
     /// The small value of a constant in a run that is tuned.
     pub fn tune(&mut self, name: &'static str, small: RangeInclusive<u64>) -> Option<u64> {
+        let is_small = self.is_always_small(name);
         *self.constants.entry(name).or_insert_with(|| {
             let mut random = self.seeds.stream(name, 0);
             let value = small.start() + random.below(small.end() - small.start() + 1);
-            random.percent(TUNED_CONSTANTS_PERCENT).then_some(value)
+            (is_small || random.percent(TUNED_CONSTANTS_PERCENT)).then_some(value)
         })
     }
 

@@ -151,6 +151,8 @@ fn handle(call: &mut Call<'_>) -> Result<(), Failure> {
     search::after_command(call, window.filter(|_| result.is_ok()), start);
     write_counts::note(command, call, result.is_ok(), call.engine.changes != changes);
     if let Some(expected) = begun {
+        // A process that has exited within the request has no result.
+        let expected = expected.filter(|_| World::running_node().is_some_and(|(_, is_alive)| is_alive));
         let reply = match &result {
             Ok(()) if call.reply.has_gaps() => None,
             Ok(()) => call.reply.out().get(start..).and_then(decoded),
@@ -378,7 +380,7 @@ fn is_same(command: &Command, one: &Value, other: &Value) -> bool {
     one == other || sorted(one) == sorted(other)
 }
 
-fn told(value: &Value) -> String {
+pub(crate) fn told(value: &Value) -> String {
     match (value.as_bytes().or(value.as_error()), value.as_values()) {
         (Some(bytes), _) => quoted(bytes),
         (_, Some(values)) => format!("[{}]", values.iter().map(told).collect::<Vec<_>>().join(" ")),

@@ -8,6 +8,7 @@ use seawall_engine::command::{Command, Flag};
 use seawall_engine::{Call, Engine};
 
 use crate::bare_engine::{BareEngine, decoded, restoring, stored};
+use crate::flex::memory_limit;
 use crate::probe::decline;
 
 /// Commands on more memory than the first are judged now and then, and those on more than the second never.
@@ -60,7 +61,7 @@ impl Reference {
 
     fn copy_keys(&mut self, command: &Command, call: &Call<'_>) -> Result<(), &'static str> {
         // Some commands of modules ask whether their value would fit.
-        let limits = [call.engine.config.maxmemory_bytes, call.engine.config.modules.json_document_bytes_max];
+        let limits = [memory_limit(call.engine), call.engine.config.modules.json_document_bytes_max];
         if command.module.is_some() && limits != [0, 0] {
             return Err("limit of memory");
         }
@@ -75,7 +76,7 @@ impl Reference {
         self.take_role(call);
         let entries =
             || command.keys_of(call.request).filter_map(|(key, _)| stored(call.engine, call.db_index(), key));
-        let bytes: usize = entries().map(|entry| entry.memory_bytes()).sum();
+        let bytes: usize = entries().map(|entry| entry.entry().memory_bytes()).sum();
         self.large += u64::from(bytes > BYTES_MAX[0]);
         if bytes > BYTES_MAX[usize::from(self.large.is_multiple_of(LARGE_ONE_IN))] {
             return Err("size");
@@ -88,7 +89,7 @@ impl Reference {
         (own.stream_node_max_entries, own.stream_node_max_bytes) =
             (theirs.stream_node_max_entries, theirs.stream_node_max_bytes);
         entries()
-            .try_for_each(|entry| self.bare.apply(restoring(call.engine, entry).request()))
+            .try_for_each(|entry| self.bare.apply(restoring(call.engine, entry.entry()).request()))
             .map_err(|_| "copy")
     }
 
@@ -132,8 +133,9 @@ impl Expected {
 }
 
 fn checksums(engine: &Engine, db: usize, command: &Command, call: &Call<'_>) -> Vec<Option<u64>> {
-    let living =
-        |key| stored(engine, db, key).filter(|it| it.expiry().is_none_or(|at| at >= call.now.wall.millis()));
+    let living = |key| {
+        stored(engine, db, key).filter(|it| it.entry().expiry().is_none_or(|at| at >= call.now.wall.millis()))
+    };
     let keys = command.keys_of(call.request).filter(|_| command.has(Flag::Write));
-    keys.map(|(key, _)| living(key).map(|entry| entry_checksum(entry, false))).collect()
+    keys.map(|(key, _)| living(key).map(|entry| entry_checksum(entry.entry(), false))).collect()
 }

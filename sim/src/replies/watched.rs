@@ -52,8 +52,9 @@ impl Watched {
 
 /// As in Redis, the groups of a stream and the rules of a time series change without a word to watchers.
 fn state(call: &Call<'_>, db: usize, key: &[u8]) -> Option<u64> {
-    let entry = stored(call.engine, db, key)
-        .filter(|it| it.expiry().is_none_or(|at| at >= call.now.wall.millis()))?;
+    let stored = stored(call.engine, db, key)?;
+    let entry =
+        Some(stored.entry()).filter(|it| it.expiry().is_none_or(|at| at >= call.now.wall.millis()))?;
     Some(match entry.value() {
         Value::Object(ObjectRef::Stream(stream)) => {
             stream.log().entries(StreamId::MIN, StreamId::MAX).count() as u64

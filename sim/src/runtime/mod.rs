@@ -1,6 +1,7 @@
 //! [`SimRuntime`]: the simulated world as a node sees it. Each static function asks the world of the current
 //! thread, on behalf of the process whose code runs. Handles of a process that has ended do nothing.
 
+mod direct;
 mod file;
 mod listener;
 mod program;
@@ -21,6 +22,7 @@ use crate::cpu::Work;
 use crate::environment::{Environment, Life};
 use crate::probe;
 use crate::world::World;
+use seawall_runtime::direct::{DirectFile, FileSystem};
 use seawall_runtime::{Detached, Monotonic, OpenMode, ProcessCpu, ProcessMemory, Program, Runtime, UnixTime};
 use send_wrapper::SendWrapper;
 
@@ -126,6 +128,14 @@ impl Runtime for SimRuntime {
         SimFile::open(World::current(), path, OpenMode::ReadWrite)
     }
 
+    fn open_direct(_: &Path, _threads: usize) -> io::Result<Box<dyn DirectFile>> {
+        Ok(Box::new(direct::SimDirectFile::open(World::current())))
+    }
+
+    fn file_system(directory: &Path) -> Option<FileSystem> {
+        direct::mounted_at(directory, |_| FileSystem { id: 1, is_in_memory: false })
+    }
+
     fn rename(from: &Path, to: &Path) -> io::Result<()> {
         file::on_own_disk(|disk, env| disk.rename(env, from, to))
     }
@@ -136,13 +146,17 @@ impl Runtime for SimRuntime {
 
     fn list(directory: &Path) -> io::Result<Vec<String>> {
         file::on_own_disk(|disk, _| disk.list(directory))
+            .or_else(|e| direct::mounted_at(directory, |_| Vec::new()).ok_or(e))
     }
 
     fn create_directory(path: &Path) -> io::Result<()> {
         file::on_own_disk(|disk, env| disk.create_directory(env, path))
     }
 
-    fn free_bytes(_: &Path) -> Option<u64> {
+    fn free_bytes(directory: &Path) -> Option<u64> {
+        if let Some(bytes) = direct::mounted_at(directory, |ssd| ssd.free_bytes) {
+            return bytes;
+        }
         let world = World::current();
         let (size, used) =
             world.on_disk(world.life().node, |disk, _| (disk.settings.capacity_bytes, disk.used_bytes()));

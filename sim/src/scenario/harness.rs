@@ -91,6 +91,7 @@ where
     let report = Simulation::run(settings.seed, options, move |sim| {
         sim.stress();
         replies::begin(!scenario.starts_with("transcript"));
+        crate::flex::begin(scenario, bug);
         let simulated = simulate(sim, bug);
         async {
             let (outcome, seen) = simulated.await;

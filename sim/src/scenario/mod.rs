@@ -10,6 +10,7 @@ mod consumer_groups;
 mod data_types;
 mod durability;
 mod few_nodes;
+mod flex;
 mod flush;
 mod group;
 mod harness;
@@ -125,6 +126,8 @@ pub const ALL: &[Scenario] = &[
     replication::BOUNDED,
     replication::wild::SCENARIO,
     replication::wild::MODULES,
+    flex::PRESSURE,
+    flex::DISK,
     sentinel::FAILOVER,
     sentinel::INCIDENTS,
     sentinel::CHANGES,

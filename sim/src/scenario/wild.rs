@@ -102,6 +102,11 @@ impl<T: Topology + 'static> WildRun<T> {
             run.add_wild_client(if plan.has_modules_only { options.with_modules_only() } else { options });
         control.is_held.set(true);
         SimRuntime::spawn(compare_copies(run.shared.clone()));
+        WildRun::with_control(run, control)
+    }
+
+    /// For other clients that obey this control.
+    pub fn with_control(run: &Run<T>, control: Rc<Control>) -> WildRun<T> {
         WildRun { run: run.clone(), control }
     }
 

@@ -8,6 +8,7 @@ use seawall_json::reader::Part;
 use serde_json::Value as Json;
 
 use super::schema::{DIMENSIONS, Field, Kind, PREFIX, STOP_WORD, stem};
+use crate::bare_engine::with_value;
 use crate::workload::wild::recount::each_entry;
 
 /// Documents by their keys.
@@ -36,10 +37,14 @@ pub enum Datum {
 /// All documents as they are stored, also those that have expired or are bad.
 pub fn scan(engine: &Engine, is_json: bool, fields: &[&'static Field]) -> Corpus {
     let mut corpus = Corpus::new();
-    each_entry(&engine.keyspace.databases[0], |entry| {
+    let database = &engine.keyspace.databases[0];
+    each_entry(database, |entry| {
         if entry.key().starts_with(PREFIX.as_bytes()) {
             let key = String::from_utf8_lossy(entry.key());
-            corpus.extend(Document::of(entry, is_json, fields).map(|it| (key.into(), it)));
+            corpus.extend(
+                with_value(database, entry, |it| Document::of(it, is_json, fields))
+                    .map(|it| (key.into(), it)),
+            );
         }
     });
     corpus

@@ -105,7 +105,7 @@ pub fn read_node(engine: &Engine) -> Reading {
     for database in &engine.keyspace.databases {
         let mut cursor = 0;
         loop {
-            cursor = database.scan(cursor, |entry| note(&mut reading, entry));
+            cursor = database.scan(cursor, |entry| database.with_value(entry, |it| note(&mut reading, it)));
             if cursor == 0 {
                 break;
             }

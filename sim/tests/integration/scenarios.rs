@@ -47,7 +47,7 @@ scenario_tests! {
     operator_sentinel operator_cluster
     sentinel_failover sentinel_incidents sentinel_changes sentinel_limits sentinel_groups
     cluster_failover cluster_failures cluster_limits cluster_handovers cluster_moves cluster_membership
-    cluster_size cluster_migrations
+    cluster_size cluster_migrations flex_pressure flex_disk
     replication_wild cluster_wild group_wild replication_modules cluster_modules swarm
     group group_restarts group_disks group_membership group_replicas group_operations
     strong_cluster strong_cluster_steps strong_cluster_disks strong_cluster_wild

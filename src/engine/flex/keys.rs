@@ -1,5 +1,6 @@
 //! The keys that requests will use, as far as they name them.
 
+use seawall_base::injected;
 use seawall_base::protocol::request::Request;
 use seawall_data::keyspace::Key;
 
@@ -61,6 +62,9 @@ impl Engine {
                 .for_each(|it| self.each_of_several(sender, (it.request.request(), it.prepared), each));
         }
         sender.db = self.selected_by(row, request).unwrap_or(sender.db);
+        if injected!("flex-rename-does-not-fetch") && row.command.name == "rename" {
+            return;
+        }
         for (name, _) in row.command.keys_of(request) {
             each(self.named(sender.db, self.keyspace.hasher().key(name), row.value_use, &request));
         }

@@ -48,6 +48,11 @@ impl Engine {
         })
     }
 
+    /// The hot and the cold data together, as an estimate of the room that a snapshot needs.
+    pub fn stored_bytes(&self) -> u64 {
+        self.keyspace.memory_bytes() as u64 + self.flex.as_ref().map_or(0, |it| it.tiering.store.live_bytes())
+    }
+
     /// Whether memory comes free by waiting for the disk.
     #[inline]
     pub fn can_spill(&self) -> bool {

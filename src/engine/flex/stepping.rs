@@ -53,6 +53,11 @@ impl Engine {
     /// Does a slice of the work, after the store has got the outcomes of its operations. It may order others.
     pub fn step_flex(&mut self, now: Now) -> Stepped {
         let mut has_more = self.with_tiering(|tiering, keyspaces| tiering.finish(keyspaces, now.mono));
+        if injected!("flex-spill-breaks-watch")
+            && self.flex.iter().any(|it| it.tiering.store.counts().spilling_bytes > 0)
+        {
+            self.break_watches(|_| true);
+        }
         self.settle_losses(now);
         if let Some(flex) = self.flex.as_mut().filter(|flex| flex.is_all_cold && flex.has_new_writer) {
             flex.tiering.hurry();

@@ -1,5 +1,6 @@
 //! Passes a client's request through the gates, which may refuse, delay or queue it.
 
+use seawall_base::injected;
 use seawall_base::protocol::reply::Reply;
 use seawall_base::protocol::request::Request;
 use seawall_base::time::{Monotonic, Now};
@@ -31,7 +32,11 @@ impl Engine {
         let admission = candidate.at(self);
         let is_queued = admission.is_queued();
         candidate.intent = self.intent(&admission);
-        match self.pass_gates(candidate, Place::Arrival) {
+        let verdict = match injected!("flex-gates-not-passed-again") && self.has_waited_for_disk(client) {
+            true => crate::flex::gate::wait_for_values(self, candidate, Place::Arrival),
+            false => self.pass_gates(candidate, Place::Arrival),
+        };
+        match verdict {
             Verdict::Pass if is_queued => Ok(Admitted::Queue(command)),
             Verdict::Pass => Ok(Admitted::Run(command)),
             Verdict::Wait(until) => Ok(Admitted::Wait(until)),

@@ -86,7 +86,7 @@ impl<R: Runtime> BlockingDisk for Blocking<R> {
     }
 
     fn is_inspected(&self) -> bool {
-        self.0.is_inspected.get()
+        self.0.is_inspected.get() || self.0.file.is_inspected()
     }
 
     fn give_up(&self, extent: Extent, error: &io::Error) {
@@ -95,7 +95,10 @@ impl<R: Runtime> BlockingDisk for Blocking<R> {
             extent.offset(),
             self.0.path.display()
         );
-        assert!(!self.is_inspected(), "{text}");
+        if self.is_inspected() {
+            // The test sees a wrong value, and fails by its own check.
+            return error!("{text}");
+        }
         sometimes!("flex: lost value ends the process");
         error!(
             "{text}. Exiting without a save. The next start loads the data from the AOF, the RDB file or the primary."

@@ -109,7 +109,7 @@ fn usage<R: Runtime>(shared: &Shared<R>, engine: &Engine) -> Option<Usage> {
         free_bytes: log.owned.aof_home().and_then(R::free_bytes)?,
         base_bytes: engine.aof.policy.sizes().0.saturating_sub(increment_bytes),
         increment_bytes,
-        data_bytes: has_data.then(|| engine.keyspace.memory_bytes() as u64),
+        data_bytes: has_data.then(|| engine.stored_bytes()),
     })
 }
 

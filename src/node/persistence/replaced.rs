@@ -72,7 +72,7 @@ async fn write<R: Runtime>(
     temporary: &Path,
     path: &Path,
 ) -> io::Result<()> {
-    let needed = ROOM_FACTOR * shared.engine.borrow().keyspace.memory_bytes() as u64;
+    let needed = ROOM_FACTOR * shared.engine.borrow().stored_bytes();
     if R::free_bytes(directory_of(path)).is_some_and(|free| free < needed) {
         return Err(io::ErrorKind::StorageFull.into());
     }

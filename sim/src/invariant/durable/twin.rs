@@ -48,7 +48,7 @@ pub(in crate::invariant) fn config_like(original: &Config, has_aof: bool) -> Con
     if !has_aof {
         config.group = usual.group.clone();
     }
-    config
+    if config.flex().is_some() { crate::deployment::config_of(config, b"enable-flex no\n") } else { config }
 }
 
 /// Starts a twin, and reads its engine as soon as it has loaded these files. Returns why it does not start.

@@ -144,7 +144,8 @@ impl OneLog {
 fn commands_for(engine: &Engine) -> Vec<OwnedRequest> {
     let select = |db: usize| ["SELECT", &db.to_string()].into_iter().collect::<OwnedRequest>();
     let keys = engine.keyspace.fingerprints().into_keys();
-    let keys = keys.filter_map(|(db, key)| Some([select(db), restoring(engine, stored(engine, db, &key)?)]));
+    let keys =
+        keys.filter_map(|(db, key)| Some([select(db), restoring(engine, stored(engine, db, &key)?.entry())]));
     let libraries = engine
         .scripts
         .libraries()
@@ -192,7 +193,8 @@ fn difference((node, whose): (Number, Whose), at: Position, own: &Engine, right:
         return SAME_DATA.broken(format!("{text}: the functions, the indexes or the state of the shard"));
     };
     let dumped = |engine| {
-        stored(engine, *db, key).map_or("absent".into(), |it| quoted(restoring(engine, it).request().arg(3)))
+        stored(engine, *db, key)
+            .map_or("absent".into(), |it| quoted(restoring(engine, it.entry()).request().arg(3)))
     };
     SAME_DATA
         .broken(format!("{text}: {} of database {db} is {}, not {}", quoted(key), dumped(own), dumped(right)))

@@ -48,7 +48,7 @@ impl Contents {
         for (db, database) in engine.keyspace.databases.iter().enumerate() {
             each_entry(database, |entry| {
                 if entry.key().starts_with(of_keys) {
-                    all.insert((Some(db), entry.key().to_vec()), Content::of(entry));
+                    all.insert((Some(db), entry.key().to_vec()), database.with_value(entry, Content::of));
                 }
             });
         }

@@ -68,7 +68,7 @@ fn check_memory(db: usize, database: &Database) -> Option<Finding> {
 
 fn terms(entry: EntryRef<'_>) -> BTreeSet<Vec<u8>> {
     let mut terms = BTreeSet::new();
-    if let Value::Object(ObjectRef::Module(module)) = entry.value() {
+    if let Some(Value::Object(ObjectRef::Module(module))) = entry.hot_value() {
         module.terms(&mut |term| _ = terms.insert(term.to_vec()));
     }
     terms

@@ -290,7 +290,8 @@ fn adjust_migrate(request: &mut Words) {
 
 /// Whether the client of this name is blocked, although the key is a list or sorted set with the elements that it needs.
 fn is_forgotten(engine: &Engine, name: &str, db: usize, key: &str, needed: usize) -> bool {
-    let entry = engine.keyspace.databases[db].get(&engine.keyspace.hasher().key(key.as_bytes()));
+    let stored = crate::bare_engine::stored(engine, db, key.as_bytes());
+    let entry = stored.as_ref().map(|it| it.entry());
     let Some(Stored::Object(object)) =
         entry.filter(|entry| entry.expiry().is_none()).map(|entry| entry.value())
     else {

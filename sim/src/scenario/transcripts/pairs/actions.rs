@@ -165,7 +165,7 @@ async fn expire(servers: &Servers) -> Done {
 async fn evict(servers: &Servers) -> Done {
     servers.tell(servers.subject, "CONFIG SET maxmemory 1\nINFO memory").await?;
     pass(300).await;
-    while servers.holds(servers.subject, |engine| engine.config.maxmemory_bytes != 0) {
+    while servers.holds(servers.subject, |engine| crate::flex::memory_limit(engine) != 0) {
         servers.tell(servers.subject, "CONFIG SET maxmemory 0").await?;
         pass(50).await;
     }

@@ -25,6 +25,7 @@ const BOOL: &[&str] = &["yes", "no"];
 const ENTRIES: &[&str] = &["0", "1", "3", "16"];
 const BYTES: &[&str] = &["0", "2", "20", "1000"];
 const LOG_LENGTHS: &[&str] = &["0", "1", "3"];
+const BY_THE_SEED: Use = Not("the seed sets it for single servers, in all scenarios");
 const OF_THE_HOST: Use = Not("the program acts on it, and the simulator runs only the node");
 
 /// The parameters that decide what a node keeps. CONFIG SET changes them only if nothing is promised about that.
@@ -258,6 +259,13 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("cluster-slot-migration-write-pause-timeout", Any(&["1000", "10000"])),
     ("slot-migration-max-bytes-per-second", Any(&["0", "1mb"])),
     ("slot-migration-max-failover-repl-bytes", Any(&["-1", "0", "100"])),
+    // Cold values
+    ("enable-flex", BY_THE_SEED),
+    ("flex-all-cold", BY_THE_SEED),
+    ("flex-hot-threshold", Later(&["0", "0.00001"])),
+    ("flex-max-storage", Later(&["128mb"])),
+    ("flex-storage-path", BY_THE_SEED),
+    ("flex-threads", Not("the simulated SSD runs all operations at once")),
     // HTTP and traces
     ("http-bind", Fixed(&["0.0.0.0"])),
     ("http-hosts", Any(&["*.example"])),

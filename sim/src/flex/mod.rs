@@ -1,0 +1,71 @@
+//! Cold values (`enable-flex`) in the named scenarios: the seed turns them on for some servers. All other checks apply
+//! as they are, so the model is the server without them.
+
+mod invariants;
+
+use std::cell::Cell;
+use std::path::Path;
+
+use seawall_config::Config;
+use seawall_engine::Engine;
+
+use crate::bugs::Bug;
+use crate::deployment::config_of;
+use crate::disk::ssd::Ssd;
+use crate::environment::NodeId;
+use crate::probe;
+use crate::variation::Variation;
+use crate::world::World;
+pub(crate) use invariants::{EXITS, add_server};
+
+const RUNS_PERCENT: u64 = 20;
+/// In such a run, this many of the servers have cold values.
+const SERVERS_PERCENT: u64 = 70;
+const SMALL_SIZES_PERCENT: u64 = 90;
+/// Without a `maxmemory` these are parts of 8 GB. The last two keep about 40 and 170 KB hot.
+const THRESHOLDS: [&str; 6] = [
+    "flex-all-cold yes",
+    "flex-all-cold yes",
+    "flex-hot-threshold 0",
+    "flex-hot-threshold 0",
+    "flex-hot-threshold 0.000005",
+    "flex-hot-threshold 0.00002",
+];
+pub(crate) const ENABLED: &str = "enable-flex yes\nflex-storage-path /ssd\n";
+
+thread_local!(static IS_ON: Cell<bool> = const { Cell::new(false) });
+
+/// Decides about the run of this thread. Transcripts have figures of memory, and a bug has to be found by known seeds.
+pub(crate) fn begin(scenario: &str, bug: Option<Bug>) {
+    let mut random = World::current().on_env(|env| env.seeds.stream("flex run", 0));
+    let is_drawn = random.percent(RUNS_PERCENT) && bug.is_none() && scenario != "transcripts";
+    IS_ON.set(Variation::current().and_then(|it| it.has_flex).unwrap_or(is_drawn));
+    if IS_ON.get() && random.percent(SMALL_SIZES_PERCENT) {
+        probe::shrink_flex_sizes();
+    }
+    invariants::watch();
+}
+
+/// Adds the lines that the seed has for the server that starts, and mounts its SSD.
+pub(crate) fn configure(mut config: Config) -> Config {
+    let node = World::current().life().node;
+    let mut random = World::current().on_env(|env| env.seeds.stream("flex", node.0.into()));
+    // The first machine may be the only server.
+    let is_drawn = IS_ON.get() && (random.percent(SERVERS_PERCENT) || node.0 == 1);
+    if is_drawn && config.sentinel.is_none() && !config.has_line("enable-flex") {
+        config = config_of(config, format!("{ENABLED}{}\n", random.pick(&THRESHOLDS)).as_bytes());
+    }
+    let is_apart = |path: &Path| path != config.in_directory("") && path != Path::new(&config.dir);
+    on_ssd(node, |ssd| ssd.mount = config.flex().map(|it| it.directory).filter(|it| is_apart(it)));
+    config
+}
+
+/// `maxmemory` as it was set. A server with cold values turns 0 into half of the machine's memory.
+pub(crate) fn memory_limit(engine: &Engine) -> u64 {
+    Some(engine.config.maxmemory_bytes).filter(|it| engine.flex.is_none() || *it != 8 << 30).unwrap_or(0)
+}
+
+/// Reads or changes the SSD of a machine.
+pub(crate) fn on_ssd<T>(node: NodeId, action: impl FnOnce(&mut Ssd) -> T) -> T {
+    World::current().on_disk(node, |disk, _| action(&mut disk.ssd))
+}

@@ -1,0 +1,108 @@
+//! The rules about cold values that need to know the workload.
+
+use std::cell::Cell;
+use std::rc::Rc;
+use std::time::Duration;
+
+use seawall_engine::Engine;
+use seawall_runtime::Runtime;
+
+use super::Setup;
+use super::requests::UNDECLARED;
+use crate::deployment::Number;
+use crate::events::{Finding, Rule};
+use crate::flex::on_ssd;
+use crate::probe::Met;
+use crate::replies::{accuse, running};
+use crate::run::Run;
+use crate::runtime::SimRuntime;
+use crate::simulation::Simulation;
+use crate::topology::Replicated;
+use crate::world::World;
+
+const MEMORY: Rule = Rule::new(
+    "flex-memory",
+    "While values can be spilled, the data take at most maxmemory and one request's values.",
+);
+pub(super) const WRITERS_WAIT: Rule = Rule::new(
+    "flex-no-eviction",
+    "Nothing is evicted or refused while spilling can help, and only a cache evicts.",
+);
+const BLOCKING: Rule =
+    Rule::new("flex-blocking", "Only keys that a request has not declared are read blocking.");
+const IDLE: Rule = Rule::new("flex-idle", "An idle server has no pins and no I/O.");
+
+/// The values of the largest request.
+const REQUEST_BYTES_MAX: usize = 36 << 10;
+/// An operation may hang for 33 s.
+const BUSY_MAX: Duration = Duration::from_secs(45);
+/// Longer than two ticks of the server.
+const IDLE_MIN: Duration = Duration::from_millis(250);
+
+pub(super) fn watch(setup: &Setup) {
+    SimRuntime::spawn(watch_blocking_reads(setup.run.sim.clone()));
+    for node in 0..setup.run.deployment.len() {
+        let (deployment, has_room, mut is_excused) = (setup.run.deployment.clone(), setup.has_room, false);
+        World::current().observers.add(move |moment| {
+            let check =
+                |it: &Engine| check_memory(it, &mut is_excused).or_else(|| check_evictions(it, has_room));
+            if moment.polled == deployment.id(node)
+                && let Some(finding) = deployment.inspect(node, check).flatten()
+            {
+                accuse(moment.polled, finding);
+            }
+        });
+    }
+}
+
+/// A server that could not spill is excused until it is within its limit again.
+fn check_memory(engine: &Engine, is_excused: &mut bool) -> Option<Finding> {
+    let (tiering, limit) = (&engine.flex.as_ref()?.tiering, engine.config.maxmemory_bytes as usize);
+    let bytes = engine.keyspace.memory_bytes() + engine.incoming_bytes() + tiering.memory_bytes();
+    *is_excused = tiering.status() != seawall_data::flex::Status::Ok || *is_excused && bytes > limit;
+    let text =
+        || format!("the data take {bytes} bytes with a maxmemory of {limit}: {:?}", tiering.store.counts());
+    (bytes > limit + REQUEST_BYTES_MAX && !*is_excused).then(|| MEMORY.broken(text()))
+}
+
+fn check_evictions(engine: &Engine, has_room: bool) -> Option<Finding> {
+    let (count, policy) = (engine.stats.evicted_keys, engine.config.maxmemory_policy.name());
+    let text = || format!("{count} keys are evicted without need, with the policy {policy}");
+    (count > 0 && (has_room || policy == "noeviction")).then(|| WRITERS_WAIT.broken(text()))
+}
+
+async fn watch_blocking_reads(sim: Simulation) {
+    let command = Rc::new(Cell::new(""));
+    let noted = command.clone();
+    let is_unexpected = move |met: &Met| {
+        noted.set(running());
+        met.name == "flex: blocking read" && !UNDECLARED.contains(&running())
+    };
+    let node = sim.next_event(is_unexpected).await.node;
+    accuse(node, BLOCKING.broken(format!("the whole node waits for a read of '{}'", command.get())));
+}
+
+/// Call it while the clients are held.
+pub(super) async fn await_idle(run: &Run<Replicated>) -> Result<(), String> {
+    let deadline = run.now() + BUSY_MAX;
+    loop {
+        let before = [0, 1].map(|node| operations_if_idle(run, node));
+        run.pass(IDLE_MIN).await?;
+        let is_busy =
+            |node: &Number| before[*node].is_none() || before[*node] != operations_if_idle(run, *node);
+        let Some(node) = (0..2).find(is_busy) else { return Ok(()) };
+        if run.now() > deadline {
+            return Err(IDLE
+                .broken(format!("node {node} has no clients, and its SSD gets no rest"))
+                .servers([node])
+                .into());
+        }
+    }
+}
+
+fn operations_if_idle(run: &Run<Replicated>, node: Number) -> Option<u64> {
+    let is_idle = |engine: &Engine| {
+        engine.flex.iter().all(|it| it.tiering.store.is_idle() && it.tiering.waiters.ids().next().is_none())
+    };
+    run.deployment.inspect(node, is_idle)?.then(|| on_ssd(run.machine(node), |ssd| ssd.operations))
+}

@@ -1,0 +1,115 @@
+//! The requests of the clients. Their replies depend only on the data of one owner.
+
+use crate::random::Random;
+use crate::workload::reading::UNNOTED;
+
+pub(super) const OWNERS: u64 = 4;
+/// The number of strings in each database.
+pub(super) const STRINGS: u64 = 64;
+/// The number of keys of each other type.
+const OBJECTS: u64 = 4;
+/// It fits into half of the smallest segment.
+const VALUE_BYTES_MAX: u64 = 1700;
+/// Only these commands get keys that their request has not declared.
+pub(super) const UNDECLARED: [&str; 2] = ["getrange", "sort_ro"];
+
+pub(super) type Words = Vec<Vec<u8>>;
+
+/// Each with its weight. `$s`, `$h`, `$l`, `$z` and `$e` are keys by their type. `$v` is a value, `$w` a short one, `$n` a small
+/// number, and `$d` one of the owner's databases.
+const TEMPLATES: [(u64, &str); 27] = [
+    (60, "SET $s $v"),
+    (8, "MSET $s $v $s $v $s $v"),
+    (4, "SET $s $v GET"),
+    (30, "GET $s"),
+    (6, "MGET $s $s $s $s"),
+    (12, "SETRANGE $s $n $w"),
+    (4, "DEL $s;EXISTS $s $h;TYPE $l"),
+    (4, "PEXPIREAT $s 9000000000000;PERSIST $s;PEXPIRETIME $s"),
+    (4, "RENAME $s $s"),
+    (4, "COPY $s $s REPLACE"),
+    (8, "HSET $h $n $w $n $w;HGET $h $n"),
+    (2, "HDEL $h $n"),
+    (8, "RPUSH $l $w $w;LTRIM $l -4 -1;LRANGE $l 0 1"),
+    (2, "LMOVE $l $l LEFT RIGHT"),
+    (4, "ZADD $z $n $w;ZREMRANGEBYRANK $z 4 -1;ZRANGE $z 0 1"),
+    (4, "SADD $e $n $n;SINTERCARD 2 $e $e"),
+    (2, "SORT_RO $e LIMIT 0 3 GET $*"),
+    (12, "SELECT $d"),
+    (3, "SWAPDB $d $d"),
+    (6, "MULTI;GET $s;SELECT $d;SETRANGE $s $n $w;HLEN $h;EXEC"),
+    (6, "WATCH $s;STRLEN $s;MULTI;SET $s $v;EXEC"),
+    (4, "EVAL redis.call('set',KEYS[1],redis.call('get',KEYS[2])or'') 2 $s $s"),
+    (2, "EVAL return{redis.call('getrange',ARGV[1],0,40),redis.call('getrange',ARGV[2],0,40)} 0 $s $s"),
+    (2, "EVAL redis.call('set',KEYS[1],redis.call('getrange',ARGV[1],0,-1)) 1 $s $s"),
+    (1, "UNLINK $h $l $z $e"),
+    (1, "DBSIZE"),
+    // Its values exceed the queue of fetched values.
+    (1, "EVAL return(1) 20 $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s"),
+];
+
+pub(super) fn key(kind: &str, number: impl std::fmt::Display) -> String {
+    format!("{UNNOTED}{kind}{number}")
+}
+
+pub(super) struct Requests {
+    pub random: Random,
+    /// Whose databases they use.
+    pub owner: u64,
+    /// With equal lengths, a reused segment has its records where it had the old ones.
+    pub has_equal_lengths: bool,
+}
+
+impl Requests {
+    pub fn databases(&self) -> [usize; 2] {
+        [0, 1].map(|it| 2 * self.owner as usize + it)
+    }
+
+    pub fn pipeline(&mut self) -> Vec<Words> {
+        let count = self.random.pick(&[1, 2, 4, 10]);
+        let templates = Vec::from_iter((0..count).map(|_| self.template()));
+        self.expand(&templates.join(";"))
+    }
+
+    fn template(&mut self) -> &'static str {
+        let mut rest = self.random.below(TEMPLATES.iter().map(|(weight, _)| weight).sum());
+        let found =
+            TEMPLATES.iter().find(|(weight, _)| rest.checked_sub(*weight).map(|it| rest = it).is_none());
+        found.expect("the number is below the sum of the weights").1
+    }
+
+    pub fn expand(&mut self, template: &str) -> Vec<Words> {
+        template
+            .split(';')
+            .map(|it| it.split(' ').map(|word| self.word(word).into_bytes()).collect())
+            .collect()
+    }
+
+    fn word(&mut self, word: &str) -> String {
+        match word.strip_prefix('$') {
+            None => word.into(),
+            Some("s") => self.string(),
+            Some("*") => key("s", "*"),
+            Some("v") => self.value(VALUE_BYTES_MAX),
+            Some("w") => self.value(120),
+            Some("n") => self.random.below(8).to_string(),
+            Some("d") => (2 * self.owner + self.random.below(2)).to_string(),
+            Some(kind) => key(kind, self.random.below(OBJECTS)),
+        }
+    }
+
+    /// A few keys are used often, so that requests meet their reads and writes.
+    fn string(&mut self) -> String {
+        let count = self.random.pick(&[3, STRINGS, STRINGS]);
+        key("s", self.random.below(count))
+    }
+
+    fn value(&mut self, bytes_max: u64) -> String {
+        let bytes = if self.has_equal_lengths {
+            bytes_max * 2 / 3
+        } else {
+            bytes_max - self.random.below(bytes_max * 3 / 4)
+        };
+        format!("{:016x}", self.random.bits()).repeat(bytes as usize / 16)
+    }
+}

@@ -1,0 +1,51 @@
+//! A client that reads the keys of all owners, at either server. So reads are shared, and keys change while they are
+//! read. The reference engine judges its replies.
+
+use std::rc::Rc;
+
+use seawall_base::protocol::client::Value;
+
+use super::Setup;
+use super::owner::TIMEOUT;
+use super::requests::{OWNERS, Requests, STRINGS, Words, key};
+use crate::client::Client;
+use crate::deployment::address;
+use crate::topology::ask;
+
+const PAUSE_MS_MAX: u64 = 40;
+
+pub(super) async fn work(setup: Rc<Setup>, number: u64) {
+    let mut requests =
+        Requests { random: setup.run.sim.random("visitor", number), owner: 0, has_equal_lengths: false };
+    setup.repeat(PAUSE_MS_MAX, async || _ = visit(&setup, &mut requests).await).await;
+}
+
+async fn visit(setup: &Setup, requests: &mut Requests) -> Option<()> {
+    let (node, reads) = (requests.random.pick(&[setup.run.shared.primary.get(), 0, 1]), reads(requests));
+    let mut client = Client::connect(address(node), TIMEOUT).await.ok()?;
+    let Value::Integer(id) = client.call(&["CLIENT", "ID"]).await.ok()? else { return None };
+    client.send(&reads).await.ok().filter(|()| !requests.random.percent(10))?;
+    if requests.random.percent(15) {
+        ask(node, &["CLIENT", "KILL", "ID", &id.to_string()]).await;
+    }
+    for _ in reads {
+        client.receive().await.ok()?;
+    }
+    Some(())
+}
+
+fn reads(requests: &mut Requests) -> Vec<Words> {
+    requests.owner = requests.random.below(OWNERS);
+    match requests.random.below(60) {
+        0 => requests.expand(&Vec::from_iter((0..2 * OWNERS).map(scan)).join(";")),
+        1..30 => requests.expand("SELECT $d;MGET $s $s $s $s"),
+        _ => requests.expand("SELECT $d;GET $s;STRLEN $s;HLEN $h;BITCOUNT $s;LLEN $l;GET $s"),
+    }
+}
+
+/// Has all strings of a database fetched, by few requests with short replies.
+fn scan(db: u64) -> String {
+    let keys = Vec::from_iter((0..STRINGS).map(|number| key("s", number)));
+    let requests = keys.chunks(8).map(|keys| format!("EVAL_RO return(1) 8 {}", keys.join(" ")));
+    format!("SELECT {db};{}", Vec::from_iter(requests).join(";"))
+}
