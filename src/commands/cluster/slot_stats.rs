@@ -26,7 +26,12 @@ const METRICS: &[Metric] = &[
         name: "memory-bytes",
         is_enabled: SlotStats::has_memory,
         read: |engine, slot| {
-            engine.keyspace.databases.iter().map(|it| it.slot_memory_bytes(slot) as u64).sum()
+            engine
+                .keyspace
+                .databases
+                .iter()
+                .map(|it| (it.slot_memory_bytes(slot) + it.slot_cold_bytes(slot)) as u64)
+                .sum()
         },
     },
     Metric {

@@ -9,10 +9,11 @@ use super::record::{self, Record};
 use super::sizes::Sizes;
 use crate::dump::footer::FOOTER_BYTES;
 use crate::dump::{self, Dumping, Form, Limits, Loaded, Restoring, VERSION_8_8, Writer};
-use crate::types::{EntryRef, NewValue, Object, ObjectRef, OwnedEntry, Value};
+use crate::types::{EntryRef, HashRef, NewValue, Object, ObjectRef, OwnedEntry, Value, list};
 
 /// The types that are spilled. The others are mostly appended to or searched, or the server needs them without a request.
-const TYPES: [&str; 13] = [
+/// A t-digest would come back with its nodes counted as merged.
+const TYPES: [&str; 12] = [
     "string",
     "hash",
     "set",
@@ -25,11 +26,13 @@ const TYPES: [&str; 13] = [
     "MBbloomCF",
     "CMSk-TYPE",
     "TopK-TYPE",
-    "TDIS-TYPE",
 ];
 
 /// Larger objects are encoded and decoded in slices.
 const WHOLE_BYTES_MAX: usize = 64 << 10;
+
+/// The value of `list-max-listpack-size` that admits the most.
+const LARGEST_NODES: i64 = -5;
 
 /// The encodings of a record.
 const USUAL: u8 = 0;
@@ -53,7 +56,11 @@ pub fn stored_bytes(entry: EntryRef<'_>) -> usize {
 
 fn type_number(entry: EntryRef<'_>) -> Option<u8> {
     match entry.hot_value()? {
-        Value::Object(ObjectRef::Hash(hash)) if hash.soonest().is_some() => None,
+        Value::Object(ObjectRef::Hash(hash))
+            if matches!(hash, HashRef::Timed(_)) || hash.soonest().is_some() =>
+        {
+            None
+        }
         Value::Object(object) => TYPES.iter().position(|name| *name == object.type_name()).map(|it| it as u8),
         _ => Some(0),
     }
@@ -161,6 +168,9 @@ fn keeping_encoding(record: Record<'_>, limits: &Limits) -> Limits {
     (limits.set.ints, limits.set.small, limits.set.small_bytes) = (most, most, most);
     (limits.hash.fields_max, limits.hash.text_bytes_max) = (most, most);
     (limits.sorted_set.entries, limits.sorted_set.value_bytes) = (most as u64, most as u64);
+    if record.encoding() != LARGE {
+        limits.list = list::Limits::new(LARGEST_NODES, 0);
+    }
     limits
 }
 

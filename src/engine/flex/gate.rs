@@ -172,6 +172,12 @@ impl Engine {
         })
     }
 
+    /// They do not count as blocked, since tools take that as a sign that BLPOP has run or a pause holds.
+    pub(crate) fn clients_held_for_disk(&self) -> usize {
+        let sessions = self.flex.iter().flat_map(|_| self.sessions.iter());
+        sessions.filter(|(client, session)| session.waiting && self.has_waited_for_disk(*client)).count()
+    }
+
     /// The gate for an atomic batch that has already happened. If it is false, wait while [`Engine::waits_for_disk`].
     #[inline(always)]
     pub fn has_values_for<'r>(&mut self, client: SessionHandle, batch: impl Together<'r>) -> bool {

@@ -77,7 +77,7 @@ impl Engine {
     /// its place in the file up, but the disk may take nothing.
     pub(super) fn may_rewrite(&self) -> bool {
         let Memory { used, limit, .. } = self.flex_memory();
-        used <= limit + limit / 16
+        used <= limit + limit / 16 || self.why_not_spilled().is_none()
     }
 
     /// The error for a request that needs memory.

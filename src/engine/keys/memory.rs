@@ -163,7 +163,8 @@ impl Engine {
     /// freed, and no wait for the disk would help.
     pub(crate) fn is_memory_full(&self) -> bool {
         let stays = |flex: &Flex| {
-            !self.can_spill() && self.exceeds_limit(self.unfreed_bytes() + flex.tiering.transient_bytes())
+            let spillable = if self.can_spill() { self.spillable_bytes() } else { 0 };
+            self.exceeds_limit(self.unfreed_bytes() + flex.tiering.transient_bytes() + spillable)
         };
         self.exceeds_limit(self.unfreed_bytes()) && self.flex.as_deref().is_none_or(stays)
     }

@@ -54,6 +54,8 @@ impl Engine {
                 None
             }
             Ok(Admitted::Wait(until)) => {
+                // It counts when it runs.
+                self.uncounted = true;
                 return (self.hold_back(client, was_waiting, until, now).into_stop(), false);
             }
             Err(failure) => self.refuse(client, (request, prepared), failure, out, now).into_stop(),

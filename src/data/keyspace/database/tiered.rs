@@ -135,7 +135,7 @@ impl Database {
                 if injected!("flex-spill-clears-mark") {
                     occupied.set_mark(false);
                 }
-                occupied.set_cold(extent.0, extent.is_object())
+                occupied.set_cold(extent.0)
             },
         );
         self.tier_mut().end_backing(owner.hash);
@@ -170,11 +170,7 @@ impl Database {
 
     /// Lets the entry that has the record `old` have its copy.
     pub(in crate::keyspace) fn readdress(&mut self, owner: Owner, old: Extent, new: Extent) {
-        self.exchange(
-            owner,
-            |it| it.cold_entry(owner, old),
-            |occupied| occupied.set_cold(new.0, new.is_object()),
-        );
+        self.exchange(owner, |it| it.cold_entry(owner, old), |occupied| occupied.set_cold(new.0));
     }
 
     /// Gives the snapshot the value of a record, if it needs that.

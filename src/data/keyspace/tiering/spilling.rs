@@ -2,7 +2,7 @@
 //!
 //! The candidates are visited in turn, and one is spilled if it was not used since the last visit (the CLOCK algorithm).
 
-use seawall_base::sometimes;
+use seawall_base::{sometimes, tuned};
 
 use super::keyspaces::Keyspaces;
 use super::state::{Fetched, Memory, Slice, Tiering};
@@ -18,7 +18,7 @@ const BATCH_DIVISOR: usize = 128;
 
 impl Tiering {
     fn batch_bytes(&self, memory: Memory) -> usize {
-        self.store.sizes.block_bytes().min(memory.limit / BATCH_DIVISOR).max(1)
+        self.store.sizes.block_bytes().min(memory.limit / tuned!(BATCH_DIVISOR, 128..=4096)).max(1)
     }
 
     fn has_excess(&self, memory: Memory) -> bool {

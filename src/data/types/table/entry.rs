@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use super::heap::HeapParts;
 use super::layout::{
-    self, EMBEDDED, EXPIRY, HEAP, INT, KEY_LEN_AT, KIND, LONG_KEY, MARK, NOTHING, OBJECT, Shape, TAG_AT,
+    self, Cold, EMBEDDED, EXPIRY, HEAP, INT, KEY_LEN_AT, KIND, LONG_KEY, MARK, NOTHING, OBJECT, Shape, TAG_AT,
 };
 use crate::types::value::{NewValue, Value};
 use crate::types::{Payload, size_class};
@@ -29,7 +29,7 @@ pub(super) enum Stored<'a, V> {
     Nothing,
     Int(i64),
     /// A cold kind, and where the value is.
-    Cold(u8, u64),
+    Cold(u8, Cold),
     Embedded(&'a [u8]),
     /// The tag and the bytes of a small object.
     Packed(u8, Vec<u8>),
@@ -85,7 +85,8 @@ impl<V> Stored<'_, V> {
     fn len(&self) -> usize {
         match self {
             Stored::Nothing => 0,
-            Stored::Int(_) | Stored::Cold(..) | Stored::Object(_) => 8,
+            Stored::Int(_) | Stored::Object(_) => 8,
+            Stored::Cold(..) => size_of::<Cold>(),
             Stored::Embedded(bytes) => bytes.len(),
             Stored::Packed(_, bytes) => bytes.len(),
             Stored::PackedRef(_, bytes) => bytes.len(),
@@ -220,10 +221,10 @@ impl<V: Payload> RawEntry<V> {
     }
 
     #[inline]
-    pub(super) fn cold_word(self) -> Option<u64> {
-        // SAFETY: the kind says that eight bytes are here.
+    pub(super) fn cold(self) -> Option<Cold> {
+        // SAFETY: the kind says what was written here.
         layout::is_cold(self.flags())
-            .then(|| unsafe { self.part(self.shape().value_at()).cast::<u64>().read_unaligned() })
+            .then(|| unsafe { self.part(self.shape().value_at()).cast::<Cold>().read() })
     }
 
     pub(super) fn set_mark(self, mark: bool) {
@@ -330,7 +331,7 @@ impl<V: Payload> RawEntry<V> {
         unsafe {
             match value {
                 Stored::Nothing => {}
-                Stored::Cold(_, word) => at.cast::<u64>().write_unaligned(word),
+                Stored::Cold(_, cold) => at.cast::<Cold>().write(cold),
                 Stored::Int(number) => at.cast::<i64>().write_unaligned(number),
                 Stored::Embedded(bytes) => self.write_embedded(shape, bytes),
                 Stored::Packed(_, bytes) => self.write_embedded(shape, &bytes),

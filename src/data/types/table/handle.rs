@@ -48,7 +48,16 @@ impl<'a, V: Payload> EntryRef<'a, V> {
     /// What a cold entry has in place of its value.
     #[inline]
     pub(crate) fn cold_word(&self) -> Option<u64> {
-        self.raw.cold_word()
+        self.raw.cold().map(|cold| cold.word)
+    }
+
+    /// [`Value::len`] of a hot or cold value. That of a cold one is less than 2^24.
+    #[doc(hidden)]
+    pub fn value_len(&self) -> usize {
+        match self.raw.cold().map(|cold| cold.len) {
+            Some([low, middle, high]) => u32::from_le_bytes([low, middle, high, 0]) as usize,
+            None => self.value().len(),
+        }
     }
 
     /// The value, unless it is cold.

@@ -7,7 +7,7 @@
 //! | expiry, Unix time in ms | 8 with `EXPIRY`, else 0 |
 //! | value length | 1 for `EMBEDDED`, else 0 |
 //! | key | key length |
-//! | value | `NOTHING` 0, `INT` and the cold kinds 8, `EMBEDDED` its length, `HEAP` 24 (a `Vec<u8>`), `OBJECT` 8 (a `Box`) |
+//! | value | `NOTHING` 0, `INT` 8, cold 11, `EMBEDDED` its length, `HEAP` 24 (a `Vec<u8>`), `OBJECT` 8 (a `Box`) |
 //!
 //! Offsets in this module are counted from the end of the head. An embedded value is a string or, if the
 //! flags hold a tag, the bytes of a small object (`Payload::pack`). An entry is allocated with exactly its
@@ -98,8 +98,32 @@ pub(super) const fn key_at(flags: u8) -> usize {
 /// The bytes that a value takes within its entry, unless it is embedded.
 #[inline]
 pub(super) fn fixed_value_len(flags: u8) -> usize {
-    const BY_KIND: [u8; 4] = [8, 0, size_of::<HeapParts>() as u8, 8];
-    if flags & (!ALL | KIND) == NOTHING { 0 } else { usize::from(BY_KIND[usize::from(flags & KIND)]) }
+    usize::from(VALUE_LEN[usize::from(flags)])
+}
+
+static VALUE_LEN: [u8; 256] = {
+    let mut table = [0; 256];
+    let mut flags = 0;
+    while flags < 256 {
+        table[flags] = match flags as u8 & (!ALL | KIND) {
+            INT | OBJECT => 8,
+            HEAP => size_of::<HeapParts>() as u8,
+            COLD_STRING | COLD_OBJECT => size_of::<Cold>() as u8,
+            _ => 0,
+        };
+        flags += 1;
+    }
+    table
+};
+
+/// What a cold entry has in place of its value.
+#[derive(Clone, Copy)]
+#[repr(C, packed)]
+pub(super) struct Cold {
+    /// Where the value is.
+    pub word: u64,
+    /// Its length, in little-endian order.
+    pub len: [u8; 3],
 }
 
 /// Everything that decides the layout of an entry.

@@ -4,7 +4,7 @@
 use super::chain::Place;
 use super::entry::{RawEntry, Stored};
 use super::handle::{EntryRef, OwnedEntry};
-use super::layout::{COLD_OBJECT, COLD_STRING};
+use super::layout::{COLD_OBJECT, COLD_STRING, Cold};
 use super::store::Table;
 use crate::types::Payload;
 use crate::types::value::{Expiry, NewValue, Value};
@@ -93,8 +93,10 @@ impl<'a, V: Payload> Occupied<'a, V> {
     }
 
     /// Replaces the value by a word that says where it is. The result is that of [`Occupied::set`].
-    pub(crate) fn set_cold(&mut self, word: u64, is_object: bool) -> Option<Box<V>> {
-        self.store(Stored::Cold(if is_object { COLD_OBJECT } else { COLD_STRING }, word), self.raw().expiry())
+    pub(crate) fn set_cold(&mut self, word: u64) -> Option<Box<V>> {
+        let kind = if self.raw().is_object() { COLD_OBJECT } else { COLD_STRING };
+        let [low, middle, high, ..] = self.entry().value_len().min((1 << 24) - 1).to_le_bytes();
+        self.store(Stored::Cold(kind, Cold { word, len: [low, middle, high] }), self.raw().expiry())
     }
 
     #[inline(always)]

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use seawall_data::keyspace::Value;
-use seawall_data::types::ObjectRef;
+use seawall_data::flex::type_name;
+use seawall_data::types::EntryRef;
 
 /// The names of the histograms in INFO, in its order. As in Redis, streams have none.
 const NAMES: [&str; 5] = ["strings_sizes", "lists_items", "sets_items", "zsets_items", "hashes_items"];
@@ -15,9 +15,9 @@ const NAMES: [&str; 5] = ["strings_sizes", "lists_items", "sets_items", "zsets_i
 pub struct Histograms([Vec<u64>; NAMES.len()]);
 
 impl Histograms {
-    pub(super) fn add(&mut self, value: Value<'_>) {
-        let Some(bins) = histogram_of(value).map(|index| &mut self.0[index]) else { return };
-        let bin = value.len().checked_ilog2().map_or(0, |power| power as usize + 1);
+    pub(super) fn add(&mut self, entry: EntryRef<'_>) {
+        let Some(bins) = histogram_of(entry).map(|index| &mut self.0[index]) else { return };
+        let bin = entry.value_len().checked_ilog2().map_or(0, |power| power as usize + 1);
         if bins.len() <= bin {
             bins.resize(bin + 1, 0);
         }
@@ -34,15 +34,9 @@ impl Histograms {
     }
 }
 
-fn histogram_of(value: Value<'_>) -> Option<usize> {
-    match value {
-        Value::Int(_) | Value::Bytes(_) => Some(0),
-        Value::Object(ObjectRef::List(_)) => Some(1),
-        Value::Object(ObjectRef::Set(_)) => Some(2),
-        Value::Object(ObjectRef::SortedSet(_)) => Some(3),
-        Value::Object(ObjectRef::Hash(_)) => Some(4),
-        Value::Object(ObjectRef::Stream(_) | ObjectRef::Module(_)) => None,
-    }
+fn histogram_of(entry: EntryRef<'_>) -> Option<usize> {
+    let name = type_name(entry);
+    ["string", "list", "set", "zset", "hash"].iter().position(|it| *it == name)
 }
 
 /// The least length of a bin.

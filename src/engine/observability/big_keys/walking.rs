@@ -57,7 +57,7 @@ impl Engine {
         loop {
             cursor = self.keyspace.databases[db].scan(cursor, |entry| {
                 if !is_hidden(entry, hidden.as_ref(), now) {
-                    entry.hot_value().into_iter().for_each(|value| histograms.add(value));
+                    histograms.add(entry);
                 }
             });
             if cursor == 0 {
@@ -89,7 +89,7 @@ impl Engine {
             if is_hidden(entry, hidden.as_ref(), now) {
                 return;
             }
-            entry.hot_value().into_iter().for_each(|value| histograms.add(value));
+            histograms.add(entry);
             if largest.wants(bytes, count) && self.may_see_key(client, command, db..db + 1, Some(key)) {
                 largest.add(key, bytes, count);
             }
@@ -140,6 +140,6 @@ fn write_keys(reply: &mut Reply<'_>, keys: &[(usize, EntryRef<'_>)]) {
         reply.integer_field("db", *db as i64);
         reply.text_field("type", type_name(*entry));
         reply.integer_field("memory-bytes", stored_bytes(*entry) as i64);
-        reply.integer_field("length", entry.hot_value().map_or(-1, |value| value.len() as i64));
+        reply.integer_field("length", entry.value_len() as i64);
     }
 }

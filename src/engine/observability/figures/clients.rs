@@ -15,7 +15,10 @@ pub(super) const ROWS: &[Row] = &[
     gauge("maxclients", Count, |view| view.config.maxclients.into()),
     gauge("client_recent_max_input_buffer", Bytes, |view| view.clients().input_bytes_max.into()),
     gauge("client_recent_max_output_buffer", Bytes, |view| view.clients().output_bytes_max.into()),
-    gauge("blocked_clients", Count, |view| (view.waits().clients + view.clients().held_back).into()),
+    gauge("blocked_clients", Count, |view| {
+        (view.waits().clients + view.clients().held_back.saturating_sub(view.engine.clients_held_for_disk()))
+            .into()
+    }),
     gauge("tracking_clients", Count, |view| view.engine.tracking.clients().into()),
     gauge("pubsub_clients", Count, |view| view.engine.pubsub.clients().into()),
     gauge("watching_clients", Count, |view| view.engine.watch_figures().clients.into()),
