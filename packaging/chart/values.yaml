@@ -96,6 +96,16 @@ storage:
   sentinelSize: 1Gi
   className: ""
 
+# More data than memory: values that are seldom used go to a volume on an SSD. It is no persistence, and goes with its pod.
+# It needs a memory limit in `resources`, or `maxmemory` in `config`. `storage.size` must still hold all data.
+flex:
+  enabled: false
+  # In Gi or Ti: about 1.8 times the data of one server. The file may take 90 % of it.
+  size: 16Gi
+  # claim: a volume of the class className. emptyDir: the node's own disk.
+  volume: claim
+  className: ""
+
 spread:
   # Whether members, sentinels, or the copies of the same data must run on different nodes: required or preferred.
   nodes: required

@@ -236,7 +236,7 @@ _seawall_playground() {
 _seawall_doctor() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
         --ignore)
-            _seawall_words writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem no-shard needs-repair shard-unheard stuck-move no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full no-password masterauth replication-rights users-differ login-refused certificate sentinel-rights renamed-command indexing-failures indexes-differ; return ;;
+            _seawall_words writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem no-shard needs-repair shard-unheard stuck-move no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full flex-full flex-errors flex-memory no-password masterauth replication-rights users-differ login-refused certificate sentinel-rights renamed-command indexing-failures indexes-differ; return ;;
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --backup-age | --sample | --timeout | --user | \

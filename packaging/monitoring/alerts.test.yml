@@ -80,6 +80,14 @@ tests:
       - {series: 'redis_memory_used_bytes{job="seawall", instance="unlimited"}', values: 95x9}
       - {series: 'redis_memory_max_bytes{job="seawall", instance="unlimited"}', values: 0x9}
       - {series: 'redis_instance_info{job="seawall", instance="unlimited", maxmemory_policy="noeviction"}', values: 1x9}
+      - {series: 'redis_memory_used_bytes{job="seawall", instance="flex"}', values: 95x9}
+      - {series: 'redis_memory_max_bytes{job="seawall", instance="flex"}', values: 100x9}
+      - {series: 'redis_instance_info{job="seawall", instance="flex", maxmemory_policy="noeviction"}', values: 1x9}
+      - {series: 'seawall_flex_status{job="seawall", instance="flex", status="ok"}', values: 1x9}
+      - {series: 'redis_memory_used_bytes{job="seawall", instance="full-file"}', values: 95x9}
+      - {series: 'redis_memory_max_bytes{job="seawall", instance="full-file"}', values: 100x9}
+      - {series: 'redis_instance_info{job="seawall", instance="full-file", maxmemory_policy="noeviction"}', values: 1x9}
+      - {series: 'seawall_flex_status{job="seawall", instance="full-file", status="ok"}', values: 1 0x9}
     alert_rule_test:
       - {alertname: SeawallMemoryNearlyFull, eval_time: 1m, exp_alerts: []}
       - alertname: SeawallMemoryNearlyFull
@@ -88,6 +96,10 @@ tests:
           - exp_labels: {severity: warning, job: seawall, instance: a}
             exp_annotations:
               summary: 'a uses 95% of maxmemory'
+              runbook: docs/alerts.md#seawallmemorynearlyfull
+          - exp_labels: {severity: warning, job: seawall, instance: full-file}
+            exp_annotations:
+              summary: 'full-file uses 95% of maxmemory'
               runbook: docs/alerts.md#seawallmemorynearlyfull
 
   - name: SeawallOutOfMemory
@@ -559,3 +571,77 @@ tests:
             exp_annotations:
               summary: 'a gives up one slot migration after another'
               runbook: docs/alerts.md#seawallslotmigrationsfail
+
+  - name: SeawallFlexFileNearlyFull
+    interval: 15s
+    input_series:
+      - {series: 'seawall_flex_live_bytes{job="seawall", instance="a"}', values: 70 76x9}
+      - {series: 'seawall_flex_max_storage_bytes{job="seawall", instance="a"}', values: 100x30}
+      - {series: 'redis_instance_info{job="seawall", instance="a", maxmemory_policy="noeviction"}', values: 1x9}
+      - {series: 'seawall_flex_live_bytes{job="seawall", instance="cache"}', values: 80x9}
+      - {series: 'seawall_flex_max_storage_bytes{job="seawall", instance="cache"}', values: 100x30}
+      - {series: 'redis_instance_info{job="seawall", instance="cache", maxmemory_policy="allkeys-lru"}', values: 1x9}
+    alert_rule_test:
+      - {alertname: SeawallFlexFileNearlyFull, eval_time: 1m, exp_alerts: []}
+      - alertname: SeawallFlexFileNearlyFull
+        eval_time: 1m15s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'The file of cold values at a is 95% full'
+              runbook: docs/alerts.md#seawallflexfilenearlyfull
+
+  - name: SeawallFlexDiskFull
+    interval: 15s
+    input_series:
+      - {series: 'seawall_flex_live_bytes{job="seawall", instance="a"}', values: 40x9}
+      - {series: 'seawall_flex_max_storage_bytes{job="seawall", instance="a"}', values: 100x30}
+      - {series: 'seawall_flex_status{job="seawall", instance="a", status="full"}', values: 0 1x9}
+      - {series: 'seawall_flex_live_bytes{job="seawall", instance="cache"}', values: 80x9}
+      - {series: 'seawall_flex_max_storage_bytes{job="seawall", instance="cache"}', values: 100x30}
+      - {series: 'seawall_flex_status{job="seawall", instance="cache", status="full"}', values: 1x9}
+    alert_rule_test:
+      - {alertname: SeawallFlexDiskFull, eval_time: 1m, exp_alerts: []}
+      - alertname: SeawallFlexDiskFull
+        eval_time: 1m15s
+        exp_alerts:
+          - exp_labels: {severity: critical, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'The file of cold values at a takes no more, although it is below its limit'
+              runbook: docs/alerts.md#seawallflexdiskfull
+
+  - name: SeawallFlexDiskFails
+    interval: 15s
+    input_series:
+      - {series: 'seawall_flex_errors_total{job="seawall", instance="a"}', values: 0 0 1x9}
+      - {series: 'seawall_flex_status{job="seawall", instance="a", status="failing"}', values: 0x9}
+      - {series: 'seawall_flex_errors_total{job="seawall", instance="b"}', values: 3x9}
+      - {series: 'seawall_flex_status{job="seawall", instance="b", status="failing"}', values: 0 0 1x9}
+    alert_rule_test:
+      - {alertname: SeawallFlexDiskFails, eval_time: 15s, exp_alerts: []}
+      - alertname: SeawallFlexDiskFails
+        eval_time: 30s
+        exp_alerts:
+          - exp_labels: {severity: critical, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'Reads or writes of cold values fail at a'
+              runbook: docs/alerts.md#seawallflexdiskfails
+          - exp_labels: {severity: critical, job: seawall, instance: b}
+            exp_annotations:
+              summary: 'Reads or writes of cold values fail at b'
+              runbook: docs/alerts.md#seawallflexdiskfails
+
+  - name: SeawallFlexKeysFillMemory
+    interval: 15s
+    input_series:
+      - {series: 'seawall_flex_unspillable_bytes{job="seawall", instance="a"}', values: 70 95x9}
+      - {series: 'redis_memory_max_bytes{job="seawall", instance="a"}', values: 100x9}
+    alert_rule_test:
+      - {alertname: SeawallFlexKeysFillMemory, eval_time: 1m, exp_alerts: []}
+      - alertname: SeawallFlexKeysFillMemory
+        eval_time: 1m15s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'What cannot be cold takes 95% of maxmemory at a'
+              runbook: docs/alerts.md#seawallflexkeysfillmemory

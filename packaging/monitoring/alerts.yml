@@ -42,11 +42,12 @@ groups:
           summary: 'Writes wait at {{ $labels.instance }}: {{ $labels.reason }}'
           runbook: docs/alerts.md#seawallwritesdelayed
 
-      # A cache is meant to be full, so a node that evicts keys does not count.
+      # A cache is meant to be full, so a node that evicts keys does not count. Nor does one that can make values cold.
       - alert: SeawallMemoryNearlyFull
         expr: >-
           redis_memory_used_bytes{job="seawall"} / (redis_memory_max_bytes > 0) > 0.9
           and on (job, instance) redis_instance_info{maxmemory_policy="noeviction"}
+          unless on (job, instance) seawall_flex_status{status="ok"} == 1
         for: 1m
         labels:
           severity: warning
@@ -147,6 +148,51 @@ groups:
         annotations:
           summary: 'The last backup of {{ $labels.instance }} is more than two days old'
           runbook: docs/alerts.md#seawallbackupold
+
+  - name: seawall-flex
+    rules:
+      # Values may fill 80 % of the file. A cache is meant to do so.
+      - alert: SeawallFlexFileNearlyFull
+        expr: >-
+          seawall_flex_live_bytes{job="seawall"} / (0.8 * seawall_flex_max_storage_bytes) > 0.9
+          and on (job, instance) redis_instance_info{maxmemory_policy="noeviction"}
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The file of cold values at {{ $labels.instance }} is {{ $value | humanizePercentage }} full'
+          runbook: docs/alerts.md#seawallflexfilenearlyfull
+
+      - alert: SeawallFlexDiskFull
+        expr: >-
+          seawall_flex_live_bytes{job="seawall"} / (0.8 * seawall_flex_max_storage_bytes) <= 0.9
+          and on (job, instance) seawall_flex_status{status="full"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The file of cold values at {{ $labels.instance }} takes no more, although it is below its limit'
+          runbook: docs/alerts.md#seawallflexdiskfull
+
+      - alert: SeawallFlexDiskFails
+        expr: >-
+          increase(seawall_flex_errors_total{job="seawall"}[5m]) > 0
+          or max without (status) (seawall_flex_status{job="seawall", status="failing"}) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Reads or writes of cold values fail at {{ $labels.instance }}'
+          runbook: docs/alerts.md#seawallflexdiskfails
+
+      # With the default of flex-hot-threshold, no value can stay hot from 80 % on.
+      - alert: SeawallFlexKeysFillMemory
+        expr: seawall_flex_unspillable_bytes{job="seawall"} / redis_memory_max_bytes > 0.7
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'What cannot be cold takes {{ $value | humanizePercentage }} of maxmemory at {{ $labels.instance }}'
+          runbook: docs/alerts.md#seawallflexkeysfillmemory
 
   - name: seawall-replication
     rules:

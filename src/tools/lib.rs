@@ -13,6 +13,7 @@ mod connection;
 mod copy;
 mod deployment;
 mod doctor;
+mod flex;
 mod habits;
 mod indexes;
 mod playground;

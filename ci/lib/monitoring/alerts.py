@@ -118,7 +118,8 @@ def check_labels(prometheus: Prometheus) -> None:
 def check_dashboard(prometheus: Prometheus) -> None:
     """Needs a failover before it."""
     dashboard = json.loads((SHIPPED / "dashboard.json").read_text())
-    queries = [target["expr"] for panel in dashboard["panels"] for target in panel.get("targets", [])]
+    panels = [panel for outer in dashboard["panels"] for panel in [outer, *outer.get("panels", [])]]
+    queries = [target["expr"] for panel in panels for target in panel.get("targets", [])]
     queries += re.findall(r"label_values\((.*), \w+\)", "\n".join(it["query"] for it in dashboard["templating"]["list"]))
     for query in queries:
         filled = re.sub(r"\$\w+", lambda variable: VARIABLES[variable[0]], query)

@@ -89,7 +89,7 @@ class Deployments:
 
     def start_servers(self) -> None:
         self.single = self.start_server("single", "--appendonly", "yes", "--enable-debug-command", "yes")
-        self.primary = self.start_server("primary", "--repl-diskless-sync-delay", "0")
+        self.primary = self.start_server("primary", "--repl-diskless-sync-delay", "0", "--enable-flex", "yes")
         self.link = Proxy(self.primary.port)
         self.stack.callback(self.link.close)
         self.replica = self.start_server("replica", "--replicaof", "127.0.0.1", str(self.link.port), "--replica-announce-ip", MARKUP)

@@ -16,6 +16,7 @@ OPTIONAL: dict[str, Any] = {
     "config": '# "quotes": {{ braces }}\n  maxclients 100\n',
     "resources": {"limits": {"memory": "1Gi"}},
     "storage": {"className": "fast"},
+    "flex": {"enabled": True, "size": "1Ti", "className": "local-ssd"},
     "spread": {"nodes": "preferred"},
     "monitoring": {"serviceMonitor": True, "prometheusRule": True, "labels": {"release": "1"}},
     "tls": {"existingSecret": "certificate", "authClients": True},
@@ -35,6 +36,8 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("new", {"mode": "cluster", "proxy": {"enabled": True}}, "several primaries"),
     ("new", {"backup": {"schedule": "@daily"}}, "one place"),
     ("new", {"backup": {"schedule": "@daily", "s3": {"url": "s3://bucket"}}}, "backup.s3.existingSecret"),
+    ("new", {"flex": {"enabled": True}}, "needs resources.limits.memory"),
+    ("new", {"flex": {"size": "100Mi"}}, "size"),
     ("new", {"tls": {"authClients": True}}, "needs tls.existingSecret"),
     ("group", {"group": {"members": 5}, "tls": {"existingSecret": "certificate"}}, "turn TLS on or off"),
     ("cluster", {"mode": "group"}, "has the mode cluster"),
@@ -66,6 +69,7 @@ def chart(case: Case) -> str:
         expect_in(f"the error for {values}", api.refusal(release, values), part)
     api.install("group", {"allowScaleDown": True})
     with_unready_pods(api)
+    with_flex(api)
     with_all_options(api)
     return f"four modes are installed and upgraded, their pods count as restricted, {len(REFUSED)} mistakes are refused"
 
@@ -92,6 +96,13 @@ def set_readiness(api: ApiServer, name: str, states: Sequence[bool | None]) -> N
         if is_ready is not None:
             api.create(f"{CORE}/pods", pod_of(api.get(path), number))
             api.set_status(f"{CORE}/pods/{name}-{number}", {"conditions": [{"type": "Ready", "status": str(is_ready)}]})
+
+
+def with_flex(api: ApiServer) -> None:
+    """An upgrade can add the volume, and change it."""
+    for volume in ["claim", "emptyDir"]:
+        api.install("group", {"config": "maxmemory 1gb", "flex": {"enabled": True, "size": "10Gi", "volume": volume}})
+    expect_in("the configuration", api.get(f"{CORE}/configmaps/group-seawall")["data"]["server.conf"], "flex-max-storage 9216mb\n")
 
 
 def with_all_options(api: ApiServer) -> None:

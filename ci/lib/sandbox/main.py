@@ -5,6 +5,7 @@
   server    AOF, saves, CONFIG REWRITE, ACL SAVE, I/O threads, and a replica that follows over TLS.
   sentinel  A sentinel promotes a replica, and saves that.
   cluster   Two nodes meet, and one replicates the other.
+  flex      Cold values are written, read, saved and sent to a replica, and their space is given back.
   proof     Without fdatasync the first case is killed. This shows that the filter is in force.
 
 Every process must end with status 0 after SIGTERM. A failed case keeps its folder. Takes some seconds.
@@ -28,6 +29,8 @@ from lib.servers import Server, exit_on_signals
 from lib.waiting import Failed, wait_for
 
 NOBODY = 65534
+# Of 1 MB each. They fill more segments than the file keeps when it is empty.
+COLD_KEYS = 120
 
 
 class Deployment:
@@ -122,6 +125,22 @@ def cluster_case(deployment: Deployment) -> None:
     wait_for("the replica has the write", lambda: replica.call("DBSIZE") == 1)
 
 
+def flex_case(deployment: Deployment) -> None:
+    lines, value = ["enable-flex yes", "flex-hot-threshold 0"], b"x" * (1 << 20)
+    primary = deployment.start("primary", *lines)
+    for key in range(COLD_KEYS):
+        primary.call("SET", key, value)
+    wait_for("all values are cold", lambda: primary.number("flex_cold_keys") == COLD_KEYS)
+    if {primary.call("GET", 0), primary.call("EVAL", "return redis.call('GET', '1')", 0)} != {value}:
+        raise Failed("a cold value is wrong")
+    primary.call("SAVE")
+    replica = deployment.start("replica", *lines, f"replicaof 127.0.0.1 {primary.port}")
+    wait_for("the replica has the values", lambda: replica.call("GET", 2) == value)
+    before = primary.number("flex_file_bytes")
+    primary.call("FLUSHALL")
+    wait_for("the file shrinks", lambda: primary.number("flex_file_bytes") < before)
+
+
 def proof_case(deployment: Deployment) -> None:
     deployment.filter += ["--without", "fdatasync"]
     try:
@@ -155,6 +174,6 @@ def main() -> None:
     parser.add_argument("--ours", metavar="PROGRAM", help="by default $SERVER, or else Seawall is built")
     program = parser.parse_args().ours or ours()
     exit_on_signals()
-    cases = {"server": server_case, "sentinel": sentinel_case, "cluster": cluster_case, "proof": proof_case}
+    cases = {"server": server_case, "sentinel": sentinel_case, "cluster": cluster_case, "flex": flex_case, "proof": proof_case}
     failed = [name for name, case in cases.items() if not passes(name, case, program)]
     sys.exit(1 if failed else 0)

@@ -116,6 +116,7 @@ appendonly yes
 shutdown-on-sigterm failover
 {{ include "seawall.http" . }}
 {{- include "seawall.tls.conf" (list . 6379) }}
+{{- include "seawall.flex.conf" . }}
 {{- if eq .Values.mode "group" }}
 group {{ .Values.primaryName }} {{ include "seawall.hosts" (list . "server") | trim | replace "\n" " " }}
 {{- else if eq .Values.mode "strong-cluster" }}

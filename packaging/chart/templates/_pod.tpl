@@ -5,6 +5,7 @@
 {{- $scheme := include "seawall.tlsSecret" $root | empty | ternary "HTTP" "HTTPS" }}
 {{- with last . }}
 {{- $isServer := eq .component "server" }}
+{{- $hasFlex := and $isServer ($root.Values.flex).enabled }}
 {{- $config := include (printf "seawall.%s.conf" .component) $root -}}
 metadata:
   labels: {{- merge (dict) $selector $root.Values.podLabels | toYaml | nindent 4 }}
@@ -74,6 +75,9 @@ spec:
       resources: {{- ternary $root.Values.resources $root.Values.sentinel.resources $isServer | toYaml | nindent 8 }}
       volumeMounts:
         - {name: data, mountPath: /data}
+        {{- if $hasFlex }}
+        - {name: flex, mountPath: /flex}
+        {{- end }}
         {{- include "seawall.mounts" $root | nindent 8 }}
     {{- if ne $root.Values.mode "sentinel" }}
     - name: join
@@ -89,6 +93,7 @@ spec:
         {{- include "seawall.mounts" $root | nindent 8 }}
     {{- end }}
   volumes: {{- include "seawall.volumes" $root | nindent 4 }}
+    {{- if $hasFlex }}{{ include "seawall.flexVolume" $root.Values.flex | nindent 4 }}{{ end }}
 {{- end }}
 {{- end }}
 

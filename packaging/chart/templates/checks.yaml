@@ -10,6 +10,11 @@
 {{- fail "cluster.shards must be at least 3 in the mode cluster, since the primaries vote on failovers." }}
 {{- end }}
 
+{{- $hasLimit := or (dig "limits" "memory" "" (.Values.resources | default dict)) (regexMatch "(?im)^\\s*maxmemory\\s" (.Values.config | default "")) }}
+{{- if and (.Values.flex).enabled (not $hasLimit) }}
+{{- fail "flex.enabled needs resources.limits.memory, or a line maxmemory in config. Otherwise each server would take half of its node's memory." }}
+{{- end }}
+
 {{- $sets := include "seawall.sets" . | fromYamlArray }}
 {{- if and (eq .Values.mode "cluster") (not (hasKey $files "change-shards.sh")) }}
 {{- /* The release has an earlier chart, which cannot drain a shard. */ -}}

@@ -66,12 +66,15 @@ fn health(engine: &Engine, now: Now) -> Value {
 fn figures(engine: &Engine, now: Now) -> Value {
     let (unreplicated, unsynced) = (engine.unreplicated(now.mono), engine.unsynced(now.mono));
     let lease = engine.cluster.as_ref().and_then(|cluster| cluster.lease_remaining(now.mono));
+    let store = engine.flex.as_ref().map(|flex| &flex.tiering.store);
     json!({
         "clients": engine.sessions.len().saturating_sub(engine.replication.served().count()),
         "operations_per_second": engine.stats.operations.per_second() as u64,
         "keys": (engine.sentinel.is_none() && !engine.hides_data()).then(|| engine.keyspace.len()),
         "used_memory_bytes": engine.used_memory(),
         "maxmemory_bytes": Some(engine.config.maxmemory_bytes).filter(|limit| *limit > 0),
+        "flex_live_bytes": store.map(|it| it.live_bytes()),
+        "flex_room_bytes": store.map(|it| it.room_bytes()),
         "unreplicated_bytes": unreplicated.map(|(bytes, _)| bytes),
         "unreplicated_seconds": unreplicated.map(|(_, age)| age.as_secs_f64()),
         "unsynced_bytes": unsynced.map(|(bytes, _)| bytes),

@@ -83,9 +83,10 @@ fn check_room(shards: &[Shard], jobs: &[Job], sizes: &Sizes) -> Result<()> {
     sizes.room_bytes.iter().enumerate().try_for_each(|(at, room)| {
         match jobs.iter().filter(|it| it.target == at).map(|it| sum(&it.slots, &sizes.bytes)).sum::<u64>() {
             needed if needed > *room => Err(Final(format!(
-                "{} is too small: it would get {}, and its maxmemory leaves room for {}.",
+                "{} is too small: it would get {}, and its {} room for {}.",
                 shards[at].address,
                 human(needed),
+                if sizes.has_flex[at] { "maxmemory and flex-max-storage leave" } else { "maxmemory leaves" },
                 human(*room)
             ))),
             _ => Ok(()),

@@ -8,6 +8,7 @@ use seawall_base::protocol::client::{Value, encode};
 use super::servers::{Final, Result, Servers, checked};
 use super::topology::Shard;
 use crate::backup::history::databases;
+use crate::flex::Flex;
 use crate::replies::Fields;
 use crate::storage::terminal::note;
 
@@ -22,19 +23,27 @@ pub struct Sizes {
     /// For each slot.
     pub keys: Vec<u64>,
     pub bytes: Vec<u64>,
-    /// For each shard, the bytes up to its `maxmemory`.
+    /// For each shard, the bytes up to its `maxmemory`, and those that its file of cold values can take.
     pub room_bytes: Vec<u64>,
+    /// For each shard, whether it has such a file.
+    pub has_flex: Vec<bool>,
     /// The primaries whose bytes are estimated from their keys.
     pub estimated: Vec<String>,
 }
 
 impl Sizes {
     pub fn read(servers: &Servers, shards: &[Shard]) -> Result<Sizes> {
-        let mut sizes =
-            Sizes { keys: zeros(), bytes: zeros(), room_bytes: Vec::new(), estimated: Vec::new() };
+        let mut sizes = Sizes {
+            keys: zeros(),
+            bytes: zeros(),
+            room_bytes: Vec::new(),
+            has_flex: Vec::new(),
+            estimated: Vec::new(),
+        };
         for shard in shards {
             let info = servers.fields(&shard.address, &["INFO"])?;
             sizes.room_bytes.push(room_bytes(&info));
+            sizes.has_flex.push(Flex::of(&info).live_bytes_max > 0);
             if databases(&info).next().is_some() {
                 sizes.add(servers, shard, &info)?;
             }
@@ -70,13 +79,17 @@ fn enter(all: &mut [u64], shard: &Shard, figures: Figures) {
 fn room_bytes(info: &Fields) -> u64 {
     let number = |name| info.number::<u64>(name).unwrap_or(0);
     let used = number("used_memory").saturating_sub(number("mem_not_counted_for_evict"));
-    if number("maxmemory") == 0 { u64::MAX } else { number("maxmemory").saturating_sub(used) }
+    if number("maxmemory") == 0 {
+        u64::MAX
+    } else {
+        number("maxmemory").saturating_sub(used).saturating_add(Flex::of(info).room_bytes())
+    }
 }
 
 fn estimate(keys: &Figures, info: &Fields) -> Figures {
     let number = |name| info.number::<u64>(name).unwrap_or(0);
     let count = keys.iter().map(|it| it.1).fold(0, u64::saturating_add);
-    let key_bytes = number("used_memory_dataset") / count.max(1);
+    let key_bytes = number("used_memory_dataset").saturating_add(Flex::of(info).live_bytes) / count.max(1);
     keys.iter().map(|(slot, keys)| (*slot, keys.saturating_mul(key_bytes))).collect()
 }
 

@@ -39,6 +39,8 @@ impl Error {
         let text = format!("{what}: {}.", reply.trim_end_matches('.'));
         let remedy = match reply.split(' ').next().unwrap_or_default() {
             code if TEMPORARY.contains(&code) => return Error::Interrupted(text),
+            "OOM" if reply.contains("flex-max-storage") => " Raise its flex-max-storage.",
+            "OOM" if reply.contains("flex-storage-path") => " Repair that disk, or free space on it.",
             "OOM" => " Raise its maxmemory.",
             "NOPERM" => " Give the user that permission.",
             _ if reply.contains("payload version") => " The server is too old for this value.",

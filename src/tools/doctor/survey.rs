@@ -5,6 +5,7 @@ use std::ops::Deref;
 
 use super::rights::Rights;
 use crate::deployment::{Denied, Deployment, Failure, Kind, Node, Role, Shard};
+use crate::flex::Flex;
 use crate::indexes::{Catalog, Name};
 use crate::replies::Fields;
 
@@ -118,6 +119,20 @@ impl Examined<'_> {
     pub fn counted_bytes(&self) -> Option<u64> {
         let buffers = self.info.number("mem_not_counted_for_evict").unwrap_or(0);
         Some(self.info.number::<u64>("used_memory")?.saturating_sub(buffers))
+    }
+
+    pub fn flex(&self) -> Flex {
+        Flex::of(&self.info)
+    }
+
+    /// The counted memory that cannot be freed by making values cold.
+    pub fn needed_bytes(&self) -> Option<u64> {
+        if self.flex().takes_values { Some(self.flex().unspillable_bytes) } else { self.counted_bytes() }
+    }
+
+    /// The most data that it can hold, hot and cold.
+    pub fn capacity_bytes(&self) -> Option<u64> {
+        Some(self.maxmemory_bytes()?.saturating_add(self.flex().live_bytes_max))
     }
 
     pub fn maxmemory_bytes(&self) -> Option<u64> {

@@ -122,7 +122,7 @@ fn unavailable(node: Examined) -> Option<String> {
 }
 
 fn out_of_memory(node: Examined) -> Option<String> {
-    let (used, limit) = (node.counted_bytes()?, node.maxmemory_bytes()?);
+    let (used, limit) = (node.needed_bytes()?, node.maxmemory_bytes()?);
     let policy = node.info.get("maxmemory_policy")?;
     (used > limit && (node.evicts_nothing() || node.count_of("keys") == 0)).then(|| {
         format!(

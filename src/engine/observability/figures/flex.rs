@@ -33,7 +33,7 @@ pub(super) const ROWS: &[Row] = &[
         counter("flex_reads", Count, |view| of_store(view, |it| it.counters.borrow().reads)),
     ),
     own(
-        "Those for which all clients have waited.",
+        "Fetches for which all clients have waited.",
         counter("flex_blocking_reads", Count, |view| {
             of_store(view, |it| it.counters.borrow().blocking_reads)
         }),

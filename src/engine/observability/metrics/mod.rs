@@ -3,6 +3,7 @@
 //! What redis_exporter has too begins with `redis_`, and has its names, labels and units. What only Seawall can
 //! tell begins with `seawall_`. A value that is not known is absent, and no label holds a key or a client.
 
+mod flex;
 mod labelled;
 mod names;
 mod text;
@@ -45,6 +46,7 @@ impl Metrics {
         self.link(page, view);
         labelled::write_all(page, view);
         self.own(page, view);
+        self.flex(page, view);
         write_state(page, engine);
         std::mem::take(&mut page.text)
     }
@@ -132,7 +134,7 @@ mod tests {
     #[test]
     fn every_field_with_a_metric_exists() {
         let (server, sentinel) = (Metrics::new(false), Metrics::new(true));
-        let pairs = [names::RENAMED, names::OF_LINK, names::OWN].concat();
+        let pairs = [names::RENAMED, names::OF_LINK, names::OWN, names::OF_FLEX].concat();
         let fields = names::SAME.split(' ').chain(names::OF_INSTANCE).chain(pairs.iter().map(|pair| pair.0));
         let is_missing = |it: &&str| !server.figures.contains_key(it) && !sentinel.figures.contains_key(it);
         assert_eq!(fields.filter(is_missing).collect::<Vec<_>>(), [""; 0]);

@@ -109,3 +109,18 @@ pub(super) const OF_INSTANCE: [&str; 9] = [
 /// Fields outside the section `safety` that only Seawall has, and their metrics without `seawall_`.
 pub(super) const OWN: &[(&str, &str)] =
     &[("group_epoch", "group_epoch"), ("last_backup_time", "last_backup_timestamp_seconds")];
+
+/// Fields of the section `flex`, and their metrics without `seawall_`.
+pub(super) const OF_FLEX: &[(&str, &str)] = &[
+    ("flex_cold_keys", "flex_cold_keys"),
+    ("flex_live_bytes", "flex_live_bytes"),
+    ("flex_file_bytes", "flex_file_bytes"),
+    ("flex_max_storage_bytes", "flex_max_storage_bytes"),
+    ("flex_unspillable_bytes", "flex_unspillable_bytes"),
+    ("flex_waiting_clients", "flex_waiting_clients"),
+    ("flex_reads", "flex_reads_total"),
+    ("flex_blocking_reads", "flex_blocking_reads_total"),
+    ("flex_spilled_bytes", "flex_spilled_bytes_total"),
+    ("flex_compacted_bytes", "flex_compacted_bytes_total"),
+    ("flex_errors", "flex_errors_total"),
+];

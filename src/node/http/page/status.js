@@ -193,6 +193,8 @@ const LOAD = [
   { title: "Keys", read: field("keys"), format: count, scale: 10 },
   { title: "Memory", read: field("used_memory_bytes"), format: bytes, scale: 1,
     note: ({ figures }) => figures.maxmemory_bytes > 0 && ` of ${bytes(figures.maxmemory_bytes)}` },
+  { title: "Cold values", read: field("flex_live_bytes"), format: bytes, scale: 1,
+    note: ({ figures }) => ` of ${bytes(figures.flex_live_bytes + figures.flex_room_bytes)}` },
 ];
 
 // 0 if writes pass, 1 if they wait, and 2 if they fail.

@@ -57,7 +57,8 @@ fn small_buffers(survey: &Survey) -> Vec<Finding> {
     for_nodes(survey, |node| {
         let (rate, [hard, soft, soft_seconds]) =
             (node.details.written_bytes_per_second?, replica_limits(node)?);
-        let seconds = node.info.number::<u64>("used_memory")?.div_ceil(RESYNC_BYTES_PER_SECOND);
+        let data_bytes = node.info.number::<u64>("used_memory")?.saturating_add(node.flex().live_bytes);
+        let seconds = data_bytes.div_ceil(RESYNC_BYTES_PER_SECOND);
         // Servers raise a hard limit that is below the backlog's size to that.
         let hard = if hard == 0 { 0 } else { hard.max(node.info.number("repl_backlog_size").unwrap_or(0)) };
         let is_passed = |(limit, seconds): &(u64, u64)| *limit > 0 && rate.saturating_mul(*seconds) > *limit;
@@ -96,7 +97,7 @@ fn no_maxmemory(survey: &Survey) -> Vec<Finding> {
 
 fn memory_full(survey: &Survey) -> Vec<Finding> {
     for_nodes(survey, |node| {
-        let (used, limit) = (node.counted_bytes()?, node.maxmemory_bytes()?);
+        let (used, limit) = (node.needed_bytes()?, node.maxmemory_bytes()?);
         let percent = used.saturating_mul(100).checked_div(limit).filter(|percent| *percent >= 90)?;
         let problem = format!("It uses {percent} % of maxmemory, and evicts nothing.");
         let severity = Severity::danger_if(percent >= FULL_PERCENT && node.role() == Role::Primary);

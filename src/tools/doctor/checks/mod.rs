@@ -5,6 +5,7 @@ mod capacity;
 mod cluster;
 mod disk;
 mod failover_rights;
+mod flex;
 mod group;
 mod links;
 mod placement;
@@ -30,6 +31,13 @@ pub fn all() -> impl Iterator<Item = &'static Check> {
     ];
     of_topology
         .into_iter()
-        .chain([disk::CHECKS, capacity::CHECKS, access::CHECKS, failover_rights::CHECKS, search::CHECKS])
+        .chain([
+            disk::CHECKS,
+            capacity::CHECKS,
+            flex::CHECKS,
+            access::CHECKS,
+            failover_rights::CHECKS,
+            search::CHECKS,
+        ])
         .flatten()
 }

@@ -14,7 +14,7 @@ pub const CHECKS: &[Check] = &[
         name: "writes-fail",
         run: writes_fail,
         risk: "Service is being lost: clients cannot write.",
-        fix: "OOM: raise maxmemory, or delete keys. NOREPLICAS: bring replicas back, or lower min-replicas-to-write. \
+        fix: "OOM: raise maxmemory (or flex-max-storage, if the file is full), or delete keys. NOREPLICAS: bring replicas back, or lower min-replicas-to-write. \
               MISCONF: repair the disk. A pause: CLIENT UNPAUSE, unless a failover or a fence has caused it.",
     },
     Check {
@@ -28,7 +28,7 @@ pub const CHECKS: &[Check] = &[
         run: small_replicas,
         risk: "As the primary it evicts keys, or refuses writes or clients. With 'replica-ignore-maxmemory no' it \
                evicts keys as a replica too.",
-        fix: "Give all servers of the shard the same maxmemory and maxclients.",
+        fix: "Give all servers of the shard the same maxmemory and maxclients. With enable-flex, the same flex-max-storage too.",
     },
     Check {
         name: "many-clients",
@@ -79,9 +79,24 @@ fn small_replicas(survey: &Survey) -> Vec<Finding> {
 }
 
 fn lacks_memory(_: &Survey, server: Examined, primary: Examined) -> Option<String> {
-    let (limit, used) = (server.maxmemory_bytes()?, primary.counted_bytes()?);
+    lacks_capacity(server, primary).or_else(|| lacks_memory_for_keys(server, primary))
+}
+
+fn lacks_capacity(server: Examined, primary: Examined) -> Option<String> {
+    let (limit, cold) = (server.capacity_bytes()?, primary.flex().live_bytes);
+    let used = primary.counted_bytes()?.saturating_add(cold);
+    let is_smaller = limit < used.min(primary.capacity_bytes().unwrap_or(u64::MAX));
+    let subject =
+        if server.flex().live_bytes_max > 0 { "maxmemory and flex-max-storage hold" } else { "maxmemory is" };
+    let with = if cold > 0 { " with its cold values" } else { "" };
+    is_smaller.then(|| format!("Its {subject} {}, and its primary uses {}{with}.", human(limit), human(used)))
+}
+
+fn lacks_memory_for_keys(server: Examined, primary: Examined) -> Option<String> {
+    let (limit, used) =
+        (server.maxmemory_bytes()?, server.flex().unspillable_bytes.max(primary.flex().unspillable_bytes));
     let is_smaller = limit < used.min(primary.maxmemory_bytes().unwrap_or(u64::MAX));
-    is_smaller.then(|| format!("Its maxmemory is {}, and its primary uses {}.", human(limit), human(used)))
+    is_smaller.then(|| format!("Its maxmemory is {}, and {} cannot be cold.", human(limit), human(used)))
 }
 
 fn lacks_clients(_: &Survey, server: Examined, primary: Examined) -> Option<String> {

@@ -21,6 +21,7 @@ pub fn all() -> Cases {
         of_strong_cluster(),
         disk(),
         capacity(),
+        flex(),
         access(),
         search(),
     ]
@@ -280,6 +281,29 @@ fn capacity() -> Cases {
         ("no-maxmemory", replicas().with(1, "maxmemory:1000000000", "maxmemory:4000000000")),
         ("memory-full", replicas().with(0, "used_memory:5", "used_memory:9")),
         ("", replicas().with(0, "used_memory:5", "used_memory:9").with(0, "noeviction", "allkeys-lru")),
+    ]
+}
+
+fn flex() -> Cases {
+    const INFO: &str = "flex_status:ok\nflex_live_bytes:5000000000\nflex_max_storage_bytes:10000000000\n\
+                        flex_unspillable_bytes:200000000\nflex_errors:0";
+    let both = || replicas().saying(0, INFO).saying(1, INFO);
+    let full = || both().with(0, "flex_status:ok", "flex_status:full");
+    vec![
+        ("", both().everywhere("used_memory:50", "used_memory:101")),
+        ("", both().with(1, "maxmemory:10", "maxmemory:4")),
+        ("flex-full", both().with(0, "live_bytes:50", "live_bytes:75")),
+        ("flex-full!", full()),
+        ("flex-full", full().with(0, "noeviction", "allkeys-lru")),
+        ("", full().with(0, "live_bytes:5", "live_bytes:8").with(0, "noeviction", "allkeys-lru")),
+        ("flex-full! memory-full", full().with(0, "used_memory:5", "used_memory:9")),
+        ("flex-errors", both().with(1, "flex_errors:0", "flex_errors:1")),
+        ("flex-errors!", both().with(1, "flex_status:ok", "flex_status:failing")),
+        ("flex-memory", both().everywhere("unspillable_bytes:2", "unspillable_bytes:7")),
+        ("small-replica", replicas().saying(0, INFO)),
+        ("small-replica flex-full", both().with(1, "storage_bytes:10", "storage_bytes:4")),
+        ("small-replica memory-full flex-memory", both().with(1, "maxmemory:10", "maxmemory:1")),
+        ("small-replica-buffer", both().everywhere("size:1048576", "size:130000000").writing(2_000_000)),
     ]
 }
 
