@@ -18,7 +18,7 @@ pub(crate) const ROWS: &[Row] = &[
     Row::new("flex-storage-path", Kind::Text, "").immutable().looked_up()
         .own("The directory of the file `values.flex`. By default it is `dir`."),
     Row::new("flex-threads", Kind::int(1, 256), "16").immutable().looked_up()
-        .own("How many values are read from the file at a time."),
+        .own("The threads for the file. On Linux, clients' reads of up to 32 KB mostly need none."),
 ];
 
 pub(crate) fn number<T: std::str::FromStr>(text: &[u8]) -> Option<T> {

@@ -118,6 +118,16 @@ impl Appender {
         self.writes.push_back(Write { order, records, segment: open.segment, end: self.offset });
     }
 
+    /// The keys of the records that [`Appender::next_written`] has next.
+    pub fn written_owners(&self) -> impl Iterator<Item = Owner> + Clone {
+        self.writes
+            .front()
+            .filter(|it| it.order.has_ended())
+            .into_iter()
+            .flat_map(|it| &it.records)
+            .map(|it| it.owner)
+    }
+
     /// The next record that is in the file, in their order. It must count as live before the next call, if it ever does.
     pub fn next_written(&mut self, store: &Store) -> Option<Appended> {
         loop {

@@ -150,9 +150,9 @@ impl Segments {
         !self.drained.is_empty()
     }
 
-    /// Whether they take more than 1.5 times their live bytes, and three segments.
+    /// Whether they take more than 1.5 times their live bytes, and the open segment.
     pub fn are_sparse(&self) -> bool {
-        self.sizes.start_of((self.count - self.drained.len()).saturating_sub(3)) > self.live_bytes / 2 * 3
+        self.sizes.start_of((self.count - self.drained.len()).saturating_sub(1)) > self.live_bytes / 2 * 3
     }
 
     /// Takes out the segments that are free.

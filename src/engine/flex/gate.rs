@@ -96,7 +96,8 @@ impl Engine {
         let (has_fetched, _) = self.flex.as_mut().map(|flex| flex.release(sender.client)).unwrap_or_default();
         let grows = intent.may_replicate()
             && (is_missing || intent.has_any(Flag::DenyOom) || intent.has_any(Flag::RunsScript));
-        if grows && !has_fetched && self.waits_for_spills() {
+        let has_room = self.flex.as_mut().is_some_and(|flex| std::mem::take(&mut flex.has_seen_room));
+        if grows && !has_fetched && !has_room && self.waits_for_spills() {
             sometimes!("flex: writer waits for room");
             self.wait_for_spills(sender.client);
             return false;

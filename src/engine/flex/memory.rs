@@ -68,6 +68,14 @@ impl Engine {
             .map_or(0, |it| it.tiering.unwritten_bytes())
     }
 
+    /// True if a node with cold values has so much room that nothing waits or is evicted.
+    #[inline(always)]
+    pub(crate) fn sees_room(&mut self) -> bool {
+        let has_room = self.flex.is_some() && !self.flex_memory().is_tight();
+        self.flex.iter_mut().for_each(|flex| flex.has_seen_room = has_room);
+        has_room
+    }
+
     /// Whether writers and loads have to wait.
     pub fn waits_for_spills(&self) -> bool {
         self.flex_memory().is_tight() && self.can_spill()

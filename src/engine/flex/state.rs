@@ -22,6 +22,8 @@ pub struct Flex {
     pub(super) has_new_writer: bool,
     /// A blocking read has made a value hot.
     pub(super) has_unforeseen: bool,
+    /// The gate for memory has just seen room, so the last gate need not count again.
+    pub(super) has_seen_room: bool,
     pub(super) threshold_bytes: usize,
     /// The limit of the file while `flex-max-storage` is 0.
     pub(super) default_storage_bytes: u64,
@@ -42,6 +44,7 @@ impl Flex {
             writers: BTreeMap::new(),
             has_new_writer: false,
             has_unforeseen: false,
+            has_seen_room: false,
             threshold_bytes: 0,
             default_storage_bytes,
             is_all_cold,

@@ -127,7 +127,7 @@ impl Engine {
             // it.
             self.free_garbage();
         }
-        if !self.is_memory_full() {
+        if self.sees_room() || !self.is_memory_full() {
             self.stats.note_memory_full(false, now.mono);
             self.keyspace_bytes_seen = self.keyspace.memory_bytes();
             return true;

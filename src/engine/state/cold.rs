@@ -18,7 +18,7 @@ use crate::flex::STATE_WAITER;
 const BATCH_KEYS: usize = 128;
 const BATCH_BYTES: usize = 1 << 20;
 /// A batch is at most this part of `maxmemory`, since many reads may have one each.
-const BATCH_DIVISOR: usize = 512;
+const MEMORY_DIVISOR: usize = 512;
 /// Pins the changed keys that the state has not read yet. It never waits.
 const CHANGES_WAITER: WaiterId = STATE_WAITER - 1;
 
@@ -70,7 +70,8 @@ impl Data<'_> {
 
     /// Whether the batch has room for keys that are needed later.
     pub fn may_fetch_ahead(&self) -> bool {
-        let bytes_max = BATCH_BYTES.min(self.config.maxmemory_bytes as usize / BATCH_DIVISOR);
+        let bytes_max =
+            tuned!(BATCH_BYTES, 1..=4096).min(self.config.maxmemory_bytes as usize / MEMORY_DIVISOR);
         self.wanted.is_some_and(|it| {
             it.keys.borrow().len() < tuned!(BATCH_KEYS, 1..=8) && it.bytes.get() < bytes_max
         })

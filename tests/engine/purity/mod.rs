@@ -17,6 +17,7 @@ use source::{Named, Source, is_below, sources};
 const UNSAFE: &[(&str, &str)] = &[
     ("src/runtime/tokio/allocator.rs", "implements `GlobalAlloc`"),
     ("src/runtime/tokio/crash.rs", "installs a handler of signals"),
+    ("src/runtime/tokio/direct/aio.rs", "lends buffers to the kernel for asynchronous reads"),
     ("src/runtime/tokio/stopwatch.rs", "reads the processor's time stamp counter"),
     ("src/base/protocol/append.rs", "writes replies into the spare capacity of their buffer"),
     ("src/data/types/hash_key/four.rs", "hashes four keys at once with AVX2"),

@@ -4,6 +4,7 @@ use crate::flex::Extent;
 use crate::flex::extent::Owner;
 use crate::keyspace::database::Database;
 use crate::keyspace::databases::Keyspace;
+use crate::keyspace::key::Key;
 use crate::keyspace::tier::Backing;
 
 /// The node's data, and those that are being loaded beside them. Both use the same IDs for their databases.
@@ -42,4 +43,14 @@ impl Keyspaces<'_> {
     pub(super) fn with_backing(&mut self, owner: Owner, backing: Backing) -> Option<&mut Database> {
         self.find(owner, |database| database.tier().and_then(|it| it.backing(owner.hash)) == Some(backing))
     }
+}
+
+/// So many entries are prefetched together.
+pub(super) const KEYS_AHEAD: usize = 16;
+
+/// Has the processor fetch the entries for the first of these hashes and hash slots.
+pub(super) fn prefetch(database: &Database, places: impl Iterator<Item = (u64, u16)> + Clone) {
+    let keys = places.take(KEYS_AHEAD).map(|(hash, slot)| Key { bytes: &[], hash, slot });
+    keys.clone().for_each(|key| database.prefetch_bucket(&key));
+    database.prefetch_entries(keys);
 }

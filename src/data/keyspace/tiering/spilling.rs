@@ -4,7 +4,7 @@
 
 use seawall_base::{sometimes, tuned};
 
-use super::keyspaces::Keyspaces;
+use super::keyspaces::{KEYS_AHEAD, Keyspaces, prefetch};
 use super::state::{Fetched, Memory, Slice, Tiering};
 use crate::flex::Extent;
 use crate::flex::extent::Owner;
@@ -68,6 +68,10 @@ impl Tiering {
         let Some((database, owner)) = self.next_candidate(keyspaces) else {
             return self.spills.passed_over = usize::MAX;
         };
+        self.spills.visits += 1;
+        if let Some(tier) = database.tier().filter(|_| self.spills.visits.is_multiple_of(KEYS_AHEAD)) {
+            prefetch(database, tier.candidates.range(owner.hash..).map(|(hash, slot)| (*hash, *slot)));
+        }
         if self.recency.take(owner.hash) > 0 && !self.is_last_resort() {
             return;
         }

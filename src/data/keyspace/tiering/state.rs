@@ -79,6 +79,7 @@ pub(super) struct Fetches {
 pub(super) struct Spills {
     /// The next candidate: the number of a database, and a hash.
     pub next: (usize, u64),
+    pub visits: usize,
     /// The memory that the present batch still has to free.
     pub owed_bytes: usize,
     /// Less than a batch is spilled too.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 
-use super::keyspaces::Keyspaces;
+use super::keyspaces::{KEYS_AHEAD, Keyspaces, prefetch};
 use super::state::{Memory, Slice, Tiering};
 use crate::flex::Extent;
 use crate::flex::appending::Appended;
@@ -27,10 +27,16 @@ pub struct LostValue {
 impl Tiering {
     /// Acts on the operations that have ended. True if more can be done.
     pub fn finish(&mut self, keyspaces: &mut Keyspaces<'_>, now: Monotonic) -> bool {
-        let mut slice = Slice::new();
+        let (mut slice, mut count) = (Slice::new(), 0);
         while !slice.is_over()
             && let Some(Appended { owner, extent, original }) = self.appender.next_written(&self.store)
         {
+            if count % KEYS_AHEAD == 0
+                && let Some(database) = keyspaces.find(owner, |_| true)
+            {
+                prefetch(database, self.appender.written_owners().map(|it| (it.hash, it.slot)));
+            }
+            count += 1;
             match original {
                 Some(original) => self.on_copied(keyspaces, owner, (original, extent)),
                 None => self.on_spilled(keyspaces, owner, extent),

@@ -7,6 +7,7 @@
 
 use std::fs::{File, Permissions, TryLockError};
 use std::io;
+use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::fs::{FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
@@ -29,6 +30,33 @@ fn aligned(bytes: usize, alignment: usize) -> (Vec<u8>, usize) {
     let buffer = vec![0; bytes + alignment];
     let address = buffer.as_ptr().addr();
     (buffer, address.next_multiple_of(alignment) - address)
+}
+
+/// A read that is widened to whole sectors.
+pub(super) struct AlignedRead {
+    offset: u64,
+    length: usize,
+    buffer: Vec<u8>,
+    /// Where the sectors begin in the buffer, and how many of their bytes come before those that were asked for.
+    start: usize,
+    before: usize,
+}
+
+impl AlignedRead {
+    /// From where to read, and into what.
+    pub fn target(&mut self) -> (u64, &mut [u8]) {
+        (self.offset - self.before as u64, &mut self.buffer[self.start..])
+    }
+
+    pub fn into_bytes(mut self) -> Vec<u8> {
+        self.buffer.truncate(self.start + self.before + self.length);
+        self.buffer.drain(..self.start + self.before);
+        self.buffer
+    }
+
+    pub fn into_urgent(self) -> Operation {
+        Operation::Read { offset: self.offset, length: self.length, is_urgent: true }
+    }
 }
 
 impl Uncached {
@@ -79,18 +107,28 @@ impl Uncached {
         Ok(Vec::new())
     }
 
-    pub fn read(&self, offset: u64, length: usize) -> Outcome {
+    /// Its descriptor, if it has direct I/O.
+    pub fn direct_descriptor(&self) -> Option<RawFd> {
+        self.alignment.map(|_| self.file.as_raw_fd())
+    }
+
+    pub fn prepare_read(&self, offset: u64, length: usize) -> AlignedRead {
         let alignment = self.alignment.unwrap_or(WRITE_ALIGNMENT);
         let before = (offset % alignment as u64) as usize;
-        let (offset, bytes) = (offset - before as u64, (before + length).next_multiple_of(alignment));
+        let bytes = (before + length).next_multiple_of(alignment);
         let (mut buffer, start) = aligned(bytes, alignment);
-        self.file.read_exact_at(&mut buffer[start..][..bytes], offset)?;
+        buffer.truncate(start + bytes);
+        AlignedRead { offset, length, buffer, start, before }
+    }
+
+    pub fn read(&self, offset: u64, length: usize) -> Outcome {
+        let mut read = self.prepare_read(offset, length);
+        let (offset, buffer) = read.target();
+        self.file.read_exact_at(buffer, offset)?;
         if self.alignment.is_none() {
-            system::drop_pages(&self.file, offset, bytes as u64);
+            system::drop_pages(&self.file, offset, buffer.len() as u64);
         }
-        buffer.truncate(start + before + length);
-        buffer.drain(..start + before);
-        Ok(buffer)
+        Ok(read.into_bytes())
     }
 
     fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {

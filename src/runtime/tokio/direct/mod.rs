@@ -1,9 +1,12 @@
-//! The threads of a file with direct I/O. Containers often forbid io_uring, so threads are needed anyway.
+//! A file with direct I/O. Threads can do all its operations. Clients' small reads go without them where the system allows that.
 #![allow(clippy::disallowed_methods, reason = "src/runtime is where the operating system may be used")]
 
+#[cfg_attr(not(target_os = "linux"), path = "no_aio.rs")]
+mod aio;
 mod file;
 pub(super) mod system;
 
+use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::io;
 use std::path::Path;
@@ -12,10 +15,14 @@ use std::task::{Context, Waker};
 
 use super::pool::lock;
 use crate::direct::{DirectFile, Operation, Outcome};
+use aio::Aio;
 use file::Uncached;
 
 /// So many threads take other work before the reads of clients, which could otherwise starve it.
 const BACKGROUND_THREADS: usize = 2;
+
+/// Preparing a larger read would hold up the event loop.
+const SMALL_BYTES_MAX: usize = 32 << 10;
 
 type Job = (u64, Operation);
 
@@ -41,14 +48,19 @@ struct Ended {
     waker: Option<Waker>,
 }
 
-pub(super) struct Threaded(Arc<Common>);
+pub(super) struct Threaded {
+    aio: Option<RefCell<Aio>>,
+    common: Arc<Common>,
+}
 
 impl Threaded {
     pub fn open(path: &Path, threads: usize) -> io::Result<Threaded> {
         let (jobs, has_jobs, ended) = Default::default();
-        let opened = Threaded(Arc::new(Common { file: Uncached::open(path)?, jobs, has_jobs, ended }));
+        let common = Arc::new(Common { file: Uncached::open(path)?, jobs, has_jobs, ended });
+        let opened =
+            Threaded { aio: common.file.direct_descriptor().and_then(Aio::new).map(RefCell::new), common };
         for number in 0..threads + BACKGROUND_THREADS {
-            let common = opened.0.clone();
+            let common = opened.common.clone();
             let started =
                 std::thread::Builder::new().name("seawall-flex".into()).spawn(move || common.work(number));
             started
@@ -60,14 +72,32 @@ impl Threaded {
 
 impl Drop for Threaded {
     fn drop(&mut self) {
-        lock(&self.0.jobs).is_closed = true;
-        self.0.has_jobs.notify_all();
+        lock(&self.common.jobs).is_closed = true;
+        self.common.has_jobs.notify_all();
     }
 }
 
-impl DirectFile for Threaded {
-    fn submit(&self, operations: Vec<Job>) {
-        let (count, mut jobs) = (operations.len(), lock(&self.0.jobs));
+impl Threaded {
+    /// Takes the reads out that need no thread.
+    fn submit_small(&self, aio: &mut Aio, operations: &mut Vec<Job>) {
+        let mut reads = Vec::new();
+        operations.retain(|(id, operation)| match *operation {
+            Operation::Read { offset, length: length @ ..=SMALL_BYTES_MAX, is_urgent: true }
+                if reads.len() < aio.room() =>
+            {
+                reads.push((*id, self.common.file.prepare_read(offset, length)));
+                false
+            }
+            _ => true,
+        });
+        if !reads.is_empty() {
+            aio.submit(&mut reads);
+        }
+        operations.extend(reads.into_iter().map(|(id, read)| (id, read.into_urgent())));
+    }
+
+    fn queue(&self, operations: Vec<Job>) {
+        let (count, mut jobs) = (operations.len(), lock(&self.common.jobs));
         for job in operations {
             match job.1 {
                 Operation::Read { is_urgent: true, .. } => jobs.urgent.push_back(job),
@@ -80,19 +110,36 @@ impl DirectFile for Threaded {
         drop(jobs);
         match idle {
             0 => {}
-            _ if count >= idle => self.0.has_jobs.notify_all(),
-            _ => (0..count).for_each(|_| self.0.has_jobs.notify_one()),
+            _ if count >= idle => self.common.has_jobs.notify_all(),
+            _ => (0..count).for_each(|_| self.common.has_jobs.notify_one()),
+        }
+    }
+}
+
+impl DirectFile for Threaded {
+    fn submit(&self, mut operations: Vec<Job>) {
+        self.aio.iter().for_each(|aio| self.submit_small(&mut aio.borrow_mut(), &mut operations));
+        if !operations.is_empty() {
+            self.queue(operations);
         }
     }
 
     fn take_ended(&self, cx: &mut Context<'_>) -> Vec<(u64, Outcome)> {
-        let mut ended = lock(&self.0.ended);
+        let mut ended = lock(&self.common.ended);
         ended.waker = Some(cx.waker().clone());
-        std::mem::take(&mut ended.outcomes)
+        let mut outcomes = std::mem::take(&mut ended.outcomes);
+        drop(ended);
+        if let Some(aio) = &self.aio {
+            aio.borrow_mut().take_ended(cx, |id, read, is_whole| match is_whole {
+                true => outcomes.push((id, Ok(read.into_bytes()))),
+                false => self.queue(vec![(id, read.into_urgent())]),
+            });
+        }
+        outcomes
     }
 
     fn read_blocking(&self, offset: u64, length: usize) -> Outcome {
-        self.0.file.read(offset, length)
+        self.common.file.read(offset, length)
     }
 }
 

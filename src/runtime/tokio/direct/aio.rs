@@ -1,0 +1,156 @@
+//! Small reads by Linux's asynchronous I/O, which containers allow. They need no thread, and so much less CPU time.
+//!
+//! It is only a short cut. The kernel is told not to wait, and a read that does not succeed whole goes to the threads.
+#![allow(unsafe_code)]
+
+use std::collections::BTreeMap;
+use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
+use std::task::{Context, Poll};
+
+use nix::errno::Errno;
+use nix::libc::{self, c_long, c_ulong};
+use tokio::io::Interest;
+use tokio::io::unix::AsyncFd;
+
+use super::file::AlignedRead;
+
+const READS_MAX: usize = 256;
+/// `IOCB_FLAG_RESFD` and `RWF_NOWAIT`.
+const SIGNALS_END: u32 = 1;
+const DOES_NOT_WAIT: u32 = 8;
+
+/// `struct iocb` of a little-endian machine. The operation 0 is a read.
+#[derive(Default)]
+#[repr(C)]
+struct Control {
+    id: u64,
+    key: u32,
+    read_flags: u32,
+    operation_and_priority: u32,
+    file: u32,
+    buffer: u64,
+    bytes: u64,
+    offset: u64,
+    reserved: u64,
+    flags: u32,
+    event_file: u32,
+}
+
+/// `struct io_event`
+#[derive(Clone, Copy, Default)]
+#[repr(C)]
+struct Event {
+    id: u64,
+    control: u64,
+    result: i64,
+    reserved: i64,
+}
+
+pub(super) struct Aio {
+    context: c_ulong,
+    file: RawFd,
+    /// It is never read: each end is an edge for the event loop anyway.
+    signal: AsyncFd<OwnedFd>,
+    /// The kernel writes to these buffers, so they stay until it has reported their end.
+    running: BTreeMap<u64, AlignedRead>,
+    events: Box<[Event; READS_MAX]>,
+    /// The file system cannot promise not to wait.
+    is_refused: bool,
+}
+
+impl Drop for Aio {
+    fn drop(&mut self) {
+        // SAFETY: the context is ours. The call waits for all reads, whose buffers are freed only afterwards.
+        if unsafe { libc::syscall(libc::SYS_io_destroy, self.context) } != 0 {
+            std::mem::forget(std::mem::take(&mut self.running));
+        }
+    }
+}
+
+impl Aio {
+    /// For a file with direct I/O, which must stay open. `None` if the system does not allow it.
+    pub fn new(file: RawFd) -> Option<Aio> {
+        // SAFETY: the call has no pointers, and nothing else owns a new descriptor.
+        let signal = unsafe {
+            OwnedFd::from_raw_fd(
+                Errno::result(libc::eventfd(0, libc::EFD_CLOEXEC | libc::EFD_NONBLOCK)).ok()?,
+            )
+        };
+        // SAFETY: it owns the descriptor, which so stays open and the same.
+        let signal = unsafe { AsyncFd::register_with_interest(signal, Interest::READABLE) }.ok()?;
+        let mut context: c_ulong = 0;
+        // SAFETY: the kernel writes one `c_ulong` there.
+        Errno::result(unsafe { libc::syscall(libc::SYS_io_setup, READS_MAX, &raw mut context) }).ok()?;
+        Some(Aio {
+            context,
+            file,
+            signal,
+            running: BTreeMap::new(),
+            events: Box::new([Event::default(); _]),
+            is_refused: false,
+        })
+    }
+
+    /// How many more reads it takes.
+    pub fn room(&self) -> usize {
+        if self.is_refused { 0 } else { READS_MAX - self.running.len() }
+    }
+
+    /// Begins reads. Those that the kernel does not take stay in the list.
+    pub fn submit(&mut self, reads: &mut Vec<(u64, AlignedRead)>) {
+        let mut controls = Vec::from_iter(reads.iter_mut().map(|(id, read)| self.control(*id, read)));
+        let pointers = Vec::from_iter(controls.iter_mut().map(std::ptr::from_mut));
+        // SAFETY: the controls are used only during the call. The buffers of those that it takes go to `running`.
+        let taken = Errno::result(unsafe {
+            libc::syscall(libc::SYS_io_submit, self.context, pointers.len(), pointers.as_ptr())
+        });
+        self.is_refused = taken.is_err_and(|error| error != Errno::EAGAIN);
+        for (id, read) in reads.drain(..taken.unwrap_or(0) as usize) {
+            // IDs do not repeat. If one did, its buffer could still be in use.
+            std::mem::forget(self.running.insert(id, read));
+        }
+    }
+
+    fn control(&self, id: u64, read: &mut AlignedRead) -> Control {
+        let (offset, buffer) = read.target();
+        Control {
+            id,
+            read_flags: DOES_NOT_WAIT,
+            file: self.file as u32,
+            buffer: buffer.as_mut_ptr().expose_provenance() as u64,
+            bytes: buffer.len() as u64,
+            offset,
+            flags: SIGNALS_END,
+            event_file: self.signal.as_raw_fd() as u32,
+            ..Control::default()
+        }
+    }
+
+    /// Shows the reads that have ended, and whether each is whole. The task is woken when there are more.
+    pub fn take_ended(&mut self, cx: &mut Context<'_>, mut each: impl FnMut(u64, AlignedRead, bool)) {
+        while let Poll::Ready(Ok(())) = self.signal.poll_read_ready(cx).map_ok(|mut it| it.clear_ready()) {
+            let count = self.get_events();
+            for Event { id, result, .. } in &self.events[..count] {
+                let Some(mut read) = self.running.remove(id) else { continue };
+                let is_whole = *result == read.target().1.len() as i64;
+                each(*id, read, is_whole);
+            }
+        }
+    }
+
+    fn get_events(&mut self) -> usize {
+        let (events, no_time) = (self.events.as_mut_ptr(), [0 as c_long; 2]);
+        // SAFETY: the kernel writes at most so many events, and reads a `timespec`.
+        let count = unsafe {
+            libc::syscall(
+                libc::SYS_io_getevents,
+                self.context,
+                0 as c_long,
+                READS_MAX,
+                events,
+                no_time.as_ptr(),
+            )
+        };
+        count.max(0) as usize
+    }
+}
