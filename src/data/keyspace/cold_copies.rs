@@ -46,7 +46,7 @@ pub(super) struct ColdCopies {
     reading_bytes: usize,
     /// The segments for tables that have left the database, and the latest generation when they were taken.
     kept: (BTreeMap<usize, Hold>, u64),
-    /// A record cannot be read, so the snapshot must never end.
+    /// A record cannot be read, so the snapshot must never end. Its walk goes on, to find all such records at once.
     pub has_loss: bool,
 }
 
@@ -92,7 +92,7 @@ impl ColdCopies {
 
     /// Whether the walk has to wait.
     pub fn is_behind(&self) -> bool {
-        self.has_loss || !self.waiting.is_empty()
+        !self.waiting.is_empty()
     }
 
     pub fn memory_bytes(&self) -> usize {

@@ -112,9 +112,10 @@ impl Keyspace {
         self.cold.as_ref().is_some_and(|cold| cold.is_reading_in_order())
     }
 
-    /// Whether the snapshot under way lacks a value that cannot be read.
-    pub fn has_snapshot_loss(&mut self) -> bool {
-        self.databases.iter_mut().filter_map(|it| it.snapshot_mut()?.cold.as_ref()).any(|cold| cold.has_loss)
+    /// Whether the snapshot under way can only be aborted, since values cannot be read.
+    pub fn has_failed_snapshot(&mut self) -> bool {
+        self.snapshot_waits()
+            && self.databases.iter_mut().filter_map(Database::snapshot_mut).any(|it| it.has_failed())
     }
 
     /// Whether the last step of a snapshot could do nothing until a read ends.

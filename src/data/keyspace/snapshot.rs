@@ -442,9 +442,14 @@ impl Snapshot {
         }
     }
 
+    /// Whether all that it lacks cannot be read.
+    pub(super) fn has_failed(&self) -> bool {
+        self.phase == Phase::Copies && self.cold.as_ref().is_some_and(|cold| cold.has_loss && cold.is_empty())
+    }
+
     pub(super) fn waits_for_reads(&self) -> bool {
         self.cold.as_ref().is_some_and(|cold| {
-            if self.phase == Phase::Walking { cold.is_behind() } else { !cold.is_empty() }
+            if self.phase == Phase::Walking { cold.is_behind() } else { !cold.is_empty() || cold.has_loss }
         })
     }
 
@@ -457,8 +462,8 @@ impl Snapshot {
             cold.read_more(left);
             match cold.step() {
                 Progress::Done(copy) => self.add_copy(copy),
-                Progress::Working => return true,
-                Progress::Waiting | Progress::Lost => break,
+                Progress::Working | Progress::Lost => return true,
+                Progress::Waiting => break,
             }
         }
         self.has_copies()

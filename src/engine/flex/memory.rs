@@ -9,9 +9,6 @@ use tracing::info;
 use super::state::Flex;
 use crate::{Engine, Failure};
 
-/// If less than this part of `maxmemory` can be spilled, each write would have to wait for one to the disk.
-const HELPFUL_DIVISOR: u64 = 64;
-
 #[doc(hidden)]
 impl Engine {
     /// Lets values be spilled, before any is loaded. `default_storage_bytes` stands for `flex-max-storage 0`.
@@ -56,7 +53,7 @@ impl Engine {
     /// Whether memory comes free by waiting for the disk.
     #[inline]
     pub fn can_spill(&self) -> bool {
-        self.spillable_bytes() as u64 > self.config.maxmemory_bytes / HELPFUL_DIVISOR
+        self.spillable_bytes() > Memory::helpful_bytes_min(self.config.maxmemory_bytes as usize)
     }
 
     /// The memory of the values that the file can take now.

@@ -59,6 +59,9 @@ impl Engine {
             self.break_watches(|_| true);
         }
         self.settle_losses(now);
+        if self.keyspace.has_failed_snapshot() {
+            self.abort_failed_snapshot();
+        }
         if let Some(flex) = self.flex.as_mut().filter(|flex| flex.is_all_cold && flex.has_new_writer) {
             flex.tiering.hurry();
         }
@@ -176,20 +179,21 @@ impl Engine {
         is_primary && policy != Policy::NoEviction && !policy.is_volatile()
     }
 
-    fn do_without(&mut self, LostValue { extent, error, key, is_of_snapshot }: &LostValue, now: Now) {
+    fn do_without(&mut self, LostValue { extent, error, key }: &LostValue, now: Now) {
         let result = if key.is_some() { "Its key is evicted" } else { "No key needs it any more" };
         warn!("Can't read the cold value at offset {}: {error}. {result}.", extent.offset());
-        if *is_of_snapshot && self.keyspace.has_snapshot_loss() {
-            sometimes!("flex: snapshot ends at a lost value");
-            if self.persistence.saving_for() == Some(crate::persistence::Purpose::Dump) {
-                self.persistence.schedule();
-            }
-            self.fail_export("A cold value cannot be read");
-            self.abort_save();
-        }
         if let Some((db, key)) = key {
             sometimes!("flex: lost value is evicted");
             self.evict(*db, key, now);
         }
+    }
+
+    fn abort_failed_snapshot(&mut self) {
+        sometimes!("flex: snapshot ends at a lost value");
+        if self.persistence.saving_for() == Some(crate::persistence::Purpose::Dump) {
+            self.persistence.schedule();
+        }
+        self.fail_export("A cold value cannot be read");
+        self.abort_save();
     }
 }

@@ -73,7 +73,8 @@ impl Engine {
     /// not taken yet. Evicting keys would add to it. Nor do long reads count, which may still fail and must then have
     /// changed nothing.
     pub fn memory_not_evictable(&self) -> usize {
-        self.replication_memory().replicas
+        // Also after the last replica has gone, until the backlog is trimmed.
+        self.replication_memory().total().saturating_sub(self.config.repl_backlog_size_bytes as usize)
             + self.aof_memory()
             + self.export_buffered_bytes()
             + self.given.copied_bytes()
@@ -164,7 +165,9 @@ impl Engine {
     pub(crate) fn is_memory_full(&self) -> bool {
         let stays = |flex: &Flex| {
             let spillable = if self.can_spill() { self.spillable_bytes() } else { 0 };
-            self.exceeds_limit(self.unfreed_bytes() + flex.tiering.transient_bytes() + spillable)
+            // A cold key frees so little that the buffers of a few clients would cost all keys.
+            let passing = flex.tiering.transient_bytes() + self.clients_memory();
+            self.exceeds_limit(self.unfreed_bytes() + passing + spillable)
         };
         self.exceeds_limit(self.unfreed_bytes()) && self.flex.as_deref().is_none_or(stays)
     }

@@ -50,3 +50,15 @@ fn a_cache_evicts_a_damaged_value_and_saves_again() {
     assert_eq!(server.client().ask(&["DBSIZE"]), Value::Integer(0));
     assert_eq!(figure(&mut server.client(), "evicted_keys"), 1);
 }
+
+#[test]
+fn the_buffers_of_a_client_cost_no_key() {
+    let server = Server::ours(&[SMALL, &["--maxmemory-policy", "allkeys-lru"]].concat());
+    let (client, hoarder) = (&mut server.client(), &mut server.client());
+    super::fill(client, 3000);
+    hoarder.run(&["MULTI"]);
+    super::fill(hoarder, 3000);
+    client.run(&["SET another 1"]);
+    assert!(figure(client, "used_memory") > 16 << 20);
+    assert_eq!(figure(client, "evicted_keys"), 0);
+}

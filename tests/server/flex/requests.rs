@@ -71,3 +71,12 @@ fn the_requests_of_a_client_that_closes_at_once_still_run() {
     server.client().send_all(&vec![vec!["INCR", "n"]; 20]);
     server.wait_until("all have run", |it| it.ask(&["GET", "n"]) == Value::Bulk(b"20".to_vec()));
 }
+
+#[test]
+fn a_value_in_use_stays_hot_when_the_rest_is_above_the_threshold() {
+    let server = Server::ours(&[SMALL, &["--flex-hot-threshold", "0.5"]].concat());
+    let client = &mut server.client();
+    client.run(&["SETRANGE too-large 9000000 x"]);
+    (0..200).for_each(|_| client.run(&["SETRANGE used 200000 x"]));
+    assert_eq!(figure(client, "flex_spilled_bytes"), 0);
+}

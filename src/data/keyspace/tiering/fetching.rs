@@ -126,12 +126,10 @@ impl Tiering {
 
     /// Whether fetched values have to leave their queue.
     pub(super) fn has_too_many_fetched(&self, memory: Memory) -> bool {
-        self.fetches.fetched_bytes
-            > if self.needs_all_fetched(memory) { 0 } else { memory.fetched_bytes_max() }
-    }
-
-    fn needs_all_fetched(&self, memory: Memory) -> bool {
-        memory.is_tight() || self.spills.is_due && memory.used > memory.threshold + self.unwritten_bytes()
+        let is_short = memory.is_tight()
+            || self.spills.is_due && memory.used > memory.threshold + self.unwritten_bytes();
+        let bytes_max = if is_short { memory.hot_bytes_min(0) / 2 } else { usize::MAX };
+        self.fetches.fetched_bytes > bytes_max.min(memory.fetched_bytes_max())
     }
 
     /// Makes the oldest fetched values cold, or hot for good. It needs no disk. True if more can be done.
@@ -156,7 +154,9 @@ impl Tiering {
         let Fetched { owner, extent, bytes } = fetched;
         let Some(database) = keyspaces.with_backing(owner, Backing::Written(extent)) else { return 0 };
         let has_room = memory.used + memory.fetched_bytes_max() < memory.threshold;
-        let may_displace = || !memory.is_tight() && self.unwritten_bytes() > 0 && self.status() == Status::Ok;
+        let delays_writers =
+            || memory.is_tight() && self.unwritten_bytes() > Memory::helpful_bytes_min(memory.limit);
+        let may_displace = || memory.threshold > 0 && !delays_writers() && self.status() == Status::Ok;
         if has_room || may_displace() && self.recency.take(owner.hash) > 1 {
             sometimes!("flex: fetched value stays hot");
             self.recency.note(owner.hash);

@@ -24,7 +24,9 @@ impl Tiering {
     fn has_excess(&self, memory: Memory) -> bool {
         let counts = self.store.counts.borrow();
         let buffers = if memory.is_tight() { 0 } else { self.store.buffer_bytes() };
-        counts.candidates > 0 && memory.used > memory.threshold + counts.spilling_bytes + buffers
+        counts.candidates > 0
+            && memory.used > memory.threshold + counts.spilling_bytes + buffers
+            && self.unwritten_bytes() > counts.spilling_bytes + memory.hot_bytes_min(self.unwritten_bytes())
     }
 
     /// Whether a batch of spills should begin.

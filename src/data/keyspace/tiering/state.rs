@@ -39,7 +39,23 @@ pub struct Memory {
 impl Memory {
     /// Whether writers have to wait. The rest of the limit is for reads and buffers.
     pub fn is_tight(self) -> bool {
-        self.used > self.limit - self.limit / 32
+        self.used > self.tight_bytes()
+    }
+
+    fn tight_bytes(self) -> usize {
+        self.limit - self.limit / 32
+    }
+
+    /// Writers do not wait for spills of less, or each write would wait for one to the disk.
+    pub fn helpful_bytes_min(limit: usize) -> usize {
+        limit / 64
+    }
+
+    /// The memory that hot values keep even if keys and buffers are above the threshold. Without it, a value in constant use
+    /// would be written and read all the time.
+    pub(super) fn hot_bytes_min(self, spillable_bytes: usize) -> usize {
+        let left = (self.tight_bytes().saturating_add(spillable_bytes)).saturating_sub(self.used);
+        (left / 2).max(Memory::helpful_bytes_min(self.limit)).min(self.threshold / 8)
     }
 
     /// The most for the reads under way.

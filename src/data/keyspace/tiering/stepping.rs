@@ -20,8 +20,6 @@ pub struct LostValue {
     pub error: io::Error,
     /// The number of the database and the name of the key that still has it.
     pub key: Option<(usize, Vec<u8>)>,
-    /// Whether the snapshot under way needs it. That can only be aborted.
-    pub is_of_snapshot: bool,
 }
 
 impl Tiering {
@@ -74,6 +72,7 @@ impl Tiering {
     /// Whether requests have left work for a step.
     pub fn has_work(&self, memory: Memory) -> bool {
         self.fetches.has_news
+            || self.has_loss()
             || self.store.has_operations()
             || self.wants_batch(memory)
             || self.has_too_many_fetched(memory)
@@ -107,11 +106,6 @@ impl Tiering {
         let name = |number: usize| {
             Some((number, keyspace.databases[number].cold_entry(owner, extent)?.key().to_vec()))
         };
-        Some(LostValue {
-            extent,
-            error,
-            key: keyspace.databases.number_of(owner.database).and_then(name),
-            is_of_snapshot,
-        })
+        Some(LostValue { extent, error, key: keyspace.databases.number_of(owner.database).and_then(name) })
     }
 }
