@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use seawall_engine::Engine;
-use seawall_engine::flex::STATE_WAITER;
 
 use super::on_ssd;
 use crate::environment::NodeId;
@@ -82,8 +81,10 @@ impl Server {
     }
 }
 
+/// The waiters of modules have numbers that no session can have.
 fn check_pins(engine: &Engine) -> Option<Finding> {
-    let is_gone = |id: &usize| *id != STATE_WAITER && engine.sessions.iter().all(|(it, _)| it.index() != *id);
+    let is_gone =
+        |id: &usize| u32::try_from(*id).is_ok() && engine.sessions.iter().all(|(it, _)| it.index() != *id);
     let gone = engine.flex.as_ref()?.tiering.waiters.ids().find(is_gone)?;
     Some(PINS.broken(format!("session {gone} is closed, and still has pins")))
 }

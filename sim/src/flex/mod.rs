@@ -38,7 +38,10 @@ thread_local!(static IS_ON: Cell<bool> = const { Cell::new(false) });
 /// Decides about the run of this thread. Transcripts have figures of memory, and a bug has to be found by known seeds.
 pub(crate) fn begin(scenario: &str, bug: Option<Bug>) {
     let mut random = World::current().on_env(|env| env.seeds.stream("flex run", 0));
-    let is_drawn = random.percent(RUNS_PERCENT) && bug.is_none() && scenario != "transcripts";
+    let is_drawn = random.percent(RUNS_PERCENT)
+        && bug.is_none()
+        && scenario != "transcripts"
+        && !scenario.starts_with("flex-");
     IS_ON.set(Variation::current().and_then(|it| it.has_flex).unwrap_or(is_drawn));
     if IS_ON.get() && random.percent(SMALL_SIZES_PERCENT) {
         probe::shrink_flex_sizes();
@@ -52,7 +55,7 @@ pub(crate) fn configure(mut config: Config) -> Config {
     let mut random = World::current().on_env(|env| env.seeds.stream("flex", node.0.into()));
     // The first machine may be the only server.
     let is_drawn = IS_ON.get() && (random.percent(SERVERS_PERCENT) || node.0 == 1);
-    if is_drawn && config.sentinel.is_none() && !config.has_line("enable-flex") {
+    if is_drawn && config.sentinel.is_none() && config.flex().is_none() {
         config = config_of(config, format!("{ENABLED}{}\n", random.pick(&THRESHOLDS)).as_bytes());
     }
     let is_apart = |path: &Path| path != config.in_directory("") && path != Path::new(&config.dir);

@@ -47,6 +47,10 @@ impl Engine {
         now: Now,
     ) -> Verdict {
         let sender = Sender { client, db: self.sessions[client].db, now_ms: now.wall.millis() };
+        if intent.has_any(Flag::RunsScript) {
+            // Otherwise its first command would do that, and make its declared keys cold too.
+            self.release_unforeseen();
+        }
         let requests = std::iter::once(request);
         let is_missing = self.misses_value(sender, requests.clone());
         let is_all_cold = self.flex.as_ref().is_some_and(|flex| flex.is_all_cold);

@@ -3,6 +3,7 @@
 use std::io;
 
 use seawall_base::{injected, sometimes};
+use seawall_engine::Engine;
 use seawall_engine::session::SessionHandle;
 use seawall_runtime::{File, Runtime};
 
@@ -12,30 +13,30 @@ use crate::shared::Shared;
 const CACHED_BYTES: u64 = 16 << 20;
 
 impl<R: Runtime> Shared<R> {
-    /// Ends within a tick.
-    async fn next_flex_step(&self) {
+    /// Looks again after each step. It asks for only one: work that pins hold up would keep both tasks spinning.
+    async fn wait_for_flex_while(&self, waits: impl Fn(&Engine) -> bool) {
         self.flex.wake_for(&self.engine.borrow());
-        self.flex.stepped.notified().await;
+        while waits(&self.engine.borrow()) {
+            self.flex.stepped.notified().await;
+        }
     }
 
     /// Waits for a while if a session waits for the disk, so that the caller can still do its periodic work.
     pub async fn pause_for_disk(&self, client: SessionHandle) {
         let end = R::now() + super::TICK;
-        while self.engine.borrow().waits_for_disk(client) && R::now() < end {
-            self.next_flex_step().await;
-        }
+        self.wait_for_flex_while(|engine| engine.waits_for_disk(client) && R::now() < end).await;
     }
 
     /// Waits for the values that a step of a module's state has asked for.
     pub async fn pause_for_state(&self) {
-        while self.engine.borrow().state_waits_for_disk() {
-            self.next_flex_step().await;
-        }
+        self.wait_for_flex_while(Engine::state_waits_for_disk).await;
     }
 
     /// Call it right after each slice of a snapshot.
     pub async fn pause_for_snapshot(&self) {
-        self.flex.wake_for(&self.engine.borrow());
+        if self.engine.borrow().flex.as_ref().is_some_and(|flex| flex.tiering.store.has_operations()) {
+            self.flex.wake_for(&self.engine.borrow());
+        }
         if self.engine.borrow().keyspace.snapshot_waits() {
             self.flex.stepped.notified().await;
         }
@@ -43,11 +44,8 @@ impl<R: Runtime> Shared<R> {
 
     /// Call it between the portions of a load.
     pub async fn make_room_for_load(&self) -> io::Result<()> {
-        self.flex.wake_for(&self.engine.borrow());
-        while self.engine.borrow().waits_for_spills() && !injected!("flex-loader-does-not-wait") {
-            sometimes!("flex: load waits for room");
-            self.next_flex_step().await;
-        }
+        sometimes!("flex: load waits for room", self.engine.borrow().waits_for_spills());
+        self.wait_for_flex_while(|it| it.waits_for_spills() && !injected!("flex-loader-does-not-wait")).await;
         self.engine
             .borrow()
             .check_room_for_load()
