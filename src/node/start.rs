@@ -169,6 +169,7 @@ fn begin_serving<R: Runtime>(
     }
     listeners.into_iter().for_each(|listeners| accept_from(shared, listeners));
     shared.engine.borrow_mut().observation.has_started = true;
+    shared.engine.borrow().warn_of_large_load();
     R::tell_phase(Phase::Serving);
     info!("Ready to accept connections");
 }

@@ -335,6 +335,12 @@ pub trait Runtime: Sized + 'static {
         Err(io::ErrorKind::Unsupported.into())
     }
 
+    /// [`Runtime::free_bytes`] without the part that is reserved for root.
+    #[doc(hidden)]
+    fn available_bytes(directory: &Path) -> Option<u64> {
+        Self::free_bytes(directory)
+    }
+
     /// The file system of a directory, if that is known.
     #[doc(hidden)]
     fn file_system(_: &Path) -> Option<direct::FileSystem> {

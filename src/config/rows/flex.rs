@@ -32,7 +32,9 @@ fn threshold(text: &[u8]) -> Parsed {
 
 fn storage(_: &Row, parsed: Parsed) -> Parsed {
     match parsed.as_deref().map(number) {
-        Ok(Some(1..FLEX_STORAGE_BYTES_MIN)) => Err("argument must be 0, or at least 128mb".into()),
+        Ok(Some(1..FLEX_STORAGE_BYTES_MIN)) => {
+            Err("argument must be 0, or at least 128mb (134217728 bytes)".into())
+        }
         _ => parsed,
     }
 }

@@ -18,6 +18,7 @@ const WITHOUT_VALUES: &[&str] = &[
     "pexpiretime",
     "psetex",
     "pttl",
+    "randomkey",
     "setex",
     "setnx",
     "spublish",

@@ -113,7 +113,12 @@ impl Engine {
         }
         self.with_flex(|flex, engine| {
             requests.for_each(|it| {
-                engine.each_named(&mut sender, it, |named| flex.tiering.note_use(named.key.hash))
+                engine.each_named(&mut sender, it, |named| {
+                    // Tools that scan ask for type and TTL too.
+                    if named.needs_value || grows {
+                        flex.tiering.note_use(named.key.hash);
+                    }
+                })
             });
         });
         true

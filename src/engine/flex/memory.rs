@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use seawall_data::flex::{BlockingDisk, Sizes, Status, Store};
 use seawall_data::keyspace::tiering::{Memory, Tiering};
-use tracing::info;
+use tracing::{info, warn};
 
 use super::state::Flex;
 use crate::{Engine, Failure};
@@ -29,6 +29,8 @@ impl Engine {
                 "enable-flex needs a maxmemory. It is {half} bytes now, half of the memory that this process may use."
             );
             self.config.maxmemory_bytes = half;
+        } else if self.config.maxmemory_bytes / 2 > half {
+            warn!("maxmemory is more than this process may use. With enable-flex it still means RAM.");
         }
         let part = if flex.is_all_cold { 0.0 } else { settings.hot_threshold };
         flex.threshold_bytes = (self.config.maxmemory_bytes as f64 * part) as usize;

@@ -31,6 +31,7 @@ pub struct Flex {
     /// What a snapshot has held at the last tick. It is no part of `used_memory`.
     pub(super) snapshot_bytes: usize,
     pub(super) logged_status: Status,
+    pub(super) has_logged_keys: bool,
     /// The ticks since the status was last not `Ok`.
     pub(super) good_ticks: u64,
     pub(crate) read_times: Durations,
@@ -50,6 +51,7 @@ impl Flex {
             is_all_cold,
             snapshot_bytes: 0,
             logged_status: Status::Ok,
+            has_logged_keys: false,
             good_ticks: 0,
             read_times: Durations::default(),
             wanted: Wanted::default(),

@@ -133,10 +133,22 @@ impl Engine {
 
     /// Call it periodically, before a step.
     pub fn tick_flex(&mut self, passed: Duration) {
-        let (limits, why) = (self.load_limits(), self.why_not_spilled());
+        self.log_flex_status();
+        let limits = self.load_limits();
         let Some(flex) = &mut self.flex else { return };
         flex.snapshot_bytes = self.keyspace.databases.iter().map(Database::snapshot_memory_bytes).sum();
         flex.tiering.store.limits.replace(limits);
+        flex.tiering.tick(passed);
+    }
+
+    fn log_flex_status(&mut self) {
+        let (why, is_full) = (self.why_not_spilled(), self.is_memory_full());
+        let Some(flex) = &mut self.flex else { return };
+        if is_full && why.is_none() && !std::mem::replace(&mut flex.has_logged_keys, true) {
+            warn!(
+                "Keys, and values that cannot be cold, fill maxmemory. So maxmemory-policy applies although the file has room."
+            );
+        }
         flex.good_ticks = if why.is_some() { 0 } else { flex.good_ticks + 1 };
         let status = flex.tiering.status();
         if (why.is_some() || flex.good_ticks > RECOVERY_TICKS)
@@ -148,7 +160,6 @@ impl Engine {
                 None => info!("The file of cold values takes values again."),
             }
         }
-        flex.tiering.tick(passed);
     }
 
     /// A cache evicts a value that cannot be read. For any other server it is as if its memory had failed: serving on

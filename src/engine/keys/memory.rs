@@ -218,6 +218,17 @@ impl Engine {
         }
     }
 
+    /// Logs a warning if the data of the start exceed `maxmemory`, as after `enable-flex` was turned off.
+    #[doc(hidden)]
+    pub fn warn_of_large_load(&self) {
+        if !self.keyspace.is_empty() && self.is_memory_full() && !self.leaves_memory_to_primary() {
+            warn!(
+                "The loaded data take {} bytes, which is more than maxmemory. maxmemory-policy applies now.",
+                self.used_memory()
+            );
+        }
+    }
+
     /// Evicts some keys between commands. True while more have to be evicted.
     pub fn evict_step(&mut self, now: Now) -> bool {
         let is_full = self.is_memory_full();

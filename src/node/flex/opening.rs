@@ -18,7 +18,7 @@ const NAME: &str = "values.flex";
 const SEGMENTS_MIN: u64 = 8;
 /// The free space that is assumed where the system does not tell it.
 const ASSUMED_BYTES: u64 = 1 << 40;
-const UNDER_SYSTEMD: &str = "Under systemd, add the directory to ReadWritePaths of the unit.";
+const UNDER_SYSTEMD: &str = "Look at the owners of directory and file. Under systemd, add the directory to ReadWritePaths of the unit.";
 
 pub(crate) struct Opened {
     pub file: Box<dyn DirectFile>,
@@ -32,7 +32,8 @@ pub(crate) fn check<R: Runtime>(config: &Config) -> io::Result<()> {
     let Some(directory) = config.flex().map(|it| it.directory) else { return Ok(()) };
     let has_file = R::list(&directory).map_err(|e| unusable(&directory, &e))?.iter().any(|name| name == NAME);
     if !R::is_writable(&if has_file { directory.join(NAME) } else { directory.clone() }) {
-        let error = io::Error::new(io::ErrorKind::PermissionDenied, format!("{NAME} can't be written there"));
+        let error =
+            io::Error::new(io::ErrorKind::PermissionDenied, format!("this user may not write {NAME} there"));
         return Err(unusable(&directory, &error));
     }
     if R::file_system(&directory).is_some_and(|it| it.is_in_memory) {
@@ -46,6 +47,7 @@ fn unusable(directory: &Path, error: &io::Error) -> io::Error {
     let why = match error.kind() {
         WouldBlock => format!("another server uses {NAME} there. Give each server a directory of its own."),
         PermissionDenied | ReadOnlyFilesystem => format!("{error}. {UNDER_SYSTEMD}"),
+        io::ErrorKind::IsADirectory => format!("{NAME} there is a directory."),
         _ => format!("{error}."),
     };
     io::Error::new(error.kind(), format!("Can't use flex-storage-path {}: {why}", directory.display()))
@@ -64,6 +66,11 @@ pub(crate) fn open<R: Runtime>(engine: &mut Engine) -> io::Result<Option<Rc<Open
         path.display(),
         settings.storage_bytes_max.unwrap_or(bytes)
     );
+    if let Some(free) =
+        R::available_bytes(&settings.directory).filter(|it| Some(*it) < settings.storage_bytes_max)
+    {
+        warn!("flex-max-storage is more than the {free} bytes that are free there.");
+    }
     let opened = Rc::new(Opened { file, path, is_inspected: Cell::new(false) });
     engine.enable_flex(sizes, Box::new(Blocking::<R>(opened.clone(), PhantomData)), bytes);
     Ok(Some(opened))
@@ -72,7 +79,7 @@ pub(crate) fn open<R: Runtime>(engine: &mut Engine) -> io::Result<Option<Rc<Open
 /// On the file system of `dir`, a save needs room for two more copies of the data.
 fn default_limit<R: Runtime>(config: &Config, directory: &Path) -> u64 {
     let is_shared = R::file_system(directory) == R::file_system(Path::new(&config.dir));
-    R::free_bytes(directory).unwrap_or(ASSUMED_BYTES) / 100 * if is_shared { 25 } else { 80 }
+    R::available_bytes(directory).unwrap_or(ASSUMED_BYTES) / 100 * if is_shared { 25 } else { 80 }
 }
 
 struct Blocking<R>(Rc<Opened>, PhantomData<R>);

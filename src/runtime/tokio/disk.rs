@@ -211,9 +211,9 @@ pub(super) fn sync_directory(path: &Path) -> impl Future<Output = io::Result<()>
 
 /// `None` also for a file system that tells no size. Root may use the blocks that are reserved for it.
 #[allow(clippy::unnecessary_cast, reason = "the types differ between systems")]
-pub(super) fn free_bytes(directory: &Path) -> Option<u64> {
+pub(super) fn free_bytes(directory: &Path, is_root: bool) -> Option<u64> {
     let figures = nix::sys::statvfs::statvfs(directory).ok().filter(|figures| figures.blocks() > 0)?;
-    let is_root = rustix::process::geteuid().is_root();
+
     let blocks = if is_root { figures.blocks_free() } else { figures.blocks_available() };
     Some((blocks as u64).saturating_mul(figures.fragment_size() as u64))
 }

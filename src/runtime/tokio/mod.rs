@@ -246,7 +246,11 @@ impl Runtime for Tokio {
     }
 
     fn free_bytes(directory: &Path) -> Option<u64> {
-        disk::free_bytes(directory)
+        disk::free_bytes(directory, rustix::process::geteuid().is_root())
+    }
+
+    fn available_bytes(directory: &Path) -> Option<u64> {
+        disk::free_bytes(directory, false)
     }
 
     fn sync_directory(path: &Path) -> impl Future<Output = io::Result<()>> + 'static {

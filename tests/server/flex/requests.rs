@@ -36,6 +36,7 @@ fn commands_that_need_no_value_read_nothing() {
         "SETNX a 3",
         "MSETNX a 4",
         "DEL b",
+        "RANDOMKEY",
         "MEMORY USAGE c",
         "SCAN 0 TYPE hash",
         "MEMORY BIGKEYS",
@@ -79,4 +80,16 @@ fn a_value_in_use_stays_hot_when_the_rest_is_above_the_threshold() {
     client.run(&["SETRANGE too-large 9000000 x"]);
     (0..200).for_each(|_| client.run(&["SETRANGE used 200000 x"]));
     assert_eq!(figure(client, "flex_spilled_bytes"), 0);
+}
+
+#[test]
+fn keys_that_are_read_in_a_cycle_become_hot_and_a_scan_leaves_them_so() {
+    let server = Server::ours(SMALL);
+    let client = &mut server.client();
+    fill(client, 6000);
+    (0..6).for_each(|_| super::assert_values(client, 0..300));
+    (1000..4000).for_each(|it| client.run_together(&[format!("STRLEN {it}"), format!("PTTL {it}")]));
+    client.run(&["CONFIG RESETSTAT"]);
+    super::assert_values(client, 0..300);
+    assert!(figure(client, "flex_reads") < 150);
 }

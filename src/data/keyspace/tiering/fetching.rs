@@ -149,6 +149,10 @@ impl Tiering {
         slice.is_over()
     }
 
+    fn is_used_again(&mut self, hash: u64) -> bool {
+        self.recency.take(hash) > 1 || self.fetches.before.replace(hash, self.store.counts().candidates)
+    }
+
     /// Returns the memory that this has freed.
     fn release(&mut self, keyspaces: &mut Keyspaces<'_>, fetched: Fetched, memory: Memory) -> usize {
         let Fetched { owner, extent, bytes } = fetched;
@@ -157,7 +161,7 @@ impl Tiering {
         let delays_writers =
             || memory.is_tight() && self.unwritten_bytes() > Memory::helpful_bytes_min(memory.limit);
         let may_displace = || memory.threshold > 0 && !delays_writers() && self.status() == Status::Ok;
-        if has_room || may_displace() && self.recency.take(owner.hash) > 1 {
+        if has_room || may_displace() && self.is_used_again(owner.hash) {
             sometimes!("flex: fetched value stays hot");
             self.recency.note(owner.hash);
             database.keep_hot(owner);

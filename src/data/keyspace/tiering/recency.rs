@@ -49,3 +49,20 @@ impl Recency {
         uses
     }
 }
+
+/// Keys that were fetched and have become cold again. There are about as many as hot ones, so a key that is still here at its
+/// next fetch would have stayed hot if the least recently used ones went first.
+#[derive(Default)]
+pub(super) struct FetchedBefore(Vec<u8>);
+
+impl FetchedBefore {
+    /// Notes a key, by eight bits of its hash and in place of another. True if it was there already.
+    pub fn replace(&mut self, hash: u64, hot_values: usize) -> bool {
+        let wanted = hot_values.clamp(1, BYTES_MAX);
+        if !(wanted / 2 + 1..=wanted * 2).contains(&self.0.len()) {
+            self.0 = vec![0; wanted];
+        }
+        let (index, print) = (crate::types::table::below(hash, self.0.len()), (hash as u8).max(1));
+        std::mem::replace(&mut self.0[index], print) == print
+    }
+}

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 
-use super::recency::Recency;
+use super::recency::{FetchedBefore, Recency};
 use super::waiters::{Wait, Waiters};
 use crate::flex::appending::Appender;
 use crate::flex::extent::Owner;
@@ -89,6 +89,7 @@ pub(super) struct Fetches {
     /// The oldest first.
     pub fetched: VecDeque<Fetched>,
     pub fetched_bytes: usize,
+    pub before: FetchedBefore,
 }
 
 #[derive(Default)]
