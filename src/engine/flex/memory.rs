@@ -67,6 +67,12 @@ impl Engine {
             .map_or(0, |it| it.tiering.unwritten_bytes())
     }
 
+    /// How many more bytes of values the file can take.
+    pub(crate) fn file_room_bytes(&self) -> usize {
+        let flex = self.flex.as_ref().filter(|it| it.tiering.status() == Status::Ok);
+        flex.map_or(0, |it| it.tiering.store.room_bytes() as usize)
+    }
+
     /// True if a node with cold values has so much room that nothing waits or is evicted.
     #[inline(always)]
     pub(crate) fn sees_room(&mut self) -> bool {

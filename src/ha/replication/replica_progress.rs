@@ -286,7 +286,7 @@ impl Replica {
     pub fn needs_from(&self) -> Option<u64> {
         match &self.stage {
             Stage::Greeting | Stage::Waiting { .. } => None,
-            Stage::Loading(loading) => Some(loading.offset),
+            Stage::Loading(loading) => (!self.only_snapshot).then_some(loading.offset),
             Stage::Streaming(streaming) => Some(streaming.sent),
         }
     }

@@ -128,7 +128,9 @@ fn only_snapshot(call: &mut Call<'_>, at: usize) -> Result<(), Failure> {
     if !(0..=1).contains(&wanted) {
         return Err(Failure::fixed("ERR value is out of range, value must between 0 and 1"));
     }
-    replica(call).only_snapshot = wanted == 1;
+    let replica = replica(call);
+    // Once it has asked for a snapshot alone, the stream is not kept for it.
+    replica.only_snapshot = wanted == 1 || replica.only_snapshot && replica.has_asked();
     Ok(())
 }
 

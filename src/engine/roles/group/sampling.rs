@@ -46,6 +46,7 @@ impl Engine {
         let limit = self.config.maxmemory_bytes;
         limit != 0
             && (self.used_memory() - self.memory_not_evictable()) as u64 > limit.saturating_add(limit / 10)
+            && (self.flex.is_none() || self.is_memory_full())
     }
 
     /// The time by the clocks of the group's majority, if the own is far ahead of them.

@@ -64,7 +64,7 @@ impl Engine {
         let used = || self.used_memory().saturating_sub(self.memory_not_evictable() + self.unfreed_bytes());
         let fits =
             |bytes| used().saturating_add(bytes) <= limit - (limit / MARGIN_DIVISOR).min(MARGIN_BYTES_MAX);
-        let file_bytes = self.flex.as_ref().map_or(0, |flex| flex.tiering.store.room_bytes() as usize);
+        let file_bytes = self.file_room_bytes();
         limit == 0 || fits(bytes.saturating_sub(file_bytes)) || self.can_spill() && bytes <= file_bytes
     }
 

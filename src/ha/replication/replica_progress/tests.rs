@@ -40,6 +40,15 @@ fn the_backlog_is_needed_from_the_snapshot_on_until_it_is_sent() {
 }
 
 #[test]
+fn no_writes_are_kept_for_a_backup() {
+    let mut backup = Replica::new(None, at(0));
+    backup.only_snapshot = true;
+    backup.begin_full_resync(at(0));
+    backup.begin_snapshot(SNAPSHOT, at(1));
+    assert_eq!(backup.needs_from(), None);
+}
+
+#[test]
 fn nothing_follows_an_end_mark_until_the_replica_acknowledges_it() {
     let mut replica = loading();
     replica.on_ack(SNAPSHOT, None, at(1));
