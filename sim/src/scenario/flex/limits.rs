@@ -34,8 +34,6 @@ const IDLE: Rule = Rule::new("flex-idle", "An idle server has no pins and no I/O
 
 /// The values of the largest request.
 const REQUEST_BYTES_MAX: usize = 36 << 10;
-/// The memory of all keys, if their values are cold.
-const KEYS_BYTES_MAX: usize = 64 << 10;
 /// An operation may hang for 33 s.
 const BUSY_MAX: Duration = Duration::from_secs(45);
 /// Longer than two ticks of the server.
@@ -44,11 +42,10 @@ const IDLE_MIN: Duration = Duration::from_millis(250);
 pub(super) fn watch(setup: &Setup) {
     SimRuntime::spawn(watch_blocking_reads(setup.run.sim.clone()));
     for node in 0..setup.run.deployment.len() {
-        let (deployment, has_room, mut is_excused) =
-            (setup.run.deployment.clone(), setup.has_room.clone(), false);
+        let (deployment, has_room, mut is_excused) = (setup.run.deployment.clone(), setup.has_room, false);
         World::current().observers.add(move |moment| {
             let check =
-                |it: &Engine| check_memory(it, &mut is_excused).or_else(|| check_evictions(it, &has_room));
+                |it: &Engine| check_memory(it, &mut is_excused).or_else(|| check_evictions(it, has_room));
             if moment.polled == deployment.id(node)
                 && let Some(finding) = deployment.inspect(node, check).flatten()
             {
@@ -68,20 +65,10 @@ fn check_memory(engine: &Engine, is_excused: &mut bool) -> Option<Finding> {
     (bytes > limit + REQUEST_BYTES_MAX && !*is_excused).then(|| MEMORY.broken(text()))
 }
 
-/// No spill helps then. For example, what a lost replica had not been sent counts until the backlog is trimmed.
-fn is_full_of_buffers(engine: &Engine) -> bool {
-    let buffers =
-        engine.clients_memory() + engine.scripts.memory_bytes() + engine.replication_memory().backlog;
-    engine.flex.is_some() && buffers + KEYS_BYTES_MAX > engine.config.maxmemory_bytes as usize
-}
-
-fn check_evictions(engine: &Engine, has_room: &Cell<bool>) -> Option<Finding> {
-    if is_full_of_buffers(engine) && has_room.take() {
-        crate::probe::decline(WRITERS_WAIT.name, "buffers fill the memory");
-    }
+fn check_evictions(engine: &Engine, has_room: bool) -> Option<Finding> {
     let (count, policy) = (engine.stats.evicted_keys, engine.config.maxmemory_policy.name());
     let text = || format!("{count} keys are evicted without need, with the policy {policy}");
-    (count > 0 && (has_room.get() || policy == "noeviction")).then(|| WRITERS_WAIT.broken(text()))
+    (count > 0 && (has_room || policy == "noeviction")).then(|| WRITERS_WAIT.broken(text()))
 }
 
 async fn watch_blocking_reads(sim: Simulation) {

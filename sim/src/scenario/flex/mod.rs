@@ -57,8 +57,8 @@ const DOWN_AFTER: Duration = Duration::from_secs(3600);
 struct Setup {
     run: Run<Replicated>,
     has_disk_faults: bool,
-    /// Whether the SSDs can always take all data, and other buffers have always left memory for the keys.
-    has_room: Rc<Cell<bool>>,
+    /// Whether the SSDs can always take all data.
+    has_room: bool,
     control: Rc<Control>,
     clients_in_round: Cell<usize>,
 }
@@ -99,8 +99,7 @@ impl Setup {
         let run = Run::new(Rc::new(topology), Persistence::None);
         let free_bytes = random.percent(40).then(|| (300 + random.below(700)) << 10);
         run.deployment.ids().into_iter().for_each(|id| on_ssd(id, |ssd| ssd.free_bytes = free_bytes));
-        let (has_room, control) =
-            (Rc::new(Cell::new(free_bytes.is_none() && !has_disk_faults)), Rc::default());
+        let (has_room, control) = (free_bytes.is_none() && !has_disk_faults, Rc::default());
         Setup { run, has_disk_faults, has_room, control, clients_in_round: Cell::new(0) }
     }
 

@@ -107,7 +107,7 @@ impl Owner {
         };
         let Some(code) = REFUSALS.into_iter().find(|code| error.contains(code)) else { return Some(()) };
         self.setup.run.sim.count(&format!("refused with {code}"));
-        if code == "OOM" && self.setup.has_room.get() {
+        if code == "OOM" && self.setup.has_room {
             self.accuse(node, WRITERS_WAIT.broken(format!("the SSD has room, and a write gets {error}")));
         }
         None
