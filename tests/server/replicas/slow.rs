@@ -86,3 +86,17 @@ fn one_that_takes_nothing_is_dropped_and_holds_nobody_up_for_long() {
     writer.join().unwrap();
     fake.ends();
 }
+
+#[test]
+fn what_is_kept_for_a_lost_replica_evicts_no_key() {
+    let options = ["--maxmemory", "16mb", "--maxmemory-policy", "allkeys-lru", "--repl-backlog-size", "1mb"];
+    let server = Server::ours(&[OPTIONS, &options].concat());
+    let (mut fake, _, offset) = Fake::synced(&server);
+    fake.ack(offset);
+    let (mut client, set) = (server.client(), format!("SET key {}", "x".repeat(MIB / 16)));
+    (0..16 * 32).for_each(|_| client.run(&[&set]));
+    drop(fake);
+    server.wait_until("the replica is gone", |it| it.info("connected_slaves") == "0");
+    client.run(&["SET other 1"]);
+    assert_eq!(client.info("evicted_keys"), "0");
+}
