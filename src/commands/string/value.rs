@@ -101,6 +101,11 @@ pub(super) fn equals(value: Value<'_>, bytes: &[u8]) -> Result<bool, Failure> {
     Ok(text(value, &mut itoa::Buffer::new())? == bytes)
 }
 
+/// The value that a condition of SET sees. A key is cold only if the condition asks just whether it exists.
+pub(super) fn for_condition(entry: EntryRef<'_>) -> Value<'_> {
+    entry.hot_value().unwrap_or(Value::Int(0))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -118,9 +123,4 @@ mod tests {
         }
         assert!(growths <= 13, "{growths} growths for four times the length");
     }
-}
-
-/// The value that a condition of SET sees. A key is cold only if the condition asks just whether it exists.
-pub(super) fn for_condition(entry: EntryRef<'_>) -> Value<'_> {
-    entry.hot_value().unwrap_or(Value::Int(0))
 }
