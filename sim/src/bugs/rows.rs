@@ -573,19 +573,19 @@ bugs! {
     FlexRenameDoesNotFetch("flex-rename-does-not-fetch", "flex-pressure", ["flex-blocking"])
         => Line;
     /// After SWAPDB, records are looked for in the database that now has their number.
-    FlexForgetsSwapdb("flex-forgets-swapdb", "flex-pressure", ["converges", "flex-records", "flex-memory", "flex-idle"])
+    FlexForgetsSwapdb("flex-forgets-swapdb", "flex-pressure", ["same-data", "flex-request-ends", "converges", "flex-records", "flex-memory", "flex-idle"])
         => Line;
     /// The records of a flushed database stay live.
     FlexFlushKeepsRecords("flex-flush-keeps-records", "flex-pressure", ["flex-records"])
         => Line;
     /// A spill clears the mark of a key that a snapshot has copied.
-    FlexSpillClearsMark("flex-spill-clears-mark", "flex-pressure", ["same-data"])
+    FlexSpillClearsMark("flex-spill-clears-mark", "flex-pressure", ["whole-aof", "same-data"])
         => Line;
     /// A snapshot's copy of a cold entry does not keep its segment.
     FlexCopyWithoutHold("flex-copy-without-hold", "flex-pressure", ["flex-readable"])
         => Line;
     /// A snapshot does not check the records that it reads.
-    FlexSnapshotSkipsChecksum("flex-snapshot-skips-checksum", "flex-disk", ["same-data"])
+    FlexSnapshotSkipsChecksum("flex-snapshot-skips-checksum", "flex-disk", ["whole-aof", "same-data"])
         => Line;
     /// The checksum of a record leaves out the generation of its segment.
     FlexNoGeneration("flex-no-generation", "flex-disk", ["flex-replies", "same-data"])
@@ -600,7 +600,7 @@ bugs! {
     FlexPrefetchUncounted("flex-prefetch-uncounted", "flex-pressure", ["flex-memory"])
         => Line;
     /// The values of a waiting request become cold again.
-    FlexNoPins("flex-no-pins", "flex-pressure", ["converges", "flex-idle"])
+    FlexNoPins("flex-no-pins", "flex-pressure", ["flex-request-ends", "converges", "flex-idle"])
         => Line;
     /// A client that is gone keeps its pins.
     FlexClosedClientKeepsPins("flex-closed-client-keeps-pins", "flex-pressure", ["flex-pins"])

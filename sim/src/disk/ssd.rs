@@ -22,6 +22,7 @@ pub(crate) struct SsdFaults {
     /// The probability that an operation takes `delay` longer.
     pub slow: f64,
     pub delay: Range<Duration>,
+    pub delays_only_reads: bool,
     pub read_error: f64,
     /// A part of such a write arrives. Allocations and releases fail too.
     pub write_error: f64,
@@ -109,8 +110,10 @@ impl Ssd {
     }
 
     /// How much longer than usual the next operation takes.
-    pub fn delay(&mut self, random: &mut Random) -> Nanos {
-        let delay = if random.chance(self.faults.slow) { random.nanos(&self.faults.delay) } else { 0 };
+    pub fn delay(&mut self, operation: &Operation, random: &mut Random) -> Nanos {
+        let is_meant = !self.faults.delays_only_reads || matches!(operation, Operation::Read { .. });
+        let delay =
+            if is_meant && random.chance(self.faults.slow) { random.nanos(&self.faults.delay) } else { 0 };
         self.has_failed |= Duration::from_nanos(delay) > Duration::from_secs(20);
         delay
     }

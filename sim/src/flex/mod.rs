@@ -31,6 +31,8 @@ const THRESHOLDS: [&str; 6] = [
     "flex-hot-threshold 0.000005",
     "flex-hot-threshold 0.00002",
 ];
+/// Half of the memory that a server assumes where the system does not tell it.
+const DEFAULT_LIMIT_BYTES: u64 = 8 << 30;
 pub(crate) const ENABLED: &str = "enable-flex yes\nflex-storage-path /ssd\n";
 
 thread_local!(static IS_ON: Cell<bool> = const { Cell::new(false) });
@@ -49,15 +51,21 @@ pub(crate) fn begin(scenario: &str, bug: Option<Bug>) {
     invariants::watch();
 }
 
-/// Adds the lines that the seed has for the server that starts, and mounts its SSD.
-pub(crate) fn configure(mut config: Config) -> Config {
-    let node = World::current().life().node;
+/// Adds the lines that the seed has for a machine, as a command line would.
+pub(crate) fn add_options(node: NodeId, mut config: Config) -> Config {
     let mut random = World::current().on_env(|env| env.seeds.stream("flex", node.0.into()));
     // The first machine may be the only server.
     let is_drawn = IS_ON.get() && (random.percent(SERVERS_PERCENT) || node.0 == 1);
     if is_drawn && config.sentinel.is_none() && config.flex().is_none() {
         config = config_of(config, format!("{ENABLED}{}\n", random.pick(&THRESHOLDS)).as_bytes());
     }
+    config
+}
+
+/// Adds the options of the server that starts, and mounts its SSD.
+pub(crate) fn configure(config: Config) -> Config {
+    let node = World::current().life().node;
+    let config = add_options(node, config);
     let is_apart = |path: &Path| path != config.in_directory("") && path != Path::new(&config.dir);
     on_ssd(node, |ssd| ssd.mount = config.flex().map(|it| it.directory).filter(|it| is_apart(it)));
     config
@@ -65,7 +73,17 @@ pub(crate) fn configure(mut config: Config) -> Config {
 
 /// `maxmemory` as it was set. A server with cold values turns 0 into half of the machine's memory.
 pub(crate) fn memory_limit(engine: &Engine) -> u64 {
-    Some(engine.config.maxmemory_bytes).filter(|it| engine.flex.is_none() || *it != 8 << 30).unwrap_or(0)
+    Some(engine.config.maxmemory_bytes)
+        .filter(|it| engine.flex.is_none() || *it != DEFAULT_LIMIT_BYTES)
+        .unwrap_or(0)
+}
+
+/// The configuration that a server has after it has started with this one.
+pub(crate) fn in_force(mut config: Config) -> Config {
+    if config.maxmemory_bytes == 0 && config.flex().is_some() {
+        config.maxmemory_bytes = DEFAULT_LIMIT_BYTES;
+    }
+    config
 }
 
 /// Reads or changes the SSD of a machine.

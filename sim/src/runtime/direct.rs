@@ -59,8 +59,8 @@ impl SimDirectFile {
         self.world.on_env(|env| env.node(self.life.node).clock.monotonic(env.now))
     }
 
-    fn latency(&self) -> Nanos {
-        self.on_ssd(|ssd, random| 1 + random.below(self.latency_max) + ssd.delay(random))
+    fn latency(&self, operation: &Operation) -> Nanos {
+        self.on_ssd(|ssd, random| 1 + random.below(self.latency_max) + ssd.delay(operation, random))
     }
 
     fn perform(&self, operation: &Operation) -> Outcome {
@@ -105,7 +105,9 @@ impl DirectFile for SimDirectFile {
     fn submit(&self, operations: Vec<(u64, Operation)>) {
         for (id, operation) in operations {
             self.note_race(&operation);
-            self.running.borrow_mut().insert((Monotonic(self.now().0 + self.latency()), id), operation);
+            self.running
+                .borrow_mut()
+                .insert((Monotonic(self.now().0 + self.latency(&operation)), id), operation);
         }
         self.set_timer();
     }
@@ -119,7 +121,8 @@ impl DirectFile for SimDirectFile {
     }
 
     fn read_blocking(&self, offset: u64, length: usize) -> Outcome {
-        let (read, latency) = (Operation::Read { offset, length, is_urgent: true }, self.latency());
+        let read = Operation::Read { offset, length, is_urgent: true };
+        let latency = self.latency(&read);
         self.note_race(&read);
         self.world.on_env(|env| {
             let now = env.now;

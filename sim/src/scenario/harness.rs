@@ -5,6 +5,7 @@ use std::cell::Cell;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use seawall_base::protocol::client::Value;
@@ -75,6 +76,15 @@ where
     run_in(Options::default(), scenario, settings, simulate, judge)
 }
 
+/// Takes the first violation out of a run's thread. A panic that follows it is mostly its consequence.
+struct KeptViolation(Arc<OnceLock<String>>);
+
+impl Drop for KeptViolation {
+    fn drop(&mut self) {
+        replies::broken().into_iter().for_each(|text| _ = self.0.set(text));
+    }
+}
+
 /// Runs a scenario as [`run`] does, in a world with these options.
 pub(super) fn run_in<T, F>(
     options: Options,
@@ -87,20 +97,25 @@ where
     T: Default + Send + 'static,
     F: Future<Output = (Result<(), String>, T)> + 'static,
 {
-    let bug = settings.plant;
+    let (bug, earlier) = (settings.plant, Arc::new(OnceLock::new()));
+    let kept = earlier.clone();
     let report = Simulation::run(settings.seed, options, move |sim| {
         sim.stress();
         replies::begin(!scenario.starts_with("transcript"));
         crate::flex::begin(scenario, bug);
         let simulated = simulate(sim, bug);
         async {
+            let _kept = KeptViolation(kept);
             let (outcome, seen) = simulated.await;
             (replies::broken().map_or(outcome, Err), seen)
         }
     });
     let (trouble, seen) = match report.outcome {
         Outcome::Finished((outcome, seen)) => (outcome.err(), seen),
-        Outcome::Panicked(message) => (Some(format!("panicked: {message}")), T::default()),
+        Outcome::Panicked(message) => {
+            let earlier = earlier.get().map(|text| format!("{text}\nlater the run ")).unwrap_or_default();
+            (Some(format!("{earlier}panicked: {message}")), T::default())
+        }
     };
     let Judged { judgement, summary, history, loss } = judge(seen);
     Report {

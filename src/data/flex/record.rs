@@ -10,8 +10,6 @@
 //!
 //! The checksum also covers the offset and the segment's generation. So a write that was lost or went elsewhere is noticed.
 
-use seawall_base::injected;
-
 use super::extent::{Extent, UNIT_BYTES};
 use crate::dump::footer;
 
@@ -52,7 +50,6 @@ pub(super) fn seal(bytes: &mut [u8], offset: u64, generation: u64) -> Extent {
 
 fn checksum(bytes: &[u8], offset: u64, generation: u64) -> [u8; CHECKSUM_BYTES] {
     const ODD: u64 = 0x9e37_79b9_7f4a_7c15;
-    let generation = if injected!("flex-no-generation") { 0 } else { generation };
     let place = (generation.wrapping_mul(ODD) ^ offset).wrapping_mul(ODD);
     (footer::checksum(&bytes[CHECKSUM_BYTES..]) ^ place).max(1).to_le_bytes()
 }

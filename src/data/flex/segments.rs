@@ -65,7 +65,8 @@ impl Segments {
 
     pub(super) fn open(&mut self, segment: usize) -> Hold {
         (self.generations, self.count) = (self.generations + 1, self.count + 1);
-        let hold = Rc::new(Generation { segment, number: self.generations });
+        let number = if injected!("flex-no-generation") { 0 } else { self.generations };
+        let hold = Rc::new(Generation { segment, number });
         self.all.resize_with(self.all.len().max(segment + 1), || None);
         self.all[segment] = Some(Segment {
             hold: hold.clone(),

@@ -151,7 +151,9 @@ impl Engine {
         self.with_flex(|flex, engine| {
             engine.each_named(sender, request, |named| match engine.is_missing(named, now_ms) {
                 true => flex.tiering.fetch(waiter, &engine.keyspace.databases[named.db], &named.key),
-                false if named.needs_value => flex.tiering.waiters.pin(waiter, named.key.hash),
+                false if named.needs_value => {
+                    flex.tiering.pin(waiter, &engine.keyspace.databases[named.db], &named.key)
+                }
                 false => {}
             });
         });

@@ -98,7 +98,9 @@ impl Engine {
         let index = requests.range.next()?;
         let (request, prepared) = (requests.batch.request(index, requests.input), &requests.prepared[index]);
         let is_last = requests.range.is_empty();
-        let may_clear = !is_last && self.gets_only_replies(client);
+        let may_clear = !is_last
+            && self.gets_only_replies(client)
+            && !seawall_base::injected!("flex-gates-not-passed-again");
         let (flow, has_run) = self.run_through_gates(client, &request, prepared, out, laps.now());
         let kind = prepared
             .command

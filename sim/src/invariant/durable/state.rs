@@ -14,6 +14,7 @@ use seawall_ha::sentinel::{Group, Sentinel};
 use seawall_runtime::Monotonic;
 
 use super::twin::apart;
+use crate::flex;
 use crate::invariant::rule::{Checked, Rule};
 use crate::invariant::scene::{Machine, Scene};
 use crate::invariant::sentinel::Saved;
@@ -245,8 +246,9 @@ impl Rewrites {
         if !is_due {
             return Ok(());
         }
-        let wrong = load_config(initial_config(), &place.durable(path))
-            .map(|loaded| self.difference(&loaded, &engine.config));
+        let initial = flex::add_options(place.subjects.ids[place.machine], initial_config());
+        let wrong = load_config(initial, &place.durable(path))
+            .map(|loaded| self.difference(&flex::in_force(loaded), &engine.config));
         let wrong = wrong.unwrap_or_else(|why| Some(format!("would not start: {why}")));
         scene.demand(Rule::ConfigRewrite, place.machine, wrong.is_none(), || {
             format!("after a power loss, node {} {}", place.machine, wrong.unwrap_or_default())

@@ -17,9 +17,14 @@ use crate::topology::{Replicated, Topology, ask};
 /// Its name, and how it begins with some probability for each operation.
 type Fault = (&'static str, fn(&mut SsdFaults, f64));
 
-const DELAYS: [Fault; 3] = [
+const DELAYS: [Fault; 4] = [
     ("none", |_, _| ()),
     ("slow", |it, _| (it.slow, it.delay) = (1.0, Duration::ZERO..Duration::from_millis(15))),
+    // Other clients go on meanwhile, and empty the segment of such a read.
+    ("late reads", |it, _| {
+        (it.slow, it.delay, it.delays_only_reads) =
+            (0.005, Duration::from_millis(400)..Duration::from_millis(1500), true)
+    }),
     ("uneven", |it, _| (it.slow, it.delay) = (0.02, Duration::ZERO..Duration::from_millis(400))),
 ];
 const FAILURES: [Fault; 9] = [

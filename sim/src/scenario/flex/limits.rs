@@ -30,12 +30,16 @@ pub(super) const WRITERS_WAIT: Rule = Rule::new(
 );
 const BLOCKING: Rule =
     Rule::new("flex-blocking", "Only keys that a request has not declared are read blocking.");
+const ENDS: Rule = Rule::new("flex-request-ends", "No request has its values fetched again and again.");
 const IDLE: Rule = Rule::new("flex-idle", "An idle server has no pins and no I/O.");
 
 /// The values of the largest request.
 const REQUEST_BYTES_MAX: usize = 36 << 10;
 /// An operation may hang for 33 s.
 const BUSY_MAX: Duration = Duration::from_secs(45);
+/// Many times what all clients can ask for at once, and what a compaction of the whole file needs.
+const READS_MAX: u64 = 5000;
+const OPERATIONS_MAX: u64 = 30_000;
 /// Longer than two ticks of the server.
 const IDLE_MIN: Duration = Duration::from_millis(250);
 
@@ -43,9 +47,13 @@ pub(super) fn watch(setup: &Setup) {
     SimRuntime::spawn(watch_blocking_reads(setup.run.sim.clone()));
     for node in 0..setup.run.deployment.len() {
         let (deployment, has_room, mut is_excused) = (setup.run.deployment.clone(), setup.has_room, false);
+        let mut progress = (0, 0);
         World::current().observers.add(move |moment| {
-            let check =
-                |it: &Engine| check_memory(it, &mut is_excused).or_else(|| check_evictions(it, has_room));
+            let check = |it: &Engine| {
+                check_memory(it, &mut is_excused)
+                    .or_else(|| check_progress(it, &mut progress))
+                    .or_else(|| check_evictions(it, has_room))
+            };
             if moment.polled == deployment.id(node)
                 && let Some(finding) = deployment.inspect(node, check).flatten()
             {
@@ -63,6 +71,17 @@ fn check_memory(engine: &Engine, is_excused: &mut bool) -> Option<Finding> {
     let text =
         || format!("the data take {bytes} bytes with a maxmemory of {limit}: {:?}", tiering.store.counts());
     (bytes > limit + REQUEST_BYTES_MAX && !*is_excused).then(|| MEMORY.broken(text()))
+}
+
+/// `progress` has the number of uses of keys, and the number of reads at the last of them.
+fn check_progress(engine: &Engine, progress: &mut (u64, u64)) -> Option<Finding> {
+    let reads = engine.flex.as_ref()?.tiering.store.counters.borrow().reads;
+    let uses = engine.changes + engine.stats.keyspace_hits;
+    if uses != progress.0 {
+        *progress = (uses, reads);
+    }
+    (reads > progress.1 + READS_MAX)
+        .then(|| ENDS.broken(format!("{READS_MAX} values are fetched, and none is used")))
 }
 
 fn check_evictions(engine: &Engine, has_room: bool) -> Option<Finding> {
@@ -84,14 +103,15 @@ async fn watch_blocking_reads(sim: Simulation) {
 
 /// Call it while the clients are held.
 pub(super) async fn await_idle(run: &Run<Replicated>) -> Result<(), String> {
-    let deadline = run.now() + BUSY_MAX;
+    let operations = |node| on_ssd(run.machine(node), |ssd| ssd.operations);
+    let (deadline, first) = (run.now() + BUSY_MAX, [0, 1].map(operations));
     loop {
         let before = [0, 1].map(|node| operations_if_idle(run, node));
         run.pass(IDLE_MIN).await?;
         let is_busy =
             |node: &Number| before[*node].is_none() || before[*node] != operations_if_idle(run, *node);
         let Some(node) = (0..2).find(is_busy) else { return Ok(()) };
-        if run.now() > deadline {
+        if run.now() > deadline || operations(node) > first[node] + OPERATIONS_MAX {
             return Err(IDLE
                 .broken(format!("node {node} has no clients, and its SSD gets no rest"))
                 .servers([node])

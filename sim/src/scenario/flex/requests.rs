@@ -45,7 +45,7 @@ const TEMPLATES: [(u64, &str); 27] = [
     (1, "UNLINK $h $l $z $e"),
     (1, "DBSIZE"),
     // Its values exceed the queue of fetched values.
-    (1, "EVAL return(1) 20 $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s"),
+    (1, "EVAL return(1) 26 $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s"),
 ];
 
 pub(super) fn key(kind: &str, number: impl std::fmt::Display) -> String {

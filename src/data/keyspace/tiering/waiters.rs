@@ -59,6 +59,10 @@ impl Waiters {
         self.pins.contains_key(&hash) && !injected!("flex-no-pins")
     }
 
+    pub(super) fn add_bytes(&mut self, id: WaiterId, bytes: usize) {
+        self.get(id).bytes += bytes;
+    }
+
     /// Adds a read to a wait.
     pub(super) fn expect(&mut self, id: WaiterId, bytes: usize) -> Rc<Wait> {
         let waiter = self.get(id);
