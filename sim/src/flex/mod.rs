@@ -51,6 +51,11 @@ pub(crate) fn begin(scenario: &str, bug: Option<Bug>) {
     invariants::watch();
 }
 
+/// Whether servers of this run get cold values.
+pub(crate) fn is_on() -> bool {
+    IS_ON.get()
+}
+
 /// Adds the lines that the seed has for a machine, as a command line would.
 pub(crate) fn add_options(node: NodeId, mut config: Config) -> Config {
     let mut random = World::current().on_env(|env| env.seeds.stream("flex", node.0.into()));
