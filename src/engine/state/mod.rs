@@ -10,6 +10,7 @@ mod calling;
 pub(crate) mod cold;
 pub(crate) mod contract;
 pub(crate) mod data;
+mod fetching;
 mod files;
 pub(crate) mod holder;
 mod stepping;

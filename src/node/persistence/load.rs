@@ -118,6 +118,12 @@ pub(super) async fn read<R: Runtime>(
     }
 }
 
+/// With cold values, what a portion grows to must fit into the last 3 % of `maxmemory`.
+fn portion_bytes(engine: &Engine) -> usize {
+    let fitting = engine.flex.as_ref().map_or(usize::MAX, |_| engine.config.maxmemory_bytes as usize / 4096);
+    tuned!(PORTION_BYTES, 512..=4096).min(fitting.max(4096))
+}
+
 /// Passes a piece of RDB data to `take` until that returns true. Other tasks run meanwhile if it takes long.
 pub(crate) async fn in_portions<R: Runtime>(
     shared: &Shared<R>,
@@ -125,7 +131,8 @@ pub(crate) async fn in_portions<R: Runtime>(
     mut take: impl FnMut(&[u8]) -> io::Result<bool>,
 ) -> io::Result<bool> {
     let mut slice = R::now();
-    for portion in piece.chunks(tuned!(PORTION_BYTES, 512..=4096)) {
+    let portions = piece.chunks(portion_bytes(&shared.engine.borrow()));
+    for portion in portions {
         if R::now() - slice > SLICE {
             R::yield_now().await;
             slice = R::now();

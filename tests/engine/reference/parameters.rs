@@ -135,6 +135,7 @@ fn checked_text(name: &str) -> &'static str {
         "appenddirname" | "appendfilename" | "dbfilename" => "a name, not a path",
         "bf-error-rate" | "bf.bloom-tightening-ratio" => "a number between 0 and 1",
         "cluster-announce-hostname" => "a host name",
+        "flex-hot-threshold" => "a number, 0 to 0.95",
         "otlp-endpoint" => "`http://HOST:PORT`, with or without a path",
         "preload-file" => "`aof:MANIFEST` or `rdb:FILE`",
         "proc-title-template" => {

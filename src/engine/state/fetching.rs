@@ -1,0 +1,50 @@
+//! Fetches and pins the cold values that a module's state needs.
+
+use seawall_base::sometimes;
+use seawall_data::keyspace::Key;
+use seawall_data::keyspace::tiering::WaiterId;
+
+use crate::Engine;
+use crate::flex::STATE_WAITER;
+
+/// Pins the changed keys that the state has not read yet. It never waits.
+const CHANGES_WAITER: WaiterId = STATE_WAITER - 1;
+
+impl Engine {
+    /// Fetches the batch of the last step, if it has asked for one, in place of the waiter's earlier batch.
+    pub(crate) fn fetch_wanted(&mut self, waiter: WaiterId) {
+        let Some(flex) = self.flex.as_mut().filter(|it| !it.wanted.keys.borrow().is_empty()) else { return };
+        sometimes!("flex: search waits for values");
+        flex.tiering.waiters.remove(waiter);
+        for name in flex.wanted.keys.take() {
+            flex.tiering.fetch(waiter, &self.keyspace.databases[0], &self.keyspace.hasher().key(&name));
+        }
+    }
+
+    pub(crate) fn unpin(&mut self, waiter: WaiterId) {
+        self.flex.iter_mut().for_each(|flex| _ = flex.tiering.waiters.remove(waiter));
+    }
+
+    /// A value whose TTL has changed keeps its record, so it could become cold without a spill.
+    pub(crate) fn pin_changed(&mut self, key: &Key<'_>) {
+        self.flex.iter_mut().for_each(|flex| flex.tiering.waiters.pin(CHANGES_WAITER, key.hash));
+    }
+
+    pub(super) fn unpin_changed(&mut self) {
+        if self.flex.is_some() && !self.is_state_behind() {
+            self.unpin(CHANGES_WAITER);
+        }
+    }
+
+    /// Whether the state reads a key's value after each change.
+    #[inline(never)]
+    pub(crate) fn state_follows(&self, db: usize, key: &Key<'_>) -> bool {
+        db == 0 && self.keyspace.databases[0].get(key).is_some_and(|entry| self.state().follows(entry))
+    }
+
+    /// Whether the state's own work waits for cold values.
+    #[doc(hidden)]
+    pub fn state_waits_for_disk(&self) -> bool {
+        self.flex.as_ref().is_some_and(|flex| flex.tiering.waiters.is_waiting(STATE_WAITER))
+    }
+}
