@@ -15,10 +15,8 @@ fn all_types_answer_as_in_memory() {
     assert!(figure(&mut of_cold, "flex_reads") > 10);
     of_cold.run(&["DEBUG RELOAD"]);
     assert_alike(&before, &answers(&mut of_cold), "after a save and a load");
-    // These two have the time at which they were written.
-    [&mut of_hot, &mut of_cold]
-        .into_iter()
-        .for_each(|it| it.run(&["PERSIST gone-soon", "XACK stream g 1-1"]));
+    // PFCOUNT stores its result in the value.
+    answers(&mut of_hot);
     assert_eq!(of_hot.ask(&["DEBUG", "DIGEST"]), of_cold.ask(&["DEBUG", "DIGEST"]));
 }
 
