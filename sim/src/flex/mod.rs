@@ -44,7 +44,9 @@ pub(crate) fn begin(scenario: &str, bug: Option<Bug>) {
         && bug.is_none()
         && scenario != "transcripts"
         && !scenario.starts_with("flex-");
-    IS_ON.set(Variation::current().and_then(|it| it.has_flex).unwrap_or(is_drawn));
+    // Its machines run several servers, and an SSD has one file.
+    let is_possible = scenario != "sentinel-groups";
+    IS_ON.set(is_possible && Variation::current().and_then(|it| it.has_flex).unwrap_or(is_drawn));
     if IS_ON.get() && random.percent(SMALL_SIZES_PERCENT) {
         probe::shrink_flex_sizes();
     }
