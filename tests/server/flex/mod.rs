@@ -11,6 +11,8 @@ use crate::process::{Client, OURS, Server, TestDir};
 
 const ALL_COLD: &[&str] = &["--enable-flex", "yes", "--flex-all-cold", "yes", "--save", ""];
 const SMALL: &[&str] = &["--enable-flex", "yes", "--maxmemory", "16mb", "--save", ""];
+/// The `maxmemory` of [`SMALL`], and four buffers of 1 MB for writes to the file.
+const USED_BYTES_MAX: usize = (16 + 4) << 20;
 const VALUE_BYTES: usize = 8 << 10;
 
 fn figure(client: &mut Client, name: &str) -> usize {
@@ -48,7 +50,7 @@ fn data_beyond_maxmemory_are_served_saved_and_loaded() {
     let server = Server::start(OURS, &test_dir.0, SMALL);
     let client = &mut server.client();
     assert_values(client, 0..KEYS);
-    assert!(figure(client, "used_memory_peak") < 17 << 20);
+    assert!(figure(client, "used_memory_peak") <= USED_BYTES_MAX);
     assert_eq!(figure(client, "flex_blocking_reads"), 0);
     assert!(figure(client, "flex_spilled_bytes") < KEYS * VALUE_BYTES * 11 / 10, "a scan writes nothing");
 }

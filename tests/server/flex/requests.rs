@@ -2,7 +2,7 @@
 
 use seawall::protocol::client::Value;
 
-use super::{ALL_COLD, SMALL, figure, fill};
+use super::{ALL_COLD, SMALL, USED_BYTES_MAX, figure, fill};
 use crate::process::Server;
 use crate::sample::{self, answers, assert_alike};
 
@@ -65,7 +65,7 @@ fn a_script_reads_more_than_the_memory_holds() {
     let server = Server::ours(SMALL);
     fill(&mut server.client(), 4000);
     let used = server.client().ask(&["EVAL", SCRIPT, "0"]);
-    assert!(matches!(used, Value::Integer(bytes) if bytes < 17 << 20), "{used:?}");
+    assert!(matches!(used, Value::Integer(bytes) if bytes as usize <= USED_BYTES_MAX), "{used:?}");
 }
 
 #[test]
