@@ -74,6 +74,8 @@ mod waiting;
 mod wire;
 
 pub use dry_run::check_config;
+#[doc(hidden)]
+pub use flex::opening::flex_warnings;
 pub use options::{ApplyHook, Faults, NodeOptions};
 pub use persistence::check_data_files;
 #[allow(deprecated, reason = "programs of earlier versions use them")]

@@ -1,6 +1,6 @@
 //! The device for the file of cold values. Nothing on it is durable, so it needs no model of power loss.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -24,6 +24,8 @@ pub(crate) struct SsdFaults {
     pub delay: Range<Duration>,
     pub delays_only_reads: bool,
     pub read_error: f64,
+    /// It strikes each offset at most once, so a repeated read succeeds.
+    pub single_read_error: f64,
     /// A part of such a write arrives. Allocations and releases fail too.
     pub write_error: f64,
     /// No allocation succeeds.
@@ -82,7 +84,7 @@ pub(crate) struct Ssd {
     /// The free space that a server finds at its start.
     pub free_bytes: Option<u64>,
     pub faults: SsdFaults,
-    /// Whether a fault has struck since the file was opened.
+    /// Whether a fault has struck since the file was opened. A lack of space does not count.
     pub has_failed: bool,
     /// The number of operations so far.
     pub operations: u64,
@@ -92,12 +94,14 @@ pub(crate) struct Ssd {
     /// What the file would hold if no write had been damaged.
     meant: Image,
     last_write_offset: u64,
+    /// Where `single_read_error` has struck.
+    failed_offsets: BTreeSet<u64>,
 }
 
 impl Ssd {
     /// Empties the file.
     pub fn open(&mut self) {
-        (self.actual, self.meant, self.has_failed) = Default::default();
+        (self.actual, self.meant, self.has_failed, self.failed_offsets) = Default::default();
     }
 
     /// Ends all faults, and undoes their damage.
@@ -134,7 +138,6 @@ impl Ssd {
     }
 
     fn allocate(&mut self, random: &mut Random) -> io::Result<()> {
-        self.has_failed |= self.faults.is_full;
         match self.faults.is_full {
             true => Err(io::ErrorKind::StorageFull.into()),
             false => self.may_fail(self.faults.write_error, random),
@@ -143,6 +146,10 @@ impl Ssd {
 
     fn read(&mut self, offset: u64, length: usize, random: &mut Random) -> Outcome {
         self.may_fail(self.faults.read_error, random)?;
+        if !self.failed_offsets.contains(&offset) {
+            self.may_fail(self.faults.single_read_error, random)
+                .inspect_err(|_| _ = self.failed_offsets.insert(offset))?;
+        }
         Ok(self.may_flip(self.actual.read(offset, length), self.faults.flipped_in_read, random))
     }
 

@@ -104,8 +104,9 @@ pub(crate) struct SlowDisk {
     pub block: Range<Duration>,
 }
 
-/// Makes a disk slow or full, or makes its syncs fail.
+/// Makes a disk slow or full, or makes its syncs fail. An SSD with cold values may get a fault too.
 pub(crate) fn break_disk(sim: &Simulation, node: NodeId, harm: Harm, slow: &SlowDisk) {
+    crate::flex::break_ssd(sim, node);
     let used = sim.used_bytes(node);
     sim.change_disk(node, |disk| match harm {
         Harm::FullDisk => disk.capacity_bytes = used,
@@ -120,6 +121,7 @@ pub(crate) fn break_disk(sim: &Simulation, node: NodeId, harm: Harm, slow: &Slow
 
 /// Undoes [`break_disk`]. Other faults of the disk stay.
 pub(crate) fn mend_disk(sim: &Simulation, node: NodeId, harm: Harm) {
+    crate::flex::mend_ssd(node);
     let usual = DiskSettings::default();
     sim.change_disk(node, |disk| match harm {
         Harm::FullDisk => disk.capacity_bytes = usual.capacity_bytes,

@@ -49,6 +49,12 @@ pub(crate) fn add_server(process: &Process) {
     }
 }
 
+/// Whether this machine runs a member of a group or a cluster that has cold values.
+pub(super) fn is_member(node: NodeId) -> bool {
+    let is_member = |engine: &Engine| engine.config.group.is_enabled() || engine.config.has_bus();
+    SERVERS.with_borrow(|all| all.get(&node)?.process.inspect(is_member)) == Some(true)
+}
+
 /// Checks each such server after each of its polls, until one has failed.
 pub(super) fn watch() {
     World::current().observers.add(|Moment { now, polled, .. }| {

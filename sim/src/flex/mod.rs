@@ -1,6 +1,7 @@
 //! Cold values (`enable-flex`) in the named scenarios: the seed turns them on for some servers. All other checks apply
 //! as they are, so the model is the server without them.
 
+mod faults;
 mod invariants;
 
 use std::cell::Cell;
@@ -16,6 +17,7 @@ use crate::environment::NodeId;
 use crate::probe;
 use crate::variation::Variation;
 use crate::world::World;
+pub(crate) use faults::{break_ssd, mend_ssd};
 pub(crate) use invariants::{EXITS, add_server};
 
 const RUNS_PERCENT: u64 = 20;
@@ -36,6 +38,7 @@ const DEFAULT_LIMIT_BYTES: u64 = 8 << 30;
 pub(crate) const ENABLED: &str = "enable-flex yes\nflex-storage-path /ssd\n";
 
 thread_local!(static IS_ON: Cell<bool> = const { Cell::new(false) });
+thread_local!(static ONLY_PORT: Cell<Option<u16>> = const { Cell::new(None) });
 
 /// Decides about the run of this thread. Transcripts have figures of memory, and a bug has to be found by known seeds.
 pub(crate) fn begin(scenario: &str, bug: Option<Bug>) {
@@ -44,9 +47,7 @@ pub(crate) fn begin(scenario: &str, bug: Option<Bug>) {
         && bug.is_none()
         && scenario != "transcripts"
         && !scenario.starts_with("flex-");
-    // Its machines run several servers, and an SSD has one file.
-    let is_possible = scenario != "sentinel-groups";
-    IS_ON.set(is_possible && Variation::current().and_then(|it| it.has_flex).unwrap_or(is_drawn));
+    IS_ON.set(Variation::current().and_then(|it| it.has_flex).unwrap_or(is_drawn));
     if IS_ON.get() && random.percent(SMALL_SIZES_PERCENT) {
         probe::shrink_flex_sizes();
     }
@@ -56,6 +57,13 @@ pub(crate) fn begin(scenario: &str, bug: Option<Bug>) {
 /// Whether servers of this run get cold values.
 pub(crate) fn is_on() -> bool {
     IS_ON.get()
+}
+
+/// For machines with several servers: an SSD has one file, so only the servers at one of these ports may use it.
+pub(crate) fn choose_port(ports: &[u16]) {
+    if is_on() {
+        ONLY_PORT.set(Some(World::current().on_env(|env| env.seeds.stream("flex port", 0)).pick(ports)));
+    }
 }
 
 /// Adds the lines that the seed has for a machine, as a command line would.
@@ -71,6 +79,9 @@ pub(crate) fn add_options(node: NodeId, mut config: Config) -> Config {
 
 /// Adds the options of the server that starts, and mounts its SSD.
 pub(crate) fn configure(config: Config) -> Config {
+    if ONLY_PORT.get().is_some_and(|port| port != config.port) {
+        return config;
+    }
     let node = World::current().life().node;
     let config = add_options(node, config);
     let is_apart = |path: &Path| path != config.in_directory("") && path != Path::new(&config.dir);

@@ -63,6 +63,7 @@ impl Fleet {
     /// Starts these servers, each on its machine.
     pub fn start(sim: &Simulation, bug: Option<Bug>, servers: Vec<Server>) -> Fleet {
         let count = servers.iter().map(|server| server.machine + 1).max().unwrap_or(0);
+        crate::flex::choose_port(&Vec::from_iter(servers.iter().map(|server| server.port)));
         let servers = Rc::new(servers);
         let add = |machine: usize| {
             let all = Rc::downgrade(&servers);

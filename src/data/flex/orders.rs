@@ -144,11 +144,14 @@ impl Orders {
 
 impl Running {
     fn trouble(&self) -> Option<Trouble> {
-        use io::ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull, TimedOut};
         let is_of_write = matches!(self.repeated.as_ref()?, Operation::Write { .. });
-        let overdue = self.order.is_overdue().then(|| TimedOut.into());
+        let overdue = self.order.is_overdue().then(|| io::ErrorKind::TimedOut.into());
         let error = self.error.as_ref().or(overdue.as_ref())?;
-        let is_full = matches!(error.kind(), StorageFull | QuotaExceeded | FileTooLarge);
-        Some(Trouble { is_of_write, is_full, text: error.to_string() })
+        Some(Trouble { is_of_write, is_full: is_out_of_space(error), text: error.to_string() })
     }
+}
+
+pub(super) fn is_out_of_space(error: &io::Error) -> bool {
+    use io::ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
+    matches!(error.kind(), StorageFull | QuotaExceeded | FileTooLarge)
 }

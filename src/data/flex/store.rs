@@ -9,7 +9,7 @@ use seawall_base::disk::{Operation, Outcome};
 use seawall_base::sometimes;
 
 use super::extent::{Extent, FILE_BYTES_MAX, Owner};
-use super::orders::{Order, Orders};
+use super::orders::{Order, Orders, is_out_of_space};
 use super::record::Record;
 use super::segments::{Hold, Segments};
 use super::sizes::Sizes;
@@ -202,9 +202,11 @@ impl Store {
 
     /// An operation has ended.
     pub fn on_outcome(&self, id: u64, outcome: Outcome) {
+        // A full disk is sound, and the status reports it.
+        let is_full = outcome.as_ref().is_err_and(is_out_of_space);
         if self.orders.borrow_mut().on_outcome(id, outcome) {
             sometimes!("flex: write or allocation fails");
-            self.counters.borrow_mut().errors += 1;
+            self.counters.borrow_mut().errors += u64::from(!is_full);
         }
     }
 

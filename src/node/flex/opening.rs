@@ -10,8 +10,8 @@ use seawall_base::sometimes;
 use seawall_config::Config;
 use seawall_data::flex::{BlockingDisk, Extent, Sizes};
 use seawall_engine::Engine;
-use seawall_runtime::Runtime;
 use seawall_runtime::direct::{DirectFile, Outcome};
+use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::{error, info, warn};
 
 const NAME: &str = "values.flex";
@@ -36,10 +36,32 @@ pub(crate) fn check<R: Runtime>(config: &Config) -> io::Result<()> {
             io::Error::new(io::ErrorKind::PermissionDenied, format!("this user may not write {NAME} there"));
         return Err(unusable(&directory, &error));
     }
-    if R::file_system(&directory).is_some_and(|it| it.is_in_memory) {
-        warn!("flex-storage-path {} is on a tmpfs, so cold values still take memory.", directory.display());
-    }
     Ok(())
+}
+
+/// What a start would log about the place of the file.
+pub fn flex_warnings<R: Runtime>(config: &Config) -> Vec<String> {
+    // A start empties the file. Its length includes holes, so this errs towards no warning.
+    let length = |directory: &Path| R::open(&directory.join(NAME), OpenMode::Read)?.length();
+    warnings::<R>(config, config.flex().and_then(|it| length(&it.directory).ok()).unwrap_or(0))
+}
+
+fn warnings<R: Runtime>(config: &Config, file_bytes: u64) -> Vec<String> {
+    let Some(settings) = config.flex() else { return Vec::new() };
+    let directory = &settings.directory;
+    let in_memory = R::file_system(directory).filter(|it| it.is_in_memory).map(|_| {
+        format!("flex-storage-path {} is on a tmpfs, so cold values still take memory.", directory.display())
+    });
+    let too_small = R::available_bytes(directory)
+        .map(|free| free.saturating_add(file_bytes))
+        .filter(|free| Some(*free) < settings.storage_bytes_max)
+        .map(|free| {
+            format!(
+                "flex-max-storage is more than the {free} bytes that are free in {}.",
+                directory.display()
+            )
+        });
+    in_memory.into_iter().chain(too_small).collect()
 }
 
 fn unusable(directory: &Path, error: &io::Error) -> io::Error {
@@ -66,11 +88,7 @@ pub(crate) fn open<R: Runtime>(engine: &mut Engine) -> io::Result<Option<Rc<Open
         path.display(),
         settings.storage_bytes_max.unwrap_or(bytes)
     );
-    if let Some(free) =
-        R::available_bytes(&settings.directory).filter(|it| Some(*it) < settings.storage_bytes_max)
-    {
-        warn!("flex-max-storage is more than the {free} bytes that are free there.");
-    }
+    warnings::<R>(&engine.config, 0).iter().for_each(|warning| warn!("{warning}"));
     let opened = Rc::new(Opened { file, path, is_inspected: Cell::new(false) });
     engine.enable_flex(sizes, Box::new(Blocking::<R>(opened.clone(), PhantomData)), bytes);
     Ok(Some(opened))

@@ -5,6 +5,30 @@ use std::os::unix::fs::PermissionsExt;
 use super::{ALL_COLD, assert_values, fill};
 use crate::process::{OURS, Server, TestDir};
 
+fn check_config(test_dir: &TestDir, options: &[&str]) -> (bool, String) {
+    let check = std::process::Command::new(OURS)
+        .arg("--check-config")
+        .args(options)
+        .current_dir(&test_dir.0)
+        .output()
+        .unwrap();
+    let said = String::from_utf8([check.stdout, check.stderr].concat()).unwrap();
+    (check.status.success(), said)
+}
+
+#[test]
+fn the_start_and_the_check_warn_of_limits_beyond_the_machine() {
+    let test_dir = TestDir::new("flex-warnings");
+    let options = [ALL_COLD, &["--flex-max-storage", "100000gb", "--maxmemory", "100000gb"]].concat();
+    let (is_valid, said) = check_config(&test_dir, &options);
+    let server = Server::start(OURS, &test_dir.0, &options);
+    for warning in ["flex-max-storage is more than", "maxmemory is more than"] {
+        assert!(is_valid && said.contains(warning), "{said}");
+        assert!(server.log().contains(warning), "{}", server.log());
+        assert!(!check_config(&test_dir, ALL_COLD).1.contains(warning));
+    }
+}
+
 #[test]
 fn a_wrong_setting_is_named_by_the_start_and_by_the_check() {
     let test_dir = TestDir::new("flex-wrong");
@@ -16,14 +40,8 @@ fn a_wrong_setting_is_named_by_the_start_and_by_the_check() {
         let options = [ALL_COLD, &setting].concat();
         let mut server = Server::spawn(OURS, &test_dir.0, &options);
         assert!(!server.ended().success() && server.log().contains(cause), "{}", server.log());
-        let check = std::process::Command::new(OURS)
-            .arg("--check-config")
-            .args(options)
-            .current_dir(&test_dir.0)
-            .output()
-            .unwrap();
-        let said = String::from_utf8([check.stdout, check.stderr].concat()).unwrap();
-        assert!(!check.status.success() && said.contains(cause), "{said}");
+        let (is_valid, said) = check_config(&test_dir, &options);
+        assert!(!is_valid && said.contains(cause), "{said}");
     }
 }
 

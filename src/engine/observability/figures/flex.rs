@@ -55,7 +55,7 @@ pub(super) const ROWS: &[Row] = &[
         }),
     ),
     own(
-        "Reads and writes that have failed, and wrong checksums.",
+        "Reads and writes that have failed, and wrong checksums. A full disk does not count.",
         counter("flex_errors", Count, |view| of_store(view, |it| it.counters.borrow().errors)),
     ),
     own(

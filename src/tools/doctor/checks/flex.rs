@@ -22,7 +22,7 @@ pub const CHECKS: &[Check] = &[
         name: "flex-errors",
         run: |survey| for_nodes(survey, errors),
         risk: "A cold value that cannot be read ends the server without a save. A cache evicts its key instead.",
-        fix: "Its log and the kernel's have the cause. Free space, or move flex-storage-path to a sound disk. CONFIG RESETSTAT clears the count.",
+        fix: "Its log and the kernel's have the cause. Move flex-storage-path to a sound disk. CONFIG RESETSTAT clears the count.",
     },
     Check {
         name: "flex-memory",
