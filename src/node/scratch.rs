@@ -9,7 +9,7 @@ use seawall_engine::Prepared;
 use seawall_engine::session::SessionHandle;
 
 /// Size of one read from a socket. It is that of Redis, so that clients with long pipelines take turns often.
-const READ_BYTES: usize = 16 * 1024;
+pub(super) const READ_BYTES: usize = 16 * 1024;
 
 /// Maximum number of spare buffers for held replies.
 const SPARE_MAX: usize = 64;

@@ -16,6 +16,7 @@ use tokio::io::{AsyncRead, ReadBuf};
 
 use super::Connection;
 use crate::clock::now;
+use crate::scratch::READ_BYTES;
 
 /// Why a client no longer waits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -53,7 +54,7 @@ impl<R: Runtime> Connection<R> {
 
     /// Waits for the end of a pause, or until the client is woken. Earlier replies are sent meanwhile. Like
     /// in Redis, the requests of a client that is gone by then are dropped: it may have sent them again.
-    /// Those that wait for the budget or the disk are kept.
+    /// Those that wait for the budget or the disk are kept, up to the first that may block.
     pub async fn wait(&mut self, until: Monotonic) -> Wake {
         if until <= R::now() {
             // A request that works in slices only lets others run. It is completed even if its client has
@@ -62,20 +63,21 @@ impl<R: Runtime> Connection<R> {
             self.unparsed = !self.input.is_empty();
             return Wake::Answered;
         }
-        // While DEBUG SLEEP lasts, nothing may be read. Nor for a client that outruns the disk: its input would fill the memory.
         self.has_waited_for_disk = self.shared.engine.borrow().has_waited_for_disk(self.client);
-        let mut may_read = !self.has_waited_for_disk && self.shared.frozen_until.get() <= R::now();
-        let is_kept = self.shared.engine.borrow().is_postponed(self.client);
+        let is_kept = self.has_waited_for_disk || self.shared.engine.borrow().is_postponed(self.client);
+        // While DEBUG SLEEP lasts, nothing may be read.
+        let may_read = self.shared.frozen_until.get() <= R::now();
         let mut sleep = std::pin::pin!(R::sleep_until(until));
         let wake = std::future::poll_fn(|cx| {
             if self.shared.clone().poll_mailbox(self.client, cx) {
                 self.take_outbox();
+                if may_read && is_kept {
+                    self.look_for_close(cx);
+                }
                 return Poll::Ready(Wake::Answered);
             }
             let has_failed = matches!(self.poll_flush(cx), Poll::Ready(Err(_)));
-            let has_closed = !has_failed && may_read && self.poll_gone(cx).is_ready();
-            may_read &= !has_closed;
-            if has_failed || has_closed && !is_kept {
+            if has_failed || may_read && self.look_for_close(cx) && !is_kept {
                 sometimes!("client: leaves during a pause");
                 return Poll::Ready(Wake::Gone);
             }
@@ -84,6 +86,14 @@ impl<R: Runtime> Connection<R> {
         .await;
         self.unparsed = !self.input.is_empty();
         wake
+    }
+
+    /// Reads once, and returns whether the client has left. Little is read from one that outruns the disk: its input
+    /// would fill the memory.
+    fn look_for_close(&mut self, cx: &mut Context<'_>) -> bool {
+        let has_room = !self.has_waited_for_disk || self.input.len() <= READ_BYTES;
+        self.has_left = self.has_left || has_room && self.poll_gone(cx).is_ready();
+        self.has_left
     }
 
     /// Answers the client because its timeout has ended. While DEBUG SLEEP lasts, no client is answered; then

@@ -78,6 +78,8 @@ pub(super) struct Connection<R: Runtime> {
     has_killed: bool,
     /// Its last wait was for a cold value or for room.
     has_waited_for_disk: bool,
+    /// The client has closed while requests of it were waiting that still run.
+    has_left: bool,
     /// While traces are on: since when replies wait at the gate.
     held_since: Option<UnixTime>,
 }
@@ -154,6 +156,7 @@ impl<R: Runtime> Connection<R> {
             was_loan_short: false,
             has_killed: false,
             has_waited_for_disk: false,
+            has_left: false,
             held_since: None,
         }
     }

@@ -80,8 +80,8 @@ impl<R: Runtime> Connection<R> {
         let mut engine = shared.engine.borrow_mut();
         loop {
             let limits = limits(&engine, self.client);
-            // A request that authenticates changes the limits for the next one.
-            let batch_max = if limits.authenticated { batch_max(&engine) } else { 1 };
+            // A request that authenticates changes the limits for the next one. Those of a client that has left are checked singly.
+            let batch_max = if limits.authenticated && !self.has_left { batch_max(&engine) } else { 1 };
             let rest = &input[consumed..];
             let parsed = self.parser.parse(rest, &limits, batch_max, &mut scratch.batch);
             engine.fill_gaps(true);
@@ -125,6 +125,11 @@ impl<R: Runtime> Connection<R> {
     ) -> Option<(usize, Progress)> {
         let Scratch { batch, prepared, output, .. } = scratch;
         engine.prepare_all(engine.sessions[self.client].db, batch, input, prepared);
+        if self.has_left && prepared.first().is_some_and(|it| engine.is_blocking_write(self.client, it)) {
+            // It could take an element that was pushed after the client had left.
+            self.ending = true;
+            return None;
+        }
         let (mut laps, mut next) = (laps::<R>(), 0);
         // Requests for votes arrive together if many primaries fail at once. One save covers them all.
         let mut saves = Vec::new();

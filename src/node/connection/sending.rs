@@ -135,6 +135,7 @@ impl<R: Runtime> Connection<R> {
         let has_more = self.has_waited_for_disk && self.unparsed;
         if has_more {
             self.output.clear();
+            self.has_left = true;
         }
         has_more
     }

@@ -76,6 +76,19 @@ fn the_requests_of_a_client_that_closes_at_once_still_run() {
 }
 
 #[test]
+fn a_client_that_has_left_while_it_waited_takes_no_element() {
+    let server = Server::ours(ALL_COLD);
+    let client = &mut server.client();
+    let mut requests = vec![vec!["INCR", "n"]; 300];
+    requests.push(vec!["BLPOP", "jobs", "0"]);
+    server.client().send_all(&requests);
+    client.run(&["RPUSH jobs one"]);
+    server.wait_until("all have run", |it| it.ask(&["GET", "n"]) == Value::Bulk(b"300".to_vec()));
+    server.wait_until("it is closed", |it| figure(it, "connected_clients") == 2);
+    assert_eq!(client.ask(&["LLEN", "jobs"]), Value::Integer(1));
+}
+
+#[test]
 fn a_value_in_use_stays_hot_when_the_rest_is_above_the_threshold() {
     let server = Server::ours(&[SMALL, &["--flex-hot-threshold", "0.5"]].concat());
     let client = &mut server.client();

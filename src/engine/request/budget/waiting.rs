@@ -93,6 +93,17 @@ impl Engine {
             || self.sessions.room.is_too_much_for_one(self.sessions[client].held().unsent)
     }
 
+    /// Whether this request of a client may block until it can take something, as BLPOP does.
+    #[cold]
+    #[doc(hidden)]
+    pub fn is_blocking_write(&self, client: SessionHandle, request: &crate::Prepared) -> bool {
+        let row = request
+            .command
+            .filter(|_| self.sessions[client].transaction.is_none())
+            .map(|id| self.table.row(id));
+        row.is_some_and(|it| it.has(Flag::Blocking) && it.has(Flag::Write))
+    }
+
     fn is_met(&self, need: Need) -> bool {
         let room = &self.sessions.room;
         match need {
