@@ -14,6 +14,8 @@ use super::segments::Hold;
 use super::store::Store;
 
 const WRITES_MAX: usize = 3;
+/// Smaller writes would mostly be padding.
+const BLOCK_BYTES_MIN: usize = 64 << 10;
 
 /// A record that is appended.
 pub(crate) struct Appended {
@@ -36,11 +38,19 @@ pub(crate) struct Appender {
     /// Where the block goes.
     offset: u64,
     block: Vec<u8>,
+    /// The usual size of a write.
+    block_bytes: usize,
     records: VecDeque<Appended>,
     writes: VecDeque<Write>,
 }
 
 impl Appender {
+    /// Chooses the size of blocks, so that all together fit into this memory.
+    pub fn fit_into(&mut self, store: &Store, bytes: usize) {
+        let part = (bytes / (WRITES_MAX + 1)).max(BLOCK_BYTES_MIN);
+        self.block_bytes = (part - part % store.sizes.alignment()).min(store.sizes.block_bytes());
+    }
+
     /// Whether the disk has to catch up first.
     pub fn is_busy(&self) -> bool {
         self.writes.len() >= WRITES_MAX
@@ -69,21 +79,21 @@ impl Appender {
         if store.free_segments() < usize::from(needs_segment) + usize::from(original.is_none()) {
             return None;
         }
-        if needs_segment || self.block.len() + bytes.len() > store.sizes.block_bytes() {
+        if needs_segment || self.block.len() + bytes.len() > self.block_bytes {
             self.flush(store);
         }
         if bytes.len() > self.room_bytes(store) {
             self.open_next(store, original.is_none())?;
         }
-        let extent = self.add(store, bytes)?;
+        let extent = self.add(bytes)?;
         self.records.push_back(Appended { owner, extent, original });
         Some(extent)
     }
 
-    fn add(&mut self, store: &Store, bytes: &[u8]) -> Option<Extent> {
+    fn add(&mut self, bytes: &[u8]) -> Option<Extent> {
         let start = self.block.len();
-        if start > store.sizes.block_bytes() / 16 {
-            self.block.reserve_exact(store.sizes.block_bytes().saturating_sub(start));
+        if start > self.block_bytes / 64 {
+            self.block.reserve_exact(self.block_bytes.saturating_sub(start));
         }
         self.block.extend_from_slice(bytes);
         Some(record::seal(&mut self.block[start..], self.offset + start as u64, self.open.as_ref()?.number))

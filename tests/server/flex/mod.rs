@@ -11,8 +11,8 @@ use crate::process::{Client, OURS, Server, TestDir};
 
 const ALL_COLD: &[&str] = &["--enable-flex", "yes", "--flex-all-cold", "yes", "--save", ""];
 const SMALL: &[&str] = &["--enable-flex", "yes", "--maxmemory", "16mb", "--save", ""];
-/// The `maxmemory` of [`SMALL`], and four buffers of 1 MB for writes to the file.
-const USED_BYTES_MAX: usize = (16 + 4) << 20;
+/// The `maxmemory` of [`SMALL`], and what one request may add.
+const USED_BYTES_MAX: usize = 17 << 20;
 const VALUE_BYTES: usize = 8 << 10;
 
 fn figure(client: &mut Client, name: &str) -> usize {

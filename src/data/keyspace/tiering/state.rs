@@ -42,7 +42,7 @@ impl Memory {
         self.used > self.tight_bytes()
     }
 
-    fn tight_bytes(self) -> usize {
+    pub(super) fn tight_bytes(self) -> usize {
         self.limit - self.limit / 32
     }
 

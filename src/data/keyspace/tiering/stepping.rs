@@ -53,6 +53,7 @@ impl Tiering {
         now: Monotonic,
     ) -> bool {
         self.begin_reads(memory, now);
+        self.appender.fit_into(&self.store, memory.limit - memory.tight_bytes());
         self.store.tend_space();
         let has_more = self.compact(keyspaces) | self.spill(keyspaces, memory, stays_hot);
         if !has_more && !self.appender.is_busy() {
