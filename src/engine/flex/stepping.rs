@@ -58,6 +58,7 @@ impl Engine {
         {
             self.break_watches(|_| true);
         }
+        has_more |= self.read_for_sample();
         self.settle_losses(now);
         if self.keyspace.has_failed_snapshot() {
             self.abort_failed_snapshot();

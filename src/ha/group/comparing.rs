@@ -116,19 +116,20 @@ impl Group {
         self.comparing.pending.as_ref().map(|(_, sample)| sample.position.offset)
     }
 
-    /// The data have reached this offset. `repeat` takes a sample of the same keys here, if it can.
-    pub fn compare(&mut self, applied: u64, repeat: impl FnOnce(&Sample) -> Option<Sample>) {
-        let Some((number, theirs)) = self.comparing.pending.take_if(|(_, it)| it.position.offset <= applied)
-        else {
-            return;
-        };
-        let raft = self
-            .raft()
-            .filter(|raft| theirs.position.offset == applied && raft.log().contains(theirs.position));
-        let Some((primary, own)) = raft.and_then(|raft| raft.primary().zip(repeat(&theirs))) else { return };
+    /// The data have reached this offset. Returns the primary's sample of it, with the number of the comparison.
+    pub fn take_sample(&mut self, applied: u64) -> Option<(u64, Sample)> {
+        let (number, theirs) = self.comparing.pending.take_if(|(_, it)| it.position.offset <= applied)?;
+        (theirs.position.offset == applied && self.raft()?.log().contains(theirs.position))
+            .then_some((number, theirs))
+    }
+
+    /// Answers with a sample of the same keys at the same position. The data may have moved on since.
+    pub fn answer_sample(&mut self, number: u64, own: &Sample, theirs: &Sample) {
+        let primary = self.raft().and_then(|raft| raft.primary());
+        let Some(primary) = primary.filter(|it| *it != self.disk()) else { return };
         sometimes!("group: data are compared");
         if own != theirs {
-            self.comparing.doubted = Some((number, applied));
+            self.comparing.doubted = Some((number, theirs.position.offset));
         }
         self.send_check(primary, number, &Check::Digest(own.digest()));
     }

@@ -121,10 +121,6 @@ async fn fill_disks(run: &Run<Group>) -> Result<(), String> {
 
 /// A value in a member's base changes without a trace. The incident may fall into the repair.
 async fn other_data(run: &Run<Group>, node: Number, incident: Step<'_>) -> Result<(), String> {
-    if crate::flex::is_on() {
-        crate::probe::decline("changed value", "members do not compare cold values");
-        return incident.await;
-    }
     run.topology.rules.borrow_mut().altered = Some(node);
     change_base(run, node, true);
     run.revive(node);

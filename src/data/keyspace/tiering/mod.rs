@@ -9,6 +9,7 @@
 //! | `state`, `stepping` | the parts, and the order in which they work |
 //! | `fetching`, `waiters` | reads values for those who wait, and pins their keys |
 //! | `spilling`, `recency` | chooses values and writes them |
+//! | `inspecting` | reads a value that stays cold |
 //! | `compacting` | empties segments |
 //! | `keyspaces` | finds the database of a record |
 //! | `checking` | counts everything again, for tests |
@@ -16,6 +17,7 @@
 mod checking;
 mod compacting;
 mod fetching;
+mod inspecting;
 mod keyspaces;
 mod recency;
 mod spilling;
@@ -23,6 +25,7 @@ mod state;
 mod stepping;
 mod waiters;
 
+pub use inspecting::Inspection;
 pub use keyspaces::Keyspaces;
 pub use state::{Memory, Tiering};
 pub use stepping::LostValue;

@@ -9,7 +9,7 @@
 //! | `gate` | which requests a member runs, delays or refuses |
 //! | `obeying` | gives the engine the role that the state machine has |
 //! | `data` | how the data follow the log |
-//! | `sampling` | the comparison of data between members |
+//! | `sampling`, `samples` | the comparison of data between members |
 //! | `clients` | whose output may be sent |
 //! | `handover` | planned failovers |
 
@@ -18,6 +18,7 @@ mod data;
 pub(crate) mod gate;
 mod handover;
 mod obeying;
+mod samples;
 mod sampling;
 mod state;
 

@@ -4,24 +4,14 @@ use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
 use seawall_base::time::{Now, UnixTime};
-use seawall_base::tuned;
-use seawall_data::keyspace::digest::{checksum_method, entry_checksum};
-use seawall_data::keyspace::{EntryRef, Keyspace};
+use seawall_data::keyspace::digest::checksum_method;
 use seawall_ha::group::{Obstacle, Obstacles, Sample, SampledKey};
 use siphasher::sip::SipHasher13;
 use tracing::warn;
 
-use super::state::{Walk, wall_less_monotonic_ms};
+use super::samples::Answer;
+use super::state::wall_less_monotonic_ms;
 use crate::Engine;
-
-/// A sample ends after this many buckets, keys or bytes of memory. Clients wait meanwhile.
-const BUCKETS_MAX: usize = 1024;
-const KEYS_MAX: usize = 256;
-const BYTES_MAX: usize = 128 << 10;
-/// The elements of a value with more memory are not compared.
-const LARGE_BYTES: usize = 1 << 20;
-/// Longer keys are only counted, so that a sample stays below the limit of a frame.
-const NAME_BYTES_MAX: usize = 64 << 10;
 
 #[doc(hidden)]
 impl Engine {
@@ -58,14 +48,12 @@ impl Engine {
 
     /// At the primary: sends the next sample, if one is due and the data are exactly those of the log.
     pub fn sample_data(&mut self, now: Now) {
-        let state =
-            self.group.as_ref().filter(|state| state.is_serving() && state.group.wants_sample(now.mono));
-        let end = state.and_then(|state| state.group.raft()).map(|raft| raft.log().end());
-        let Some(position) = end.filter(|_| self.effects.is_empty() && !self.is_script_suspended()) else {
+        if !self.prepare_sample(now) || !self.effects.is_empty() || self.is_script_suspended() {
             return;
-        };
+        }
         let totals = self.totals();
         let Some(state) = &mut self.group else { return };
+        let Some(position) = state.group.raft().map(|raft| raft.log().end()) else { return };
         let (keys, ends_walk) = state.walk.step(&self.keyspace);
         state.group.on_sampled(
             Sample { position, method: checksum_method(), totals, keys },
@@ -74,34 +62,50 @@ impl Engine {
         );
     }
 
+    /// True if a sample is due, and its cold values are read.
+    fn prepare_sample(&mut self, now: Now) -> bool {
+        let Some(state) = &mut self.group else { return false };
+        let is_due = state.is_serving() && state.group.wants_sample(now.mono);
+        if !is_due {
+            state.walk.cold.clear();
+        }
+        is_due
+            && self.flex.as_ref().is_none_or(|flex| state.walk.prepare(&self.keyspace, &flex.tiering.store))
+    }
+
     /// At a follower: answers a sample whose position the data have reached.
     pub(super) fn compare_data(&mut self) {
         let applied = self.replication.stream.offset();
-        let state = self.group.as_ref().filter(|state| state.follows_log());
-        if state.and_then(|state| state.group.sampled_offset()).is_none_or(|offset| offset > applied) {
-            return;
-        }
-        let (totals, shows_keys) = (self.totals(), !self.config.hide_user_data_from_log);
+        let state = self.group.as_mut().filter(|state| state.follows_log());
+        let asked = state.and_then(|state| state.group.take_sample(applied));
+        let Some(asked) = asked.filter(|(_, theirs)| theirs.method == checksum_method()) else { return };
+        let (totals, store) = (self.totals(), self.flex.as_ref().map(|flex| &*flex.tiering.store));
+        // Reads that are slower than the samples must not pile up.
+        let Some(state) = self.group.as_mut().filter(|state| state.answer.is_none()) else { return };
+        state.answer = Some((Answer::begin(asked, totals, &self.keyspace, store), state.generation));
+        self.answer_if_ready();
+    }
+
+    fn answer_if_ready(&mut self) {
         let Some(state) = &mut self.group else { return };
-        state.group.compare(applied, |theirs| {
-            let repeated = Vec::from_iter(theirs.keys.iter().map(|key| repeat(&self.keyspace, key)));
-            let has_seen_all = repeated.iter().all(Option::is_some);
-            let keys = repeated
-                .into_iter()
-                .zip(&theirs.keys)
-                .map(|(own, theirs)| own.unwrap_or_else(|| theirs.clone()))
-                .collect();
-            let own =
-                Some(Sample { totals, keys, ..*theirs }).filter(|_| theirs.method == checksum_method())?;
-            if own != *theirs && state.logged_difference.replace(state.generation) != Some(state.generation) {
-                warn!(
-                    "At offset {applied} the primary has other data: {}.",
-                    difference(&own, theirs, shows_keys)
-                );
-            }
-            // A member does not vouch for values that it has not seen.
-            Some(own).filter(|own| has_seen_all || own != theirs)
-        });
+        let Some((mut answer, generation)) = state.answer.take_if(|(it, _)| it.is_ready()) else { return };
+        let Some(own) = answer.take_own().filter(|_| generation == state.generation) else { return };
+        if own != answer.theirs && state.logged_difference.replace(generation) != Some(generation) {
+            let what = difference(&own, &answer.theirs, !self.config.hide_user_data_from_log);
+            warn!("At offset {} the primary has other data: {what}.", own.position.offset);
+        }
+        state.group.answer_sample(answer.number, &own, &answer.theirs);
+    }
+
+    /// Continues the reads of cold values for a sample. True if more may be done.
+    pub(crate) fn read_for_sample(&mut self) -> bool {
+        let Some((state, flex)) = self.group.as_mut().zip(self.flex.as_ref()) else { return false };
+        let of_answer = state.answer.iter_mut().flat_map(|(it, _)| &mut it.cold).map(|(_, read)| read);
+        let reads = state.walk.cold.iter_mut().chain(of_answer);
+        let has_worked = reads.fold(false, |has_worked, read| read.step(&flex.tiering.store) | has_worked);
+        state.wants_turn |= has_worked;
+        self.answer_if_ready();
+        has_worked
     }
 
     fn totals(&self) -> u64 {
@@ -116,47 +120,6 @@ fn checksum(what: impl Hash) -> u64 {
     let mut hasher = SipHasher13::new();
     what.hash(&mut hasher);
     hasher.finish()
-}
-
-impl Walk {
-    /// The next keys, and whether they are the last.
-    fn step(&mut self, keyspace: &Keyspace) -> (Vec<SampledKey>, bool) {
-        let (mut keys, mut bytes, mut buckets) = (Vec::new(), 0, 0);
-        while buckets < BUCKETS_MAX && keys.len() < tuned!(KEYS_MAX, 8..=32) && bytes < BYTES_MAX {
-            self.cursor = keyspace.databases[self.db].scan(self.cursor, |entry| {
-                bytes += entry.memory_bytes();
-                keys.extend(
-                    (entry.key().len() <= NAME_BYTES_MAX && !entry.is_cold())
-                        .then(|| sampled(self.db, entry)),
-                );
-            });
-            (self.db, buckets) =
-                ((self.db + usize::from(self.cursor == 0)) % keyspace.databases.len(), buckets + 1);
-            if (self.db, self.cursor) == (0, 0) {
-                return (keys, true);
-            }
-        }
-        (keys, false)
-    }
-}
-
-fn sampled(db: usize, entry: EntryRef<'_>) -> SampledKey {
-    let is_large = entry.memory_bytes() > tuned!(LARGE_BYTES, 512..=4096);
-    SampledKey {
-        db: db as u64,
-        name: entry.key().to_vec().into(),
-        is_large,
-        checksum: entry_checksum(entry, is_large),
-    }
-}
-
-/// The same key as it is here. `None` if it is cold.
-fn repeat(keyspace: &Keyspace, theirs: &SampledKey) -> Option<SampledKey> {
-    let db = usize::try_from(theirs.db).ok().filter(|db| *db < keyspace.databases.len());
-    let entry = db.and_then(|db| keyspace.databases[db].get(&keyspace.hasher().key(&theirs.name)));
-    let checksum =
-        entry.map_or(Some(0), |it| (!it.is_cold()).then(|| entry_checksum(it, theirs.is_large)))?;
-    Some(SampledKey { checksum, ..theirs.clone() })
 }
 
 fn difference(own: &Sample, theirs: &Sample, shows_keys: bool) -> String {

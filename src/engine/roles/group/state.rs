@@ -7,6 +7,8 @@ use seawall_base::tuned;
 use seawall_ha::group::raft::Raft;
 use seawall_ha::group::{DiskId, Epoch, Group};
 
+use super::samples::{Answer, Walk};
+
 /// Writes wait while this much of the log is not committed, or not on the own disk.
 const UNCOMMITTED_BYTES_MAX: u64 = 64 << 20;
 
@@ -43,13 +45,6 @@ pub(super) struct Handover {
     pub until: Monotonic,
     /// The state machine has been told. That waits for the end of a script.
     pub has_begun: bool,
-}
-
-/// The position of the primary's walk through its keys.
-#[derive(Debug, Default)]
-pub(super) struct Walk {
-    pub db: usize,
-    pub cursor: u64,
 }
 
 /// A member's state.
@@ -89,6 +84,8 @@ pub struct GroupState {
     /// The group may have had a primary before the one that is named next.
     pub(super) has_had_primary: bool,
     pub(super) walk: Walk,
+    /// An answer that waits for cold values, and the generation of its data.
+    pub(super) answer: Option<(Answer, u64)>,
     /// The generation of the data for which the log has named a difference.
     pub(super) logged_difference: Option<u64>,
     /// GROUP SKIP: commands before this offset are left out if they fail.
@@ -105,6 +102,7 @@ impl GroupState {
             links: 0,
             switched_at: None,
             walk: Walk::default(),
+            answer: None,
             logged_difference: None,
             skips_until: None,
             generation: 0,
