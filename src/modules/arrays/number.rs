@@ -6,7 +6,7 @@ use seawall_base::text::long_double::LONG_DOUBLE_BYTES_MAX;
 use seawall_base::text::{DoubleText, LongDouble, parse_f64};
 
 use crate::budget::Budget;
-use crate::store::Element;
+use crate::store::{Array, Element, Span};
 
 /// The longest text that [`double_text`] gives for a number without an exponent.
 const DOUBLE_BYTES_MAX: usize = 32;
@@ -49,6 +49,18 @@ impl Number {
         }
     }
 
+    /// `None` unless all are integers, and so small that no order of adding them would round.
+    #[inline]
+    fn plus_integers(self, others: impl Iterator<Item = Option<i64>>) -> Option<Number> {
+        let Number::Integer(mut sum) = self else { return None };
+        let mut magnitudes = u64::try_from(sum.unsigned_abs()).ok()?;
+        for other in others {
+            magnitudes = magnitudes.checked_add(other?.unsigned_abs())?;
+            sum += i128::from(other?);
+        }
+        Some(Number::Integer(sum))
+    }
+
     #[inline]
     pub fn is(self, order: Ordering, other: Number) -> bool {
         match (self, other) {
@@ -66,6 +78,29 @@ impl Number {
             Number::Real(number) => number.truncated(),
         }
     }
+}
+
+/// Adds the numbers of a span to `sum` until the budget is spent, and takes them off the span. True at its end.
+pub fn add_up(array: &Array, span: &mut Span, budget: &mut Budget, sum: &mut Option<Number>) -> bool {
+    let is_reversed = span.is_reversed;
+    array.walk_pages(span, &mut |page, positions| {
+        let Some(new) = sum.unwrap_or(Number::Integer(0)).plus_integers(page.integers(positions.clone()))
+        else {
+            return page.walk(positions, is_reversed, |_, element| add(element, budget, sum));
+        };
+        *sum = Some(new);
+        let last = if is_reversed { positions.start } else { positions.end - 1 };
+        (!budget.spend(positions.len() * Element::Integer(0).weight_bytes())).then(|| page.index(last))
+    })
+}
+
+/// True if some of the budget is left.
+#[inline]
+fn add(element: Element<'_>, budget: &mut Budget, sum: &mut Option<Number>) -> bool {
+    if let Some(new) = Number::of(element, budget) {
+        *sum = Some(sum.map_or(new, |old| old.plus(new)));
+    }
+    budget.spend(element.weight_bytes())
 }
 
 /// The double as which Redis stores a text: one whose two lowest bits are 0, and which is written as exactly this

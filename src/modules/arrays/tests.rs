@@ -13,6 +13,7 @@ use seawall_data::types::module::{Module, ModuleRef, ModuleValue, Piece};
 
 use crate::budget::{Budget, step_bytes};
 use crate::filter::{Filter, Kind, Pattern};
+use crate::number::{Number, add_up};
 use crate::rdb::LOADER;
 use crate::store::{Array, Element, Span};
 
@@ -130,6 +131,25 @@ fn check(array: &Array, model: &Model, range: Range<u64>) {
     assert_eq!(listed(array, range, true), reversed);
 }
 
+fn check_sum(array: &Array, mut span: Span, step_bytes: usize) {
+    let texts = listed(array, span.range.clone(), span.is_reversed);
+    let numbers = texts.iter().filter_map(|(_, text)| Number::of(Element::of(text), &mut Budget(0)));
+    let mut sum = None;
+    while !add_up(array, &mut span, &mut Budget(step_bytes), &mut sum) {}
+    assert_eq!(sum.map(Number::real), numbers.map(Number::real).reduce(|one, two| one + two));
+}
+
+#[test]
+fn a_sum_of_integers_is_rounded_once_a_part_of_it_exceeds_64_bits() {
+    for small in 0..5 {
+        let (mut array, numbers) = (Array::default(), [i64::MAX, i64::MAX, small, -i64::MAX, -i64::MAX]);
+        (0..).zip(numbers).for_each(|(index, number)| _ = array.set(index, Element::Integer(number)));
+        for (first, last) in [(0, 2), (0, 4), (4, 0)] {
+            check_sum(&array, Span::between(first, last), 1000);
+        }
+    }
+}
+
 fn saved(array: &Array) -> Vec<u8> {
     let mut writer = Writer::new(Vec::new(), true);
     ModuleRef::Whole(&Module::new(array.clone())).save(&mut |piece| match piece {
@@ -172,6 +192,11 @@ proptest! {
             clones.push((array.clone(), model.clone()));
         }
         clones.iter().for_each(|(array, model)| check(array, model, range.clone()));
+    }
+
+    #[test]
+    fn a_sum_equals_that_of_long_doubles(writes in writes(), range in range(), is_reversed: bool, step_bytes in 1..20_000_usize) {
+        check_sum(&array_of(&writes), Span { range, is_reversed }, step_bytes);
     }
 
     #[test]

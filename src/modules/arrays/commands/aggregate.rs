@@ -9,7 +9,7 @@ use seawall_engine::{Call, Failure};
 use super::common::{READING, parse_span};
 use super::scan::{self, Scan, Step};
 use crate::budget::Budget;
-use crate::number::Number;
+use crate::number::{Number, add_up};
 use crate::store::{Array, Element, Span};
 
 pub const AROP: Command = Command {
@@ -82,7 +82,7 @@ impl Aggregate {
     fn advance(&mut self, array: &Array, budget: &mut Budget) -> bool {
         let Aggregate { span, operation, number, integer } = self;
         match operation {
-            Operation::Sum => each_number(array, span, budget, |new| fold(number, new, Number::plus)),
+            Operation::Sum => add_up(array, span, budget, number),
             Operation::Extreme(order) => each_number(array, span, budget, |new| {
                 fold(number, new, |old, new| if new.is(*order, old) { new } else { old });
             }),

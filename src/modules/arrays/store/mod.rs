@@ -72,13 +72,7 @@ impl Array {
     /// True if `each` has never returned false.
     pub(crate) fn walk(&self, span: &mut Span, mut each: impl FnMut(u64, Element<'_>) -> bool) -> bool {
         let is_reversed = span.is_reversed;
-        self.walk_pages(span, &mut |page, mut positions| loop {
-            let at = if is_reversed { positions.next_back() } else { positions.next() }?;
-            let index = page.index(at);
-            if !each(index, page.element(at)) {
-                return Some(index);
-            }
-        })
+        self.walk_pages(span, &mut |page, positions| page.walk(positions, is_reversed, &mut each))
     }
 
     /// [`Array::walk`] by pages, each with its positions that lie in the span. To stop, `each` returns the last index

@@ -86,6 +86,33 @@ impl Page {
         }
     }
 
+    /// Calls `each` with indexes and their elements. Returns the index for which it has returned false.
+    #[inline]
+    pub fn walk(
+        &self,
+        mut positions: Range<usize>,
+        is_reversed: bool,
+        mut each: impl FnMut(u64, Element<'_>) -> bool,
+    ) -> Option<u64> {
+        loop {
+            let at = if is_reversed { positions.next_back() } else { positions.next() }?;
+            let index = self.index(at);
+            if !each(index, self.element(at)) {
+                return Some(index);
+            }
+        }
+    }
+
+    /// The elements at these positions, with `None` for each that is no integer.
+    #[inline]
+    pub fn integers(&self, positions: Range<usize>) -> impl Iterator<Item = Option<i64>> {
+        let mut end = self.start(positions.start);
+        self.marks(positions).map(move |mark| {
+            let start = std::mem::replace(&mut end, usize::from(mark & END_MASK));
+            (mark & !END_MASK == INTEGER).then(|| signed(little_endian(&self.bytes[start..], end - start)))
+        })
+    }
+
     pub(super) fn get(&self, index: u64) -> Option<Element<'_>> {
         let at = self.rank(index);
         self.has_at(at, index).then(|| self.element(at))
@@ -122,8 +149,13 @@ impl Page {
     }
 
     fn count_long(&self, positions: Range<usize>) -> usize {
+        self.marks(positions).filter(|mark| *mark >= LONG).count()
+    }
+
+    #[inline]
+    fn marks(&self, positions: Range<usize>) -> impl Iterator<Item = u16> {
         let marks = self.bytes[self.mark_at(positions.start)..self.mark_at(positions.end)].as_chunks().0;
-        marks.iter().filter(|mark| u16::from_le_bytes(**mark) >= LONG).count()
+        marks.iter().map(|mark| u16::from_le_bytes(*mark))
     }
 
     #[inline]
