@@ -2,8 +2,6 @@
 //!
 //! T is `group-timeout`. No promise rests on these times. They only decide how soon a failure is mended.
 
-use std::time::Duration;
-
 use bytes::Bytes;
 use seawall_base::time::Monotonic;
 use tracing::{info, warn};
@@ -13,9 +11,6 @@ use super::membership::DiskId;
 use super::raft::{self, Body, Input, Loss, Message};
 use super::state::{Effect, Group};
 use super::timers::Seen;
-
-/// Followers learn of a commit this soon, also if nothing more is written.
-const COMMIT_NOTICE: Duration = Duration::from_millis(5);
 
 /// Inputs from the engine.
 impl Group {
@@ -45,10 +40,21 @@ impl Group {
             self.timers.tick_at = now + self.settings.timeout / 20;
             self.tick(now);
         }
-        self.step(Input::Flush, now);
+        self.flush(now);
         let deadlines = [self.advance_heartbeat(now), self.advance_election(now)];
         self.begin_save(now);
         deadlines.into_iter().flatten().fold(self.timers.tick_at, Monotonic::min)
+    }
+
+    /// A round begins with a message to each follower that is heard.
+    fn flush(&mut self, now: Monotonic) {
+        let Some((round, commit)) = self.raft().map(|raft| (raft.next_round(), raft.commit())) else {
+            return;
+        };
+        self.step(Input::Flush, now);
+        if self.raft().is_some_and(|raft| raft.next_round() > round) {
+            self.timers.heartbeats.on_round(commit, now);
+        }
     }
 
     fn tick(&mut self, now: Monotonic) {
@@ -133,12 +139,12 @@ impl Group {
 impl Group {
     fn advance_heartbeat(&mut self, now: Monotonic) -> Option<Monotonic> {
         let commit = self.raft().filter(|raft| raft.is_primary())?.commit();
-        let (period, (sent_at, told)) = (self.settings.timeout / 10, self.timers.heartbeat);
-        let due = sent_at + if commit > told { COMMIT_NOTICE } else { period };
+        let period = self.settings.timeout / 10;
+        let due = self.timers.heartbeats.due_at(commit, period);
         if now < due {
             return Some(due);
         }
-        self.timers.heartbeat = (now, commit);
+        self.timers.heartbeats.on_sent(commit, now);
         self.step(Input::Heartbeat, now);
         Some(now + period)
     }
@@ -154,7 +160,7 @@ impl Group {
 
     /// Heartbeats are sent by the thread that runs the commands.
     fn explain_silence(&self, now: Monotonic) {
-        let silence = now - self.timers.heartbeat.0.max(self.timers.primary_since);
+        let silence = now - self.timers.heartbeats.sent_at.max(self.timers.primary_since);
         if silence > self.settings.timeout {
             warn!(
                 "This primary has sent no heartbeat for {:.1} s, which is more than group-timeout. A command has run \

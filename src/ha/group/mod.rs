@@ -18,6 +18,7 @@
 //! | `log`, `entry`, `membership`, `address` | what the core works on |
 //! | `state`, `settings`, `timers`, `links` | what a server knows beside the core |
 //! | `driving` | the core's inputs, timeouts and effects |
+//! | `heartbeats` | when a primary sends them |
 //! | `electing` | when a member stands for election |
 //! | `linking` | links to other servers |
 //! | `files` | what the node tells about files |
@@ -49,6 +50,7 @@ mod fitness;
 mod forming;
 mod frames;
 mod header;
+mod heartbeats;
 mod hello;
 mod lag;
 mod linking;

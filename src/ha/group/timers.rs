@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use seawall_base::time::Monotonic;
 
+use super::heartbeats::Heartbeats;
 use super::lag::Lag;
 use super::membership::DiskId;
 use super::obstacles::Obstacles;
@@ -38,8 +39,7 @@ pub(super) struct Timers {
     pub outage: Option<(DiskId, Monotonic, Monotonic)>,
     /// When the primary, or each follower, last sent a message.
     pub heard_at: BTreeMap<DiskId, Monotonic>,
-    /// When the last heartbeat was sent, and its commit offset.
-    pub heartbeat: (Monotonic, u64),
+    pub heartbeats: Heartbeats,
     /// When the primary was last told that a long message is arriving.
     pub receiving_at: Monotonic,
     /// The obstacles at the last turn. The others learn of a change at once.

@@ -22,6 +22,7 @@ mod upkeep;
 
 use std::io;
 use std::path::PathBuf;
+use std::pin::pin;
 use std::rc::Rc;
 
 use seawall_base::buggify;
@@ -87,15 +88,24 @@ struct Member<R: Runtime> {
 }
 
 impl<R: Runtime> Member<R> {
+    /// Under load the next deadline changes with most turns, and a new timer may cost a system call. So a timer that
+    /// is too early is kept: a needless turn does nothing.
     async fn run(mut self) {
+        let mut timer_at = R::now();
+        let mut timer = pin!(R::sleep_until(timer_at));
+        let mut has_expired = true;
         loop {
             self.shared.wait_while_frozen().await;
             let due = self.turn();
-            tokio::select! {
-                biased;
-                () = self.shared.group.work.notified() => {}
-                () = R::sleep_until(due) => {}
+            if has_expired || due < timer_at {
+                timer_at = due;
+                timer.set(R::sleep_until(due));
             }
+            has_expired = tokio::select! {
+                biased;
+                () = self.shared.group.work.notified() => false,
+                () = &mut timer => true,
+            };
         }
     }
 
