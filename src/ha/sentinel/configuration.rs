@@ -135,7 +135,7 @@ impl Group {
     /// cause this, and so do failovers that operators have forced at the same time.
     fn gives_way(&self, context: &Context, hello: &Hello, now: Monotonic) -> bool {
         let primary = self.primary();
-        let named = self.find(&hello.primary).map(|id| &self.servers[&id]);
+        let named = self.find(&hello.primary).map(|id| &*self.servers[&id]);
         let is_gone = self.seems_gone(&hello.primary, named) && !context.faults.gives_way_to_old_address;
         let follows = primary.has_reported(now) && primary.follows(&hello.primary);
         let wins_tie = || named.is_some_and(|named| self.loses_tie(context, hello, named, now));

@@ -147,7 +147,8 @@ impl Group {
     fn is_own(&self, context: &Context, address: &Address) -> bool {
         let Settings { announce_ip, announce_port, port, .. } = &context.settings;
         let is_own_ip = |server: &Server| address.ip.is_some() && server.contact.link.local_ip == address.ip;
-        let is_own_host = *announce_ip == address.host || self.servers.values().any(is_own_ip);
+        let is_own_host =
+            *announce_ip == address.host || self.servers.values().map(Box::as_ref).any(is_own_ip);
         is_own_host && address.port == if *announce_port == 0 { *port } else { *announce_port }
     }
 

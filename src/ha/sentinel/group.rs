@@ -151,8 +151,8 @@ pub struct Group {
     pub(super) is_careful: bool,
     /// The change that saves this vote. It must be on disk before the vote is sent.
     pub(super) voted: Change,
-    /// Its servers. One of them is the primary.
-    pub(super) servers: BTreeMap<ServerId, Server>,
+    /// Its servers. One of them is the primary. They are boxed, since the smallest map has room for eleven.
+    pub(super) servers: BTreeMap<ServerId, Box<Server>>,
     /// The primary.
     pub(super) primary: ServerId,
     /// The other sentinels that watch this group, by id.
@@ -209,7 +209,7 @@ impl Group {
             vote: Vote::default(),
             is_careful: true,
             voted: 0,
-            servers: BTreeMap::from([(id, Server::new(primary, Role::Primary, now))]),
+            servers: BTreeMap::from([(id, Box::new(Server::new(primary, Role::Primary, now)))]),
             primary: id,
             members: BTreeMap::new(),
             claim: None,
@@ -258,9 +258,8 @@ impl Group {
     /// Merges two entries of one server, whose host name has just been looked up.
     pub(super) fn merge(&mut self, context: &mut Context, id: ServerId) {
         let Some(address) = self.servers.get(&id).map(|server| server.address.clone()) else { return };
-        let is_other =
-            |(other, server): &(&ServerId, &Server)| **other != id && server.address.is_same(&address);
-        let Some(other) = self.servers.iter().find(is_other).map(|(other, _)| *other) else { return };
+        let same = self.servers.iter().find(|(other, it)| **other != id && it.address.is_same(&address));
+        let Some((&other, _)) = same else { return };
         let is_claimed = self.claim.as_ref().is_some_and(|claim| claim.id == id);
         let (kept, removed) = if is_claimed || other == self.primary { (other, id) } else { (id, other) };
         if !address.is_numeric()
@@ -277,7 +276,7 @@ impl Group {
     /// Adds a replica and returns its id.
     pub(super) fn add(&mut self, context: &mut Context, address: Address, now: Monotonic) -> ServerId {
         let id = ServerId(context.out.number());
-        self.servers.insert(id, Server::new(address, Role::Replica, now));
+        self.servers.insert(id, Box::new(Server::new(address, Role::Replica, now)));
         id
     }
 

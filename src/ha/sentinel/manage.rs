@@ -109,7 +109,7 @@ impl Group {
         if let Some(primary) = self.servers.get_mut(&self.primary) {
             primary.contact.link.close(&mut context.out);
             primary.hellos.close(&mut context.out);
-            *primary = Server::new(primary.address.clone(), Role::Primary, now);
+            **primary = Server::new(primary.address.clone(), Role::Primary, now);
         }
     }
 

@@ -119,7 +119,7 @@ impl Group {
             is_closed && is_recent(server.contact.pulse.silent_since().unwrap_or(since))
         };
         let mut has_closed = false;
-        for server in self.servers.values_mut().filter(is_awaited) {
+        for server in self.servers.values_mut().map(Box::as_mut).filter(is_awaited) {
             has_closed = true;
             if server.contact.link.has_rested(RECONNECT_PAUSE, now) {
                 server.contact.restart(&mut context.out, now);

@@ -107,7 +107,7 @@ impl Group {
     /// examined does not belong to the group.
     pub fn servers(&self) -> impl Iterator<Item = (ServerId, &Server)> {
         let claimed = self.claim.as_ref().map(|claim| claim.id);
-        self.servers.iter().map(|(id, server)| (*id, server)).filter(move |(id, _)| Some(*id) != claimed)
+        self.servers.iter().map(|(id, server)| (*id, &**server)).filter(move |(id, _)| Some(*id) != claimed)
     }
 
     /// The other sentinels that monitor this group, with their ids.

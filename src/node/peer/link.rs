@@ -112,7 +112,8 @@ pub(crate) async fn dial_at<R: Runtime>(
     addresses: Vec<SocketAddr>,
     mut protocol: impl Protocol<R>,
 ) {
-    match connect(&shared, destination, addresses).await {
+    // Opening needs more state than serving, and the task would keep room for it.
+    match Box::pin(connect(&shared, destination, addresses)).await {
         Ok((stream, ends)) => {
             protocol.on_open(&shared, ends);
             serve(&shared, stream, protocol).await;
