@@ -19,8 +19,23 @@ use crate::types::size_class;
 const HEADER_BYTES: usize = 8;
 
 /// An intset that can be changed.
-#[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub struct Intset(Vec<u8>);
+///
+/// It holds the bytes of the format, then spare ones. The header tells them apart. With the third word of a
+/// `Vec`, every `Object` would be in a larger size class.
+#[derive(Eq, Default, Debug)]
+pub struct Intset(Box<[u8]>);
+
+impl Clone for Intset {
+    fn clone(&self) -> Intset {
+        Intset(self.view().0.into())
+    }
+}
+
+impl PartialEq for Intset {
+    fn eq(&self, other: &Intset) -> bool {
+        self.view() == other.view()
+    }
+}
 
 /// A view of an intset.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -36,24 +51,38 @@ impl Intset {
     /// with [`IntsetRef::parse`].
     pub fn from_bytes(bytes: Vec<u8>) -> Intset {
         debug_assert!(bytes.is_empty() || IntsetRef::parse(&bytes).is_some());
-        Intset(bytes)
+        if bytes.is_empty() { Intset::new() } else { Intset::with_spare_capacity(bytes) }
+    }
+
+    /// Keeps the allocation as it is.
+    fn with_spare_capacity(mut bytes: Vec<u8>) -> Intset {
+        bytes.resize(bytes.capacity(), 0);
+        Intset(bytes.into_boxed_slice())
     }
 
     /// The bytes of the format.
     pub fn into_bytes(self) -> Vec<u8> {
-        self.0
+        let (used, mut bytes) = (self.used_bytes(), self.0.into_vec());
+        bytes.truncate(used);
+        bytes
+    }
+
+    #[inline]
+    fn used_bytes(&self) -> usize {
+        let whole = IntsetRef(&self.0);
+        if self.0.len() < HEADER_BYTES { 0 } else { HEADER_BYTES + whole.len() * whole.width() }
     }
 
     /// A view of the intset.
     #[inline]
     pub fn view(&self) -> IntsetRef<'_> {
-        IntsetRef(&self.0)
+        IntsetRef(&self.0[..self.used_bytes()])
     }
 
     /// Bytes allocated, by size class.
     #[inline]
     pub fn memory_bytes(&self) -> usize {
-        size_class(self.0.capacity())
+        size_class(self.0.len())
     }
 
     /// Adds a member. Returns false if it exists already.
@@ -65,9 +94,10 @@ impl Intset {
         }
         let width = self.view().width();
         let at = HEADER_BYTES + index * width;
-        let end = self.0.len();
-        self.reserve(width);
-        self.0.resize(end + width, 0);
+        let end = self.used_bytes();
+        if end + width > self.0.len() {
+            self.reallocate(end + width);
+        }
         self.0.copy_within(at..end, at + width);
         self.0[at..at + width].copy_from_slice(&member.to_le_bytes()[..width]);
         self.set_len(self.view().len() + 1);
@@ -85,7 +115,7 @@ impl Intset {
     pub fn remove_at(&mut self, index: usize) {
         let (width, len) = (self.view().width(), self.view().len());
         let at = HEADER_BYTES + index * width;
-        self.0.drain(at..at + width);
+        self.0.copy_within(at + width..HEADER_BYTES + len * width, at);
         self.set_len(len - 1);
         self.shrink();
     }
@@ -102,7 +132,6 @@ impl Intset {
             }
         }
         if kept < len {
-            self.0.truncate(HEADER_BYTES + kept * width);
             self.set_len(kept);
             self.shrink();
         }
@@ -117,21 +146,20 @@ impl Intset {
         for member in old.iter() {
             wide.extend_from_slice(&member.to_le_bytes()[..width]);
         }
-        self.0 = wide;
+        *self = Intset::with_spare_capacity(wide);
     }
 
-    /// Reserves space for `extra` bytes. The new capacity is a whole size class, because a smaller one would
-    /// not save memory.
-    fn reserve(&mut self, extra: usize) {
-        let wanted = self.0.len() + extra;
-        if wanted > self.0.capacity() {
-            self.0.reserve_exact(size_class(wanted) - self.0.len());
-        }
+    /// The new allocation is a whole size class, because a smaller one would not save memory.
+    fn reallocate(&mut self, wanted_bytes: usize) {
+        let (mut bytes, class) = (std::mem::take(&mut self.0).into_vec(), size_class(wanted_bytes));
+        bytes.reserve_exact(class.saturating_sub(bytes.len()));
+        bytes.resize(class, 0);
+        self.0 = bytes.into_boxed_slice();
     }
 
     fn shrink(&mut self) {
-        if size_class(self.0.len()) * 2 <= self.0.capacity() {
-            self.0.shrink_to(size_class(self.0.len()));
+        if size_class(self.used_bytes()) * 2 <= self.0.len() {
+            self.reallocate(self.used_bytes());
         }
     }
 
@@ -284,7 +312,9 @@ mod tests {
                 let view = set.view();
                 prop_assert!(view.bytes().is_empty() || IntsetRef::parse(view.bytes()).is_some());
                 prop_assert!(view.iter().eq(model.iter().copied()));
+                prop_assert_eq!(&set.clone(), &set);
                 prop_assert_eq!(view.contains(member), model.contains(&member));
+                set = Intset::from_bytes(set.into_bytes());
             }
             set.retain(|member| member % 3 == 0);
             model.retain(|member| member % 3 == 0);

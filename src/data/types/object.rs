@@ -233,3 +233,9 @@ impl<T: ModuleValue> Kind for T {
         ModuleValue::is_gone(self)
     }
 }
+
+/// Every collection that does not fit into its entry allocates one.
+#[test]
+fn an_object_takes_32_bytes() {
+    assert_eq!(size_of::<Object>(), 32);
+}

@@ -169,6 +169,8 @@ impl<'a, V: Payload> Occupied<'a, V> {
         let (tag, bytes) = unsafe { self.raw().packed() }?;
         let mut buffer = std::mem::take(&mut self.table.scratch);
         buffer.clear();
+        // An object that outgrows its entry keeps this buffer, so its capacity must not double.
+        buffer.reserve_exact(bytes.len());
         buffer.extend_from_slice(bytes);
         Some(V::unpack(tag, buffer))
     }

@@ -448,3 +448,16 @@ fn chunks_come_and_go() {
     world.apply(Step::Drop(0, count));
     assert_eq!(world.table.memory_bytes(), 0);
 }
+
+#[test]
+fn an_object_that_leaves_its_entry_gets_no_spare_capacity_from_edits_of_others() {
+    let mut world = World::new();
+    for (key, bytes) in [(1, 240), (2, 250)] {
+        world.set(key, Content::Text("x".repeat(bytes)), Expiry::Clear);
+        world.apply(Step::Edit(key, String::new()));
+    }
+    let name = name(2);
+    let Entry::Occupied(mut entry) = world.table.entry(world.hash_key.hash(&name), &name) else { panic!() };
+    entry.with_object(|text| text.0.pop());
+    assert_eq!(entry.with_object(|text| text.memory_bytes()), Some(256));
+}
