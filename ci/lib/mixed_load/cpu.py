@@ -6,6 +6,7 @@ from contextlib import ExitStack
 from lib import usage
 from lib.mixed_load import generator
 from lib.mixed_load.deployment import Deployment, deployed
+from lib.rounds import medians
 from lib.waiting import Failed
 
 # They write about as many bytes as `maxmemory` holds. So the AOF doubles, and a server rewrites it once by default.
@@ -18,15 +19,15 @@ PIPELINES = {"single": 1, "pipelined": 16}
 COUNTERS = ["evicted_keys", "keyspace_hits", "keyspace_misses", "sync_full"]
 
 
-def measure(commands: Mapping[str, str], scale: float) -> dict[str, dict[str, dict[str, float]]]:
-    """The figures for each name in PIPELINES and each server."""
+def measure(commands: Mapping[str, str], scale: float, rounds: int) -> dict[str, dict[str, dict[str, float]]]:
+    """The medians for each name in PIPELINES and each server."""
     with ExitStack() as stack:
         all_ = {name: stack.enter_context(deployed(name, command, scale, usage.two_cores())) for name, command in commands.items()}
         per_turn = max(int(REQUESTS * scale) // TURNS, LEAST_PER_TURN)
-        return {test: in_turns(all_, per_turn, pipeline) for test, pipeline in PIPELINES.items()}
+        return {test: medians([in_turns(all_, per_turn, pipeline, it) for it in range(rounds)]) for test, pipeline in PIPELINES.items()}
 
 
-def in_turns(deployments: Mapping[str, Deployment], requests: int, pipeline: int) -> dict[str, dict[str, float]]:
+def in_turns(deployments: Mapping[str, Deployment], requests: int, pipeline: int, round_number: int) -> dict[str, dict[str, float]]:
     """What a server does between its turns counts too, such as the last sync of its AOF."""
     pinned = ["taskset", "-c", str(usage.two_cores()[1])]
     before = {name: totals(deployment) for name, deployment in deployments.items()}
@@ -34,7 +35,7 @@ def in_turns(deployments: Mapping[str, Deployment], requests: int, pipeline: int
         for deployment in deployments.values():
             if turn == TURNS // 2:
                 deployment.primary.call("BGREWRITEAOF")
-            seed = pipeline * TURNS + turn
+            seed = (100 * round_number + pipeline) * TURNS + turn
             generator.send(deployment.primary.port, pinned, keys=deployment.keys, requests=requests, pipeline=pipeline, seed=seed)
             deployment.wait_until_idle()
     return {name: figures(name, before[name], totals(deployment), requests * TURNS) for name, deployment in deployments.items()}

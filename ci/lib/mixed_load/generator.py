@@ -31,11 +31,17 @@ def started(port: int, prefix: Sequence[str] = (), **options: int) -> Iterator[s
     """The load runs during the `with` block at most. `prefix` is a command such as taskset that starts it."""
     words = [*prefix, program(), "--port", str(port)]
     words += [word for name, value in options.items() for word in (f"--{name}", str(value))]
-    with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
         try:
             yield process
         finally:
             process.kill()
+
+
+def open_window(process: subprocess.Popen[str]) -> None:
+    """A load with `window=1` counts its requests from now until `figures_of`."""
+    if process.poll() is None:
+        print(file=process.stdin, flush=True)
 
 
 def figures_of(process: subprocess.Popen[str]) -> Any:

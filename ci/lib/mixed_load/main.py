@@ -7,7 +7,7 @@ COMMAND starts a server in the foreground. Each runs as a primary with `appendon
 
   cpu      CPU time for a request, with all threads and child processes. A million requests come one at a time, and a million
            in pipelines of 16, with one rewrite of the AOF each. The primary has one core; replica and load share another
-  latency  percentiles at a fixed rate for 12 s, with a BGSAVE and a full resync meanwhile. A request's time counts from
+  latency  percentiles at a fixed rate during a BGSAVE, and during a full resync (`resync_`). A request's time counts from
            when it was due. `send_delay` is the part of it that the load itself has caused
 
 It takes about a minute for each server. The requests come from seawall-load (tests/load), which is built unless SEAWALL_LOAD
@@ -33,10 +33,10 @@ ROUNDS = 3
 
 def print_table(title: str, by_server: Mapping[str, Mapping[str, float]]) -> None:
     first, *others = by_server.values()
-    print(f"\n{title:24}" + "".join(f"{name:>12}" for name in by_server) + ("   ratios of the first" if others else ""))
+    print(f"\n{title:28}" + "".join(f"{name:>12}" for name in by_server) + ("   ratios of the first" if others else ""))
     for field, own in first.items():
         ratios = "".join(f"{own / other[field]:7.2f}" if other[field] else f"{'-':>7}" for other in others)
-        print(f"{field:24}" + "".join(f"{figures[field]:12.2f}" for figures in by_server.values()) + ratios, flush=True)
+        print(f"{field:28}" + "".join(f"{figures[field]:12.2f}" for figures in by_server.values()) + ratios, flush=True)
 
 
 def measure(options: argparse.Namespace) -> dict[str, dict[str, dict[str, float]]]:
@@ -44,11 +44,11 @@ def measure(options: argparse.Namespace) -> dict[str, dict[str, dict[str, float]
     commands, results = options.servers, {}
     generator.program()
     if options.only != "latency":
-        results = cpu.measure(commands, options.scale)
+        results = cpu.measure(commands, options.scale, options.rounds or 1)
         for test, by_server in results.items():
             print_table(test, by_server)
     if options.only != "cpu":
-        results["latency"] = latency.measure(commands, options.scale, options.rate, options.rounds)
+        results["latency"] = latency.measure(commands, options.scale, options.rate, options.rounds or ROUNDS)
         print_table(f"{options.rate} requests a second", results["latency"])
     return results
 
@@ -57,9 +57,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("servers", nargs="+", type=named_command, metavar="NAME=COMMAND")
     parser.add_argument("--only", choices=["cpu", "latency"])
-    parser.add_argument("--scale", type=positive, default=1, metavar="F", help="multiplies maxmemory, requests and seconds")
+    parser.add_argument("--scale", type=positive, default=1, metavar="F", help="multiplies maxmemory and requests")
     parser.add_argument("--rate", type=count, default=RATE, metavar="N", help=f"requests a second for latency ({RATE})")
-    parser.add_argument("--rounds", type=count, default=ROUNDS, metavar="N", help=f"latency is the median of N runs ({ROUNDS})")
+    parser.add_argument("--rounds", type=count, metavar="N", help=f"figures are medians of N runs (cpu: 1, latency: {ROUNDS})")
     parser.add_argument("--json", type=output_file, metavar="FILE", help="also writes the figures there")
     options = parser.parse_args()
     options.servers = by_name(parser, options.servers)

@@ -10,7 +10,7 @@ from pathlib import Path
 from lib.group_costs.seawall import start_group
 from lib.mixed_load import generator
 from lib.mixed_load.deployment import deployed
-from lib.mixed_load.latency import save_and_resync
+from lib.mixed_load.latency import resync, save
 from lib.resp import Refused, encode
 from lib.servers import Server, all_up
 from lib.waiting import Failed, wait_for
@@ -119,7 +119,8 @@ def train_replicated(command: str, scale: float) -> None:
         primary = deployment.primary
         send_mixed(primary, scale, keys=deployment.keys)
         with generator.started(primary.port, keys=deployment.keys, rate=5000, requests=int(25_000 * scale)) as load:
-            save_and_resync(deployment)
+            save(deployment)
+            resync(deployment)
             primary.call("BGREWRITEAOF")
             generator.figures_of(load)
         primary.set("maxmemory", 0)

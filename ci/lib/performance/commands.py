@@ -3,8 +3,8 @@
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Mapping
-from contextlib import ExitStack
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 
 from lib import usage
@@ -73,13 +73,18 @@ def measure_memory(setup: Setup) -> list[Table]:
 def cpu_us(setup: Setup, commands: Mapping[str, str], test: Test) -> dict[str, float]:
     """Each test has new servers."""
     requests = setup.scaled(test.requests // TURNS, least=CLIENTS * test.pipeline)
-    with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
-        servers = [start(stack, title, command, f"{folder}/{number}") for number, (title, command) in enumerate(commands.items())]
+    with running(commands) as servers:
         if test.before:
             for server in servers:
                 send(setup, server, test.before, setup.scaled(test.before.requests))
         turns = [[send(setup, server, test, requests) for server in servers] for _ in range(TURNS)]
     return {title: sum(seconds) / (requests * TURNS) * 1e6 for title, *seconds in zip(commands, *turns, strict=True)}
+
+
+@contextmanager
+def running(commands: Mapping[str, str]) -> Iterator[list[Server]]:
+    with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
+        yield [start(stack, title, command, f"{folder}/{number}") for number, (title, command) in enumerate(commands.items())]
 
 
 def start(stack: ExitStack, title: str, command: str, home: str) -> Server:

@@ -8,6 +8,7 @@ from typing import TypedDict
 # Figures by the titles of their row and column. A column is usually a server.
 Rows = dict[str, dict[str, float]]
 MEAN = "geometric mean"
+ROUNDS = 5
 
 
 class Table(TypedDict):
@@ -23,6 +24,7 @@ class Result(TypedDict):
     date: str
     machine: str
     scale: float
+    rounds: int
     tables: list[Table]
 
 
@@ -40,6 +42,7 @@ class Setup:
     builds: dict[str, str]
     peers: dict[str, Peer]
     scale: float
+    rounds: int
 
     @property
     def commands(self) -> dict[str, str]:
@@ -59,6 +62,10 @@ class Setup:
 def listing(title: str, rows: Rows) -> Table:
     """A table without ratios."""
     return Table(title=title, ours=[], rows=rows)
+
+
+def beside_better_peer(setup: Setup, rows: Rows) -> Rows:
+    return {title: row | {"the better peer": min(row[peer] for peer in setup.peers)} for title, row in rows.items()}
 
 
 def with_mean(rows: Rows) -> Rows:

@@ -1,13 +1,16 @@
 """Repeats the figures of docs/performance.md beside Valkey 9.1 and Redis 8.8. Needs Linux, and an idle machine for all times.
 
-  ci/performance [PART...] [NAME=COMMAND...] [--peers NAME,...] [--scale F] [--json FILE]
+  ci/performance [PART...] [NAME=COMMAND...] [--peers NAME,...] [--scale F] [--rounds N] [--json FILE]
   ci/performance --render [--json FILE]
 
   instructions   for a request, under callgrind. Needs valgrind
   commands       CPU time of single and pipelined commands. Needs redis-benchmark
+  single         CPU time of single GETs, also beside a server that only answers. Needs redis-benchmark and cc
   memory         for a key
+  shapes         memory for sessions, small sets and sorted sets, and strings with TTLs
   mixed          CPU time under the load of ci/mixed-load
-  latency        percentiles under that load, with a BGSAVE and a full resync
+  latency        percentiles under that load, during a BGSAVE and during a full resync
+  restart        seconds for a start and for a full resync with ten million keys
   cluster        CPU time of a node that has all slots
   cluster-size   ci/cluster-size: a node among 990 mock nodes
   threads        ci/threads model: the main thread's time, and a prediction for more cores
@@ -18,8 +21,9 @@
   group          ci/group-costs
   group-scale    ci/group-scale
 
-By default it runs all parts, with a release build of this tree. The first five take about two minutes
+By default it runs all parts, with a release build of this tree. Each of the first eight takes up to four minutes
 for each server. NAME=COMMAND measures these builds of Seawall instead, under these titles. Some parts take only the first.
+The figures of single, mixed, latency, restart and group are medians of --rounds.
 
 After each part, its tables are printed and replace its earlier ones in docs/performance.json. From that file the tables of
 docs/performance.md and README.md, and the chart docs/performance.svg, are written again. With --json, the figures go into
@@ -43,10 +47,20 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from lib import programs
-from lib.arguments import by_name, named_command, positive
+from lib.arguments import by_name, count, named_command, positive
 from lib.group_costs.main import built
-from lib.performance import chart, commands, instructions, markdown, mixed, tools
-from lib.performance.figures import Peer, Result, Setup, Table
+from lib.performance import (
+    chart,
+    commands,
+    instructions,
+    markdown,
+    mixed,
+    restart,
+    shapes,
+    single,
+    tools,
+)
+from lib.performance.figures import ROUNDS, Peer, Result, Setup, Table
 from lib.performance.headline import headlines
 from lib.resp import Refused
 from lib.servers import exit_on_signals
@@ -55,9 +69,12 @@ from lib.waiting import Failed
 PARTS: dict[str, Callable[[Setup], list[Table]]] = {
     "instructions": instructions.measure,
     "commands": commands.measure,
+    "single": single.measure,
     "memory": commands.measure_memory,
+    "shapes": shapes.measure,
     "mixed": mixed.measure_cpu,
     "latency": mixed.measure_latency,
+    "restart": restart.measure,
     "cluster": commands.measure_in_cluster,
     "cluster-size": tools.cluster_size,
     "threads": tools.threads,
@@ -93,7 +110,10 @@ def machine() -> str:
 def read(file: Path) -> dict[str, Result]:
     try:
         results = json.loads(file.read_text()) if file.exists() else {}
-        return {part: Result(date=it["date"], machine=it["machine"], scale=it["scale"], tables=it["tables"]) for part, it in results.items()}
+        return {
+            part: Result(date=it["date"], machine=it["machine"], scale=it["scale"], rounds=it.get("rounds", ROUNDS), tables=it["tables"])
+            for part, it in results.items()
+        }
     except (ValueError, AttributeError, KeyError, TypeError):
         raise Failed(f"{file} is not a file of this command") from None
 
@@ -112,7 +132,7 @@ def run_part(part: str, setup: Setup, file: Path) -> None:
     tables = PARTS[part](setup)
     if not all(table["rows"] for table in tables):
         raise Failed("its tool has printed no figures")
-    result = Result(date=time.strftime("%Y-%m-%d"), machine=machine(), scale=setup.scale, tables=tables)
+    result = Result(date=time.strftime("%Y-%m-%d"), machine=machine(), scale=setup.scale, rounds=setup.rounds, tables=tables)
     print(markdown.result_text(part, result), flush=True)
     results = read(file) | {part: result}
     file.write_text(json.dumps(rounded(results), indent=1, ensure_ascii=False) + "\n")
@@ -128,7 +148,7 @@ def run_parts(options: argparse.Namespace) -> list[str]:
     peers = find_peers(options.peers)
     if taken := peers.keys() & options.builds.keys():
         raise Failed(f"{taken.pop()!r} is the name of a peer")
-    setup, failed = Setup(options.builds or {"Seawall": shlex.quote(built())}, peers, options.scale), []
+    setup, failed = Setup(options.builds or {"Seawall": shlex.quote(built())}, peers, options.scale, options.rounds), []
     for part in options.parts or PARTS:
         try:
             run_part(part, setup, options.json)
@@ -155,7 +175,8 @@ def parsed() -> argparse.Namespace:
     add = parser.add_argument
     add("words", nargs="*", type=part_or_build, metavar="PART | NAME=COMMAND")
     add("--peers", type=peer_kinds, default="valkey9,redis88", metavar="NAME,...", help="the other servers (valkey9,redis88)")
-    add("--scale", type=positive, default=1, metavar="F", help="multiplies keys, requests, rounds and seconds")
+    add("--scale", type=positive, default=1, metavar="F", help="multiplies keys, requests, seconds, and the rounds that --rounds does not set")
+    add("--rounds", type=count, default=ROUNDS, metavar="N", help=f"how often the servers take turns ({ROUNDS})")
     add("--json", type=Path, default=FIGURES, metavar="FILE", help="merges the figures into this file, and changes no page")
     add("--render", action="store_true", help="measures nothing: prints the figures of the file, and writes pages and chart")
     options = parser.parse_intermixed_args()

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
-from lib.performance.figures import MEAN, Result, Table
+from lib.performance.figures import MEAN, ROUNDS, Result, Table
 from lib.performance.headline import Headline
 from lib.waiting import Failed
 
@@ -43,7 +43,8 @@ def table_text(table: Table) -> str:
 
 def result_text(part: str, result: Result) -> str:
     scale = "" if result["scale"] == 1 else f" --scale {result['scale']:g}"
-    return "\n\n".join([*map(table_text, result["tables"]), f"By `ci/performance {part}{scale}`, on {result['machine']}."])
+    rounds = "" if result["rounds"] == ROUNDS else f" --rounds {result['rounds']}"
+    return "\n\n".join([*map(table_text, result["tables"]), f"By `ci/performance {part}{scale}{rounds}`, on {result['machine']}."])
 
 
 def comparison(headline: Headline) -> str:

@@ -70,7 +70,7 @@ def security(setup: Setup) -> list[Table]:
 
 
 def group(setup: Setup) -> list[Table]:
-    options = ["--ours", setup.first_build, "--rounds", setup.scaled(6), "--requests", setup.scaled(20_000, least=5000)]
+    options = ["--ours", setup.first_build, "--rounds", setup.rounds, "--requests", setup.scaled(20_000, least=5000)]
     output = output_of("group-costs", *options, has_verdict=True)
     rows = {}
     for paragraph in output.split("\n\n"):

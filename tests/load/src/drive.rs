@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use crate::connection::{Connection, PATIENCE, wait};
 use crate::resp::ReplyType;
+use crate::window::Window;
 
 /// Each connection sends `pipeline` requests, and waits for their replies before it sends more.
 ///
@@ -33,7 +34,7 @@ pub fn closed_loop(
     }
 }
 
-/// Two times for each request, both from the moment at which it was due.
+/// Two times for each request of the window, both from the moment at which it was due.
 pub struct Times {
     /// Until its reply was read.
     pub latencies: Vec<Duration>,
@@ -47,24 +48,27 @@ pub struct Times {
 pub fn open_loop(
     connections: &mut [Connection],
     requests: u64,
+    window: &Window,
     mut gap: impl FnMut() -> Duration,
     mut write: impl FnMut(&mut Vec<u8>) -> ReplyType,
 ) -> io::Result<Times> {
-    let requests = requests as usize;
+    let is_left = |sent: usize, due| (sent as u64) < requests && !window.has_ended(due);
+    let is_busy = |connections: &[Connection]| !connections.iter().all(Connection::is_idle);
+    let since = |due: Instant| window.has_begun(due).then(|| due.elapsed());
     let (mut latencies, mut send_delays) = (Vec::new(), Vec::new());
-    let (mut due, mut last_progress) = (Instant::now(), Instant::now());
-    while latencies.len() < requests {
-        while send_delays.len() < requests && due <= Instant::now() {
-            let connection = &mut connections[send_delays.len() % connections.len()];
+    let (mut sent, mut due, mut last_progress) = (0, Instant::now(), Instant::now());
+    while is_left(sent, due) || is_busy(connections) {
+        while is_left(sent, due) && due <= Instant::now() {
+            let connection = &mut connections[sent % connections.len()];
             connection.push(due, &mut write);
-            send_delays.push(due.elapsed());
+            send_delays.extend(since(due));
             connection.send()?;
-            due += gap();
+            (sent, due) = (sent + 1, due + gap());
         }
-        let is_all_sent = send_delays.len() == requests;
-        let timeout = if is_all_sent { PATIENCE } else { due.saturating_duration_since(Instant::now()) };
-        let is_waiting = latencies.len() < send_delays.len();
-        if exchange(connections, timeout, |due| latencies.push(due.elapsed()))? || !is_waiting {
+        let is_waiting = is_busy(connections);
+        let is_draining = is_waiting && !is_left(sent, due);
+        let timeout = if is_draining { PATIENCE } else { due.saturating_duration_since(Instant::now()) };
+        if exchange(connections, timeout, |due| latencies.extend(since(due)))? || !is_waiting {
             last_progress = Instant::now();
         } else if last_progress.elapsed() >= PATIENCE {
             return Err(silence());

@@ -7,6 +7,7 @@ mod drive;
 mod mix;
 mod options;
 mod resp;
+mod window;
 
 use std::io;
 use std::process::ExitCode;
@@ -17,6 +18,7 @@ use seawall_random::Seeds;
 use connection::Connection;
 use mix::Mix;
 use options::Options;
+use window::Window;
 
 const FILL_PIPELINE: u64 = 16;
 
@@ -50,20 +52,22 @@ fn run(options: &Options) -> io::Result<String> {
     // The most popular keys are written last, so that they are not the first to be evicted.
     drive::closed_loop(&mut connections, options.fill, FILL_PIPELINE, |left, out| mix.set(left, out))?;
 
-    let (start, requests) = (Instant::now(), options.requests);
-    let mut figures = vec![format!("\"requests\": {requests}")];
+    let (start, mut requests) = (Instant::now(), options.requests);
+    let mut figures = Vec::new();
     if options.rate == 0 {
         drive::closed_loop(&mut connections, requests, options.pipeline, |_, out| mix.request(out))?;
     } else {
         let mut arrivals = seed.stream("arrivals", 0);
         let gap =
             || Duration::from_secs_f64(-(1.0 - mix::fraction(&mut arrivals)).ln() / options.rate as f64);
-        let times = drive::open_loop(&mut connections, requests, gap, |out| mix.request(out))?;
+        let window = if options.has_window { Window::from_input() } else { Window::from_now_on() };
+        let times = drive::open_loop(&mut connections, requests, &window, gap, |out| mix.request(out))?;
+        requests = times.latencies.len() as u64;
         figures.push(format!("\"latency_us\": {}", percentiles(times.latencies)));
         figures.push(format!("\"send_delay_us\": {}", percentiles(times.send_delays)));
     }
     figures.push(format!("\"seconds\": {:.3}", start.elapsed().as_secs_f64()));
-    Ok(format!("{{{}}}", figures.join(", ")))
+    Ok(format!("{{\"requests\": {requests}, {}}}", figures.join(", ")))
 }
 
 /// A JSON object with microseconds. A percentile is the least time that so large a share does not exceed.

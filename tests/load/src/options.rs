@@ -10,6 +10,7 @@ Sends a load like an application's to a server on this machine, and prints figur
   --pipeline  requests that a connection sends before it waits for their replies (1)
   --rate      requests a second, at random times, whether or not replies have come. The figures then have
               the latencies from the time at which each request was due, and how late this program sent it
+  --window    with --rate, 1 counts requests from the first line on standard input, and stops at its end (0)
   --keys      names of cached values (1000000). A tenth as many users have a session and a rate limit
   --fill      first writes this many cached values, the most popular ones (0)
   --seed      the same seed gives the same requests (1)
@@ -27,6 +28,7 @@ pub struct Options {
     pub pipeline: u64,
     /// 0 sends as fast as the server replies.
     pub rate: u64,
+    pub has_window: bool,
     pub keys: u64,
     pub fill: u64,
     pub seed: u64,
@@ -39,6 +41,7 @@ impl Options {
         clients: 50,
         pipeline: 1,
         rate: 0,
+        has_window: false,
         keys: 1_000_000,
         fill: 0,
         seed: 1,
@@ -55,6 +58,7 @@ impl Options {
                 Err("--clients, --pipeline and --keys are at least 1".into())
             }
             Self { rate: 1.., pipeline: 2.., .. } => Err("--rate and --pipeline exclude each other".into()),
+            Self { rate: 0, has_window: true, .. } => Err("--window needs --rate".into()),
             _ => Ok(options),
         }
     }
@@ -67,6 +71,7 @@ impl Options {
             "--clients" => self.clients = number?,
             "--pipeline" => self.pipeline = number?,
             "--rate" => self.rate = number?,
+            "--window" => self.has_window = number? != 0,
             "--keys" => self.keys = number?,
             "--fill" => self.fill = number?,
             "--seed" => self.seed = number?,
