@@ -87,6 +87,7 @@ pub(crate) fn hand_in<R: Runtime>(engine: &mut Engine, log: &mut AofWriter<R>, a
             sums.add(&chunk[before..]);
         });
     }
+    held.take_spare().into_iter().for_each(|spare| engine.effects.offer_buffer(spare));
     engine.hand_over(|piece| {
         add_piece(sums, &piece);
         bytes += held.push(piece);

@@ -60,6 +60,11 @@ impl Held {
         }
     }
 
+    /// Gives away the chunk that is kept for reuse, if all effects are written.
+    pub fn take_spare(&mut self) -> Option<Vec<u8>> {
+        self.chunks.pop_back_if(|_| self.bytes == 0).map(|last| last.bytes)
+    }
+
     fn push_chunk(&mut self, bytes: Vec<u8>) -> usize {
         let length = bytes.len();
         if length > 0 {

@@ -89,6 +89,8 @@ pub struct Effects {
     /// The readers that commands may be for at the moment (`redis.set_repl`).
     audience: Audience,
     stream: Stream,
+    /// An empty buffer that the AOF exchanges for that of the stream.
+    spare: Option<Vec<u8>>,
     /// The database that a reader has selected at the end of the stream.
     selected: Option<usize>,
     depth: u32,
@@ -106,6 +108,7 @@ pub struct Effects {
 impl Default for Effects {
     fn default() -> Effects {
         Effects {
+            spare: None,
             readers: Audience::NONE,
             collected: Audience::NONE,
             copy: None,
@@ -367,12 +370,19 @@ impl Effects {
     }
 
     /// Passes the complete batches to their readers in order, and removes them.
-    pub fn drain(&mut self, mut to_log: impl FnMut(Piece<'_>), to_replicas: impl FnMut(Piece<'_>)) {
+    pub fn drain(&mut self, mut to_log: impl FnMut(Piece<'_>), mut to_replicas: impl FnMut(Piece<'_>)) {
         if self.copy.is_some() {
             self.extend_copy();
         }
         let Audience { log, replicas } = self.readers;
+        let spare = self.spare.take();
         let hand = |stream: &mut Stream| {
+            if let Some(spare) = spare.filter(|_| log && stream.is_plain_for(Reader::Log)) {
+                if replicas {
+                    stream.each_for(Reader::Replicas, &mut |bytes| to_replicas(Piece::Bytes(bytes)));
+                }
+                return to_log(Piece::Buffer(std::mem::replace(stream.out(), spare)));
+            }
             if log && replicas {
                 stream.each_for(Reader::Log, &mut |bytes| to_log(Piece::Bytes(bytes)));
             } else if log {
@@ -390,6 +400,13 @@ impl Effects {
             hand(&mut self.take());
         }
         self.stream.out().shrink_to(KEPT_BYTES);
+    }
+
+    /// Lets the next [`Effects::drain`] give its buffer to the AOF, and go on with this empty one. That saves a copy.
+    #[doc(hidden)]
+    pub fn offer_buffer(&mut self, spare: Vec<u8>) {
+        debug_assert!(spare.is_empty(), "its bytes would become effects");
+        self.spare = Some(spare);
     }
 
     #[cold]

@@ -157,9 +157,14 @@ impl Stream {
         rest
     }
 
+    /// Whether the buffer is exactly what this reader gets.
+    pub(super) fn is_plain_for(&self, reader: Reader) -> bool {
+        self.apart.is_empty() && self.parts.iter().all(|part| part.audience.has(reader))
+    }
+
     /// The commands for a reader, in RESP.
     pub fn for_reader(&self, reader: Reader) -> Cow<'_, [u8]> {
-        if self.apart.is_empty() && self.parts.iter().all(|part| part.audience.has(reader)) {
+        if self.is_plain_for(reader) {
             return Cow::Borrowed(&self.bytes);
         }
         let mut all = Vec::with_capacity(self.bytes_for(reader));
@@ -186,8 +191,7 @@ impl Stream {
     /// Passes the bytes for the last reader to `each`, piece by piece. That reader may keep buffers and
     /// blocks.
     pub(super) fn take_for(&mut self, reader: Reader, mut each: impl FnMut(Piece<'_>)) {
-        let is_plain = self.apart.is_empty() && self.parts.iter().all(|part| part.audience.has(reader));
-        if is_plain && self.bytes.len() > tuned!(COPIED_BYTES_MAX, 64..=1024) {
+        if self.is_plain_for(reader) && self.bytes.len() > tuned!(COPIED_BYTES_MAX, 64..=1024) {
             return each(Piece::Buffer(std::mem::take(&mut self.bytes)));
         }
         let mut from = 0;
