@@ -99,6 +99,18 @@ pub fn append_counted(bytes: &[u8], append: impl Fn(&[u8]) -> io::Result<usize>)
     Ok(())
 }
 
+/// Gives the bytes of [`File::read_later`].
+#[doc(hidden)]
+pub type LaterRead = Box<dyn FnOnce() -> io::Result<Vec<u8>> + Send>;
+
+/// Reads once into a new buffer of this size.
+fn read_new(bytes: usize, read: impl FnOnce(&mut [u8]) -> io::Result<usize>) -> io::Result<Vec<u8>> {
+    let mut buffer = vec![0; bytes];
+    let length = read(&mut buffer)?;
+    buffer.truncate(length);
+    Ok(buffer)
+}
+
 /// An open file. Reads and writes use the operating system's cache and do not wait for the disk. Only
 /// [`File::sync`] makes writes durable. The file's name is durable only after [`Runtime::sync_directory`].
 pub trait File: 'static {
@@ -126,6 +138,12 @@ pub trait File: 'static {
 
     /// Reads at a position. May read fewer bytes than requested; returns 0 at the end of the file.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize>;
+    /// A read of at most `bytes` that any thread can complete. The file must not change meanwhile.
+    #[doc(hidden)]
+    fn read_later(&self, bytes: usize, offset: u64) -> LaterRead {
+        let read = read_new(bytes, |buffer| self.read_at(buffer, offset));
+        Box::new(move || read)
+    }
     /// Writes at a position, after zeros if that is beyond the end. May write fewer bytes than given.
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<usize>;
     /// The file's length in bytes.
@@ -188,6 +206,13 @@ pub trait Runtime: Sized + 'static {
     fn blocking<T: Send + 'static>(
         f: impl FnOnce() -> T + Send + 'static,
     ) -> impl Future<Output = io::Result<T>> + 'static;
+    /// [`Runtime::blocking`] for a piece of a save or a load, on a thread that no client waits for.
+    #[doc(hidden)]
+    fn run_aside<T: Send + 'static>(
+        f: impl FnOnce() -> T + Send + 'static,
+    ) -> impl Future<Output = io::Result<T>> + 'static {
+        Self::blocking(f)
+    }
     /// Lets other tasks run and handles new network events before this task continues.
     fn yield_now() -> impl Future<Output = ()> + 'static {
         yield_to_ready()

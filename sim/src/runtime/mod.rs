@@ -21,6 +21,7 @@ pub use stream::SimStream;
 use crate::cpu::Work;
 use crate::environment::{Environment, Life};
 use crate::probe;
+use crate::random::Random;
 use crate::world::World;
 use seawall_runtime::direct::{DirectFile, FileSystem};
 use seawall_runtime::{Detached, Monotonic, OpenMode, ProcessCpu, ProcessMemory, Program, Runtime, UnixTime};
@@ -40,6 +41,20 @@ const PREEMPTED: [u64; 4] = [20_000, 200_000, 1_000_000, 5_000_000];
 fn charge(env: &mut Environment, life: Life, work: Work) {
     if !probe::is_observing() {
         env.charge(life, work);
+    }
+}
+
+/// Runs a job of another thread after a drawn number of nanoseconds.
+fn run_after<T>(
+    delay: fn(&mut Random) -> u64,
+    job: impl FnOnce() -> T,
+) -> impl Future<Output = io::Result<T>> {
+    let world = World::current();
+    let delay = world.on_env(|env| delay(&mut env.node_mut(world.life().node).delays));
+    let sleep = Sleep::for_nanos(world, delay);
+    async move {
+        sleep.await;
+        Ok(job())
     }
 }
 
@@ -78,16 +93,18 @@ impl Runtime for SimRuntime {
     fn blocking<T: Send + 'static>(
         f: impl FnOnce() -> T + Send + 'static,
     ) -> impl Future<Output = io::Result<T>> + 'static {
-        let world = World::current();
-        let delay = world.on_env(|env| {
-            let delays = &mut env.node_mut(world.life().node).delays;
-            BLOCKING.start + delays.below(BLOCKING.end - BLOCKING.start)
-        });
-        let sleep = Sleep::for_nanos(world, delay);
-        async move {
-            sleep.await;
-            Ok(f())
-        }
+        run_after(|delays| BLOCKING.start + delays.below(BLOCKING.end - BLOCKING.start), f)
+    }
+
+    /// Pieces may have only a few bytes here, so most take less time than other jobs.
+    fn run_aside<T: Send + 'static>(
+        f: impl FnOnce() -> T + Send + 'static,
+    ) -> impl Future<Output = io::Result<T>> + 'static {
+        let delay = |delays: &mut Random| {
+            let longest = if delays.below(64) == 0 { BLOCKING.end } else { BLOCKING.start };
+            delays.below(longest)
+        };
+        run_after(delay, f)
     }
 
     fn sleep_until(deadline: Monotonic) -> impl Future<Output = ()> + 'static {

@@ -16,7 +16,7 @@ pub fn checksum(bytes: &[u8]) -> u64 {
 }
 
 /// Computes the [`checksum`] of bytes that come in parts.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Checksum {
     digest: crc_fast::Digest,
     bytes: u64,

@@ -13,6 +13,7 @@
 //! - Bytes from elsewhere give a complete value or none. They never cause a panic, and take memory only in
 //!   proportion to their length.
 
+mod decompressed;
 mod decompressing;
 mod expansion;
 pub mod footer;
@@ -25,6 +26,7 @@ mod save;
 mod slices;
 mod writer;
 
+pub(crate) use decompressed::Decompressed;
 pub use expansion::{Excess, Expansion};
 pub use form::{
     Form, VERSION_7_4, VERSION_8_6, VERSION_8_8, VERSION_8_10, VERSION_MIN, VERSION_VALKEY_9,

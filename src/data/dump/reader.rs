@@ -8,6 +8,7 @@
 
 use std::borrow::Cow;
 
+use super::decompressed::{Decompressed, Source};
 use super::expansion::{Excess, Expansion};
 use super::writer::{COMPRESSED, INTEGER_1, INTEGER_2, INTEGER_4};
 use crate::types::lzf;
@@ -28,6 +29,7 @@ pub struct Reader<'a> {
     /// A measure of the work that is not in proportion to the input.
     pub(super) decompressed_bytes: usize,
     pub(super) long_strings: LongStrings,
+    pub(crate) decompressed: Option<&'a Decompressed>,
 }
 
 /// What [`Reader::begin_string`] does with a long compressed string.
@@ -79,6 +81,7 @@ impl<'a> Reader<'a> {
             is_limited: false,
             decompressed_bytes: 0,
             long_strings: LongStrings::Read,
+            decompressed: None,
         }
     }
 
@@ -243,9 +246,16 @@ impl<'a> Reader<'a> {
                 let packed = self.raw(compressed)?;
                 self.expand(Expansion::of(length.saturating_sub(compressed)))?;
                 self.decompressed_bytes += length;
-                lzf::decompress(packed, length).map(Cow::Owned)
+                let ready = self.decompressed_before(compressed, length).map(Cow::Borrowed);
+                ready.or_else(|| lzf::decompress(packed, length).map(Cow::Owned))
             }
         }
+    }
+
+    /// The text whose compressed bytes have just been read, if it is known.
+    fn decompressed_before(&self, compressed_bytes: usize, text_bytes: usize) -> Option<&'a [u8]> {
+        let all = self.decompressed?;
+        all.get(Source { end: all.input_end - self.rest.len() as u64, compressed_bytes, text_bytes })
     }
 
     /// Reads what follows the code of a compressed text: the number of its bytes, and the length of the text.

@@ -1,5 +1,7 @@
 //! Writing lengths, texts and numbers.
 
+use std::ops::Range;
+
 use seawall_base::text::number::parse_i64;
 
 use crate::types::Item;
@@ -63,6 +65,8 @@ pub struct Writer {
     /// Whether long texts are compressed (`rdbcompression`).
     pub(super) compress: bool,
     compressor: Option<Compressor>,
+    /// If present, texts to compress are appended as they are, without lengths, and noted here.
+    pub(crate) deferred: Option<Vec<Range<usize>>>,
     /// `out` grows little beyond this.
     bytes_max: Option<usize>,
     /// Whether bytes have been left out for that limit.
@@ -72,7 +76,7 @@ pub struct Writer {
 impl Writer {
     /// Creates a writer that appends to `out`. Long texts are compressed if `compress` is true.
     pub fn new(out: Vec<u8>, compress: bool) -> Writer {
-        Writer { out, compress, compressor: None, bytes_max: None, is_cut: false }
+        Writer { out, compress, compressor: None, deferred: None, bytes_max: None, is_cut: false }
     }
 
     /// Sets a limit. [`Writer::is_within_limit`] must be asked before the bytes are used.
@@ -109,6 +113,9 @@ impl Writer {
 
     /// Appends a length. Other numbers that are usually small have the same encoding.
     pub fn length(&mut self, length: u64) {
+        if length < 64 && self.make_room(1) {
+            return self.out.push(length as u8);
+        }
         let (bytes, count) = length_of(length);
         self.raw(&bytes[..count]);
     }
@@ -143,7 +150,11 @@ impl Writer {
     pub fn packed(&mut self, bytes: &[u8]) {
         let may_compress =
             self.compress && (COMPRESSED_BYTES_MIN..=COMPRESSED_BYTES_MAX).contains(&bytes.len());
-        if !may_compress || !self.make_room(2 * bytes.len() + ATTEMPT_BYTES) || !self.compressed(bytes) {
+        if let Some(deferred) = self.deferred.as_mut().filter(|_| may_compress) {
+            deferred.push(self.out.len()..self.out.len() + bytes.len());
+            self.out.extend_from_slice(bytes);
+        } else if !may_compress || !self.make_room(2 * bytes.len() + ATTEMPT_BYTES) || !self.compressed(bytes)
+        {
             self.length(bytes.len() as u64);
             self.raw(bytes);
         }

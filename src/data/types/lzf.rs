@@ -188,15 +188,28 @@ pub fn decompress(packed: &[u8], length: usize) -> Option<Vec<u8>> {
 /// is not the compressed form of such a text.
 pub fn decompress_into(packed: &[u8], length: usize, text: &mut Vec<u8>) -> bool {
     text.clear();
+    decompress_onto(packed, length, text)
+}
+
+/// Like [`decompress_into`], but appends the text, or nothing.
+pub(crate) fn decompress_onto(packed: &[u8], length: usize, out: &mut Vec<u8>) -> bool {
     if length > packed.len().saturating_mul(GROWTH_MAX) {
         return false;
     }
-    text.resize(length, 0);
-    let (mut rest, mut filled) = (packed, 0);
+    let (start, mut rest, mut filled) = (out.len(), packed, 0);
+    out.resize(start + length, 0);
+    let text = &mut out[start..];
     while let Some((after, end)) = step(rest, text, filled) {
         (rest, filled) = (after, end);
     }
-    rest.is_empty() && filled == length
+    let is_whole = rest.is_empty() && filled == length;
+    out.truncate(if is_whole { start + length } else { start });
+    is_whole
+}
+
+/// The first step has nothing to repeat.
+pub(crate) fn may_begin(packed: &[u8]) -> bool {
+    packed.first().is_some_and(|head| usize::from(*head) < LITERALS_MAX)
 }
 
 /// Appends the text of the complete steps at the start of `packed`, until it has `wanted` bytes. `text` must end with

@@ -77,6 +77,9 @@ pub struct Replica {
     pub announced_ip: Vec<u8>,
     /// It wants a snapshot and nothing after it (REPLCONF rdb-only). It never counts as a copy.
     pub only_snapshot: bool,
+    /// It loads from the socket, which compression would delay (REPLCONF rdb-no-compress).
+    #[doc(hidden)]
+    pub wants_uncompressed: bool,
     /// What its snapshot contains.
     pub parts: Parts,
     /// The RDB version that its snapshot needs, if the replica is not known to read it.
@@ -115,6 +118,7 @@ impl Replica {
             port: 0,
             announced_ip: Vec::new(),
             only_snapshot: false,
+            wants_uncompressed: false,
             parts: Parts::ALL,
             must_read: None,
             is_old: false,

@@ -1,5 +1,8 @@
 //! Builds a file in one of two formats: RDB, or commands as in the AOF.
 
+use std::io;
+use std::ops::Range;
+
 use seawall_data::dump::Version;
 use seawall_data::keyspace::{Access, Shown};
 use seawall_data::persistence::aof::{BaseForm, LogBase};
@@ -11,39 +14,51 @@ use seawall_engine::state::{NOTE_AUX, Record};
 use seawall_engine::{Engine, REDIS_VERSION};
 use seawall_ha::replication::Needs;
 use seawall_ha::shard::ShardState;
-use seawall_runtime::Now;
+use seawall_runtime::{Now, Runtime};
+
+use super::finishing::Finishing;
+
+/// About an RDB file that is sent while it is made.
+#[derive(Clone, Copy)]
+pub(crate) struct Streamed {
+    /// The version in the header, which cannot be changed later.
+    pub version: Version,
+    /// All its replicas have asked for that.
+    pub is_uncompressed: bool,
+}
 
 /// A file that is being built. It collects bytes, which the caller takes and writes.
 pub(super) enum Form {
-    Dump(Box<Saver>),
+    Dump(Box<Saver>, Finishing),
     Log(Box<LogBase>),
 }
 
 impl Form {
     /// Starts a file with everything that precedes the entries. For replicas, `reads` is the RDB version that
-    /// they support; other files are written for `rdb-compatibility`. `header` is the version in the header,
-    /// if that cannot be changed later.
+    /// they support; other files are written for `rdb-compatibility`.
     pub fn begin(
         form: BaseForm,
         engine: &Engine,
         head: &SaveHead,
         reads: Version,
-        header: Option<Version>,
+        streamed: Option<Streamed>,
     ) -> Form {
         let config = &engine.config;
         match form {
             BaseForm::Dump => {
-                let (compress, checksum) = (config.rdbcompression, engine.uses_rdb_checksums());
+                let compress = config.rdbcompression && !streamed.is_some_and(|it| it.is_uncompressed);
+                let (header, checksum) = (streamed.map(|it| it.version), engine.uses_rdb_checksums());
                 let readers = match head.purpose {
                     Purpose::Sync => reads,
                     Purpose::Dump | Purpose::Base | Purpose::Backup => config.rdb_compatibility.version(),
                 };
-                let mut saver = Saver::new(Options { compress, checksum, readers, header });
+                let (mut saver, finisher) =
+                    Saver::with_drafts(Options { compress, checksum, readers, header });
                 write_header(&mut saver, head);
                 engine.strong.saved_state().iter().for_each(|it| saver.aux(ShardState::AUX, it.as_bytes()));
                 engine.stream_writer_field().iter().for_each(|it| saver.aux(Writer::AUX, it.as_bytes()));
                 head.libraries.iter().for_each(|library| saver.library(library));
-                Form::Dump(Box::new(saver))
+                Form::Dump(Box::new(saver), Finishing::new(finisher))
             }
             BaseForm::Log => {
                 let seconds = head.at.wall.seconds();
@@ -61,11 +76,11 @@ impl Form {
 
     /// Adds the next record of a module's state. False if none is left.
     pub fn add_state(&mut self, engine: &mut Engine, head: &SaveHead) -> bool {
-        let form = if matches!(self, Form::Dump(_)) { BaseForm::Dump } else { BaseForm::Log };
+        let form = if matches!(self, Form::Dump(..)) { BaseForm::Dump } else { BaseForm::Log };
         let Some(record) = engine.next_state_record(form) else { return false };
         match (self, record) {
-            (Form::Dump(saver), Record::Aux(bytes)) => saver.module_aux(&bytes),
-            (Form::Dump(saver), Record::Note(note)) => {
+            (Form::Dump(saver, _), Record::Aux(bytes)) => saver.module_aux(&bytes),
+            (Form::Dump(saver, _), Record::Note(note)) => {
                 // A replica keeps all bytes until it knows whether there are keys.
                 saver.database(0, head.databases[0].0, head.databases[0].1);
                 saver.aux(NOTE_AUX, &note);
@@ -91,7 +106,7 @@ impl Form {
         let kept = |expiry: Option<i64>| expiry.filter(|_| !forgets_expiry);
         let used = |clock| access.map_or(Used::Unknown, |access| used(access, clock, head.at));
         match self {
-            Form::Dump(saver) => {
+            Form::Dump(saver, _) => {
                 let (keys, volatile) = head.databases[database];
                 saver.database(database, keys, volatile);
                 match shown {
@@ -115,33 +130,45 @@ impl Form {
         }
     }
 
-    /// Number of bytes that can be [taken](Self::take).
+    /// Number of bytes that have collected, before compression.
     pub fn buffered(&self) -> usize {
         match self {
-            Form::Dump(saver) => saver.buffered(),
+            Form::Dump(saver, _) => saver.buffered(),
             Form::Log(base) => base.buffered(),
         }
     }
 
-    /// Takes the bytes that were written since the last call.
-    pub fn take(&mut self) -> Vec<u8> {
+    /// Returns the next bytes of the file, perhaps none. What has collected is passed on from `bytes.start` on, if that
+    /// needs no wait for the last piece, and from `bytes.end` on in any case.
+    pub async fn take<R: Runtime>(&mut self, bytes: Range<usize>) -> io::Result<Vec<u8>> {
+        let buffered = self.buffered();
         match self {
-            Form::Dump(saver) => saver.take(),
-            Form::Log(base) => base.take(),
+            Form::Dump(saver, finishing) => {
+                if finishing.is_free().await? && buffered >= bytes.start || buffered >= bytes.end {
+                    finishing.begin::<R>(saver.take_draft()).await?;
+                }
+                Ok(finishing.take())
+            }
+            Form::Log(base) => Ok(if buffered >= bytes.start { base.take() } else { Vec::new() }),
         }
     }
 
-    /// Writes the end of the file.
-    pub fn end(&mut self) {
-        if let Form::Dump(saver) = self {
-            saver.end();
+    /// Returns the rest of the file.
+    pub async fn end<R: Runtime>(&mut self) -> io::Result<Vec<u8>> {
+        match self {
+            Form::Dump(saver, finishing) => {
+                saver.end();
+                finishing.begin::<R>(saver.take_draft()).await?;
+                finishing.wait().await.map(|()| finishing.take())
+            }
+            Form::Log(base) => Ok(base.take()),
         }
     }
 
     /// What the file needs from its readers, if that is more than they are known to support.
     pub fn needs(&self) -> Option<Needs> {
         match self {
-            Form::Dump(saver) => saver.needs().map(|(version, key)| Needs { version, key: key.to_vec() }),
+            Form::Dump(saver, _) => saver.needs().map(|(version, key)| Needs { version, key: key.to_vec() }),
             Form::Log(_) => None,
         }
     }
@@ -150,7 +177,7 @@ impl Form {
     /// later.
     pub fn exceeds_header(&self) -> Option<Needs> {
         match self {
-            Form::Dump(saver) => {
+            Form::Dump(saver, _) => {
                 saver.exceeds_header().map(|(version, key)| Needs { version, key: key.to_vec() })
             }
             Form::Log(_) => None,
@@ -160,7 +187,7 @@ impl Form {
     /// The header that must replace the one at the beginning of the file; `None` if that is right.
     pub fn final_header(&self) -> Option<[u8; 9]> {
         match self {
-            Form::Dump(saver) => saver.final_header(),
+            Form::Dump(saver, _) => saver.final_header(),
             Form::Log(_) => None,
         }
     }

@@ -3,11 +3,12 @@
 use std::io;
 use std::path::Path;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use seawall_base::{sometimes, tuned};
 use seawall_data::keyspace::{Access, Place};
-use seawall_data::persistence::rdb::{ACTIVITY, Activity, Broken, Loader, Part, Used};
+use seawall_data::persistence::rdb::{ACTIVITY, Activity, Broken, Loader, Part, Preparation, Used};
 use seawall_engine::imports::Imports;
 use seawall_engine::state::Urgency;
 use seawall_engine::{Engine, Existing};
@@ -15,6 +16,7 @@ use seawall_ha::shard::ShardState;
 use seawall_runtime::{File, Now, OpenMode, Runtime};
 use tracing::{info, warn};
 
+use super::ahead::Ahead;
 use super::pace::Pace;
 use crate::clock::now;
 use crate::log_text::{LineCounts, excerpt};
@@ -89,15 +91,16 @@ pub(super) async fn read<R: Runtime>(
 ) -> io::Result<Intake> {
     let file = &found.file;
     let mut intake = Intake::new(&shared.engine.borrow(), found.bytes);
-    let mut buffer = vec![0; tuned!(CHUNK_BYTES, 16..=4096)];
+    let mut chunks = Ahead::<R>::new(file, found.bytes, tuned!(CHUNK_BYTES, 16..=4096));
     let (mut offset, mut slice, mut said) = (0, R::now(), R::now());
     let mut pace = Pace::Load(shared.engine.borrow().persistence.loaded.keys);
     loop {
-        let length = file.read_at(&mut buffer, offset)?;
+        let chunk = intake.expect(chunks.next().await?);
+        let length = chunk.len();
         offset += length as u64;
         shared.drop_pages_behind(file, offset, length);
         let take = |portion: &[u8]| intake.take::<R>(&mut shared.engine.borrow_mut(), portion);
-        let ended = in_portions(shared, &buffer[..length], take).await?;
+        let ended = in_portions(shared, &chunk, take).await?;
         shared.engine.borrow_mut().note_loaded(before + offset);
         pace.keep(shared).await;
         if ended {
@@ -174,6 +177,13 @@ impl Intake {
         let loader = Loader::new(limits, bytes, verifies).keeping_modules(engine.state().aux_types());
         let room = bytes.min(UNKNOWN_BYTES) / ENTRY_BYTES_MIN;
         Intake { loader, taking: Taking { room, ..Taking::default() } }
+    }
+
+    /// Announces the next chunk of a file, and returns its bytes for [`Intake::take`].
+    pub fn expect(&mut self, preparation: Preparation) -> Arc<Vec<u8>> {
+        let bytes = preparation.bytes();
+        self.loader.expect(preparation);
+        bytes
     }
 
     /// Adds the next piece. Returns true when the data is complete.

@@ -8,11 +8,11 @@
 //! | file | what it does |
 //! |---|---|
 //! | `start` | decides what to load at the start, loads it, and opens the AOF |
-//! | `load`, `replay` | load an RDB file, and the files of an AOF |
+//! | `load`, `ahead`, `replay` | load an RDB file, and the files of an AOF |
 //! | `preload` | loads a backup at the start |
 //! | `reload`, `load_aof` | load again: DEBUG RELOAD, DEBUG LOADAOF |
 //! | `triggers` | begins saves: BGSAVE, `save`, FLUSHALL, SHUTDOWN |
-//! | `save`, `snapshot`, `form`, `behind` | write a snapshot of the data to a file |
+//! | `save`, `snapshot`, `form`, `finishing`, `behind` | write a snapshot of the data to a file |
 //! | `aof` | executes what the AOF's policy decides |
 //! | `places` | writes the place in the replication stream into the AOF |
 //! | `switching` | turns the AOF off and on |
@@ -26,12 +26,14 @@
 //! | `owned`, `last_save`, `fingerprint` | know which files belong to this node |
 //! | `files`, `pace` | paths and errors; delays for tests |
 
+mod ahead;
 pub(super) mod aof;
 mod aof_writer;
 pub(super) mod backup;
 mod behind;
 mod files;
 mod fingerprint;
+mod finishing;
 mod form;
 pub(super) mod group;
 mod held;
@@ -56,10 +58,12 @@ mod switching;
 mod time_file;
 mod triggers;
 
+pub(super) use ahead::Ahead;
 pub(super) use aof::tick;
 pub(super) use aof_writer::AofWriter;
 pub(super) use behind::Behind;
 pub(super) use files::{directory_of, read_manifest};
+pub(super) use form::Streamed;
 pub(super) use history::expire_history;
 pub(super) use last_save::record_last_save;
 pub(super) use load::{Intake, in_portions, load_rdb};

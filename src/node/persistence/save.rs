@@ -204,19 +204,18 @@ impl<R: Runtime> Writing<R> {
         Ok(Writing { file: Behind::new(file, incremental).uncached_if(engine.flex.is_some()), snapshot })
     }
 
-    /// Writes the collected bytes if there are at least `bytes`, and if the last write has ended or too many
-    /// are waiting.
+    /// Writes the next piece, which is made of at least `bytes`, if the last write has ended or too many are waiting.
     async fn flush(&mut self, bytes: usize) -> io::Result<()> {
-        let waiting = self.snapshot.buffered();
-        if waiting < bytes || waiting < WAITING_BYTES_MAX && !self.file.is_free().await? {
+        if self.snapshot.buffered() < WAITING_BYTES_MAX && !self.file.is_free().await? {
             return Ok(());
         }
-        self.file.write(self.snapshot.take()).await
+        let piece = self.snapshot.take::<R>(bytes).await?;
+        if piece.is_empty() { Ok(()) } else { self.file.write(piece).await }
     }
 
     async fn end(mut self) -> io::Result<(R::File, Option<Needs>)> {
-        let header = self.snapshot.end();
-        self.file.write(self.snapshot.take()).await?;
+        let (rest, header) = self.snapshot.end::<R>().await?;
+        self.file.write(rest).await?;
         let file = self.file.end().await?;
         if let Some(header) = header {
             let mut rest: &[u8] = &header;

@@ -1,9 +1,9 @@
 //! Converts a snapshot of the data to bytes, in slices. They go to a file or to replicas.
 
+use std::io;
 use std::time::Duration;
 
 use seawall_base::tuned;
-use seawall_data::dump::Version;
 use seawall_data::keyspace::SnapshotStep;
 use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
@@ -11,13 +11,13 @@ use seawall_engine::persistence::SaveHead;
 use seawall_ha::replication::{Needs, Parts};
 use seawall_runtime::{Monotonic, Runtime};
 
-use super::form::Form;
+use super::form::{Form, Streamed};
 use crate::options::Faults;
 
 /// Maximum number of hash table buckets in one step. The clock is read after each step.
 const BUCKETS: usize = 16;
-/// Steps have fewer buckets while they give more bytes than this, which take up to 70 µs to compress.
-const STEP_BYTES: usize = 4 * 1024;
+/// Steps have fewer buckets while they give more bytes than this.
+const STEP_BYTES: usize = 16 * 1024;
 /// Clients wait during a slice. It takes as long as they have had since the last one, within these limits. So few
 /// clients are hardly delayed, and many do not keep the snapshot from ending.
 const SLICE_MIN: Duration = Duration::from_micros(40);
@@ -40,20 +40,19 @@ pub(crate) struct Snapshot {
 }
 
 impl Snapshot {
-    /// Starts converting a save that the engine has begun. `header` is the RDB version in the header, if that
-    /// cannot be changed later.
+    /// Starts converting a save that the engine has begun.
     pub fn begin(
         form: BaseForm,
         engine: &Engine,
         mut head: SaveHead,
         parts: Parts,
-        header: Option<Version>,
+        streamed: Option<Streamed>,
         faults: Faults,
     ) -> Self {
         if !parts.functions {
             head.libraries.clear();
         }
-        let form = Form::begin(form, engine, &head, parts.reads, header);
+        let form = Form::begin(form, engine, &head, parts.reads, streamed);
         Snapshot { form, head, parts, faults, buckets: 1, paused_at: Monotonic::default() }
     }
 
@@ -90,20 +89,19 @@ impl Snapshot {
         step
     }
 
-    /// Number of bytes that can be [taken](Self::take).
+    /// Number of bytes that have collected, before compression.
     pub fn buffered(&self) -> usize {
         self.form.buffered()
     }
 
-    /// Takes the bytes that were written since the last call.
-    pub fn take(&mut self) -> Vec<u8> {
-        self.form.take()
+    /// Passes these on if there are enough, and returns the next bytes of the result, perhaps none. It waits only if too many have collected.
+    pub async fn take<R: Runtime>(&mut self, bytes_min: usize) -> io::Result<Vec<u8>> {
+        self.form.take::<R>(bytes_min..tuned!(WAITING_BYTES_MAX, 1..=8192)).await
     }
 
-    /// Writes the end. Returns the header that must replace the one at the beginning, if it must be replaced.
-    pub fn end(&mut self) -> Option<[u8; 9]> {
-        self.form.end();
-        self.form.final_header()
+    /// Returns the rest, and the header that must replace the one at the beginning, if it must be replaced.
+    pub async fn end<R: Runtime>(&mut self) -> io::Result<(Vec<u8>, Option<[u8; 9]>)> {
+        Ok((self.form.end::<R>().await?, self.form.final_header()))
     }
 
     /// What the data needs from its readers, if that is more than they are known to support.

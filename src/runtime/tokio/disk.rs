@@ -6,7 +6,7 @@
     reason = "src/runtime is where the operating system may be used"
 )]
 
-use super::super::{Appended, File, OpenMode, append_counted};
+use super::super::{Appended, File, LaterRead, OpenMode, append_counted, read_new};
 use super::{permissions, pool};
 
 use std::future::Future;
@@ -54,6 +54,11 @@ impl File for DiskFile {
 
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         uninterrupted(|| self.append.read_at(buffer, offset))
+    }
+
+    fn read_later(&self, bytes: usize, offset: u64) -> LaterRead {
+        let file = self.append.clone();
+        Box::new(move || read_new(bytes, |buffer| uninterrupted(|| file.read_at(buffer, offset))))
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<usize> {

@@ -111,6 +111,12 @@ impl Runtime for Tokio {
         pool::IO.run(f)
     }
 
+    fn run_aside<T: Send + 'static>(
+        f: impl FnOnce() -> T + Send + 'static,
+    ) -> impl Future<Output = io::Result<T>> + 'static {
+        pool::for_snapshots().run(f)
+    }
+
     fn yield_now() -> impl Future<Output = ()> + 'static {
         // If the task woke itself instead, tokio would run it dozens of times before it polls the network.
         ::tokio::task::yield_now()

@@ -22,6 +22,13 @@ pub(super) static BACKGROUND: Pool = Pool::new("seawall-save", 1, permissions::l
 /// For lookups of host names that cannot get a thread of their own.
 pub(super) static NAMES: Pool = Pool::new("seawall-names", 1, || {});
 
+/// Compresses and decompresses snapshots. It starts with the first large one. It has normal priority, as the child
+/// process of Redis does: on a busy machine a full resync would otherwise take ten times as long.
+pub(super) fn for_snapshots() -> &'static Pool {
+    static SNAPSHOTS: Pool = Pool::new("seawall-rdb", 1, || {});
+    if SNAPSHOTS.start().is_ok() { &SNAPSHOTS } else { &IO }
+}
+
 type Job = Box<dyn FnOnce() + Send>;
 
 pub(super) struct Pool {

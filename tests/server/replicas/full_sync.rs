@@ -52,6 +52,22 @@ fn a_snapshot_in_a_file_has_a_length_and_the_stream_follows_at_once() {
 }
 
 #[test]
+fn a_snapshot_is_not_compressed_for_a_replica_that_loads_from_the_socket() {
+    let primary = Server::ours(&[NO_DELAY, &["--enable-debug-command", "yes"]].concat());
+    let client = &mut primary.client();
+    client.run(&["DEBUG POPULATE 30000 key 200"]);
+    let [by_file, from_socket] = ["disabled", "swapdb"].map(|load| {
+        client.run(&["CONFIG RESETSTAT"]);
+        let replica = Server::ours(&["--repl-diskless-load", load, "--enable-debug-command", "yes"]);
+        replica.client().run(&[&format!("REPLICAOF 127.0.0.1 {}", primary.port)]);
+        replica.wait_until("it has the data", |it| it.info("master_link_status") == "up");
+        assert_eq!(replica.client().ask(&["DEBUG", "DIGEST"]), client.ask(&["DEBUG", "DIGEST"]));
+        client.info("total_net_repl_output_bytes").parse::<usize>().unwrap()
+    });
+    assert!(by_file < 30_000 * 50 && from_socket > 30_000 * 200, "{by_file}, {from_socket}");
+}
+
+#[test]
 fn a_replica_of_old_is_sent_a_length_and_no_offset() {
     let test_dir = TestDir::new("old");
     let server = Server::start(OURS, &test_dir.0, NO_DELAY);

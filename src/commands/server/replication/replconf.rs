@@ -40,6 +40,9 @@ fn replconf(call: &mut Call<'_>) -> Result<(), Failure> {
             // Valkey needs it to name a successor. Here the address tells which node a replica is.
             b"set-cluster-node-id" if call.engine.cluster.is_some() => {}
             b"rdb-only" => only_snapshot(call, at + 1)?,
+            b"rdb-no-compress" => replica(call).wants_uncompressed = flag(call, at + 1)?,
+            // The checksum costs little, so the snapshot still has it.
+            b"rdb-no-checksum" => _ = flag(call, at + 1)?,
             b"rdb-filter-only" => parts(call, at + 1)?,
             b"refused" => return refused(call, at + 1),
             // Seawall's own. It is no subcommand of BACKUP, so that `seawall backup` needs no further right.
@@ -124,14 +127,18 @@ fn version(call: &mut Call<'_>, at: usize) {
 }
 
 fn only_snapshot(call: &mut Call<'_>, at: usize) -> Result<(), Failure> {
-    let wanted = call.integer(at)?;
-    if !(0..=1).contains(&wanted) {
-        return Err(Failure::fixed("ERR value is out of range, value must between 0 and 1"));
-    }
+    let is_wanted = flag(call, at)?;
     let replica = replica(call);
     // Once it has asked for a snapshot alone, the stream is not kept for it.
-    replica.only_snapshot = wanted == 1 || replica.only_snapshot && replica.has_asked();
+    replica.only_snapshot = is_wanted || replica.only_snapshot && replica.has_asked();
     Ok(())
+}
+
+fn flag(call: &Call<'_>, at: usize) -> Result<bool, Failure> {
+    match call.integer(at)? {
+        number @ 0..=1 => Ok(number == 1),
+        _ => Err(Failure::fixed("ERR value is out of range, value must between 0 and 1")),
+    }
 }
 
 /// Handles `rdb-filter-only`: the replica wants only the named parts of a snapshot.

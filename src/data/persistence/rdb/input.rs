@@ -2,6 +2,8 @@
 
 use std::cell::Cell;
 
+use super::ahead::Preparation;
+use crate::dump::Reader;
 use crate::dump::footer::Checksum;
 
 /// A buffer that has grown beyond this is shrunk when it is no longer needed.
@@ -19,22 +21,34 @@ pub(super) struct Input {
     file_bytes: u64,
     /// Checksum of everything before the buffer; `None` if it is not verified.
     checksum: Option<Checksum>,
+    /// Of the chunk that is being fed. It has the checksum then.
+    pub preparation: Option<Preparation>,
 }
 
 impl Input {
     pub(super) fn new(file_bytes: u64, verify_checksum: bool) -> Input {
         let checksum = verify_checksum.then(Checksum::default);
-        Input { buffer: Vec::new(), at: Cell::new(0), start: 0, file_bytes, checksum }
+        Input { buffer: Vec::new(), at: Cell::new(0), start: 0, file_bytes, checksum, preparation: None }
     }
 
     pub(super) fn feed(&mut self, chunk: &[u8]) {
         self.drop_read();
         self.buffer.extend_from_slice(chunk);
+        let end = self.place(0);
+        self.preparation.iter_mut().for_each(|it| it.texts.input_end = end);
+    }
+
+    /// For the bytes that are not parsed yet.
+    #[inline]
+    pub(super) fn reader(&self) -> Reader<'_> {
+        let mut reader = Reader::of_part(&self.buffer[self.at.get()..], self.later());
+        reader.decompressed = self.preparation.as_ref().map(|it| &it.texts);
+        reader
     }
 
     fn drop_read(&mut self) {
         let done = self.at.take();
-        if let Some(checksum) = &mut self.checksum {
+        if let Some(checksum) = self.checksum.as_mut().filter(|_| self.preparation.is_none()) {
             checksum.add(&self.buffer[..done]);
         }
         self.start += done as u64;
@@ -50,7 +64,7 @@ impl Input {
     }
 
     /// Number of bytes that have not been received yet.
-    pub(super) fn later(&self) -> u64 {
+    fn later(&self) -> u64 {
         self.file_bytes.saturating_sub(self.start + self.buffer.len() as u64)
     }
 
@@ -71,7 +85,10 @@ impl Input {
     /// Compares the file's checksum with that of all parsed bytes except its own eight. Zero means that the
     /// file has no checksum.
     pub(super) fn is_right(&self, given: u64) -> bool {
-        let Some(checksum) = &self.checksum else { return true };
-        given == 0 || checksum.value_with(&self.buffer[..self.at.get() - size_of::<u64>()]) == given
+        let Some(checksum) = self.checksum.as_ref().filter(|_| given != 0) else { return true };
+        match &self.preparation {
+            Some(preparation) => preparation.is_right(self.position()),
+            None => checksum.value_with(&self.buffer[..self.at.get() - size_of::<u64>()]) == given,
+        }
     }
 }

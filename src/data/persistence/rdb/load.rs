@@ -8,10 +8,11 @@ use std::fmt;
 use seawall_base::text::quote::write_quoted;
 
 use super::HEADER_BYTES;
+use super::ahead::Preparation;
 use super::input::Input;
 use super::parse::{Got, Parser, Stop};
 use super::parts::Part;
-use crate::dump::{Limits, Reader, Version};
+use crate::dump::{Limits, Version};
 
 /// An error in a file. Nothing after it can be read.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -76,6 +77,14 @@ impl Loader {
     pub fn keeping_modules(mut self, names: &'static [&'static str]) -> Loader {
         self.parsing.parser.kept_modules = names;
         self
+    }
+
+    /// Announces the chunk that is fed next, whole or in pieces. Call it for all chunks or none, and only after all
+    /// parts have been taken.
+    #[doc(hidden)]
+    pub fn expect(&mut self, mut preparation: Preparation) {
+        preparation.texts.input_end = self.input.place(0);
+        self.input.preparation = Some(preparation);
     }
 
     /// Adds the next bytes of the file.
@@ -161,7 +170,7 @@ impl Parsing {
         if matches!(state, State::Ended) || (input.unread() as u64) < *wanted {
             return Ok(None);
         }
-        let mut from = Reader::of_part(&input.buffer[input.at.get()..], input.later());
+        let mut from = input.reader();
         let got = parser.read(&mut from);
         input.at.set(input.buffer.len() - from.rest().len());
         *wanted = 0;

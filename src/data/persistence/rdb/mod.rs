@@ -12,7 +12,9 @@
 //!   than the length of the file, whatever lengths the file contains.
 
 mod activity;
+mod ahead;
 mod check;
+mod finishing;
 mod input;
 mod load;
 mod metadata;
@@ -23,7 +25,11 @@ mod save;
 mod tests;
 
 pub use activity::{ACTIVITY, Activity};
+#[doc(hidden)]
+pub use ahead::{Preparation, Preparer};
 pub use check::{Check, Keys, Report};
+#[doc(hidden)]
+pub use finishing::{Draft, Finisher};
 pub use load::{Broken, Loader};
 pub use parts::{Part, Used};
 pub use save::{Options, Saver};

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeSet;
 
+use super::finishing::{Draft, Finisher};
 use super::parts::Used;
 use super::{ACTIVITY, Activity, HEADER_BYTES, code};
-use crate::dump::footer::Checksum;
 use crate::dump::{self, Form, Parts, VERSION_MIN, VERSION_VALKEY_9, Version, Writer};
 use crate::types::stream::{Group, StreamPart};
 use crate::types::{Head, ObjectRef, Part, Value};
@@ -37,10 +37,10 @@ const ROOM_BYTES: usize = (1 << 20) + (256 << 10);
 /// a newer version, the caller must replace the header with the [final one](Saver::final_header).
 pub struct Saver {
     writer: Writer,
-    /// Checksum of everything after the header; `None` if the file gets none.
-    checksum: Option<Checksum>,
-    /// The checksum covers the buffer up to this position.
-    counted: usize,
+    /// For [`Saver::take`].
+    finisher: Finisher,
+    /// Whether the buffer has the end of the file, which lacks its checksum.
+    has_end: bool,
     /// The oldest version that supports everything in the file so far.
     version: Version,
     /// The first key that needs this version.
@@ -79,8 +79,8 @@ impl Saver {
         out.extend_from_slice(&header(began_as));
         Saver {
             writer: Writer::new(out, options.compress),
-            checksum: options.checksum.then(Checksum::default),
-            counted: HEADER_BYTES,
+            finisher: Finisher::new(options.checksum),
+            has_end: false,
             version: VERSION_MIN,
             newest: Vec::new(),
             unknown_to_valkey: None,
@@ -92,6 +92,14 @@ impl Saver {
             activity: Vec::new(),
             readers: options.readers,
         }
+    }
+
+    /// Starts a file whose pieces are taken as [drafts](Saver::take_draft), for this finisher.
+    #[doc(hidden)]
+    pub fn with_drafts(options: Options) -> (Saver, Finisher) {
+        let mut saver = Saver::new(options);
+        saver.writer.deferred = Some(Vec::new());
+        (saver, Finisher::new(options.checksum))
     }
 
     /// Adds an AUX field. Integer values are stored compactly.
@@ -220,36 +228,35 @@ impl Saver {
     pub fn end(&mut self) {
         self.end_value();
         self.writer.out.push(code::END);
-        self.count();
-        let header = header(self.version.max(self.began_as));
-        let checksum = self.checksum.as_ref().map_or(0, |checksum| checksum.value_after(&header));
-        self.writer.raw(&checksum.to_le_bytes());
-        self.counted = self.writer.out.len();
+        self.has_end = true;
     }
 
     /// Number of bytes that can be [taken](Self::take).
     pub fn buffered(&self) -> usize {
-        self.writer.out.len()
+        self.writer.out.len() + if self.has_end { size_of::<u64>() } else { 0 }
     }
 
     /// Takes the bytes that were written since the last call.
     pub fn take(&mut self) -> Vec<u8> {
-        self.count();
-        self.counted = 0;
-        std::mem::replace(&mut self.writer.out, Vec::with_capacity(ROOM_BYTES))
+        let draft = self.take_draft();
+        self.finisher.finish(draft)
+    }
+
+    /// Takes what was written since the last call.
+    #[doc(hidden)]
+    pub fn take_draft(&mut self) -> Draft {
+        let texts =
+            self.writer.deferred.as_mut().map(|it| std::mem::replace(it, Vec::with_capacity(it.len())));
+        Draft {
+            bytes: std::mem::replace(&mut self.writer.out, Vec::with_capacity(ROOM_BYTES)),
+            texts: texts.unwrap_or_default(),
+            final_header: std::mem::take(&mut self.has_end).then(|| header(self.version.max(self.began_as))),
+        }
     }
 
     /// The header that must replace the one at the beginning of the file; `None` if that is right. Call it
     /// after [`end`](Self::end). Without the replacement the checksum is wrong.
     pub fn final_header(&self) -> Option<[u8; HEADER_BYTES]> {
         (self.version > self.began_as).then(|| header(self.version))
-    }
-
-    /// Adds the new bytes of the buffer to the checksum.
-    fn count(&mut self) {
-        if let Some(checksum) = &mut self.checksum {
-            checksum.add(&self.writer.out[self.counted..]);
-            self.counted = self.writer.out.len();
-        }
     }
 }

@@ -4,7 +4,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use seawall_base::text::number::parse_i64;
 
-use super::{ACTIVITY, Activity, Broken, Check, Loader, Options, Part, Saver, Used};
+use super::{ACTIVITY, Activity, Broken, Check, Loader, Options, Part, Preparer, Saver, Used};
 use crate::dump::tests::{limits, object, text, told};
 use crate::dump::{Loaded, footer};
 use crate::types::list::End;
@@ -47,12 +47,21 @@ fn read(loader: &mut Loader, facts: &mut Facts) -> Result<(), Broken> {
 
 /// Reads a file in chunks of these lengths, which repeat. An error discards what was read before.
 fn facts(file: &[u8], lengths: &[usize]) -> Result<Facts, Broken> {
+    let facts = facts_with(file, lengths, None);
+    assert_eq!(facts, facts_with(file, lengths, Some(Preparer::default())), "prepared chunks are read alike");
+    facts
+}
+
+fn facts_with(file: &[u8], lengths: &[usize], mut preparer: Option<Preparer>) -> Result<Facts, Broken> {
     let mut loader = Loader::new(limits(), file.len() as u64, true);
     let (mut facts, mut rest) = (Vec::new(), file);
     for length in lengths.iter().cycle() {
         let (chunk, after) = rest.split_at((*length).clamp(1, rest.len().max(1)).min(rest.len()));
-        loader.feed(chunk);
-        read(&mut loader, &mut facts)?;
+        preparer.iter_mut().for_each(|it| loader.expect(it.prepare(chunk.to_vec())));
+        for piece in chunk.chunks(chunk.len() / 2 + 1) {
+            loader.feed(piece);
+            read(&mut loader, &mut facts)?;
+        }
         rest = after;
         if rest.is_empty() {
             break;
@@ -104,7 +113,17 @@ fn entries() -> impl Strategy<Value = Vec<Entry>> {
 /// Saves these entries, and takes the bytes from the saver in between. Returns the file and its expected
 /// contents.
 fn saved(entries: &[Entry], options: Options) -> (Vec<u8>, Facts) {
-    let mut saver = Saver::new(options);
+    let (saver, mut finisher) = Saver::with_drafts(options);
+    let saved = saved_by(entries, saver, |saver| finisher.finish(saver.take_draft()));
+    assert_eq!(saved, saved_by(entries, Saver::new(options), Saver::take), "drafts give the same file");
+    saved
+}
+
+fn saved_by(
+    entries: &[Entry],
+    mut saver: Saver,
+    mut take: impl FnMut(&mut Saver) -> Vec<u8>,
+) -> (Vec<u8>, Facts) {
     let (mut file, mut facts, mut database, mut sized) = (Vec::new(), Vec::new(), None, Vec::new());
     saver.aux("redis-ver", b"7.2.0");
     facts.push(format!("aux {:?} {:?}", b"redis-ver", b"7.2.0"));
@@ -122,17 +141,34 @@ fn saved(entries: &[Entry], options: Options) -> (Vec<u8>, Facts) {
         saver.entry(&e.key, e.value.value(), e.expiry_ms, e.used);
         facts.push(entry(&e.key, &told(e.value.value()), e.expiry_ms, e.used));
         if e.key.len().is_multiple_of(3) {
-            assert_eq!(saver.buffered(), saver.buffered());
-            file.extend(saver.take());
+            file.extend(take(&mut saver));
         }
     }
     saver.end();
-    file.extend(saver.take());
+    file.extend(take(&mut saver));
     if let Some(header) = saver.final_header() {
         file[..header.len()].copy_from_slice(&header);
     }
     facts.push("end".into());
     (file, facts)
+}
+
+/// A value may be the payload of DUMP, or only look like one.
+#[test]
+fn compressed_texts_within_values_stay_as_they_are() {
+    let inner = crate::dump::payload(Value::Bytes(&[b'a'; 90]), 10, true);
+    let texts = [inner.clone(), inner[..6].to_vec(), vec![b'b'; 90], inner.repeat(9), vec![0xC3; 70]];
+    let entries = texts.map(|text| Entry {
+        database: 0,
+        key: text.clone(),
+        value: Any::Text(text),
+        expiry_ms: None,
+        used: Used::Unknown,
+    });
+    for compress in [false, true] {
+        let (file, said) = saved(&entries, Options { compress, ..PLAIN });
+        (1..=file.len()).for_each(|length| assert_eq!(facts(&file, &[length]).as_ref(), Ok(&said)));
+    }
 }
 
 const PLAIN: Options = Options { compress: false, checksum: true, readers: 13, header: None };

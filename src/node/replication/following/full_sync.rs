@@ -24,6 +24,7 @@ use std::time::Duration;
 
 use seawall_base::{buggify, sometimes, tuned};
 use seawall_config::DisklessLoad;
+use seawall_engine::Engine;
 use seawall_engine::activity::Activity;
 use seawall_engine::replication::following::Instead;
 use seawall_ha::replication::{Form, Link, ReplicationId};
@@ -37,7 +38,7 @@ use super::{invalid, refusing};
 use crate::clock::now;
 use crate::log_text::excerpt;
 use crate::peer::{Connection, Peer};
-use crate::persistence::{self, Behind, Intake, Pace, in_portions};
+use crate::persistence::{self, Ahead, Behind, Intake, Pace, in_portions};
 use crate::shared::Shared;
 
 /// Size of one write to the file.
@@ -87,13 +88,12 @@ async fn receive_snapshot<R: Runtime>(sync: &Sync<'_, R>, connection: &mut Conne
         let link = Link::Transfer { total: body.total(), received: 0, last: R::now() };
         engine.set_link(link, R::now());
         let is_known = place.is_some_and(|(id, _)| engine.replication.stream.id() == id);
-        match engine.config.repl_diskless_load {
-            DisklessLoad::Disabled => (false, Instead::OfAll),
-            DisklessLoad::OnEmptyDb => (engine.keyspace.is_empty(), Instead::OfAll),
-            DisklessLoad::FlushDb | DisklessLoad::FlushBeforeLoad => (true, Instead::OfAll),
-            DisklessLoad::SwapDb if is_known => (true, Instead::Shown),
-            DisklessLoad::SwapDb => (true, Instead::Hidden),
-        }
+        let instead = match engine.config.repl_diskless_load {
+            DisklessLoad::SwapDb if is_known => Instead::Shown,
+            DisklessLoad::SwapDb => Instead::Hidden,
+            _ => Instead::OfAll,
+        };
+        (loads_from_socket(&engine), instead)
     };
     // The first bytes were received with the line before them.
     sync.hears()(connection.bytes().len());
@@ -113,6 +113,15 @@ async fn receive_snapshot<R: Runtime>(sync: &Sync<'_, R>, connection: &mut Conne
     info!("MASTER <-> REPLICA sync: Finished with success");
     sometimes!("replica: full resync done");
     Ok(())
+}
+
+/// Whether a snapshot would be loaded while it is received.
+pub(super) fn loads_from_socket(engine: &Engine) -> bool {
+    match engine.config.repl_diskless_load {
+        DisklessLoad::Disabled => false,
+        DisklessLoad::OnEmptyDb => engine.keyspace.is_empty(),
+        DisklessLoad::FlushDb | DisklessLoad::FlushBeforeLoad | DisklessLoad::SwapDb => true,
+    }
 }
 
 /// Reads the line before the snapshot. Until the primary has made the snapshot, it sends empty lines.
@@ -321,13 +330,13 @@ impl<R: Runtime> Sync<'_, R> {
         turns.wait_for_data(self.shared, connection).await;
         let loading = Loading::begin(self.shared, Some(bytes), Instead::OfAll);
         let mut intake = Intake::new(&self.shared.engine.borrow(), bytes);
-        let (mut buffer, mut offset) = (vec![0; tuned!(CHUNK_BYTES, 100..=8192)], 0);
+        let mut chunks = Ahead::<R>::new(file, bytes, tuned!(CHUNK_BYTES, 100..=8192));
         let applies_early = self.shared.engine.borrow().replication.faults.applies_early;
         loop {
-            let length = file.read_at(&mut buffer, offset)?;
-            offset += length as u64;
+            let chunk = intake.expect(chunks.next().await?);
+            let length = chunk.len();
             let taken = if applies_early { length / 2 } else { length };
-            if self.take(&mut intake, &buffer[..taken]).await? || applies_early {
+            if self.take(&mut intake, &chunk[..taken]).await? || applies_early {
                 break;
             }
             if length == 0 {

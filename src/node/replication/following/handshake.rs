@@ -68,6 +68,9 @@ fn introduction(engine: &Engine) -> Greeting {
     if !config.replica_announce_ip.is_empty() {
         greeting.add("ip-address", &[b"REPLCONF", b"ip-address", config.replica_announce_ip.as_bytes()]);
     }
+    if super::full_sync::loads_from_socket(engine) {
+        greeting.add("rdb-no-compress", &[b"REPLCONF", b"rdb-no-compress", b"1"]);
+    }
     let capabilities: [&[u8]; 7] = [b"REPLCONF", b"capa", b"eof", b"capa", b"psync2", b"capa", b"refusal"];
     greeting.add("capa", &capabilities[..if engine.would_refuse() { 7 } else { 5 }]);
     greeting.add("version", &[b"REPLCONF", b"version", READS_DUMPS_OF, b"capa", READS_RDB]);

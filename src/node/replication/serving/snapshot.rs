@@ -15,7 +15,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::{buggify, sometimes, tuned};
-use seawall_data::dump::{VERSION_VALKEY_9, Version};
+use seawall_data::dump::VERSION_VALKEY_9;
 use seawall_data::keyspace::SnapshotStep;
 use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
@@ -29,7 +29,7 @@ use tracing::{info, warn};
 use super::transfer::Transfer;
 use crate::clock::{TICK_MAX, now};
 use crate::effects::flush_effects;
-use crate::persistence::{self, Pace, Snapshot};
+use crate::persistence::{self, Pace, Snapshot, Streamed};
 use crate::shared::Shared;
 
 /// Minimum size of a piece that is sent.
@@ -41,8 +41,8 @@ const MARK_BYTES: usize = 40;
 struct Begun<R: Runtime> {
     head: SaveHead,
     transfer: Rc<RefCell<Transfer<R>>>,
-    /// The RDB version in the header, for a snapshot without a file. It cannot be changed later.
-    header: Option<Version>,
+    /// For a snapshot without a file.
+    streamed: Option<Streamed>,
 }
 
 /// Requests a snapshot for a replica.
@@ -137,6 +137,7 @@ fn begin<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Begun<R>> {
         engine.effects.select_again();
     }
     let is_streamed = is_streamed(&engine, parts, &replicas);
+    let is_uncompressed = replicas.iter().all(|it| engine.replication.replicas[it].wants_uncompressed);
     let offset = engine.replication.stream.offset();
     info!(
         "Starting BGSAVE for SYNC with target: {}, for {} replica(s)",
@@ -158,7 +159,7 @@ fn begin<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Begun<R>> {
     }
     engine.look_at_replicas(R::now());
     sometimes!("primary: snapshot begins");
-    Some(Begun { head, transfer, header: is_streamed.then_some(version) })
+    Some(Begun { head, transfer, streamed: is_streamed.then_some(Streamed { version, is_uncompressed }) })
 }
 
 /// What the data needs from its readers, if that is more than these replicas are known to support. The outer
@@ -190,9 +191,9 @@ fn announce_length(engine: &mut Engine, client: SessionHandle, length: u64) {
 
 /// Makes a snapshot until it is complete or has failed. Sending it may take longer.
 async fn make<R: Runtime>(shared: &Rc<Shared<R>>, begun: Begun<R>) {
-    let Begun { head, transfer, header } = begun;
-    let made = match header {
-        Some(version) => stream(shared, head, version, &transfer).await,
+    let Begun { head, transfer, streamed } = begun;
+    let made = match streamed {
+        Some(streamed) => stream(shared, head, streamed, &transfer).await,
         None => write(shared, head, &transfer).await,
     };
     if let Err(e) = &made {
@@ -233,14 +234,14 @@ fn mark<R: Runtime>() -> Vec<u8> {
 async fn stream<R: Runtime>(
     shared: &Rc<Shared<R>>,
     head: SaveHead,
-    version: Version,
+    streamed: Streamed,
     transfer: &Rc<RefCell<Transfer<R>>>,
 ) -> io::Result<()> {
     let mark = mark::<R>();
     transfer.borrow_mut().push([b"$EOF:", &mark[..], b"\r\n"].concat());
     let parts = transfer.borrow().parts;
     let mut snapshot =
-        Snapshot::begin(BaseForm::Dump, &shared.engine.borrow(), head, parts, Some(version), shared.faults);
+        Snapshot::begin(BaseForm::Dump, &shared.engine.borrow(), head, parts, Some(streamed), shared.faults);
     let mut pace = Pace::Save(0);
     loop {
         given_up(shared, transfer)?;
@@ -256,7 +257,7 @@ async fn stream<R: Runtime>(
             shared.syncs.borrow_mut().exceeded = Some(needs);
             return Err(io::Error::other(text));
         }
-        if let Some(needs) = snapshot.needs().filter(|_| version == VERSION_VALKEY_9) {
+        if let Some(needs) = snapshot.needs().filter(|_| streamed.version == VERSION_VALKEY_9) {
             // No header would do, so these replicas have to wait as those do that are too old.
             shared.engine.borrow_mut().note_must_read(&transfer.borrow().takers(), &needs);
             return Err(io::Error::other(format!("Valkey does not support {needs}")));
@@ -264,25 +265,27 @@ async fn stream<R: Runtime>(
         if step == SnapshotStep::Done {
             break;
         }
-        if snapshot.buffered() >= tuned!(PIECE_BYTES, 1..=4096) {
-            transfer.borrow_mut().push(snapshot.take());
-            wake_takers(shared, transfer);
-        }
-        wait_for_room(shared, transfer).await?;
+        send(shared, transfer, snapshot.take::<R>(tuned!(PIECE_BYTES, 1..=4096)).await?).await?;
         R::yield_between_slices().await;
     }
-    snapshot.end();
-    transfer.borrow_mut().end_with(snapshot.take(), mark);
+    let (rest, _) = snapshot.end::<R>().await?;
+    transfer.borrow_mut().end_with(rest, mark);
     sometimes!("primary: diskless snapshot is made");
     wake_takers(shared, transfer);
     given_up(shared, transfer)
 }
 
-/// Waits until the slowest replica has taken enough, or until the snapshot is aborted.
-async fn wait_for_room<R: Runtime>(
+/// Adds a piece. Then waits until the slowest replica has taken enough, or until the snapshot is aborted.
+async fn send<R: Runtime>(
     shared: &Rc<Shared<R>>,
     transfer: &Rc<RefCell<Transfer<R>>>,
+    piece: Vec<u8>,
 ) -> io::Result<()> {
+    if piece.is_empty() {
+        return Ok(());
+    }
+    transfer.borrow_mut().push(piece);
+    wake_takers(shared, transfer);
     loop {
         let room = std::future::poll_fn(|cx| transfer.borrow_mut().poll_room(cx));
         if R::timeout(TICK_MAX, room).await.is_ok() {
