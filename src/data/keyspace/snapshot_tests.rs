@@ -15,7 +15,7 @@ use crate::types::stream::{Group, Keep, NodeLimits, Pending, StreamId, StreamPar
 use crate::types::{Item, Payload, View, set, sorted_set};
 
 /// In these tests, entries that take more bytes are shown in parts.
-const WHOLE_BYTES_MAX: usize = 300;
+const WHOLE_BYTES_MAX: usize = 500;
 
 fn growth() -> Growth {
     Growth { fields_max: 4, text_bytes_max: 20, hash_key: HashKey::new(1, 2) }
@@ -110,7 +110,7 @@ impl Random {
 
     fn text(&mut self) -> Vec<u8> {
         match self.below(40) {
-            0 => vec![b'x'; 400],
+            0 => vec![b'x'; 600],
             _ => format!("text{}", self.below(300)).into_bytes(),
         }
     }

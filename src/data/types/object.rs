@@ -4,7 +4,7 @@
 //! The view ([`ObjectRef`], [`HashRef`], ...) can be copied, and is used for reading. Small values are plain
 //! bytes, so a view can be made of the bytes where they are stored, without building the owned value.
 //!
-//! These bytes are a listpack in Redis's format, or an intset. Up to 255 of them stand within their key's
+//! These bytes are a listpack in Redis's format, or an intset. Up to 448 of them stand within their key's
 //! entry, and an edit takes them out and puts them back. So a hash of five short fields is one allocation.
 
 use super::hash::{Hash, HashRef};

@@ -14,14 +14,14 @@ use std::sync::Arc;
 
 use super::heap::HeapParts;
 use super::layout::{
-    self, Cold, EMBEDDED, EXPIRY, HEAP, INT, KEY_LEN_AT, KIND, LONG_KEY, MARK, NOTHING, OBJECT, Shape, TAG_AT,
+    self, Cold, EMBEDDED, EXPIRY, HEAP, INT, KEY_LEN_AT, KIND, MARK, NOTHING, OBJECT, Shape, TAG_AT, WIDE,
 };
 use crate::types::value::{NewValue, Value};
 use crate::types::{Payload, size_class};
 
 /// Strings of at least this length are not copied when their entry is copied. Both entries share the string
 /// until one of them changes it. The limit is lower in tests, because their strings are short.
-const SHARED_BYTES_MIN: usize = if cfg!(test) { 300 } else { 16 * 1024 };
+const SHARED_BYTES_MIN: usize = if cfg!(test) { 500 } else { 16 * 1024 };
 
 /// A value in the form in which it is written into an entry.
 pub(super) enum Stored<'a, V> {
@@ -235,7 +235,7 @@ impl<V: Payload> RawEntry<V> {
     #[inline]
     fn key_len(self, flags: u8) -> usize {
         let at = self.part(KEY_LEN_AT);
-        if flags & LONG_KEY == 0 {
+        if flags & WIDE == 0 {
             // SAFETY: the key length is one byte here.
             return usize::from(unsafe { at.read() });
         }
@@ -246,9 +246,12 @@ impl<V: Payload> RawEntry<V> {
     #[inline(always)]
     fn shape(self) -> Shape {
         let flags = self.flags();
-        let value_len = if flags & KIND == EMBEDDED {
+        let value_len = if flags & (KIND | WIDE) == EMBEDDED {
             // SAFETY: the length of an embedded value is in the byte before the key.
             usize::from(unsafe { self.part(layout::key_at(flags) - 1).read() })
+        } else if flags & KIND == EMBEDDED {
+            // SAFETY: in a wide entry it is in the two bytes before the key.
+            usize::from(unsafe { self.part(layout::key_at(flags) - 2).cast::<u16>().read_unaligned() })
         } else {
             layout::fixed_value_len(flags)
         };
@@ -312,7 +315,7 @@ impl<V: Payload> RawEntry<V> {
         self.set_head(shape.flags, clock);
         // SAFETY: these parts lie within the entry's allocation, and no reference is ever made to them.
         unsafe {
-            if shape.flags & LONG_KEY == 0 {
+            if shape.flags & WIDE == 0 {
                 self.part(KEY_LEN_AT).write(shape.key_len as u8);
             } else {
                 self.part(KEY_LEN_AT).cast::<u32>().write_unaligned(shape.key_len as u32);
@@ -353,7 +356,11 @@ impl<V: Payload> RawEntry<V> {
     unsafe fn write_embedded(self, shape: Shape, bytes: &[u8]) {
         // SAFETY: the caller guarantees it.
         unsafe {
-            self.part(shape.key_at() - 1).write(bytes.len() as u8);
+            if shape.flags & WIDE == 0 {
+                self.part(shape.key_at() - 1).write(bytes.len() as u8);
+            } else {
+                self.part(shape.key_at() - 2).cast::<u16>().write_unaligned(bytes.len() as u16);
+            }
             ptr::copy_nonoverlapping(bytes.as_ptr(), self.part(shape.value_at()), bytes.len());
         }
     }
@@ -375,9 +382,8 @@ impl<V: Payload> RawEntry<V> {
     #[inline(always)]
     pub(super) fn overwrite_with(self, value: Stored<'_, V>, expiry: Option<i64>) -> bool {
         let old = self.shape();
-        let flags = old.flags & (MARK | LONG_KEY) | value.kind() | if expiry.is_some() { EXPIRY } else { 0 };
-        let new = Shape { flags, key_len: old.key_len, value_len: value.len() };
-        debug_assert!(flags & KIND < HEAP);
+        let new = Shape::new(value.kind(), old.key_len, value.len(), expiry.is_some(), old.flags & MARK != 0);
+        debug_assert!(new.flags & KIND < HEAP);
         let fits = old.flags & KIND < HEAP
             && (new.size() == old.size() || new.class(Self::HEAD_BYTES) == old.class(Self::HEAD_BYTES));
         if fits {

@@ -3,9 +3,9 @@
 //! | part | bytes |
 //! |---|---|
 //! | head: flags, access clock | 1 + 3, or 1 where the payload keeps no clock |
-//! | key length | 1, or 4 with `LONG_KEY` |
+//! | key length | 1, or 4 with `WIDE` |
 //! | expiry, Unix time in ms | 8 with `EXPIRY`, else 0 |
-//! | value length | 1 for `EMBEDDED`, else 0 |
+//! | value length | for `EMBEDDED` 1, or 2 with `WIDE`; else 0 |
 //! | key | key length |
 //! | value | `NOTHING` 0, `INT` 8, cold 11, `EMBEDDED` its length, `HEAP` 24 (a `Vec<u8>`), `OBJECT` 8 (a `Box`) |
 //!
@@ -25,8 +25,8 @@ pub(super) const KIND: u8 = 0b11;
 pub(super) const EXPIRY: u8 = 1 << 2;
 /// A bit for the owner of the table: the point-in-time iteration does not need this entry any more.
 pub(super) const MARK: u8 = 1 << 3;
-/// The key is longer than 255 bytes.
-pub(super) const LONG_KEY: u8 = 1 << 4;
+/// The key, or the value within the entry, is longer than 255 bytes.
+pub(super) const WIDE: u8 = 1 << 4;
 const ALL: u8 = 0b1_1111;
 /// The bit of the flags where the tag begins. The tag says what the bytes of an embedded object are. It is 0
 /// for a string, and never 0 for an object.
@@ -55,8 +55,9 @@ pub(super) static IS_OBJECT: [bool; 256] = {
     table
 };
 
-/// The most bytes of a string or a small object that are stored within the entry.
-pub(super) const EMBEDDED_BYTES_MAX: usize = 255;
+/// The most bytes of a string or a small object that are stored within the entry. With a usual key that stays
+/// within 512 bytes, above which size classes lie so far apart that a second allocation may take less.
+pub(super) const EMBEDDED_BYTES_MAX: usize = 448;
 /// The offset of the key length.
 pub(super) const KEY_LEN_AT: usize = 0;
 
@@ -65,14 +66,15 @@ const KEY_AT: [u8; 32] = {
     let mut flags = 0;
     while flags < 32 {
         let embedded = flags as u8 & KIND == EMBEDDED;
-        table[flags] = tail_at_const(flags as u8) + if embedded { 1 } else { 0 };
+        let value_len_bytes = if flags as u8 & WIDE != 0 { 2 } else { 1 };
+        table[flags] = tail_at_const(flags as u8) + if embedded { value_len_bytes } else { 0 };
         flags += 1;
     }
     table
 };
 
 const fn tail_at_const(flags: u8) -> u8 {
-    let key_len_bytes = if flags & LONG_KEY != 0 { 4 } else { 1 };
+    let key_len_bytes = if flags & WIDE != 0 { 4 } else { 1 };
     let expiry_bytes = if flags & EXPIRY != 0 { 8 } else { 0 };
     KEY_LEN_AT as u8 + key_len_bytes + expiry_bytes
 }
@@ -80,7 +82,7 @@ const fn tail_at_const(flags: u8) -> u8 {
 /// The offset of the expiry, if there is one.
 #[inline]
 pub(super) const fn expiry_at(flags: u8) -> usize {
-    if flags & LONG_KEY != 0 { KEY_LEN_AT + 4 } else { KEY_LEN_AT + 1 }
+    if flags & WIDE != 0 { KEY_LEN_AT + 4 } else { KEY_LEN_AT + 1 }
 }
 
 /// The offset of everything after the expiry: value length, key, value.
@@ -139,8 +141,8 @@ impl Shape {
     /// The shape of an entry with a value of `kind` that takes `value_len` bytes within the entry.
     #[inline]
     pub(super) fn new(kind: u8, key_len: usize, value_len: usize, expires: bool, mark: bool) -> Self {
-        let long_key = if key_len > 255 { LONG_KEY } else { 0 };
-        let flags = kind | long_key | if expires { EXPIRY } else { 0 } | if mark { MARK } else { 0 };
+        let wide = if key_len | value_len > 255 { WIDE } else { 0 };
+        let flags = kind | wide | if expires { EXPIRY } else { 0 } | if mark { MARK } else { 0 };
         Self { flags, key_len, value_len }
     }
 

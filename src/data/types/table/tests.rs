@@ -110,7 +110,7 @@ fn content() -> impl Strategy<Value = Content> {
     prop_oneof![
         any::<i64>().prop_map(Content::Int),
         vec(any::<u8>(), 0..80).prop_map(Content::Bytes),
-        vec(any::<u8>(), 250..400).prop_map(Content::Bytes),
+        vec(any::<u8>(), 250..600).prop_map(Content::Bytes),
         "[a-z]{0,40}".prop_map(Content::Text),
     ]
 }
@@ -452,12 +452,12 @@ fn chunks_come_and_go() {
 #[test]
 fn an_object_that_leaves_its_entry_gets_no_spare_capacity_from_edits_of_others() {
     let mut world = World::new();
-    for (key, bytes) in [(1, 240), (2, 250)] {
+    for (key, bytes) in [(1, 430), (2, 440)] {
         world.set(key, Content::Text("x".repeat(bytes)), Expiry::Clear);
         world.apply(Step::Edit(key, String::new()));
     }
     let name = name(2);
     let Entry::Occupied(mut entry) = world.table.entry(world.hash_key.hash(&name), &name) else { panic!() };
     entry.with_object(|text| text.0.pop());
-    assert_eq!(entry.with_object(|text| text.memory_bytes()), Some(256));
+    assert_eq!(entry.with_object(|text| text.memory_bytes()), Some(448));
 }
