@@ -27,7 +27,7 @@ pub(super) const CHUNK_BYTES: usize = 256 * 1024;
 /// Compressed bytes can grow 88 times, so the clock is read after this many.
 const PORTION_BYTES: usize = 16 * 1024;
 /// Maximum number of parts that are processed together.
-const BATCH: usize = 16;
+const BATCH: usize = 32;
 /// Minimum size of an entry: one byte each for encoding, key and value.
 const ENTRY_BYTES_MIN: u64 = 3;
 /// After this time other tasks run, so that clients are answered.
@@ -240,23 +240,32 @@ impl Taking {
                 let text = format!("{what} (after offset {position})");
                 io::Error::new(io::ErrorKind::InvalidData, text)
             };
-            // Prefetches the buckets of the keys while further parts are parsed.
-            let mut places = [None; BATCH];
-            let expect = |number: usize, part: &Part<'_>| {
-                if let Part::Entry { key, .. } = part {
-                    places[number] = Some(engine.expect_entry(self.db, key));
-                }
-            };
-            let parts = loader.batch(BATCH, expect).map_err(broken)?;
+            let parts = loader.batch(BATCH, |_, _| ()).map_err(broken)?;
             if parts.is_empty() {
                 return Ok(false);
             }
+            let places = self.prefetch(engine, &parts);
             for (part, place) in parts.into_iter().zip(places) {
                 if self.take(engine, part, place, at).map_err(refused)? {
                     return Ok(true);
                 }
             }
         }
+    }
+
+    /// Hashes the keys, and only then prefetches their buckets. In a large table each prefetch waits for the translation
+    /// of its address, and the processor overlaps those waits only if nothing stands between them.
+    fn prefetch(&self, engine: &Engine, parts: &[Part<'_>]) -> [Option<Place>; BATCH] {
+        let places = std::array::from_fn(|index| match parts.get(index) {
+            Some(Part::Entry { key, .. }) => Some(engine.keyspace.hasher().key(key).place()),
+            _ => None,
+        });
+        if let Some(database) =
+            engine.following.incoming.as_ref().unwrap_or(&engine.keyspace).databases.get(self.db)
+        {
+            places.iter().flatten().for_each(|place| database.prefetch_bucket(&place.key(b"")));
+        }
+        places
     }
 
     /// Processes a part. Returns true at the end of the data.
