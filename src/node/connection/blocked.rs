@@ -64,36 +64,42 @@ impl<R: Runtime> Connection<R> {
             return Wake::Answered;
         }
         self.has_waited_for_disk = self.shared.engine.borrow().has_waited_for_disk(self.client);
-        let is_kept = self.has_waited_for_disk || self.shared.engine.borrow().is_postponed(self.client);
+        let is_kept = self.shared.engine.borrow().is_postponed(self.client);
         // While DEBUG SLEEP lasts, nothing may be read.
         let may_read = self.shared.frozen_until.get() <= R::now();
         let mut sleep = std::pin::pin!(R::sleep_until(until));
         let wake = std::future::poll_fn(|cx| {
             if self.shared.clone().poll_mailbox(self.client, cx) {
                 self.take_outbox();
-                if may_read && is_kept {
-                    self.look_for_close(cx);
-                }
                 return Poll::Ready(Wake::Answered);
             }
             let has_failed = matches!(self.poll_flush(cx), Poll::Ready(Err(_)));
-            if has_failed || may_read && self.look_for_close(cx) && !is_kept {
+            let may_read = may_read && !self.has_waited_for_disk && !has_failed;
+            self.has_left = self.has_left || may_read && self.poll_gone(cx).is_ready();
+            if has_failed || may_read && self.has_left && !is_kept {
                 sometimes!("client: leaves during a pause");
                 return Poll::Ready(Wake::Gone);
             }
             sleep.as_mut().poll(cx).map(|()| Wake::Answered)
         })
         .await;
+        if self.has_waited_for_disk && may_read {
+            self.look_for_close().await;
+        }
         self.unparsed = !self.input.is_empty();
         wake
     }
 
-    /// Reads once, and returns whether the client has left. Little is read from one that outruns the disk: its input
-    /// would fill the memory.
-    fn look_for_close(&mut self, cx: &mut Context<'_>) -> bool {
-        let has_room = !self.has_waited_for_disk || self.input.len() <= READ_BYTES;
-        self.has_left = self.has_left || has_room && self.poll_gone(cx).is_ready();
-        self.has_left
+    /// Call it before requests run that were delayed while nobody read the socket. It reads only a little: the input of
+    /// a client that outruns the disk would fill the memory.
+    pub(super) async fn look_for_close(&mut self) {
+        while !self.has_left
+            && self.input.len() <= READ_BYTES
+            && let Poll::Ready(read) = std::future::poll_fn(|cx| Poll::Ready(self.poll_keep(cx))).await
+        {
+            self.has_left = !matches!(read, Ok(1..));
+            self.unparsed = !self.input.is_empty();
+        }
     }
 
     /// Answers the client because its timeout has ended. While DEBUG SLEEP lasts, no client is answered; then

@@ -83,6 +83,8 @@ impl<R: Runtime> Connection<R> {
         R::yield_now().await;
         self.send_at_once().await;
         self.note_traffic(self.input.len(), 0);
+        // The recall may have waited at the gate.
+        self.look_for_close().await;
         event
     }
 
