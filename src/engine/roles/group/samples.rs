@@ -4,10 +4,10 @@
 //! the sample. A follower reads them afterwards, from records that cannot change.
 
 use seawall_base::{sometimes, tuned};
-use seawall_data::flex::Store;
+use seawall_data::flex::{Extent, Store};
 use seawall_data::keyspace::digest::entry_checksum;
 use seawall_data::keyspace::tiering::Inspection;
-use seawall_data::keyspace::{EntryRef, Keyspace};
+use seawall_data::keyspace::{Database, EntryRef, Key, Keyspace};
 use seawall_ha::group::{Sample, SampledKey};
 
 /// A sample ends after this many buckets, keys or bytes of memory. Clients wait meanwhile.
@@ -16,6 +16,8 @@ const KEYS_MAX: usize = 256;
 const BYTES_MAX: usize = 128 << 10;
 /// A cold value counts as at least this size, which bounds the reads for a sample.
 const COLD_BYTES_MIN: usize = BYTES_MAX / 16;
+/// Larger cold values are not compared. Decoding them in each walk would delay clients.
+const COLD_BYTES_MAX: usize = 32 << 10;
 /// The elements of a value with more memory are not compared.
 const LARGE_BYTES: usize = 1 << 20;
 /// Longer keys are only counted, so that a sample stays below the limit of a frame.
@@ -47,6 +49,12 @@ impl Place {
     }
 }
 
+/// `None` unless the value is cold, and small enough.
+fn inspect(store: &Store, database: &Database, key: &Key<'_>) -> Option<Inspection> {
+    Extent::of(database.get(key)?).filter(|it| it.bytes() <= COLD_BYTES_MAX)?;
+    Inspection::begin(store, database, key)
+}
+
 fn counted_bytes(entry: EntryRef<'_>, cold: Option<&Inspection>) -> usize {
     match entry.is_cold() {
         true => cold.map_or(0, Inspection::bytes).max(COLD_BYTES_MIN),
@@ -67,12 +75,10 @@ impl Walk {
     pub fn prepare(&mut self, keyspace: &Keyspace, store: &Store) -> bool {
         if self.cold.is_empty() {
             self.place.pass(keyspace, |db, entry| {
-                self.cold.extend(Inspection::begin(
-                    store,
-                    &keyspace.databases[db],
-                    &keyspace.hasher().key(entry.key()),
-                ));
-                counted_bytes(entry, self.cold.last())
+                let read = inspect(store, &keyspace.databases[db], &keyspace.hasher().key(entry.key()));
+                let bytes = counted_bytes(entry, read.as_ref());
+                self.cold.extend(read);
+                bytes
             });
         }
         self.cold.iter().all(Inspection::has_ended)
@@ -111,6 +117,8 @@ pub(super) struct Answer {
     own: Sample,
     /// The values whose checksums are missing, each with the index of its key.
     pub cold: Vec<(usize, Inspection)>,
+    /// Otherwise it has the primary's checksums for values that are too large to read.
+    sees_all: bool,
 }
 
 impl Answer {
@@ -120,29 +128,35 @@ impl Answer {
         keyspace: &Keyspace,
         store: Option<&Store>,
     ) -> Answer {
-        let (mut own, mut cold) = (Sample { totals, ..theirs.clone() }, Vec::new());
+        let (mut own, mut cold, mut sees_all) = (Sample { totals, ..theirs.clone() }, Vec::new(), true);
         for (index, sampled) in own.keys.iter_mut().enumerate() {
             let db = usize::try_from(sampled.db).ok().filter(|db| *db < keyspace.databases.len());
             let (database, key) =
                 (db.map(|db| &keyspace.databases[db]), keyspace.hasher().key(&sampled.name));
-            let hot = database.and_then(|it| it.get(&key)).filter(|it| !it.is_cold());
-            sampled.checksum = hot.map_or(0, |it| entry_checksum(it, sampled.is_large));
-            cold.extend(store.and_then(|store| Some((index, Inspection::begin(store, database?, &key)?))));
+            match database.zip(database.and_then(|it| it.get(&key))) {
+                Some((database, entry)) if entry.is_cold() => {
+                    match store.and_then(|it| inspect(it, database, &key)) {
+                        Some(read) => cold.push((index, read)),
+                        None => sees_all = false,
+                    }
+                }
+                found => sampled.checksum = found.map_or(0, |(_, it)| entry_checksum(it, sampled.is_large)),
+            }
         }
-        Answer { number, theirs, own, cold }
+        Answer { number, theirs, own, cold, sees_all }
     }
 
     pub fn is_ready(&self) -> bool {
         self.cold.iter().all(|(_, it)| it.has_ended())
     }
 
-    /// `None` if a value is lost: a member does not vouch for what it has not seen.
+    /// `None` if it would vouch for a value that this member has not seen.
     pub fn take_own(&mut self) -> Option<Sample> {
         sometimes!("flex: members compare cold values", !self.cold.is_empty());
         for (index, read) in &self.cold {
             let sampled = &mut self.own.keys[*index];
             sampled.checksum = entry_checksum(read.entry()?, sampled.is_large);
         }
-        Some(std::mem::take(&mut self.own))
+        Some(std::mem::take(&mut self.own)).filter(|own| self.sees_all || *own != self.theirs)
     }
 }
