@@ -32,16 +32,25 @@ def measure(setup: Setup) -> list[Table]:
 
 def one_round(title: str, command: str, file: Path, keys: int) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
-        replica = Server(f"the replica of {title}", command, f"{folder}/replica", *REPLICA_OPTIONS)
-        stack.callback(replica.kill)
         os.mkdir(home := f"{folder}/primary")
         os.link(file, Path(home, file.name))
         start = time.monotonic()
         primary = Loading(title, command, home, "--repl-diskless-sync-delay", "0")
         stack.callback(primary.kill)
-        loaded = time_of_serving(primary, keys)
+        return {
+            "a start from an RDB file": time_of_serving(primary, keys) - start,
+            "a full resync through the replica's disk": resync_s(primary, command, keys),
+            "a full resync with `swapdb`": resync_s(primary, command, keys, *REPLICA_OPTIONS),
+        }
+
+
+def resync_s(primary: Server, command: str, keys: int, *options: str) -> float:
+    with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
+        replica = Server(f"the replica of {primary.name}", command, f"{folder}/replica", *options)
+        stack.callback(replica.kill)
+        start = time.monotonic()
         replica.follow(primary.port)
-        return {"a start from an RDB file": loaded - start, "a full resync": time_of_serving(replica, keys) - loaded}
+        return time_of_serving(replica, keys) - start
 
 
 def time_of_serving(server: Server, keys: int) -> float:
