@@ -329,7 +329,8 @@ fn note(engine: &mut Engine, name: &[u8], value: &[u8], lines: &mut LineCounts) 
         b"redis-ver" | b"valkey-ver" if !lines.admits("versions") => {}
         b"redis-ver" => info!("Loading RDB produced by version {}", excerpt(value)),
         b"valkey-ver" => info!("Loading RDB produced by Valkey version {}", excerpt(value)),
-        b"ctime" | b"used-mem" | b"redis-bits" | b"slot-info" => {}
+        b"used-mem" => engine.note_saved_memory(value),
+        b"ctime" | b"redis-bits" | b"slot-info" => {}
         b"cluster-asm-task" if value.is_empty() || engine.imports.note_task(value).is_some() => {}
         _ if name == Imports::AUX.as_bytes() && engine.imports.load_job(value).is_some() => {}
         b"repl-stream-db" | b"repl-id" | b"repl-offset" => engine.note_loaded_position(name, value),

@@ -68,6 +68,17 @@ fn a_snapshot_is_not_compressed_for_a_replica_that_loads_from_the_socket() {
 }
 
 #[test]
+fn the_progress_of_a_load_from_the_socket_is_a_percentage() {
+    let primary = Server::ours(&[NO_DELAY, &["--enable-debug-command", "yes"]].concat());
+    primary.client().run(&["DEBUG POPULATE 30000 key 200"]);
+    let replica = Server::ours(&["--repl-diskless-load", "swapdb", "--key-load-delay", "100000"]);
+    replica.client().run(&[&format!("REPLICAOF 127.0.0.1 {}", primary.port)]);
+    replica.wait_until("it loads", |it| it.info("loading") == "1" && it.info("loading_loaded_bytes") != "0");
+    let percent: f64 = replica.client().info("loading_loaded_perc").parse().unwrap();
+    assert!(percent > 0.0 && percent < 100.0, "{percent}");
+}
+
+#[test]
 fn a_replica_of_old_is_sent_a_length_and_no_offset() {
     let test_dir = TestDir::new("old");
     let server = Server::start(OURS, &test_dir.0, NO_DELAY);

@@ -26,10 +26,27 @@ impl Engine {
     pub fn begin_load(&mut self, total_bytes: u64, now: Now) {
         self.persistence.loading = Some(Loading { since: now, total_bytes, loaded_bytes: 0 });
         self.persistence.loaded = LoadFigures::default();
+        self.persistence.saved_memory_bytes = None;
         self.fail_export("The source loads its data again");
         self.imports.begin_load();
         self.big_keys.on_load();
         self.following.writers.on_load();
+    }
+
+    /// Notes the AUX field `used-mem`.
+    #[doc(hidden)]
+    pub fn note_saved_memory(&mut self, text: &[u8]) {
+        self.persistence.saved_memory_bytes = std::str::from_utf8(text).ok().and_then(|it| it.parse().ok());
+    }
+
+    /// How far the load is, from 0 to 1. For a snapshot of unknown length it is estimated from memory, as in Redis.
+    pub(crate) fn loaded_part(&self) -> Option<f64> {
+        let load = self.persistence.loading?;
+        if load.total_bytes > 0 {
+            return Some(load.loaded_bytes as f64 / load.total_bytes as f64);
+        }
+        let loaded = self.following.incoming.as_ref().unwrap_or(&self.keyspace).memory_bytes() as f64;
+        Some(self.persistence.saved_memory_bytes.map_or(0.0, |all| (loaded / all.max(1) as f64).min(0.9999)))
     }
 
     /// Notes how many bytes have been read.

@@ -36,6 +36,8 @@ use crate::Failure;
 #[derive(Debug, Default)]
 pub struct Persistence {
     loading: Option<Loading>,
+    /// The `used_memory` of the server that has made the snapshot under load, if it has told.
+    saved_memory_bytes: Option<u64>,
     /// Set while an AOF is loaded, and while commands of the primary are applied: their time in Unix
     /// milliseconds.
     replaying: Option<i64>,

@@ -67,9 +67,14 @@ pub(super) const ROWS: &[Row] = &[
     gauge("loading_start_time", Seconds, |view| loading(view).map(|load| load.since.wall.seconds()).into()),
     gauge("loading_total_bytes", Bytes, |view| loading(view).map(|load| load.total_bytes).into()),
     gauge("loading_loaded_bytes", Bytes, |view| loading(view).map(|load| load.loaded_bytes).into()),
-    gauge("loading_loaded_perc", Percent, |view| loading(view).map(loaded_percent).into()),
+    gauge("loading_loaded_perc", Percent, |view| {
+        view.engine.loaded_part().map(|part| Value::Decimal(100.0 * part, 2)).into()
+    }),
     gauge("loading_eta_seconds", Seconds, |view| {
-        loading(view).map(|load| seconds_left(load, since(view, load.since))).into()
+        loading(view)
+            .zip(view.engine.loaded_part())
+            .map(|(load, part)| seconds_left(part, since(view, load.since)))
+            .into()
     }),
 ];
 
@@ -110,12 +115,7 @@ fn is_rewrite_scheduled(view: &View<'_>) -> bool {
     (aof.scheduled || aof.policy.is_pending()) && aof.rewriting().is_none()
 }
 
-fn loaded_percent(load: Loading) -> Value<'static> {
-    Value::Decimal(100.0 * load.loaded_bytes as f64 / load.total_bytes.max(1) as f64, 2)
-}
-
 /// An estimate of the remaining time.
-fn seconds_left(load: Loading, elapsed: Duration) -> u64 {
-    let left = load.total_bytes.saturating_sub(load.loaded_bytes) as f64;
-    if load.loaded_bytes == 0 { 1 } else { (elapsed.as_secs_f64() * left / load.loaded_bytes as f64) as u64 }
+fn seconds_left(part: f64, elapsed: Duration) -> u64 {
+    if part == 0.0 { 1 } else { (elapsed.as_secs_f64() * (1.0 - part) / part) as u64 }
 }

@@ -140,9 +140,14 @@ fn begin<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Begun<R>> {
     let is_uncompressed = replicas.iter().all(|it| engine.replication.replicas[it].wants_uncompressed);
     let offset = engine.replication.stream.offset();
     info!(
-        "Starting BGSAVE for SYNC with target: {}, for {} replica(s)",
+        "Starting BGSAVE for SYNC with target: {}, for {} replica(s){}",
         if is_streamed { "replicas sockets" } else { "disk" },
-        replicas.len()
+        replicas.len(),
+        if is_streamed && is_uncompressed {
+            ", without compression since they load from the socket"
+        } else {
+            ""
+        }
     );
     sometimes!("primary: one snapshot for several replicas", replicas.len() > 1);
     let transfer = Rc::new(RefCell::new(Transfer::new(offset, parts, is_streamed, &replicas)));
