@@ -51,6 +51,7 @@ pub(super) async fn play(sim: Simulation, bug: Option<Bug>, transcript: Transcri
     let is_of_data =
         transcript.folder().is_some_and(|folder| OF_DATA.contains(&folder)) && !is_among(NOT_COPIED);
     let files = (is_of_data && transcript.script.others.is_empty()).then(|| random.pick(FILES));
+    crate::flex::choose_port(&[FIRST_PORT]);
     let machine =
         Machine { sim: sim.clone(), node, bug, servers: Vec::new(), ports: Ports::default(), files };
     sim.run_on(node, machine.play(transcript)).await.unwrap_or_else(|| Err("the server has ended".into()))
