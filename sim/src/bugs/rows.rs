@@ -324,7 +324,7 @@ bugs! {
     LearnerCounts("learner-counts", "group-membership", ["no majority has it on disk"])
         => Switch(|s| s.group.learner_counts = true);
     /// The primary of a group answers reads without asking a majority.
-    ReadWithoutRound("read-without-round", "group", ["answers a stale read"])
+    ReadWithoutRound("read-without-round", "group", ["answers a stale read", "may answer a stale read"])
         => Switch(|s| s.group.reads_without_round = true);
     /// A server that has lost its log keeps its disk ID.
     ReusedId("reused-id", "group-disks", ["no majority has it on disk", "which is committed"])
