@@ -59,11 +59,15 @@ impl Cluster {
         }
     }
 
-    /// Whether an owner of slots says that it follows its own replica, in an epoch from before it was elected. It has
-    /// started with an old nodes.conf. To believe it would leave the slots without an owner.
-    fn has_forgotten_election(&self, Header { sender, claim, .. }: &Header) -> bool {
-        let followed = claim.primary.and_then(|id| self.member(id));
-        followed.is_some_and(|followed| followed.primary() == Some(*sender))
+    /// Whether an owner of slots says that it follows a node that cannot have got them, in an epoch from before it was
+    /// elected. It has started with an old nodes.conf. To believe it would leave the slots without an owner.
+    fn has_forgotten_election(&self, Header { sender, claim, status, .. }: &Header) -> bool {
+        // Only Seawall takes its role back. Other servers would keep slots that they do not serve.
+        let is_no_successor = |followed: Option<&Member>| match status {
+            Some(_) => !followed.is_some_and(Member::is_primary),
+            None => followed.and_then(Member::primary) == Some(*sender),
+        };
+        claim.primary.is_some_and(|id| is_no_successor(self.member(id)))
             && self.member(*sender).is_some_and(|owner| owner.is_voter() && claim.epoch < owner.config_epoch)
     }
 
@@ -90,7 +94,7 @@ impl Cluster {
         self.due.announcement = true;
     }
 
-    /// Others know this replica as the owner of its primary's slots, in an epoch that its file lacks.
+    /// Others know this replica as an owner of slots, in an epoch that its file lacks.
     fn take_role_back(&mut self, epoch: u64, slots: &SlotSet) {
         warn!(
             "The other nodes know me as a master with configEpoch {epoch}, so my configuration file was outdated"
@@ -148,7 +152,8 @@ impl Cluster {
             self.note_primary(owner, epoch, slots);
         } else if owner == self.id
             && is_news(self.myself())
-            && self.my_primary().is_some_and(|primary| is_news(primary) && primary.slots.overlaps(slots))
+            && self.my_primary().is_some_and(is_news)
+            && !self.won_by(self.id, epoch, slots).is_empty()
         {
             self.take_role_back(epoch, slots);
         } else if owner == self.id && is_news(self.myself()) && self.myself().is_primary() {
@@ -327,10 +332,9 @@ impl Cluster {
     /// Tells the sender of an outdated claim which node owns the slots.
     pub(super) fn correct(&mut self, link: LinkId, header: &Header) {
         // This node's own claim is in the header of each message, once it is on disk.
-        let is_third = |owner: &&Member| {
-            owner.id != self.id && (owner.id != header.sender || self.has_forgotten_election(header))
-        };
-        let sender = self.member(header.sender).filter(|_| self.has_forgotten_import(header));
+        let is_third = |owner: &&Member| owner.id != self.id && owner.id != header.sender;
+        let has_old_file = self.has_forgotten_election(header) || self.has_forgotten_import(header);
+        let sender = self.member(header.sender).filter(|_| has_old_file);
         let owners = sender.into_iter().chain(self.newer_owner(&header.claim).filter(is_third));
         let update = |owner: &Member| Body::Update {
             owner: owner.id,

@@ -5,6 +5,7 @@ mod forming;
 mod handoff;
 mod indexes;
 mod large;
+mod old_file;
 mod orders;
 mod restart;
 mod service;
