@@ -49,16 +49,12 @@ impl Number {
         }
     }
 
-    /// `None` unless all are integers, and so small that no order of adding them would round.
-    #[inline]
-    fn plus_integers(self, others: impl Iterator<Item = Option<i64>>) -> Option<Number> {
-        let Number::Integer(mut sum) = self else { return None };
-        let mut magnitudes = u64::try_from(sum.unsigned_abs()).ok()?;
-        for other in others {
-            magnitudes = magnitudes.checked_add(other?.unsigned_abs())?;
-            sum += i128::from(other?);
+    /// Adds the sum of a page. `None` unless this number is so small that no order of adding the elements would round.
+    fn plus_page(self, sum: impl FnOnce() -> Option<i128>) -> Option<Number> {
+        match self {
+            Number::Integer(own) if own.unsigned_abs() < 1 << 63 => Some(Number::Integer(own + sum()?)),
+            _ => None,
         }
-        Some(Number::Integer(sum))
     }
 
     #[inline]
@@ -84,7 +80,8 @@ impl Number {
 pub fn add_up(array: &Array, span: &mut Span, budget: &mut Budget, sum: &mut Option<Number>) -> bool {
     let is_reversed = span.is_reversed;
     array.walk_pages(span, &mut |page, positions| {
-        let Some(new) = sum.unwrap_or(Number::Integer(0)).plus_integers(page.integers(positions.clone()))
+        let Some(new) =
+            sum.unwrap_or(Number::Integer(0)).plus_page(|| page.sum_of_integers(positions.clone()))
         else {
             return page.walk(positions, is_reversed, |_, element| add(element, budget, sum));
         };

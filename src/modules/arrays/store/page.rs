@@ -29,6 +29,8 @@ const END_MASK: u16 = (1 << 14) - 1;
 const TEXT: u16 = 0;
 const INTEGER: u16 = 1 << 14;
 const LONG: u16 = 2 << 14;
+/// The masks of 0 to 7 low bytes.
+const LOW_BYTES: [u64; 8] = [0, !0 >> 56, !0 >> 48, !0 >> 40, !0 >> 32, !0 >> 24, !0 >> 16, !0 >> 8];
 
 #[derive(Clone, Debug, Default)]
 pub struct Page {
@@ -103,14 +105,19 @@ impl Page {
         }
     }
 
-    /// The elements at these positions, with `None` for each that is no integer.
-    #[inline]
-    pub fn integers(&self, positions: Range<usize>) -> impl Iterator<Item = Option<i64>> {
-        let mut end = self.start(positions.start);
-        self.marks(positions).map(move |mark| {
-            let start = std::mem::replace(&mut end, usize::from(mark & END_MASK));
-            (mark & !END_MASK == INTEGER).then(|| signed(little_endian(&self.bytes[start..], end - start)))
-        })
+    /// The sum of the elements at these positions, if all are integers of at most seven bytes. Their magnitudes then
+    /// add up to at most 2^63. A page with very few bytes gives `None` too.
+    pub fn sum_of_integers(&self, positions: Range<usize>) -> Option<i128> {
+        const { assert!(ELEMENTS_MAX <= 1 << 8) };
+        let (mut start, mut sum) = (self.start(positions.start), 0);
+        for mark in self.marks(positions) {
+            // The bits of any other kind stay, and make the element too long.
+            let end = usize::from(mark ^ INTEGER);
+            let eight = self.bytes.get(start..start + 8)?.first_chunk()?;
+            sum += i128::from(signed(u64::from_le_bytes(*eight) & LOW_BYTES.get(end - start)?));
+            start = end;
+        }
+        Some(sum)
     }
 
     pub(super) fn get(&self, index: u64) -> Option<Element<'_>> {
