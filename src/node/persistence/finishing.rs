@@ -9,7 +9,7 @@ use seawall_base::{sometimes, tuned};
 use seawall_data::persistence::rdb::{Draft, Finisher};
 use seawall_runtime::Runtime;
 
-/// A smaller draft takes less time than the way to another thread and back.
+/// Less work takes less time than the way to another thread and back.
 const ASIDE_BYTES_MIN: usize = 8 << 10;
 
 type Finished = (Box<Finisher>, Vec<u8>);
@@ -47,7 +47,7 @@ impl Finishing {
     pub async fn begin<R: Runtime>(&mut self, draft: Draft) -> io::Result<()> {
         self.wait().await?;
         let mut finisher = self.finisher.take().ok_or(io::ErrorKind::BrokenPipe)?;
-        let is_small = draft.bytes() < tuned!(ASIDE_BYTES_MIN, 0..=64);
+        let is_small = draft.work_bytes() < tuned!(ASIDE_BYTES_MIN, 0..=64);
         let finish = move || {
             let bytes = finisher.finish(draft);
             (finisher, bytes)

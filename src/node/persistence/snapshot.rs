@@ -1,7 +1,6 @@
 //! Converts a snapshot of the data to bytes, in slices. They go to a file or to replicas.
 
 use std::io;
-use std::time::Duration;
 
 use seawall_base::tuned;
 use seawall_data::keyspace::SnapshotStep;
@@ -9,19 +8,16 @@ use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
 use seawall_engine::persistence::SaveHead;
 use seawall_ha::replication::{Needs, Parts};
-use seawall_runtime::{Monotonic, Runtime};
+use seawall_runtime::Runtime;
 
 use super::form::{Form, Streamed};
+use super::slice_timer::SliceTimer;
 use crate::options::Faults;
 
 /// Maximum number of hash table buckets in one step. The clock is read after each step.
 const BUCKETS: usize = 16;
 /// Steps have fewer buckets while they give more bytes than this.
-const STEP_BYTES: usize = 16 * 1024;
-/// Clients wait during a slice. It takes as long as they have had since the last one, within these limits. So few
-/// clients are hardly delayed, and many do not keep the snapshot from ending.
-const SLICE_MIN: Duration = Duration::from_micros(40);
-const SLICE_MAX: Duration = Duration::from_micros(300);
+const STEP_BYTES: usize = 8 * 1024;
 /// Maximum number of steps in a slice. Needed in simulations in which code takes no time.
 pub(super) const STEPS_MAX: usize = 64;
 /// A slice ends when this many bytes have collected.
@@ -35,8 +31,7 @@ pub(crate) struct Snapshot {
     faults: Faults,
     /// The number of buckets in the next step.
     buckets: usize,
-    /// When the last slice ended, by the stopwatch.
-    paused_at: Monotonic,
+    timer: SliceTimer,
 }
 
 impl Snapshot {
@@ -53,19 +48,17 @@ impl Snapshot {
             head.libraries.clear();
         }
         let form = Form::begin(form, engine, &head, parts.reads, streamed);
-        Snapshot { form, head, parts, faults, buckets: 1, paused_at: Monotonic::default() }
+        Snapshot { form, head, parts, faults, buckets: 1, timer: SliceTimer::default() }
     }
 
     /// Does one slice of the work.
     pub fn slice<R: Runtime>(&mut self, engine: &mut Engine) -> SnapshotStep {
-        let started = R::stopwatch();
-        let end = started + (started - self.paused_at).clamp(SLICE_MIN, SLICE_MAX);
+        self.timer.begin(R::stopwatch());
         for _ in 0..tuned!(STEPS_MAX, 1..=4) {
             let step = self.step(engine);
-            self.paused_at = R::stopwatch();
-            if step == SnapshotStep::Done
+            if self.timer.on_step(R::stopwatch())
+                || step == SnapshotStep::Done
                 || self.form.buffered() >= WAITING_BYTES_MAX
-                || self.paused_at > end
                 || engine.keyspace.snapshot_waits()
             {
                 return step;

@@ -20,6 +20,11 @@ impl Draft {
     pub fn bytes(&self) -> usize {
         self.bytes.len()
     }
+
+    /// The work to finish it, as a number of bytes to compress. A checksum alone is far cheaper.
+    pub fn work_bytes(&self) -> usize {
+        if self.texts.is_empty() { self.bytes() / 32 } else { self.bytes() }
+    }
 }
 
 /// Gets all drafts of a file in order.
