@@ -28,6 +28,8 @@ pub struct TlsSettings {
     pub ciphers: String,
     /// The cipher suites of TLS 1.3; empty for all.
     pub ciphersuites: String,
+    /// The groups for the key exchange, in OpenSSL's notation; empty for all.
+    pub groups: String,
     /// The order of the cipher suites here decides, not the client's.
     pub prefer_server_ciphers: bool,
     /// Clients may resume sessions.

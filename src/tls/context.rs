@@ -12,7 +12,7 @@ use tracing::warn;
 use super::material::{Material, Pair};
 use super::sessions::{Clock, Sessions};
 use super::trust::Trust;
-use super::{choices, server_name};
+use super::{choices, key_exchange, server_name};
 use seawall_config::{ClientCertificates, TlsSettings};
 
 const NO_AUTHORITY: &str = "Either tls-ca-cert-file or tls-ca-cert-dir must have a certificate when tls-cluster, \
@@ -36,8 +36,9 @@ impl Context {
     pub fn new(material: &Material, clock: Clock) -> Result<Context, String> {
         let settings = &material.settings;
         let cipher_suites = server_name::cipher_suites(&choices::cipher_suites(settings)?);
+        let kx_groups = key_exchange::groups(&settings.groups)?;
         #[allow(deprecated, reason = "ring has no post-quantum key exchange, which the manual says")]
-        let provider = CryptoProvider { cipher_suites, ..ring::default_provider() };
+        let provider = CryptoProvider { cipher_suites, kx_groups, ..ring::default_provider() };
         let (algorithms, authorities) =
             (provider.signature_verification_algorithms, material.authorities(|why| warn!("{why}"))?);
         let load = |pair: &Pair| pair.load(&authorities, algorithms.all, clock.read());

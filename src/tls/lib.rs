@@ -9,6 +9,7 @@ mod choices;
 mod client;
 mod context;
 mod der;
+mod key_exchange;
 mod keys;
 mod lenient;
 mod material;

@@ -13,6 +13,9 @@ pub fn explain(error: &Error) -> String {
         Error::PeerIncompatible(PeerIncompatible::NoCipherSuitesInCommon) => {
             "no cipher suite in common. See tls-ciphers and tls-ciphersuites; CBC and DHE are not supported"
         }
+        Error::PeerIncompatible(PeerIncompatible::NoKxGroupsInCommon) => {
+            "no group for the key exchange in common. See tls-groups"
+        }
         other => return in_words(&other.to_string()),
     };
     text.to_owned()

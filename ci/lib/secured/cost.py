@@ -81,6 +81,9 @@ def handshakes(deployment, programs, rounds, scale):
         identity = deployment.pki.issue(kind=kind, issuer=deployment.pki.self_signed("authority", kind))
         pair = [deployment.start(program, identity=identity, core=SERVER_CORE) for program in programs]
         text += row(kind, rounds, [functools.partial(per_handshake, server, scale) for server in pair])
+        # The other server takes this group by default.
+        pair[0].set("tls-groups", "X25519")
+        text += row(f"{kind} with X25519", rounds, [functools.partial(per_handshake, server, scale) for server in pair])
     return text
 
 

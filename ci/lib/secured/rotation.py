@@ -68,7 +68,7 @@ def bad_changes(pki):
         yield from ([name, text], [name, missing])
     yield from (["tls-cert-file", new.cert], ["tls-key-file", new.key])
     yield ["tls-key-file", pki.converted(new, "ec", "-no_public").key]
-    yield from ([name, "nonsense"] for name in ("tls-protocols", "tls-ciphers", "tls-ciphersuites", "tls-auth-clients"))
+    yield from ([name, "nonsense"] for name in ("tls-protocols", "tls-ciphers", "tls-ciphersuites", "tls-groups", "tls-auth-clients"))
     locked = pki.converted(new, "pkey", "-aes256", passphrase="right")
     yield ["tls-cert-file", new.cert, "tls-key-file", locked.key, "tls-key-file-pass", "wrong"]
     yield ["tls-cert-file", new.cert, "tls-key-file", new.key, "tls-ca-cert-file", missing]

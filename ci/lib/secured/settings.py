@@ -4,6 +4,7 @@ import contextlib, socket, ssl, subprocess
 from lib import resp
 from lib.clusters.nodes import HOST, PATIENCE, expect
 from lib.secured import tls, users
+from lib.secured.deployment import Deployment, Server
 
 AES128, AES256, CHACHA = (f"ECDHE-ECDSA-{name}" for name in ("AES128-GCM-SHA256", "AES256-GCM-SHA384", "CHACHA20-POLY1305"))
 SUITES = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"]
@@ -66,6 +67,19 @@ def ciphersuites(deployment, program):
     for suites in (SUITES[:1], SUITES[1:]):
         server.set("tls-ciphersuites", ":".join(suites))
         expect("usable suites", [suite for suite in SUITES if admits_suite(deployment, server, suite)], suites)
+
+
+def admits_group(deployment: Deployment, server: Server, group: str) -> bool:
+    context = tls.context(deployment.identity, tls.V13)
+    context.set_ecdh_curve(group)
+    return bool(tls.admits(server, context))
+
+
+def groups(deployment: Deployment, program: str) -> None:
+    server, every = deployment.start(program), ["X25519", "prime256v1", "secp384r1"]
+    for value, usable in [("x25519", every[:1]), ("?*X25519MLKEM768 / P-256:*secp384r1", every[1:]), ("DEFAULT:-P-384", every[:2]), ("", every)]:
+        server.set("tls-groups", value)
+        expect(f"groups with {value!r}", [it for it in every if admits_group(deployment, server, it)], usable)
 
 
 def reconnect(server, context):
@@ -159,4 +173,5 @@ CASES = [auth_clients, plain_client, protocols, ciphers, cipher_order, ciphersui
 VALKEY_CASES = [user_by_cn, user_by_uri]
 # With caching off, Redis and Valkey still issue tickets, and then fail the mutual handshake that offers one.
 # OpenSSL does not read a greeting whose first record is that short.
-OWN_CASES = [no_resumption, server_name_in_small_records]
+# Redis 8.8 and Valkey 9.1 lack tls-groups.
+OWN_CASES = [no_resumption, server_name_in_small_records, groups]
