@@ -2,6 +2,7 @@
 //! real files, and other servers.
 
 mod backup;
+mod cold;
 mod faults;
 mod files;
 mod membership;
@@ -21,6 +22,7 @@ struct Members {
     servers: Vec<Option<Server>>,
     /// The `group-timeout` of those that are launched from now on.
     timeout_ms: u32,
+    options: &'static [&'static str],
 }
 
 impl Members {
@@ -29,10 +31,19 @@ impl Members {
     }
 
     fn of(name: &str, count: usize) -> Members {
+        Members::with(name, count, &[])
+    }
+
+    fn with(name: &str, count: usize, options: &'static [&'static str]) -> Members {
         let directories = (0..count).map(|number| TestDir::new(&format!("{name}-{number}"))).collect();
         let ports = (0..count).map(|_| (free_port(), free_port())).collect();
-        let mut members =
-            Members { directories, ports, servers: (0..count).map(|_| None).collect(), timeout_ms: 20_000 };
+        let mut members = Members {
+            directories,
+            ports,
+            servers: (0..count).map(|_| None).collect(),
+            timeout_ms: 20_000,
+            options,
+        };
         (0..count).for_each(|number| members.launch(number));
         members
     }
@@ -55,7 +66,7 @@ impl Members {
         command.args(["--port", &port.to_string(), "--group-sentinel-port", &sentinel_port.to_string()]);
         command.args(["--masterauth", "secret", "--user", "default", "on", "nopass", "~*", "&*", "+@all"]);
         command.args(["--masteruser", "member", "--user", "member", "on", ">secret", "+group"]);
-        command.args(["--group", "main"]).args(list);
+        command.args(["--group", "main"]).args(list).args(self.options);
         self.servers[number] = Some(Server::of(&mut command, port).unwrap());
     }
 
