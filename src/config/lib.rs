@@ -11,6 +11,7 @@ pub mod arguments;
 mod bus;
 mod checks;
 mod cluster;
+mod defrag;
 pub mod error;
 mod file;
 mod flex;
@@ -45,6 +46,8 @@ pub mod values;
 
 pub use arguments::{Sources, Startup};
 pub use cluster::{ClusterSettings, SlotStats};
+#[doc(hidden)]
+pub use defrag::DefragSettings;
 pub use error::{ConfigError, Place, SetError, Warning};
 pub use file::Include;
 pub use file::is_variable;

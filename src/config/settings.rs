@@ -3,6 +3,7 @@
 //! `Settings::default()` holds zeros and empty texts, not the defaults of redis.conf. Those stand in the rows
 //! and are filled in by `Config::default()`.
 use super::cluster::ClusterSettings;
+use super::defrag::DefragSettings;
 use super::group::GroupSettings;
 use super::modules::ModuleSettings;
 use super::observation::{HttpSettings, TraceSettings};
@@ -72,6 +73,9 @@ pub struct Settings {
     pub lfu_decay_minutes: u32,
     /// How much work active expiry may do, 1 to 10.
     pub active_expire_effort: u32,
+    /// The parameters of active defragmentation.
+    #[doc(hidden)]
+    pub defrag: DefragSettings,
     /// Whether evicted keys are replicated as UNLINK instead of DEL. Values are freed in slices in any case.
     pub lazyfree_lazy_eviction: bool,
     /// Whether expired keys are replicated as UNLINK instead of DEL. Values are freed in slices in any case.

@@ -12,10 +12,10 @@ use tracing::info;
 
 use super::clock::{TICK_MAX, now};
 use super::lending::limit::fit_threads;
-use super::persistence;
 use super::replication::following::link;
 use super::shards::Gossip;
 use super::shared::Shared;
+use super::{defrag, persistence};
 
 /// Percentage of a tick that active expiry may use at effort 1. Each further level of effort adds two.
 const EXPIRE_PERCENT: u32 = 25;
@@ -69,6 +69,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         }
         let at = now::<R>();
         read_memory::<R>(&mut shared.engine.borrow_mut(), ticks, &mut used_bytes);
+        defrag::begin_if_due(&shared);
         housekeeping(&shared, ticks, at);
         shared.traces.tick(&shared, at.mono);
         if let Some(balancer) = &mut *shared.balancer.borrow_mut() {

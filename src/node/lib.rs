@@ -19,7 +19,7 @@
 //! | `group` | the links and files of a member of a group |
 //! | `http`, `traces` | health checks, metrics and the status page; sends spans to a collector |
 //! | `state` | the background work of a module's state |
-//! | `big_keys` | the slices of MEMORY BIGKEYS |
+//! | `big_keys`, `defrag` | the slices of MEMORY BIGKEYS, and of active defragmentation |
 //! | `migrate` | sends keys to another server |
 //! | `sentinel` | the connections, saves and scripts of a sentinel |
 //! | `saver` | saves sentinel.conf or nodes.conf, and waits until a change is on disk |
@@ -40,6 +40,7 @@ mod config_file;
 mod configure;
 mod connection;
 mod cron;
+mod defrag;
 mod dry_run;
 mod effects;
 mod flex;

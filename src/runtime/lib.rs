@@ -421,6 +421,12 @@ pub trait Runtime: Sized + 'static {
     fn process_cpu() -> ProcessCpu;
     /// Returns freed memory to the operating system (MEMORY PURGE).
     fn purge_memory();
+    /// Runs `work` so that its allocations fill holes in pages, instead of reusing what it has just freed.
+    #[doc(hidden)]
+    fn without_allocation_cache<T>(work: impl FnOnce() -> T) -> T {
+        work()
+    }
+
     /// Reports whether the node is a replica. The log shows it, and `oom_score_adj` may depend on it.
     fn tell_role(is_replica: bool) {
         let _ = is_replica;

@@ -4,6 +4,7 @@ mod big_keys;
 mod budget;
 mod command_table;
 mod copy_budget;
+mod defrag;
 mod digest;
 mod effects;
 mod eviction;

@@ -13,6 +13,7 @@ mod cli;
 mod cluster;
 mod config;
 mod copy;
+mod defrag;
 mod doctor;
 mod dump;
 mod figures;

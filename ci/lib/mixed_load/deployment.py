@@ -65,6 +65,9 @@ def deployed(name: str, command: str, scale: float, cores: tuple[int, int] | Non
         deployment = Deployment(primary, replica, cached_keys * KEYS_PER_CACHED_KEY)
         replica.follow(primary.port)
         deployment.wait_until_idle()
-        generator.send(primary.port, keys=deployment.keys, fill=cached_keys, requests=cached_keys // 2, pipeline=16, seed=0)
+        try:
+            generator.send(primary.port, keys=deployment.keys, fill=cached_keys, requests=cached_keys // 2, pipeline=16, seed=0)
+        except Failed as error:
+            raise Failed(f"while filling {name}: {error}") from None
         deployment.wait_until_idle()
         yield deployment

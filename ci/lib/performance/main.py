@@ -8,6 +8,7 @@
   single         CPU time of single GETs, also beside a server that only answers. Needs redis-benchmark and cc
   memory         for a key
   shapes         memory for sessions, small sets and sorted sets, and strings with TTLs
+  defrag         memory before and after active defragmentation
   mixed          CPU time under the load of ci/mixed-load
   latency        percentiles under that load, during a BGSAVE and during a full resync
   restart        seconds for a start and for a full resync with ten million keys
@@ -21,7 +22,7 @@
   group          ci/group-costs
   group-scale    ci/group-scale
 
-By default it runs all parts, with a release build of this tree. Each of the first eight takes up to four minutes
+By default it runs all parts, with a release build of this tree. Each of the first nine takes up to four minutes
 for each server. NAME=COMMAND measures these builds of Seawall instead, under these titles. Some parts take only the first.
 The figures of single, mixed, latency, restart and group are medians of --rounds.
 
@@ -52,6 +53,7 @@ from lib.group_costs.main import built
 from lib.performance import (
     chart,
     commands,
+    defrag,
     instructions,
     markdown,
     mixed,
@@ -72,6 +74,7 @@ PARTS: dict[str, Callable[[Setup], list[Table]]] = {
     "single": single.measure,
     "memory": commands.measure_memory,
     "shapes": shapes.measure,
+    "defrag": defrag.measure,
     "mixed": mixed.measure_cpu,
     "latency": mixed.measure_latency,
     "restart": restart.measure,

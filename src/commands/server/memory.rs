@@ -253,7 +253,7 @@ fn diagnosis(figures: &MemoryUse, clients: usize) -> String {
         ),
         (
             wasted(figures.allocator_fragmentation(), 1.1),
-            "Allocator fragmentation: over 10% of the allocator's active memory is unused.".to_owned(),
+            "Allocator fragmentation: over 10% of the allocator's active memory is unused. See activedefrag.".to_owned(),
         ),
         (
             wasted(figures.allocator_rss(), 1.1),

@@ -4,15 +4,20 @@ use crate::row::{Apply, Row, field};
 use crate::values::{MaxmemoryPolicy, OomScoreAdj};
 
 pub(super) const ROWS: &[Row] = &[
-    Row::new("active-defrag-cycle-max", Kind::int(1, 99), "25").moot(),
-    Row::new("active-defrag-cycle-min", Kind::int(1, 99), "1").moot(),
-    Row::new("active-defrag-cycle-us", Kind::int(0, 100_000), "500").unlisted().moot(),
-    Row::new("active-defrag-ignore-bytes", Kind::memory(1, I64_MAX), "104857600").moot(),
+    Row::new("active-defrag-cycle-max", Kind::int(1, 99), "25").field(field!(defrag.cycle_max_percent)),
+    Row::new("active-defrag-cycle-min", Kind::int(1, 99), "1").field(field!(defrag.cycle_min_percent)),
+    Row::new("active-defrag-cycle-us", Kind::int(0, 100_000), "500")
+        .unlisted()
+        .field(field!(defrag.cycle_us)),
+    Row::new("active-defrag-ignore-bytes", Kind::memory(1, I64_MAX), "104857600")
+        .field(field!(defrag.ignore_bytes)),
     Row::new("active-defrag-max-scan-fields", Kind::int(1, I64_MAX), "1000").moot(),
-    Row::new("active-defrag-threshold-lower", Kind::int(0, 1000), "10").moot(),
-    Row::new("active-defrag-threshold-upper", Kind::int(0, 1000), "100").moot(),
+    Row::new("active-defrag-threshold-lower", Kind::int(0, 1000), "10")
+        .field(field!(defrag.threshold_lower_percent)),
+    Row::new("active-defrag-threshold-upper", Kind::int(0, 1000), "100")
+        .field(field!(defrag.threshold_upper_percent)),
     Row::new("active-expire-effort", Kind::int(1, 10), "1").field(field!(active_expire_effort)),
-    Row::new("activedefrag", Kind::Bool, "no").moot(),
+    Row::new("activedefrag", Kind::Bool, "no").field(field!(defrag.enabled)),
     Row::new("activerehashing", Kind::Bool, "yes").moot(),
     Row::new("disable-thp", Kind::Bool, "yes").immutable().looked_up(),
     Row::new("hash-max-listpack-entries", Kind::int(0, I64_MAX), "512")

@@ -44,6 +44,8 @@ pub use crate::types::{
 };
 pub use access::Access;
 pub use cleared::{Cleared, FREED_AT_ONCE_MAX, Removed, is_large, is_large_object};
+#[doc(hidden)]
+pub use database::DefragCursor;
 pub use database::{Database, DueFields, StillSearching};
 pub use database_list::Databases;
 pub use databases::Keyspace;

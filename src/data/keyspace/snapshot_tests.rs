@@ -7,8 +7,8 @@ use proptest::prelude::*;
 
 use super::snapshot::Begun;
 use super::{
-    Database, Entry, Expiry, Growth, Hash, HashKey, Hasher, Head, Keyspace, Kind, List, NewValue, ObjectRef,
-    Part, Set, Shown, SnapshotStep, SortedSet, Stream, Value,
+    Database, DefragCursor, Entry, Expiry, Growth, Hash, HashKey, Hasher, Head, Keyspace, Kind, List,
+    NewValue, ObjectRef, Part, Set, Shown, SnapshotStep, SortedSet, Stream, Value,
 };
 use crate::types::list::{self, Content, End};
 use crate::types::stream::{Group, Keep, NodeLimits, Pending, StreamId, StreamPart, WantedId};
@@ -234,6 +234,7 @@ enum Step {
     Swap,
     Snapshot(usize),
     Abort,
+    Defrag(usize),
 }
 
 fn step() -> impl Strategy<Value = Step> {
@@ -252,6 +253,7 @@ fn step() -> impl Strategy<Value = Step> {
         1 => Just(Step::Swap),
         16 => (1..12_usize).prop_map(Step::Snapshot),
         1 => Just(Step::Abort),
+        6 => db.prop_map(Step::Defrag),
     ]
 }
 
@@ -263,12 +265,19 @@ struct World {
     /// The value that is being shown in parts: its place, whether the order of its parts matters, how many
     /// parts are still to come, and those that came.
     begun: Option<(Place, bool, usize, Told)>,
+    defrag: DefragCursor,
 }
 
 impl World {
     fn new() -> World {
         let hasher = Hasher::new(5, 6, false);
-        World { hasher, keyspace: Keyspace::new(2, hasher), snapshot: None, begun: None }
+        World {
+            hasher,
+            keyspace: Keyspace::new(2, hasher),
+            snapshot: None,
+            begun: None,
+            defrag: <_>::default(),
+        }
     }
 
     fn apply(&mut self, step: Step) {
@@ -302,6 +311,7 @@ impl World {
                 let mut cleared = self.keyspace.databases[db].clear();
                 while !cleared.free_step(3) {}
             }
+            Step::Defrag(db) => self.defrag(db),
             Step::Swap => self.keyspace.swap(0, 1),
             Step::Snapshot(buckets) => self.snapshot(buckets),
             Step::Abort => {
@@ -309,6 +319,17 @@ impl World {
                 (self.snapshot, self.begun) = (None, None);
             }
         }
+    }
+
+    /// Both databases share the cursor, as they do after SWAPDB.
+    fn defrag(&mut self, db: usize) {
+        let before = (self.all(), self.keyspace.memory_bytes());
+        for _ in 0..20 {
+            if self.keyspace.databases[db].defrag_step(&mut self.defrag, &mut <_>::default()).is_none() {
+                self.defrag = DefragCursor::default();
+            }
+        }
+        assert_eq!((self.all(), self.keyspace.memory_bytes()), before);
     }
 
     fn take(&mut self, db: usize, key: u8) -> Option<super::Removed> {

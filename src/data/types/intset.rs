@@ -14,6 +14,7 @@
 //! Guarantee: every [`Intset`], and every [`IntsetRef`] made by [`IntsetRef::parse`], is well formed. Its
 //! members are strictly ascending.
 
+use crate::types::reallocation::Reallocations;
 use crate::types::size_class;
 
 const HEADER_BYTES: usize = 8;
@@ -83,6 +84,12 @@ impl Intset {
     #[inline]
     pub fn memory_bytes(&self) -> usize {
         size_class(self.0.len())
+    }
+
+    pub(super) fn defrag(&mut self, counts: &mut Reallocations) {
+        if counts.admit(self.0.len()) {
+            self.0 = self.0[..].into();
+        }
     }
 
     /// Adds a member. Returns false if it exists already.

@@ -14,6 +14,7 @@
 //! its own module.
 
 pub mod bitmap;
+mod defrag;
 mod frozen;
 pub mod hash;
 mod hash_key;
@@ -26,6 +27,7 @@ pub mod module;
 mod object;
 mod payload;
 mod prefetch;
+mod reallocation;
 mod released;
 pub mod set;
 mod shared;
@@ -44,6 +46,8 @@ pub use list::{List, ListRef};
 pub use listpack::{Item, Listpack, ListpackRef};
 pub use object::{Kind, Object, ObjectRef};
 pub use payload::{Never, Payload, View};
+#[doc(hidden)]
+pub use reallocation::Reallocations;
 pub use set::{Set, SetRef};
 pub use size_class::size_class;
 pub use sorted_set::{SortedSet, SortedSetRef};

@@ -11,6 +11,7 @@ use std::ops::{Deref, DerefMut};
 use std::rc::Rc;
 
 use super::size_class;
+use crate::types::reallocation::Reallocations;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Use {
@@ -44,6 +45,14 @@ impl<T> Shared<T> {
         assert!(self.0.at.get() == Use::Free, "watchers look between changes");
         self.0.at.set(Use::Changed);
         Edit(&self.0)
+    }
+
+    /// Moves the value to a new allocation, unless a watcher needs the old one. `empty` is dropped in its place.
+    pub(super) fn reallocate(&mut self, empty: T, counts: &mut Reallocations) {
+        if !self.is_watched() && counts.admit(Self::BYTES) {
+            let value = std::mem::replace(&mut *self.edit(), empty);
+            *self = Shared::new(value);
+        }
     }
 
     /// Creates another handle on the value.

@@ -86,7 +86,7 @@ named! {
         Unblocking = "unblocking",
         /// Answers WAIT and WAITAOF.
         WaitReply = "wait_reply",
-        /// A step of MEMORY BIGKEYS.
+        /// A step of MEMORY BIGKEYS, or of active defragmentation.
         KeyWalk = "key_walk",
         /// Continues a suspended script. Its client must get no reply for writes that reach no file.
         ScriptSlice = "script_slice",

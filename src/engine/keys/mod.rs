@@ -1,5 +1,6 @@
-//! What happens to keys beside commands: expiry, eviction, freeing, and notifications of changes.
+//! What happens to keys beside commands: expiry, eviction, freeing, defragmentation, and notifications of changes.
 
+pub(crate) mod defrag;
 pub(crate) mod eviction_policy;
 pub(crate) mod expiry;
 pub(crate) mod fields;

@@ -287,6 +287,10 @@ impl Runtime for Tokio {
         process::purge();
     }
 
+    fn without_allocation_cache<T>(work: impl FnOnce() -> T) -> T {
+        process::without_thread_cache(work)
+    }
+
     fn tell_role(is_replica: bool) {
         log::tell_role(is_replica);
         oom::tell_role(is_replica);

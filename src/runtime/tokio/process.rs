@@ -94,3 +94,13 @@ pub(super) fn purge() {
         }
     }
 }
+
+pub(super) fn without_thread_cache<T>(work: impl FnOnce() -> T) -> T {
+    let enabled = b"thread.tcache.enabled\0".name();
+    // After an error the work is only less useful.
+    let was_enabled: bool = enabled.read().unwrap_or(true);
+    let _ = enabled.write(false);
+    let result = work();
+    let _ = enabled.write(was_enabled);
+    result
+}

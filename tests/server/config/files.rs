@@ -216,14 +216,14 @@ fn reasons_are_those_of_redis() {
 
 #[test]
 fn directives_without_effect_are_named() {
-    let text = b"appendonly no\nport 1\ncluster-announce-client-tls-port 5\nactivedefrag yes\n";
+    let text = b"appendonly no\nport 1\ncluster-announce-client-tls-port 5\nactiverehashing no\n";
     let warnings = load(&mut Config::default(), text).unwrap();
     let warnings: Vec<String> = warnings.iter().map(Warning::to_string).collect();
     assert_eq!(
         warnings,
         [
             "redis.conf:3: 'cluster-announce-client-tls-port 5' is not supported yet and has no effect",
-            "redis.conf:4: 'activedefrag yes' does not apply to Seawall and has no effect",
+            "redis.conf:4: 'activerehashing no' does not apply to Seawall and has no effect",
         ]
     );
 }

@@ -49,6 +49,7 @@ fn advice(event: &str) -> &'static str {
         "expire-cycle" => {
             "Many keys expire at the same time. Add a random part to their TTLs, or lower active-expire-effort."
         }
+        "active-defrag-cycle" => "A slice of active defragmentation was long. Lower active-defrag-cycle-us.",
         "eviction-cycle" => {
             "Many keys are evicted at once. Raise maxmemory, or delete large values in smaller steps."
         }

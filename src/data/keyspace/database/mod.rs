@@ -1,7 +1,10 @@
 //! One database: its tables, and the operations on them.
 
+mod defrag;
 mod moving;
 mod tiered;
+
+pub use defrag::DefragCursor;
 
 use seawall_base::tuned;
 

@@ -9,6 +9,7 @@ use super::{Field, is_due};
 use crate::types::hash_key::HashKey;
 use crate::types::listpack::Item;
 use crate::types::payload::Never;
+use crate::types::reallocation::Reallocations;
 use crate::types::table::{EntryRef, Walked};
 use crate::types::value::{Expiry, NewValue, Value};
 
@@ -31,7 +32,7 @@ const EXPIRY_BYTES: usize = 32;
 const NUMBER_TEXT_BYTES_MAX: usize = 7;
 
 impl Large {
-    pub(super) fn new(hash_key: HashKey) -> Large {
+    pub(in crate::types) fn new(hash_key: HashKey) -> Large {
         Large { table: Walked::new(hash_key), expiries: BTreeSet::new(), hash_key }
     }
 
@@ -48,6 +49,10 @@ impl Large {
     /// The table of fields.
     pub(in crate::types) fn table(&self) -> &Walked {
         &self.table
+    }
+
+    pub(in crate::types) fn defrag(&mut self, bucket: usize, counts: &mut Reallocations) -> Option<usize> {
+        self.table.defrag(bucket, counts)
     }
 
     pub(in crate::types) fn soonest(&self) -> Option<i64> {

@@ -23,6 +23,7 @@ use seawall_base::text::number::parse_i64;
 
 pub use spaced::Spaced;
 
+use crate::types::reallocation::Reallocations;
 use crate::types::size_class;
 use element::{back_bytes, checked_size, int_bytes, read, read_back, string_head_bytes};
 
@@ -137,6 +138,10 @@ impl Listpack {
     #[inline]
     pub fn memory_bytes(&self) -> usize {
         size_class(self.0.capacity())
+    }
+
+    pub(super) fn defrag(&mut self, counts: &mut Reallocations) {
+        counts.move_vec(&mut self.0);
     }
 
     /// Adds an element at the end.

@@ -128,6 +128,20 @@ unsafe fn fill_hole(first: *mut Bucket, hole: Place, overflow: &mut usize) {
     }
 }
 
+/// Moves the overflow bucket behind this bucket to a new allocation, and returns it.
+///
+/// # Safety
+/// The contract in the head of this module applies, but to any bucket of a chain.
+pub(super) unsafe fn reallocate_next(bucket: *mut Bucket) -> Option<*mut Bucket> {
+    // SAFETY: `extend` allocates an overflow bucket with the layout of a Box. The only link to it is replaced at once.
+    unsafe {
+        let moved = Box::into_raw(Box::new(*Box::from_raw((*bucket).link()?)));
+        (*bucket).clear_link();
+        (*bucket).set_link(moved);
+        Some(moved)
+    }
+}
+
 /// Empties a chain, and returns what its first bucket held. The caller must [take](take_overflow) the others.
 ///
 /// # Safety

@@ -14,6 +14,7 @@ use std::ptr;
 
 use super::bucket::Bucket;
 use super::chain;
+use crate::types::reallocation::Reallocations;
 use crate::types::size_class;
 
 /// The number of buckets in a full chunk.
@@ -155,6 +156,14 @@ impl Directory {
         let capacity = self.chunks.capacity();
         if self.chunks.len() <= capacity / 4 {
             self.chunks.shrink_to(capacity / 2);
+        }
+    }
+
+    /// Moves the list of chunks, and the buckets of a small table. The directory must not be empty.
+    pub(super) fn reallocate(&mut self, counts: &mut Reallocations) {
+        counts.move_vec(&mut self.chunks);
+        if self.chunks.len() == 1 && counts.admit(layout(self.first_capacity).size()) {
+            self.resize_first(self.first_capacity);
         }
     }
 

@@ -43,7 +43,7 @@ impl HeapParts {
     }
 
     /// The pointer of the `Arc`, if the string is shared.
-    fn shared(self) -> Option<*const Vec<u8>> {
+    pub fn shared(self) -> Option<*const Vec<u8>> {
         (self.owner.addr() & SHARED != 0)
             .then(|| self.owner.map_addr(|address| address & !SHARED).cast_const())
     }

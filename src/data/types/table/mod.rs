@@ -27,10 +27,12 @@
 //! - `store`: the table itself
 //! - `lookup`: reading and changing an entry with one lookup
 //! - `walk`: SCAN, sweeps, expiry and random samples
+//! - `defrag`: moving entries to new allocations
 //! - `walked`: a table that can be shown as it was at one moment
 
 mod bucket;
 mod chain;
+mod defrag;
 mod directory;
 mod entry;
 mod handle;

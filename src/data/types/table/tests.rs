@@ -95,6 +95,7 @@ enum Step {
     Share(u16),
     Fill(u16, u16),
     Drop(u16, u16),
+    Defrag,
 }
 
 /// Makes a key. Most are short, some are longer than 255 bytes.
@@ -127,6 +128,7 @@ fn step() -> impl Strategy<Value = Step> {
         2 => (key.clone(), proptest::option::of(0..100_i64)).prop_map(|(key, at)| Step::Expire(key, at)),
         3 => key.clone().prop_map(Step::Remove),
         2 => key.clone().prop_map(Step::Share),
+        1 => Just(Step::Defrag),
         1 => (key.clone(), count.clone()).prop_map(|(key, count)| Step::Fill(key, count)),
         1 => (key, count).prop_map(|(key, count)| Step::Drop(key, count)),
     ]
@@ -186,12 +188,21 @@ impl World {
             Step::Set(key, content, expiry) => self.set(key, content, expiry),
             Step::Remove(key) => self.remove(key),
             Step::Share(key) => self.share(key),
+            Step::Defrag => self.defrag(),
             Step::Fill(from, count) => {
                 (from..from + count).for_each(|key| self.set(key, Content::Int(key.into()), Expiry::Keep));
             }
             Step::Drop(from, count) => (from..from + count).for_each(|key| self.remove(key)),
             Step::Append(key, _) | Step::Edit(key, _) | Step::Expire(key, _) => self.change(key, step),
         }
+    }
+
+    fn defrag(&mut self) {
+        let (mut next, mut keys, bytes) = (Some(0), 0, self.table.memory_bytes());
+        while let Some(bucket) = next {
+            next = self.table.defrag(bucket, &mut <_>::default(), |_, _, _| keys += 1);
+        }
+        assert_eq!((keys, self.table.memory_bytes()), (self.model.len(), bytes));
     }
 
     fn share(&mut self, key: u16) {

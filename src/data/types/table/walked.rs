@@ -13,6 +13,7 @@ use super::handle::{EntryRef, OwnedEntry};
 use super::lookup::{Entry, Occupied};
 use super::store::Table;
 use crate::types::payload::Never;
+use crate::types::reallocation::Reallocations;
 use crate::types::value::{Expiry, NewValue};
 use crate::types::{HashKey, size_class};
 
@@ -123,6 +124,11 @@ impl Walked {
             walk.save(taken.entry().to_owned());
         }
         Some(taken)
+    }
+
+    /// [`Table::defrag`]. Entries keep their marks, so a walk goes on.
+    pub(in crate::types) fn defrag(&mut self, bucket: usize, counts: &mut Reallocations) -> Option<usize> {
+        self.table.defrag(bucket, counts, |_, _, _| ())
     }
 
     /// Frees the table in steps, as [`Table::dismantle`] does.

@@ -71,7 +71,7 @@ pub(super) const ROWS: &[Row] = &[
     gauge("mem_aof_buffer", Bytes, |view| view.engine.aof_memory().into()),
     text("mem_allocator", |_| "jemalloc".into()),
     gauge("mem_overhead_db_hashtable_rehashing", Bytes, never),
-    gauge("active_defrag_running", Percent, never),
+    gauge("active_defrag_running", Percent, |view| view.engine.defrag_cpu_percent().into()),
     gauge("lazyfree_pending_objects", Count, |view| view.engine.garbage_len().into()),
     counter("lazyfreed_objects", Count, |view| view.stats.lazyfreed_objects.into()),
 ];

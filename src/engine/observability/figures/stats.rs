@@ -54,12 +54,16 @@ pub(super) const ROWS: &[Row] = &[
     gauge("latest_fork_usec", Microseconds, never),
     counter("total_forks", Count, never),
     gauge("migrate_cached_sockets", Count, |view| view.engine.migrations.cached_sockets.into()),
-    counter("active_defrag_hits", Count, never),
-    counter("active_defrag_misses", Count, never),
-    counter("active_defrag_key_hits", Count, never),
+    counter("active_defrag_hits", Count, |view| view.stats.reallocations.moved.into()),
+    counter("active_defrag_misses", Count, |view| view.stats.reallocations.skipped.into()),
+    counter("active_defrag_key_hits", Count, |view| view.stats.defragmented_keys.into()),
     counter("active_defrag_key_misses", Count, never),
-    counter("total_active_defrag_time", Milliseconds, never),
-    gauge("current_active_defrag_time", Milliseconds, never),
+    counter("total_active_defrag_time", Milliseconds, |view| {
+        (view.stats.defrag_time + view.engine.defrag.running_for(view.now.mono)).as_millis().into()
+    }),
+    gauge("current_active_defrag_time", Milliseconds, |view| {
+        view.engine.defrag.running_for(view.now.mono).as_millis().into()
+    }),
     counter("unexpected_error_replies", Count, never),
     counter("dump_payload_sanitizations", Count, never),
     counter("io_threaded_reads_processed", Count, |view| view.stats.of_io_threads().reads.into()),

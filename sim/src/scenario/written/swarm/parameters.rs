@@ -26,6 +26,7 @@ const ENTRIES: &[&str] = &["0", "1", "3", "16"];
 const BYTES: &[&str] = &["0", "2", "20", "1000"];
 const LOG_LENGTHS: &[&str] = &["0", "1", "3"];
 const BY_THE_SEED: Use = Not("the seed sets it for single servers, in all scenarios");
+const OF_THE_ALLOCATOR: Use = Not("a simulated node has no allocator of its own, so passes begin by chance");
 const OF_THE_HOST: Use = Not("the program acts on it, and the simulator runs only the node");
 
 /// The parameters that decide what a node keeps. CONFIG SET changes them only if nothing is promised about that.
@@ -103,6 +104,7 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("tls-client-key-file", Drawn),
     ("tls-client-key-file-pass", Tls(&["unused"])),
     ("tls-cluster", Drawn),
+    ("tls-groups", Tls(&["X25519", "P-384:P-256"])),
     ("tls-key-file", Drawn),
     ("tls-key-file-pass", Tls(&["unused"])),
     ("tls-port", Drawn),
@@ -113,7 +115,14 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("tls-session-cache-timeout", Tls(&["0", "1"])),
     ("tls-session-caching", Tls(BOOL)),
     // Memory. The wild client makes the server evict; keys without a TTL must stay, since the ledger notes them.
+    ("active-defrag-cycle-max", Any(&["1", "99"])),
+    ("active-defrag-cycle-min", Any(&["1", "99"])),
+    ("active-defrag-cycle-us", Any(&["0", "2000"])),
+    ("active-defrag-ignore-bytes", OF_THE_ALLOCATOR),
+    ("active-defrag-threshold-lower", OF_THE_ALLOCATOR),
+    ("active-defrag-threshold-upper", OF_THE_ALLOCATOR),
     ("active-expire-effort", Any(&["1", "10"])),
+    ("activedefrag", Any(BOOL)),
     ("disable-thp", Any(BOOL)),
     ("hash-max-listpack-entries", Any(ENTRIES)),
     ("hash-max-listpack-value", Any(BYTES)),

@@ -7,6 +7,8 @@
 //! ends with [`RawEntry::free`].
 #![allow(unsafe_code)]
 
+mod reallocating;
+
 use std::alloc::{Layout, alloc, dealloc, handle_alloc_error};
 use std::marker::PhantomData;
 use std::ptr::{self, NonNull};

@@ -1,0 +1,63 @@
+//! Active defragmentation, with the real allocator.
+
+use crate::process::{Client, Server, ok};
+
+const COUNT: usize = 40_000;
+
+fn fragmented_bytes(client: &mut Client) -> u64 {
+    client.info("allocator_frag_bytes").parse().unwrap()
+}
+
+/// Runs a command for these numbers, each in the place of `#`.
+fn run_for(client: &mut Client, command: &str, numbers: impl Iterator<Item = usize>) {
+    let lines: Vec<_> = numbers.map(|number| command.replace('#', &number.to_string())).collect();
+    lines.chunks(500).for_each(|lines| client.run_together(lines));
+}
+
+/// Removes three of four things that it has added. Each must have at least 400 bytes.
+fn holes_are_closed(server: &Server, add: &str, remove: &str) {
+    let mut client = server.client();
+    run_for(&mut client, add, 0..COUNT);
+    run_for(&mut client, remove, (0..COUNT).filter(|number| number % 4 > 0));
+    server.wait_until("there are holes", |client| fragmented_bytes(client) > 12 << 20);
+    let digest = client.ask(&["DEBUG", "DIGEST"]);
+    client.run(&["CONFIG SET active-defrag-ignore-bytes 1mb activedefrag yes"]);
+    server.wait_until("the holes are closed", |client| fragmented_bytes(client) < 3 << 20);
+    assert_eq!(client.ask(&["DEBUG", "DIGEST"]), digest);
+    assert_ne!(client.info("active_defrag_hits"), "0");
+}
+
+fn single() -> Server {
+    Server::ours(&["--enable-debug-command", "yes"])
+}
+
+#[test]
+fn strings_move() {
+    holes_are_closed(&single(), &format!("SET # {}", "x".repeat(600)), "DEL #");
+}
+
+#[test]
+fn listpacks_move() {
+    holes_are_closed(&single(), &format!("RPUSH # {}", "x".repeat(600)), "DEL #");
+}
+
+#[test]
+fn hashes_with_one_long_field_move() {
+    holes_are_closed(&single(), &format!("HSET # field {}", "x".repeat(200)), "DEL #");
+}
+
+#[test]
+fn members_of_a_large_set_move() {
+    let member = "x".repeat(450);
+    holes_are_closed(&single(), &format!("SADD set {member}#"), &format!("SREM set {member}#"));
+}
+
+#[test]
+fn keys_of_all_slots_move() {
+    let bus = crate::ports::free_port().to_string();
+    let server =
+        Server::ours(&["--enable-debug-command", "yes", "--cluster-enabled", "yes", "--cluster-port", &bus]);
+    assert_eq!(server.client().ask(&["CLUSTER", "ADDSLOTSRANGE", "0", "16383"]), ok());
+    server.wait_until("it serves", |client| client.ask(&["SET", "a", "1"]) == ok());
+    holes_are_closed(&server, &format!("SET # {}", "x".repeat(448)), "DEL #");
+}
