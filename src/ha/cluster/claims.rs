@@ -101,10 +101,25 @@ impl Cluster {
         );
         sometimes!("cluster: owner with an old file takes its role back");
         self.note_epoch(epoch);
-        self.assign(&self.my_head().slots.without(slots), None);
-        self.replace_primary(epoch, "a start with an outdated configuration file");
+        // A node that it has followed since its start has replaced its data. Its own replicas may still have them.
+        let has_lost_data = self.local.offset.is_none() || self.in_step_at.is_some();
+        self.leave_former_primary(epoch, slots);
         self.assign(&self.won_by(self.id, epoch, slots), Some(self.id));
-        self.service.empty_since = self.local.offset.is_none().then_some(self.now.mono);
+        self.service.empty_since = has_lost_data.then_some(self.now.mono);
+        if has_lost_data {
+            warn!("I no longer have the data of my slots. A replica that has them may take over");
+        }
+    }
+
+    /// A primary that has none of these slots in the old file is of another shard, whose ID this node must not keep.
+    fn leave_former_primary(&mut self, epoch: u64, slots: &SlotSet) {
+        if self.my_head().slots.overlaps(slots) {
+            self.assign(&self.my_head().slots.without(slots), None);
+            return self.replace_primary(epoch, "a start with an outdated configuration file");
+        }
+        self.become_primary(epoch);
+        self.open.clear();
+        self.members.edit(self.id, |myself| myself.shard = NodeId::random(&mut self.random));
     }
 
     /// The PING waits for the next tick. Two nodes that disagree would otherwise ask each other without a break.

@@ -249,9 +249,14 @@ impl Cluster {
         self.report.last_failover = format!("{} replaced {former} in epoch {epoch} after {why}", self.id);
         self.report.obstacle.clear();
         self.note_failover((former, self.id), epoch, Some(why));
+        self.become_primary(epoch);
+        self.assign(&slots, Some(self.id));
+    }
+
+    /// It serves only after its first lease.
+    pub(super) fn become_primary(&mut self, epoch: u64) {
         self.set_role(self.id, Role::Primary);
         self.set_config_epoch(self.id, epoch);
-        self.assign(&slots, Some(self.id));
         self.candidacy = None;
         self.request = None;
         self.has_foreign_data = false;

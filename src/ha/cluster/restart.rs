@@ -85,7 +85,10 @@ impl Cluster {
             Some(_) => replica.says(Status::HAS_KEYS) && replica.health == Health::Up,
             None => replica.offset > 0 && is_early,
         };
-        if !self.myself().is_voter() || !self.replicas_of(self.id).any(may_succeed) {
+        // It has taken its role back with another node's data, and its old file does not name its replicas.
+        let awaits_replicas =
+            self.in_step_at.is_some_and(|at| at <= since) && self.age(since) < self.timeout();
+        if !self.myself().is_voter() || !(awaits_replicas || self.replicas_of(self.id).any(may_succeed)) {
             if self.replicas_of(self.id).next().is_some() {
                 sometimes!("cluster: primary serves its slots empty");
                 warn!(

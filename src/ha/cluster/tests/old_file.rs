@@ -22,4 +22,16 @@ fn a_replica_takes_back_slots_that_the_primary_in_its_file_never_had() {
     let (mut trial, slots) = (Trial::new(4), load(3).myself().slots.clone());
     trial.receive(&from(2, Body::Update { owner: id(4), epoch: 20, slots: slots.clone() }));
     assert!(trial.cluster.myself().is_primary() && trial.cluster.myself().slots == slots);
+    let former = trial.cluster.member(id(1)).unwrap();
+    assert!(former.slots == load(1).myself().slots && former.shard != trial.cluster.myself().shard);
+}
+
+#[test]
+fn a_replica_that_has_synchronized_meanwhile_does_not_vouch_for_its_data() {
+    let mut trial = Trial::new(4);
+    trial.receive(&from(2, Body::Update { owner: id(4), epoch: 20, slots: load(1).myself().slots.clone() }));
+    trial.tick(15);
+    assert!(trial.cluster.myself().is_primary() && trial.cluster.awaits_successor());
+    trial.tick(10);
+    assert!(!trial.cluster.awaits_successor(), "no replica has appeared within the node timeout");
 }
