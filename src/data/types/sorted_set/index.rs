@@ -213,6 +213,12 @@ impl Index {
         }
     }
 
+    /// A member has moved to another cell.
+    pub(super) fn replace(&mut self, hash: u64, old: CellId, new: CellId) {
+        let Some((place, _)) = self.search(hash, |found| found == old) else { return };
+        self.bucket_mut(place.bucket).cells[place.slot] = new;
+    }
+
     /// Removes a cell.
     pub(super) fn remove(&mut self, hash: u64, cell: CellId) {
         let Some((place, _)) = self.search(hash, |found| found == cell) else { return };

@@ -12,6 +12,9 @@ use super::walk::Walk;
 use crate::types::HashKey;
 use crate::types::shared::Shared;
 
+/// A compaction looks at this many cells for each member that is added, and at twice as many for one that is removed.
+const CELLS_PER_CHANGE: usize = 12;
+
 /// A large sorted set. The index and the tree hold the same cells, and all of them are in use.
 pub struct Large {
     arena: Arena,
@@ -122,6 +125,7 @@ impl Large {
         if let Some(walk) = self.walk.get_mut() {
             walk.after_enter(cell, member, score);
         }
+        self.compact(1);
     }
 
     fn rescore(&mut self, cell: CellId, member: &[u8], old: f64, new: f64) {
@@ -143,6 +147,7 @@ impl Large {
         self.tree.remove(score, member, &self.arena);
         self.index.remove(hash, cell);
         self.arena.free(cell);
+        self.after_removals(1);
         Some(score)
     }
 
@@ -157,6 +162,38 @@ impl Large {
             }
             self.index.remove(hash, cell);
             self.arena.free(cell);
+        }
+        self.after_removals(count);
+    }
+
+    /// The end of one compaction may make the next one due.
+    fn after_removals(&mut self, count: usize) {
+        self.compact(count);
+        self.arena.begin_compaction_if_due();
+        self.compact(count);
+    }
+
+    #[inline]
+    fn compact(&mut self, changes: usize) {
+        let mut left = changes * CELLS_PER_CHANGE;
+        while left > 0 && self.arena.is_compacting() {
+            self.arena.next_to_slide().into_iter().for_each(|cell| self.slide(cell));
+            left -= 1;
+        }
+    }
+
+    #[inline(never)]
+    fn slide(&mut self, old: CellId) {
+        let (member, score) = self.arena.element(old);
+        let hash = self.index.hash(member);
+        self.tree.remove(score, member, &self.arena);
+        let new = self.arena.slide(old);
+        self.tree.insert(new, &self.arena);
+        self.index.replace(hash, old, new);
+        if let Some(walk) = self.walk.get_mut()
+            && walk.new.remove(&old)
+        {
+            walk.new.insert(new);
         }
     }
 

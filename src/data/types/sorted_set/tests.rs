@@ -230,3 +230,34 @@ fn a_large_one_is_lean_and_goes_in_slices() {
     }
     assert!((10..=200).contains(&slices), "{slices} slices");
 }
+
+#[test]
+fn memory_returns_while_members_come_and_go() {
+    let (limits, mut set, mut model) = (limits(0), SortedSet::default(), Model::new());
+    let name = |number: usize| format!("{number:0width$}", width = number * 31 % 270).into_bytes();
+    for round in 0..3 {
+        let mut change = |step| apply(step, &mut set, &mut model, &limits);
+        (0..10_000).for_each(|number| change(Step::Set(name(number), (number % 97) as f64)));
+        for number in 0..9800 {
+            change(Step::Remove(name(number * 7919 % 10_000)));
+            if number % 7 == 0 {
+                change(Step::Set(name(20_000 + number), round.into()));
+                change(Step::Remove(name(20_000 + number - 70)));
+            }
+        }
+        check(&set, &model);
+        assert!(model.iter().all(|(member, score)| set.view().score(member) == Some(*score)));
+        assert!(set.memory_bytes() < 150_000, "{} bytes for {} members", set.memory_bytes(), model.len());
+        set = set.clone();
+    }
+}
+
+#[test]
+fn memory_returns_at_once_after_most_ranks_are_removed() {
+    let mut set = SortedSet::default();
+    (0..20_000)
+        .for_each(|number| _ = set.set(format!("{number:0100}").as_bytes(), number.into(), &limits(0)));
+    let before = set.memory_bytes();
+    set.remove_ranks(0..19_000);
+    assert!(set.memory_bytes() < before / 10);
+}

@@ -2,14 +2,20 @@
 //!
 //! Cells are in pages of 64 KiB. A [`CellId`] of 32 bits names a cell by its position, in units of 8 bytes. A
 //! freed cell is reused for the next one of the same size. The free cells of each size form a linked list,
-//! which is stored in the cells themselves. Pages are only freed with the whole set. So a cell takes the size
-//! of its contents, rounded up to 8 bytes, and needs no call of the allocator.
+//! which is stored in the cells themselves. So a cell takes the size of its contents, rounded up to 8 bytes,
+//! and needs no call of the allocator. Pages are freed by `compaction`.
 //!
 //! | part | bytes |
 //! |---|---|
 //! | score | 8 |
 //! | length of the member | 1; 255 means that the member is stored elsewhere, and 4 bytes say where |
 //! | member | its length |
+//!
+//! In place of its score, a free cell has the next free one in 4 bytes, its units in 1, and [`FREE`].
+
+mod compaction;
+
+use compaction::Compaction;
 
 use crate::types::size_class;
 use crate::types::table::prefetch_value;
@@ -22,6 +28,8 @@ const HEAD_BYTES: usize = 9;
 /// The longest member that is stored in its cell.
 const INLINE_BYTES_MAX: usize = 254;
 const ELSEWHERE: u8 = 255;
+/// The high bytes of a NaN, which no score is.
+const FREE: [u8; 3] = [0xff; 3];
 /// The size of a small cell. It may lie across two cache lines.
 const PREFETCHED_BYTES: usize = 32;
 /// The number of cell sizes, in units, from 0 to the longest.
@@ -58,6 +66,9 @@ pub(super) struct Arena {
     long_bytes: usize,
     /// Bytes of pages, by size class.
     page_bytes: usize,
+    /// The units of all cells that are not free.
+    used_units: usize,
+    compaction: Option<Compaction>,
 }
 
 impl Arena {
@@ -69,6 +80,8 @@ impl Arena {
             long_free: Vec::new(),
             long_bytes: 0,
             page_bytes: 0,
+            used_units: 0,
+            compaction: None,
         }
     }
 
@@ -95,6 +108,7 @@ impl Arena {
     }
 
     fn write(&mut self, score: f64, len: u8, body: &[u8]) -> CellId {
+        debug_assert!(!score.is_nan(), "the cell could look free");
         let id = self.allocate((HEAD_BYTES + body.len()).div_ceil(UNIT_BYTES));
         let cell = &mut self.pages[id.page()][id.offset()..];
         cell[..8].copy_from_slice(&score.to_le_bytes());
@@ -146,25 +160,39 @@ impl Arena {
     /// Frees a cell.
     pub(super) fn free(&mut self, id: CellId) {
         let cell = &self.pages[id.page()][id.offset() + 8..];
-        let units = match cell[0] {
-            ELSEWHERE => {
-                let place = long_place(cell);
-                self.free_long(place);
-                (HEAD_BYTES + 4).div_ceil(UNIT_BYTES)
-            }
-            len => (HEAD_BYTES + usize::from(len)).div_ceil(UNIT_BYTES),
-        };
+        if cell[0] == ELSEWHERE {
+            self.free_long(long_place(cell));
+        }
+        let units = self.units(id);
+        self.used_units -= units;
         self.chain(id, units);
     }
 
-    /// Adds a free cell at the beginning of the list for its size.
+    /// The size of a cell that is in use.
+    fn units(&self, id: CellId) -> usize {
+        let len = self.pages[id.page()][id.offset() + 8];
+        (HEAD_BYTES + if len == ELSEWHERE { 4 } else { usize::from(len) }).div_ceil(UNIT_BYTES)
+    }
+
+    /// The size of a cell, if it is free.
+    fn free_units(&self, id: CellId) -> Option<usize> {
+        let head = &self.pages[id.page()][id.offset()..][..UNIT_BYTES];
+        head.ends_with(&FREE).then(|| head[4].into())
+    }
+
+    /// Marks a cell as free, and adds it at the beginning of the list for its size unless a compaction will overwrite it.
     fn chain(&mut self, id: CellId, units: usize) {
-        let next = self.free[units].0.to_le_bytes();
-        self.pages[id.page()][id.offset()..][..4].copy_from_slice(&next);
-        self.free[units] = id;
+        let head = &mut self.pages[id.page()][id.offset()..][..UNIT_BYTES];
+        head[..4].copy_from_slice(&self.free[units].0.to_le_bytes());
+        head[4] = units as u8;
+        head[5..].copy_from_slice(&FREE);
+        if self.compaction.is_none_or(|compaction| compaction.has_passed(id)) {
+            self.free[units] = id;
+        }
     }
 
     fn allocate(&mut self, units: usize) -> CellId {
+        self.used_units += units;
         let first = self.free[units];
         if first == CellId::NONE {
             return self.extend(units);
@@ -202,6 +230,7 @@ impl Arena {
         let (start, number) = (page.len(), self.pages.len() - 1);
         let units = (PAGE_BYTES - start) / UNIT_BYTES;
         if (2..SIZES).contains(&units) {
+            self.pages[number].reserve_exact(PAGE_BYTES - start);
             self.pages[number].resize(PAGE_BYTES, 0);
             self.chain(CellId(((number << PAGE_BITS) | (start / UNIT_BYTES)) as u32), units);
         }
