@@ -13,6 +13,8 @@ use super::shared::Shared;
 
 /// Needed in simulations in which code takes no time.
 const SLICE_STEPS_MAX: usize = 4096;
+/// A shorter slice would take less time than its wake-up.
+const SLICE_MIN: Duration = Duration::from_micros(100);
 /// Timers count milliseconds. So a pass may make up for this much delay.
 const DELAY_MAX: Duration = Duration::from_millis(2);
 
@@ -35,7 +37,8 @@ async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
 
 /// Returns the time from its beginning to that of the next slice, if there is one.
 fn run_slice<R: Runtime>(engine: &mut Engine) -> Option<Duration> {
-    let (began, length) = (R::now(), Duration::from_micros(engine.config.defrag.cycle_us.into()));
+    let (began, length) =
+        (R::now(), Duration::from_micros(engine.config.defrag.cycle_us.into()).max(SLICE_MIN));
     R::without_allocation_cache(|| {
         (0..tuned!(SLICE_STEPS_MAX, 1..=16)).all(|_| engine.defrag_step(began) && R::now() - began <= length)
     });

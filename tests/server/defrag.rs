@@ -42,8 +42,8 @@ fn listpacks_move() {
 }
 
 #[test]
-fn hashes_with_one_long_field_move() {
-    holes_are_closed(&single(), &format!("HSET # field {}", "x".repeat(200)), "DEL #");
+fn hashes_with_a_long_field_that_expires_move() {
+    holes_are_closed(&single(), &format!("HSETEX # EX 9999 FIELDS 1 field {}", "x".repeat(200)), "DEL #");
 }
 
 #[test]

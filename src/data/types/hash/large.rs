@@ -52,6 +52,9 @@ impl Large {
     }
 
     pub(in crate::types) fn defrag(&mut self, bucket: usize, counts: &mut Reallocations) -> Option<usize> {
+        if bucket == 0 && !self.expiries.is_empty() && counts.admit(self.expiries.len() * EXPIRY_BYTES) {
+            self.expiries = self.expiries.iter().copied().collect();
+        }
         self.table.defrag(bucket, counts)
     }
 
