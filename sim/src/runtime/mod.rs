@@ -194,8 +194,10 @@ impl Runtime for SimRuntime {
         world.crash(world.life().node);
     }
 
+    /// A node has no allocator of its own. It reports holes that keep changing, so that `activedefrag` begins many passes.
     fn process_memory() -> ProcessMemory {
-        ProcessMemory::default()
+        let seconds = Self::now().0 / 1_000_000_000;
+        ProcessMemory { active: (1 + seconds % 3) << 27, ..ProcessMemory::default() }
     }
 
     /// An I/O thread is a task of the node. Only the times at which it runs make it act like a thread.

@@ -6,9 +6,7 @@ use crate::values::{MaxmemoryPolicy, OomScoreAdj};
 pub(super) const ROWS: &[Row] = &[
     Row::new("active-defrag-cycle-max", Kind::int(1, 99), "25").field(field!(defrag.cycle_max_percent)),
     Row::new("active-defrag-cycle-min", Kind::int(1, 99), "1").field(field!(defrag.cycle_min_percent)),
-    Row::new("active-defrag-cycle-us", Kind::int(0, 100_000), "500")
-        .unlisted()
-        .field(field!(defrag.cycle_us)),
+    Row::new("active-defrag-cycle-us", Kind::int(0, 100_000), "500").field(field!(defrag.cycle_us)),
     Row::new("active-defrag-ignore-bytes", Kind::memory(1, I64_MAX), "104857600")
         .field(field!(defrag.ignore_bytes)),
     Row::new("active-defrag-max-scan-fields", Kind::int(1, I64_MAX), "1000").moot(),

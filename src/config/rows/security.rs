@@ -41,7 +41,7 @@ pub(super) const ROWS: &[Row] = &[
     tls("tls-cluster", Kind::Bool, "no", field!(cluster.tls)),
     Row::new("tls-dh-params-file", Kind::Text, "").moot(),
     Row::new("tls-expected-peer-name", Kind::Checked(unset), "").unlisted(),
-    tls("tls-groups", Kind::Text, "", field!(tls.groups)).unlisted(),
+    tls("tls-groups", Kind::Text, "", field!(tls.groups)),
     tls("tls-key-file", Kind::Text, "", field!(tls.server.key_file)),
     tls("tls-key-file-pass", Kind::Text, "", field!(tls.server.key_file_pass)).secret(),
     Row::new("tls-port", Kind::int(0, 65_535), "0").field(field!(tls.port)).apply(Apply::Listeners),

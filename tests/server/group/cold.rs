@@ -1,7 +1,7 @@
 //! Members that compare cold values.
 
 use super::Members;
-use crate::process::{Client, Server};
+use crate::process::Client;
 
 fn comparisons(client: &mut Client) -> u64 {
     let reply = client.ask(&["GROUP", "INFO"]);
@@ -9,19 +9,34 @@ fn comparisons(client: &mut Client) -> u64 {
     text.lines().find_map(|line| line.strip_prefix("group_comparisons:")).unwrap().parse().unwrap()
 }
 
-/// Whether a whole pass over the keys reads a cold value of this size.
-fn is_read(server: &Server, bytes: usize) -> bool {
-    let mut client = server.client();
-    client.run(&[&format!("SET key {}", "x".repeat(bytes))]);
-    server.wait_until("the value is cold", |client| client.info("flex_cold_keys") == "1");
-    let (reads, passes) = (client.info("flex_reads"), comparisons(&mut client));
-    server.wait_until("a whole pass has ended", |client| comparisons(client) >= passes + 2);
-    client.info("flex_reads") != reads
+/// Returns the members, and the number of the primary, whose only value is damaged. So a read of it shows.
+fn with_damaged_value(bytes: usize) -> (Members, usize) {
+    let members = Members::with(
+        &format!("group-cold-{bytes}"),
+        3,
+        &["--enable-flex", "yes", "--flex-all-cold", "yes", "--group-timeout", "5000"],
+    );
+    let primary = members.primary_by(0);
+    members.server(primary).client().run(&[&format!("SET key {}", "x".repeat(bytes)), "EXISTS key"]);
+    let file = std::fs::File::options()
+        .write(true)
+        .open(members.directories[primary].0.join("values.flex"))
+        .unwrap();
+    std::os::unix::fs::FileExt::write_all_at(&file, b"?", 1000).unwrap();
+    file.sync_all().unwrap();
+    (members, primary)
 }
 
 #[test]
-fn only_cold_values_up_to_32_kb_are_read() {
-    let members = Members::with("group-cold", 3, &["--enable-flex", "yes", "--flex-all-cold", "yes"]);
-    let primary = members.server(members.primary_by(0));
-    assert_eq!([33 << 10, 31 << 10].map(|bytes| is_read(primary, bytes)), [false, true]);
+fn a_cold_value_below_32_kb_is_read() {
+    let (mut members, primary) = with_damaged_value(31 << 10);
+    assert_eq!(members.servers[primary].as_mut().unwrap().ended().code(), Some(1));
+}
+
+#[test]
+fn a_larger_cold_value_is_not_read() {
+    let (members, primary) = with_damaged_value(33 << 10);
+    let passes = comparisons(&mut members.server(primary).client());
+    members.server(primary).wait_until("a whole pass has ended", |client| comparisons(client) >= passes + 2);
+    assert_eq!(members.server(primary).client().info("flex_errors"), "0");
 }

@@ -54,9 +54,9 @@ pub(super) const ROWS: &[Row] = &[
     gauge("latest_fork_usec", Microseconds, never),
     counter("total_forks", Count, never),
     gauge("migrate_cached_sockets", Count, |view| view.engine.migrations.cached_sockets.into()),
-    counter("active_defrag_hits", Count, |view| view.stats.reallocations.moved.into()),
-    counter("active_defrag_misses", Count, |view| view.stats.reallocations.skipped.into()),
-    counter("active_defrag_key_hits", Count, |view| view.stats.defragmented_keys.into()),
+    counter("active_defrag_hits", Count, |view| view.stats.active_defrag_hits.into()),
+    counter("active_defrag_misses", Count, |view| view.stats.active_defrag_misses.into()),
+    counter("active_defrag_key_hits", Count, |view| view.stats.active_defrag_key_hits.into()),
     counter("active_defrag_key_misses", Count, never),
     counter("total_active_defrag_time", Milliseconds, |view| {
         (view.stats.defrag_time + view.engine.defrag.running_for(view.now.mono)).as_millis().into()

@@ -84,8 +84,9 @@ pub struct Stats {
     pub(crate) slow_by_command: BTreeMap<usize, SlowCalls>,
     pub expired_time_cap_reached_count: u64,
     pub expire_cycle_cpu: Duration,
-    pub(crate) reallocations: seawall_data::types::Reallocations,
-    pub(crate) defragmented_keys: u64,
+    pub(crate) active_defrag_hits: u64,
+    pub(crate) active_defrag_misses: u64,
+    pub(crate) active_defrag_key_hits: u64,
     /// The length of all passes of active defragmentation that have ended.
     pub(crate) defrag_time: Duration,
     /// An estimate of the share of expired keys among all keys with an expiry, in percent. It comes from the

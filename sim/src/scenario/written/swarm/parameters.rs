@@ -26,7 +26,6 @@ const ENTRIES: &[&str] = &["0", "1", "3", "16"];
 const BYTES: &[&str] = &["0", "2", "20", "1000"];
 const LOG_LENGTHS: &[&str] = &["0", "1", "3"];
 const BY_THE_SEED: Use = Not("the seed sets it for single servers, in all scenarios");
-const OF_THE_ALLOCATOR: Use = Not("a simulated node has no allocator of its own, so passes begin by chance");
 const OF_THE_HOST: Use = Not("the program acts on it, and the simulator runs only the node");
 
 /// The parameters that decide what a node keeps. CONFIG SET changes them only if nothing is promised about that.
@@ -118,9 +117,9 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("active-defrag-cycle-max", Any(&["1", "99"])),
     ("active-defrag-cycle-min", Any(&["1", "99"])),
     ("active-defrag-cycle-us", Any(&["0", "2000"])),
-    ("active-defrag-ignore-bytes", OF_THE_ALLOCATOR),
-    ("active-defrag-threshold-lower", OF_THE_ALLOCATOR),
-    ("active-defrag-threshold-upper", OF_THE_ALLOCATOR),
+    ("active-defrag-ignore-bytes", Any(&["1", "200mb"])),
+    ("active-defrag-threshold-lower", Any(&["0", "1000"])),
+    ("active-defrag-threshold-upper", Any(&["0", "1000"])),
     ("active-expire-effort", Any(&["1", "10"])),
     ("activedefrag", Any(BOOL)),
     ("disable-thp", Any(BOOL)),

@@ -1,0 +1,43 @@
+//! Active defragmentation (`activedefrag`).
+//!
+//! Deleted keys leave holes in pages that other keys keep in use. A pass moves every small allocation of the keyspace once.
+//! Without its thread cache, jemalloc fills the oldest page that has a hole, so the newest pages become free. That needs
+//! no hint from the allocator about single allocations, and runs in the simulator too.
+
+pub(crate) mod state;
+
+use seawall_base::time::Monotonic;
+use seawall_data::types::Reallocations;
+
+use crate::Engine;
+
+impl Engine {
+    /// Begins a pass if one is due. If it returns true, call [`Engine::defrag_step`] until that returns false.
+    #[doc(hidden)]
+    pub fn begin_defrag(&mut self, now: Monotonic) -> bool {
+        self.defrag.on_tick(&self.config.defrag, &self.process_memory, now)
+    }
+
+    /// Moves a few allocations. False when the pass has ended.
+    #[doc(hidden)]
+    pub fn defrag_step(&mut self, now: Monotonic) -> bool {
+        let mut counts = Reallocations::default();
+        if self.config.defrag.enabled
+            && let Some(keys) = self.defrag.step(&mut self.keyspace, &mut counts)
+        {
+            self.stats.active_defrag_key_hits += keys;
+            self.stats.active_defrag_hits += counts.moved;
+            self.stats.active_defrag_misses += counts.skipped;
+            return true;
+        }
+        self.stats.defrag_time += self.defrag.running_for(now);
+        self.defrag.end(&self.config.defrag, now);
+        false
+    }
+
+    /// The share of the main thread's time for the present pass; 0 without one.
+    #[doc(hidden)]
+    pub fn defrag_cpu_percent(&self) -> u32 {
+        self.defrag.cpu_percent(&self.config.defrag)
+    }
+}

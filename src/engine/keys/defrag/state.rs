@@ -1,0 +1,97 @@
+//! When a pass of active defragmentation begins, and how much time it gets.
+
+use std::time::Duration;
+
+use seawall_base::process::ProcessMemory;
+use seawall_base::sometimes;
+use seawall_base::time::Monotonic;
+use seawall_config::DefragSettings;
+use seawall_data::keyspace::{DefragCursor, Keyspace};
+use seawall_data::types::Reallocations;
+
+/// The wait after a pass that has not helped, unless the fragmentation changes. Its cause may be memory that cannot move.
+const RETRY: Duration = Duration::from_secs(60);
+
+#[derive(Debug, Default)]
+pub(crate) struct Defrag {
+    pass: Option<Pass>,
+    /// The fragmented bytes with which the last pass began.
+    last_bytes: u64,
+    retry_at: Monotonic,
+}
+
+#[derive(Debug, Default)]
+struct Pass {
+    began_at: Monotonic,
+    /// The most fragmentation since then. A pass that slowed down as it helps would take very long to end.
+    fragmented_percent: u64,
+    database: usize,
+    cursor: DefragCursor,
+}
+
+impl Defrag {
+    /// Returns whether a pass has begun.
+    pub fn on_tick(&mut self, settings: &DefragSettings, memory: &ProcessMemory, now: Monotonic) -> bool {
+        let begins = settings.enabled && self.pass.is_none() && self.is_due(settings, memory, now);
+        if begins {
+            self.pass = Some(Pass { began_at: now, ..Pass::default() });
+            self.last_bytes = fragmented_bytes(memory);
+        }
+        if let Some(pass) = &mut self.pass {
+            pass.fragmented_percent = pass.fragmented_percent.max(fragmented_percent(memory));
+        }
+        begins
+    }
+
+    fn is_due(&self, settings: &DefragSettings, memory: &ProcessMemory, now: Monotonic) -> bool {
+        let bytes = fragmented_bytes(memory);
+        bytes >= settings.ignore_bytes
+            && fragmented_percent(memory) >= settings.threshold_lower_percent.into()
+            && (now >= self.retry_at || bytes.abs_diff(self.last_bytes) > self.last_bytes / 8)
+    }
+
+    /// How long the present pass has run.
+    pub fn running_for(&self, now: Monotonic) -> Duration {
+        self.pass.as_ref().map_or(Duration::ZERO, |pass| now.max(pass.began_at) - pass.began_at)
+    }
+
+    /// Returns the number of keys that have moved, or `None` after the last database.
+    pub fn step(&mut self, keyspace: &mut Keyspace, counts: &mut Reallocations) -> Option<u64> {
+        let pass = self.pass.as_mut().filter(|pass| pass.database < keyspace.databases.len())?;
+        let keys = keyspace.databases[pass.database].defrag_step(&mut pass.cursor, counts);
+        if keys.is_none() {
+            (pass.database, pass.cursor) = (pass.database + 1, DefragCursor::default());
+        }
+        keys.or(Some(0))
+    }
+
+    pub fn end(&mut self, settings: &DefragSettings, now: Monotonic) {
+        sometimes!("defrag: pass ends");
+        self.pass = None;
+        self.retry_at = if settings.enabled { now + RETRY } else { now };
+    }
+
+    pub fn cpu_percent(&self, settings: &DefragSettings) -> u32 {
+        self.pass.as_ref().map_or(0, |pass| cpu_percent(settings, pass.fragmented_percent))
+    }
+}
+
+/// It rises evenly between the two thresholds. Where the limits contradict each other, the upper one holds.
+fn cpu_percent(settings: &DefragSettings, fragmented_percent: u64) -> u32 {
+    let (lower, upper) = (settings.threshold_lower_percent, settings.threshold_upper_percent);
+    if fragmented_percent >= upper.into() {
+        return settings.cycle_max_percent;
+    }
+    let range = settings.cycle_max_percent.saturating_sub(settings.cycle_min_percent);
+    let below_upper = upper - fragmented_percent as u32;
+    settings.cycle_max_percent - range * below_upper / upper.saturating_sub(lower).max(below_upper)
+}
+
+/// `allocator_frag_bytes` of INFO.
+fn fragmented_bytes(memory: &ProcessMemory) -> u64 {
+    memory.active.saturating_sub(memory.allocated)
+}
+
+fn fragmented_percent(memory: &ProcessMemory) -> u64 {
+    fragmented_bytes(memory) * 100 / memory.allocated.max(1)
+}
