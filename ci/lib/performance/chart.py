@@ -1,4 +1,4 @@
-"""The README's chart: a panel of bars for each headline, as SVG."""
+"""The chart of docs/performance.md: a panel of bars for each headline, as SVG."""
 
 from collections.abc import Iterator, Sequence
 from html import escape

@@ -7,6 +7,8 @@ from typing import TypedDict
 
 # Figures by the titles of their row and column. A column is usually a server.
 Rows = dict[str, dict[str, float]]
+# The title of floor.c, which only answers and is no datastore.
+FLOOR = "the floor"
 MEAN = "geometric mean"
 ROUNDS = 5
 

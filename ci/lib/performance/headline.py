@@ -1,9 +1,9 @@
-"""The figures that the README shows."""
+"""The figures that the README's table and the chart show."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from lib.performance.figures import Result
+from lib.performance.figures import FLOOR, Result
 
 
 @dataclass(frozen=True)
@@ -16,7 +16,7 @@ class Headline:
 
 # Title and unit, and the part and row that have the figure.
 HEADLINES = [
-    ("CPU time for a GET, one at a time", "µs", "commands", "GET"),
+    ("CPU time for a GET, one at a time", "µs", "single", "GET"),
     ("CPU time for a GET, 16 in a pipeline", "µs", "commands", "GET (16)"),
     ("Mixed load: CPU time for a single request", "µs", "mixed", "one at a time: primary"),
     ("Mixed load: median latency while saving", "µs", "latency", "median"),
@@ -25,9 +25,10 @@ HEADLINES = [
 
 
 def headlines(results: Mapping[str, Result]) -> Iterator[Headline]:
-    """The headlines whose parts have been measured. Each has only the first build of Seawall."""
+    """The headlines whose parts have been measured. Each has the peers, and only the first build of Seawall."""
     for title, unit, part, row in HEADLINES:
         if part in results:
             table = next(table for table in results[part]["tables"] if row in table["rows"])
             ours, *other_builds = table["ours"]
-            yield Headline(title, unit, ours, {name: value for name, value in table["rows"][row].items() if name not in other_builds})
+            left_out = {*other_builds, FLOOR}
+            yield Headline(title, unit, ours, {name: value for name, value in table["rows"][row].items() if name not in left_out})

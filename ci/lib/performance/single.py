@@ -9,7 +9,7 @@ from pathlib import Path
 
 from lib import usage
 from lib.performance.commands import CLIENTS, FILL, Test, running, send
-from lib.performance.figures import Setup, Table, transposed
+from lib.performance.figures import FLOOR, Setup, Table, transposed
 from lib.rounds import medians_in_turns
 from lib.servers import Server
 
@@ -29,7 +29,7 @@ def running_floor() -> Iterator[Server]:
     with tempfile.TemporaryDirectory() as folder:
         program = f"{folder}/floor"
         subprocess.run(["cc", "-O2", "-Wall", "-Wextra", "-o", program, Path(__file__).with_name("floor.c")], check=True)
-        floor = Floor("the floor", shlex.quote(program), f"{folder}/home", core=usage.two_cores()[0])
+        floor = Floor(FLOOR, shlex.quote(program), f"{folder}/home", core=usage.two_cores()[0])
         try:
             yield floor
         finally:

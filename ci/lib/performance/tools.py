@@ -65,7 +65,6 @@ def security(setup: Setup) -> list[Table]:
     return [
         listing("CPU time over TLS", beside_peers("requests")),
         listing("CPU time for a full mutual handshake", beside_peers("handshakes")),
-        listing("CPU time with `~key:* +@read +@write`", transposed({"of an unrestricted user": ratios("rules")})),
     ]
 
 
