@@ -1,0 +1,1 @@
+"""The parts of ci/sweep that read what the simulator prints."""
